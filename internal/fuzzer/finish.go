@@ -62,7 +62,7 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		}
 		result.Warnings = append(result.Warnings, warning)
 	}
-	if len(violations) == 0 && len(s.loneFindings()) == 0 {
+	if len(violations) == 0 && len(s.rows) == 0 {
 		return s.finishTwins(ctx, result)
 	}
 
@@ -90,5 +90,5 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		v.FoundAfter = s.seen[f.Key].FoundAfter
 		result.Violations = append(result.Violations, v)
 	}
-	return s.finishLone(ctx, result, plain)
+	return s.finishRows(ctx, result, plain)
 }

@@ -34,7 +34,7 @@ type Listener struct {
 	Phase func(string)
 	// Progress is called a few times a second while the workers search.
 	Progress func(runner.Progress)
-	// Found is called as soon as a violation is found, before it is shrunk.
+	// Found is called as soon as a violation or the row of a field is found, before it is shrunk.
 	Found func(*runner.Failure)
 	// Logs is called for each raft.FSM once the workers have ended, with the logs that they have applied. If the search
 	// begins again, so that it is called twice, the later logs count.
@@ -67,9 +67,11 @@ type search struct {
 	// limit is the number of steps at which every worker ends.
 	limit atomic.Uint64
 
-	mu       sync.Mutex // guards the listener, seen, oldRefused, needsOld, and changes of began
+	mu       sync.Mutex // guards the listener, seen, rows, oldRefused, needsOld, and changes of began
 	seen     map[runner.Key]*runner.Failure
 	timeline []runner.Progress
+	// rows has the fields of raft.FSMs that have differed, as they were found.
+	rows []*runner.Failure
 	// oldRefused is nil or an OldReleaseError. needsOld rules that out: a saved sequence with an upgrade has failed.
 	oldRefused error
 	needsOld   bool

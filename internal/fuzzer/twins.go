@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -257,6 +258,7 @@ func (t *twins) checker(p *twin.Program) (_ *twin.Checker, err error) {
 			return nil, err
 		}
 		c.Ended = func() bool { return t.w.search.limit.Load() == 0 }
+		c.FoundRow = t.w.search.foundRow
 		t.checkers[p] = c
 	}
 	return t.checkers[p], nil
@@ -329,39 +331,58 @@ func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
 	return c
 }
 
-// loneFindings returns the one finding of each program whose lone values have differed. They end no search.
-func (s *search) loneFindings() (findings []*runner.Counterexample) {
+// foundRow reports a field that differs to the listener, once. It ends no search.
+func (s *search) foundRow(v *runner.Failure) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.firstRow(v) != nil {
+		return
+	}
+
+	v.FoundAfter = time.Since(s.began).Seconds()
+	s.rows = append(s.rows, v)
+	if s.listener.Found != nil {
+		s.listener.Found(v)
+	}
+}
+
+// firstRow returns the row that foundRow has reported for the field of v, or nil.
+func (s *search) firstRow(v *runner.Failure) *runner.Failure {
+	for _, row := range s.rows {
+		if row.Canister == v.Canister && row.Field.Name == v.Field.Name {
+			return row
+		}
+	}
+	return nil
+}
+
+// finishRows adds the fields that differ with no consequence found to result, after its violations.
+func (s *search) finishRows(ctx context.Context, result *runner.Result, plain *canister.Engine) error {
+	if len(s.rows) > 0 {
+		s.phase("shrinking the examples of fields")
+	}
 	for _, p := range s.programs {
-		var first *twins
-		var checkers []*twin.Checker
+		var first *twin.Checker
 		for _, w := range s.workers {
 			if c := w.twins.checkers[p]; c != nil {
-				first = cmp.Or(first, w.twins)
-				checkers = append(checkers, c)
+				first = cmp.Or(first, c)
+				first.LearnRows(c)
 			}
 		}
 		if first == nil {
 			continue
 		}
 
-		if f := checkers[0].Lone(checkers[1:]...); f != nil {
-			first.finders[f] = checkers[0]
-			findings = append(findings, f)
-		}
-	}
-	return findings
-}
-
-// finishLone adds the violations for lone values to result. They come last, since they may be mere statistics.
-func (s *search) finishLone(ctx context.Context, result *runner.Result, plain *canister.Engine) error {
-	for _, f := range s.loneFindings() {
-		v, err := s.twinViolation(ctx, f, plain)
+		first.Ended = nil
+		rows, err := first.Rows(ctx, result.Violations, plain)
 		if err != nil {
 			return err
 		}
-		s.origins[v] = f
-		v.FoundAfter = result.Seconds
-		result.Violations = append(result.Violations, v)
+		for _, row := range rows {
+			s.origins[row.Failure] = row.Origin
+			row.FoundAfter = s.firstRow(row.Failure).FoundAfter
+			result.Violations = append(result.Violations, row.Failure)
+		}
 	}
 	return nil
 }

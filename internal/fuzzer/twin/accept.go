@@ -15,7 +15,7 @@ import (
 )
 
 // This file names the differences of a raft.FSM for //lockstep:accept. An accepted field or reply is left out of the
-// comparison itself, so the check goes on, and still finds any other.
+// comparison itself, so the check goes on, and still finds any other. Lines with shapes are for lone.go.
 
 // check returns the name of the twin's findings.
 func (v *variation) check() accept.Check {
@@ -63,12 +63,36 @@ func (t *trial) laterChecks() []accept.Check {
 
 // excusing returns rules that also leave out the fields whose findings in one of the checks are accepted.
 func (p *Program) excusing(rules gostate.TwinOptions, checks ...accept.Check) gostate.TwinOptions {
-	if p.isFSM && len(p.app.FSM.Accepted) > 0 {
-		rules.Excuses = func(field string) bool {
-			return slices.ContainsFunc(checks, func(c accept.Check) bool { return p.app.Accepted.Accepts(inField(c, field)) })
-		}
+	if !p.isFSM {
+		return rules
 	}
+	lines := slices.DeleteFunc(slices.Clone(p.app.FSM.Accepted), func(d accept.Directive) bool {
+		return d.Shapes != 0 || !slices.Contains(checks, d.Check)
+	})
+	if len(lines) == 0 {
+		return rules
+	}
+
+	// The prefix keeps a line without a field from covering a whole type or package.
+	excuses := func(prefix, field string) (excused bool) {
+		for _, d := range lines {
+			if strings.HasPrefix(d.Subject, prefix) && d.Covers(inField(d.Check, prefix+field)) {
+				excused = p.app.Accepted.Accepts(d.Finding)
+			}
+		}
+		return excused
+	}
+	rules.Excuses = func(field string) bool { return excuses("", field) }
+	rules.ExcusesIn = func(typeName, field string) bool { return excuses(typeName+".", field) }
 	return rules
+}
+
+// acceptsAny reports whether a directive covers one of the findings. All that do count as used.
+func (p *Program) acceptsAny(findings []accept.Finding) (accepted bool) {
+	for _, f := range findings {
+		accepted = p.app.Accepted.Accepts(f) || accepted
+	}
+	return accepted
 }
 
 // inField is accept.In, also for a machine that is itself a map or a list.
@@ -116,7 +140,7 @@ var persistFailure = regexp.MustCompile(`^(in|its) Persist\b|, at \S+ in \S+\.Pe
 // findings returns the names of d. Those of fields come first, since a reply often only shows a field.
 func (c *Checker) findings(d *difference) []accept.Finding {
 	var others []accept.Finding
-	paths := slices.Concat(d.paths, loneNames(d.suspects))
+	paths := d.paths
 	if f, failed := c.ofFailure(d); failed {
 		others = append(others, f)
 	} else if d.reply != nil {
@@ -144,16 +168,28 @@ func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
 		return
 	}
 	v.Cause = place
-	if d.lone == nil {
-		v.Findings = c.findings(d)
-		v.Suspects = d.inFields(loneNames(d.suspects))
-		return
-	}
+	v.Findings = c.findings(d)
 
-	v.Lone = true
-	for _, f := range c.unshownLone() {
-		v.Findings = accept.Union(v.Findings, f.findings...)
+	// rowsBeside replaces the suspects with shapes, once all shapes of their fields are known.
+	v.Suspects = d.inFields(d.earlier)
+	for _, l := range d.suspects {
+		v.Suspects = accept.Union(v.Suspects, accept.Finding{Check: d.check(), Subject: l.Subject, Shapes: l.Shape})
 	}
+}
+
+// violateSnapshot is like judge.violate for a difference in fields or a reply that a snapshot has caused.
+func (c *Checker) violateSnapshot(d *difference) bool {
+	isNew := !c.isFSM || c.chooseKey(d)
+	c.report(d)
+	return isNew
+}
+
+// chooseKey gives d the key of its first finding that is wanted, and reports whether there is one.
+func (c *Checker) chooseKey(d *difference) bool {
+	return slices.ContainsFunc(c.findings(d), func(f accept.Finding) bool {
+		d.key = c.snapshotKey(fmt.Sprint(f, d.isLive))
+		return c.wanted(d.key)
+	})
 }
 
 // violate reports a violation of a twin, and returns whether that ends the twin. That of a raft.FSM has a key for each

@@ -33,11 +33,11 @@ func TestAcceptedFindingsHideNoOthers(t *testing.T) {
 		rounds           []string
 	}{
 		{name: "a field, a reply and a variable", calls: entries("Ca Ra Ua"), problem: sources,
-			rounds: []string{"[clock: cache]", "[clock: replies]", "[clock: users]"}},
+			rounds: []string{"[clock: changed machine.cache clock: replies]", "[clock: users]"}},
 		{name: "another check of one field", calls: entries("+c +b +a * &a"), problem: sources,
 			rounds: []string{"[map order: counts]", "[late write: counts]"}},
 		{name: "a getter", bug: "empty", calls: entries("+a") + `; count ("a")`, problem: snapshots,
-			rounds: []string{"[Restore: counts]", "[Restore: Count]"}},
+			rounds: []string{"[Restore: lost machine.counts Restore: Count]"}},
 		{name: "a late Persist", bug: "live", calls: entries("+a +a"), problem: snapshots,
 			rounds: []string{"[Persist: counts]"}},
 		{name: "Snapshot fails", bug: "nil", calls: entries("+a"), problem: snapshots,
@@ -45,7 +45,9 @@ func TestAcceptedFindingsHideNoOthers(t *testing.T) {
 		{name: "Persist fails", bug: "cancels", calls: entries("+a"), problem: snapshots,
 			rounds: []string{"[failure: Persist]"}},
 		{name: "lone values", bug: "counts", calls: entries("+a"), problem: sources,
-			rounds: []string{"[clock: stats.last]"}},
+			rounds: []string{"[clock: changed stats.last]"}},
+		{name: "a later field", bug: "resets", calls: entries("Ca L"), problem: snapshots, rounds: []string{
+			"[Restore: lost machine.cache Restore: lost,kept machine.flags.Busy Restore: lost machine.notes]"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var accepted []accept.Finding
@@ -65,15 +67,11 @@ func TestAcceptedFindingsHideNoOthers(t *testing.T) {
 }
 
 func replayedFindings(t *testing.T, c *Checker, calls string, problem sequence.Problem) []accept.Finding {
-	steps := traceOf(t, c, calls).Steps()
-	v, err := c.replay(steps, problem)
-	if v == nil && err == nil {
-		v, err = c.replayLone(steps)
+	var findings []accept.Finding
+	for _, v := range replayWithRows(t, c, calls, problem) {
+		findings = append(findings, v.Findings...)
 	}
-	if must(t, err); v == nil {
-		return nil
-	}
-	return v.Findings
+	return findings
 }
 
 func TestAKnownClockDoesNotHideASecond(t *testing.T) {
@@ -81,7 +79,7 @@ func TestAKnownClockDoesNotHideASecond(t *testing.T) {
 	c := machineChecker(t, "")
 	result := &runner.Result{}
 	for range 3 {
-		findings, err := c.Nondeterminism(traceOf(t, c, entries("Ca Ra")))
+		findings, err := c.Nondeterminism(traceOf(t, c, entries("N Ra")))
 		must(t, err)
 		for _, f := range findings {
 			v, err := c.Violation(t.Context(), f.Counterexample, c.engine)
@@ -98,10 +96,10 @@ func TestAKnownClockDoesNotHideASecond(t *testing.T) {
 
 func TestOnlyAFailureThatNeedsGeneratedEntriesSaysSo(t *testing.T) {
 	skipRuleIfShort(t)
-	for given, want := range map[string]string{"Clong": "[]", "+b": "[1]"} {
+	for given, want := range map[string]string{"Nlong": "[]", "+b": "[1]"} {
 		c := machineChecker(t, "")
 		c.target.AddGiven(&sequence.Sequence{Steps: traceOf(t, c, entries(given)).Steps()})
-		findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b Clong")))
+		findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b Nlong")))
 		must(t, err)
 		v, err := c.Violation(t.Context(), findings[0].Counterexample, c.engine)
 		must(t, err)

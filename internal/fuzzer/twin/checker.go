@@ -22,6 +22,8 @@ type Checker struct {
 	Deep bool
 	// RecordedLogs, unless it is 0, makes Judge take a sequence for one of that many logs (see recorded.go).
 	RecordedLogs int
+	// FoundRow, unless it is nil, receives a row before shrinking, whenever its field differs in a new way.
+	FoundRow func(*runner.Failure)
 
 	engine   *canister.Engine
 	original *machine
@@ -60,12 +62,13 @@ type Checker struct {
 	// probes is for isProbeDue.
 	probes map[string]int
 
-	// lone has the lone values that have differed, and carried names those that snapshots carry (lone.go).
-	lone    []*loneField
-	carried []string
-	// surveying is set during survey, and surveyed has the fields that it has found. They are not compared again.
-	surveying bool
-	surveyed  []string
+	// observed has the lone values, and carried the fields whose differences a snapshot has carried (lone.go).
+	observed map[runner.Key]*observation
+	carried  []string
+	// seeksRow is set while a row is reproduced. That needs no probes, and ends at the first example.
+	seeksRow bool
+	// surveyed has the fields that a running survey has found. They are not compared again.
+	surveyed []string
 }
 
 // difference is a point at which a twin has left the original.
@@ -88,13 +91,18 @@ type difference struct {
 	inVariable bool
 	// isLive is set if a snapshot holds the calls of an overlap, and applying them again does no harm.
 	isLive bool
-	// restored is the other side of a snapshot directly after Restore, if a reply differs.
+	// restored is the other side of a snapshot directly after Restore, if a reply or a later field differs.
 	restored *outcome
 	// warning is set if the difference is no violation.
 	warning warningKind
 	// lone is set if the difference is in that value. suspects has those that differ beside a reply or a property.
 	lone     *gostate.Lone
 	suspects []gostate.Lone
+	// earlier has the paths of the other fields that differed before, each a violation by itself.
+	earlier []string
+	// isKept is set if lone is between a new instance and a lagging one. shapeless is set if it follows an earlier
+	// difference, and so has its shape by chance.
+	isKept, shapeless bool
 	// others has the result of a survey.
 	others []string
 
@@ -139,7 +147,7 @@ func (p *Program) NewChecker(engine *canister.Engine) (*Checker, error) {
 func (p *Program) newCheckerIn(engine *canister.Engine, order hooks.Settings) (_ *Checker, err error) {
 	c := &Checker{Program: p, engine: engine, order: order, reinstalled: map[hooks.Settings]*machine{},
 		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{},
-		probes: map[string]int{}}
+		probes: map[string]int{}, observed: map[runner.Key]*observation{}}
 	if c.original, err = p.install(engine, order); err != nil {
 		return nil, err
 	}
@@ -253,14 +261,18 @@ func (c *Checker) report(d *difference) {
 	if d.endsCheck() {
 		c.violations++
 	}
-	c.noteLone(d)
+	if d.lone != nil && !c.seeksRow {
+		c.observe(d)
+	}
 	if c.wanted(d.key) && !slices.ContainsFunc(c.found, func(old *difference) bool { return old.key == d.key }) {
 		c.found = append(c.found, d)
 	}
 }
 
 // violated reports whether the running check has found a violation, after which it need not go on.
-func (c *Checker) violated() bool { return slices.ContainsFunc(c.found, (*difference).endsCheck) }
+func (c *Checker) violated() bool {
+	return c.seeksRow && len(c.found) > 0 || slices.ContainsFunc(c.found, (*difference).endsCheck)
+}
 
 const (
 	// shownChanges limits the fields that explain a difference.

@@ -105,7 +105,6 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		c.explainOverlap(s, d)
 	case d.failure == changedSaver:
 		s.Steps[len(s.Steps)-1].Changes = fieldLines(d.fields, "%s before, %s after Persist and Release")
-		s.Notes = append(s.Notes, localAdvice+c.localHow())
 	case d.key.Problem == sequence.ProblemSnapshots:
 		err = c.explainSnapshot(s, d)
 	default:
@@ -115,10 +114,7 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		return nil, err
 	}
 
-	if d.lone != nil { // one advice for all of them replaces that for one field
-		isAdvice := func(note string) bool { return strings.Contains(note, "//lockstep:local") }
-		s.Notes = append(slices.DeleteFunc(s.Notes, isAdvice), c.loneNotes()...)
-	} else if c.isFSM {
+	if c.isFSM && d.lone == nil {
 		s.Notes = append(s.Notes, d.otherFieldsNote()...)
 	}
 	s.Notes = append(s.Notes, c.getterAdvice(d)...)
@@ -204,6 +200,8 @@ func excerpts(a, b string) (string, string) {
 	return display.Truncated(a, shown), display.Truncated(b, shown)
 }
 
+const usualFixes = "docs/own-raft.md lists the usual fixes."
+
 const localAdvice = "If a field may differ between replicas, write //lockstep:local above it"
 
 func (c *Checker) explainTwin(s *story.Story, d *difference) error {
@@ -230,8 +228,11 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 		s.Notes = append(s.Notes, "That is a bug only if your server passes the field on. "+localAdvice+".")
 	case d.warning == variableWarning || d.inVariable:
 		s.Notes = append(s.Notes, c.variableAdvice(d))
+	case c.isFSM && d.warning != 0:
+		s.Notes = append(s.Notes, usualFixes+" "+localAdvice+
+			", or //lockstep:local TYPE.FIELD in a file with //go:build lockstep.")
 	case c.isFSM && (d.reply == nil || len(d.omitted) > 0):
-		s.Notes = append(s.Notes, "docs/own-raft.md lists the usual fixes. "+localAdvice+c.localHow())
+		s.Notes = append(s.Notes, usualFixes)
 	case d.reply == nil:
 		s.Notes = append(s.Notes, localAdvice+".")
 	case len(d.fields) == 0 && !d.run.calls[d.at].query && !c.isFSM:
@@ -246,12 +247,15 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 
 const restoredFormat = "%s in the original, %s after Restore"
 
-const discardAdvice = "Restore must discard all earlier state: Raft calls it on a replica that lags. "
+const discardAdvice = "Restore must discard all earlier state: Raft calls it on a replica that lags."
 
 func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d.fields, restoredFormat)}
 	if d.trial.lag > 0 {
 		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
+	}
+	if d.isKept {
+		restore.Changes = fieldLines(d.fields, "%s after Restore into a new instance, %s in this one")
 	}
 	if d.trial.delay > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("Restore reads the clock. It ran %s after Snapshot, as after a restart.",
@@ -283,7 +287,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 			return err
 		}
 		if len(d.omitted) > 0 && len(local) == 0 {
-			s.Notes = append(s.Notes, saveAdvice+".")
+			s.Notes = append(s.Notes, c.lossAdvice())
 		}
 		if len(local) > 0 {
 			restore.Changes = append(restore.Changes, fieldLines(local, restoredFormat+" (local)")...)
@@ -294,12 +298,12 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 			return err
 		}
 	case d.inVariable:
-		s.Notes = append(s.Notes, discardAdvice+c.variableAdvice(d))
+		s.Notes = append(s.Notes, discardAdvice+" "+c.variableAdvice(d))
 	case d.lost != nil && d.trial.lag > 0:
-		s.Notes = append(s.Notes, discardAdvice+localAdvice+c.localHow())
+		s.Notes = append(s.Notes, discardAdvice)
 	case d.warning != 0 && c.isFSM: // the verdict has the advice for a package variable
 	case d.warning != 0 || d.lost != nil:
-		s.Notes = append(s.Notes, saveAdvice+c.localHow())
+		s.Notes = append(s.Notes, c.lossAdvice())
 	}
 
 	// A long story omits its middle, which may have the snapshot.

@@ -80,12 +80,12 @@ func (c *Checker) explainLaterFields(s *story.Story, d *difference, restore *sto
 	return err
 }
 
-// localHow ends an advice to declare a field as local.
-func (p *Program) localHow() string {
+// lossAdvice returns the note for a field that Restore loses. A raft.FSM gets lines to accept, which hide less.
+func (p *Program) lossAdvice() string {
 	if p.isFSM {
-		return ", or //lockstep:local TYPE.FIELD in a file with //go:build lockstep."
+		return saveFix
 	}
-	return "."
+	return saveAdvice + "."
 }
 
 // getterAdvice returns a note if d is the reply of a method that only the build has made a query.
@@ -93,6 +93,6 @@ func (p *Program) getterAdvice(d *difference) []string {
 	if !p.isFSM || d.reply == nil || d.failure != "" || !slices.Contains(p.app.FSM.Getters, d.run.calls[d.at].export) {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s was taken for a getter of replicated state. If it describes one replica, write "+
-		"//lockstep:local TYPE.%[1]s in a file with //go:build lockstep.", p.goName(d.run.calls[d.at].export))}
+	return []string{fmt.Sprintf("%s was taken for a getter of replicated state. If it describes one replica, accept "+
+		"this finding.", p.goName(d.run.calls[d.at].export))}
 }

@@ -12,8 +12,9 @@
 // twins need no second build or compilation. A twin that differs in package initialization is installed anew. All
 // others are saved states of the original's machine (machine.go).
 //
-// A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go). Its
-// counters become one violation, the last (lone.go). Probes tell them, and package variables, from state (probe.go).
+// A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go). A
+// difference that only memory shows ends no check (lone.go), and becomes a row (rows.go). Probes find out whether
+// snapshots carry it, or a package variable (probe.go).
 //
 // The same hooks let a replay look for a saved failure in further map orders (orders.go).
 //

@@ -40,7 +40,12 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, fresh.Close()) }()
-	fresh.learnLone(c)
+	return fresh.confirm(&small, func(d *difference) { d.others = others })
+}
+
+// confirm reproduces a failure, and describes it after amend has added to its difference.
+func (c *Checker) confirm(small *shrunk, amend func(*difference)) (*runner.Failure, error) {
+	defer c.original.mark()()
 
 	// The saved text is what the user will replay.
 	v := c.target.Describe(&small.Counterexample)
@@ -48,16 +53,16 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 	if err != nil {
 		return nil, err
 	}
-	d, err := fresh.reproduce(saved.Steps, f.Key, &lead{})
+	d, err := c.reproduce(saved.Steps, small.Key, &lead{})
 	if d != nil && err == nil {
-		d.others = others
-		v, err = fresh.describe(d)
+		amend(d)
+		v, err = c.describe(d)
 	}
 	if err != nil {
 		return nil, err
 	}
 
-	v.ShrunkFrom = f.Trace.Size()
+	v.ShrunkFrom = small.from
 	v.ShrinkingCut = !small.complete && v.Steps > 1
 	v.AddNote(small.note)
 	if small.OfGivenEntries {
@@ -100,6 +105,8 @@ func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
 // shrunk is a failure after shrinking.
 type shrunk struct {
 	runner.Counterexample
+	// from is its size before.
+	from     int
 	complete bool
 	// note is that of shrink.PreferJSON.
 	note string
@@ -134,7 +141,7 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	r.Compare, r.SkipsChecks = compare, func() bool { return true }
 
 	best, complete, err := shrink.Minimize(r, &ended, work, func() bool { return ctx.Err() != nil })
-	if err == nil && work == violationWork {
+	if err == nil && work > warningWork {
 		best, small.note, err = shrink.PreferJSON(ctx, r, best, shrink.JSONSources{})
 	}
 	if err != nil {
@@ -143,6 +150,7 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 
 	small.Counterexample = *best
 	small.Trace = best.Trace.Before
+	small.from = f.Trace.Size()
 	small.complete = complete
 	return small, nil
 }

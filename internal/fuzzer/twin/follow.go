@@ -148,9 +148,9 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 	case c.app.Accepted.Accepts(c.inReply(accept.Restore, last)):
 		goOn = true
 	default:
-		c.report(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1, trial: side.trial,
-			reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
-			listing: s == reordered, suspects: side.lone})
+		goOn = !c.violateSnapshot(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1,
+			trial: side.trial, reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
+			listing: s == reordered, suspects: side.lone, earlier: side.paths})
 	}
 	return goOn, c.original.Restore(o.state)
 }
@@ -202,9 +202,8 @@ func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s l
 				}
 
 				o := &t.outcomes[len(t.outcomes)-1]
-				rules := c.excusing(v.rules(), v.check())
-				rules.Skipped = c.knownLone()
-				found, err := c.diff(&last.outcome, o, rules)
+				sides := pair{check: v.check(), a: &last.outcome, b: o, other: t.machine}
+				found, err := c.siftWith(c.diff, sides, c.excusing(v.rules(), v.check()))
 				if found.Differ() {
 					s = different
 				}
@@ -248,7 +247,8 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 		if s != different {
 			reason = c.target.Terms().Render(wording.Reason(reason))
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
-				fields: side.fields, suspects: side.lone, property: name, failure: c.goName(name) + " " + reason})
+				fields: side.fields, suspects: side.lone, earlier: side.paths, property: name,
+				failure: c.goName(name) + " " + reason})
 		}
 		if err := cmp.Or(err, m.Restore(o.state)); err != nil {
 			return err

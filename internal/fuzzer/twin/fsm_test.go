@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
@@ -18,9 +19,21 @@ func entries(commands string) string {
 }
 
 func replayMachine(t *testing.T, c *Checker, calls string, problem sequence.Problem) string {
+	text := ""
+	for _, v := range replayWithRows(t, c, calls, problem) {
+		text += textOf(v)
+	}
+	return text
+}
+
+func replayWithRows(t *testing.T, c *Checker, calls string, problem sequence.Problem) (found []*runner.Failure) {
 	v, err := c.replay(traceOf(t, c, calls).Steps(), problem)
+	if must(t, err); v != nil {
+		found = append(found, v)
+	}
+	rows, err := c.replayRows(found)
 	must(t, err)
-	return textOf(v)
+	return append(found, rows...)
 }
 
 func machineChecker(t *testing.T, bug string) *Checker {
@@ -52,6 +65,9 @@ func TestFSMSnapshotViolations(t *testing.T) {
 			wantAll(t, text, c.want...)
 			if strings.Contains(text, "Lockstep") || strings.Contains(text, "lockstep_") {
 				t.Errorf("the adapter shows in:\n%s", text)
+			}
+			if strings.Contains(text, "write //lockstep:local") {
+				t.Errorf("local is offered in:\n%s", text)
 			}
 		})
 	}
@@ -123,11 +139,8 @@ func TestWritesAfterApply(t *testing.T) {
 func TestSearchSavesSmallStates(t *testing.T) {
 	// JSON replaces the invalid byte in a key. The sequence has none, and a call after Restore cannot show that.
 	c := machineChecker(t, "")
-	findings := searchSnapshots(t, c, entries("+a +b"), entries(`+\ff`))
-	if len(findings) != 1 {
-		t.Fatalf("findings: %v", findings)
-	}
-	wantAll(t, findings[0].Error(), "leaves counts different")
+	searchSnapshots(t, c, entries("+a +b"), entries(`+\ff`))
+	wantAll(t, rowsText(t, c), "leaves counts different")
 }
 
 func TestKnownLossIsNotBlamedOnAnOverlap(t *testing.T) {

@@ -11,67 +11,70 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
-// Most machines count their work, and every field of a raft.FSM is judged. If each counter ended the search, the user
-// would excuse one a run, and would not see a real loss until the last is gone. So a lone number, flag or time that no
-// snapshot carries ends no check. All of them become one violation, after any others. It stays a violation, since a
-// lost flag looks just like a counter.
+// Most machines have caches and statistics, and every field of a raft.FSM is judged. A difference that no snapshot
+// carries is lone. It ends no check, so that its consequence can still show, and becomes a row (rows.go).
+// A directive with shapes only removes that row. The checks do the same work with it as without, so it hides no
+// consequence, and a search takes the same course after the paste.
 
-// loneField is a lone value that has differed.
-type loneField struct {
-	gostate.Lone
-	// causes are phrases such as "depends on the clock".
-	causes  []string
-	example *runner.Counterexample
-	// findings has its name in each check.
-	findings []accept.Finding
-	// suspected is set if it has differed where a reply or a property has too. That violation names it.
-	suspected bool
+// pair is two states that a check expects to be equal. a is one of the original, and b one of other.
+type pair struct {
+	check accept.Check
+	a, b  *outcome
+	other *machine
 }
 
-// takeLone removes the lone values from found, which compares a with b by the given rules, and returns them. a is a
-// state of the original, and b one of other.
-func (c *Checker) takeLone(found *gostate.TwinChanges, a, b *outcome, other *machine,
-	rules gostate.TwinOptions) (lone []gostate.Lone, err error) {
-	if !c.isFSM || c.glancing {
-		return nil, nil
-	}
+func anyField(string) bool { return true }
 
-	due := false
-	for _, f := range found.Fields {
-		if f.Lone != nil && !slices.Contains(c.carried, f.Name) {
-			lone = append(lone, *f.Lone)
-			due = c.isProbeDue(f.Name) || due
-		}
-	}
-	if due {
-		if lone, err = c.withoutCarried(lone, a, b, other); err != nil {
-			return nil, err
-		}
-	}
-
-	switch len(lone) {
-	case 0:
-	case len(found.Fields):
-		*found = gostate.TwinChanges{}
-	default: // the list of changes is short, and they must not fill it
-		rules.Skipped = loneNames(lone)
-		*found, err = c.diff(a, b, rules)
-	}
-	return lone, err
+// sift is like compare, but sets the lone values of a raft.FSM apart. rules.IsLone may restrict those.
+func (c *Checker) sift(p pair, rules gostate.TwinOptions) (gostate.TwinChanges, error) {
+	return c.siftWith(c.compare, p, rules)
 }
 
-// withoutCarried returns those of lone whose difference between a and b does not pass through snapshots.
-func (c *Checker) withoutCarried(lone []gostate.Lone, a, b *outcome, other *machine) ([]gostate.Lone, error) {
-	err := c.probe(a, b, other, func(a, b *outcome) error {
-		found, err := c.diff(a, b, gostate.TwinOptions{})
-		for _, f := range found.Fields {
-			if slices.Contains(loneNames(lone), f.Name) {
-				c.carried = addNames(c.carried, f.Name)
-			}
-		}
+// siftWith is sift with c.compare or c.diff.
+func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions) (gostate.TwinChanges, error), p pair,
+	rules gostate.TwinOptions) (gostate.TwinChanges, error) {
+	if c.isFSM && !c.glancing && rules.IsLone == nil {
+		rules.IsLone = anyField
+	}
+	found, err := compare(p.a, p.b, rules)
+	if err != nil || !c.probesLone(p.check, found.Lone) {
+		return found, err
+	}
+
+	var carried gostate.TwinChanges
+	err = c.probe(p.a, p.b, p.other, func(a, b *outcome) (err error) {
+		carried, err = c.diff(a, b, gostate.TwinOptions{IsLone: anyField})
 		return err
 	})
-	return slices.DeleteFunc(lone, func(l gostate.Lone) bool { return slices.Contains(c.carried, l.Field) }), err
+	isCarried := func(field string) bool {
+		overlaps := func(l gostate.Lone) bool { return isWithin(field, l.Field) || isWithin(l.Field, field) }
+		return slices.ContainsFunc(carried.Lone, overlaps)
+	}
+	shown := slices.DeleteFunc(loneNames(found.Lone), func(field string) bool { return !isCarried(field) })
+	if len(shown) == 0 || err != nil {
+		return found, err
+	}
+
+	c.carried = addNames(c.carried, shown...)
+	mayBeLone := rules.IsLone
+	rules.IsLone = func(field string) bool { return mayBeLone(field) && !isCarried(field) }
+	return c.diff(p.a, p.b, rules)
+}
+
+// probesLone reports whether lone values get a probe. In a replay they all do, as do those that one has shown before.
+func (c *Checker) probesLone(check accept.Check, lone []gostate.Lone) (due bool) {
+	isReplay := !c.searching && c.RecordedLogs == 0
+	for _, l := range lone {
+		always := isReplay || slices.Contains(c.carried, l.Field)
+		due = always || c.isProbeDue(fmt.Sprint(check, l.Shape, l.Field)) || due
+	}
+	return due && !c.seeksRow
+}
+
+// isWithin reports whether a field is outer, or a part of it. Both are as gostate.Change.Field.
+func isWithin(field, outer string) bool {
+	rest, ok := strings.CutPrefix(field, outer)
+	return ok && (outer == "" || rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
 func loneNames(lone []gostate.Lone) (names []string) {
@@ -88,133 +91,53 @@ func loneChanges(lone []gostate.Lone) (changes []gostate.Change) {
 	return changes
 }
 
-// reportLone reports d once for each lone value, with a key of its own, so that shrinking keeps that value.
-func (c *Checker) reportLone(problem sequence.Problem, d difference, lone []gostate.Lone, report func(*difference)) {
+// loneDifferences returns d once for each lone value, with a key of its own, so that shrinking keeps that value.
+func (c *Checker) loneDifferences(problem sequence.Problem, d difference, lone []gostate.Lone) (list []*difference) {
 	for _, l := range lone {
+		switch {
+		case d.shapeless:
+			l.Shape, l.Wider = accept.Changed, accept.AnyShape
+		case problem == sequence.ProblemNondeterminism && l.Shape != accept.Order:
+			l.Shape, l.Wider = accept.Changed, accept.Changed
+		case d.isKept && l.Shape == l.Wider:
+			l.Shape, l.Wider = accept.Kept, accept.Kept
+		case d.isKept:
+			l.Wider = accept.Kept
+		}
+
 		d := d
-		d.key = runner.NewKey(problem, c.Name, "lone "+l.Field)
 		d.lone = &l
-		report(&d)
-	}
-}
-
-// noteLone records the lone value of d, or suspects those that have differed beside a violation.
-func (c *Checker) noteLone(d *difference) {
-	if d.lone == nil {
-		if !c.surveying && c.wanted(d.key) {
-			c.suspect(d.suspects)
+		d.lost = []string{topField(l.Field)}
+		if d.restored != nil {
+			d.later = []gostate.Change{l.Change}
+		} else {
+			d.fields = []gostate.Change{l.Change}
 		}
-		return
-	}
 
-	if c.known[d.key] == nil {
-		c.known[d.key] = new(d.trial)
+		d.key.Problem = problem // the names depend on it
+		d.key = runner.NewKey(problem, c.Name, fmt.Sprint("lone ", d.loneFindings()))
+		list = append(list, &d)
 	}
-	f := c.loneNamed(d.lone.Field)
-	if f == nil {
-		f = &loneField{Lone: *d.lone, example: c.counterexample(d, "")}
-		c.lone = append(c.lone, f)
-	}
-
-	f.findings = accept.Union(f.findings, inField(d.check(), f.Field))
-	switch {
-	case d.key.Problem == sequence.ProblemNondeterminism:
-		f.causes = addNames(f.causes, dependence(d, ""))
-	case d.failure == changedSaver:
-		f.causes = addNames(f.causes, "is changed by a snapshot")
-	default:
-		f.causes = addNames(f.causes, "differs after Restore")
-	}
-}
-
-func (c *Checker) suspect(lone []gostate.Lone) {
-	for _, l := range lone {
-		if f := c.loneNamed(l.Field); f != nil {
-			f.suspected = true
-		}
-	}
-}
-
-func (c *Checker) loneNamed(name string) *loneField {
-	if i := slices.IndexFunc(c.lone, func(f *loneField) bool { return f.Field == name }); i >= 0 {
-		return c.lone[i]
-	}
-	return nil
-}
-
-// knownLone returns the names of the lone values that have differed so far, and that no snapshot carries.
-func (c *Checker) knownLone() (names []string) {
-	for _, f := range c.lone {
-		if !slices.Contains(c.carried, f.Field) {
-			names = append(names, f.Field)
-		}
-	}
-	return names
-}
-
-// unshownLone returns the lone values that no snapshot, reply or property has shown, by name.
-func (c *Checker) unshownLone() []*loneField {
-	list := slices.DeleteFunc(slices.Clone(c.lone), func(f *loneField) bool {
-		return f.suspected || slices.Contains(c.carried, f.Field)
-	})
-	slices.SortFunc(list, func(a, b *loneField) int { return strings.Compare(a.Field, b.Field) })
 	return list
 }
 
-// learnLone adds what another checker of the program knows of lone values.
-func (c *Checker) learnLone(other *Checker) {
-	c.carried = addNames(c.carried, other.carried...)
-	for _, theirs := range other.lone {
-		f := c.loneNamed(theirs.Field)
-		if f == nil {
-			f = &loneField{Lone: theirs.Lone, example: theirs.example}
-			c.lone = append(c.lone, f)
-		}
-		if key := theirs.example.Key; c.known[key] == nil {
-			c.known[key] = other.known[key]
-		}
-		f.causes = addNames(f.causes, theirs.causes...)
-		f.findings = accept.Union(f.findings, theirs.findings...)
-		f.suspected = f.suspected || theirs.suspected
-	}
-}
+// isLater reports whether calls lie between a Restore and the lone value of d.
+func (d *difference) isLater() bool { return d.later != nil || d.trial.overlap > 0 }
 
-// Lone returns the one finding for the lone values that c and other checkers of its program have seen, or nil.
-// Violation describes it with all of them.
-func (c *Checker) Lone(others ...*Checker) *runner.Counterexample {
-	for _, other := range others {
-		c.learnLone(other)
-	}
-	list := c.unshownLone()
-	if len(list) == 0 {
-		return nil
+// loneFindings returns all names of the lone value of d. A directive that covers any of them accepts it.
+func (d *difference) loneFindings() []accept.Finding {
+	l := d.lone
+	in := func(check accept.Check, shapes accept.Shapes) accept.Finding {
+		return accept.Finding{Check: check, Subject: l.Subject, Shapes: shapes}
 	}
 
-	// The verdict's line is about the example. A source of nondeterminism has a place to name.
-	isSource := func(f *loneField) bool { return f.example.Problem == sequence.ProblemNondeterminism }
-	return list[max(0, slices.IndexFunc(list, isSource))].example
-}
-
-// loneNotes lists the lone values, and says what to do. Saving comes first: a directive hides a real loss for good.
-func (c *Checker) loneNotes() []string {
-	notes := []string{"These numbers, flags or times differ between replicas, though no reply or snapshot showed them:"}
-	var named, unnamed []string
-	for _, f := range c.unshownLone() {
-		notes = append(notes, fmt.Sprintf("  %s %s", f.Field, strings.Join(f.causes, ", and ")))
-		if f.LocalName != "" {
-			named = addNames(named, f.LocalName)
-		} else {
-			unnamed = append(unnamed, f.Field)
+	// A field that differs without any cause does so in all checks.
+	names := []accept.Finding{in(d.check(), l.Shape|l.Wider), inField(d.check(), l.Field),
+		in(accept.Repetition, accept.Changed), in(accept.LateWrite, accept.Changed)}
+	for _, check := range d.trial.laterChecks() {
+		if d.isLater() && check != d.check() {
+			names = append(names, in(check, l.Shape|accept.Changed|l.Wider), inField(check, l.Field))
 		}
 	}
-
-	notes = append(notes, "If they are state, compute them from the log, save them in Snapshot, and restore them.")
-	if len(named) > 0 {
-		notes = append(notes, "If they are only statistics, paste this into a file with //go:build lockstep:",
-			"  //lockstep:local "+strings.Join(named, " "))
-	}
-	if len(unnamed) > 0 {
-		notes = append(notes, "For a mere statistic, write //lockstep:local above "+strings.Join(unnamed, ", ")+".")
-	}
-	return notes
+	return names
 }

@@ -1,11 +1,13 @@
 package twin
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 func confirmedText(t *testing.T, c *Checker, f *runner.Counterexample) string {
@@ -21,7 +23,21 @@ func confirmedText(t *testing.T, c *Checker, f *runner.Counterexample) string {
 	return textOf(v)
 }
 
-func TestLoneValuesAreOneFinding(t *testing.T) {
+// rowsText returns the names, the findings and the stories of the rows of a search.
+func rowsText(t *testing.T, c *Checker) (text string) {
+	t.Helper()
+	rows, err := c.Rows(t.Context(), nil, c.engine)
+	must(t, err)
+	for _, r := range rows {
+		if !r.Confirmed {
+			t.Fatalf("not confirmed: %s", r.Sentence())
+		}
+		text += fmt.Sprintln(r.Name, r.Findings, textOf(r.Failure))
+	}
+	return text
+}
+
+func TestLoneValuesAreRows(t *testing.T) {
 	skipRuleIfShort(t)
 	c := machineChecker(t, "counts")
 	findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b")))
@@ -34,10 +50,11 @@ func TestLoneValuesAreOneFinding(t *testing.T) {
 		t.Fatalf("lone values have ended a check, after %d overlaps: %v", other.Counts.overlaps, findings)
 	}
 
-	wantAll(t, confirmedText(t, c, c.Lone(other)), "app.Apply depends on the clock (machine.go:",
-		"stats.last depends on the clock", "stats.snapshots is changed by a snapshot",
-		"stats.restores differs after Restore", "save them in Snapshot",
-		"//lockstep:local machine.flags stats.applies stats.last stats.restores stats.snapshots\n")
+	c.LearnRows(other)
+	wantAll(t, rowsText(t, c),
+		"app-field [clock: changed stats.last Restore: lost,kept stats.last] app.Apply depends on the clock (machine.go:",
+		"[Restore: gained stats.restores]", "Snapshot: gained stats.snapshots",
+		"leaves flags.Busy, stats.applies, stats.restores")
 }
 
 func TestLoneValueThatASnapshotShowsIsAViolationOfItsOwn(t *testing.T) {
@@ -49,46 +66,81 @@ func TestLoneValueThatASnapshotShowsIsAViolationOfItsOwn(t *testing.T) {
 		t.Fatalf("findings: %v", findings)
 	}
 	wantAll(t, confirmedText(t, c, findings[0].Counterexample), "serial: ")
-	wantAll(t, confirmedText(t, c, c.Lone()), "local stats.applies stats.last stats.restores stats.snapshots\n")
 }
 
-func TestLoneValueThatAReplyShowsIsNotOfferedAsAStatistic(t *testing.T) {
-	c := machineChecker(t, "counts")
-	wantReplay(t, c, sequence.ProblemSnapshots, entries("+a A"), "stats.applies: 1 in the original, 0 after Restore")
-	for _, f := range c.unshownLone() {
-		if f.Field == "stats.applies" {
-			t.Error("it is among the lone values")
-		}
+func TestOneOfSeveralSuspectsKeepsItsRow(t *testing.T) {
+	found := replayWithRows(t, machineChecker(t, "counts"), entries("+a A"), sequence.ProblemSnapshots)
+	wantAll(t, textOf(found[0]), "stats.applies: 1 in the original, 0 after Restore")
+	if got := fmt.Sprint(found[0].Findings); got != "[Restore: replies]" {
+		t.Errorf("the violation has the findings %s", got)
+	}
+	if f := found[1].Field; f.Name != "stats.applies" || !f.Suspected || f.After != "0" {
+		t.Errorf("the first row is %+v", f)
 	}
 }
 
-func TestViolationNamesTheFieldsOfOtherChecks(t *testing.T) {
+func TestWhatALineCovers(t *testing.T) {
+	skipRuleIfShort(t)
+	for _, c := range []struct{ name, bug, lines, calls, want string }{
+		{name: "no snapshot", lines: "clock: changed machine.serial", calls: entries("N"), want: "[clock: serial]"},
+		{name: "no getter", bug: "empty", lines: "Restore: lost machine.counts", calls: entries("+a") + `; count ("a")`,
+			want: "[Restore: Count]"},
+		{name: "no merge", bug: "merges", lines: "Restore: kept machine.counts", calls: entries("+a -a"),
+			want: "[Restore: counts]"},
+		{name: "no stale cache", lines: "Restore: lost machine.cache; Restore: notes", calls: entries("Ca"),
+			want: "[Restore: kept machine.cache]"},
+		{name: "all checks", lines: "Restore: notes; late write: changed machine.cache", calls: entries("Ca"), want: "[]"},
+		{name: "an outer type", bug: "counts", lines: "clock: machine.stats", calls: entries("+a"), want: "[]"},
+		{name: "no whole type", lines: "clock: machine", calls: entries("N"), want: "[clock: serial]"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var lines []accept.Finding
+			for line := range strings.SplitSeq(c.lines, "; ") {
+				d, err := accept.Parse(line + " // harmless")
+				must(t, err)
+				lines = append(lines, d.Finding)
+			}
+			problem := sequence.ProblemSnapshots
+			if lines[0].Check == accept.Clock {
+				problem = sequence.ProblemNondeterminism
+			}
+
+			found := replayedFindings(t, acceptingChecker(t, c.bug, lines), c.calls, problem)
+			if got := fmt.Sprint(found); got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestViolationComesWithTheRowsOfOtherChecks(t *testing.T) {
 	c := machineChecker(t, "")
-	findings, err := c.Nondeterminism(traceOf(t, c, entries("Ca")))
+	findings, err := c.Nondeterminism(traceOf(t, c, entries("Ca N")))
 	must(t, err)
 	if len(findings) != 1 {
 		t.Fatalf("findings: %v", findings)
 	}
-	wantAll(t, confirmedText(t, c, findings[0].Counterexample), "cache", "differ between replicas too: notes.")
+	wantAll(t, confirmedText(t, c, findings[0].Counterexample), "serial")
+	wantAll(t, rowsText(t, c), "clock: changed machine.cache", "Restore: lost,kept machine.notes")
 }
 
-func TestReplayReportsLoneValuesOnceAndLast(t *testing.T) {
-	c := machineChecker(t, "counts")
+func TestReplayReportsRowsLast(t *testing.T) {
+	c := machineChecker(t, "")
 	saved := func(commands string) *sequence.Sequence {
 		return &sequence.Sequence{Name: commands, Steps: traceOf(t, c, entries(commands)).Steps()}
 	}
 	result := &runner.Result{Replays: make([]runner.Replay, 2)}
-	_, err := c.replayAll(t.Context(), c.engine, []*sequence.Sequence{saved("+a N"), saved("+a")}, result)
+	_, err := c.replayAll(t.Context(), c.engine, []*sequence.Sequence{saved("B N"), saved("B")}, result)
 	must(t, err)
 
 	var got []string
 	for _, v := range result.Violations {
 		got = append(got, v.File)
-		if strings.Contains(textOf(v), "only statistics") {
+		if v.Field != nil {
 			got = append(got, "(lone)")
 		}
 	}
-	if text := strings.Join(got, ", "); text != "+a N, +a N, (lone), +a, (lone)" {
+	if text := strings.Join(got, ", "); text != "B N, B N, (lone), B, (lone)" {
 		t.Errorf("the violations are %s", text)
 	}
 }

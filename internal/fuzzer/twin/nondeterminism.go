@@ -230,7 +230,7 @@ func (j *judge) judge() error {
 func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	t := j.twin
 	last := len(t.outcomes) - 1
-	found, lone, err := j.compareData(t.first+last, &t.run.calls[t.first+last].outcome, &t.outcomes[last])
+	found, err := j.compareData(t.first+last, &t.run.calls[t.first+last].outcome, &t.outcomes[last])
 	if err != nil {
 		return false, err
 	}
@@ -249,8 +249,8 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	case reply.likeness != equal:
 		d.omitted = reply.omitted
 		d.reply = &t.outcomes[last].result
-		d.suspects = lone
-		d.fields = append(d.fields, loneChanges(lone)...)
+		d.suspects, d.earlier = found.Lone, d.paths
+		d.fields = append(d.fields, loneChanges(found.Lone)...)
 	case found.LayoutOnly:
 		j.warn(d, layoutWarning)
 		return false, nil
@@ -262,7 +262,7 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 
 // compareFields reports a difference between the states after the call with the index at.
 func (j *judge) compareFields(at int, original, other *outcome) (violated bool, err error) {
-	found, _, err := j.compareData(at, original, other)
+	found, err := j.compareData(at, original, other)
 	switch {
 	case err != nil || len(found.List) == 0:
 		return false, err
@@ -273,19 +273,16 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 	return j.violate(j.difference(at, found)), nil
 }
 
-// compareData compares the states after the call with the index at. It reports the lone values, and returns them apart.
-func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, []gostate.Lone, error) {
+// compareData compares the states after the call with the index at. It reports the lone values.
+func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, error) {
 	rules := j.excusing(j.twin.rules(), j.twin.check())
-	found, err := j.compare(original, other, rules)
-	if err != nil {
-		return found, nil, err
-	}
-	lone, err := j.takeLone(&found, original, other, j.twin.machine, rules)
+	found, err := j.sift(pair{check: j.twin.check(), a: original, b: other, other: j.twin.machine}, rules)
 
 	d := j.difference(at, gostate.TwinChanges{})
-	d.fields = loneChanges(lone)
-	j.reportLone(sequence.ProblemNondeterminism, *d, lone, j.report)
-	return found, lone, err
+	for _, d := range j.loneDifferences(sequence.ProblemNondeterminism, *d, found.Lone) {
+		j.report(d)
+	}
+	return found, err
 }
 
 func (j *judge) difference(at int, found gostate.TwinChanges) *difference {

@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,8 +104,12 @@ func (o *orderTrial) checkSnapshots(ctx context.Context, p *Program, s *sequence
 	c.Ended = func() bool { return ctx.Err() != nil }
 
 	v, err := c.replay(s.Steps, sequence.ProblemSnapshots)
-	if v == nil && err == nil {
-		v, err = c.replayLone(s.Steps)
+	if v != nil {
+		c.rowsBeside([]*runner.Failure{v}) // it completes the findings
+	} else if err == nil {
+		var rows []*runner.Failure
+		rows, err = c.replayRows(nil)
+		v = cmp.Or(rows...)
 	}
 	if err := errors.Join(err, ctx.Err(), c.Close()); v != nil || err != nil {
 		return v, false, err

@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -35,11 +36,11 @@ func (c *Checker) tryOverlap(r *run, save, overlap int) error {
 	if saved == nil {
 		return err
 	}
-	prompt, err := c.restore(saved, plain)
+	known := c.violations
+	prompt, err := c.restore(saved, plain, nil)
 	if prompt == nil {
 		return err
 	}
-	known := c.violations
 	rest := r.traceUntil(save).Since(r.traceUntil(plain.save).Len())
 	if err := c.goOn(saved, []*restored{prompt}, slices.Values(rest)); err != nil || c.violations > known {
 		return err
@@ -48,7 +49,7 @@ func (c *Checker) tryOverlap(r *run, save, overlap int) error {
 	if saved, err = c.save(r, t); saved == nil {
 		return err
 	}
-	late, err := c.restore(saved, t)
+	late, err := c.restore(saved, t, nil)
 	if late == nil {
 		return err
 	}
@@ -115,13 +116,19 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
 		return c.reportIfStable(d)
 	}
 
-	// The trial without the overlap has found the lone values.
 	c.Counts.overlaps++
-	rules := late.rules()
-	rules.Skipped = c.knownLone()
-	found, err := c.compare(&saved.calls[late.save].outcome, &o, c.excusing(rules, late.laterChecks()...))
+	sides := pair{check: accept.Persist, a: &saved.calls[late.save].outcome, b: &o, other: c.original}
+	found, err := c.sift(sides, c.excusing(late.rules(), late.laterChecks()...))
+	for _, d := range c.laterLone(*d, prompt, found.Lone) {
+		err = cmp.Or(err, c.reportIfStable(d))
+	}
+
+	// Two restored sides differ only through their snapshots, but Restore may keep statistics about those.
 	if !found.Differ() && err == nil {
-		found, err = c.diff(&prompt.outcome, &late.outcome, c.excusing(rules, accept.Persist))
+		rules := c.excusing(late.rules(), accept.Persist)
+		rules.IsLone = prompt.hasLoneAround
+		sides.a, sides.b = &prompt.outcome, &late.outcome
+		found, err = c.siftWith(c.diff, sides, rules)
 		d.key = c.snapshotKey("live")
 		d.isLive = true
 	}
@@ -135,6 +142,8 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
 	if d.isLive && c.PersistLocks {
 		d.warning = liveWarning
 		c.Counts.live = true
+	} else if !c.chooseKey(d) {
+		return nil
 	}
 	return c.reportIfStable(d)
 }

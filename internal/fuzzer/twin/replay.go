@@ -59,61 +59,40 @@ func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequen
 	c.Ended = func() bool { return ctx.Err() != nil }
 
 	for i, s := range sequences {
-		add := func(v *runner.Failure, err error) error {
-			if err = errors.Join(err, ctx.Err()); err != nil {
-				return fmt.Errorf("replay %s: %w", s.Name, err)
-			}
-			if v != nil {
-				v.File = s.Name
-				result.Violations = append(result.Violations, v)
-				result.Replays[i].Failed = true
-			}
-			return nil
-		}
-
+		var found []*runner.Failure
 		for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
 			asked := s.FailOn.Has(problem) || p.target.FailsOn(p.Name, problem)
 			if !asked || problem == sequence.ProblemSnapshots && !p.CanRestore() {
 				continue
 			}
-			if err := add(c.replay(s.Steps, problem)); err != nil {
-				return nil, err
+			v, err := c.replay(s.Steps, problem)
+			if err != nil {
+				return nil, fmt.Errorf("replay %s: %w", s.Name, err)
+			}
+			if v != nil {
+				found = append(found, v)
 			}
 		}
-		if err := add(c.replayLone(s.Steps)); err != nil {
-			return nil, err
+
+		rows, err := c.replayRows(found)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("replay %s: %w", s.Name, err)
+		}
+		for _, v := range append(found, rows...) {
+			v.File = s.Name
+			result.Violations = append(result.Violations, v)
+			result.Replays[i].Failed = true
 		}
 	}
 	return &c.Counts, nil
 }
 
-// replay returns the first violation that a saved sequence shows, or nil. It leaves lone values to replayLone.
+// replay returns the first violation that a saved sequence shows, or nil. It leaves lone values to replayRows.
 func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runner.Failure, error) {
 	defer c.original.mark()()
 	d, err := c.firstViolation(steps, problem)
 	if d == nil {
 		return nil, err
-	}
-	return c.describe(d)
-}
-
-// replayLone returns the violation for the lone values that the replays of a sequence have seen, or nil. It then
-// forgets them, so that the next sequence is judged by itself.
-func (c *Checker) replayLone(steps []sequence.Step) (*runner.Failure, error) {
-	defer func() {
-		c.lone = nil
-		c.carried = nil
-		clear(c.probes)
-	}()
-	f := c.Lone()
-	if f == nil {
-		return nil, nil
-	}
-
-	defer c.original.mark()()
-	d, err := c.reproduce(steps, f.Key, &lead{})
-	if d == nil {
-		return c.target.Describe(f), err
 	}
 	return c.describe(d)
 }

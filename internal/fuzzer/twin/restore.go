@@ -49,11 +49,20 @@ type restored struct {
 	variables []gostate.Change
 	// lone has the lone values. They end fields, and are not in lost.
 	lone []gostate.Lone
+	// excused is set if a directive without shapes has left out a difference.
+	excused bool
+	// fresh is the new instance with the same snapshot, if this one lags and that one has passed.
+	fresh *restored
 	// private has the fields that are private parts of objects which clients may receive.
 	private []gostate.Member
 }
 
 func (r *restored) differs() bool { return len(r.lost)+len(r.lone) > 0 }
+
+// hasLoneAround reports whether a field lies within one of the lone values.
+func (r *restored) hasLoneAround(field string) bool {
+	return slices.ContainsFunc(r.lone, func(l gostate.Lone) bool { return isWithin(field, l.Field) })
+}
 
 func (r *restored) withoutLone() []gostate.Change {
 	return r.fields[:len(r.fields)-len(loneChanges(r.lone))]
@@ -180,7 +189,8 @@ func isTooLarge(r *fsm.Result) bool {
 }
 
 // restore gives the snapshot at the end of saved to the state after t.lag calls. It returns nil if that has failed.
-func (c *Checker) restore(saved *run, t trial) (*restored, error) {
+// fresh is as in restored.
+func (c *Checker) restore(saved *run, t trial, fresh *restored) (*restored, error) {
 	m, snapshot := c.original, &saved.calls[t.save]
 	if err := m.Restore(saved.before(t.lag).state); err != nil {
 		return nil, err
@@ -212,7 +222,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 
 	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
 	c.noteZone(&o)
-	side := &restored{trial: t, outcome: o}
+	side := &restored{trial: t, outcome: o, fresh: fresh}
 	if t.overlap > 0 {
 		return side, nil
 	}
@@ -239,7 +249,8 @@ func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
 	if err := c.noteRetention(saved.before(t.save), side); err != nil {
 		return nil, err
 	}
-	if len(side.lost) > 0 {
+	isViolation := c.isFSM && len(side.paths) > 0
+	if len(side.lost) > 0 && !isViolation {
 		c.report(&difference{key: c.snapshotKey("field " + topField(side.fields[0].Field)), run: saved, at: t.save,
 			trial: t, fields: side.fields, warning: fieldWarning})
 	}
@@ -250,13 +261,12 @@ func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
 // compareRestored finds the fields and package variables in which side differs from the one that has saved.
 func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 	rules := c.excusing(side.rules(), accept.Restore)
-	found, err := c.compare(saver, &side.outcome, rules)
+	found, err := c.sift(pair{check: accept.Restore, a: saver, b: &side.outcome, other: c.original}, rules)
 	if err != nil {
 		return err
 	}
-	if side.lone, err = c.takeLone(&found, saver, &side.outcome, c.original, rules); err != nil {
-		return err
-	}
+	side.lone = found.Lone
+	side.excused = found.Excused
 
 	variables, err := c.compareVariables(saver, &side.outcome, rules)
 	if found.LayoutOnly && len(variables) > 0 {

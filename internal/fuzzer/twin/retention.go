@@ -120,9 +120,10 @@ func (p *Program) hasProperty() bool {
 	return len(p.app.Properties.Invariants)+len(p.app.Properties.AtRest) > 0
 }
 
+const saveFix = "Save each such field in Snapshot, and set it in Restore."
+
 // saveAdvice names the fix first: a field that is wrongly marked as local is lost in silence.
-const saveAdvice = "Save each such field in Snapshot, and set it in Restore. Only if replicas may differ in it, as in " +
-	"a cache, write //lockstep:local above it"
+const saveAdvice = saveFix + " Only if replicas may differ in it, as in a cache, write //lockstep:local above it"
 
 // whyNotRetained returns the reason why the restores of a search do not count as a pass, or "" if they do.
 func (v programVerdict) whyNotRetained() string {

@@ -79,19 +79,25 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 	}
 
 	var sides []*restored
+	var fresh *restored
 	continuations := 0
 	for i := 0; i <= min(lags, n); i++ {
 		t := base
 		if i > 0 {
 			t.lag = 1 + s.random.IntN(n)
 		}
-		side, err := s.restore(saved, t)
+		side, err := s.restore(saved, t, fresh)
 		if side == nil {
 			return err
 		}
+		if t.lag == 0 {
+			fresh = side
+		}
 
 		// Of the sides whose fields are alike, one goes on. It may be a lagging one, with what cannot be compared.
-		alike := slices.IndexFunc(sides, func(old *restored) bool { return slices.Equal(old.fields, side.fields) })
+		alike := slices.IndexFunc(sides, func(old *restored) bool {
+			return slices.Equal(old.fields, side.fields) && slices.Equal(old.lone, side.lone)
+		})
 		if alike < 0 {
 			sides = append(sides, side)
 			continuations = max(continuations, s.continuationsFor(side))
@@ -141,7 +147,11 @@ func (c *Checker) continuationsFor(side *restored) (n int) {
 	if !side.differs() {
 		return 0
 	}
-	for _, change := range side.fields {
+	changes := slices.Clone(side.withoutLone())
+	for _, l := range side.lone { // side.fields has only the first
+		changes = append(changes, l.Change)
+	}
+	for _, change := range changes {
 		c.differed[change.Field]++
 		n = max(n, 1+mostContinuations/c.differed[change.Field])
 	}
@@ -241,10 +251,14 @@ func (c *Checker) try(r *run, t trial, lags []int) error {
 		lags = []int{0}
 	}
 	var sides []*restored
+	var fresh *restored
 	for _, t.lag = range lags {
-		side, err := c.restore(saved, t)
+		side, err := c.restore(saved, t, fresh)
 		if err != nil {
 			return err
+		}
+		if t.lag == 0 {
+			fresh = side
 		}
 		if side != nil && (t.lag == 0 || side.differs() || len(lags) <= maxExhaustive) {
 			sides = append(sides, side)

@@ -24,8 +24,7 @@ func (c *Checker) survey(ctx context.Context, f *runner.Counterexample) (fields 
 
 	ended, limit := c.Ended, c.Work()+surveyWork
 	c.Ended = func() bool { return ctx.Err() != nil || c.Work() > limit }
-	c.surveying = true
-	defer func() { c.Ended, c.surveying, c.surveyed = ended, false, nil }()
+	defer func() { c.Ended, c.surveyed = ended, nil }()
 
 	for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
 		if problem != f.Problem && !c.target.FailsOn(c.Name, problem) {
@@ -60,6 +59,9 @@ func (c *Checker) surveyProblem(r *run, problem sequence.Problem) error {
 		for _, d := range found {
 			if d.endsCheck() {
 				c.surveyed = addNames(c.surveyed, d.lost...)
+
+				// The other checks must still see the lone values, for their rows.
+				d.fields = d.fields[:len(d.fields)-len(loneChanges(d.suspects))]
 				c.surveyed = addNames(c.surveyed, d.shownFields()...)
 			}
 		}
@@ -79,7 +81,10 @@ func (d *difference) shownFields() (names []string) {
 // It returns nil for none.
 func (d *difference) otherFieldsNote() []string {
 	shown := slices.Concat(d.shownFields(), shortened(d.lost))
-	others := addNames(nil, slices.Concat(d.others, d.lost, loneNames(d.suspects))...)
+	others := addNames(nil, slices.Concat(d.others, d.lost)...)
+	for _, l := range d.suspects {
+		others = addNames(others, topField(l.Field))
+	}
 	others = slices.DeleteFunc(others, func(name string) bool { return slices.Contains(shown, name) })
 	if len(others) == 0 {
 		return nil

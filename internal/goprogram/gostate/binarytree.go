@@ -13,6 +13,8 @@ type treeNode struct {
 	left, right, parent uint64
 	hasParent           bool
 	element             *goType
+	// declared is the type of the whole node.
+	declared *goType
 	// excused has the numbers that element omits: local ones, and a library's bookkeeping.
 	excused []structField
 }
@@ -49,6 +51,7 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 		return n, false
 	}
 
+	n.declared = t
 	n.element = &goType{kind: reflect.Struct, size: t.size, name: t.name, pointers: true, fields: rest}
 	return n, true
 }

@@ -109,7 +109,7 @@ func (c *comparison) report(before, after *view) {
 		return
 	}
 
-	if c.isSkipped() || c.isExcused() {
+	if c.isSkipped() || c.isExcused() || c.takeLone(before, after) {
 		return
 	}
 	if c.twins != nil {
@@ -130,7 +130,11 @@ func (c *comparison) report(before, after *view) {
 		return
 	}
 	*listed++
+	c.changes.List = append(c.changes.List, c.change(before, after))
+}
 
+// change returns the change at the current path. One of the views may be nil.
+func (c *comparison) change(before, after *view) Change {
 	// A constant may have another value in the other version.
 	if before != nil && after != nil && before.familiar == after.familiar {
 		before.familiar, after.familiar = "", ""
@@ -144,7 +148,7 @@ func (c *comparison) report(before, after *view) {
 	if after != nil {
 		change.After = c.b.inlineView(*after, limits)
 	}
-	c.changes.List = append(c.changes.List, change)
+	return change
 }
 
 // limitsFor returns the limits of the values in a change. Long strings of twins begin shortly before they differ.

@@ -31,6 +31,9 @@ type comparison struct {
 	// compared has the pairs of shared objects that were entered. A change in one is reported at the first path only.
 	compared map[visit]bool
 	hooks    uint32 // the number of values with hooks that were entered
+	// visits has the keys of compared in order, and loneChanges counts those that were lone. Both are for compareOrders.
+	visits      []visit
+	loneChanges uint64
 	// captures has the pointers in closures, each with the field of the first.
 	captures map[capture]string
 
@@ -50,6 +53,7 @@ type scope struct {
 	accepted          bool       // as in pairing
 	container         *container // for twins, or nil
 	exposure          exposure   // in a reply
+	inDatabase        bool
 	// differs, unless it is nil, is set in the place of reporting a change.
 	differs *bool
 }
@@ -228,6 +232,7 @@ func (c *comparison) compare(before, after view) {
 	}
 
 	depth, outer := len(c.path), c.scope
+	c.scope.inDatabase = outer.inDatabase || before.isDatabase
 	if before.encodes && c.scope.exposure == byFields {
 		c.scope.exposure = byMethod
 	}
@@ -277,6 +282,9 @@ func (c *comparison) compareContents(before, after view) {
 			return
 		}
 		c.compared[v] = true
+		if c.seeksLone() {
+			c.visits = append(c.visits, v)
+		}
 	}
 
 	found := c.found
@@ -286,7 +294,11 @@ func (c *comparison) compareContents(before, after view) {
 			c.compareRecords(before, after)
 		}
 	case listForm:
-		if !c.equalFlatLists(before, after) {
+		switch {
+		case c.equalFlatLists(before, after):
+		case c.seeksLone():
+			c.compareOrders(before, after)
+		default:
 			c.compareLists(before, after)
 		}
 	case tableForm:

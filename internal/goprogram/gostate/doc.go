@@ -11,7 +11,7 @@
 // (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go).
 // CompareTwins tells the elements of containers from their layout (twins.go, layout.go), and lists each such guess
 // (guess.go). CompareReplies applies the same rules to the results of a call (reply.go). Twins have their own rules
-// for time zones (zone.go), and mark the numbers, flags and times that lie in no collection (lone.go).
+// for time zones (zone.go), and can name a difference by its declaration and shape (lone.go).
 //
 // # Paths
 //

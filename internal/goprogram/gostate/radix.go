@@ -62,6 +62,7 @@ func (s *State) memDB(db value) view {
 	}
 
 	w := s.radixTree(value{s.indexType(root), root})
+	w.isDatabase = true
 	w.unshown = []namedValue{{"schema", s.mustField(db, "schema", reflect.Pointer)},
 		{"primary", s.mustField(db, "primary", reflect.Bool)}}
 	return w

@@ -33,6 +33,10 @@ type TwinOptions struct {
 	// Excuses, unless it is nil, reports whether to leave out a change in a field or a package variable, as
 	// Change.Field names it. It is asked only about those that differ.
 	Excuses func(field string) bool
+	// ExcusesIn is like Excuses for each named struct around a change, with the part of the field that lies in it.
+	ExcusesIn func(typeName, field string) bool
+	// IsLone, unless it is nil, reports whether the changes in a field go to TwinChanges.Lone, and nowhere else.
+	IsLone func(field string) bool
 }
 
 // TwinChanges are the differences between twins.
@@ -44,6 +48,10 @@ type TwinChanges struct {
 	LayoutToo bool
 	// Fields has the fields whose elements differ, also those beyond the end of the list.
 	Fields []ChangedField
+	// Lone has the first change of each shape in each field that TwinOptions.IsLone selects. Differ ignores them.
+	Lone []Lone
+	// Excused is set if TwinOptions.Excuses or ExcusesIn has left out a change.
+	Excused bool
 	// Private has the private fields (reply.go) on the paths to those elements.
 	Private []Member
 	// Public is set if one of them is an error, or if an encoder may show it (exposure.go).
@@ -65,8 +73,6 @@ type ChangedField struct {
 	Name string
 	// Replaced is set if an element of a list differs from that at its place in the twin, as after a change of order.
 	Replaced bool
-	// Lone is nil unless the field is one.
-	Lone *Lone
 }
 
 // maxChangedFields bounds TwinChanges.Fields and Guesses. Only a recursive type has that many paths.
@@ -113,13 +119,14 @@ func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
 	err := pass()
 	found.Steps += all.Steps
 	found.Guesses = slices.DeleteFunc(found.Guesses, func(g Guess) bool {
-		return slices.ContainsFunc(found.Fields, g.covers)
+		coversLone := func(l Lone) bool { return g.covers(ChangedField{Name: l.Field}) }
+		return slices.ContainsFunc(found.Fields, g.covers) || slices.ContainsFunc(found.Lone, coversLone)
 	})
 
 	count := func(c *Changes) uint64 { return uint64(len(c.List)) + c.More }
 	if found.Differ() {
 		found.LayoutToo = count(&all) > count(&found.Changes)
-	} else {
+	} else if len(found.Lone) == 0 {
 		found.LayoutOnly = true
 		found.List, found.More = all.List, all.More
 	}
@@ -144,8 +151,7 @@ func (c *comparison) noteTwinChange(before, after *view) {
 	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
 		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
 	} else if len(found.Fields) < maxChangedFields {
-		field := ChangedField{Name: name, Replaced: replaced, Lone: c.lone(name, before, after)}
-		found.Fields = append(found.Fields, field)
+		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced})
 	}
 }
 
@@ -158,9 +164,19 @@ func (c *comparison) isSkipped() bool {
 	return slices.Contains(c.twins.Skipped, field)
 }
 
-// isExcused reports whether TwinOptions.Excuses leaves out a change at the current path.
+// isExcused reports whether TwinOptions.Excuses or ExcusesIn leaves out a change at the current path.
 func (c *comparison) isExcused() bool {
-	return c.twins != nil && c.twins.Excuses != nil && c.twins.Excuses(c.fieldText())
+	if c.twins == nil {
+		return false
+	}
+
+	// Both are asked, since each marks its directives as used.
+	byPath := c.twins.Excuses != nil && c.twins.Excuses(c.fieldText())
+	byType := c.twins.ExcusesIn != nil && c.isExcusedByType()
+	if byPath || byType {
+		c.twins.found.Excused = true
+	}
+	return byPath || byType
 }
 
 // sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.
@@ -266,7 +282,7 @@ func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, 
 	err = catchFailure(func() { before, after = a.variables(), b.variables() })
 
 	excuses := t.Excuses
-	t.Excuses = nil
+	t.Excuses, t.ExcusesIn = nil, nil
 
 	rootA, rootB := a.root, b.root
 	defer func() { a.root, b.root = rootA, rootB }()

@@ -129,27 +129,38 @@ func TestCompareTwins(t *testing.T) {
 func TestLoneValues(t *testing.T) {
 	k := startKinds(t)
 	for pair, want := range map[string]string{
-		"stamp":            "local entry.Stamp",
-		"zone and instant": "local desk.Pair",
-		"unnamed":          "local desk.Pair",
-		"unnamed text":     "local ",
-		"slice":            "no lone value",
-		"linked":           "no lone value",
-		"text":             "no lone value",
+		"stamp":        "changed entry.Stamp",
+		"unnamed":      "changed desk.Pair.Stamp",
+		"priority":     "changed ranked.rank",
+		"library":      "lost desk.Pair/strings.Reader.s",
+		"slice":        "changed,order desk.Pair",
+		"entries":      "changed,order desk.Pair",
+		"group":        "lost,empty desk.Pair",
+		"groups":       "gained,empty desk.Pair",
+		"zero struct":  "lost,empty desk.Pair",
+		"member":       "lost desk.Pair",
+		"count":        "lost desk.Pair",
+		"null":         "gained desk.Pair",
+		"shapes":       "lost desk.Pair; gained desk.Pair; changed desk.Pair",
+		"text":         "changed desk.Pair",
+		"linked":       "changed chainLink.n",
+		"unnamed text": "changed desk.Pair.n",
+		"heap":         "",
 	} {
 		var sides [2]*gostate.State
 		for i := range sides {
 			k.call("arrange", "%q, %d", pair, i)
 			sides[i] = k.state()
 		}
-		found, err := gostate.CompareTwins(sides[0], sides[1], gostate.TwinOptions{}, gostate.Options{})
+		options := gostate.TwinOptions{IsLone: func(string) bool { return true }}
+		found, err := gostate.CompareTwins(sides[0], sides[1], options, gostate.Options{Values: 1})
 		k.check(err)
 
-		got := "no lone value"
-		if lone := found.Fields[0].Lone; lone != nil {
-			got = "local " + lone.LocalName
+		var names []string
+		for _, l := range found.Lone {
+			names = append(names, fmt.Sprintf("%s %s", l.Shape|l.Wider, l.Subject))
 		}
-		if got != want {
+		if got := strings.Join(names, "; "); got != want || found.Differ() {
 			t.Errorf("%s: got %q, want %q", pair, got, want)
 		}
 	}

@@ -65,6 +65,8 @@ type view struct {
 	flat *goType
 	// linked is set for a list whose elements lie in objects of their own, to which a program may keep pointers.
 	linked bool
+	// isDatabase is set for a table of indexes with rows.
+	isDatabase bool
 }
 
 type identity struct{ at, typeAt uint32 }

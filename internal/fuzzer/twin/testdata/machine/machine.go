@@ -175,6 +175,8 @@ func (m *machine) Apply(entry *raft.Log) any {
 	case 'C':
 		m.cache = map[string]int64{key: time.Now().Unix()}
 		m.notes = append(m.notes, key)
+	case 'L':
+		m.flags.Busy.Store(len(m.notes) > 0)
 	case 'T':
 		return struct {
 			Key string
@@ -269,6 +271,9 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	m.serial = saved.Serial
 	if m.bug == "counts" {
 		m.stats.restores++
+	}
+	if m.bug == "resets" {
+		m.cache, m.notes = nil, nil
 	}
 	if m.bug == "metrics" {
 		puts += len(m.counts)

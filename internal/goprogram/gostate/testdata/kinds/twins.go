@@ -7,6 +7,7 @@ import (
 	"log"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"time"
 )
 
@@ -181,6 +182,16 @@ func pairs() map[string][2]any {
 		"heap item":   {&listHeap{list: &arrayList{[]int{1, 2}}}, &listHeap{list: &arrayList{[]int{3, 1}}}},
 		"slices":      {[][]int{{1, 4}, {2, 3}}, [][]int{{2, 3}, {4, 1}}},
 		"slice":       {[]int{1, 2}, []int{2, 1}},
+
+		"group":       {map[int][]int{1: {}}, map[int][]int{}},
+		"groups":      {map[int]map[int][]int{}, map[int]map[int][]int{1: {2: nil}}},
+		"zero struct": {map[int]*hashTable{1: {}}, map[int]*hashTable{}},
+		"member":      {map[int]struct{}{1: {}}, map[int]struct{}{}},
+		"count":       {map[int]map[int]int{1: {2: 0}}, map[int]map[int]int{}},
+		"null":        {[]byte(nil), []byte("null")},
+		"shapes":      {[]int{1, 1, 1, 0, 2}, []int{0, 0, 0, 3, 4}},
+		"entries":     {[]*entry{{Stamp: 1}, {Stamp: 2}}, []*entry{{Stamp: 2}, {Stamp: 1}}},
+		"library":     {strings.NewReader("a"), strings.NewReader("")},
 
 		"buckets":   {&hashTable{buckets: [2][]string{0: {"a"}}}, &hashTable{buckets: [2][]string{1: {"a"}}}},
 		"generator": {rand.NewPCG(1, 1), rand.NewPCG(1, 2)},
