@@ -6,6 +6,9 @@
 // There are two rules. Rule and Distinct are for cluster fuzz, and follow package gostate, which compares twins under
 // WebAssembly. Of and Differences are for fsmtest. They compare less, and keep the fields of containers in their paths.
 //
+// A known store is read by its rows, and Rule reads it through the machine's open transactions. The module storetest
+// tests each reader against its library.
+//
 // # Invariants
 //
 //   - An image has no addresses, capacities or map order, so equal states have equal images, in every process.

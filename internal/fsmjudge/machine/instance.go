@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -33,7 +34,7 @@ type instance struct {
 
 // create calls lockstepFSM.
 func (s *server) create(r *protocol.Request, out *protocol.Response) error {
-	variables, _ := s.readVariables()
+	variables, _ := s.readVariables(time.Time{})
 	out.Machine = &protocol.Machine{Variables: variables.Sum}
 	s.tempDirs.Store(0)
 

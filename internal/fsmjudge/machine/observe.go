@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"runtime"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
@@ -34,17 +35,17 @@ func (s *server) readState(r *protocol.Request) *protocol.State {
 	leave := sources.Enter(sources.Call{Now: r.Now, Constructor: true})
 	defer leave()
 
-	memory, survey := s.Rule.Read(s.current.fsm)
-	variables, surveys := s.readVariables()
+	memory, survey := s.Rule.ReadAt(s.current.fsm, r.Now)
+	variables, surveys := s.readVariables(r.Now)
 	text, _ := json.Marshal(append(surveys, survey)) // its fields always marshal
 	return &protocol.State{Image: image.Encode(memory), Variables: image.Encode(variables), Surveys: text}
 }
 
 // readVariables returns an image of the package variables, and what the walk has met in each.
-func (s *server) readVariables() (_ *image.Image, surveys []image.Survey) {
+func (s *server) readVariables(now time.Time) (_ *image.Image, surveys []image.Survey) {
 	var parts []image.Part
 	for _, v := range probe.Variables() {
-		value, survey := s.Rule.Read(v.Pointer)
+		value, survey := s.Rule.ReadAt(v.Pointer, now)
 		surveys = append(surveys, survey)
 		parts = append(parts, image.Part{Name: protocol.VariablePath(v.Name), Image: value})
 	}

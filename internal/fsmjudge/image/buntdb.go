@@ -1,0 +1,116 @@
+package image
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
+)
+
+// buntImage captures the rows and indexes of BuntDB. It reads the fields, since the methods would wait for an open
+// transaction. Paths keep the names of those fields, as in db.keys["a"].val, because directives have them.
+func buntImage(w *walker, v reflect.Value) *Image {
+	for _, f := range w.layoutOf(v.Type()).locks {
+		w.locks.take(open(v.Field(f.index)), f)
+	}
+
+	out := closedImage
+	if !v.FieldByName("closed").Bool() {
+		parts := []Part{w.fieldBy(v, "keys", w.buntRows), w.fieldBy(v, "idxs", w.buntIndexes)}
+		out = join(Record, parts).with(indexed)
+	}
+	if v.FieldByName("persist").Bool() {
+		return w.store(library.BuntDB, out)
+	}
+	return w.contents(library.BuntDB, out)
+}
+
+// fieldBy returns a field of the struct v as read captures it, unless a directive makes it local.
+func (w *walker) fieldBy(v reflect.Value, name string, read func(reflect.Value) *Image) Part {
+	f, _ := v.Type().FieldByName(name)
+	value := open(v.FieldByName(name))
+	if mark := w.markOfField(v.Type(), f); mark != "" {
+		w.noteMarked(mark, name, value)
+		return Part{"." + name, nilImage}
+	}
+	return Part{"." + name, read(value)}
+}
+
+func (w *walker) buntRows(tree reflect.Value) *Image {
+	var rows []Part
+	hasKeys := true
+	eachInBunt(tree, func(item reflect.Value) {
+		row := w.walk(item)
+		if end, expires := buntExpiry(item); expires && w.now.After(end) {
+			row = row.with(expired)
+		}
+		hasKeys = row.part(".key") != nil
+		rows = append(rows, Part{keyName(item.FieldByName("key").String()), row})
+	})
+
+	if !hasKeys { // a directive has made them local
+		return joinUnordered(rows)
+	}
+	return join(Table, rows)
+}
+
+func (w *walker) buntIndexes(byName reflect.Value) *Image {
+	var indexes []Part
+	for it := byName.MapRange(); it.Next(); {
+		index := it.Value().Elem()
+		if mark := w.markOf(index.Type()); mark != "" {
+			w.noteMarked(mark, "", index)
+			continue
+		}
+		parts := []Part{w.fieldBy(index, "pattern", w.walk), w.fieldBy(index, "opts", w.walk),
+			w.fieldBy(index, "btr", w.buntOrder)}
+		indexes = append(indexes, Part{keyName(it.Key().String()), join(Record, parts)})
+	}
+
+	slices.SortFunc(indexes, func(a, b Part) int { return strings.Compare(a.Name, b.Name) })
+	return join(Table, indexes)
+}
+
+// buntOrder returns the rows in the order of an index, which is all that shows its function. It leaves out those that
+// expire, since a goroutine removes them by real time. The tree of a spatial index is nil.
+func (w *walker) buntOrder(tree reflect.Value) *Image {
+	if tree.IsNil() {
+		return nilImage
+	}
+
+	var rows []Part
+	eachInBunt(tree, func(item reflect.Value) {
+		if _, expires := buntExpiry(item); !expires {
+			rows = append(rows, Part{Image: w.walk(item)})
+		}
+	})
+	return join(List, rows)
+}
+
+// eachInBunt visits the items of a B-tree of BuntDB in their order.
+func eachInBunt(tree reflect.Value, visit func(item reflect.Value)) {
+	ascend := tree.MethodByName("Ascend")
+	last := ascend.Type().NumIn() - 1
+	arguments := []reflect.Value{reflect.MakeFunc(ascend.Type().In(last), func(in []reflect.Value) []reflect.Value {
+		visit(in[0].Elem().Elem())
+		return []reflect.Value{reflect.ValueOf(true)}
+	})}
+
+	if last > 0 { // the pivot, which early versions lack
+		arguments = slices.Insert(arguments, 0, reflect.Zero(ascend.Type().In(0)))
+	}
+	ascend.Call(arguments)
+}
+
+func buntExpiry(item reflect.Value) (end time.Time, expires bool) {
+	options := item.FieldByName("opts").Elem()
+	if !options.IsValid() || !options.FieldByName("ex").Bool() {
+		return time.Time{}, false
+	}
+	return open(options.FieldByName("exat")).Interface().(time.Time), true
+}
+
+// hasOnlyExpired reports whether one of a and b is absent, and the other a row that no query returns any more.
+func hasOnlyExpired(a, b *Image) bool { return a == nil && b.is(expired) || b == nil && a.is(expired) }

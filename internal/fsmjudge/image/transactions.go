@@ -1,0 +1,187 @@
+package image
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
+)
+
+// A machine may keep a transaction or a batch open between entries. Its writes belong to the state, but when they are
+// committed does not. So Rule walks such a machine twice: the first walk finds the transactions, and the second reads
+// each database through them.
+//
+// Only those count that the machine's fields reach. Any other may be in use by another goroutine.
+
+// transaction is an open transaction, a batch, or a connection that the machine has taken from its pool.
+type transaction struct {
+	// handle points to the library's struct.
+	handle reflect.Value
+	store  string
+	// db is nil for a batch that any database of the library may get.
+	db address
+}
+
+// transactionImage stands for a transaction. It differs from no other value, since replicas may commit at other times.
+var transactionImage = newUnread("(a transaction)")
+
+// storeOfTransaction returns the library.Store whose transactions have the type t, or "".
+func (r *rules) storeOfTransaction(t reflect.Type) string {
+	if !r.fuzz || t.Kind() != reflect.Struct {
+		return ""
+	}
+	if db, ok := t.FieldByName("db"); ok && t.Name() == "Tx" && db.Type.Kind() == reflect.Pointer {
+		if fork := db.Type.Elem(); fork.PkgPath() == t.PkgPath() && r.readsAsBolt(fork) {
+			return library.Bolt
+		}
+	}
+	return library.StoreOfTransaction(t.PkgPath(), t.Name())
+}
+
+// leadsToTransaction reports whether findTransactions can find one in a value of type t. seen has the types entered.
+func (r *rules) leadsToTransaction(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if !r.fuzz || seen[t] {
+		return false
+	}
+	seen[t] = true
+
+	switch t.Kind() {
+	case reflect.Interface:
+		return isStore(t.PkgPath()) || isSQLHandle(t)
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return r.leadsToTransaction(t.Elem(), seen)
+	case reflect.Struct:
+		leads := func(f reflect.StructField) bool { return r.leadsToTransaction(f.Type, seen) }
+		return r.storeOfTransaction(t) != "" || !r.isProcessLocal(t) && anyField(t, 0, leads)
+	}
+	return false
+}
+
+// findTransactions notes the transactions in a value that the image leaves out.
+func (w *walker) findTransactions(v reflect.Value) {
+	if !v.IsValid() || w.survey == nil {
+		return
+	}
+	t := v.Type()
+	if how := w.layoutOf(t); !how.hasTransactions || how.mark != "" {
+		return
+	}
+
+	switch v.Kind() {
+	case reflect.Interface:
+		w.findTransactions(v.Elem())
+	case reflect.Pointer:
+		if at := (place{typ: t, address: v.UnsafePointer()}); !w.searched[at] {
+			w.searched[at] = true
+			w.findTransactions(v.Elem())
+		}
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			w.findTransactions(v.Index(i))
+		}
+	case reflect.Map:
+		for it := v.MapRange(); it.Next(); {
+			w.findTransactions(it.Value())
+		}
+	case reflect.Struct:
+		w.findInStruct(addressable(v))
+	}
+}
+
+func (w *walker) findInStruct(v reflect.Value) {
+	t := v.Type()
+	if store := w.storeOfTransaction(t); store != "" {
+		w.noteTransaction(store, v)
+		return
+	}
+
+	for _, f := range w.layoutOf(t).locks {
+		w.locks.take(open(v.Field(f.index)), f)
+	}
+	for i := range t.NumField() {
+		f := t.Field(i)
+		if w.markOfField(t, f) == "" && f.Tag.Get("lockstep") != "-" && !isMapperInternal(t, f) {
+			w.findTransactions(open(v.Field(i)))
+		}
+	}
+}
+
+// noteTransaction asks for a second walk if the transaction v may have writes.
+func (w *walker) noteTransaction(store string, v reflect.Value) {
+	isKnown := func(tx transaction) bool { return tx.handle.Equal(v.Addr()) }
+	if w.isSecond || !mayHaveWrites(store, v) || slices.ContainsFunc(w.transactions, isKnown) {
+		return
+	}
+
+	tx := transaction{handle: v.Addr(), store: store}
+	if db := v.FieldByName("db"); db.IsValid() {
+		tx.db = db.UnsafePointer()
+	}
+	w.transactions = append(w.transactions, tx)
+	w.needsSecond = true
+}
+
+// mayHaveWrites reports whether the transaction v can write, and is still open.
+func mayHaveWrites(store string, v reflect.Value) bool {
+	has := func(name string) bool {
+		f := v.FieldByName(name)
+		return f.IsValid() && !f.IsZero() && (f.Kind() != reflect.Map && f.Kind() != reflect.Slice || f.Len() > 0)
+	}
+
+	switch store {
+	case library.Bolt:
+		return has("db") && has("writable") && !has("managed") // a managed one belongs to a running Update
+	case library.Badger:
+		if has("txn") { // a WriteBatch
+			return mayHaveWrites(store, v.FieldByName("txn").Elem())
+		}
+		return has("pendingWrites") && !has("discarded")
+	case library.Pebble:
+		return has("count") && !has("applied")
+	case library.LevelDB:
+		return has("data") || has("db") && !has("closed")
+	case library.GoMemDB:
+		return has("modified")
+	case library.SQLite:
+		return has("db") && !has("done")
+	}
+	return false // BuntDB writes in place, and undoes that in a rollback
+}
+
+// transactionsOn returns the handles of the transactions on the database v. The first walk gets none.
+func (w *walker) transactionsOn(store string, v reflect.Value) (handles []reflect.Value) {
+	for _, tx := range w.transactions {
+		if w.isSecond && tx.store == store && (tx.db == nil || tx.db == v.Addr().UnsafePointer()) {
+			handles = append(handles, tx.handle)
+		}
+	}
+	return handles
+}
+
+// unsettled returns the image of a database that cannot be read through the transaction which holds its writes.
+func (w *walker) unsettled(store string, handle reflect.Value) *Image {
+	w.survey.Pending = append(w.survey.Pending, handle.Type().Elem().String())
+	w.survey.recordUnread(handle.Type().Elem())
+	return w.store(store, newUnread("unread: writes are pending"))
+}
+
+// transactionBeside returns the image of the transaction v, which also leads to its database db. Its fields count only
+// if the machine has no other path to db.
+func (w *walker) transactionBeside(db, v reflect.Value) *Image {
+	if db.Kind() == reflect.Interface {
+		db = db.Elem()
+	}
+	isReached := db.Kind() == reflect.Pointer && w.reached[place{typ: db.Type(), address: db.UnsafePointer()}] != nil
+	if w.survey == nil || w.isSecond && !isReached {
+		return w.fields(v, w.layoutOf(v.Type()))
+	}
+
+	w.needsSecond = true
+	return onlyTransactions(w, v)
+}
+
+// onlyTransactions notes the transactions in v, and leaves out its other fields.
+func onlyTransactions(w *walker, v reflect.Value) *Image {
+	w.findTransactions(v)
+	return transactionImage
+}
