@@ -23,6 +23,8 @@ type Difference struct {
 	Scalar bool
 	// Stored is set inside a database.
 	Stored bool
+	// Provisional is set inside goleveldb, whose rows only warn unless a reply or a snapshot shows them.
+	Provisional bool
 	// Keyed is set if the path has a key or an index.
 	Keyed bool
 	// KindKeyed is like Keyed for Kind, which may omit the steps between nested values of one type.
@@ -84,6 +86,7 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 		d.enterField(outer, name)
 	}
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
+	d.Provisional = d.Provisional || outer.is(provisional) || before.is(provisional) || after.is(provisional)
 	d.inCollection = d.inCollection || !outer.is(single)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
 	d.Scalar = areScalars && !d.inCollection

@@ -59,7 +59,7 @@ type visit struct {
 
 func (d *distinction) compare(at Difference) {
 	a, b := at.Before, at.After
-	if haveOneSum(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
+	if haveOneSum(a, b) || hasOnlyExpired(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
 		return
 	}
 	if !haveOneForm(a, b) || reordered(a, b) && !a.is(unordered) {
