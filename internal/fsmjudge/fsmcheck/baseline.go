@@ -50,7 +50,7 @@ func (b *baseline) savesMemory() bool {
 
 // hasData reports whether a state differs from that of a new machine in more than counters.
 func (b *baseline) hasData(state *image.Image) bool {
-	isData := func(d image.Difference) bool { return !b.noise.has(d) && !d.Scalar }
+	isData := func(d image.Difference) bool { return !b.noise.has(d) && !d.Scalar && !d.Provisional }
 	return slices.ContainsFunc(image.Distinct(b.empty.Image, state), isData)
 }
 
@@ -58,7 +58,7 @@ func (b *baseline) hasData(state *image.Image) bool {
 func (b *baseline) noteState(state session.State) {
 	b.survey.Files = b.survey.Files || state.ChangedFiles
 	for _, survey := range state.Surveys {
-		mergeSurvey(&b.survey, survey)
+		mergeSurvey(&b.survey, storesOf(state, survey))
 	}
 
 	// Restore does not count, since it has to reset what a property remembers.
@@ -71,6 +71,7 @@ func mergeSurvey(into *image.Survey, s image.Survey) {
 	into.Skipped = ordered.Add(into.Skipped, s.Skipped...)
 	into.Layouts = ordered.Add(into.Layouts, s.Layouts...)
 	into.Marked = ordered.Add(into.Marked, s.Marked...)
+	into.Pending = ordered.Add(into.Pending, s.Pending...)
 	into.Database = into.Database || s.Database
 	into.Store = into.Store || s.Store
 	into.Files = into.Files || s.Files
@@ -187,7 +188,7 @@ func (rn *runner) noteChanges(run *result) {
 	}
 
 	for _, state := range []*image.Image{cmp.Or(run.Cut, run.End), run.End} {
-		for _, d := range image.Distinct(rn.empty.Image, state) {
+		for _, d := range withoutProvisional(image.Distinct(rn.empty.Image, state)) {
 			// A machine in files may still count its entries in memory.
 			rn.changesMemory = rn.changesMemory || !rn.noise.has(d) && !d.Scalar
 			if !rn.noise.has(d) {

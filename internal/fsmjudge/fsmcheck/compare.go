@@ -147,6 +147,7 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		policy.Stored: d.Stored,
 		policy.Scalar: d.Scalar,
 	}, evidence{
+		policy.Provisional:    func() bool { return d.Provisional },
 		policy.Grew:           func() bool { return hasGrown(d) },
 		policy.SameInstant:    func() bool { return IsOneInstant(d) },
 		policy.DiffersWhenNew: func() bool { return at != inReplies && c.differsWhenNew(d) },
@@ -154,7 +155,10 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		policy.Saved:          func() bool { return c.isSaved(d) },
 	})
 
-	if f.severity == policy.None || c.ledger.accepts(f) || isRow(f) && c.followsFromCut(f) {
+	if f.severity == policy.None || c.ledger.accepts(f) || c.ledger.acceptsAlias(f, d) {
+		return f
+	}
+	if isRow(f) && c.followsFromCut(f) {
 		return f
 	}
 
@@ -204,7 +208,7 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 		return
 	}
 	for _, d := range image.Distinct(a, b) {
-		c.memoryDiffers = true
+		c.memoryDiffers = c.memoryDiffers || !d.Provisional
 		switch {
 		case c.noise.has(d):
 		case variableOf(d) != "":
@@ -267,8 +271,8 @@ func hasGrown(d image.Difference) bool {
 
 // IsOneInstant reports whether a difference is only in the zone of a time.
 func IsOneInstant(d image.Difference) bool {
-	before, errBefore := time.Parse(time.RFC3339Nano, d.Before.String())
-	after, errAfter := time.Parse(time.RFC3339Nano, d.After.String())
+	before, errBefore := time.Parse(time.RFC3339Nano, d.Before.Instant())
+	after, errAfter := time.Parse(time.RFC3339Nano, d.After.Instant())
 	return errBefore == nil && errAfter == nil && before.Equal(after)
 }
 

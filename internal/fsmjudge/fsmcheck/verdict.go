@@ -33,7 +33,8 @@ func (l *ledger) result() *Result {
 	l.violations = append(l.violations, l.table.rows(l.reports)...)
 	return &Result{Machine: l.facts.Type, Violations: l.violations, Warnings: l.warnings, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest),
-		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: caveats, MinorCaveats: l.minorCaveats}
+		Undecided:  slices.Concat(l.reasons, l.pendingWrites(), l.vacuity()), Caveats: caveats,
+		MinorCaveats: l.minorCaveats}
 }
 
 // whyUndecided returns the reason for a finding with that severity.

@@ -36,6 +36,7 @@ var drillFailure = []rule{
 
 var drillReplays = []rule{
 	{when: facts{Accepted}, then: None},
+	{when: facts{NoSnapshots, Provisional}, then: Warning},
 	{when: facts{NoSnapshots, Scalar}, then: Warning}, // nothing tells state from statistics
 	{then: Violation},
 }

@@ -22,6 +22,8 @@ func TestDrillRows(t *testing.T) {
 		"a saved counter varies":     {DrillReplays, facts{Scalar}, Violation},
 		"a row in memory varies":     {DrillReplays, facts{NoSnapshots}, Violation},
 		"a counter in memory varies": {DrillReplays, facts{NoSnapshots, Scalar}, Warning},
+		"unsaved goleveldb varies":   {DrillReplays, facts{NoSnapshots, Provisional}, Warning},
+		"saved goleveldb varies":     {DrillReplays, facts{Provisional}, Violation},
 		"that counter is accepted":   {DrillReplays, facts{NoSnapshots, Scalar, Accepted}, None},
 
 		"a field diverges":         {DrillDivergence, facts{}, Violation},

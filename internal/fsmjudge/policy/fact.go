@@ -53,6 +53,7 @@ const (
 const (
 	AtCut          Fact = "it shows at the place of the snapshot"
 	Stored         Fact = "it lies in a database"
+	Provisional    Fact = "that database is goleveldb, whose rows fail only if a reply or a snapshot shows them"
 	Scalar         Fact = "it is a number, a flag or a time outside of any collection"
 	Grew           Fact = "it is such a number, and greater in the second run"
 	SameInstant    Fact = "both values are the same instant"

@@ -21,6 +21,7 @@ type example struct {
 
 var examples = map[Subject][]example{
 	Memory: {
+		{"a row of goleveldb", facts{Provisional}, Warning},
 		{"an applied index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition, Scalar}, None},
 		{"a row with that index", facts{NeedsRaftRestore, LaterPosition, Stored}, Warning},
 		{"the shards of a seeded map", facts{VariesInit}, None},
@@ -42,6 +43,7 @@ var examples = map[Subject][]example{
 		{"a module's row", facts{AfterModule, TestsRestore, Stored}, Violation},
 	},
 	Variable: {
+		{"a row of goleveldb", facts{Provisional, IntoNew}, Warning},
 		{"a seed", facts{VariesInit}, None},
 		{"a metric", nil, Warning},
 		{"the constructor's start time", facts{IgnoresMemory}, None},
@@ -59,6 +61,7 @@ var examples = map[Subject][]example{
 		{"a time in another zone", facts{VariesZone, SameInstant}, None},
 	},
 	LiveSnapshot: {
+		{"a row of goleveldb", facts{Provisional}, Warning},
 		{"under a lock", facts{PersistMayLock}, Warning},
 		{"without one", nil, Violation},
 	},
@@ -135,6 +138,7 @@ var examples = map[Subject][]example{
 		{"a missing reader", facts{WorksOtherwise, OnChannel}, Undecided},
 	},
 	Upgrade: {
+		{"a row of goleveldb", facts{Provisional}, Warning},
 		{"lost data", facts{FailOnRollback}, Violation},
 		{"a generated entry", facts{UnusualEntry, ChangedEffect}, Warning},
 		{"another effect", facts{Advisory, ChangedEffect}, Undecided},

@@ -10,6 +10,7 @@ var table = map[Subject][]rule{
 		{when: facts{VariesInit, DiffersWhenNew}, then: None}, // such as a row with the time of the start
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None}, // storing the time is the right thing to do
+		{when: facts{Provisional}, then: Warning},
 		{when: facts{OnlySavedCounts, Stored}, then: Violation},
 		{when: facts{OnlySavedCounts, Saved}, then: Deferred},
 		{when: facts{OnlySavedCounts}, then: Warning},
@@ -32,6 +33,7 @@ var table = map[Subject][]rule{
 		{when: facts{VariesInit}, then: None},
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None},
+		{when: facts{Provisional}, then: Warning},
 		{when: facts{IntoNew}, then: Undecided},
 
 		// A metric grows if Restore stores entries by the code that counts them. That errs towards an undecided search
@@ -51,6 +53,7 @@ var table = map[Subject][]rule{
 	},
 
 	LiveSnapshot: {
+		{when: facts{Provisional}, then: Warning},
 		{when: facts{PersistMayLock}, then: Warning},
 		{then: Violation}, // reading the entries' effects was a data race
 	},
@@ -145,6 +148,7 @@ var table = map[Subject][]rule{
 	},
 
 	Upgrade: {
+		{when: facts{Provisional}, then: Warning},
 		{when: facts{InRollback, FailOnRollback, UnsetField}, then: Undecided},
 		{when: facts{InRollback, FailOnRollback}, then: Violation},
 		{when: facts{UnsetField}, then: Warning},

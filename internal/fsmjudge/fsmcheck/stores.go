@@ -1,0 +1,59 @@
+package fsmcheck
+
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+)
+
+// aliasesOf returns the other areas under which a directive may accept a difference in a store.
+func aliasesOf(d image.Difference) (areas []string) {
+	for _, kind := range d.Aliases() {
+		areas = append(areas, areaOf(image.Difference{Kind: kind}))
+	}
+	if d.Provisional {
+		areas = append(areas, bytesArea)
+	}
+	return areas
+}
+
+// acceptsAlias reports whether the owner has accepted the difference d of f under another name.
+func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
+	return slices.ContainsFunc(aliasesOf(d), func(area string) bool {
+		alias := *f
+		alias.area = area
+		if !l.accepts(&alias) {
+			return false
+		}
+		l.update(func() { l.known[f.keyIn(f.check.Name)] = true })
+		return true
+	})
+}
+
+// storesOf returns a survey of a state as the judge counts its stores.
+func storesOf(state session.State, s image.Survey) image.Survey {
+	// Provisional rows only warn, so the bytes of snapshots must still show what Restore loses of them.
+	s.Store = s.Store || s.Provisional
+
+	// A batch of goleveldb keeps its contents when it is written, and Restore may since have replaced the database.
+	if !state.OnlyApplied {
+		mayBeWritten := func(name string) bool { return name == "leveldb.Batch" }
+		s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), mayBeWritten)
+	}
+	return s
+}
+
+// pendingWrites returns a reason to be undecided if a database could not be read with all its writes.
+func (l *ledger) pendingWrites() []string {
+	if len(l.survey.Pending) == 0 || len(l.violations) > 0 {
+		return nil
+	}
+	return []string{"writes were pending in a " + listOf(l.survey.Pending) + ", so its database could not be read: " +
+		"commit them before Apply returns, or name its field in //lockstep:local if they are never committed"}
+}
+
+// withoutProvisional returns the differences that may decide about others.
+func withoutProvisional(all []image.Difference) []image.Difference {
+	return slices.DeleteFunc(slices.Clone(all), func(d image.Difference) bool { return d.Provisional })
+}

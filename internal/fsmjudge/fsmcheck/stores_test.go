@@ -1,0 +1,40 @@
+package fsmcheck
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+)
+
+func TestPendingWritesLeaveTheSearchUndecided(t *testing.T) {
+	for name, c := range map[string]struct {
+		pending           []string
+		onlyApplied, want bool
+	}{
+		"none":                        {onlyApplied: true},
+		"after entries":               {pending: []string{"leveldb.Batch"}, onlyApplied: true, want: true},
+		"after Restore":               {pending: []string{"pebble.Batch"}, want: true},
+		"a stale batch after Restore": {pending: []string{"leveldb.Batch"}},
+	} {
+		var b baseline
+		b.noteState(session.State{OnlyApplied: c.onlyApplied, Surveys: []image.Survey{{Pending: c.pending}}})
+		var l ledger
+		l.addFacts(&b)
+		if got := l.pendingWrites(); (got != nil) != c.want {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
+func TestSnapshotsStillJudgeProvisionalRows(t *testing.T) {
+	b := baseline{changesMemory: true}
+	b.noteState(session.State{Surveys: []image.Survey{{Provisional: true}}})
+	if !b.hasUnreadState() {
+		t.Error("the bytes of snapshots are not compared")
+	}
+	if got := aliasesOf(image.Difference{Provisional: true}); !slices.Equal(got, []string{bytesArea}) {
+		t.Errorf("a directive for those bytes does not cover a row: got %q", got)
+	}
+}
