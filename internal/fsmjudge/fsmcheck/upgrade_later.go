@@ -107,7 +107,8 @@ func (x *exchange) compareDrift(s *states, upgraded, control *result) {
 	// New state that differs already may move with its row. It does harm once it changes old data.
 	if s.newKinds != nil && len(drift) > 0 {
 		first, second := x.restore(x.old, upgraded.Final, end), x.restore(x.old, control.Final, end)
-		if first.state != nil && second.state != nil && len(x.seenByOld(laterRole, first, second)) == 0 {
+		seen := withoutProvisional(x.seenByOld(laterRole, first, second))
+		if first.state != nil && second.state != nil && len(seen) == 0 {
 			return
 		}
 	}

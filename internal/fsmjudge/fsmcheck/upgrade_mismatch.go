@@ -96,7 +96,9 @@ func (x *exchange) add(m *mismatch) bool {
 	// The directive for a violation also covers that change at an unusual entry.
 	accepted := x.ledger.options.Accepted
 	isAcceptedIn := func(c accept.Check) bool {
-		return accepted.Accepts(accept.In(c, m.name().Subject)) || AcceptsDeclared(accepted, c, m.difference)
+		isNamed := func(area string) bool { return accepted.Accepts(accept.In(c, subjectOf(area))) }
+		return isNamed(m.subject) || slices.ContainsFunc(aliasesOf(m.difference), isNamed) ||
+			AcceptsDeclared(accepted, c, m.difference)
 	}
 	if x.abandoned() != nil || isAcceptedIn(m.name().Check) || isAcceptedIn(m.rule.check) {
 		return false
@@ -107,6 +109,7 @@ func (x *exchange) add(m *mismatch) bool {
 		policy.ChangedEffect:  m.rule == effectDiffers,
 		policy.InRollback:     m.rule.stage == inRollback,
 		policy.FailOnRollback: x.ledger.failOnRollback,
+		policy.Provisional:    m.difference.Provisional,
 		policy.UnusualEntry:   m.isUnusual,
 		policy.UnsetField:     m.unsetField != "",
 	}})

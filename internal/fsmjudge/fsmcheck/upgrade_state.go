@@ -15,7 +15,8 @@ func (x *exchange) compareStates(s *states) {
 	forward := x.compare(x.new, upgradeRole, s.fromOld, s.fromNew)
 	backward, roundTrip := x.seenByOld(rollbackRole, s.own, s.back), x.seenByOld(roundTripRole, s.own, s.roundTrip)
 	if len(forward) > 0 {
-		x.classify(s, forward, oldView{all: slices.Concat(backward, roundTrip), isLossless: len(roundTrip) == 0})
+		x.classify(s, forward, oldView{all: slices.Concat(backward, roundTrip),
+			isLossless: len(withoutProvisional(roundTrip)) == 0})
 	}
 	x.findLostValues(s)
 	x.compareUnread(s)
@@ -48,7 +49,7 @@ func (x *exchange) classify(s *states, forward []image.Difference, seen oldView)
 
 	// Fields may have other names now. So a difference without a counterpart may be that of any field.
 	unmatched := slices.IndexFunc(seen.all, func(d image.Difference) bool {
-		return !overlapsAny(d, forward) && !x.acceptsLoss(d)
+		return !d.Provisional && !overlapsAny(d, forward) && !x.acceptsLoss(d)
 	})
 
 	for _, d := range forward {
@@ -69,7 +70,7 @@ func (x *exchange) classify(s *states, forward []image.Difference, seen oldView)
 			// If Restore has lost nothing, Apply has changed. That is a changed outcome, though no reply shows it.
 			isOutcome := restoresAll || restored[d.Path] || d.After == nil
 			x.add(m.unusualIf(isOutcome && x.hasUntested(x.script)))
-			s.hasDiverged = true
+			s.hasDiverged = s.hasDiverged || !d.Provisional
 		default:
 			x.add(x.differenceOf(newStateDiffers, d))
 			s.newKinds = ordered.Add(s.newKinds, d.Kind)

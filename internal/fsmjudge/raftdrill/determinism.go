@@ -147,7 +147,8 @@ func (d *drill) reportNondeterminism(f *field, c cause, detail string) {
 	}
 
 	facts := policy.Facts{policy.Accepted: d.accepts(c.check, f) || d.acceptsCause(c.check, f),
-		policy.NoSnapshots: d.comparesMemory, policy.Scalar: f != repliesField && f.examples[0].Scalar}
+		policy.NoSnapshots: d.comparesMemory, policy.Scalar: f != repliesField && f.examples[0].Scalar,
+		policy.Provisional: f != repliesField && f.examples[0].Provisional}
 	switch policy.Classify(policy.Observation{Subject: policy.DrillReplays, Facts: facts}) {
 	case policy.Violation:
 		d.Violations = append(d.Violations, found)

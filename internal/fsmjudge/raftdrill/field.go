@@ -1,6 +1,7 @@
 package raftdrill
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"regexp"
 	"slices"
@@ -54,10 +55,14 @@ func (d *drill) differences(a, b *state) []*field { return d.differencesExcept(a
 
 // differencesExcept is like differences, but also leaves out some paths.
 func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []*field) {
+	haveOneSnapshot := a.saved == b.saved && a.saved != [sha256.Size]byte{}
 	byKey := map[fieldKey]*field{}
 	image.Each(a.image, b.image, func(x image.Difference, place image.Place) {
 		// The zone of a time follows the node, and the format of its log.
 		if d.noisy[x.Path] || paths[x.Path] || fsmcheck.IsOneInstant(x) {
+			return
+		}
+		if x.Provisional && haveOneSnapshot { // Restore has made up the row
 			return
 		}
 
@@ -138,6 +143,14 @@ func (f *field) nameIn(check accept.Check) accept.Finding {
 
 // accepts reports whether a directive covers a field in a check. It may name a table that the field's name hides.
 func (d *drill) accepts(check accept.Check, f *field) bool {
+	if len(f.kinds) == 1 && f.examples != nil {
+		for _, kind := range f.examples[0].Aliases() {
+			if d.Accepted.Accepts(fsmcheck.NameOf(check, image.Difference{Kind: kind})) {
+				return true
+			}
+		}
+	}
+
 	for kind := range f.kinds {
 		if !d.Accepted.Accepts(fsmcheck.NameOf(check, image.Difference{Kind: kind})) {
 			return d.Accepted.Accepts(f.nameIn(check)) || d.acceptsDeclared(check, f)

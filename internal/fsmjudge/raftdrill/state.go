@@ -181,7 +181,7 @@ func (m *machine) observe() (*state, error) {
 func (m *machine) noteSurveys(s *state, surveys []image.Survey, hasFiles bool) {
 	for _, survey := range surveys {
 		s.isPartial = s.isPartial || survey.Store
-		s.hasDatabase = s.hasDatabase || survey.Database
+		s.hasDatabase = s.hasDatabase || survey.Database || survey.Provisional
 		s.hasLocal = s.hasLocal || len(survey.Marked) > 0
 		s.hasRawMemory = s.hasRawMemory || survey.RawMemory
 		if left := slices.Concat(survey.Skipped, survey.Marked); left != nil {
