@@ -44,7 +44,7 @@ PROFILED = $$($(GO) build -trimpath -o dist/ ./internal/dev/cpuprofile && echo d
 
 # Long jobs come first, so that none runs alone at the end.
 SHORT_JOBS := short-main short-fsmtest
-LONG_JOBS := long-cluster long-chaos long-rest long-fsmtest
+LONG_JOBS := long-cluster long-chaos long-rest long-fsmtest long-stores
 RACE_JOBS := race-node race-rest race-state race-concurrent race-bounds
 CONTAINED_JOBS := contained-docker contained-minimal
 CHECK_JOBS := long-cluster long-rest long-chaos other-go race-node vet race-rest race-state
@@ -181,6 +181,14 @@ long-rest: ## the long tests of the other packages
 
 long-fsmtest: ## all tests of fsmtest
 	@cd fsmtest && $(SKIPPABLE_TEST) ./...
+
+# The module is vetted here, so that only one job compiles its libraries. The system's SQLite saves compiling that too.
+STORE_TAGS = sqlite_fts5$(shell $(CC) -E -include sqlite3.h - </dev/null >/dev/null 2>&1 && echo ,libsqlite3)
+STORES := internal/fsmjudge/image/storetest
+long-stores: ## the readers of stores against their libraries, with go vet and staticcheck
+	@cd $(STORES) && $(SKIPPABLE_TEST) -tags=$(STORE_TAGS) .
+	@cd $(STORES) && $(GO) vet -tags=$(STORE_TAGS) .
+	@staticcheck=$$($(GO) tool -n staticcheck) && cd $(STORES) && $$staticcheck -tags=$(STORE_TAGS) .
 
 # These tests move many megabytes, which is much slower under the race detector. Only make sweeps runs them with it.
 BULKY := LargeRoundsKeepTheLogSmall|SyncSendsWhatIsMissing|SyncSurvivesManyCuts|SyncForgedDeltas|SharedTypes

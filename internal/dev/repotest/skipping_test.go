@@ -69,7 +69,7 @@ func TestJobIsSkippedOnlyAfterTheSameInputsPassed(t *testing.T) {
 
 // skippableDirs returns the directories whose tests make check may skip.
 func skippableDirs(makefile string) []string {
-	dirs := []string{"fsmtest"}
+	dirs := []string{"fsmtest", "internal/fsmjudge/image/storetest"}
 	joined := strings.ReplaceAll(makefile, "\\\n", " ")
 	for _, line := range regexp.MustCompile(`(?m)^(HOST_TESTS :=|RACE :=|\t@\$\(RACE_TEST\)).*`).FindAllString(joined, -1) {
 		for _, match := range regexp.MustCompile(` \./(\w+(?:/\w+)*)`).FindAllStringSubmatch(line, -1) {
