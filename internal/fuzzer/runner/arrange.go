@@ -39,7 +39,10 @@ func (r *Result) Arrange() {
 	for _, f := range slices.Concat(r.Violations, r.Warnings) {
 		f.Accept = nil
 		for _, finding := range f.Findings {
-			f.Accept = append(f.Accept, finding.Line())
+			isAround := func(other accept.Finding) bool { return other.Subject != finding.Subject && other.Covers(finding) }
+			if !slices.ContainsFunc(f.Findings, isAround) {
+				f.Accept = append(f.Accept, finding.Line())
+			}
 		}
 	}
 

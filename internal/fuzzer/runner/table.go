@@ -22,6 +22,8 @@ type Field struct {
 	Path   string `json:"path"`
 	Before string `json:"before"`
 	After  string `json:"after"`
+	// OtherPaths has its further places that have differed, without keys. Its directives cover them all.
+	OtherPaths []string `json:"other_paths,omitempty"`
 	// Suspected is set if it is one of several fields that differed before a violation.
 	Suspected bool `json:"suspected,omitempty"`
 	// Readers is nil if they are unknown. The engines leave it to the command.
@@ -133,6 +135,10 @@ func (f *Failure) Differences() string {
 
 // Remarks returns the lines of a row that help to decide whether it matters.
 func (f *Failure) Remarks() (lines []string) {
+	if paths := f.Field.OtherPaths; len(paths) > 0 {
+		const shown = 6
+		lines = append(lines, "also at "+strings.Join(display.Abridged(paths, shown), ", "))
+	}
 	if f.Field.Suspected {
 		lines = append(lines, "suspected: it differed before a violation")
 	}
@@ -167,6 +173,7 @@ func (f *Failure) withJoined() []*Failure { return append([]*Failure{f}, f.joine
 // joinRow keeps the parts of other, a row of the same field, that the union of their findings would lose.
 func (f *Failure) joinRow(other *Failure) {
 	f.Field.Suspected = f.Field.Suspected || other.Field.Suspected
+	f.Field.OtherPaths = ordered.Add(f.Field.OtherPaths, other.Field.OtherPaths...)
 
 	// Two engines word one cause differently, so only a new check counts as a new cause.
 	isNew := func(g accept.Finding) bool {

@@ -159,7 +159,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	if row := v.Field; row != nil {
 		f.Name = "field"
 		f.Field = &runner.Field{Name: row.Name, Path: display.OneLine(row.Path), Before: display.OneLine(row.Before),
-			After: display.OneLine(row.After), Suspected: row.Suspected}
+			After: display.OneLine(row.After), OtherPaths: escaped(row.OtherPaths), Suspected: row.Suspected}
 	}
 	if sequence.IsPlainName(o.Name) {
 		f.Name = strings.TrimLeft(o.Name+"-"+f.Name, "-")
