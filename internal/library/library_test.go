@@ -72,7 +72,6 @@ func TestLookalikesAreUnknown(t *testing.T) {
 		"github.com/ichiban/prolog",
 		"github.com/letsencrypt/pebble/v2", // a certificate authority
 		"github.com/prometheus/common/model",
-		"github.com/tidwall/buntdb", // it also runs without files
 		"go.opentelemetry.io/collector/pdata",
 		"gorm.io/datatypes",
 		"k8s.io/metrics",
@@ -89,6 +88,7 @@ func TestOnlyMainPackagesAreDatabases(t *testing.T) {
 		"github.com/dgraph-io/badger/v4/skl":        false,
 		"github.com/syndtr/goleveldb/leveldb":       true,
 		"github.com/syndtr/goleveldb/leveldb/memdb": false,
+		"github.com/tidwall/buntdb":                 false, // or it would not build as WebAssembly
 	} {
 		if got := OfMain(pkg).Is(Database, Mapper); got != want {
 			t.Errorf("%s is a database: got %t", pkg, got)

@@ -45,7 +45,8 @@ func (r *rules) layoutOf(t reflect.Type) *layout {
 	}
 
 	how := &layout{special: r.specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
-		isError: t.Implements(reflect.TypeFor[error]()), hasTransactions: r.leadsToTransaction(t, map[reflect.Type]bool{})}
+		isError: t.Implements(reflect.TypeFor[error]())}
+	how.hasTransactions = r.leadsToTransaction(t, map[reflect.Type]bool{})
 	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
 		if isLock(t.Field(i).Type) {
 			how.locks = append(how.locks, &lockField{index: i})

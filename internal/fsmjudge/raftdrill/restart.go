@@ -117,7 +117,9 @@ func (m *machine) stateSum() (sum uint64, ok bool) {
 	}
 
 	// The image lacks plain files too. Beside a database they are likely its own, so only their sizes count.
-	hasDatabase := slices.ContainsFunc(captured.Surveys, func(s image.Survey) bool { return s.Database || s.Provisional })
+	hasDatabase := slices.ContainsFunc(captured.Surveys, func(s image.Survey) bool {
+		return s.Database || s.Provisional
+	})
 	for _, size := range image.PlainFiles([]string{m.machineFolder()}) {
 		if !hasDatabase {
 			return 0, false

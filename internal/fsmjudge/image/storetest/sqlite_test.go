@@ -61,7 +61,8 @@ func TestSQLiteComparesWhatQueriesTell(t *testing.T) {
 		"equal dates":    {both: dated, a: "('2020-01-02'), (NULL), (7)", b: "(7), (NULL), ('2020-01-02')"},
 		"respelled date": {both: dated, a: "('2020-01-02')", b: "('2020-01-02 00:00:00+00:00')", want: ".t[*].at"},
 		"invalid dates":  {both: dated, a: "('soon')", b: "('never')", want: ".t[*].at"},
-		"flags":          {both: "CREATE TABLE t (b BOOLEAN); INSERT INTO t VALUES ", a: "(1)", b: "(2)", want: ".t[*].b"},
+		"flags": {both: "CREATE TABLE t (b BOOLEAN); INSERT INTO t VALUES ", a: "(1)", b: "(2)",
+			want: ".t[*].b"},
 
 		"segments of FTS4": {both: fts4, a: apart, b: atOnce},
 		"segments of FTS5": {both: fts5, a: apart, b: atOnce},
