@@ -65,6 +65,8 @@ type Checker struct {
 	// observed has the lone values, and carried the fields whose differences a snapshot has carried (lone.go).
 	observed map[runner.Key]*observation
 	carried  []string
+	// unsaved has the sequences that have first shown a lone value, for saveAfterLone.
+	unsaved []*sequence.Trace
 	// seeksRow is set while a row is reproduced. That needs no probes, and ends at the first example.
 	seeksRow bool
 	// surveyed has the fields that a running survey has found. They are not compared again.

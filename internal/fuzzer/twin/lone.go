@@ -108,10 +108,9 @@ func (c *Checker) loneDifferences(problem sequence.Problem, d difference, lone [
 		d := d
 		d.lone = &l
 		d.lost = []string{topField(l.Field)}
+		d.fields = []gostate.Change{l.Change}
 		if d.restored != nil {
-			d.later = []gostate.Change{l.Change}
-		} else {
-			d.fields = []gostate.Change{l.Change}
+			d.fields, d.later = nil, d.fields
 		}
 
 		d.key.Problem = problem // the names depend on it

@@ -79,6 +79,15 @@ func TestOneOfSeveralSuspectsKeepsItsRow(t *testing.T) {
 	}
 }
 
+func TestRareFieldGetsAllItsShapes(t *testing.T) {
+	skipRuleIfShort(t)
+	c := machineChecker(t, "")
+	_, err := c.Nondeterminism(traceOf(t, c, entries("Ca")))
+	must(t, err)
+	searchSnapshots(t, c, entries("+a"), entries("+a"))
+	wantAll(t, fmt.Sprint(c.rowsWithout(nil)[0].lines), "Restore: lost,kept machine.cache")
+}
+
 func TestWhatALineCovers(t *testing.T) {
 	skipRuleIfShort(t)
 	for _, c := range []struct{ name, bug, lines, calls, want string }{

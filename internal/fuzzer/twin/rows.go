@@ -41,11 +41,14 @@ type row struct {
 
 // observe records the lone value of d, unless it is accepted.
 func (c *Checker) observe(d *difference) {
+	trace := d.run.traceUntil(d.at + 1)
 	if c.known[d.key] == nil {
 		c.known[d.key] = new(d.trial)
+		c.unsaved = append(c.unsaved, trace)
 	}
+
 	old := c.observed[d.key]
-	if old != nil && old.example.Trace.Size() <= d.run.traceUntil(d.at+1).Size() {
+	if old != nil && old.example.Trace.Size() <= trace.Size() {
 		return
 	}
 	names := d.loneFindings()
@@ -155,7 +158,7 @@ type Row struct {
 	Origin *runner.Counterexample
 }
 
-// Rows is like Violation for the lone values that c has seen. It also completes the findings of the search's violations.
+// Rows is like Violation for the lone values that c has seen. It also completes the findings of the violations.
 // All rows together get at most the work of one violation.
 func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain *canister.Engine) (list []Row,
 	err error) {

@@ -53,8 +53,29 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 		if err := s.tryOverlaps(); err != nil {
 			return err
 		}
-		return s.trySmallStates()
+		if err := s.trySmallStates(); err != nil {
+			return err
+		}
+		return c.saveAfterLone()
 	})
+}
+
+// saveAfterLone saves at the end of each sequence that has first shown a lone value. A field that is rarely written
+// would otherwise show its other shapes only with another seed, and need a second paste.
+func (c *Checker) saveAfterLone() error {
+	traces := slices.Compact(c.unsaved)
+	defer func() { c.unsaved = nil }() // those that it adds are the same sequences
+
+	for i := 0; i < len(traces) && !c.violated() && !c.ended(); i++ {
+		r, err := c.record(traces[i].Steps())
+		if n := len(r.calls); err == nil && n > 0 {
+			err = c.try(r, trial{save: n}, []int{0, n})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // snapshotSearch tries the snapshots of one sequence.
