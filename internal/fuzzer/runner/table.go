@@ -49,7 +49,7 @@ func (f *Field) Example() string {
 	return display.Shortened(path) + " " + values
 }
 
-// Table has the failures of one machine that have a Field.
+// Table has a failure for each Field of one machine.
 type Table struct {
 	Machine string
 	Rows    []*Failure
@@ -66,9 +66,22 @@ func (r *Result) Tables() (tables []*Table) {
 			t = &Table{Machine: v.Canister}
 			tables = append(tables, t)
 		}
-		t.Rows = append(t.Rows, v)
+		t.add(v)
 	}
 	return tables
+}
+
+// add gives a copy of v a row, or joins it with that of its field. Each replayed file has a failure for the field.
+func (t *Table) add(v *Failure) {
+	own := *v
+	own.Field = new(*v.Field)
+	row := ordered.Find(t.Rows, func(row *Failure) bool { return row.Field.Name == v.Field.Name })
+	if row == nil {
+		t.Rows = append(t.Rows, &own)
+		return
+	}
+	row.joinRow(v)
+	row.Findings = accept.Union(row.Findings, v.Findings...)
 }
 
 // Consequences returns the violations that are no rows.

@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -97,14 +96,12 @@ func (p findingPrinter) abridged(f runner.Failure, format func(*runner.Failure) 
 // violations returns those with a consequence, and then each machine's table and block of directives.
 func (p findingPrinter) violations() string {
 	var b strings.Builder
-	var machines []string
-	blocks := map[string][]string{} // the directives that are too many for their violations
 	for _, v := range p.r.Consequences() {
 		b.WriteString(p.abridged(*v, p.violation))
+
+		// In a table's block, they would be pasted with the harmless lines.
 		if len(v.Accept) > inlineDirectives {
-			title := clipped("// Only if this is no defect: "+p.r.Terms.Render(v.Brief()), lineWidth-2)
-			blocks[v.Canister] = ordered.Add(append(blocks[v.Canister], title), v.Accept...)
-			machines = ordered.Add(machines, v.Canister)
+			b.WriteString("\nOnly if that violation is no defect:\n" + indented("  ", v.Accept))
 		}
 	}
 
@@ -112,13 +109,7 @@ func (p findingPrinter) violations() string {
 		b.WriteString(p.causes(t))
 		b.WriteString(tableText(t))
 		fmt.Fprintf(&b, "\nFix those that matter. Paste the others %s:\n", p.r.DirectivePlace())
-		b.WriteString(indented("  ", ordered.Add(t.Directives(), blocks[t.Machine]...)))
-		delete(blocks, t.Machine)
-	}
-	for _, name := range machines {
-		if lines := blocks[name]; lines != nil {
-			fmt.Fprintf(&b, "\nDirectives for %s, to paste %s:\n%s", name, p.r.DirectivePlace(), indented("  ", lines))
-		}
+		b.WriteString(indented("  ", t.Directives()))
 	}
 	return b.String()
 }
@@ -127,7 +118,7 @@ func (p findingPrinter) violations() string {
 func (p findingPrinter) violation(v *runner.Failure) string {
 	short := *v
 	if len(v.Accept) > inlineDirectives {
-		short.Accept = []string{fmt.Sprintf("(its %d directives are in the block below)", len(v.Accept))}
+		short.Accept = []string{fmt.Sprintf("(its %d directives follow)", len(v.Accept))}
 	}
 	return violationText(p.out, p.r, &short)
 }

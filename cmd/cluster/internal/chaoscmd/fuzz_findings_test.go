@@ -106,8 +106,9 @@ func TestEachRowOfAReplayedFileIsACase(t *testing.T) {
 	for _, c := range f.junitCases(r) {
 		names[c.Name] = true
 	}
-	if text := fuzzText(io.Discard, r, ""); len(names) != 3 || strings.Count(text, "//lockstep:accept") != 2 {
-		t.Errorf("want three cases and two directives: %v\n%s", names, text)
+	text := fuzzText(io.Discard, r, "")
+	if len(names) != 3 || strings.Count(text, "//lockstep:accept") != 2 || strings.Count(text, "3 → 0") != 2 {
+		t.Errorf("want three cases, two rows and two directives: %v\n%s", names, text)
 	}
 }
 

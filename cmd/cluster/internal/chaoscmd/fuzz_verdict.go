@@ -106,7 +106,12 @@ func findingCounts(r *runner.Result) string {
 	if consequences > 0 {
 		counts = append(counts, display.Count(uint64(consequences), "finding"))
 	}
-	if rows := len(r.Violations) - consequences; rows > 0 {
+
+	rows := 0
+	for _, t := range r.Tables() {
+		rows += len(t.Rows)
+	}
+	if rows > 0 {
 		counts = append(counts, display.Count(uint64(rows), "field")+" to fix or accept")
 	}
 	return strings.Join(counts, ", and ")

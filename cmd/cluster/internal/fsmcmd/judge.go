@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -155,9 +154,7 @@ func plainLogs(files []*logfile.File) []fsmcheck.Log {
 }
 
 // hasConsequence reports whether v is more than a difference in memory, which ends no search.
-func hasConsequence(v *fsmcheck.Violation) bool {
-	return len(v.Findings) == 0 || slices.ContainsFunc(v.Findings, func(f accept.Finding) bool { return f.Shapes == 0 })
-}
+func hasConsequence(v *fsmcheck.Violation) bool { return v.Field == nil }
 
 // addDistinct appends the findings of more whose keys are not in list. It appends every difference in memory: one may
 // have further shapes, checks and causes, which Result.Arrange joins.

@@ -125,8 +125,12 @@ func TestVerdictHasWhatTheNativeBuildLeftOut(t *testing.T) {
 
 func TestSupplementAddsEveryDifferenceInMemory(t *testing.T) {
 	in := func(subject string, shapes accept.Shapes) *fsmcheck.Violation {
-		return &fsmcheck.Violation{Key: subject,
+		v := &fsmcheck.Violation{Key: subject,
 			Findings: []accept.Finding{{Check: accept.Restore, Subject: subject, Shapes: shapes}}}
+		if shapes != 0 {
+			v.Field = &fsmcheck.Field{Name: subject}
+		}
+		return v
 	}
 	var o Outcome
 	o.add(&fsmcheck.Result{Violations: []*fsmcheck.Violation{in("T.a", accept.Lost), in("replies", 0), in("rows", 0)}})

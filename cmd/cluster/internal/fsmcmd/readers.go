@@ -37,8 +37,10 @@ func AddReaders(c *cobra.Command, r *runner.Result, dirs map[string]string) {
 			note := fmt.Sprintf("note: the lines that read the fields of %s are unknown: %v", t.Machine, err)
 			r.Notes = append(r.Notes, display.OneLine(display.Shortened(note)))
 		}
-		for _, row := range t.Rows {
-			row.Field.Readers = found[row.Field.Name]
+		for _, v := range r.Violations {
+			if v.Field != nil && v.Canister == t.Machine {
+				v.Field.Readers = found[v.Field.Name]
+			}
 		}
 	}
 }
