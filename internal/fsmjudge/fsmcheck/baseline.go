@@ -72,6 +72,7 @@ func mergeSurvey(into *image.Survey, s image.Survey) {
 	into.Layouts = ordered.Add(into.Layouts, s.Layouts...)
 	into.Marked = ordered.Add(into.Marked, s.Marked...)
 	into.Pending = ordered.Add(into.Pending, s.Pending...)
+	into.Uncommitted = ordered.Add(into.Uncommitted, s.Uncommitted...)
 	into.Database = into.Database || s.Database
 	into.Store = into.Store || s.Store
 	into.Files = into.Files || s.Files
@@ -103,7 +104,7 @@ func (n *noise) learn(a, b *image.Image) {
 		}
 
 		// A full list may lack further places, such as the sixth shard.
-		if !d.Stored && (hasOtherKeys || counts[d.Kind] == image.MaxOfKind) {
+		if !d.IsData() && (hasOtherKeys || counts[d.Kind] == image.MaxOfKind) {
 			n.kinds = ordered.Add(n.kinds, d.Kind)
 		}
 	}

@@ -144,10 +144,11 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 	}
 	f.severity = c.classify(subject, policy.Facts{
 		policy.AtCut:  at == inMemory,
-		policy.Stored: d.Stored,
+		policy.Stored: d.IsData(),
 		policy.Scalar: d.Scalar,
 	}, evidence{
 		policy.Provisional:    func() bool { return d.Provisional },
+		policy.Resident:       func() bool { return d.Resident },
 		policy.Grew:           func() bool { return hasGrown(d) },
 		policy.SameInstant:    func() bool { return IsOneInstant(d) },
 		policy.DiffersWhenNew: func() bool { return at != inReplies && c.differsWhenNew(d) },

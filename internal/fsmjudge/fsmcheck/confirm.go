@@ -124,7 +124,7 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 // needsTwoProcesses reports whether a difference of a large state, whose machines have a process each, is only one
 // between processes. That is allowed for a layout, but not for replies and rows.
 func (j *judge) needsTwoProcesses(f *finding) bool {
-	mayBeLayout := f.failure == nil && f.where != inReplies && !f.differences[0].Stored
+	mayBeLayout := f.failure == nil && f.where != inReplies && !f.differences[0].IsData()
 	if !mayBeLayout || j.job.sharesProcess || j.ledger.needsIsolation.Load() {
 		return false
 	}

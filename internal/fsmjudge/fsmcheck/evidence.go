@@ -25,7 +25,7 @@ func (c *comparison) isSaved(d image.Difference) bool {
 		isLost := func(lost image.Difference) bool { return variableOf(lost) == name }
 		return original.isComplete() && !slices.ContainsFunc(image.Distinct(original.Cut, c.base.Cut), isLost)
 	}
-	if d.Stored {
+	if d.IsData() {
 		return true
 	}
 

@@ -98,7 +98,7 @@ func (f *finding) isPanicOfEntry() bool {
 
 // facts describes f for the policy, once it has a severity.
 func (f *finding) facts() policy.Facts {
-	isStored := slices.ContainsFunc(f.differences, func(d image.Difference) bool { return d.Stored })
+	isStored := slices.ContainsFunc(f.differences, image.Difference.IsData)
 	isVisible := f.failure != nil || f.where == inReplies || f.where == inSnapshot || isStored
 
 	// A goroutine of the server that has changed memory once has changed all that follows too.

@@ -53,6 +53,27 @@ func (l *ledger) pendingWrites() []string {
 		"commit them before Apply returns, or name its field in //lockstep:local if they are never committed"}
 }
 
+// uncommittedRows returns a caveat if rows were read through a transaction. No state shows if it will commit.
+func (l *ledger) uncommittedRows() []string {
+	if len(l.survey.Uncommitted) == 0 {
+		return nil
+	}
+	return []string{"rows were read through an open " + listOf(l.survey.Uncommitted) +
+		": if its writes are never committed, name its field in //lockstep:local"}
+}
+
+// pendingWrites is like that of a ledger. The old version cannot be fixed, so it counts only if no snapshot shows its
+// state.
+func (l *upgradeLedger) pendingWrites() []string {
+	if len(l.violations) > 0 {
+		return nil
+	}
+	if len(l.survey.Pending) > 0 && l.hasOnlyLogs() {
+		return []string{"the old version's database could not be read, and no snapshot shows it"}
+	}
+	return l.newer.pendingWrites()
+}
+
 // withoutProvisional returns the differences that may decide about others.
 func withoutProvisional(all []image.Difference) []image.Difference {
 	return slices.DeleteFunc(slices.Clone(all), func(d image.Difference) bool { return d.Provisional })

@@ -2,6 +2,7 @@ package fsmcheck
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
@@ -36,5 +37,29 @@ func TestSnapshotsStillJudgeProvisionalRows(t *testing.T) {
 	}
 	if got := aliasesOf(image.Difference{Provisional: true}); !slices.Equal(got, []string{bytesArea}) {
 		t.Errorf("a directive for those bytes does not cover a row: got %q", got)
+	}
+}
+
+func TestUpgradeReportsOpenTransactions(t *testing.T) {
+	pending := image.Survey{Pending: []string{"pebble.Batch"}}
+	namesBatch := func(text string) bool { return strings.Contains(text, "pebble.Batch") }
+	for name, c := range map[string]struct {
+		older, newer      image.Survey
+		undecided, caveat bool
+	}{
+		"none":                       {},
+		"pending in the new version": {newer: pending, undecided: true},
+		"pending in the old version": {older: pending, caveat: true},
+		"read through":               {newer: image.Survey{Uncommitted: pending.Pending}, caveat: true},
+	} {
+		l := (&Upgrade{Old: &Program{}}).newLedger(&Program{}, nil, Options{}, false)
+		l.addFacts(&baseline{survey: c.older})
+		l.newer.addFacts(&baseline{survey: c.newer})
+
+		r := l.result()
+		if slices.ContainsFunc(r.Undecided, namesBatch) != c.undecided ||
+			slices.ContainsFunc(r.Caveats, namesBatch) != c.caveat {
+			t.Errorf("%s: got the reasons %q and the caveats %q", name, r.Undecided, r.Caveats)
+		}
 	}
 }

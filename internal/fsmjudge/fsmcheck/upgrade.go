@@ -88,7 +88,7 @@ func (l *upgradeLedger) result() *Result {
 	l.stats.Elapsed = time.Since(l.began)
 	r := &Result{Machine: l.newer.facts.Type, Violations: l.violations, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.newer.facts.Invariants, l.newer.facts.AtRest),
-		Undecided:  slices.Concat(l.reasons, l.newer.reasons, l.vacuity()), Caveats: l.allCaveats(),
+		Undecided:  slices.Concat(l.reasons, l.newer.reasons, l.pendingWrites(), l.vacuity()), Caveats: l.allCaveats(),
 		HasOnlyOldLogs: l.hasOnlyLogs()}
 
 	// A warning may have come before the violation that has the same cause.
@@ -149,6 +149,8 @@ func (l *upgradeLedger) allCaveats() []string {
 	add(s.Lost > 0 && s.Lost < s.Judged,
 		display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstAbandonments())
 	add(l.hasOnlyLogs(), "the old version writes no snapshots, so no rollback was tried")
+	add(len(l.survey.Pending) > 0,
+		"the old version's database was not read while writes were pending in a "+listOf(l.survey.Pending))
 	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
 	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))
 	add(l.facts.HasFolder, "no start of the new version on the old one's disk was tried")

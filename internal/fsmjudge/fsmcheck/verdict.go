@@ -126,7 +126,7 @@ func (l *ledger) stateCaveats() (caveats []string) {
 	l.minor(list("compared without their layout: ", l.survey.Layouts))
 	list("ignored in memory, since new machines differ there: ", l.noise)
 	list("differences that did not recur: ", l.unstable)
-	return caveats
+	return append(caveats, l.uncommittedRows()...)
 }
 
 // searchCaveats says which logs and checks were left out.

@@ -21,6 +21,7 @@ func buntImage(w *walker, v reflect.Value) *Image {
 		parts := []Part{w.fieldBy(v, "keys", w.buntRows), w.fieldBy(v, "idxs", w.buntIndexes)}
 		out = join(Record, parts).with(indexed)
 	}
+	out = out.with(resident)
 	if v.FieldByName("persist").Bool() {
 		return w.store(library.BuntDB, out)
 	}
@@ -44,7 +45,7 @@ func (w *walker) buntRows(tree reflect.Value) *Image {
 	eachInBunt(tree, func(item reflect.Value) {
 		row := w.walk(item)
 		if end, expires := buntExpiry(item); expires && w.now.After(end) {
-			row = row.with(expired)
+			row = row.with(optional)
 		}
 		hasKeys = row.part(".key") != nil
 		rows = append(rows, Part{keyName(item.FieldByName("key").String()), row})
@@ -111,6 +112,3 @@ func buntExpiry(item reflect.Value) (end time.Time, expires bool) {
 	}
 	return open(options.FieldByName("exat")).Interface().(time.Time), true
 }
-
-// hasOnlyExpired reports whether one of a and b is absent, and the other a row that no query returns any more.
-func hasOnlyExpired(a, b *Image) bool { return a == nil && b.is(expired) || b == nil && a.is(expired) }

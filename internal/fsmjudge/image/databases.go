@@ -175,6 +175,7 @@ func badgerImage(w *walker, v reflect.Value) *Image {
 	failure := view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(txn []reflect.Value) {
 		// The machine's own transaction would count these reads for conflicts, so this one borrows its writes.
 		if writers != nil {
+			w.survey.Uncommitted = append(w.survey.Uncommitted, "badger.Txn")
 			for _, name := range []string{"update", "pendingWrites"} {
 				open(txn[0].Elem().FieldByName(name)).Set(open(writers[0].Elem().FieldByName(name)))
 			}
@@ -237,6 +238,7 @@ func pebbleImage(w *walker, v reflect.Value) (out *Image) {
 		if len(batches) > 1 || !from.Interface().(interface{ Indexed() bool }).Indexed() {
 			return w.unsettled(library.Pebble, from)
 		}
+		w.survey.Uncommitted = append(w.survey.Uncommitted, "pebble.Batch")
 	}
 
 	results := callWithZeros(from.MethodByName("NewIter"))

@@ -25,6 +25,8 @@ type Difference struct {
 	Stored bool
 	// Provisional is set inside goleveldb, whose rows only warn unless a reply or a snapshot shows them.
 	Provisional bool
+	// Resident is set inside BuntDB, which machines also use like a map, for caches and notes.
+	Resident bool
 	// Keyed is set if the path has a key or an index.
 	Keyed bool
 	// KindKeyed is like Keyed for Kind, which may omit the steps between nested values of one type.
@@ -36,6 +38,9 @@ type Difference struct {
 	around    []declaration
 	innermost declaration
 }
+
+// IsData reports whether d lies in a database that has none of the excuses of memory.
+func (d Difference) IsData() bool { return d.Stored && !d.Resident }
 
 // Sides returns the two values for a report. Long ones are cut around their first difference.
 func (d Difference) Sides() (before, after string) {
@@ -87,6 +92,7 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	}
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
 	d.Provisional = d.Provisional || outer.is(provisional) || before.is(provisional) || after.is(provisional)
+	d.Resident = d.Resident || outer.is(resident) || before.is(resident) || after.is(resident)
 	d.inCollection = d.inCollection || !outer.is(single)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
 	d.Scalar = areScalars && !d.inCollection

@@ -59,7 +59,7 @@ type visit struct {
 
 func (d *distinction) compare(at Difference) {
 	a, b := at.Before, at.After
-	if haveOneSum(a, b) || hasOnlyExpired(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
+	if haveOneSum(a, b) || lacksOptional(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
 		return
 	}
 	if !haveOneForm(a, b) || reordered(a, b) && !a.is(unordered) {
@@ -142,6 +142,9 @@ func unmatched(a, b *Image) (positions []int) {
 	}
 	return positions
 }
+
+// lacksOptional reports whether one of a and b is absent, and the other may be.
+func lacksOptional(a, b *Image) bool { return a == nil && b.is(optional) || b == nil && a.is(optional) }
 
 // isSameNumber reports whether two numbers follow from their containers by one formula, or are equal although one does.
 func isSameNumber(a, b *Image) bool {

@@ -48,7 +48,8 @@ const (
 	stored                         // a database
 	holdsStore                     // a database, or a value that leads to one
 	provisional                    // a database as in Difference.Provisional
-	expired                        // a row that its database has not yet removed
+	resident                       // a database as in Difference.Resident
+	optional                       // an expired row or an unused table, which may as well be absent
 	named                          // its keys are the names of tables or buckets
 	indexed                        // its first part has rows, and the others have indexes of them
 	unordered                      // a list whose order means nothing

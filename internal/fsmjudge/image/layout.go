@@ -143,14 +143,11 @@ func HoldsState(t reflect.Type) bool { return !rulesOfTests("").isStateless(t) }
 
 func (r *rules) isStateless(t reflect.Type) bool { return !r.holdsState(t, map[reflect.Type]bool{}) }
 
-// isSkippedField reports whether the walk skips the field f of t: it is named _, is internal to a mapper, or is
-// bookkeeping in generated code, such as protobuf's size cache.
+// isSkippedField reports whether the walk skips the field f of t: it is named _, or is bookkeeping in generated code,
+// such as protobuf's size cache.
 // Encoding a message fills that cache. Generated code lies in any package, so this goes by names, and errs towards a
 // pass for a user's field with such a name.
 func (r *rules) isSkippedField(t reflect.Type, f reflect.StructField) bool {
-	if r.fuzz && isMapperInternal(t, f) {
-		return true
-	}
 	if f.Name == "sizeCache" {
 		return !r.fuzz || isMessage(reflect.PointerTo(t))
 	}
@@ -193,7 +190,8 @@ func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 		return isSet || r.holdsState(t.Elem(), seen) || r.fuzz && r.holdsState(t.Key(), seen)
 	case reflect.Struct:
 		return anyField(t, 0, func(f reflect.StructField) bool {
-			return !r.isSkippedField(t, f) && r.holdsState(f.Type, seen)
+			isSkipped := r.isSkippedField(t, f) || r.fuzz && isMapperInternal(t, f)
+			return !isSkipped && r.holdsState(f.Type, seen)
 		})
 	}
 	return true

@@ -109,11 +109,12 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 // sqliteFile returns the image of a connection's main database. Two handles of one file share it. isExtra is set for a
 // new connection beside one that the machine holds.
 func (w *walker) sqliteFile(conn querier, isExtra bool) *Image {
-	timeout := w.query(conn, "PRAGMA busy_timeout").Parts[0].Parts[0].Text
-	w.query(conn, "PRAGMA busy_timeout = 0")
-	defer w.query(conn, "PRAGMA busy_timeout = "+timeout)
+	defer w.suspendWaiting(conn)()
 
-	file := w.fileOf(conn)
+	file, err := w.fileOf(conn)
+	if err != nil {
+		panic(err)
+	}
 	if known := w.files[file]; known != nil && file != "" {
 		return known
 	}
@@ -126,12 +127,22 @@ func (w *walker) sqliteFile(conn querier, isExtra bool) *Image {
 	return w.files[file]
 }
 
+// suspendWaiting makes the statements of conn fail at a lock, until resume is called.
+func (w *walker) suspendWaiting(conn querier) (resume func()) {
+	timeout := w.query(conn, "PRAGMA busy_timeout").Parts[0].Parts[0].Text
+	w.query(conn, "PRAGMA busy_timeout = 0")
+	return func() { w.query(conn, "PRAGMA busy_timeout = "+timeout) }
+}
+
 // fileOf returns the file of a connection's main database, or "" for one in memory. Unlike a SELECT, the pragma leaves
 // a transaction without a lock.
-func (w *walker) fileOf(conn querier) string {
-	databases := w.query(conn, "PRAGMA database_list").Parts
-	main := slices.IndexFunc(databases, func(row Part) bool { return row.Parts[1].Text == "main" })
-	return databases[main].Parts[2].Text
+func (w *walker) fileOf(conn querier) (string, error) {
+	databases, err := w.rows(context.Background(), conn, "PRAGMA database_list")
+	if err != nil {
+		return "", err
+	}
+	main := slices.IndexFunc(databases.Parts, func(row Part) bool { return row.Parts[1].Text == "main" })
+	return databases.Parts[main].Parts[2].Text, nil
 }
 
 // query is like rows, but panics at an error. It has no deadline: no statement waits, and the walk counts the rows.

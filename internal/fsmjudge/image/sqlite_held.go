@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -28,12 +28,22 @@ type heldConnection struct {
 func (w *walker) readHeld() {
 	w.pools = map[*sql.DB]*Image{}
 	groups := map[sqliteID][]heldConnection{}
+	seen := map[address]bool{}
 	for _, tx := range w.transactions {
 		if tx.store != library.SQLite || !hasSQLiteDriver((*sql.DB)(tx.db)) {
 			continue
 		}
+
+		// A transaction may have been begun on a held connection. One that another has locked out is not the writer.
 		held := heldConnection{querier: tx.handle.Interface().(querier), pool: (*sql.DB)(tx.db)}
-		id := sqliteID{file: w.fileOf(held)}
+		connection := tx.handle.Elem().FieldByName("dc").UnsafePointer()
+		file, err := w.fileOf(held)
+		if err != nil || seen[connection] {
+			continue
+		}
+		seen[connection] = true
+
+		id := sqliteID{file: file}
 		if id.file == "" {
 			id.pool = held.pool
 		}
@@ -51,55 +61,80 @@ func (w *walker) readHeld() {
 
 // readGroup returns the image of the database of some connections, or nil if they are of no use for that.
 func (w *walker) readGroup(file string, group []heldConnection) *Image {
-	// A transaction that only reads may see an old state, and a query would make an idle one take a lock.
+	// In memory, connections share a cache, and some drivers wait for its locks without a timeout.
+	mayWrite := w.isInTransaction
 	if file != "" {
-		if out := w.readUnlessWriting(file, group[0].pool); out != nil {
+		// A transaction that only reads may see an old state, and a query would make an idle one take a lock.
+		if out := w.readUnlessWriting(group); out != nil {
 			return out
 		}
+		mayWrite = w.hasWriteLock
+	}
+	if len(group) > 1 {
+		group = slices.DeleteFunc(slices.Clone(group), func(held heldConnection) bool { return !mayWrite(held) })
 	}
 
-	writers := slices.DeleteFunc(slices.Clone(group), func(held heldConnection) bool {
-		return len(group) > 1 && w.query(held, "SELECT total_changes()").Parts[0].Parts[0].Text == "0"
-	})
-
-	// A transaction may have been begun on a held connection.
-	connections := map[address]bool{}
-	for _, held := range writers {
-		connections[reflect.ValueOf(held.querier).Elem().FieldByName("dc").UnsafePointer()] = true
-	}
-	switch {
-	case len(connections) == 1:
-		return w.sqliteFile(writers[0], false)
-	case file == "": // one may only keep a shared database alive
+	switch len(group) {
+	case 0:
 		return nil
+	case 1:
+		return w.sqliteFile(group[0], false)
 	}
 	return w.unsettled(library.SQLite, reflect.ValueOf(group[0].querier))
 }
 
+// isInTransaction reports whether conn has begun one. It takes no lock.
+func (w *walker) isInTransaction(conn querier) bool {
+	_, err := w.rows(context.Background(), conn, "BEGIN")
+	if err == nil {
+		w.query(conn, "COMMIT")
+	}
+	return err != nil
+}
+
+// hasWriteLock reports whether conn is the connection that has locked its file. If none has, conn takes the lock.
+func (w *walker) hasWriteLock(conn querier) bool {
+	defer w.suspendWaiting(conn)()
+	_, err := w.rows(context.Background(), conn, "PRAGMA incremental_vacuum(1)") // a write that changes no data
+	return err == nil
+}
+
 // readUnlessWriting returns the image of a file, or nil if a connection has its write lock. It connects outside the
-// machine's pool, which may be full.
-func (w *walker) readUnlessWriting(file string, pool *sql.DB) *Image {
-	// With a rollback journal, the writer may lock out even the opening of a connection.
-	if journal, err := os.Stat(file + "-journal"); err == nil && journal.Size() > 0 {
-		return nil
+// machine's pools, which may be full, and tries each, since a read-only one meets no lock.
+func (w *walker) readUnlessWriting(group []heldConnection) *Image {
+	var outside *sql.DB
+	for _, held := range group {
+		outside = sql.OpenDB(outsideConnector{held.pool})
+		defer outside.Close()
+		if _, err := outside.Exec("PRAGMA busy_timeout = 0"); err != nil { // a writer may lock out new connections
+			return nil
+		}
+
+		if _, err := outside.Exec("BEGIN IMMEDIATE; ROLLBACK"); err != nil && strings.Contains(err.Error(), "locked") {
+			return nil
+		}
+	}
+	return w.sqliteFile(outside, false)
+}
+
+// outsideConnector connects as a pool does.
+type outsideConnector struct{ pool *sql.DB }
+
+var timeoutPragma = regexp.MustCompile(`busy_timeout\(\d+\)`)
+
+func (c outsideConnector) Driver() driver.Driver { return c.pool.Driver() }
+
+// Connect waits for no lock, unless a connector of the driver's hides the data source name.
+func (c outsideConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	connector := open(reflect.ValueOf(c.pool).Elem().FieldByName("connector")).Elem()
+	if connector.Type().String() != "sql.dsnConnector" {
+		return connector.Interface().(driver.Connector).Connect(ctx)
 	}
 
-	connector := open(reflect.ValueOf(pool).Elem().FieldByName("connector")).Interface().(driver.Connector)
-	outside := sql.OpenDB(struct{ driver.Connector }{connector}) // without its method Close
-	defer outside.Close()
-
-	ctx := context.Background()
-	conn, err := outside.Conn(ctx)
-	if err != nil {
-		return nil
+	source := timeoutPragma.ReplaceAllString(connector.FieldByName("dsn").String(), "busy_timeout(0)")
+	if reflect.TypeOf(c.Driver()).String() == "*sqlite3.SQLiteDriver" { // it waits by default; the first value wins
+		file, options, _ := strings.Cut(source, "?")
+		source = file + "?_timeout=0&" + options
 	}
-	defer conn.Close()
-
-	w.query(conn, "PRAGMA busy_timeout = 0")
-	if _, err := conn.ExecContext(ctx, "BEGIN IMMEDIATE"); err == nil {
-		w.query(conn, "ROLLBACK")
-	} else if strings.Contains(err.Error(), "locked") {
-		return nil
-	}
-	return w.sqliteFile(conn, false)
+	return c.Driver().Open(source)
 }

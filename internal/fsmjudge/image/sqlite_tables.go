@@ -21,18 +21,21 @@ func (w *walker) sqliteTables(db querier) []Part {
 	}
 
 	var schema, tables []Part
-	sequences := joinUnordered(nil)
 	for _, object := range objects {
 		name, text, kind, table := object.Parts[0], object.Parts[1], object.Parts[2].Text, object.Parts[3].Text
 		switch {
 		case slices.Contains(shadows, table):
 			continue
 		case table == "sqlite_sequence":
-			sequences = w.query(db, "SELECT * FROM sqlite_sequence WHERE seq != 0")
+			sequences := w.query(db, "SELECT * FROM sqlite_sequence WHERE seq != 0")
+			if len(sequences.Parts) == 0 {
+				sequences = sequences.with(optional)
+			}
+			tables = append(tables, Part{"." + table, sequences})
 			continue
 		case kind == "table":
-			isFullText := strings.HasPrefix(moduleOf(text.Text), "fts")
-			tables = append(tables, Part{"." + table, w.sqliteRows(db, table, isFullText)})
+			hidesRowIDs := slices.Contains(shadows, table+"_docsize")
+			tables = append(tables, Part{"." + table, w.sqliteRows(db, table, hidesRowIDs)})
 		}
 
 		if text.Form == Quoted {
@@ -41,7 +44,7 @@ func (w *walker) sqliteTables(db querier) []Part {
 		schema = append(schema, Part{Image: join(Record, []Part{name, text})})
 	}
 
-	parts := []Part{{".sqlite_master", joinUnordered(schema)}, {".sqlite_sequence", sequences}}
+	parts := []Part{{".sqlite_master", joinUnordered(schema)}}
 	for _, pragma := range []string{"application_id", "user_version"} {
 		parts = append(parts, Part{".pragma_" + pragma, w.query(db, "PRAGMA "+pragma).Parts[0].Parts[0].Image})
 	}

@@ -31,6 +31,8 @@ type Survey struct {
 	Provisional bool
 	// Pending names the types of the transactions whose writes have kept a database from being read.
 	Pending []string
+	// Uncommitted names the types of those whose writes were read as rows, if they hold no lock and so may be scratch.
+	Uncommitted []string
 	// RawMemory reports whether Skipped has unsafe.Pointer or a type of C, which likely hold data.
 	RawMemory bool
 	// Layouts has a phrase for each field whose layout was ignored, such as "the order of a heap in fsm.timers".

@@ -52,8 +52,9 @@ const (
 // Facts about a difference.
 const (
 	AtCut          Fact = "it shows at the place of the snapshot"
-	Stored         Fact = "it lies in a database"
+	Stored         Fact = "it lies in a database other than BuntDB"
 	Provisional    Fact = "that database is goleveldb, whose rows fail only if a reply or a snapshot shows them"
+	Resident       Fact = "it lies in BuntDB, whose rows have the excuses of memory"
 	Scalar         Fact = "it is a number, a flag or a time outside of any collection"
 	Grew           Fact = "it is such a number, and greater in the second run"
 	SameInstant    Fact = "both values are the same instant"

@@ -40,6 +40,13 @@ var examples = map[Subject][]example{
 		{"a row that a failed snapshot deletes", facts{MemoryWarns, Stored}, Violation},
 		{"a module's cache", facts{AfterModule, TestsRestore, Scalar}, Warning},
 		{"a part of a module's saved map", facts{AfterModule, TestsRestore, Saved}, Deferred},
+		{"a lost row of BuntDB", facts{TestsRestore, IntoNew, Resident}, Violation},
+		{"a seeded key in BuntDB", facts{VariesInit, Resident}, None},
+		{"the last error of a snapshot in BuntDB", facts{MemoryWarns, Resident}, Warning},
+		{"a cache in BuntDB after an installation", facts{OnlySavedCounts, Resident}, Warning},
+		{"a saved row of BuntDB after an installation", facts{OnlySavedCounts, Resident, Saved}, Violation},
+		{"a module's cache in BuntDB", facts{AfterModule, TestsRestore, Resident}, Warning},
+		{"a module's saved row of BuntDB", facts{AfterModule, TestsRestore, Resident, Saved}, Violation},
 		{"a module's row", facts{AfterModule, TestsRestore, Stored}, Violation},
 	},
 	Variable: {

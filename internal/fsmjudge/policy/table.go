@@ -12,6 +12,7 @@ var table = map[Subject][]rule{
 		{when: facts{VariesZone, SameInstant}, then: None}, // storing the time is the right thing to do
 		{when: facts{Provisional}, then: Warning},
 		{when: facts{OnlySavedCounts, Stored}, then: Violation},
+		{when: facts{OnlySavedCounts, Resident, Saved}, then: Violation},
 		{when: facts{OnlySavedCounts, Saved}, then: Deferred},
 		{when: facts{OnlySavedCounts}, then: Warning},
 		{when: facts{MemoryWarns}, unless: facts{Stored}, then: Warning},
@@ -19,12 +20,14 @@ var table = map[Subject][]rule{
 		// After a module's search, the judge only adds. The last snapshots show the fields that they hold, except where
 		// Restore itself loses a part of one.
 		{when: facts{AfterModule, TestsRestore, Stored}, then: Violation},
+		{when: facts{AfterModule, TestsRestore, Resident, Saved}, then: Violation},
 		{when: facts{AfterModule, TestsRestore, Saved}, then: Deferred},
 		{when: facts{AfterModule}, then: Warning},
 
 		// Most differences in memory are caches and statistics, but most real losses show only there too. So the
 		// search goes on to look for a consequence, and without one the owner decides.
 		{when: facts{Stored}, then: Violation},
+		{when: facts{Resident}, then: Violation},
 		{then: Deferred},
 	},
 

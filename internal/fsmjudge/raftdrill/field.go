@@ -126,7 +126,7 @@ func (d *drill) learnBaseline() error {
 
 	d.empty = states[0]
 	image.Each(states[0].image, states[1].image, func(x image.Difference, _ image.Place) {
-		if !x.Stored && (x.Before == nil || x.After == nil) {
+		if !x.IsData() && (x.Before == nil || x.After == nil) {
 			d.noisyKeys[x.Kind]++
 		} else {
 			d.noisy[x.Path] = true

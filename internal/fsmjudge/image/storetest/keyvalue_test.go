@@ -3,6 +3,7 @@ package storetest
 import (
 	"io"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
@@ -99,7 +100,10 @@ func TestOnlyRowsCount(t *testing.T) {
 
 			found := image.Distinct(read(t, a.machine), read(t, b.machine))
 			if len(found) != 1 || !found[0].Stored || found[0].Provisional != (name == "goleveldb") {
-				t.Errorf("for a further row: found %+v", found)
+				t.Fatalf("for a further row: found %+v", found)
+			}
+			if found[0].IsData() == (name == "BuntDB") {
+				t.Errorf("only BuntDB has the excuses of memory: found %+v", found)
 			}
 
 			b.begin()
@@ -227,5 +231,25 @@ func TestFsmtestAndRepliesSkipLevel(t *testing.T) {
 	check(a.Put(key, value, nil))
 	if image.Of(a, rule.Package).Sum != image.Of(b, rule.Package).Sum || rule.Reply(a).Sum != rule.Reply(b).Sum {
 		t.Error("the rows were compared")
+	}
+}
+
+func TestScratchBatchIsNamedAndCanBeLocal(t *testing.T) {
+	type scratch struct {
+		db    *pebble.DB
+		batch *pebble.Batch
+	}
+	db := openPebble()
+	defer db.Close()
+	m := &scratch{db, db.NewIndexedBatch()}
+	empty := read(t, m)
+
+	check(m.batch.Set(key, value, nil))
+	if _, s := rule.Read(m); !slices.Equal(s.Uncommitted, []string{"pebble.Batch"}) {
+		t.Errorf("got %+v", s)
+	}
+	local := &image.Rule{Package: rule.Package, Local: []string{rule.Package + ".scratch.batch"}}
+	if got, s := local.Read(m); s.Uncommitted != nil || image.Distinct(empty, got) != nil {
+		t.Errorf("with a directive: got %v and %+v", got, s)
 	}
 }

@@ -71,6 +71,10 @@ func TestSQLiteComparesWhatQueriesTell(t *testing.T) {
 			want: ".t[*].rowid"},
 		"index not rebuilt": {both: create + insert + "CREATE VIRTUAL TABLE t USING fts5(name, content=trees);",
 			a: "INSERT INTO t (t) VALUES ('rebuild')", want: ".t_docsize[*]"},
+		"other rowid of indexed content": {
+			both: create + insert + "CREATE VIRTUAL TABLE t USING fts5(name, content=trees);",
+			a:    "INSERT INTO t (t) VALUES ('rebuild')",
+			b:    "UPDATE trees SET rowid = 2; INSERT INTO t (t) VALUES ('rebuild')", want: ".t_docsize[*].id"},
 		"named like a shadow": {both: fts4 + "CREATE TABLE t_data (a);", a: "INSERT INTO t_data VALUES (1)",
 			want: ".t_data[*]"},
 		"nodes of an R-tree": {both: "CREATE VIRTUAL TABLE t USING rtree(id, low, high); INSERT INTO t VALUES ",
@@ -115,16 +119,86 @@ func TestSQLiteIsReadThroughATransaction(t *testing.T) {
 }
 
 func TestSQLiteIdleTransactionTakesNoLock(t *testing.T) {
-	m := &sqlMachine{db: openSQLite(t, sqliteFile(t), create)}
-	m.tx = must(m.db.Begin())
-	defer m.tx.Rollback()
-	read(t, m)
-	must(m.db.Exec(insert))
+	for _, journal := range []string{"DELETE", "PERSIST"} {
+		m := &sqlMachine{db: openSQLite(t, sqliteFile(t)+"&_timeout=0&_journal="+journal, create)}
+		m.tx = must(m.db.Begin())
+		defer m.tx.Rollback()
+		read(t, m)
+		if _, err := m.db.Exec(insert); err != nil {
+			t.Errorf("%s: %v", journal, err)
+		}
+	}
+}
+
+// A read that waits for the lock outlasts the test.
+func TestSQLiteExclusiveLock(t *testing.T) {
+	for _, option := range []string{"&_txlock=exclusive", "&_locking=EXCLUSIVE&_journal=WAL"} {
+		m := &sqlMachine{db: openSQLite(t, sqliteFile(t)+"&_busy_timeout=86400000"+option, create)}
+		m.tx = must(m.db.Begin())
+		read(t, m)
+		check(m.tx.Commit())
+	}
+}
+
+func TestSQLiteWriterBesideAHeldConnection(t *testing.T) {
+	const further = "CREATE TABLE t (a);"
+	for name, c := range map[string]struct{ source, onHeld string }{
+		"shared memory":    {"file:held?mode=memory&cache=shared", insert + "DELETE FROM trees"},
+		"unused":           {sqliteFile(t) + "&_txlock=immediate", ""},
+		"idle transaction": {sqliteFile(t) + "&_txlock=immediate", insert + "DELETE FROM trees; BEGIN"},
+		"reader":           {sqliteFile(t) + "&_journal=WAL", insert + "DELETE FROM trees; BEGIN; SELECT * FROM trees"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			type holder struct {
+				held *sql.Conn
+				db   *sql.DB
+				tx   *sql.Tx
+			}
+			m := &holder{db: openSQLite(t, c.source, create)}
+			m.held = must(m.db.Conn(t.Context()))
+			defer m.held.Close()
+			must(m.held.ExecContext(t.Context(), c.onHeld))
+			m.tx = must(m.db.Begin())
+			defer m.tx.Rollback()
+
+			committed := &holder{db: openSQLite(t, ":memory:", create)}
+			for _, statement := range []string{"", insert, further} {
+				must(m.tx.Exec(statement))
+				must(committed.db.Exec(statement))
+				wantEqual(t, m, committed)
+			}
+			check(m.tx.Commit())
+			wantEqual(t, m, committed)
+		})
+	}
+}
+
+func TestSQLiteTwoTransactionsInMemory(t *testing.T) {
+	db := openSQLite(t, "file:two?mode=memory&cache=shared", create)
+	m := &machine[*sql.DB, [2]*sql.Tx]{db: db}
+	for i := range m.tx {
+		m.tx[i] = must(db.Begin())
+		defer m.tx[i].Rollback()
+	}
+	must(m.tx[1].Exec(insert))
+	wantPending(t, m, "sql.Tx")
+}
+
+func TestSQLiteFirstSequenceIsANewTable(t *testing.T) {
+	const serial = "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES (1)"
+	older, newer := openSQLite(t, ":memory:", create), openSQLite(t, ":memory:", create+serial)
+	wantKinds(t, older, newer, ".sqlite_master[*] .sqlite_sequence .t")
+	for _, d := range image.SharedDifferences(read(t, older), read(t, newer)) {
+		if !strings.HasPrefix(d.Kind, ".sqlite_master") {
+			t.Errorf("the versions differ in %s", d.Path)
+		}
+	}
 }
 
 func TestSQLiteReaderBesideAWriter(t *testing.T) {
 	source := sqliteFile(t) + "&_journal=WAL"
-	writer, reader := &sqlMachine{db: openSQLite(t, source, create)}, &sqlMachine{db: openSQLite(t, source, "")}
+	writer := &sqlMachine{db: openSQLite(t, source, create)}
+	reader := &sqlMachine{db: openSQLite(t, source+"&mode=ro", "")}
 	committed := &sqlMachine{db: openSQLite(t, ":memory:", create+insert)}
 
 	reader.tx = must(reader.db.Begin())
@@ -147,11 +221,12 @@ func TestSQLiteHeldConnections(t *testing.T) {
 	}
 	read(t, m)
 
-	// Nothing tells which of the two has the lock.
 	must(m.tx[1].ExecContext(t.Context(), "BEGIN;"+insert))
-	wantPending(t, m, "sql.Conn")
+	during := read(t, m)
 	must(m.tx[1].ExecContext(t.Context(), "COMMIT"))
-	read(t, m)
+	if after := read(t, m); during.Sum != after.Sum {
+		t.Errorf("got %v, and after the commit %v", during, after)
+	}
 }
 
 func TestSQLiteBehindAnUnreachedTransaction(t *testing.T) {
