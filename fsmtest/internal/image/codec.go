@@ -132,7 +132,7 @@ func (d *decoder) node() *Image {
 	flags := d.number(zeroFlag | unreadFlag)
 	m.Zero = flags&zeroFlag != 0
 	m.Unread = flags&unreadFlag != 0
-	m.traits = traits(d.number(1<<16 - 1))
+	m.traits = traits(d.number(1<<31 - 1))
 	m.formulas = formulas(d.number(1<<16 - 1))
 	if len(d.take(8)) == 8 {
 		m.Sum = binary.LittleEndian.Uint64(d.data[d.at-8:])

@@ -5,6 +5,7 @@
 package image
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 
@@ -20,13 +21,20 @@ func memDBImage(w *walker, v reflect.Value) *Image {
 		return w.walk(root)
 	}
 
-	// The keys of the root are "table.index". Each table has the index "id".
+	// A write transaction has a tree of its own for each index that it has changed.
+	modified := map[string]any{}
+	for _, writer := range w.transactionsOn(library.GoMemDB, v) {
+		for it := open(writer.Elem().FieldByName("modified")).MapRange(); it.Next(); {
+			modified[it.Key().Field(0).String()+"."+it.Key().Field(1).String()] = it.Value().Interface()
+		}
+	}
+
+	// Each table has the index "id".
 	indexes := map[string][]Part{}
 	var tables []Part
 	eachInRadix(root, func(key string, index any) {
-		dot := strings.LastIndexByte(key, '.')
-		table, name := key[:dot], key[dot+1:]
-		rows := w.memDBIndex(index)
+		table, name := splitIndexKey(v, key)
+		rows := w.memDBIndex(cmp.Or(modified[key], index))
 		if name == "id" {
 			tables = append(tables, Part{"." + table, rows})
 		} else {
@@ -36,7 +44,28 @@ func memDBImage(w *walker, v reflect.Value) *Image {
 	for i, t := range tables {
 		tables[i].Image = join(Table, append([]Part{{"", t.Image}}, indexes[t.Name[1:]]...)).with(named | indexed)
 	}
-	return w.store("go-memdb", join(Table, tables).with(named))
+	return w.contents(library.GoMemDB, join(Table, tables).with(named))
+}
+
+// splitIndexKey splits a key of the root of go-memdb, which is "table.index". Both names may have dots.
+func splitIndexKey(db reflect.Value, key string) (table, index string) {
+	tables := db.FieldByName("schema").Elem().FieldByName("Tables")
+	for dot := strings.LastIndexByte(key, '.'); dot >= 0; dot = strings.LastIndexByte(table, '.') {
+		table, index = key[:dot], key[dot+1:]
+		schema := tables.MapIndex(reflect.ValueOf(table))
+		if schema.IsValid() && schema.Elem().FieldByName("Indexes").MapIndex(reflect.ValueOf(index)).IsValid() {
+			break
+		}
+	}
+	return table, index
+}
+
+// memDBTxnImage captures a transaction of go-memdb. One that only reads is a version that the machine keeps.
+func memDBTxnImage(w *walker, v reflect.Value) *Image {
+	if v.FieldByName("write").Bool() {
+		return w.transactionBeside(v.FieldByName("db"), v)
+	}
+	return w.fields(v, w.layoutOf(v.Type()))
 }
 
 func (w *walker) memDBIndex(index any) *Image {
@@ -55,13 +84,25 @@ func eachInRadix(tree reflect.Value, visit func(key string, value any)) {
 	})})
 }
 
-// store returns the image of a database with the given contents, and records that it was read.
-func (w *walker) store(kind string, contents *Image) *Image {
+// store is like contents, for a database that may have files.
+func (w *walker) store(kind string, rows *Image) *Image {
+	isProvisional := kind == library.LevelDB
+	if isProvisional {
+		rows = rows.with(provisional)
+	}
+	if s := w.survey; s != nil {
+		s.Provisional = s.Provisional || isProvisional
+		s.Database = s.Database || !isProvisional
+	}
+	return w.contents(kind, rows)
+}
+
+// contents returns the image of a database with the given rows, and records that it was read.
+func (w *walker) contents(kind string, rows *Image) *Image {
 	if w.survey != nil {
-		w.survey.Database = w.survey.Database || kind != "go-memdb"
 		w.survey.Read = append(w.survey.Read, kind)
 	}
-	return contents.with(stored | holdsStore)
+	return rows.with(stored | holdsStore)
 }
 
 // closedImage is that of a closed database, which differs from any open one.
@@ -70,17 +111,24 @@ var closedImage = NewLeaf(Leaf, "a closed database", false)
 // boltImage captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid
 // importing bbolt.
 func boltImage(w *walker, v reflect.Value) *Image {
+	if writers := w.transactionsOn(library.Bolt, v); writers != nil { // there is at most one
+		return w.store(library.Bolt, w.buckets(writers[0]))
+	}
+
 	out := closedImage
 	view := v.Addr().MethodByName("View")
-	view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(tx []reflect.Value) {
-		var buckets []Part
-		each := tx[0].MethodByName("ForEach")
-		each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
-			buckets = append(buckets, Part{w.bytesName(args[0].Bytes()), w.bucket(args[1])})
-		})})
-		out = join(Table, buckets).with(named)
-	})})
+	view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(tx []reflect.Value) { out = w.buckets(tx[0]) })})
 	return w.store(library.Bolt, out)
+}
+
+// buckets returns the image of all that a transaction of bbolt sees.
+func (w *walker) buckets(tx reflect.Value) *Image {
+	var buckets []Part
+	each := tx.MethodByName("ForEach")
+	each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
+		buckets = append(buckets, Part{w.bytesName(args[0].Bytes()), w.bucket(args[1])})
+	})})
+	return join(Table, buckets).with(named)
 }
 
 // bucket returns the image of a bucket of bbolt, with all nested buckets.
@@ -94,12 +142,13 @@ func (w *walker) bucket(in reflect.Value) *Image {
 		ForEach(func(key, value []byte) error) error
 	}
 	_ = in.Interface().(bucket).ForEach(func(key, value []byte) error { // it fails only if the callback does
-		if value != nil {
-			parts = append(parts, w.row(key, value))
-			return nil
+		if value == nil { // a bucket, or an empty value that is not yet committed
+			if nested := in.MethodByName("Bucket").Call([]reflect.Value{reflect.ValueOf(key)})[0]; !nested.IsNil() {
+				parts = append(parts, Part{w.bytesName(key), w.bucket(nested)})
+				return nil
+			}
 		}
-		nested := in.MethodByName("Bucket").Call([]reflect.Value{reflect.ValueOf(key)})[0]
-		parts = append(parts, Part{w.bytesName(key), w.bucket(nested)})
+		parts = append(parts, w.row(key, value))
 		return nil
 	})
 	return join(Table, parts)
@@ -120,11 +169,22 @@ func badgerImage(w *walker, v reflect.Value) *Image {
 		return w.store(library.Badger, out)
 	}
 
+	// A WriteBatch commits parts of itself in the background.
+	writers := w.transactionsOn(library.Badger, v)
+	if len(writers) > 1 || writers != nil && writers[0].Type().Elem().Name() == "WriteBatch" {
+		return w.unsettled(library.Badger, writers[0])
+	}
+
 	view := v.Addr().MethodByName("View")
 	failure := view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(txn []reflect.Value) {
-		create := txn[0].MethodByName("NewIterator")
-		iterator := create.Call([]reflect.Value{reflect.Zero(create.Type().In(0))})[0]
-		out = w.badgerRows(iterator)
+		// The machine's own transaction would count these reads for conflicts, so this one borrows its writes.
+		if writers != nil {
+			w.survey.Uncommitted = append(w.survey.Uncommitted, "badger.Txn")
+			for _, name := range []string{"update", "pendingWrites"} {
+				open(txn[0].Elem().FieldByName(name)).Set(open(writers[0].Elem().FieldByName(name)))
+			}
+		}
+		out = w.badgerRows(callWithZeros(txn[0].MethodByName("NewIterator"))[0])
 	})})[0]
 	if !failure.IsNil() {
 		panic(failure.Interface())
@@ -176,8 +236,16 @@ func pebbleImage(w *walker, v reflect.Value) (out *Image) {
 		}
 	}()
 
-	create := v.Addr().MethodByName("NewIter")
-	results := create.Call([]reflect.Value{reflect.Zero(create.Type().In(0))})
+	from := v.Addr()
+	if batches := w.transactionsOn(library.Pebble, v); batches != nil {
+		from = batches[0]
+		if len(batches) > 1 || !from.Interface().(interface{ Indexed() bool }).Indexed() {
+			return w.unsettled(library.Pebble, from)
+		}
+		w.survey.Uncommitted = append(w.survey.Uncommitted, "pebble.Batch")
+	}
+
+	results := callWithZeros(from.MethodByName("NewIter"))
 	if len(results) > 1 && !results[1].IsNil() { // since version 1.1
 		panic(results[1].Interface())
 	}
@@ -199,6 +267,15 @@ func pebbleImage(w *walker, v reflect.Value) (out *Image) {
 		panic(err)
 	}
 	return w.store(library.Pebble, join(Table, rows))
+}
+
+// callWithZeros calls a function with the zero value of each parameter.
+func callWithZeros(f reflect.Value) []reflect.Value {
+	arguments := make([]reflect.Value, f.Type().NumIn())
+	for i := range arguments {
+		arguments[i] = reflect.Zero(f.Type().In(i))
+	}
+	return f.Call(arguments)
 }
 
 // makeCallback returns a function value of type t that passes its arguments to f and returns a nil error.

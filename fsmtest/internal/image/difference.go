@@ -20,17 +20,31 @@ type Difference struct {
 	// is named as in //lockstep:local: "fsm.cache", "cache.Entry.stamp", or "counter" for a package variable. It is ""
 	// if there is none, or if it holds a database.
 	Field string
+	// Declared is the field as a directive with shapes names it: "fsm.cache", "fsm.stats.hits" in a struct without a
+	// name, or "fsm.cache/lru.Cache.size" inside a library. It is "" outside of any struct.
+	Declared string
 	// Scalar is set for a number, a flag or a time in a struct of the user's that lies in no collection.
 	Scalar bool
 	// Stored is set inside a database.
 	Stored bool
+	// Provisional is set inside goleveldb, whose rows only warn unless a reply or a snapshot shows them.
+	Provisional bool
+	// Resident is set inside BuntDB, which machines also use like a map, for caches and notes.
+	Resident bool
 	// Keyed is set if the path has a key or an index.
 	Keyed bool
 	// KindKeyed is like Keyed for Kind, which may omit the steps between nested values of one type.
 	KindKeyed bool
 
 	isOwnField, inCollection bool
+	// root is the machine, whose fields begin a path. around has the fields on the path, each once.
+	root      *Image
+	around    []declaration
+	innermost declaration
 }
+
+// IsData reports whether d lies in a database that has none of the excuses of memory.
+func (d Difference) IsData() bool { return d.Stored && !d.Resident }
 
 // Sides returns the two values for a report. Long ones are cut around their first difference.
 func (d Difference) Sides() (before, after string) {
@@ -65,6 +79,9 @@ func (d Difference) Below(name string, f Form, before, after *Image) Difference 
 // descend moves all of d but its Path to a part of its values.
 func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	outer := cmp.Or(d.Before, d.After)
+	if d.Kind == "" {
+		d.root = outer
+	}
 	d.Before, d.After = before, after
 	if keepName {
 		d.Kind += name
@@ -74,8 +91,12 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 
 	if outer != nil && outer.Form != Record {
 		d.Keyed, d.KindKeyed = true, true
+	} else if outer != nil {
+		d.enterField(outer, name)
 	}
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
+	d.Provisional = d.Provisional || outer.is(provisional) || before.is(provisional) || after.is(provisional)
+	d.Resident = d.Resident || outer.is(resident) || before.is(resident) || after.is(resident)
 	d.inCollection = d.inCollection || !outer.is(single)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
 	d.Scalar = areScalars && !d.inCollection

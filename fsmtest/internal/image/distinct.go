@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// MaxOfKind bounds the differences that Distinct lists for a Kind.
+	// MaxOfKind bounds the differences that Distinct lists for a Kind, and in memory for each Change of that.
 	MaxOfKind = 5
 	// shownSteps bounds the steps in a path. One into a linked list has a step for each node.
 	shownSteps = 24
@@ -24,7 +24,7 @@ const (
 // empty on one side. A difference inside a shared object is listed at its first path, and one with a side that is
 // Unread is not listed.
 func Distinct(a, b *Image) []Difference {
-	d := distinction{counts: map[string]int{}, kinds: map[string]Difference{}, entered: map[visit]bool{}}
+	d := distinction{counts: map[group]int{}, kinds: map[string]Difference{}, entered: map[visit]bool{}}
 	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
 	return d.list
 }
@@ -32,9 +32,9 @@ func Distinct(a, b *Image) []Difference {
 // distinction is a running call of Distinct.
 type distinction struct {
 	list []Difference
-	// found counts all differences, and counts those of each Kind.
+	// found counts all differences, and counts those of each group.
 	found  int
-	counts map[string]int
+	counts map[group]int
 
 	steps []string
 	// kinds has the difference at the outermost struct of each type on the path.
@@ -49,6 +49,12 @@ type distinction struct {
 	store, table string
 }
 
+// group has the differences that one directive accepts, so that accepted ones cannot crowd out another.
+type group struct {
+	kind, declared string
+	change         Change
+}
+
 // visit is a pair of objects in a context. A row that is also in a queue must be reported as a row too.
 type visit struct {
 	before, after        *Image
@@ -57,7 +63,7 @@ type visit struct {
 
 func (d *distinction) compare(at Difference) {
 	a, b := at.Before, at.After
-	if haveOneSum(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
+	if haveOneSum(a, b) || lacksOptional(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
 		return
 	}
 	if !haveOneForm(a, b) || reordered(a, b) && !a.is(unordered) {
@@ -141,6 +147,9 @@ func unmatched(a, b *Image) (positions []int) {
 	return positions
 }
 
+// lacksOptional reports whether one of a and b is absent, and the other may be.
+func lacksOptional(a, b *Image) bool { return a == nil && b.is(optional) || b == nil && a.is(optional) }
+
 // isSameNumber reports whether two numbers follow from their containers by one formula, or are equal although one does.
 func isSameNumber(a, b *Image) bool {
 	return a.formulas|b.formulas != 0 && (a.formulas&b.formulas != 0 || a.Text == b.Text)
@@ -155,7 +164,14 @@ func (d *distinction) report(at Difference) {
 		d.each(at, place)
 		return
 	}
-	if d.counts[at.Kind]++; d.counts[at.Kind] > MaxOfKind {
+
+	g := group{kind: at.Kind}
+	if !at.Stored {
+		g.declared = at.Declared
+		g.change = at.Change()
+	}
+	d.counts[g]++
+	if d.counts[g] > MaxOfKind {
 		return
 	}
 

@@ -17,7 +17,7 @@ import (
 type Image struct {
 	Form Form
 	Zero bool // holds only zero values and empty containers
-	// Unread marks a database or a table that could not be read, or memory outside Go's heap. Text says which.
+	// Unread marks a database or a table that could not be read, a transaction, or memory outside Go's heap.
 	Unread bool
 	traits traits
 	// formulas has the ways in which a number follows from the container around it.
@@ -43,20 +43,23 @@ type Image struct {
 }
 
 // traits are the facts about an image that a comparison needs, besides its contents.
-type traits uint16
+type traits uint32
 
 const (
-	scalar     traits = 1 << iota // a number, a flag or a time
-	own                           // a struct of the user's, or the package variables
-	single                        // a struct that is no node of a list or a tree
-	stored                        // a database
-	holdsStore                    // a database, or a value that leads to one
-	named                         // its keys are the names of tables or buckets
-	indexed                       // its first part has rows, and the others have indexes of them
-	unordered                     // a list whose order means nothing
-	heaped                        // such a list that is a heap
-	candidate                     // a number that may follow from its container
-	errorValue                    // an error, of which only the text is kept
+	scalar      traits = 1 << iota // a number, a flag or a time
+	own                            // a struct of the user's, or the package variables
+	single                         // a struct that is no node of a list or a tree
+	stored                         // a database
+	holdsStore                     // a database, or a value that leads to one
+	provisional                    // a database as in Difference.Provisional
+	resident                       // a database as in Difference.Resident
+	optional                       // an expired row or an unused table, which may as well be absent
+	named                          // its keys are the names of tables or buckets
+	indexed                        // its first part has rows, and the others have indexes of them
+	unordered                      // a list whose order means nothing
+	heaped                         // such a list that is a heap
+	candidate                      // a number that may follow from its container
+	errorValue                     // an error, of which only the text is kept
 
 	// The others mark what normalize must rewrite.
 

@@ -22,6 +22,9 @@ type layout struct {
 	isHeap, isError bool
 	// skipped has what the walk misses in a value of the type, or is nil.
 	skipped *Survey
+	// hasTransactions is set if a value may lead to one. transactions has the indexes of such fields without state.
+	hasTransactions bool
+	transactions    []int
 
 	// fields has one for each part of a struct's image. marked has those that the user has declared local.
 	fields, marked []field
@@ -47,6 +50,13 @@ func (r *rules) layoutOf(t reflect.Type) *layout {
 
 	how := &layout{special: r.specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
 		isError: t.Implements(reflect.TypeFor[error]())}
+	how.hasTransactions = r.leadsToTransaction(t, map[reflect.Type]bool{})
+	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
+		if isLock(t.Field(i).Type) {
+			how.locks = append(how.locks, &lockField{index: i})
+		}
+	}
+
 	var skipped Survey
 	switch {
 	case how.stateless:
@@ -82,10 +92,13 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 
 		switch {
 		case isLock(f.Type):
-			how.locks = append(how.locks, &lockField{index: i})
 		case f.mark != "" || r.fuzz && f.Tag.Get("lockstep") == "-":
 			how.marked = append(how.marked, f)
+		case r.fuzz && isMapperInternal(t, f.StructField):
 		case r.isStateless(f.Type):
+			if r.leadsToTransaction(f.Type, map[reflect.Type]bool{}) {
+				how.transactions = append(how.transactions, i)
+			}
 			r.skip(skipped, f.Type, map[reflect.Type]bool{})
 			if r.fuzz && isGenerator(f.Type) {
 				skipped.Layouts = append(skipped.Layouts, "the state of a random number generator in "+how.owner+f.name)
@@ -95,6 +108,16 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 		}
 	}
 	r.findShape(how, t)
+
+	// These may be transactions, although their fields lead to state.
+	switch {
+	case r.fuzz && isOfGorm(t, "DB"):
+		how.special = gormImage
+	case r.fuzz && isOfGorm(t, "PreparedStmtTX"):
+		how.special = onlyTransactions
+	case r.storeOfTransaction(t) == library.GoMemDB:
+		how.special = memDBTxnImage
+	}
 }
 
 // traitsOf returns the traits of the images of the struct t.
@@ -171,7 +194,8 @@ func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 		return isSet || r.holdsState(t.Elem(), seen) || r.fuzz && r.holdsState(t.Key(), seen)
 	case reflect.Struct:
 		return anyField(t, 0, func(f reflect.StructField) bool {
-			return !r.isSkippedField(t, f) && r.holdsState(f.Type, seen)
+			isSkipped := r.isSkippedField(t, f) || r.fuzz && isMapperInternal(t, f)
+			return !isSkipped && r.holdsState(f.Type, seen)
 		})
 	}
 	return true
@@ -220,7 +244,7 @@ func (r *rules) isProcessLocal(t reflect.Type) bool {
 		switch l := library.Of(path); {
 		case isStore(path):
 			return path != "database/sql" || !strings.HasPrefix(t.Name(), "Null")
-		case isOfC(t):
+		case isOfC(t), l.Store != library.GoMemDB && r.storeOfTransaction(t) != "":
 			return true
 		case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
 			return false

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // markOf returns the entry of Rule.Local that names t or the type that it points to, or "".
@@ -81,7 +83,7 @@ func (r *rules) leadsToCollaborator(t reflect.Type, seen map[reflect.Type]bool) 
 	}
 	seen[t] = true
 	if r.specialOf(t) != nil {
-		return isStore(t.PkgPath())
+		return isStore(t.PkgPath()) || library.Of(t.PkgPath()).Store == library.BuntDB
 	}
 
 	switch t.Kind() {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Rule is the rule by which cluster fuzz compares machines: that of twins under WebAssembly, except that connections,
@@ -27,9 +28,15 @@ type Rule struct {
 
 // Read returns the image of a machine, or of the package variable that value points to. That is read even if Local
 // names its type. Read panics with TooLarge as Of does.
-func (r *Rule) Read(value any) (*Image, Survey) {
+func (r *Rule) Read(value any) (*Image, Survey) { return r.ReadAt(value, time.Time{}) }
+
+// ReadAt is like Read, for a machine whose clock shows now. Rows may have expired by then.
+func (r *Rule) ReadAt(value any, now time.Time) (*Image, Survey) {
 	var s Survey
-	out := r.rules().read(&s, func(w *walker) *Image { return w.walkRoot(reflect.ValueOf(value)) })
+	out := r.rules().read(&s, func(w *walker) *Image {
+		w.now = now
+		return w.walkRoot(reflect.ValueOf(value))
+	})
 	return out, s
 }
 
@@ -94,6 +101,11 @@ func (r *rules) read(survey *Survey, root func(*walker) *Image) *Image {
 				*survey = Survey{}
 			}
 			out = root(w)
+
+			if w.needsSecond {
+				w = w.second()
+				out = root(w)
+			}
 		})
 
 		// The first walk that meets a heap learns which type has an index in it.

@@ -94,6 +94,10 @@ func fuzzSpecialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 		return guarded(boltImage)
 	case library.Badger:
 		return guarded(badgerImage)
+	case library.BuntDB:
+		return guarded(buntImage)
+	case library.LevelDB:
+		return guarded(levelImage)
 	case library.Pebble:
 		return guarded(pebbleImage)
 	}

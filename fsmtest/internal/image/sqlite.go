@@ -47,11 +47,24 @@ func sqlImage(w *walker, v reflect.Value) *Image {
 // sqliteImage is sqlImage for Rule, which sends nothing to another driver, and waits for no lock.
 func sqliteImage(w *walker, v reflect.Value) *Image {
 	db := v.Addr().Interface().(*sql.DB)
-	if !isSQLite(reflect.ValueOf(db.Driver()), 2) {
+	if !hasSQLiteDriver(db) {
 		panic("its driver is not for SQLite")
+	}
+
+	if w.survey != nil && !w.isSecond && db.Stats().InUse > 0 { // a transaction may have locked it
+		w.needsSecond = true
+		return skippedImage
+	}
+	if w.isSecond && w.pools == nil {
+		w.readHeld()
+	}
+	if known := w.pools[db]; known != nil {
+		return known
 	}
 	return w.sqlite(db)
 }
+
+func hasSQLiteDriver(db *sql.DB) bool { return isSQLite(reflect.ValueOf(db.Driver()), 2) }
 
 // isSQLite reports whether v is a driver for SQLite, or wraps one within the given depth.
 func isSQLite(v reflect.Value, depth int) bool {
@@ -97,55 +110,61 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 	return w.sqliteFile(conn, isNew && pool.InUse > 0)
 }
 
-// sqliteFile returns the image of a connection's main database. Two handles of one file share it. isSecond is set for a
+// sqliteFile returns the image of a connection's main database. Two handles of one file share it. isExtra is set for a
 // new connection beside one that the machine holds.
-func (w *walker) sqliteFile(conn *sql.Conn, isSecond bool) *Image {
-	ctx := context.Background() // no statement waits, and the walk counts the rows
-	query := func(text string) *Image {
-		rows, err := w.rows(ctx, conn, text)
-		if err != nil {
-			panic(err)
-		}
-		return rows
+func (w *walker) sqliteFile(conn querier, isExtra bool) *Image {
+	defer w.suspendWaiting(conn)()
+
+	file, err := w.fileOf(conn)
+	if err != nil {
+		panic(err)
 	}
-
-	timeout := query("PRAGMA busy_timeout").Parts[0].Parts[0].Text
-	query("PRAGMA busy_timeout = 0")
-	defer query("PRAGMA busy_timeout = " + timeout)
-
-	file := query("SELECT file FROM pragma_database_list WHERE name = 'main'").Parts[0].Parts[0].Text
 	if known := w.files[file]; known != nil && file != "" {
 		return known
 	}
 
-	// ANALYZE keeps its statistics in the tables sqlite_stat.
-	const schema = "FROM sqlite_master WHERE name NOT LIKE 'sqlite_stat_'"
-	parts := []Part{{".sqlite_master", query("SELECT name, sql " + schema)}}
-	if isSecond && file == "" && len(parts[0].Parts) == 0 {
+	parts := w.sqliteTables(conn)
+	if isExtra && file == "" && len(parts[0].Parts) == 0 {
 		panic("the machine holds the connection with its database")
-	}
-	for _, row := range query("SELECT name " + schema + " AND type = 'table'").Parts {
-		table := w.sqlTable(ctx, conn, row.Parts[0].Text)
-		if table.Unread {
-			w.survey.recordUnread(reflect.TypeFor[sql.DB]())
-		}
-		parts = append(parts, table)
-	}
-
-	if w.files == nil {
-		w.files = map[string]*Image{}
 	}
 	w.files[file] = w.store(library.SQLite, join(Table, parts).with(named))
 	return w.files[file]
 }
 
-// querier is an sql.DB or an sql.Conn.
+// suspendWaiting makes the statements of conn fail at a lock, until resume is called.
+func (w *walker) suspendWaiting(conn querier) (resume func()) {
+	timeout := w.query(conn, "PRAGMA busy_timeout").Parts[0].Parts[0].Text
+	w.query(conn, "PRAGMA busy_timeout = 0")
+	return func() { w.query(conn, "PRAGMA busy_timeout = "+timeout) }
+}
+
+// fileOf returns the file of a connection's main database, or "" for one in memory. Unlike a SELECT, the pragma leaves
+// a transaction without a lock.
+func (w *walker) fileOf(conn querier) (string, error) {
+	databases, err := w.rows(context.Background(), conn, "PRAGMA database_list")
+	if err != nil {
+		return "", err
+	}
+	main := slices.IndexFunc(databases.Parts, func(row Part) bool { return row.Parts[1].Text == "main" })
+	return databases.Parts[main].Parts[2].Text, nil
+}
+
+// query is like rows, but panics at an error. It has no deadline: no statement waits, and the walk counts the rows.
+func (w *walker) query(conn querier, text string) *Image {
+	rows, err := w.rows(context.Background(), conn, text)
+	if err != nil {
+		panic(err)
+	}
+	return rows
+}
+
+// querier is an sql.DB, an sql.Conn or an sql.Tx.
 type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
 func (w *walker) sqlTable(ctx context.Context, db querier, name string) Part {
-	held, err := w.rows(ctx, db, `SELECT * FROM "`+strings.ReplaceAll(name, `"`, `""`)+`"`)
+	held, err := w.rows(ctx, db, "SELECT * FROM "+quoteName(name))
 	if err != nil {
 		held = newUnread("error " + err.Error())
 	}

@@ -19,7 +19,7 @@ type Survey struct {
 	Skipped []string
 	// Local names the other types that the walk does not enter, such as loggers, connections and channels.
 	Local []string
-	// Database reports whether the walk has read the contents of a database other than go-memdb.
+	// Database reports whether the walk has read the contents of a database that may have files, except goleveldb.
 	Database bool
 	// Store reports whether the walk has skipped a database, or could not read one.
 	Store bool
@@ -31,6 +31,12 @@ type Survey struct {
 	// Read names the kinds of store that were read, such as "bbolt". SQL reports whether one is an SQL database.
 	Read []string
 	SQL  bool
+	// Provisional reports whether one is goleveldb. See Difference.Provisional.
+	Provisional bool
+	// Pending names the types of the transactions whose writes have kept a database from being read.
+	Pending []string
+	// Uncommitted names the types of those whose writes were read as rows, if they hold no lock and so may be scratch.
+	Uncommitted []string
 	// RawMemory reports whether Skipped has unsafe.Pointer or a type of C, which likely hold data.
 	RawMemory bool
 	// Layouts has a phrase for each field whose layout was ignored, such as "the order of a heap in fsm.timers".
@@ -54,7 +60,7 @@ func (s *Survey) OnlyDatabase() bool {
 // recordUnread records that the walk could not read a database or a container of type t. It does nothing if s is nil.
 func (s *Survey) recordUnread(t reflect.Type) {
 	if s != nil {
-		isKnown := isStore(t.PkgPath()) || t.PkgPath() == library.MemDB
+		isKnown := isStore(t.PkgPath()) || library.Of(t.PkgPath()).Store != ""
 		s.Store = s.Store || isKnown || isForkOfBolt(t)
 		s.Skipped = append(s.Skipped, t.String())
 	}
@@ -90,7 +96,7 @@ func (s *Survey) finish(r *rules) {
 	}
 	s.stores = nil
 
-	for _, list := range []*[]string{&s.Skipped, &s.Local, &s.Read, &s.Layouts, &s.Marked} {
+	for _, list := range []*[]string{&s.Skipped, &s.Local, &s.Read, &s.Layouts, &s.Marked, &s.Pending} {
 		slices.Sort(*list)
 		*list = slices.Compact(*list)
 	}
@@ -124,7 +130,7 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 	switch {
 	case t.Kind() == reflect.Func:
 		s.Skipped = append(s.Skipped, "functions' captured variables")
-	case isLocal && isStore(path):
+	case isLocal && (isStore(path) || library.Of(path).Store == library.BuntDB):
 		s.stores = append(s.stores, t)
 	case isLocal && (path == "os" || path == "io" || path == "bufio" || isOfC(t)):
 		s.Skipped = append(s.Skipped, t.String())
@@ -139,7 +145,9 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 	case t.Kind() == reflect.Struct && !isLocal && !seen[t]:
 		seen[t] = true
 		for i := range t.NumField() {
-			r.skip(s, t.Field(i).Type, seen)
+			if f := t.Field(i); !r.fuzz || !isMapperInternal(t, f) {
+				r.skip(s, f.Type, seen)
+			}
 		}
 	}
 }

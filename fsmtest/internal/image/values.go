@@ -19,7 +19,7 @@ func EachValue(a, b *Image, visit func(Difference)) {
 	var walk func(at Difference)
 	walk = func(at Difference) {
 		m := at.Before
-		if m.Unread || seen[m] {
+		if m.Unread || m.is(optional) || seen[m] {
 			return
 		}
 		if m.Form <= Quoted {
@@ -60,6 +60,7 @@ func SharedDifferences(a, b *Image) (found []Difference) {
 	walk = func(at Difference) {
 		a, b := at.Before, at.After
 		switch {
+		case lacksOptional(a, b):
 		case a == nil || b == nil:
 			found = append(found, at)
 		case a.Unread || b.Unread || seen[[2]*Image{a, b}]:

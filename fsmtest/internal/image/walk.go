@@ -5,6 +5,7 @@
 package image
 
 import (
+	"database/sql"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -27,8 +28,18 @@ type walker struct {
 	surveyed map[*layout]bool
 	// marked walks the values that the user has declared local. It has this walker as outer.
 	marked, outer *walker
-	// files has the image of each SQLite file that was read.
+	// files has the image of each SQLite file that was read, and pools those of readHeld.
 	files map[string]*Image
+	pools map[*sql.DB]*Image
+	// now is the machine's time, or zero.
+	now time.Time
+
+	// needsSecond asks for a second walk, which gets the transactions that the first has found, and in reached its
+	// objects. searched has the pointers that findTransactions has followed.
+	needsSecond, isSecond bool
+	transactions          []transaction
+	reached               map[place]*Image
+	searched              map[place]bool
 
 	// shaped has the structs that may have a layout, and heaps the elements of each heap in their order.
 	shaped []*Image
@@ -36,7 +47,19 @@ type walker struct {
 }
 
 func (r *rules) newWalker(l *locks) *walker {
-	return &walker{rules: r, locks: l, seen: map[place]*Image{}, surveyed: map[*layout]bool{}}
+	return &walker{rules: r, locks: l, seen: map[place]*Image{}, surveyed: map[*layout]bool{},
+		files: map[string]*Image{}, searched: map[place]bool{}}
+}
+
+// second returns the walker for a second walk. It keeps the locks, so that the transactions stay open.
+func (w *walker) second() *walker {
+	next := w.newWalker(w.locks)
+	next.isSecond = true
+	next.transactions = w.transactions
+	next.reached = w.seen
+	next.survey = w.survey
+	*next.survey = Survey{}
+	return next
 }
 
 // place identifies an object in memory by address and type, since a struct and its first field share an address.
@@ -89,6 +112,7 @@ func (w *walker) walkAs(v reflect.Value, how *layout) *Image {
 	w.depth++
 	switch {
 	case how.stateless:
+		w.findTransactions(v)
 		out = skippedImage
 	case how.special != nil:
 		out = how.special(w, v)
@@ -195,6 +219,8 @@ func (w *walker) walkDynamic(v reflect.Value) *Image {
 
 	in := w.walkCopy(v)
 	switch {
+	case how.stateless && how.hasTransactions:
+		return transactionImage
 	case how.stateless:
 		return in
 	case v.Kind() != reflect.Pointer || in.is(pending):
@@ -291,6 +317,9 @@ func (w *walker) fields(v reflect.Value, how *layout) *Image {
 	for i := range how.marked {
 		f := &how.marked[i]
 		w.noteMarked(f.mark, f.Name, open(v.Field(f.Index[0])))
+	}
+	for _, i := range how.transactions {
+		w.findTransactions(open(v.Field(i)))
 	}
 
 	parts := make([]Part, len(how.fields))

@@ -62,8 +62,8 @@ type Library struct {
 	metrics string
 	// OnlyStorage is set for a Database whose other packages have no containers for a program's own use.
 	OnlyStorage bool
-	// Store is set for a Database whose contents a native machine's process reads: through the methods of its type DB,
-	// which a fork shares, or for SQLite through its driver for database/sql.
+	// Store is set for a library whose rows a native machine's process reads: through its type DB or MemDB, which a
+	// fork shares, or for SQLite through its driver for database/sql.
 	Store string
 
 	// main is the directory of the package that programs call, if that is not Path. The fields below describe only
@@ -123,6 +123,17 @@ func (l Library) Is(kinds ...Kind) bool { return slices.Contains(kinds, l.Kind) 
 // IsLocal reports whether the library's struct of that name describes one process, and is no data of the program.
 func (l Library) IsLocal(name string) bool {
 	return (l.Is(Logger, Metrics, Tracer) || l.cachesTypes) && !has(l.values, name)
+}
+
+// StoreOfTransaction returns the Store whose uncommitted writes a type may hold, or "".
+func StoreOfTransaction(pkg, name string) string {
+	if pkg == "database/sql" && has("Conn Tx", name) {
+		return SQLite
+	}
+	if store := OfMain(pkg).Store; has(transactionTypes[store], name) {
+		return store
+	}
+	return ""
 }
 
 // MetricsLibraryOf returns the path of the library whose metrics a package holds, or "". An upgrade may start those

@@ -7,6 +7,7 @@ package library
 // The paths of the libraries that other packages single out.
 const (
 	Decimal        = "github.com/shopspring/decimal"
+	Gorm           = "gorm.io/gorm"
 	HashicorpRaft  = "github.com/hashicorp/raft"
 	ImmutableRadix = "github.com/hashicorp/go-immutable-radix"
 	MemDB          = "github.com/hashicorp/go-memdb"
@@ -14,11 +15,24 @@ const (
 
 // The values of Library.Store.
 const (
-	Badger = "Badger"
-	Bolt   = "bbolt"
-	Pebble = "pebble"
-	SQLite = "SQLite"
+	Badger  = "Badger"
+	Bolt    = "bbolt"
+	BuntDB  = "BuntDB"
+	GoMemDB = "go-memdb"
+	LevelDB = "goleveldb"
+	Pebble  = "pebble"
+	SQLite  = "SQLite"
 )
+
+// transactionTypes names the types of each store that hold writes until a commit.
+var transactionTypes = map[string]string{
+	Badger:  "Txn WriteBatch",
+	Bolt:    "Tx",
+	BuntDB:  "Tx",
+	GoMemDB: "Txn",
+	LevelDB: "Batch Transaction",
+	Pebble:  "Batch",
+}
 
 // table has the libraries by kind, the standard ones first. A fork or a former path has a row of its own.
 var table = []Library{
@@ -89,7 +103,7 @@ var table = []Library{
 	{Path: "github.com/armon/gomdb", Kind: Database},
 	{Path: "github.com/bmatsuo/lmdb-go", Kind: Database, main: "lmdb"},
 	{Path: "github.com/boltdb/bolt", Kind: Database, Store: Bolt},
-	{Path: "github.com/btcsuite/goleveldb", Kind: Database, main: "leveldb"},
+	{Path: "github.com/btcsuite/goleveldb", Kind: Database, Store: LevelDB, main: "leveldb"},
 	{Path: "github.com/cockroachdb/pebble", Kind: Database, OnlyStorage: true, Store: Pebble},
 	{Path: "github.com/coreos/bbolt", Kind: Database, Store: Bolt},
 	{Path: "github.com/dgraph-io/badger", Kind: Database, OnlyStorage: true, Store: Badger},
@@ -107,7 +121,7 @@ var table = []Library{
 	{Path: "github.com/prologic/bitcask", Kind: Database},
 	{Path: "github.com/rosedblabs/rosedb", Kind: Database},
 	{Path: "github.com/rqlite/go-sqlite3", Kind: Database, Store: SQLite},
-	{Path: "github.com/syndtr/goleveldb", Kind: Database, OnlyStorage: true, main: "leveldb"},
+	{Path: "github.com/syndtr/goleveldb", Kind: Database, OnlyStorage: true, Store: LevelDB, main: "leveldb"},
 	{Path: "github.com/szferi/gomdb", Kind: Database},
 	{Path: "github.com/tecbot/gorocksdb", Kind: Database},
 	{Path: "github.com/xujiajun/nutsdb", Kind: Database},
@@ -121,13 +135,13 @@ var table = []Library{
 	{Path: "github.com/timshannon/badgerhold", Kind: Mapper},
 	{Path: "github.com/timshannon/bolthold", Kind: Mapper},
 	{Path: "gorm.io/gen", Kind: Mapper},
-	{Path: "gorm.io/gorm", Kind: Mapper},
+	{Path: Gorm, Kind: Mapper},
 
 	{Path: "github.com/armon/go-radix", Kind: Container},
 	{Path: "github.com/emirpasic/gods", Kind: Container},
 	{Path: "github.com/google/btree", Kind: Container},
 	{Path: ImmutableRadix, Kind: Container},
-	{Path: MemDB, Kind: Container},
+	{Path: MemDB, Kind: Container, Store: GoMemDB},
 	{Path: "github.com/jellydator/ttlcache", Kind: Container},
 	{Path: "github.com/tidwall/btree", Kind: Container},
 
@@ -234,6 +248,7 @@ var table = []Library{
 	{Path: "time", Kind: Other, clock: "Now Since Until"},
 	{Path: "github.com/dgraph-io/ristretto/z", Kind: Other, resettable: "allocRef"},
 	{Path: "github.com/dustin/go-humanize", Kind: Other, resettable: "riParseRegex"},
+	{Path: "github.com/tidwall/buntdb", Kind: Other, Store: BuntDB}, // no Database: in memory, it runs in a replica
 	{Path: Decimal, Kind: Other, resettable: "factorials"},
 	{Path: "golang.org/x/sys", Kind: Other, resettable: everything},
 }
