@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // inOrderOfReports puts rows before a violation, which may end the search. Those in its own place follow it, since it
@@ -43,26 +44,38 @@ func (j *judge) reportRow(f *finding) {
 // consequenceTries is the number of logs in which each field and check gets seekConsequence.
 const consequenceTries = 2
 
-// seekConsequence gives the entries before the snapshot to both machines again, if memory has differed in a run. Those
-// have written the field, so they are the likeliest to read it. The run may be nil.
+// seekConsequence tries further scripts in a check, if memory has differed in its run. That may be nil.
 func (j *judge) seekConsequence(c *check.Check, s script, run *result) {
 	if run == nil || c.Stage != check.Snapshots || s.Cut > longestMix || j.isDone() || !j.ledger.maySeek(run.suspects) {
 		return
 	}
 
+	// Repeated entries may be invalid, and another seed would not see the rows that only these scripts cause.
+	accepted := j.acceptsEntries
+	j.acceptsEntries = false
+	for _, next := range revealingScripts(c, s) {
+		if c.Fits(next) && !j.isDone() {
+			j.reportAll(slices.DeleteFunc(j.findings(c, next, nil), func(f *finding) bool { return !isViolation(f) }))
+			j.resume()
+		}
+	}
+	j.acceptsEntries = accepted
+}
+
+// revealingScripts returns the scripts in which a difference at the cut of s is likeliest to have a consequence.
+func revealingScripts(c *check.Check, s script) []script {
+	// The entries that have written a field often read it too.
 	twice := s.UpTo(s.Cut)
 	for _, e := range twice.Entries {
 		twice.Entries = appendAgain(twice.Entries, e, time.Millisecond)
 	}
+	scripts := []script{twice}
 
-	// The repeated entries may be invalid, and another seed would not see the rows that only they cause.
-	accepted := j.acceptsEntries
-	j.acceptsEntries = false
-	if c.Fits(twice) {
-		j.reportAll(slices.DeleteFunc(j.findings(c, twice, nil), func(f *finding) bool { return !isViolation(f) }))
+	// A Snapshot that changes memory may reuse its work. One entry can forget to discard that, and the next hide it.
+	for n := 2; c.Accept == accept.Snapshot && n <= min(len(s.Entries), generatedSteps); n++ {
+		scripts = append(scripts, placed(s.Entries[:n:n], Places{Snapshot: n - 1}))
 	}
-	j.acceptsEntries = accepted
-	j.resume()
+	return scripts
 }
 
 // maySeek counts a try for each field that has a row or a line with shapes, and reports whether any had one left.

@@ -81,14 +81,26 @@ func (f *finding) areas() []string {
 	return areas
 }
 
-// likelyCauses returns the suspects of a violation. If its own place has differed before, the others are bystanders.
+// likelyCauses returns the suspects of a violation that differed first, with the accepted ones last. If its own place is
+// among them, the others are bystanders.
 func (f *finding) likelyCauses() []*finding {
-	causes := slices.Clone(f.suspects)
-	isOwn := func(g *finding) bool { return overlaps(f.areas(), g.area) }
-	if slices.ContainsFunc(causes, func(g *finding) bool { return isOwn(g) && g.where == causes[0].where }) {
-		return slices.DeleteFunc(causes, func(g *finding) bool { return !isOwn(g) })
+	var own, open, accepted []*finding
+	for _, g := range f.suspects {
+		switch {
+		case g.where != f.suspects[0].where:
+		case overlaps(f.areas(), g.area):
+			own = append(own, g)
+		case g.isAccepted:
+			accepted = append(accepted, g)
+		default:
+			open = append(open, g)
+		}
 	}
-	return slices.DeleteFunc(causes, func(g *finding) bool { return g.where != f.suspects[0].where })
+
+	if own != nil {
+		return own
+	}
+	return append(open, accepted...)
 }
 
 // isPanicOfEntry reports whether f is a panic at an entry that no machine has accepted there.

@@ -29,7 +29,12 @@ func newReport(f *finding, v *Violation) *report {
 	r := &report{Violation: v, check: f.check, severity: f.severity, areas: f.areas(),
 		shape: fieldOf(f.differences[0]).shape}
 	r.shown = len(r.areas)
-	for _, g := range f.likelyCauses() {
+
+	causes := f.likelyCauses()
+	for _, g := range causes {
+		if g.isAccepted && !causes[0].isAccepted { // the owner has ruled it out
+			break
+		}
 		r.suspects = ordered.Add(r.suspects, g.field.name)
 		r.suspectArea = g.area
 	}

@@ -152,3 +152,13 @@ func TestOneCauseIsOneFinding(t *testing.T) {
 		t.Errorf("a second paste: %q", more)
 	}
 }
+
+func TestAnAcceptedCacheOfSnapshotsMustNotBeStale(t *testing.T) {
+	for defect, want := range map[string][]string{"": nil, "stale-snapshot": {"Snapshot: Data.Badges"}} {
+		_, lines := gateSearch{traits: "reuses-snapshot " + defect, lines: []string{"Snapshot: gained gate.encoded"},
+			logs: []fsmcheck.Log{logOf("grant a", "revoke a", "enter b")}}.run(t)
+		if !slices.Equal(lines, want) {
+			t.Errorf("%q: got %q, want %q", defect, lines, want)
+		}
+	}
+}

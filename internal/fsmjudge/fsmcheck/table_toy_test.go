@@ -16,13 +16,14 @@ type gate struct {
 	has  func(trait string) bool
 	Data gateData
 
-	byHall map[string]map[string]struct{}
-	cache  map[string]bool
-	used   map[string]bool
-	stats  struct{ hits, misses int }
-	north  turnstile
-	south  turnstile
-	last   url.URL
+	byHall  map[string]map[string]struct{}
+	cache   map[string]bool
+	used    map[string]bool
+	stats   struct{ hits, misses int }
+	north   turnstile
+	south   turnstile
+	last    url.URL
+	encoded []byte
 }
 
 type gateData struct {
@@ -44,6 +45,9 @@ func (g *gate) Apply(l *raft.Log) any {
 	op, name, _ := strings.Cut(string(l.Data), " ")
 	if g.has("clutter") {
 		g.observe(name)
+	}
+	if op != "revoke" || !g.has("stale-snapshot") {
+		g.encoded = nil
 	}
 
 	switch op {
@@ -95,6 +99,10 @@ func (g *gate) index(name string) {
 }
 
 func (g *gate) Snapshot() (raft.FSMSnapshot, error) {
+	if g.encoded != nil {
+		return gateSnapshot(g.encoded), nil
+	}
+
 	saved := gateData{Guests: maps.Clone(g.Data.Guests), Badges: g.Data.Badges}
 	for name := range saved.Guests {
 		if g.has("drops-notes") {
@@ -102,6 +110,9 @@ func (g *gate) Snapshot() (raft.FSMSnapshot, error) {
 		}
 	}
 	data, err := json.Marshal(saved)
+	if g.has("reuses-snapshot") {
+		g.encoded = data
+	}
 	return gateSnapshot(data), err
 }
 
@@ -115,6 +126,7 @@ func (g *gate) Restore(r io.ReadCloser) error {
 	}
 
 	g.Data = data
+	g.encoded = nil
 	clear(g.used)
 	clear(g.byHall)
 	if !g.has("stale-cache") {
