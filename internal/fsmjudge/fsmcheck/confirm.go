@@ -106,7 +106,7 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	}
 
 	limit := briefShrinkTime
-	if !j.ledger.needsStory(confirmed) {
+	if !j.ledger.needsStory(confirmed, j.job.name) {
 		limit = 0
 	} else if isViolation(f) || isRowOfData(f) && j.ledger.timeOfTable() < shrinkTime { // a server may have dozens
 		limit = shrinkTime

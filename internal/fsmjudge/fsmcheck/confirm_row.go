@@ -28,11 +28,11 @@ func inOrderOfReports(findings []*finding) []*finding {
 
 // reportRow is like report. The other rows of the shortest log share its story, which saves shrinking each.
 func (j *judge) reportRow(f *finding) {
-	began, isNew := time.Now(), j.ledger.needsStory(f)
+	began, isNew := time.Now(), j.ledger.needsStory(f, j.job.name)
 	if shrunk := j.confirmAndShrink(f); shrunk != nil {
 		for _, one := range append([]*finding{shrunk}, shrunk.related...) {
 			// Without shrinking, a new field would get a long story.
-			if one == shrunk || isNew || !j.ledger.needsStory(one) {
+			if one == shrunk || isNew || !j.ledger.needsStory(one, j.job.name) {
 				one.shrunkFrom = shrunk.shrunkFrom
 				j.ledger.addRow(one, narrator{j.runner}.describeRow(*one))
 			}

@@ -152,22 +152,20 @@ func (l *ledger) timeOfTable() (d time.Duration) {
 	return d
 }
 
-// needsStory reports whether f would begin a report or a row, and not only add to one.
-func (l *ledger) needsStory(f *finding) bool {
+// needsStory reports whether a finding in a log would begin a report or a row, and not only add to one.
+func (l *ledger) needsStory(f *finding, log string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if isRow(f) {
 		return !l.table.has(f.field.name)
 	}
-	return l.reportOfCause(f) == nil
+	return l.reportOfCause(f, log) == nil
 }
 
-// reportOfCause returns the report to which f belongs, or nil. The caller holds the lock.
-func (l *ledger) reportOfCause(f *finding) *report {
-	if i := slices.IndexFunc(l.reports, func(r *report) bool { return r.sharesCause(f) }); i >= 0 {
-		return l.reports[i]
-	}
-	return nil
+// reportOfCause returns the report to which a finding in a log belongs, or nil. Each replayed file keeps its own. The
+// caller holds the lock.
+func (l *ledger) reportOfCause(f *finding, log string) *report {
+	return ordered.Find(l.reports, func(r *report) bool { return (l.searches || r.Log.Name == log) && r.sharesCause(f) })
 }
 
 func (l *ledger) knows(key defectKey) (is bool) {
@@ -247,7 +245,7 @@ func (l *ledger) add(f *finding, v *Violation) {
 	}
 	l.noteLiveResult(f)
 
-	if r := l.reportOfCause(f); r != nil {
+	if r := l.reportOfCause(f, v.Log.Name); r != nil {
 		r.extend(f, v)
 		return
 	}

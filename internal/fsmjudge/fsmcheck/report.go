@@ -49,6 +49,8 @@ func (r *report) sharesCause(f *finding) bool {
 		return false
 	case c.Name != r.check.Name:
 		return c.Overwrites && r.check.Overwrites && slices.Contains(c.ExplainedBy, r.check.Name)
+	case c.Retries > 0: // no variation controls its causes, so only the place tells
+		return c.Headline == r.check.Headline && overlaps(r.areas, f.area)
 	case c != check.Restore:
 		return c.Headline == r.check.Headline
 	}
