@@ -230,6 +230,12 @@ func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 		defer func() { c.RecordedLogs = 0 }()
 	}
 	failure, gap, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
+	for failure != nil && !c.EndsSearch(failure) {
+		t.finders[failure] = c
+		t.w.failedFiles[failure] = f
+		t.foundInGetter(failure)
+		failure, gap, err = c.Judge(t.w.sequenceOf(f).Steps, problem)
+	}
 	t.corpusWork += c.Work() - before
 	if gap != "" {
 		f.unrunnable = cmp.Or(f.unrunnable, f.path+": "+gap)

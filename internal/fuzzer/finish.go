@@ -11,7 +11,7 @@ import (
 
 // findings returns the distinct violations of all workers, ordered by the steps needed to find them, and the shortest
 // example of each distinct warning. Each list has at most maxWarnings entries. Without Options.KeepGoing it returns
-// only the first violation.
+// only the first violation. Those that end no search follow in either case.
 func (s *search) findings() (violations, warnings []*runner.Counterexample) {
 	var all, proposed []finding
 	for _, w := range s.workers {
@@ -30,6 +30,9 @@ func (s *search) findings() (violations, warnings []*runner.Counterexample) {
 		if len(violations) == 0 || s.options.KeepGoing {
 			violations = append(violations, f.Counterexample)
 		}
+	}
+	for _, w := range s.workers {
+		violations = append(violations, w.twins.getters...)
 	}
 	slices.SortStableFunc(warnings, func(a, b *runner.Counterexample) int { return a.Trace.Size() - b.Trace.Size() })
 	return distinct(violations), distinct(warnings)
@@ -62,8 +65,11 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		}
 		result.Warnings = append(result.Warnings, warning)
 	}
-	if len(violations) == 0 && len(s.rows) == 0 {
-		return s.finishTwins(ctx, result)
+	if len(violations) == 0 {
+		hasRows := len(s.rows) > 0 // shrinking a warning must not change the verdict
+		if err := s.finishTwins(ctx, result); err != nil || !hasRows {
+			return err
+		}
 	}
 
 	plain, err := s.target.NewEngine(false)
@@ -87,7 +93,7 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		}
 		s.origins[v] = f
 		v.Native = s.native.hasFound(f)
-		v.FoundAfter = s.seen[f.Key].FoundAfter
+		v.FoundAfter = cmp.Or(s.seen[f.Key], s.getters[f.Key]).FoundAfter
 		result.Violations = append(result.Violations, v)
 	}
 	return s.finishRows(ctx, result, plain)

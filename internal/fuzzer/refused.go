@@ -20,7 +20,7 @@ type refusals struct {
 	// warnings are the violations that have a refused value, and steps has their sequences.
 	warnings []*runner.Failure
 	steps    [][]sequence.Step
-	// others are the remaining violations: those of Options.KeepGoing, and those for lone values.
+	// others are the remaining violations: those of Options.KeepGoing, those in guessed getters, and rows.
 	others []*runner.Failure
 }
 
@@ -138,13 +138,17 @@ func (found *refusals) addTo(result *runner.Result) {
 
 	result.Notes = append(result.Notes, "The search began again, without the values that an unmarshaler refuses.")
 	for _, v := range found.others {
-		same := func(other *runner.Failure) bool { return other.Problem == v.Problem && other.Subject == v.Subject }
+		// Result.Arrange joins the failures of a raft.FSM, and keeps the lines of both.
+		same := func(other *runner.Failure) bool {
+			return other.Problem == v.Problem && other.Subject == v.Subject && slices.Equal(other.Findings, v.Findings)
+		}
 		if !slices.ContainsFunc(result.Violations, same) {
 			result.Violations = append(result.Violations, v)
 		}
 	}
 	for _, w := range found.warnings {
-		if !slices.ContainsFunc(result.Violations, func(v *runner.Failure) bool { return v.Subject == w.Subject }) {
+		same := func(v *runner.Failure) bool { return v.Subject == w.Subject && (v.Field == nil || v.Explains(w)) }
+		if !slices.ContainsFunc(result.Violations, same) {
 			result.Warnings = append(result.Warnings, w)
 		}
 	}

@@ -67,18 +67,21 @@ type search struct {
 	// limit is the number of steps at which every worker ends.
 	limit atomic.Uint64
 
-	mu       sync.Mutex // guards the listener, seen, rows, oldRefused, needsOld, and changes of began
+	mu       sync.Mutex // guards the listener, seen, rows, getters, oldRefused, needsOld, and changes of began
 	seen     map[runner.Key]*runner.Failure
 	timeline []runner.Progress
 	// rows has the fields of raft.FSMs that have differed, as they were found.
 	rows []*runner.Failure
+	// getters is like seen for the violations that end no search.
+	getters map[runner.Key]*runner.Failure
 	// oldRefused is nil or an OldReleaseError. needsOld rules that out: a saved sequence with an upgrade has failed.
 	oldRefused error
 	needsOld   bool
 }
 
 func newSearch(t *runner.Target, o Options, l Listener) *search {
-	s := &search{target: t, options: o, listener: l, seen: map[runner.Key]*runner.Failure{}}
+	s := &search{target: t, options: o, listener: l, seen: map[runner.Key]*runner.Failure{},
+		getters: map[runner.Key]*runner.Failure{}}
 	s.origins = map[*runner.Failure]*runner.Counterexample{}
 	s.coverage.taken = runner.Coverage{}
 	s.limit.Store(math.MaxUint64)

@@ -33,6 +33,8 @@ type twins struct {
 	// finders has the checker of each failure that was found.
 	finders  map[*runner.Counterexample]*twin.Checker
 	warnings []*runner.Counterexample
+	// getters has the violations that end no search.
+	getters []*runner.Counterexample
 	// hint is the dependence that a search without --fail-on nondeterminism has seen, or nil.
 	hint *runner.Counterexample
 }
@@ -243,12 +245,35 @@ func (t *twins) check(c *twinCheck, trace *sequence.Trace, isNew bool) error {
 			t.hint = f.Counterexample
 		case f.Warning:
 			t.warnings = append(t.warnings, f.Counterexample)
+		case !checker.EndsSearch(f.Counterexample):
+			t.foundInGetter(f.Counterexample)
 		default:
 			t.w.found = append(t.w.found, finding{f.Counterexample, t.w.Executed})
 			t.w.search.found(t.w, f.Counterexample)
 		}
 	}
 	return err
+}
+
+// foundInGetter records a violation that ends no search, and reports it to the listener once.
+func (t *twins) foundInGetter(f *runner.Counterexample) {
+	t.getters = append(t.getters, f)
+
+	s := t.w.search
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.getters[f.Key] == nil {
+		s.getters[f.Key] = s.target.Describe(f)
+		s.announce(s.getters[f.Key])
+	}
+}
+
+// announce gives v its time, and reports it to the listener. The caller holds s.mu.
+func (s *search) announce(v *runner.Failure) {
+	v.FoundAfter = time.Since(s.began).Seconds()
+	if s.listener.Found != nil {
+		s.listener.Found(v)
+	}
 }
 
 func (t *twins) checker(p *twin.Program) (_ *twin.Checker, err error) {
@@ -335,14 +360,9 @@ func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
 func (s *search) foundRow(v *runner.Failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.firstRow(v) != nil {
-		return
-	}
-
-	v.FoundAfter = time.Since(s.began).Seconds()
-	s.rows = append(s.rows, v)
-	if s.listener.Found != nil {
-		s.listener.Found(v)
+	if s.firstRow(v) == nil {
+		s.rows = append(s.rows, v)
+		s.announce(v)
 	}
 }
 
@@ -391,7 +411,7 @@ func (s *search) finishRows(ctx context.Context, result *runner.Result, plain *c
 const maxTwinWarnings = 4
 
 // finishTwins adds the warnings of all workers' twins to result, and the line about a dependence that brief twins have
-// seen. It is for a search without a violation, which might disprove a warning that no reply has differed.
+// seen. It is for a search with at most rows: a violation might disprove a warning that no reply has differed.
 func (s *search) finishTwins(ctx context.Context, result *runner.Result) error {
 	var warnings []*runner.Counterexample
 	var hint *runner.Counterexample

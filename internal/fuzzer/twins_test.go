@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 var mixedModule = sync.OnceValues(func() (workload.Module, error) { return twinModule("mixed") })
@@ -41,6 +42,20 @@ func TestSearchReportsLoneValues(t *testing.T) {
 	call := workload.Call{Message: workload.Message{Canister: "app", Method: "apply", Arg: entry}, Weight: 1}
 	r := searched(t, testConfig{Steps: 50, Calls: []workload.Call{call}}, runner.Canister{Module: m})
 	wantVerdict(t, r, runner.Violation, "depends on the clock")
+}
+
+func TestRowOfASecondSearchDisplacesOnlyItself(t *testing.T) {
+	failure := func(name string, field *runner.Field) *runner.Failure {
+		return &runner.Failure{Subject: "app.Restore", Field: field, Findings: []accept.Finding{{Subject: name}}}
+	}
+	row := func(name string) *runner.Failure { return failure(name, &runner.Field{Name: name}) }
+
+	result := &runner.Result{Violations: []*runner.Failure{row("T.a")}}
+	first := refusals{others: []*runner.Failure{row("T.a"), row("T.b"), failure("replies", nil)}}
+	first.addTo(result)
+	if len(result.Violations) != 3 {
+		t.Errorf("got %d failures, want two rows and a violation", len(result.Violations))
+	}
 }
 
 // Reflect takes the same edges for a map of any size.

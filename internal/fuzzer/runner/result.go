@@ -135,10 +135,9 @@ type Failure struct {
 	// Accept has the directives for Findings. Result.Arrange sets it.
 	Accept []string `json:"accept,omitempty"`
 	// Cause has the user's lines that read a source or panic, or is "". Suspects has those Findings that probably
-	// cause the others. Lone is set for the one violation of all lone values.
+	// cause the others.
 	Cause    string           `json:"-"`
 	Suspects []accept.Finding `json:"-"`
-	Lone     bool             `json:"-"`
 	// Field is set if only memory has shown the failure. Findings then have shapes.
 	Field *Field `json:"field,omitempty"`
 	// CrossesVersions is set for a failure of an FSMUpgrade.

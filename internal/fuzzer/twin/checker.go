@@ -39,7 +39,7 @@ type Checker struct {
 	// wanted reports whether a difference with the key is of interest, and found receives it.
 	wanted func(runner.Key) bool
 	found  []*difference
-	// violations counts all that were reported, wanted or not.
+	// violations counts all that were reported, wanted or not, except those in guessed getters.
 	violations uint64
 	// known has the keys that Nondeterminism and Snapshots have returned, each with the trial that has shown it.
 	known map[runner.Key]*trial
@@ -65,6 +65,10 @@ type Checker struct {
 	// observed has the lone values, and carried the fields whose differences a snapshot has carried (lone.go).
 	observed map[runner.Key]*observation
 	carried  []string
+	// lonePaths has the paths of the lone values without keys, by their subjects.
+	lonePaths map[string][]string
+	// inGetter has the known keys for which isInGetter holds.
+	inGetter map[runner.Key]bool
 	// unsaved has the sequences that have first shown a lone value, for saveAfterLone.
 	unsaved []*sequence.Trace
 	// seeksRow is set while a row is reproduced. That needs no probes, and ends at the first example.
@@ -149,7 +153,8 @@ func (p *Program) NewChecker(engine *canister.Engine) (*Checker, error) {
 func (p *Program) newCheckerIn(engine *canister.Engine, order hooks.Settings) (_ *Checker, err error) {
 	c := &Checker{Program: p, engine: engine, order: order, reinstalled: map[hooks.Settings]*machine{},
 		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{},
-		probes: map[string]int{}, observed: map[runner.Key]*observation{}}
+		probes: map[string]int{}, observed: map[runner.Key]*observation{}, lonePaths: map[string][]string{},
+		inGetter: map[runner.Key]bool{}}
 	if c.original, err = p.install(engine, order); err != nil {
 		return nil, err
 	}
@@ -251,16 +256,26 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 	found, err := c.collect(func(k runner.Key) bool { return c.known[k] == nil }, check)
 	for _, d := range found {
 		c.known[d.key] = new(d.trial)
+		c.inGetter[d.key] = c.isInGetter(d)
 		findings = append(findings, Finding{c.counterexample(d, ""), d.warning != 0})
 	}
 	return findings, err
 }
 
+// isInGetter reports whether d is the reply of a guessed getter, before which at most lone values have differed.
+func (p *Program) isInGetter(d *difference) bool {
+	return d.warning == 0 && len(d.earlier) == 0 && p.getterAdvice(d) != nil
+}
+
+// EndsSearch reports whether a violation that c has found should end a search. That of a guessed getter does not: it
+// often shows statistics, and the user then needs its lines for all checks at once.
+func (c *Checker) EndsSearch(f *runner.Counterexample) bool { return !c.inGetter[f.Key] }
+
 func (c *Checker) report(d *difference) {
 	if f, failed := c.ofFailure(d); failed && c.app.Accepted.Accepts(f) {
 		return
 	}
-	if d.endsCheck() {
+	if d.endsCheck() && !c.isInGetter(d) {
 		c.violations++
 	}
 	if d.lone != nil && !c.seeksRow {

@@ -120,7 +120,9 @@ const afterCalls = accept.Restore + " and calls"
 func (c *Checker) laterLone(d difference, side *restored, lone []gostate.Lone) []*difference {
 	d.shapeless = side.excused || len(side.lone)+len(side.paths) > 0
 	return slices.DeleteFunc(c.loneDifferences(sequence.ProblemSnapshots, d, lone), func(d *difference) bool {
-		return side.hasLoneAround(d.lone.Field) || !c.wanted(d.key)
+		// A line for an order or an empty collection must not hide a later loss.
+		isCause := func(l gostate.Lone) bool { return l.Shape&accept.Wide != 0 && isWithin(d.lone.Field, l.Field) }
+		return slices.ContainsFunc(side.lone, isCause) || !c.wanted(d.key)
 	})
 }
 

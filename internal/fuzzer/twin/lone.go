@@ -42,15 +42,30 @@ func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions
 	}
 
 	var carried gostate.TwinChanges
-	err = c.probe(p.a, p.b, p.other, func(a, b *outcome) (err error) {
-		carried, err = c.diff(a, b, gostate.TwinOptions{IsLone: anyField})
-		return err
-	})
 	isCarried := func(field string) bool {
 		overlaps := func(l gostate.Lone) bool { return isWithin(field, l.Field) || isWithin(l.Field, field) }
 		return slices.ContainsFunc(carried.Lone, overlaps)
 	}
-	shown := slices.DeleteFunc(loneNames(found.Lone), func(field string) bool { return !isCarried(field) })
+	var shown []string
+	err = c.probe(p.a, p.b, p.other, func(a, b *outcome) (err error) {
+		carried, err = c.diff(a, b, gostate.TwinOptions{IsLone: anyField})
+		shown = slices.DeleteFunc(loneNames(found.Lone), func(field string) bool { return !isCarried(field) })
+		isEqual := len(carried.Lone) == 0 && !carried.Differ()
+		isViolation := len(shown) > 0 || found.Differ()
+		if isEqual || isViolation || err != nil {
+			return err
+		}
+
+		// A snapshot may write a buffer out as a part of another field.
+		moved, err := c.diffRestorations(p, a, b, rules)
+		if moved.Differ() {
+			found.Changes, found.Fields = moved.Changes, moved.Fields
+			for i := range found.List {
+				found.List[i].Path += " (restored from a later snapshot)"
+			}
+		}
+		return err
+	})
 	if len(shown) == 0 || err != nil {
 		return found, err
 	}
@@ -77,6 +92,8 @@ func isWithin(field, outer string) bool {
 	return ok && (outer == "" || rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
+func withoutKeys(field string) string { return inField("", field).Subject }
+
 func loneNames(lone []gostate.Lone) (names []string) {
 	for _, l := range lone {
 		names = append(names, l.Field)
@@ -94,9 +111,12 @@ func loneChanges(lone []gostate.Lone) (changes []gostate.Change) {
 // loneDifferences returns d once for each lone value, with a key of its own, so that shrinking keeps that value.
 func (c *Checker) loneDifferences(problem sequence.Problem, d difference, lone []gostate.Lone) (list []*difference) {
 	for _, l := range lone {
+		c.lonePaths[l.Subject] = addNames(c.lonePaths[l.Subject], withoutKeys(l.Field))
 		switch {
+		case d.shapeless && l.Shape == l.Wider:
+			l.Shape, l.Wider = accept.Changed, accept.Wide
 		case d.shapeless:
-			l.Shape, l.Wider = accept.Changed, accept.AnyShape
+			l.Wider = accept.Wide
 		case problem == sequence.ProblemNondeterminism && l.Shape != accept.Order:
 			l.Shape, l.Wider = accept.Changed, accept.Changed
 		case d.isKept && l.Shape == l.Wider:

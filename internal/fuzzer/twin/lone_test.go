@@ -52,9 +52,10 @@ func TestLoneValuesAreRows(t *testing.T) {
 
 	c.LearnRows(other)
 	wantAll(t, rowsText(t, c),
-		"app-field [clock: changed stats.last Restore: lost,kept stats.last] app.Apply depends on the clock (machine.go:",
+		"app-field [clock: changed stats.last] app.Apply depends on the clock (machine.go:",
+		"[Restore: lost,kept stats.last] app.Restore",
 		"[Restore: gained stats.restores]", "Snapshot: gained stats.snapshots",
-		"leaves flags.Busy, stats.applies, stats.restores")
+		"leaves flags.Busy, stats.applies, stats.last, stats.restores")
 }
 
 func TestLoneValueThatASnapshotShowsIsAViolationOfItsOwn(t *testing.T) {
@@ -85,7 +86,7 @@ func TestRareFieldGetsAllItsShapes(t *testing.T) {
 	_, err := c.Nondeterminism(traceOf(t, c, entries("Ca")))
 	must(t, err)
 	searchSnapshots(t, c, entries("+a"), entries("+a"))
-	wantAll(t, fmt.Sprint(c.rowsWithout(nil)[0].lines), "Restore: lost,kept machine.cache")
+	wantAll(t, fmt.Sprint(c.rowsWithout(nil)[1].lines), "Restore: lost,kept machine.cache")
 }
 
 func TestWhatALineCovers(t *testing.T) {
@@ -100,6 +101,10 @@ func TestWhatALineCovers(t *testing.T) {
 			want: "[Restore: kept machine.cache]"},
 		{name: "all checks", lines: "Restore: notes; late write: changed machine.cache", calls: entries("Ca"), want: "[]"},
 		{name: "an outer type", bug: "counts", lines: "clock: machine.stats", calls: entries("+a"), want: "[]"},
+		{name: "no buffer", lines: "clock: changed machine.buffer", calls: entries("Fa"), want: "[clock: counts]"},
+		{name: "an accepted buffer", lines: "clock: changed machine.buffer; clock: counts", calls: entries("Fa"),
+			want: "[]"},
+		{name: "a dated snapshot", bug: "dated", lines: "clock: changed stats.last", calls: entries("O"), want: "[]"},
 		{name: "no whole type", lines: "clock: machine", calls: entries("N"), want: "[clock: serial]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -131,6 +136,49 @@ func TestViolationComesWithTheRowsOfOtherChecks(t *testing.T) {
 	}
 	wantAll(t, confirmedText(t, c, findings[0].Counterexample), "serial")
 	wantAll(t, rowsText(t, c), "clock: changed machine.cache", "Restore: lost,kept machine.notes")
+}
+
+func TestEmptyCollectionHidesNoLaterLoss(t *testing.T) {
+	line := accept.Finding{Check: accept.Restore, Subject: "machine.groups", Shapes: accept.Empty}
+	c := acceptingChecker(t, "", []accept.Finding{line})
+	r, err := c.record(traceOf(t, c, entries("Ga ga")).Steps())
+	must(t, err)
+	_, err = c.findNew(func() error { return c.try(r, trial{save: 1}, []int{0}) })
+	must(t, err)
+	wantAll(t, rowsText(t, c), "[Restore: changed machine.groups]")
+}
+
+func TestGuessedGetterEndsNoSearch(t *testing.T) {
+	c := machineChecker(t, "empty")
+	steps := traceOf(t, c, entries("+a Ea")+`; count ("a")`).Steps()
+	for _, want := range []bool{false, true} { // the getter, and then the reply of Apply
+		f, _, err := c.Judge(steps, sequence.ProblemSnapshots)
+		if must(t, err); f == nil || c.EndsSearch(f) != want {
+			t.Fatalf("got %v, want a violation for which EndsSearch is %t", f, want)
+		}
+	}
+}
+
+func TestViolationTakesOnlyTheLineOfItsCheck(t *testing.T) {
+	c := machineChecker(t, "")
+	_, err := c.replay(traceOf(t, c, entries("O")).Steps(), sequence.ProblemSnapshots)
+	must(t, err)
+	c.lonePaths["stats.last"] = append(c.lonePaths["stats.last"], "old.last")
+
+	found := replayWithRows(t, c, entries("O Ra"), sequence.ProblemNondeterminism)
+	if len(found) != 2 {
+		t.Fatalf("got %d failures, want a violation and a row", len(found))
+	}
+	wantAll(t, fmt.Sprint(found[0].Findings, found[1].Findings, found[1].Field.OtherPaths),
+		"[clock: changed stats.last clock: replies] [Restore: lost,kept stats.last] [old.last]")
+}
+
+func TestRowsComeWithTheAdviceForAVariable(t *testing.T) {
+	c := machineChecker(t, "")
+	r := &runner.Result{Verdict: runner.Violation,
+		Violations: replayWithRows(t, c, entries("B $"), sequence.ProblemSnapshots)}
+	Totals{c.Program: &c.Counts}.Amend(c.target, r, nil)
+	wantAll(t, fmt.Sprint(r.Notes), "does not bring back the package variable")
 }
 
 func TestReplayReportsRowsLast(t *testing.T) {

@@ -2,10 +2,13 @@ package twin
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // A probe finds out whether snapshots carry a value in which two states differ. It restores a snapshot of each into a
@@ -29,19 +32,63 @@ func (c *Checker) probe(a, b *outcome, other *machine, compare func(a, b *outcom
 	}
 	now := c.original.Explorer.Time()
 
-	x, err := c.restoration(c.original, a, now)
+	x, err := c.restoration(c.original, a, now, control{})
 	if x == nil {
 		return err
 	}
-	y, err := c.restoration(other, b, now)
+	y, err := c.restoration(other, b, now, control{})
 	if y == nil {
 		return err
 	}
 	return compare(x, y)
 }
 
+// control varies a restoration as two equal states may: in the order of their maps, and in the time of Snapshot.
+type control struct {
+	order   uint8
+	savedAt int64
+}
+
+// diffRestorations compares x and y, the restorations of p, within a probe. It leaves out the fields that also differ
+// between restorations of one state, such as a list that Restore fills in the snapshot's order.
+func (c *Checker) diffRestorations(p pair, x, y *outcome, rules gostate.TwinOptions) (found gostate.TwinChanges,
+	err error) {
+	if err := p.other.Restore(p.b.state); err != nil {
+		return found, err
+	}
+	varied := control{savedAt: p.other.Explorer.Time()}
+	if err := c.original.Restore(p.a.state); err != nil {
+		return found, err
+	}
+	now := c.original.Explorer.Time()
+
+	var unstable []string
+	excuses := rules.Excuses
+	rules.IsLone = nil
+	rules.Excuses = func(field string) bool {
+		return slices.Contains(unstable, field) || excuses != nil && excuses(field)
+	}
+
+	const smallMapSlots = 8
+	for varied.order = 1; ; varied.order++ {
+		found, err = c.diff(x, y, rules)
+		if !found.Differ() || varied.order == smallMapSlots || err != nil {
+			return found, err
+		}
+		again, err := c.restoration(c.original, p.a, now, varied)
+		if again == nil {
+			return gostate.TwinChanges{}, err
+		}
+		noise, err := c.diff(x, again, rules)
+		if err != nil {
+			return found, err
+		}
+		unstable = addNames(unstable, fieldNames(&noise, nil)...)
+	}
+}
+
 // restoration returns a new instance that has restored a snapshot of o, which is a state of m, or nil if that fails.
-func (c *Checker) restoration(m *machine, o *outcome, now int64) (*outcome, error) {
+func (c *Checker) restoration(m *machine, o *outcome, now int64, varied control) (*outcome, error) {
 	send := func(m *machine, from *outcome, k call, serial uint16) (*outcome, error) {
 		if err := m.Restore(from.state); err != nil {
 			return nil, err
@@ -50,6 +97,9 @@ func (c *Checker) restoration(m *machine, o *outcome, now int64) (*outcome, erro
 
 		k.result.Fuel = snapshotFuel
 		settings := afterSnapshot
+		if varied.order > 0 {
+			settings = hooks.Settings{Source: hooks.MapOrder, Variant: varied.order}
+		}
 		settings.Serial = serial
 		o, err := m.send(&k, settings)
 		if err != nil || o.result.Status != fsm.StatusReplied {
@@ -58,7 +108,7 @@ func (c *Checker) restoration(m *machine, o *outcome, now int64) (*outcome, erro
 		return &o, nil
 	}
 
-	saved, err := send(m, o, call{export: metadata.SnapshotExport, time: now}, snapshotSerial)
+	saved, err := send(m, o, call{export: metadata.SnapshotExport, time: max(now, varied.savedAt)}, snapshotSerial)
 	if saved == nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runn
 }
 
 // Judge checks a saved sequence as Replay does. It returns its first violation, which Violation can shrink. Without one,
-// gap says why a part of the sequence was not judged, or is "".
+// gap says why a part of the sequence was not judged, or is "". A violation that ends no search is returned once.
 func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (_ *runner.Counterexample, gap string,
 	_ error) {
 	defer c.original.mark()()
@@ -116,6 +116,7 @@ func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (_ *run
 
 	if c.known[d.key] == nil {
 		c.known[d.key] = new(d.trial)
+		c.inGetter[d.key] = c.isInGetter(d)
 	}
 	return c.counterexample(d, ""), "", nil
 }
@@ -131,7 +132,7 @@ func (c *Checker) firstViolation(steps []sequence.Step, problem sequence.Problem
 		c.Counts.tooSlow++
 	}
 
-	found, err := c.collect(func(runner.Key) bool { return true }, func() error {
+	found, err := c.collect(func(k runner.Key) bool { return !c.inGetter[k] }, func() error {
 		if problem == sequence.ProblemSnapshots && c.isFSM && c.RecordedLogs > 0 {
 			return c.checkSomeSnapshots(r)
 		}

@@ -30,11 +30,13 @@ type observation struct {
 	rank int
 }
 
-// row is a field that differs with no consequence found.
+// row is a field that differs with no consequence found. It has one for each problem, which Result.Arrange joins.
 type row struct {
 	*observation
 	lines     []accept.Finding
 	suspected bool
+	// paths is from Checker.lonePaths. Only the first row of a field has it.
+	paths []string
 	// sameCause has the fields of all rows with its cause. Their sentences all name those.
 	sameCause []string
 }
@@ -84,6 +86,9 @@ func (d *difference) rank() int {
 
 // LearnRows adds the lone values that another checker of the program has seen.
 func (c *Checker) LearnRows(other *Checker) {
+	for subject, paths := range other.lonePaths {
+		c.lonePaths[subject] = addNames(c.lonePaths[subject], paths...)
+	}
 	for key, o := range other.observed {
 		if old := c.observed[key]; old == nil || o.example.Trace.Size() < old.example.Trace.Size() {
 			c.observed[key] = o
@@ -91,7 +96,7 @@ func (c *Checker) LearnRows(other *Checker) {
 	}
 }
 
-// rowsWithout returns a row for each field with an observation that the given lines do not cover.
+// rowsWithout returns the rows of the observations that the given lines do not cover.
 func (c *Checker) rowsWithout(lines []accept.Finding) (rows []*row) {
 	byName := func(a, b accept.Finding) int { return cmp.Compare(a.String(), b.String()) }
 	sorted := slices.SortedFunc(maps.Values(c.observed), func(a, b *observation) int {
@@ -104,6 +109,8 @@ func (c *Checker) rowsWithout(lines []accept.Finding) (rows []*row) {
 			continue
 		}
 		if len(rows) == 0 || rows[len(rows)-1].Subject != o.Subject {
+			rows = append(rows, &row{observation: o, paths: c.lonePaths[o.Subject]})
+		} else if rows[len(rows)-1].example.Problem != o.example.Problem {
 			rows = append(rows, &row{observation: o})
 		}
 		last := rows[len(rows)-1]
@@ -113,8 +120,8 @@ func (c *Checker) rowsWithout(lines []accept.Finding) (rows []*row) {
 	return rows
 }
 
-// rowsBeside returns the rows to report with the violations. A field that was the only one to differ before a
-// violation has none, and that violation gets its lines.
+// rowsBeside returns the rows to report with the violations. If only one field has differed before a violation, that
+// violation takes over the field's line for its own check.
 func (c *Checker) rowsBeside(violations []*runner.Failure) []*row {
 	violations = slices.DeleteFunc(slices.Clone(violations), func(v *runner.Failure) bool { return v.Canister != c.Name })
 	var lines []accept.Finding
@@ -122,31 +129,38 @@ func (c *Checker) rowsBeside(violations []*runner.Failure) []*row {
 		lines = append(lines, v.Findings...)
 	}
 
-	rows, omitted := c.rowsWithout(lines), map[*row]bool{}
+	var ofRows []accept.Finding
+	for _, r := range c.rowsWithout(lines) {
+		ofRows = append(ofRows, r.lines...)
+	}
+
+	suspected := map[string]bool{}
 	for _, v := range violations {
 		suspects := v.Suspects
 		v.Suspects = nil
-		for _, suspect := range suspects {
-			switch i := slices.IndexFunc(rows, func(r *row) bool { return r.Subject == suspect.Subject }); {
-			case suspect.Shapes == 0:
-				v.Suspects = append(v.Suspects, suspect)
-			case i < 0:
-			case len(suspects) > 1:
-				rows[i].suspected = true
-			default:
-				omitted[rows[i]] = true
-				v.Suspects = rows[i].lines
-				v.Findings = accept.Union(rows[i].lines, v.Findings...)
+		for _, s := range suspects {
+			if s.Shapes == 0 {
+				v.Suspects = append(v.Suspects, s)
+				continue
+			}
+
+			suspected[s.Subject] = true
+			isOwn := func(l accept.Finding) bool { return l.Check == s.Check && l.Subject == s.Subject }
+			if i := slices.IndexFunc(ofRows, isOwn); i >= 0 && len(suspects) == 1 {
+				v.Suspects = []accept.Finding{ofRows[i]}
+				v.Findings = accept.Union(v.Suspects, v.Findings...)
+				lines = append(lines, ofRows[i])
 			}
 		}
 	}
-	rows = slices.DeleteFunc(rows, func(r *row) bool { return omitted[r] })
 
+	rows := c.rowsWithout(lines)
 	byCause := map[string][]string{}
 	for _, r := range rows {
 		byCause[r.cause] = addNames(byCause[r.cause], topField(r.Field))
 	}
 	for _, r := range rows {
+		r.suspected = suspected[r.Subject]
 		r.sameCause = byCause[r.cause]
 	}
 	return rows
@@ -195,6 +209,7 @@ func (c *Checker) replayRows(violations []*runner.Failure) (list []*runner.Failu
 	c.seeksRow = true
 	defer func() { c.seeksRow = false }()
 	defer clear(c.observed)
+	defer clear(c.lonePaths)
 
 	for _, r := range c.rowsBeside(violations) {
 		v, err := c.confirm(&shrunk{Counterexample: *r.example, complete: true}, r.adopt)
@@ -215,9 +230,13 @@ func (r *row) adopt(d *difference) {
 // asRow makes v the failure of r, and returns it.
 func asRow(v *runner.Failure, r *row) *runner.Failure {
 	v.Name = strings.TrimSuffix(v.Name, string(v.Problem)) + "field"
-	v.Lone = true
 	v.Findings = r.lines
 	v.Field = &runner.Field{Name: r.Subject, Path: display.OneLine(cmp.Or(r.Path, "state")), Suspected: r.suspected,
 		Before: display.OneLine(cmp.Or(r.Before, "absent")), After: display.OneLine(cmp.Or(r.After, "absent"))}
+	for _, path := range r.paths {
+		if path != withoutKeys(r.Field) {
+			v.Field.OtherPaths = append(v.Field.OtherPaths, path)
+		}
+	}
 	return v
 }

@@ -151,7 +151,7 @@ func (t Totals) Add(c *Checker) {
 // the result undecided if one of them has judged nothing.
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
 	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
-	if !named && !target.Config.UsesTwins() || r.Verdict == runner.Violation {
+	if !named && !target.Config.UsesTwins() || r.Verdict == runner.Violation && len(r.Consequences()) > 0 {
 		return
 	}
 
@@ -178,6 +178,12 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 			}
 		} else if fails(sequence.ProblemSnapshots) {
 			gaps = append(gaps, p.missingPair())
+		}
+
+		// The user must learn of it with the rows, or accepting those would leave the search undecided.
+		losesVariable := p.isFSM && !v.replay && len(v.retention.lost) > 0
+		if losesVariable && r.Verdict == runner.Violation {
+			r.Notes = append(r.Notes, display.OneLine(v.whyNotRetained())+".")
 		}
 		gaps = append(gaps, p.warned(r.Warnings)...)
 		gaps = append(gaps, v.gaps()...)

@@ -28,6 +28,8 @@ type Server struct {
 	serial  int64
 	cache   map[string]int64
 	notes   []string
+	buffer  map[string]int64
+	groups  map[string][]int
 	events  chan string
 	pending sync.WaitGroup
 	once    sync.Once
@@ -175,6 +177,16 @@ func (m *machine) Apply(entry *raft.Log) any {
 	case 'C':
 		m.cache = map[string]int64{key: time.Now().Unix()}
 		m.notes = append(m.notes, key)
+	case 'F':
+		m.buffer = map[string]int64{key: time.Now().Unix()}
+	case 'G':
+		m.groups = map[string][]int{key: {}}
+	case 'g':
+		if members, ok := m.groups[key]; ok {
+			m.groups[key] = append(members, 1)
+		}
+	case 'O':
+		m.stats.last = time.Now()
 	case 'L':
 		m.flags.Busy.Store(len(m.notes) > 0)
 	case 'T':
@@ -202,10 +214,12 @@ type snapshot struct {
 }
 
 type image struct {
-	Counts map[string]int64
-	Due    int64
-	Serial int64
-	Token  int64
+	Counts  map[string]int64
+	Due     int64
+	Serial  int64
+	Token   int64
+	Buffer  map[string]int64
+	SavedAt int64
 
 	Users, Excused            map[string]int64
 	Started, Touched, Written int64
@@ -213,7 +227,8 @@ type image struct {
 
 func (m *machine) imageWith(counts map[string]int64) image {
 	return image{Counts: counts, Due: m.due.UnixMilli(), Users: maps.Clone(users), Excused: maps.Clone(excused),
-		Serial: m.serial, Started: started, Touched: touched, Written: written, Token: session.token}
+		Serial: m.serial, Started: started, Touched: touched, Written: written, Token: session.token,
+		Buffer: m.buffer}
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
@@ -231,6 +246,10 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, nil
 	case "empty":
 		return snapshot{m, m.imageWith(map[string]int64{})}, nil
+	case "dated":
+		saved := m.imageWith(maps.Clone(m.counts))
+		saved.SavedAt = time.Now().Unix()
+		return snapshot{m, saved}, nil
 	case "purges":
 		delete(m.counts, "a")
 	case "locked":
@@ -268,7 +287,9 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	saved := image{Counts: m.counts, Users: users}
 	err := json.NewDecoder(r).Decode(&saved)
 	m.due = time.UnixMilli(saved.Due)
-	m.serial = saved.Serial
+	m.serial = saved.Serial + saved.SavedAt
+	m.groups = nil
+	maps.Copy(m.counts, saved.Buffer)
 	if m.bug == "counts" {
 		m.stats.restores++
 	}
