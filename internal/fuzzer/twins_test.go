@@ -2,6 +2,7 @@ package fuzzer
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 
@@ -41,7 +42,12 @@ func TestSearchReportsLoneValues(t *testing.T) {
 
 	call := workload.Call{Message: workload.Message{Canister: "app", Method: "apply", Arg: entry}, Weight: 1}
 	r := searched(t, testConfig{Steps: 50, Calls: []workload.Call{call}}, runner.Canister{Module: m})
-	wantVerdict(t, r, runner.Violation, "depends on the clock")
+	wantVerdict(t, r, runner.Violation, "stats.applies")
+
+	isOfClock := func(v *runner.Failure) bool { return v.Problem == sequence.ProblemNondeterminism }
+	if !slices.ContainsFunc(r.Tables()[0].Causes(), isOfClock) {
+		t.Error("the clock is not among the causes")
+	}
 }
 
 func TestRowOfASecondSearchDisplacesOnlyItself(t *testing.T) {

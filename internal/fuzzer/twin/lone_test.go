@@ -105,6 +105,8 @@ func TestWhatALineCovers(t *testing.T) {
 		{name: "an accepted buffer", lines: "clock: changed machine.buffer; clock: counts", calls: entries("Fa"),
 			want: "[]"},
 		{name: "a dated snapshot", bug: "dated", lines: "clock: changed stats.last", calls: entries("O"), want: "[]"},
+		{name: "no histogram", lines: "clock: order machine.latency", calls: entries("h h"),
+			want: "[clock: changed machine.latency]"},
 		{name: "no whole type", lines: "clock: machine", calls: entries("N"), want: "[clock: serial]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

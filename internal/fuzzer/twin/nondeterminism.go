@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
@@ -54,8 +55,11 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 			list = glanced(list)
 		}
 		check := c.checkVariation
-		if source == hooks.Zone {
+		switch source {
+		case hooks.Zone:
 			check = c.checkZone
+		case hooks.Clock:
+			check = c.checkClock
 		}
 
 		for _, v := range list {
@@ -164,6 +168,27 @@ func (c *Checker) checkVariation(r *run, v variation, report func(*difference)) 
 		j := judge{Checker: c, twin: t, report: report}
 		return j.judge()
 	})
+}
+
+// checkClock is checkVariation for the clock. If all calls are slower alike, a histogram of their durations only seems
+// reordered, while a search's window changes its counts. So a second twin then differs only in the last read.
+func (c *Checker) checkClock(r *run, v variation, report func(*difference)) error {
+	isReordered := false
+	err := c.checkVariation(r, v, func(d *difference) {
+		isReordered = isReordered || d.lone != nil && d.lone.Shape == accept.Order
+		report(d)
+	})
+	if !isReordered || c.violated() || err != nil {
+		return err
+	}
+
+	late := *r
+	for i := range r.calls {
+		if k := &r.calls[i]; !k.query && k.reads[hooks.Clock] > 0 {
+			late.window = i
+		}
+	}
+	return c.checkVariation(&late, v, report)
 }
 
 // judge compares one twin with the original.

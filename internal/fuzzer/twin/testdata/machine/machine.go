@@ -29,6 +29,7 @@ type Server struct {
 	cache   map[string]int64
 	notes   []string
 	buffer  map[string]int64
+	latency [2]int
 	groups  map[string][]int
 	events  chan string
 	pending sync.WaitGroup
@@ -185,6 +186,8 @@ func (m *machine) Apply(entry *raft.Log) any {
 		if members, ok := m.groups[key]; ok {
 			m.groups[key] = append(members, 1)
 		}
+	case 'h':
+		m.latency[min(time.Since(time.Now())/time.Millisecond, 1)]++
 	case 'O':
 		m.stats.last = time.Now()
 	case 'L':
