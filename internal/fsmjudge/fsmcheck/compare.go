@@ -64,8 +64,10 @@ type comparison struct {
 	found []*finding
 	// suspects has the rows among those, and the differences whose shapes are accepted.
 	suspects []*finding
-	// memoryDiffers is set for any difference in memory, also one that does not count.
+	// memoryDiffers is set for any other difference in memory, also one that does not count.
 	memoryDiffers bool
+	// provisionalDiffers is set for one in goleveldb.
+	provisionalDiffers bool
 	// cutDiffers is set for one at the cut that is no noise.
 	cutDiffers bool
 	// roundTrips has the runs of isSaved.
@@ -209,7 +211,6 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 		return
 	}
 	for _, d := range image.Distinct(a, b) {
-		c.memoryDiffers = c.memoryDiffers || !d.Provisional
 		switch {
 		case c.noise.has(d):
 		case variableOf(d) != "":
@@ -218,6 +219,10 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 			c.cutDiffers = c.cutDiffers || at == inMemory
 			c.add(policy.Memory, at, areaOf(d), d)
 		}
+
+		isSuspect := slices.ContainsFunc(c.suspects, func(f *finding) bool { return areNested(f.area, areaOf(d)) })
+		c.memoryDiffers = c.memoryDiffers || !d.Provisional && !isSuspect
+		c.provisionalDiffers = c.provisionalDiffers || d.Provisional && !c.noise.has(d)
 	}
 }
 

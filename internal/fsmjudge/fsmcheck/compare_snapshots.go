@@ -56,6 +56,9 @@ func (c *comparison) compareSnapshots() {
 // bytesShowState reports whether a difference in the bytes of the snapshots can only come from state that no image
 // holds. It errs towards a pass: any other possible cause, such as a local field that snapshots save, rules that out.
 func (c *comparison) bytesShowState() bool {
+	// A counter must not excuse the bytes if rows are seen to differ, since those only warn by themselves.
+	suspectsExplain := len(c.suspects) > 0 && !c.provisionalDiffers
+
 	switch {
 	case !c.hasUnreadState(), c.check.Other.Phase == session.InConstructor, c.check.Other.OtherInit:
 		return false // a header may name its writer
@@ -65,7 +68,7 @@ func (c *comparison) bytesShowState() bool {
 		return false
 	case c.savesMemory() && c.check.Other.Variation.Source == protocol.TimeZone: // an offset is no difference
 		return false
-	case c.memoryDiffers, c.base.localSum() != c.other.localSum():
+	case c.memoryDiffers, suspectsExplain, c.base.localSum() != c.other.localSum():
 		c.ledger.caveat("some snapshots were not compared by their bytes, since local values differed too")
 		return false
 	}

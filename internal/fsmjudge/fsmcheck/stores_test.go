@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -60,6 +61,17 @@ func TestUpgradeReportsOpenTransactions(t *testing.T) {
 		if slices.ContainsFunc(r.Undecided, namesBatch) != c.undecided ||
 			slices.ContainsFunc(r.Caveats, namesBatch) != c.caveat {
 			t.Errorf("%s: got the reasons %q and the caveats %q", name, r.Undecided, r.Caveats)
+		}
+	}
+}
+
+func TestACounterExcusesNoBytesBesideProvisionalRows(t *testing.T) {
+	rn := &runner{ledger: &ledger{}, baseline: baseline{survey: image.Survey{Store: true}}}
+	for _, rowsDiffer := range []bool{false, true} {
+		c := comparison{judge: &judge{runner: rn}, check: check.Restore, base: &result{}, other: &result{},
+			suspects: []*finding{{area: "applied"}}, provisionalDiffers: rowsDiffer}
+		if got := c.bytesShowState(); got != rowsDiffer {
+			t.Errorf("rows differ: %v; bytes are compared: %v", rowsDiffer, got)
 		}
 	}
 }
