@@ -74,6 +74,8 @@ type comparison struct {
 	roundTrips []roundTrip
 	// whenNew has the result of the runs of differsWhenNew, or is nil.
 	whenNew *noise
+	// unordered has the kinds for which isOrderOfPersist holds.
+	unordered []string
 	// moved is the run of isLaterPosition, or nil.
 	moved *result
 }

@@ -41,7 +41,7 @@ func (c *comparison) compareSnapshots() {
 		var varies noise
 		varies.learn(x.End, c.resave(a).End)
 		for _, d := range differences {
-			if !varies.has(d) {
+			if !varies.has(d) && !c.isOrderOfPersist(d) {
 				c.add(policy.Output, inSnapshot, areaOf(d), d)
 			}
 		}
@@ -51,6 +51,40 @@ func (c *comparison) compareSnapshots() {
 		c.add(policy.Output, inBytes, bytesArea, image.Difference{Path: bytesArea,
 			Before: image.NewLeaf(image.Quoted, string(a), false), After: image.NewLeaf(image.Quoted, string(b), false)})
 	}
+}
+
+// isOrderOfPersist reports whether a list that the last snapshots restore also gets another order if Persist ranges
+// otherwise over a map. Snapshots then do not carry that order, and it is a difference in memory at most.
+func (c *comparison) isOrderOfPersist(d image.Difference) bool {
+	readsMaps := slices.Contains(sourcesOf(c.base.Sites[session.InSnapshots]), protocol.MapOrder)
+	if d.Stored || !d.Change().IsOrder || !readsMaps || c.check.Retries > 0 {
+		return false
+	}
+	if slices.Contains(c.unordered, d.Kind) {
+		return true
+	}
+
+	restoredWith := func(order protocol.Variation) *image.Image {
+		how := session.Environment{Phase: session.InSnapshots, Variation: order}
+		if saved := c.play(c.script, check.Uninterrupted.In(how)).Final; saved != nil {
+			return c.resaveOnce(saved).End
+		}
+		return nil
+	}
+	plain := restoredWith(protocol.Variation{})
+	differs := func(order protocol.Variation) bool {
+		isSame := func(other image.Difference) bool { return other.Kind == d.Kind && other.Change().IsOrder }
+		return slices.ContainsFunc(image.Distinct(plain, restoredWith(order)), isSame)
+	}
+
+	// An order that goroutines decide in Apply differs without any variation too.
+	for variant := 1; variant <= protocol.MapOrder.Variants(); variant++ {
+		if differs(protocol.Variation{Source: protocol.MapOrder, Variant: variant}) && !differs(protocol.Variation{}) {
+			c.unordered = append(c.unordered, d.Kind)
+			return true
+		}
+	}
+	return false
 }
 
 // bytesShowState reports whether a difference in the bytes of the snapshots can only come from state that no image
