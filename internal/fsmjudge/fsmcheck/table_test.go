@@ -162,3 +162,12 @@ func TestAnAcceptedCacheOfSnapshotsMustNotBeStale(t *testing.T) {
 		}
 	}
 }
+
+func TestRowsHideNoReasonToBeUndecided(t *testing.T) {
+	p, o := toyRun(t, "counts")
+	o.Steps = 1
+	result, err := fsmcheck.Search(t.Context(), p, []fsmcheck.Log{logOf("add a")}, o)
+	if word, text := textOf(check(t, result, err)); word != "1 of snapshots" || !strings.Contains(text, "only 1 of 4") {
+		t.Errorf("got %s:\n%s", word, text)
+	}
+}

@@ -30,11 +30,13 @@ func (l *ledger) result() *Result {
 	}
 	l.stats.Elapsed = time.Since(l.began)
 	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats())
+
+	// Beside rows alone, the owner must learn what would leave the search undecided once those are accepted.
+	undecided := slices.Concat(l.reasons, l.pendingWrites(), l.vacuity())
 	l.violations = append(l.violations, l.table.rows(l.reports)...)
 	return &Result{Machine: l.facts.Type, Violations: l.violations, Warnings: l.warnings, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest),
-		Undecided:  slices.Concat(l.reasons, l.pendingWrites(), l.vacuity()), Caveats: caveats,
-		MinorCaveats: l.minorCaveats}
+		Undecided:  undecided, Caveats: caveats, MinorCaveats: l.minorCaveats}
 }
 
 // whyUndecided returns the reason for a finding with that severity.

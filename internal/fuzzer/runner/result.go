@@ -140,6 +140,8 @@ type Failure struct {
 	Suspects []accept.Finding `json:"-"`
 	// Field is set if only memory has shown the failure. Findings then have shapes.
 	Field *Field `json:"field,omitempty"`
+	// InGetter is set if a guessed getter has shown such a field. Like a row, that ends no search.
+	InGetter bool `json:"-"`
 	// CrossesVersions is set for a failure of an FSMUpgrade.
 	CrossesVersions bool `json:"-"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.

@@ -94,6 +94,11 @@ func (r *Result) HasConsequence() bool {
 	return slices.ContainsFunc(r.Consequences(), func(v *Failure) bool { return v.Confirmed })
 }
 
+// EndsSearch is like HasConsequence, but leaves out the findings in guessed getters.
+func (r *Result) EndsSearch() bool {
+	return slices.ContainsFunc(r.Consequences(), func(v *Failure) bool { return v.Confirmed && !v.InGetter })
+}
+
 // Causes returns a confirmed failure for each distinct Brief among the rows, and among those merged into them.
 func (t *Table) Causes() (causes []*Failure) {
 	for _, row := range t.Rows {

@@ -168,6 +168,7 @@ func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
 		return
 	}
 	v.Cause = place
+	v.InGetter = c.isInGetter(d)
 	v.Findings = c.findings(d)
 
 	// rowsBeside replaces the suspects with shapes, once all shapes of their fields are known.

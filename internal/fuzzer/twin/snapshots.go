@@ -64,10 +64,10 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 // would otherwise show its other shapes only with another seed, and need a second paste.
 func (c *Checker) saveAfterLone() error {
 	traces := slices.Compact(c.unsaved)
-	defer func() { c.unsaved = nil }() // those that it adds are the same sequences
+	defer func() { c.unsaved = traces }() // the untried ones; those that it adds are the same sequences
 
-	for i := 0; i < len(traces) && !c.violated() && !c.ended(); i++ {
-		r, err := c.record(traces[i].Steps())
+	for ; len(traces) > 0 && !c.violated() && !c.ended(); traces = traces[1:] {
+		r, err := c.record(traces[0].Steps())
 		if n := len(r.calls); err == nil && n > 0 {
 			err = c.try(r, trial{save: n}, []int{0, n})
 		}

@@ -54,7 +54,7 @@ func (o *Outcome) Report() *runner.Result {
 	}
 
 	// A violation ends a search before it has seen all kinds, and a replay is not meant to have all.
-	if r.Verdict != runner.Violation && !o.isReplay {
+	if !r.HasConsequence() && !o.isReplay {
 		notes = append(notes, o.kindNotes()...)
 	}
 	if o.LogNote != "" && (r.Verdict != runner.Held || len(r.Warnings) > 0) {

@@ -142,7 +142,7 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 		if s.isReplay && s.files[a.Name] == nil {
 			continue
 		}
-		hasEnded := !s.isReplay && (result.Interrupted || result.HasConsequence() && !s.Options.KeepGoing)
+		hasEnded := !s.isReplay && (result.Interrupted || result.EndsSearch() && !s.Options.KeepGoing)
 		if hasEnded && s.upgrades[a.Name] == nil {
 			continue
 		}
