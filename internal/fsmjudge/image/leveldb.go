@@ -28,7 +28,11 @@ func levelImage(w *walker, v reflect.Value) *Image {
 		}
 	}
 	for _, batch := range batches {
-		if !w.isWritten(batch) {
+		switch {
+		case w.isWritten(batch):
+		case hasFlushed(v):
+			panic("a batch may be pending, or may have been written and replaced")
+		default:
 			return w.unsettled(library.LevelDB, batch)
 		}
 	}
@@ -74,6 +78,20 @@ func (w *walker) isWritten(batch reflect.Value) bool {
 	return false
 }
 
+// hasFlushed reports whether the memtable of db lacks some of its writes, each of which has a sequence number.
+func hasFlushed(db reflect.Value) bool {
+	var writes uint64
+	eachInMemtable(db, func(_, _ []byte) { writes++ })
+	return writes < db.FieldByName("seq").Uint()
+}
+
+func eachInMemtable(db reflect.Value, visit func(key, value []byte)) {
+	mu := open(db.FieldByName("memMu")).Addr().Interface().(*sync.RWMutex)
+	mu.RLock()
+	defer mu.RUnlock()
+	eachInLevel(open(db.FieldByName("mem")).Elem().FieldByName("DB"), visit)
+}
+
 // levelWrites has the last value that a batch gives each key, or nil for a deletion. It is a leveldb.BatchReplay.
 type levelWrites map[string][]byte
 
@@ -109,10 +127,7 @@ func hasBatch(db, batch reflect.Value) bool {
 	})
 
 	// A key there ends with 8 bytes: 1 for a put or 0 for a deletion, and then its sequence number.
-	mu := open(db.FieldByName("memMu")).Addr().Interface().(*sync.RWMutex)
-	mu.RLock()
-	defer mu.RUnlock()
-	eachInLevel(open(db.FieldByName("mem")).Elem().FieldByName("DB"), func(key, value []byte) {
+	eachInMemtable(db, func(key, value []byte) {
 		if end := len(key) - 8; isWrite(key[:end], value, key[end] == 1) {
 			delete(missing, string(key[:end]))
 		}

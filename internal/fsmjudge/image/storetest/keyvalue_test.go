@@ -12,6 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/syndtr/goleveldb/leveldb"
 	"github.com/syndtr/goleveldb/leveldb/storage"
+	"github.com/syndtr/goleveldb/leveldb/util"
 	"github.com/tidwall/buntdb"
 	"go.etcd.io/bbolt"
 
@@ -199,6 +200,13 @@ func TestLevelBatch(t *testing.T) {
 	wantPending(t, m, "leveldb.Batch")
 	check(m.db.Write(&m.tx, nil))
 	read(t, m)
+
+	// After a flush, nothing tells a stale batch from a pending one.
+	check(m.db.Put(key, other, nil))
+	check(m.db.CompactRange(util.Range{}))
+	if _, survey := new(image.Rule).Read(m); survey.Pending != nil || !survey.Store {
+		t.Errorf("want an unread store without pending writes: %+v", survey)
+	}
 }
 
 func TestWhereBatchesAreFound(t *testing.T) {
