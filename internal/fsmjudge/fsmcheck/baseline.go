@@ -58,7 +58,7 @@ func (b *baseline) hasData(state *image.Image) bool {
 func (b *baseline) noteState(state session.State) {
 	b.survey.Files = b.survey.Files || state.ChangedFiles
 	for _, survey := range state.Surveys {
-		mergeSurvey(&b.survey, storesOf(state, survey))
+		mergeSurvey(&b.survey, survey)
 	}
 
 	// Restore does not count, since it has to reset what a property remembers.
@@ -74,7 +74,7 @@ func mergeSurvey(into *image.Survey, s image.Survey) {
 	into.Pending = ordered.Add(into.Pending, s.Pending...)
 	into.Uncommitted = ordered.Add(into.Uncommitted, s.Uncommitted...)
 	into.Database = into.Database || s.Database
-	into.Store = into.Store || s.Store
+	into.Store = into.Store || s.Store || s.Provisional // its rows only warn, so the bytes of snapshots must count
 	into.Files = into.Files || s.Files
 	into.SQL = into.SQL || s.SQL
 }

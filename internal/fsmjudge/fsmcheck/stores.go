@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // aliasesOf returns the other areas under which a directive may accept a difference in a store.
@@ -29,19 +28,6 @@ func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
 		l.update(func() { l.known[f.keyIn(f.check.Name)] = true })
 		return true
 	})
-}
-
-// storesOf returns a survey of a state as the judge counts its stores.
-func storesOf(state session.State, s image.Survey) image.Survey {
-	// Provisional rows only warn, so the bytes of snapshots must still show what Restore loses of them.
-	s.Store = s.Store || s.Provisional
-
-	// A batch of goleveldb keeps its contents when it is written, and Restore may since have replaced the database.
-	if !state.OnlyApplied {
-		mayBeWritten := func(name string) bool { return name == "leveldb.Batch" }
-		s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), mayBeWritten)
-	}
-	return s
 }
 
 // pendingWrites returns a reason to be undecided if a database could not be read with all its writes.

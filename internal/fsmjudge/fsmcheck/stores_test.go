@@ -15,10 +15,9 @@ func TestPendingWritesLeaveTheSearchUndecided(t *testing.T) {
 		pending           []string
 		onlyApplied, want bool
 	}{
-		"none":                        {onlyApplied: true},
-		"after entries":               {pending: []string{"leveldb.Batch"}, onlyApplied: true, want: true},
-		"after Restore":               {pending: []string{"pebble.Batch"}, want: true},
-		"a stale batch after Restore": {pending: []string{"leveldb.Batch"}},
+		"none":          {onlyApplied: true},
+		"after entries": {pending: []string{"badger.WriteBatch"}, onlyApplied: true, want: true},
+		"after Restore": {pending: []string{"pebble.Batch"}, want: true},
 	} {
 		var b baseline
 		b.noteState(session.State{OnlyApplied: c.onlyApplied, Surveys: []image.Survey{{Pending: c.pending}}})

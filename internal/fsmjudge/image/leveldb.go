@@ -3,6 +3,8 @@ package image
 import (
 	"bytes"
 	"reflect"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/library"
@@ -27,18 +29,29 @@ func levelImage(w *walker, v reflect.Value) *Image {
 			from = handle
 		}
 	}
+
+	// A batch keeps its contents when it is written, and names no database. A wrong guess only causes a warning.
+	databases := w.openLevels(v.Addr().Type())
+	batches = slices.DeleteFunc(batches, func(batch reflect.Value) bool {
+		return slices.ContainsFunc(databases, func(db reflect.Value) bool { return hasBatch(db, batch) })
+	})
+	if len(batches)*len(databases) > 1 {
+		panic("the database or the order of pending batches is unknown")
+	}
+
+	all := levelWrites{}
+	eachInLevel(from, all.Put)
 	for _, batch := range batches {
-		switch {
-		case w.isWritten(batch):
-		case hasFlushed(v):
-			panic("a batch may be pending, or may have been written and replaced")
-		default:
-			return w.unsettled(library.LevelDB, batch)
-		}
+		all.replay(batch)
 	}
 
 	var rows []Part
-	eachInLevel(from, func(key, value []byte) { rows = append(rows, w.row(key, value)) })
+	for key, value := range all {
+		if value != nil {
+			rows = append(rows, w.row([]byte(key), value))
+		}
+	}
+	slices.SortFunc(rows, func(a, b Part) int { return strings.Compare(a.Name, b.Name) })
 	return w.store(library.LevelDB, join(Table, rows))
 }
 
@@ -61,28 +74,17 @@ func eachInLevel(from reflect.Value, visit func(key, value []byte)) {
 	}
 }
 
-// isWritten reports whether one of the machine's databases has got a batch. A batch keeps its contents when it is
-// written, and names no database.
-func (w *walker) isWritten(batch reflect.Value) bool {
+// openLevels returns the open databases that the first walk has reached by pointers of a type.
+func (w *walker) openLevels(pointer reflect.Type) (databases []reflect.Value) {
 	for at := range w.reached {
-		isDatabase := at.typ.Kind() == reflect.Pointer && at.typ.Elem().Name() == "DB" &&
-			at.typ.Elem().PkgPath() == batch.Type().Elem().PkgPath()
-		if !isDatabase {
+		if at.typ != pointer || at.length != 0 {
 			continue
 		}
-		db := reflect.NewAt(at.typ.Elem(), at.address).Elem()
-		if db.FieldByName("closed").IsZero() && hasBatch(db, batch) {
-			return true
+		if db := reflect.NewAt(pointer.Elem(), at.address).Elem(); db.FieldByName("closed").IsZero() {
+			databases = append(databases, db)
 		}
 	}
-	return false
-}
-
-// hasFlushed reports whether the memtable of db lacks some of its writes, each of which has a sequence number.
-func hasFlushed(db reflect.Value) bool {
-	var writes uint64
-	eachInMemtable(db, func(_, _ []byte) { writes++ })
-	return writes < db.FieldByName("seq").Uint()
+	return databases
 }
 
 func eachInMemtable(db reflect.Value, visit func(key, value []byte)) {
@@ -98,11 +100,15 @@ type levelWrites map[string][]byte
 func (l levelWrites) Put(key, value []byte) { l[string(key)] = append([]byte{}, value...) }
 func (l levelWrites) Delete(key []byte)     { l[string(key)] = nil }
 
+func (l levelWrites) replay(batch reflect.Value) {
+	batch.MethodByName("Replay").Call([]reflect.Value{reflect.ValueOf(l)})
+}
+
 // hasBatch reports whether each write of a batch is in effect in db, or has been. The memtable still has the recent
 // ones that later writes have replaced.
 func hasBatch(db, batch reflect.Value) bool {
 	writes := levelWrites{}
-	batch.MethodByName("Replay").Call([]reflect.Value{reflect.ValueOf(writes)})
+	writes.replay(batch)
 	isWrite := func(key, value []byte, isPut bool) bool {
 		written, ok := writes[string(key)]
 		return ok && isPut == (written != nil) && bytes.Equal(written, value)

@@ -12,7 +12,6 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/syndtr/goleveldb/leveldb"
 	"github.com/syndtr/goleveldb/leveldb/storage"
-	"github.com/syndtr/goleveldb/leveldb/util"
 	"github.com/tidwall/buntdb"
 	"go.etcd.io/bbolt"
 
@@ -185,27 +184,26 @@ func TestPebbleBatchWithoutIndex(t *testing.T) {
 
 func TestLevelBatch(t *testing.T) {
 	m := &machine[*leveldb.DB, leveldb.Batch]{db: openLevel()}
+	direct := &machine[*leveldb.DB, leveldb.Batch]{db: openLevel()}
 	defer m.db.Close()
-	read(t, m)
+	defer direct.db.Close()
 	m.tx.Put(key, value)
-	wantPending(t, m, "leveldb.Batch")
+	wantKinds(t, m, direct, ".db[*]")
+	check(direct.db.Put(key, value, nil))
+	wantEqual(t, m, direct)
 
 	// The batch keeps its contents, which later writes make stale.
 	check(m.db.Write(&m.tx, nil))
-	read(t, m)
 	check(m.db.Put(key, other, nil))
-	read(t, m)
+	check(direct.db.Put(key, other, nil))
+	wantEqual(t, m, direct)
 
 	m.tx.Delete(key)
-	wantPending(t, m, "leveldb.Batch")
-	check(m.db.Write(&m.tx, nil))
-	read(t, m)
+	check(direct.db.Delete(key, nil))
+	wantEqual(t, m, direct)
 
-	// After a flush, nothing tells a stale batch from a pending one.
-	check(m.db.Put(key, other, nil))
-	check(m.db.CompactRange(util.Range{}))
-	if _, survey := new(image.Rule).Read(m); survey.Pending != nil || !survey.Store {
-		t.Errorf("want an unread store without pending writes: %+v", survey)
+	if _, survey := rule.Read([]any{m, direct}); !survey.Store {
+		t.Errorf("a pending batch was read into one of two databases: %+v", survey)
 	}
 }
 
