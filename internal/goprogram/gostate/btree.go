@@ -36,7 +36,8 @@ func (s *State) bTreeFields(t *goType, own bool) *bTreeNode {
 			n.children = f
 			lists++
 		case s.isLocal(t, f.name) || s.isTagged(t, i):
-		case !own && f.name == "isoid": // github.com/tidwall/btree notes which copy of a tree may change a node
+		case !own && f.name == "isoid", t.pkg == "github.com/tidwall/btree" && f.name == "cow":
+			// That library notes which copy of a tree may change a node.
 		case field.kind == reflect.Slice:
 			n.items = append(n.items, f)
 		default:

@@ -225,7 +225,7 @@ func (s *State) twinView(v value) view {
 // Generated messages lie in any package, so their cache is known only by its name. That errs towards equality.
 func isBookkeeping(t *goType, field string) bool {
 	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
-		t.pkg == "github.com/tidwall/btree" && field == "isoid"
+		t.pkg == "github.com/tidwall/btree" && (field == "isoid" || field == "cow")
 }
 
 // isLocal reports whether a //lockstep:local excuses a field of t.
