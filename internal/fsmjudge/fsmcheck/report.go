@@ -29,12 +29,7 @@ func newReport(f *finding, v *Violation) *report {
 	r := &report{Violation: v, check: f.check, severity: f.severity, areas: f.areas(),
 		shape: fieldOf(f.differences[0]).shape}
 	r.shown = len(r.areas)
-
-	causes := f.likelyCauses()
-	for _, g := range causes {
-		if g.isAccepted && !causes[0].isAccepted { // the owner has ruled it out
-			break
-		}
+	for _, g := range f.likelyCauses() {
 		r.suspects = ordered.Add(r.suspects, g.field.name)
 		r.suspectArea = g.area
 	}

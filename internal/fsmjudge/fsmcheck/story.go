@@ -178,6 +178,9 @@ func (nr narrator) differenceText(f *finding, d image.Difference) string {
 	case inSnapshot:
 		place += ", restored from the last snapshot"
 	}
+	if f.isAccepted {
+		place += ", accepted in memory"
+	}
 
 	before, after := d.Sides()
 	return nr.withoutFolder(fmt.Sprintf("%s: %s %s, %s %s", place, before, f.check.Sides[0], after, f.check.Sides[1]))

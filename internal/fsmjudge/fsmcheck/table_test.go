@@ -122,6 +122,8 @@ func TestAConsequenceComesFirstAndNamesItsField(t *testing.T) {
 		"in no given log": {traits: "forgets-tickets", logs: []fsmcheck.Log{logOf("enter a")}},
 		"behind its line": {traits: "forgets-tickets", logs: []fsmcheck.Log{logOf("enter a")},
 			lines: []string{"Restore: lost gate.used"}},
+		"beside a loss": {traits: "forgets-tickets drops-notes", logs: []fsmcheck.Log{logOf("enter a")},
+			lines: []string{"Restore: lost gate.used"}},
 		"beside clutter": {traits: "forgets-tickets clutter"},
 	} {
 		result, lines := s.run(t)
@@ -132,7 +134,7 @@ func TestAConsequenceComesFirstAndNamesItsField(t *testing.T) {
 
 		first, rows := result.Violations[0], result.Violations[1:]
 		isTold := strings.Contains(first.Headline, "used") && strings.Contains(fmt.Sprint(first.Differences), "turned away")
-		if first.Field != nil || !isTold || (len(rows) > 0) != (name == "beside clutter") {
+		if first.Field != nil || !isTold || (len(rows) > 0) != strings.HasPrefix(name, "beside") {
 			t.Errorf("%s: got %s", name, text)
 		}
 	}
