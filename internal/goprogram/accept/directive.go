@@ -36,6 +36,8 @@ func Parse(text string) (Directive, error) {
 		return d, errors.New("want //lockstep:accept CHECK: SUBJECT // REASON, as cluster fuzz prints it")
 	case !slices.Contains(checks, d.Check):
 		return d, fmt.Errorf("//lockstep:accept has the unknown check %q: want one of %q", d.Check, checks)
+	case d.Check.takesShapes() && unknownShapes.MatchString(d.Subject):
+		return d, fmt.Errorf("//lockstep:accept has invalid shapes in %q: want some of %v", d.Subject, AnyShape)
 	case withoutKeys != d.Finding:
 		return d, fmt.Errorf("//lockstep:accept takes no keys: write %s", withoutKeys)
 	case d.Reason == "":

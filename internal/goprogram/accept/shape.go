@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -39,6 +40,9 @@ func (s Shapes) String() string {
 	}
 	return strings.Join(names, ",")
 }
+
+// unknownShapes matches words before a field. No path has a space before its first dot.
+var unknownShapes = regexp.MustCompile(`^[A-Za-z, ]+ \w+\.`)
 
 // cutShapes splits a text such as "lost,kept Gate.scans". If that does not begin with shapes, all of it is the subject.
 func cutShapes(text string) (s Shapes, subject string) {

@@ -47,3 +47,12 @@ func TestUnionJoinsShapes(t *testing.T) {
 		t.Errorf("got %v, and left %v", got, list)
 	}
 }
+
+func TestAMistypedShapeIsAnError(t *testing.T) {
+	for subject, isValid := range map[string]bool{"lsot Gate.scans": false, "lost kept Gate.scans": false,
+		"Lost Gate.scans": false, "db.old rows.name": true, "its next snapshot": true} {
+		if _, err := Parse("Restore: " + subject + " // harmless"); (err == nil) != isValid {
+			t.Errorf("%s: got %v", subject, err)
+		}
+	}
+}
