@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -193,11 +194,26 @@ func tableText(t *runner.Table) string {
 	}
 
 	first := t.Rows[0]
+	shownReaders := map[string]bool{}
 	for i, v := range t.Rows {
+		// All fields inside one library's value have the readers of its holder.
+		holder, _, _ := strings.Cut(v.Field.Name, "/")
+		if shownReaders[holder] {
+			v.Field.Readers = nil // the row is a copy
+		}
+		shownReaders[holder] = true
+
 		head := fmt.Sprintf("  %*d  %-*s", numberWidth, i+1, nameWidth, v.Field.Name)
 		lines := rowLines(v, head, fileLabel(v.File, first.File))
 		b.WriteString(indented("", lines[:1]))
 		b.WriteString(indented(strings.Repeat(" ", numberWidth+6), lines[1:]))
+	}
+
+	hasKept := func(v *runner.Failure) bool {
+		return slices.ContainsFunc(v.Findings, func(f accept.Finding) bool { return f.Shapes&accept.Kept != 0 })
+	}
+	if slices.ContainsFunc(t.Rows, hasKept) {
+		b.WriteString("\"kept\" means that Restore does not reset it on a replica that lags, so a cache may be stale.\n")
 	}
 
 	if first.File != "" {

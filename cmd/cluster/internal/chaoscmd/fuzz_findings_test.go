@@ -55,6 +55,7 @@ Your server may still read them, so you must decide which matter.
        suspected: it differed before a violation
   2  Gate.byHall     empty in Restore: byHall["a"] 3 → 0  [2.txt]
   3  Gate.c/lru.C.n  lost in Restore: 3 → 0  [3.txt]
+"kept" means that Restore does not reset it on a replica that lags, so a cache may be stale.
 again  replay fuzz/1.txt
        or with the [file] of another row
 
