@@ -47,6 +47,7 @@ func levelImage(w *walker, v reflect.Value) *Image {
 	eachInLevel(from, all.Put)
 	for _, batch := range batches {
 		all.replay(batch)
+		w.survey.Uncommitted = append(w.survey.Uncommitted, "leveldb.Batch")
 	}
 
 	var rows []Part

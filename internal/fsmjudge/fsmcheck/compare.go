@@ -213,6 +213,10 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 		return
 	}
 	for _, d := range image.Distinct(a, b) {
+		if d.Provisional && c.mayHaveStaleBatch() {
+			continue
+		}
+
 		switch {
 		case c.noise.has(d):
 		case variableOf(d) != "":

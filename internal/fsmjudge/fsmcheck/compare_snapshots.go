@@ -48,8 +48,9 @@ func (c *comparison) compareSnapshots() {
 	}
 
 	if !slices.ContainsFunc(c.found, isViolation) && c.bytesShowState() && c.bytesDiffer() {
-		c.add(policy.Output, inBytes, bytesArea, image.Difference{Path: bytesArea,
+		f := c.add(policy.Output, inBytes, bytesArea, image.Difference{Path: bytesArea,
 			Before: image.NewLeaf(image.Quoted, string(a), false), After: image.NewLeaf(image.Quoted, string(b), false)})
+		f.suspects = append(c.provisionalFindings(), f.suspects...)
 	}
 }
 

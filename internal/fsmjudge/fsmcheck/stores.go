@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // aliasesOf returns the other areas under which a directive may accept a difference in a store.
@@ -28,6 +29,21 @@ func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
 		l.update(func() { l.known[f.keyIn(f.check.Name)] = true })
 		return true
 	})
+}
+
+// mayHaveStaleBatch reports whether rows were read through a batch that is older than a Restore. One of goleveldb keeps
+// its contents when it is written, so it then seems pending. If it really is, a later snapshot shows that.
+func (c *comparison) mayHaveStaleBatch() bool {
+	hasBatch := func(s image.Survey) bool { return len(s.Uncommitted) > 0 }
+	return c.check.Overwrites && slices.ContainsFunc(c.other.States, func(s session.State) bool {
+		return slices.ContainsFunc(s.Surveys, hasBatch)
+	})
+}
+
+// provisionalFindings returns the warnings of provisional rows.
+func (c *comparison) provisionalFindings() []*finding {
+	isOther := func(f *finding) bool { return f.failure != nil || !f.differences[0].Provisional }
+	return slices.DeleteFunc(slices.Clone(c.found), isOther)
 }
 
 // pendingWrites returns a reason to be undecided if a database could not be read with all its writes.

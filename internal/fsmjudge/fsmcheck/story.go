@@ -280,7 +280,7 @@ func (nr narrator) advice(f *finding) (advice []string) {
 	}
 
 	advice = []string{f.check.Advice}
-	if f.where == inBytes {
+	if f.where == inBytes && len(f.suspects) == 0 {
 		return append(advice, "Memory shows no difference, so the state is in a file or a store that cannot be read.")
 	}
 

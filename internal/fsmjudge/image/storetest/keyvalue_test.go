@@ -202,6 +202,7 @@ func TestLevelBatch(t *testing.T) {
 	check(direct.db.Delete(key, nil))
 	wantEqual(t, m, direct)
 
+	m.tx.Put(other, value)
 	if _, survey := rule.Read([]any{m, direct}); !survey.Store {
 		t.Errorf("a pending batch was read into one of two databases: %+v", survey)
 	}
