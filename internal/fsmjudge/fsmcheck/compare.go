@@ -66,8 +66,6 @@ type comparison struct {
 	suspects []*finding
 	// memoryDiffers is set for any other difference in memory, also one that does not count.
 	memoryDiffers bool
-	// provisionalDiffers is set for one in goleveldb.
-	provisionalDiffers bool
 	// cutDiffers is set for one at the cut that is no noise.
 	cutDiffers bool
 	// roundTrips has the runs of isSaved.
@@ -228,7 +226,6 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 
 		isSuspect := slices.ContainsFunc(c.suspects, func(f *finding) bool { return areNested(f.area, areaOf(d)) })
 		c.memoryDiffers = c.memoryDiffers || !d.Provisional && !isSuspect
-		c.provisionalDiffers = c.provisionalDiffers || d.Provisional && !c.noise.has(d)
 	}
 }
 

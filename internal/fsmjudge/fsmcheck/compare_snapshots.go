@@ -92,7 +92,7 @@ func (c *comparison) isOrderOfPersist(d image.Difference) bool {
 // holds. It errs towards a pass: any other possible cause, such as a local field that snapshots save, rules that out.
 func (c *comparison) bytesShowState() bool {
 	// A counter must not excuse the bytes if rows are seen to differ, since those only warn by themselves.
-	suspectsExplain := len(c.suspects) > 0 && !c.provisionalDiffers
+	suspectsExplain := len(c.suspects) > 0 && len(c.provisionalFindings()) == 0
 
 	switch {
 	case !c.hasUnreadState(), c.check.Other.Phase == session.InConstructor, c.check.Other.OtherInit:

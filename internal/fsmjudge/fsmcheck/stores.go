@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // aliasesOf returns the other areas under which a directive may accept a difference in a store.
@@ -34,10 +33,8 @@ func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
 // mayHaveStaleBatch reports whether rows were read through a batch that is older than a Restore. One of goleveldb keeps
 // its contents when it is written, so it then seems pending. If it really is, a later snapshot shows that.
 func (c *comparison) mayHaveStaleBatch() bool {
-	hasBatch := func(s image.Survey) bool { return len(s.Uncommitted) > 0 }
-	return c.check.Overwrites && slices.ContainsFunc(c.other.States, func(s session.State) bool {
-		return slices.ContainsFunc(s.Surveys, hasBatch)
-	})
+	hasBatch := func(s image.Survey) bool { return slices.Contains(s.Uncommitted, "leveldb.Batch") }
+	return c.check.Overwrites && slices.ContainsFunc(c.other.States[0].Surveys, hasBatch)
 }
 
 // provisionalFindings returns the warnings of provisional rows.

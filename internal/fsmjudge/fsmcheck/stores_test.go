@@ -68,7 +68,8 @@ func TestACounterExcusesNoBytesBesideProvisionalRows(t *testing.T) {
 	rn := &runner{ledger: &ledger{}, baseline: baseline{survey: image.Survey{Store: true}}}
 	for _, rowsDiffer := range []bool{false, true} {
 		c := comparison{judge: &judge{runner: rn}, check: check.Restore, base: &result{}, other: &result{},
-			suspects: []*finding{{area: "applied"}}, provisionalDiffers: rowsDiffer}
+			suspects: []*finding{{area: "applied"}},
+			found:    []*finding{{differences: []image.Difference{{Provisional: rowsDiffer}}}}}
 		if got := c.bytesShowState(); got != rowsDiffer {
 			t.Errorf("rows differ: %v; bytes are compared: %v", rowsDiffer, got)
 		}

@@ -213,7 +213,8 @@ func tableText(t *runner.Table) string {
 		return slices.ContainsFunc(v.Findings, func(f accept.Finding) bool { return f.Shapes&accept.Kept != 0 })
 	}
 	if slices.ContainsFunc(t.Rows, hasKept) {
-		b.WriteString("\"kept\" means that Restore does not reset it on a replica that lags, so a cache may be stale.\n")
+		b.WriteString("\"kept\" means that Restore does not reset it on a replica that lags, " +
+			"so a cache may be stale.\n")
 	}
 
 	if first.File != "" {
