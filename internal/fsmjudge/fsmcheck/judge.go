@@ -111,7 +111,7 @@ func (j *judge) withoutPanics(s script) (script, *result) {
 			break
 		}
 
-		base := j.playWith(s, check.Uninterrupted, settings{watchesFiles: true})
+		base := j.playWith(s, check.Uninterrupted, settings{watchesFiles: true, covers: true})
 		if base.failure == nil {
 			return s, base
 		}

@@ -78,6 +78,8 @@ type ledger struct {
 
 	stats Stats
 	kinds []Kind
+	// reached is Result.Reached.
+	reached []bool
 	// changed is set once entries have changed something, and restored once a snapshot has been restored.
 	changed, restored atomic.Bool
 	// hasMixed is set once a log with new terms, gaps and changes of members has been judged.
@@ -94,6 +96,7 @@ func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.sought = map[defectKey]int{}
 	l.searches = searches
+	l.reached = make([]bool, len(p.Blocks))
 	l.recorded = recordedData(logs)
 	if o.Supplements { // the module's search knows best which logs matter
 		l.given = slices.DeleteFunc(slices.Clone(logs), Log.lacksCommands)
@@ -395,6 +398,9 @@ func (l *ledger) finish(j job, s script, run *result) {
 			}
 		}
 
+		for _, block := range run.Replies[i].Blocks {
+			l.reached[block] = true
+		}
 		l.stats.Entries++
 		l.stats.Succeeded += succeeded
 		for _, k := range l.kindsOf(e, run.Replies[i]) {

@@ -29,6 +29,8 @@ type Program struct {
 	Renamings func(data []byte) []func(n int) []byte
 	// NewGenerator returns the generator of one job. It is nil if no kind of command has a usable form.
 	NewGenerator func(recorded []Log) Generator
+	// Blocks has the code below Apply, by the numbers that its probes report. It is empty if there are none.
+	Blocks []Block
 
 	// Dropped has the names in //lockstep:drop. An upgrade to this program may lose those fields.
 	Dropped []string
@@ -99,6 +101,8 @@ type Log struct {
 	Entries []Entry
 	// Places is set in the log of a violation. Without it, the judge chooses.
 	Places *Places
+	// IsStale is set if an earlier version of the tests has applied the entries. They count as generated.
+	IsStale bool
 }
 
 // Places are the positions in a log at which the checks of snapshots act, as numbers of entries.
@@ -116,6 +120,8 @@ type Options struct {
 	Duration time.Duration
 	// FinishRecorded lets the search outlast Duration, by up to ten minutes, until it has judged all given logs.
 	FinishRecorded bool
+	// Recording, unless it is nil, delivers once the logs that replace the stale ones. A pass waits for them.
+	Recording <-chan []Log
 	// Jobs is the number of machines that run at a time, from 1 on.
 	Jobs      int
 	KeepGoing bool
@@ -134,7 +140,7 @@ type Options struct {
 	Output io.Writer
 
 	// These functions may be nil. One is called at a time. Progress is called after each check, Found for each
-	// violation, and Keep for each mixed log in which a kind of command has first succeeded.
+	// violation, and Keep for each mixed or generated log that has reached something new.
 	Progress func(Stats)
 	Found    func(*Violation)
 	Keep     func(Log)

@@ -22,6 +22,10 @@ type Result struct {
 	// Notes are such clauses too, about facts that need no report.
 	Notes []string
 	Kinds []Kind
+	// Reached says for each of Program.Blocks whether an entry of a judged log has run it. It is nil after an Upgrade.
+	Reached []bool
+	// NotGenerated says why a search with a generator has judged no generated entry, or is "".
+	NotGenerated string
 	// Properties names the properties that were judged.
 	Properties []string
 	Stats      Stats
@@ -44,7 +48,9 @@ type Stats struct {
 	Judged, Lost int
 	// Entries counts the entries of the judged logs, and Succeeded those that the machine seems to have accepted.
 	Entries, Succeeded uint64
-	Elapsed            time.Duration
+	// Walked counts the entries that walks have tried, in search of logs to judge.
+	Walked  uint64
+	Elapsed time.Duration
 }
 
 // Problem is the class of a Violation. The values are the names that --fail-on and the JSON of cluster fuzz use.

@@ -54,6 +54,8 @@ type settings struct {
 	properties check.PropertyCalls
 	// watchesFiles looks for plain files that the entries change.
 	watchesFiles bool
+	// covers asks for the blocks that each entry runs.
+	covers bool
 	// mayBeInvalid is policy.MayBeInvalid.
 	mayBeInvalid bool
 }
@@ -144,7 +146,7 @@ func (rn *runner) execute(how settings, ops ...session.Op) *result {
 func (rn *runner) begin(run *result) *session.Session {
 	o := session.Options{Environment: run.Environment, WatchesFiles: run.watchesFiles, Isolated: rn.isolated,
 		Clock: rn.job.clock, Limit: rn.waiting.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
-		Bootstrap: rn.bootstrap, BootstrapsAtZero: rn.bootstrapsAtZero(),
+		Bootstrap: rn.bootstrap, BootstrapsAtZero: rn.bootstrapsAtZero(), Covers: run.covers,
 		MayChangeEntries: func() bool { return rn.ledger.options.Accepted.Accepts(changedEntry) }}
 
 	// The constructor may choose a port, so each job has other random numbers.

@@ -35,8 +35,8 @@ func (l *ledger) result() *Result {
 	undecided := slices.Concat(l.reasons, l.pendingWrites(), l.vacuity())
 	l.violations = append(l.violations, l.table.rows(l.reports)...)
 	return &Result{Machine: l.facts.Type, Violations: l.violations, Warnings: l.warnings, Kinds: l.kinds, Stats: l.stats,
-		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest),
-		Undecided:  undecided, Caveats: caveats, MinorCaveats: l.minorCaveats}
+		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest), Reached: l.reached,
+		Undecided: undecided, Caveats: caveats, MinorCaveats: l.minorCaveats}
 }
 
 // whyUndecided returns the reason for a finding with that severity.

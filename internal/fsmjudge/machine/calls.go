@@ -29,15 +29,15 @@ type configurationStore interface {
 func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 	logs := s.current.deliver(r)
 	var answers []any
-	probe.TakeKinds()
+	takeProbes(r, out) // what has run before is not the entry's
 	controlled(r, out, func() {
+		defer takeProbes(r, out) // it may panic
 		if r.Op == protocol.ApplyBatch {
 			answers = s.current.fsm.(batchingFSM).ApplyBatch(logs)
 		} else {
 			answers = []any{s.current.fsm.Apply(logs[0])}
 		}
 	})
-	out.Kinds = probe.TakeKinds()
 
 	// From here on, a panic is not the machine's.
 	defer reportUnreadable(out)
@@ -52,6 +52,13 @@ func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 	}
 	delivered := s.current.delivered
 	out.ChangesEntry = !r.IsReal && slices.ContainsFunc(delivered[len(delivered)-len(logs):], delivery.isChanged)
+}
+
+func takeProbes(r *protocol.Request, out *protocol.Response) {
+	out.Kinds = probe.TakeKinds()
+	if r.Covers {
+		out.Blocks = probe.TakeBlocks()
+	}
 }
 
 func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response) error {

@@ -34,12 +34,14 @@ type Delivery struct {
 	CaptureAtOnce, KeepsResults bool
 }
 
-// Reply is what an entry has done. Kinds and Denied are those of its whole batch.
+// Reply is what an entry has done. Kinds, Blocks and Denied are those of its whole batch.
 type Reply struct {
 	// Value is nil if the reply to a real entry could not be read.
 	Value *image.Image
 	// Kinds has the kinds of command whose code has run.
 	Kinds []int
+	// Blocks has the blocks of code that have run, in ascending order. It needs Options.Covers.
+	Blocks []int
 	// IsRejected is a guess, by IsRejection or by the code that has run.
 	IsRejected bool
 	// Denied is an action that the sandbox has denied during the call.
@@ -125,7 +127,7 @@ func (s *Session) apply(series []Apply) (int, *Failure) {
 	}
 
 	r := protocol.Request{Op: first.Method(s.Machine), Key: first.Entries[0].Index, Entries: first.Entries,
-		View: s.View, KeepsResults: first.KeepsResults, CaptureAtOnce: first.CaptureAtOnce}
+		View: s.View, KeepsResults: first.KeepsResults, CaptureAtOnce: first.CaptureAtOnce, Covers: s.Covers}
 	if r.Op == 0 {
 		return 1, nil
 	}
@@ -188,7 +190,8 @@ func (s *Session) addReplies(op Apply, out *protocol.Response, denied string) *F
 	}
 
 	for i := range op.Entries {
-		reply := Reply{Kinds: out.Kinds, IsRejected: slices.Contains(out.Kinds, probe.Rejected), Denied: denied}
+		reply := Reply{Kinds: out.Kinds, Blocks: out.Blocks, Denied: denied,
+			IsRejected: slices.Contains(out.Kinds, probe.Rejected)}
 		if out.Unreadable == "" {
 			var err error
 			if reply.Value, err = image.Decode(out.Answers[i]); err != nil {

@@ -77,8 +77,8 @@ type Options struct {
 	Bootstrap        *protocol.Entry
 	BootstrapsAtZero bool
 
-	// WatchesFiles asks for State.ChangedFiles.
-	WatchesFiles bool
+	// WatchesFiles asks for State.ChangedFiles, and Covers for Reply.Blocks.
+	WatchesFiles, Covers bool
 	// MayChangeEntries, which may be nil, reports whether a run goes on although the machine has changed Log.Data.
 	MayChangeEntries func() bool
 	// SkippedResults has the methods whose results Getters does not check.

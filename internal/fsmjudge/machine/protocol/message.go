@@ -99,6 +99,8 @@ type Request struct {
 	View      View
 	// KeepsResults makes Apply and ApplyBatch keep their results for Getters.
 	KeepsResults bool
+	// Covers makes them report their Blocks.
+	Covers bool
 	// Skipped has the methods that Getters leaves out.
 	Skipped []string
 	// CaptureAtOnce makes Apply and ApplyBatch take the image that the next Capture returns, before the goroutines
@@ -156,8 +158,8 @@ type Response struct {
 	Machine *Machine // of New
 	Answers [][]byte // of Apply and ApplyBatch, as package image encodes them
 	State   *State   // of Capture
-	// Kinds has the kinds of command whose code has run, as package probe counts them.
-	Kinds []int
+	// Kinds and Blocks have the kinds of command and the blocks whose code has run, as package probe counts them.
+	Kinds, Blocks []int
 	// ChangesEntry is set if the machine has changed the Data of an entry. Only Capture looks at earlier ones.
 	ChangesEntry bool
 	Changed      *ChangedResult // of Getters
