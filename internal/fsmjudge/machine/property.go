@@ -68,3 +68,13 @@ func judgeProperties(r *protocol.Request, out *protocol.Response, properties []p
 	}
 	return nil
 }
+
+// callInvariants adds the failure of an invariant to the response for an entry, and nothing else.
+func (s *server) callInvariants(r *protocol.Request, out *protocol.Response) error {
+	sites := out.Sites
+	if err := judgeProperties(r, out, s.current.invariants); err != nil {
+		return err
+	}
+	out.Sites, out.Property = sites, ""
+	return nil
+}

@@ -203,6 +203,9 @@ func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 		s.current, s.snapshot, s.early = nil, nil, nil
 	case protocol.Apply, protocol.ApplyBatch:
 		s.apply(r, out)
+		if r.CallsInvariants && out.Unreadable == "" {
+			return s.callInvariants(r, out)
+		}
 	case protocol.StoreConfiguration:
 		return s.storeConfiguration(r, out)
 	case protocol.Snapshot:

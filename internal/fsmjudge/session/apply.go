@@ -30,8 +30,8 @@ type Delivery struct {
 	IsSilent bool
 	// Unbatched uses Apply even if there is an ApplyBatch, as raft.RecoverCluster does.
 	Unbatched bool
-	// CaptureAtOnce and KeepsResults are as in protocol.Request.
-	CaptureAtOnce, KeepsResults bool
+	// These are as in protocol.Request. CallsInvariants is only for a machine whose state is never read.
+	CaptureAtOnce, KeepsResults, CallsInvariants bool
 }
 
 // Reply is what an entry has done. Kinds, Blocks and Denied are those of its whole batch.
@@ -127,7 +127,8 @@ func (s *Session) apply(series []Apply) (int, *Failure) {
 	}
 
 	r := protocol.Request{Op: first.Method(s.Machine), Key: first.Entries[0].Index, Entries: first.Entries,
-		View: s.View, KeepsResults: first.KeepsResults, CaptureAtOnce: first.CaptureAtOnce, Covers: s.Covers}
+		View: s.View, KeepsResults: first.KeepsResults, CaptureAtOnce: first.CaptureAtOnce, Covers: s.Covers,
+		CallsInvariants: first.CallsInvariants}
 	if r.Op == 0 {
 		return 1, nil
 	}

@@ -13,6 +13,9 @@ import (
 // These bound the goroutines and files that machines without cleanups leave in a process. Recycle applies the first.
 const usualMachines, maxMachines = 150, 400
 
+// maxDiscarded is lower, since each such machine keeps its whole store open.
+const maxDiscarded = 12
+
 // Host keeps a process between sessions, since starting one costs more than most runs.
 type Host struct {
 	process.Config
@@ -24,6 +27,8 @@ type Host struct {
 	variables uint64
 	// initDenials counts the denials of the sandbox before that machine.
 	initDenials int
+	// discarded counts the machines that Session.Discard has left in the process.
+	discarded int
 }
 
 // prepare makes sure that a process is ready for a machine.
@@ -49,7 +54,17 @@ func (h *Host) prepare(ctx context.Context, wipe bool) (err error) {
 // Recycle ends a process that has had many machines. It is for a moment at which no earlier run is needed any more:
 // two processes may lay out equal states differently, by their seeds.
 func (h *Host) Recycle() {
-	if h.machines >= usualMachines {
+	if h.machines >= usualMachines || h.discarded >= maxDiscarded {
+		h.Stop()
+	}
+}
+
+// IsTainted reports whether the process holds a discarded machine. Nothing that happens there is evidence.
+func (h *Host) IsTainted() bool { return h.discarded > 0 }
+
+// StopIfTainted ends such a process.
+func (h *Host) StopIfTainted() {
+	if h.IsTainted() {
 		h.Stop()
 	}
 }
@@ -61,7 +76,7 @@ func (h *Host) StillRuns(o *Outcome) bool { return h.process != nil && h.process
 func (h *Host) Stop() {
 	if h.process != nil {
 		h.process.Stop()
-		h.process = nil
+		h.process, h.discarded = nil, 0
 	}
 }
 

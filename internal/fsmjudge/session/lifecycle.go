@@ -183,3 +183,10 @@ func (s *Session) Close() {
 		s.host.Stop()
 	}
 }
+
+// Discard gives up a machine that has panicked, without its cleanups. Unlike Close, it keeps the process, which is
+// tainted from then on.
+func (s *Session) Discard() {
+	s.current = nil
+	s.host.discarded++
+}

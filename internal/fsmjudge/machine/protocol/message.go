@@ -99,8 +99,8 @@ type Request struct {
 	View      View
 	// KeepsResults makes Apply and ApplyBatch keep their results for Getters.
 	KeepsResults bool
-	// Covers makes them report their Blocks.
-	Covers bool
+	// Covers makes them report their Blocks, and CallsInvariants saves a request for Invariants after them.
+	Covers, CallsInvariants bool
 	// Skipped has the methods that Getters leaves out.
 	Skipped []string
 	// CaptureAtOnce makes Apply and ApplyBatch take the image that the next Capture returns, before the goroutines
