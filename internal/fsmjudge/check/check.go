@@ -100,7 +100,8 @@ type Context struct {
 	InSearch, InJob int
 	// IsEarly is set for a job's first logs and in a replay, and IsSampled for the given logs and some of the others.
 	IsEarly, IsSampled bool
-	// HasNewKind is set if a kind of command first succeeds in this log.
+	// HasNewKind is set if a kind of command first succeeds in this log. In a mixed or generated one, a block of code
+	// that has not met every check sets it too, as well as IsEarly and IsSampled.
 	HasNewKind bool
 }
 

@@ -22,6 +22,9 @@ func (j *judge) reportAll(findings []*finding) {
 	isOpen := func(f *finding) bool { return !j.isDone() && len(j.ledger.unknown([]*finding{f})) > 0 }
 
 	for _, f := range inOrderOfReports(findings) {
+		if isOpen(f) {
+			j.catchUp()
+		}
 		if isOpen(f) && j.ledger.hasGenerated(f.script) {
 			j.examineRecorded(f)
 		}

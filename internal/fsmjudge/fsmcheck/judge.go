@@ -22,17 +22,23 @@ type judge struct {
 	skipsRetries bool
 	// repeated is the finding that is being confirmed and shrunk, or nil.
 	repeated *finding
+	sample   sample
 }
 
-// judgeLog runs all checks on a log, and enters the outcome into the ledger.
+// judgeLog runs the checks on a log, and enters the outcome into the ledger.
 func (j *judge) judgeLog(next job) error {
+	j.sample = sample{}
 	if next.kind == check.LargeStates {
 		return growth{j}.judgeAll(next)
 	}
 	j.take(next)
 	if next.generates {
-		// The schedule has used the stream next.number.
-		j.job.scripts = []script{j.generate(next, rand.New(rand.NewPCG(j.ledger.options.Seed, ^uint64(next.number))))}
+		// The schedule uses the stream next.number.
+		random := rand.New(rand.NewPCG(j.ledger.options.Seed, ^uint64(next.number)))
+		if err := j.exploring().generate(j.hasProperties(), random); err != nil {
+			return err
+		}
+		defer j.explorer.earn(time.Now())
 	}
 
 	var s script
@@ -40,6 +46,7 @@ func (j *judge) judgeLog(next job) error {
 	attempt := func() {
 		j.abandoned = nil
 		j.acceptsEntries = false
+		j.sample, j.job.dropped = sample{}, nil
 		clear(j.resaved)
 		s, base = j.runChecks()
 	}
@@ -75,7 +82,7 @@ func (j *judge) isDone() bool { return j.isAbandoned() || j.ledger.isDecided() }
 // mayBeginCheck is the opposite of isDone, but first ends the log if the time is over. One log of a large machine can
 // outlast a whole search. A check that has begun is not cut, since it may have seen a difference.
 func (j *judge) mayBeginCheck() bool {
-	if j.ledger.isOver(j.job) {
+	if j.ledger.isOver(j.job) && !j.sample.isCatchingUp {
 		j.abandon(&abandonment{kind: outOfTime})
 	}
 	return !j.isDone()
@@ -88,13 +95,24 @@ func (j *judge) runChecks() (script, *result) {
 		return s, nil
 	}
 	j.noteChanges(base)
+	j.noteRepetition(s, base)
 	j.acceptsEntries = true
 	if j.findsSharing() {
 		j.abandon(&abandonment{kind: mustRepeat})
 	}
 
+	began := time.Now()
+	j.chooseChecks(s, base)
 	j.runStages(s, base)
+	if j.job.isPartial = j.sample.isPartial; !j.job.isPartial && !j.isDone() {
+		j.ledger.noteFullChecks(time.Since(began))
+	}
+
 	for _, moved := range j.job.scripts[1:] {
+		// With entries after its first snapshot, a log has met every check.
+		if j.job.generates && !j.job.isPartial && s.Cut < len(s.Entries) {
+			j.sample = sample{isPartial: true}
+		}
 		moved.Entries = s.Entries
 		if moved = moved.Clamped(); !j.isDone() {
 			j.runStage(check.Snapshots, moved, j.play(moved, check.Uninterrupted))
@@ -106,7 +124,7 @@ func (j *judge) runChecks() (script, *result) {
 // withoutPanics runs a script, and takes out each entry at which the machine fails. It reports those failures. If
 // too many fail, it takes out the rest. The run is nil if no command is left.
 func (j *judge) withoutPanics(s script) (script, *result) {
-	for dropped := range maxDropped + 1 {
+	for n := range maxDropped + 1 {
 		if s.Commands() == 0 || j.isDone() {
 			break
 		}
@@ -126,8 +144,12 @@ func (j *judge) withoutPanics(s script) (script, *result) {
 		if !base.failure.IsAtEntry() {
 			return s, base
 		}
+		out := base.failure.Response
+		j.job.dropped = append(j.job.dropped, dropped{entry: s.Entries[base.failure.At],
+			reply: session.Reply{Kinds: out.Kinds, Blocks: out.Blocks, IsRejected: true}})
+
 		end := base.failure.At + 1
-		if dropped == maxDropped-1 {
+		if n == maxDropped-1 {
 			end = len(s.Entries)
 		}
 		s = s.Without(base.failure.At, end)
@@ -141,18 +163,21 @@ func (j *judge) runStages(s script, plain *result) {
 	j.runStage(check.Determinism, s, plain)
 
 	x := j.context(s, plain)
-	if x.Kind == 0 {
-		j.varySources(session.InApply, s, plain)
-	} else if x.Kind == check.LargeStates || x.IsBatching { // or a source would be blamed on batches
+	vary := func(in session.Phase) bool {
+		return j.maybe(func() { j.varySources(in, s, j.inCurrentProcess(s, check.Uninterrupted, plain)) })
+	}
+	switch {
+	case x.Kind == 0 && vary(session.InApply):
+	case x.Kind != check.ModuleLogs, x.IsBatching: // or a source would be blamed on batches
 		j.varyFirst(s, plain)
 	}
 	if x.Kind == 0 && x.IsSampled && !x.AfterModule { // its reads are the same in each log, and in a module
-		j.varySources(session.InConstructor, s, plain)
+		vary(session.InConstructor)
 	}
 
 	j.runStage(check.Delivery, s, plain)
 	if x.Kind != check.LargeStates {
-		j.tryRetries(s, plain)
+		j.maybe(func() { j.tryRetries(s, plain) })
 	}
 	j.runStage(check.Snapshots, s, plain)
 	j.runStage(check.Processes, s, plain)
@@ -174,9 +199,9 @@ func (j *judge) context(s script, plain *result) check.Context {
 	return check.Context{Machine: j.facts, HasOwnClock: hasOwnClock(&j.survey),
 		AfterModule: j.ledger.options.Supplements, CallsRestore: j.program.CallsRestore,
 		Kind: j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
-		IsEarly:    j.logs <= check.FirstLogs || !j.ledger.searches,
-		IsSampled:  j.job.isGiven || j.job.number%4 == 0,
-		HasNewKind: j.ledger.hasNewKind(s, plain)}
+		IsEarly:    j.logs <= check.FirstLogs || !j.ledger.searches || j.sample.hasNewGoal,
+		IsSampled:  j.job.isGiven || j.job.number%4 == 0 || j.sample.hasNewGoal,
+		HasNewKind: j.sample.hasNewGoal || j.ledger.hasNewKind(s, plain)}
 }
 
 func (j *judge) runStage(stage check.Stage, s script, plain *result) {
@@ -186,11 +211,7 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 
 	x := j.context(s, plain)
 	runs := map[*check.Run]*result{check.Uninterrupted: plain}
-	for _, c := range check.All {
-		if c.Stage != stage || !c.IsDue(x) || !c.Fits(s) || j.stuck[c.IfStuck] || !j.mayBeginCheck() {
-			continue
-		}
-
+	run := func(c *check.Check) {
 		runs[c.Base] = j.inCurrentProcess(s, c.Base, runs[c.Base])
 		switch {
 		case c == check.Restore:
@@ -200,6 +221,16 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 			j.examineOptional(c, s, runs[c.Base])
 		default:
 			j.examine(c, s, runs[c.Base])
+		}
+	}
+
+	for _, c := range check.All {
+		switch {
+		case c.Stage != stage, !c.IsDue(x), !c.Fits(s), j.stuck[c.IfStuck], !j.mayBeginCheck():
+		case isBasic(c):
+			run(c)
+		default:
+			j.maybe(func() { run(c) })
 		}
 	}
 }
@@ -238,7 +269,7 @@ func (j *judge) examineRestore(x check.Context, s script, plain *result) *result
 
 	mayRelyOnModule := x.AfterModule && !x.IsEarly && x.InJob%3 != 0
 	if x.Kind == 0 && (len(found) > 0 || !mayRelyOnModule) {
-		j.varySources(session.InSnapshots, s, restored)
+		j.maybe(func() { j.varySources(session.InSnapshots, s, j.inCurrentProcess(s, check.Restored, restored)) })
 	}
 	j.reportAll(found)
 	j.seekConsequence(check.Restore, s, restored)

@@ -31,22 +31,29 @@ type ledger struct {
 	began   time.Time
 	// searches is set unless only the given logs are judged.
 	searches bool
-	// recorded has the data of the commands that are not generated. It never changes.
-	recorded map[string]bool
 	// needsIsolation is set once a job has found that machines cannot share a process.
 	needsIsolation atomic.Bool
 
+	frontier *frontier
+
+	// running is locked for reading during each job. It guards the logs, which only Options.Recording changes.
+	running      sync.RWMutex
+	given, stale []Log
+	// recorded has the data of the commands that are not generated.
+	recorded        map[string]bool
+	awaitsRecording bool
+
 	mu    sync.Mutex
-	given []Log
 	mixer mixer
-	// jobs and steps count the logs and commands that were handed out. givenTime is when a given log last ran.
-	jobs      int
-	steps     uint64
-	givenTime time.Duration
+	accounts
+	// givenDelay is when Options.Recording has delivered, and givenTime when a given log last ran.
+	givenDelay, givenTime time.Duration
+	// quickestChecks is the least time in which a log has met all checks.
+	quickestChecks time.Duration
 	// lostGiven and cutGiven count the given logs that were lost, and that the end of the search has cut short.
 	lostGiven, cutGiven int
-	// lostGenerated counts the generated logs that were lost. Stats.Lost does not.
-	lostGenerated int
+	// lostGenerated counts the generated logs that were lost. Stats.Lost does not. judgedWalks counts the others.
+	lostGenerated, judgedWalks int
 
 	// seeds are the commands that may grow a large state, with their numbers by kind.
 	seeds       []seed
@@ -78,8 +85,7 @@ type ledger struct {
 
 	stats Stats
 	kinds []Kind
-	// reached is Result.Reached.
-	reached []bool
+	coverage
 	// changed is set once entries have changed something, and restored once a snapshot has been restored.
 	changed, restored atomic.Bool
 	// hasMixed is set once a log with new terms, gaps and changes of members has been judged.
@@ -91,26 +97,16 @@ type ledger struct {
 }
 
 func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
-	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[defectKey]bool{},
+	l := &ledger{program: p, options: o, began: time.Now(), frontier: newFrontier(p), known: map[defectKey]bool{},
 		seedsOfKind: map[string]int{}, earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.sought = map[defectKey]int{}
 	l.searches = searches
 	l.reached = make([]bool, len(p.Blocks))
-	l.recorded = recordedData(logs)
-	if o.Supplements { // the module's search knows best which logs matter
-		l.given = slices.DeleteFunc(slices.Clone(logs), Log.lacksCommands)
-	}
-	for i := range l.given {
-		if l.given[i].Clock.IsZero() {
-			l.given[i].Clock = l.began.Round(0)
-		}
-	}
+	l.mixer = mixer{avoided: map[string]bool{}, maxLength: longestMix, maxWalk: longestWalk}
+	l.awaitsRecording = o.Recording != nil
+	l.addLogs(logs)
 
-	l.stats.Given = len(l.given)
-	if searches {
-		l.mixer = mixer{logs: l.given, avoided: map[string]bool{}, maxLength: longestMix}
-	}
 	for _, name := range p.Kinds {
 		l.kinds = append(l.kinds, Kind{Name: name})
 	}
@@ -325,7 +321,7 @@ func (l *ledger) addAbandoned(j job, a *abandonment) {
 	defer l.mu.Unlock()
 
 	// The server may never send what has ended a generated log, so that does not make the search undecided.
-	if j.generates && l.stats.Judged > 0 {
+	if j.generates && (l.stats.Judged > 0 || len(l.given) > 0 || l.awaitsRecording) {
 		l.lostGenerated++
 		l.caveats = ordered.Add(l.caveats, "some generated logs could not be judged: "+a.reason)
 		return
@@ -339,7 +335,7 @@ func (l *ledger) addAbandoned(j job, a *abandonment) {
 		l.known[key] = true
 		l.abandonments = append(l.abandonments, fmt.Sprintf("%s, in %s", a.reason, j.name))
 	}
-	if a.entry != nil && l.mixer.avoided != nil && !l.isGeneratorsFault(j, a.entry) {
+	if a.entry != nil && !j.generates {
 		l.mixer.avoid(j.scripts[0], a.entry)
 	}
 	l.reportProgress()
@@ -367,19 +363,30 @@ func (l *ledger) hasNewKind(s script, run *result) (has bool) {
 	return has
 }
 
-// finish counts a log that has met all checks. run is its plain run, or nil if it had no command that could be applied.
+// finish counts a log that has met its checks. run is its plain run, or nil if it had no command that could be applied.
 func (l *ledger) finish(j job, s script, run *result) {
-	if run == nil {
-		if !l.isDecided() {
-			l.addAbandoned(j, &abandonment{reason: "Apply failed at too many entries"})
+	isLost := run == nil
+	l.update(func() {
+		for _, d := range j.dropped {
+			l.countEntry(d.entry, d.reply)
 		}
+		// A walk may propose a log for its panic alone.
+		isLost = isLost && !l.isDecidedLocked() && (!j.generates || l.stats.Judged == 0 && !l.frontier.hasWaypoints())
+	})
+	if isLost {
+		l.addAbandoned(j, &abandonment{reason: "Apply failed at too many entries"})
+	}
+	if run == nil {
 		return
 	}
 
-	isNew := l.hasNewKind(s, run)
+	l.settle(j, s, run)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stats.Judged++
+	if j.generates {
+		l.judgedWalks++
+	}
 	l.hasMixed = l.hasMixed || !j.isGiven
 	l.addSeeds(j, s, run)
 	if run.Denied != "" {
@@ -387,32 +394,11 @@ func (l *ledger) finish(j job, s script, run *result) {
 	}
 
 	for i, e := range s.Entries {
-		if e.IsConfiguration() {
-			continue
+		reply := run.Replies[i]
+		l.countEntry(e, reply)
+		if reply.IsRejected && reply.Denied != "" && !e.IsConfiguration() && !(j.generates && l.hasGenerated(s)) {
+			l.reasons = ordered.Add(l.reasons, "an entry failed"+deniedClause(reply.Denied))
 		}
-		succeeded := uint64(1)
-		if a := run.Replies[i]; a.IsRejected {
-			succeeded = 0
-			if a.Denied != "" {
-				l.reasons = ordered.Add(l.reasons, "an entry failed"+deniedClause(a.Denied))
-			}
-		}
-
-		for _, block := range run.Replies[i].Blocks {
-			l.reached[block] = true
-		}
-		l.stats.Entries++
-		l.stats.Succeeded += succeeded
-		for _, k := range l.kindsOf(e, run.Replies[i]) {
-			l.kinds[k].Applied++
-			l.kinds[k].Succeeded += succeeded
-		}
-	}
-
-	if isNew && !j.isGiven && l.options.Keep != nil && !l.hasGenerated(s) { // a file would pass for recorded
-		log := logOf(s, j.clock)
-		log.Name, log.Places = j.name, nil
-		l.options.Keep(log)
 	}
 	l.reportProgress()
 }

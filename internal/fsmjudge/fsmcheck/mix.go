@@ -15,13 +15,17 @@ import (
 
 // job is a log to judge.
 type job struct {
-	// number counts the jobs of a search from 0.
+	// number counts from 0 the generated logs of a search, or else the given and mixed ones.
 	number  int
 	name    string
 	isGiven bool
 	kind    check.Logs
-	// generates is set if the script is only the beginning of a log, which the runner continues.
+	// generates is set if the runner finds the log by walks. It then sets the proposal, the clock and the scripts.
 	generates bool
+	proposal  proposal
+	// isPartial is set once the log has skipped checks, and dropped has the entries that it has lost by panics.
+	isPartial bool
+	dropped   []dropped
 	// avoidsIndexZero is set if a log without room for a first configuration gets none.
 	avoidsIndexZero bool
 	// sharesProcess is set if the machines of large states cannot be compared across processes.
@@ -96,8 +100,8 @@ type mixer struct {
 	avoided map[string]bool
 	// avoidsMembers is set if a change of members has.
 	avoidsMembers bool
-	// maxLength limits the commands of a mix.
-	maxLength int
+	// maxLength limits the commands of a mix, and maxWalk the entries of a walk.
+	maxLength, maxWalk int
 }
 
 const (
@@ -205,13 +209,14 @@ func (m *mixer) avoid(s script, lost *protocol.Entry) {
 		m.avoidsMembers = true
 	case position >= longestPiece:
 		m.maxLength = min(m.maxLength, position*2/3)
+		m.maxWalk = min(m.maxWalk, m.maxLength)
 	default:
 		m.avoided[string(lost.Data)] = true
 	}
 }
 
 // byNovelty orders logs so that a search that ends early has met as many kinds of command as it can. The kinds are
-// not known yet, so the shapes of entries stand for them. Logs without a command are left out.
+// not known yet, so the shapes of entries stand for them.
 func byNovelty(logs []Log) (ordered []Log) {
 	// A load test may take all the time.
 	logs = slices.Clone(logs)
@@ -220,10 +225,6 @@ func byNovelty(logs []Log) (ordered []Log) {
 	var later []Log
 	seen := map[string]bool{}
 	for _, log := range logs {
-		if log.lacksCommands() {
-			continue
-		}
-
 		known := len(seen)
 		for _, e := range log.Entries {
 			seen[shapeOf(e.Data)] = true

@@ -43,7 +43,7 @@ type Kind struct {
 type Stats struct {
 	// Given is the number of recorded or saved logs, and Reached the number of those for which the search had time.
 	Given, Reached int
-	// Judged counts the logs, given and mixed, that met all checks. Lost counts those that ended in a crash, a hang
+	// Judged counts the logs, of any source, that met their checks. Lost counts those that ended in a crash, a hang
 	// or a denial of the sandbox.
 	Judged, Lost int
 	// Entries counts the entries of the judged logs, and Succeeded those that the machine seems to have accepted.

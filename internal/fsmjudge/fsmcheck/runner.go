@@ -34,8 +34,8 @@ type runner struct {
 	blockedRuns int
 	// crashes counts the calls at which a process has ended by itself.
 	crashes int
-	// generator is nil until the first generated log.
-	generator Generator
+	// explorer is nil until the first generated log.
+	explorer *explorer
 
 	// job is the current log, and logs counts those of this runner.
 	job  job

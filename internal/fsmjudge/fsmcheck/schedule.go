@@ -1,83 +1,173 @@
 package fsmcheck
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 )
 
-// A search judges the given logs, then mixes of them, and then generated logs too. So a defect that recorded entries
-// show is found with those. After a module's search, the given logs and the mixes take turns: only mixes have new terms.
+// A search has three sources of logs: the given ones, mixes of those, and walks. It begins with given logs, so that a
+// defect that they show is likely told with them, and then the sources take turns. The given logs may use the whole
+// budget, and walks get half of it in any case. After a module's search there are no walks, and given logs and mixes
+// alternate: only mixes have new terms.
 
 const (
-	// firstMixes is the number of mixes before the first generated log, unless they take a third of the search.
+	// firstMixes is the number of mixes that have the share of the given logs, unless both take a third of the search.
 	firstMixes = 24
-	// generatedSteps is about the number of commands that a generated log adds to its beginning.
+	// generatedSteps is about the number of commands of a generated log that reaches nothing new.
 	generatedSteps = 24
+	// leastGenerated is the share of the budget that walks and their logs get, if need be on top of it.
+	leastGenerated = 0.5
 	// maxLostGenerated is the number of lost ones after which they become rare. Each hang may take many seconds.
 	maxLostGenerated = 3
 )
 
-// nextJob returns the next log to judge, unless the search is over.
+// account is what a source of logs has used.
+type account struct {
+	logs  int
+	steps uint64
+	// running counts its current jobs. elapsed is the sum of all jobs' times until that number last changed.
+	running int
+	elapsed time.Duration
+	changed time.Time
+}
+
+func (a *account) time() time.Duration {
+	return a.elapsed + time.Duration(a.running)*time.Since(a.changed)
+}
+
+func (a *account) addRunning(n int) {
+	a.elapsed, a.changed = a.time(), time.Now()
+	a.running += n
+}
+
+// accounts has those of a search.
+type accounts struct{ ofGiven, mixed, generated, grown account }
+
+func (all *accounts) accountOf(j job) *account {
+	switch {
+	case j.isGiven:
+		return &all.ofGiven
+	case j.generates:
+		return &all.generated
+	case j.seeds != nil:
+		return &all.grown
+	}
+	return &all.mixed
+}
+
+func (all *accounts) steps() uint64 { return all.ofGiven.steps + all.mixed.steps + all.generated.steps }
+
+// timeOf returns the time by which an account has advanced the search.
+func (l *ledger) timeOf(a *account) time.Duration {
+	return a.time() / time.Duration(max(1, l.options.Jobs))
+}
+
+// shareOf returns the part of the budget that an account has used. With Options.Steps, it does not ask the clock. A
+// search without any limit shares its time as one of a day would.
+func (l *ledger) shareOf(a *account) float64 {
+	if l.options.Steps > 0 {
+		return float64(a.steps) / float64(l.options.Steps)
+	}
+	return float64(l.timeOf(a)) / float64(cmp.Or(l.options.Duration, 24*time.Hour))
+}
+
+// nextJob returns the next log to judge, unless the search is over. endJob must follow.
 func (l *ledger) nextJob() (j job, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	o := l.options
-	isGiven := l.stats.Reached < len(l.given) && (!o.Supplements || !l.searches || l.jobs%2 == 0)
+	if j, ok = l.chooseJob(); ok {
+		a := l.accountOf(j)
+		a.logs++
+		a.steps += j.cost()
+		a.addRunning(1)
+	}
+	return j, ok
+}
+
+func (l *ledger) endJob(j job) { l.update(func() { l.accountOf(j).addRunning(-1) }) }
+
+func (l *ledger) chooseJob() (j job, ok bool) {
+	number := l.ofGiven.logs + l.mixed.logs
+	isGiven := l.stats.Reached < len(l.given) && (!l.options.Supplements || !l.searches || number%2 == 0)
+	generated := job{number: l.generated.logs, name: "a generated log", generates: true}
 
 	// If most logs are lost, the search is undecided however long it goes on.
 	const evidence = 12
 	isHopeless := !isGiven && l.stats.Lost >= evidence && l.stats.Lost > l.stats.Judged
-	if l.isDecidedLocked() || isHopeless {
+	switch {
+	case l.isDecidedLocked():
 		return j, false
-	}
-	if l.isTimeToGrow() {
+	case l.frontier.hasUrgent():
+		return generated, true
+	case isHopeless:
+		return j, false
+	case l.isTimeToGrow():
 		l.hasGrown = true
 		return job{name: "a grown log", kind: check.LargeStates, seeds: l.seeds}, true
 	}
-	if l.isLate(job{isGiven: isGiven}) || o.Steps > 0 && l.steps >= o.Steps {
-		return j, false
-	}
 
-	random := rand.New(rand.NewPCG(o.Seed, uint64(l.jobs)))
-	switch {
-	case isGiven:
-		j = givenJob(l.given[l.stats.Reached], random)
-		l.stats.Reached++
-		if o.Supplements && l.searches {
-			j.kind = check.ModuleLogs
-			j.scripts = j.scripts[len(j.scripts)-1:] // its snapshot has entries after it
-		}
-	case l.isTimeToGenerate():
-		j = l.generatingJob(random)
-		l.steps += generatedSteps
-	default:
-		if j, ok = l.mixer.next(random); !ok {
-			return j, false
+	mayGenerate := l.hasWalks() && l.hasBudget(generated)
+	if l.hasBudget(job{isGiven: isGiven}) && !(mayGenerate && l.isTurnOfWalks(isGiven)) {
+		if j, ok = l.recordedJob(isGiven, number); ok {
+			return j, true
 		}
 	}
+	return generated, mayGenerate
+}
 
-	j.number = l.jobs
-	l.jobs++
-	l.steps += j.cost()
+// recordedJob returns the next given log or a mix, unless there is none.
+func (l *ledger) recordedJob(isGiven bool, number int) (j job, ok bool) {
+	random := rand.New(rand.NewPCG(l.options.Seed, uint64(number)))
+	if !isGiven {
+		j, ok = l.mixer.next(random)
+		j.number = number
+		return j, ok
+	}
+
+	j = givenJob(l.given[l.stats.Reached], random)
+	j.number = number
+	l.stats.Reached++
+	if l.options.Supplements && l.searches {
+		j.kind = check.ModuleLogs
+		j.scripts = j.scripts[len(j.scripts)-1:] // its snapshot has entries after it
+	}
 	return j, true
+}
+
+// hasBudget reports whether such a job may begin.
+func (l *ledger) hasBudget(j job) bool {
+	switch limit := l.options.Steps; {
+	case l.isLate(j):
+		return false
+	case limit == 0, l.steps() < limit:
+		return true
+	case j.isGiven:
+		return l.steps()-l.generated.steps < limit
+	}
+	return j.generates && l.shareOf(&l.generated) < leastGenerated
 }
 
 // cost returns the number of steps that a job counts as. A module's log meets few checks, and must leave steps for mixes.
 func (j job) cost() uint64 {
 	const share, most = 4, 25
-	commands := uint64(j.scripts[0].Commands())
-	if j.kind == check.ModuleLogs {
-		return min(1+commands/share, most)
+	switch {
+	case j.generates: // until its log is known
+		return generatedSteps
+	case j.kind == check.LargeStates:
+		return 0
+	case j.kind == check.ModuleLogs:
+		return uint64(min(1+j.scripts[0].Commands()/share, most))
 	}
-	return commands
+	return uint64(j.scripts[0].Commands())
 }
 
 // spent returns the share of the search that is over, from 0 to 1. It is 0 for a search without a limit.
 func (l *ledger) spent() (share float64) {
 	if o := l.options; o.Steps > 0 {
-		share = float64(l.steps) / float64(o.Steps)
+		share = float64(l.steps()) / float64(o.Steps)
 	}
 	if o := l.options; o.Duration > 0 {
 		share = max(share, float64(time.Since(l.began))/float64(o.Duration))
@@ -88,34 +178,32 @@ func (l *ledger) spent() (share float64) {
 // isTimeToGrow reports whether half of the search is over, by which time most kinds of command have succeeded.
 func (l *ledger) isTimeToGrow() bool {
 	const enough = 200
-	isReady := l.options.Supplements || l.stats.Reached == len(l.given)
-	return l.searches && !l.hasGrown && l.seeds != nil && isReady && (l.spent() >= 0.5 || l.jobs > enough)
+	isReady := l.options.Supplements || l.stats.Reached == len(l.given) && !l.awaitsRecording
+	logs := l.ofGiven.logs + l.mixed.logs + l.generated.logs
+	return l.searches && !l.hasGrown && l.seeds != nil && isReady && (l.spent() >= 0.5 || logs > enough)
 }
 
-func (l *ledger) isTimeToGenerate() bool {
-	if !l.searches || l.options.Supplements || !l.canGenerate() {
-		return false
-	}
-	if l.lostGenerated > maxLostGenerated+l.stats.Judged/10 {
-		return false
-	}
-	hasMixedEnough := l.jobs >= len(l.given)+firstMixes || l.spent() > 1.0/3
-	return len(l.given) == 0 || hasMixedEnough && l.jobs%3 != 0
+// hasWalks reports whether walks can lead to further logs.
+func (l *ledger) hasWalks() bool {
+	return l.searches && !l.options.Supplements && (l.canGenerate() || l.frontier.hasLogs()) &&
+		l.lostGenerated <= maxLostGenerated+l.stats.Judged/10
 }
 
-// generatingJob returns a job whose script is only a beginning. Two in three begin as a given log does.
-func (l *ledger) generatingJob(random *rand.Rand) job {
-	j := job{name: "a generated log", generates: true, clock: epoch, scripts: []script{{}}}
-	if len(l.given) == 0 {
-		return j
+// isTurnOfWalks reports whether a generated log precedes the next given one, or else the next mix.
+func (l *ledger) isTurnOfWalks(isGiven bool) bool {
+	generated, mixed := l.shareOf(&l.generated), l.shareOf(&l.mixed)
+	recorded := l.shareOf(&l.ofGiven) + mixed
+	switch {
+	case l.ofGiven.logs+l.mixed.logs < check.FirstLogs && (isGiven || l.mixed.logs == 0):
+		return false
+	case isGiven:
+		return generated < min(recorded/2, 1)
+	case l.mixed.logs > 0 && l.frontier.hasDebts() && (l.options.Steps == 0 || generated < 2.0/3):
+		return true // a mix mostly reaches old goals
+	case l.mixed.logs < firstMixes && recorded < 1.0/3 && !l.isSlowLocked():
+		return generated < recorded/2
 	}
-
-	log := l.given[random.IntN(len(l.given))]
-	j.clock = log.Clock
-	if random.IntN(3) > 0 {
-		j.scripts[0].Entries = l.mixer.beginning(log, longestMix/2, random)
-	}
-	return j
+	return generated < 8*mixed
 }
 
 // isLate reports whether the time for such a job is over. It lasts until one log has ended.
@@ -123,15 +211,19 @@ func (l *ledger) isLate(j job) bool {
 	o := l.options
 	deadline := o.Duration
 	switch {
-	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0:
+	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.isUrgent:
+		return false
+	case j.generates && float64(l.timeOf(&l.generated)) < leastGenerated*float64(o.Duration):
 		return false
 	case o.Supplements && !l.hasMixed: // its time is short, and a busy host must not make it useless
 		deadline += callLimit
 	case o.FinishRecorded && j.isGiven:
-		deadline += overtime
+		deadline += l.givenDelay + overtime
+	case j.isGiven: // neither walks nor the wait for them take their time
+		deadline += l.givenDelay + min(l.timeOf(&l.generated), o.Duration)
 	case j.seeds != nil: // it begins late, and has shown nothing until it ends
-		deadline = max(deadline, l.givenTime) + o.Duration/2
-	case o.FinishRecorded: // mixes get a third of the time even if the given logs have used it up
+		deadline = max(deadline, l.givenTime, l.givenDelay) + o.Duration/2
+	case o.FinishRecorded, l.givenDelay > 0: // others get a third of the time even if the given logs have used it up
 		deadline = max(deadline, l.givenTime+o.Duration/3)
 	}
 

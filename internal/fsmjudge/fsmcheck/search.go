@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -12,7 +14,7 @@ import (
 // overtime is how long Options.FinishRecorded may extend a search.
 const overtime = 10 * time.Minute
 
-// Search judges the given logs, and then mixes of them, until a limit of o is reached or a violation is found.
+// Search judges the given logs, mixes of them and generated logs, until a limit of o is reached or a violation is found.
 //
 // Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
 func Search(ctx context.Context, p *Program, logs []Log, o Options) (*Result, error) {
@@ -26,13 +28,13 @@ func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, er
 }
 
 func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
-	if err := l.runJobs(ctx, l.given, func(ctx context.Context, name string) error {
+	if err := l.runJobs(ctx, slices.Concat(l.given, l.frontier.seeds), func(ctx context.Context, name string) error {
 		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[string]bool{}}
 		defer j.close()
 		if err := j.learnBaseline(); err != nil {
 			return l.unlessDenied(j.abandoned, err)
 		}
-		return l.eachJob(j.judgeLog)
+		return l.eachJob(ctx, j.judgeLog)
 	}); err != nil {
 		return nil, err
 	}
@@ -51,7 +53,10 @@ func (l *ledger) runJobs(ctx context.Context, logs []Log, work func(ctx context.
 	for n := range max(1, l.options.Jobs) {
 		group.Go(func() error { return work(jobs, fmt.Sprint("job", n+1)) })
 	}
+	var recording sync.WaitGroup
+	recording.Go(func() { l.takeRecording(jobs) })
 	err := group.Wait()
+	recording.Wait()
 
 	l.stats.Reached -= l.cutGiven
 	if ctx.Err() != nil {
@@ -77,12 +82,27 @@ func (l *ledger) unlessDenied(a *abandonment, err error) error {
 	return nil
 }
 
-// eachJob judges logs until there are no more.
-func (l *ledger) eachJob(judge func(job) error) error {
-	for j, ok := l.nextJob(); ok; j, ok = l.nextJob() {
-		if err := judge(j); err != nil {
-			return err
+// eachJob judges logs until there are no more, and none is being recorded.
+func (l *ledger) eachJob(ctx context.Context, judge func(job) error) (err error) {
+	const pause = 20 * time.Millisecond
+	for err == nil {
+		l.running.RLock()
+		mayGetMore := l.awaitsRecording
+		j, ok := l.nextJob()
+		if ok {
+			err = judge(j)
+			l.endJob(j)
 		}
+		l.running.RUnlock()
+
+		if ok {
+			continue
+		}
+		if !mayGetMore || l.isDecided() {
+			return nil
+		}
+		time.Sleep(pause)
+		err = ctx.Err()
 	}
-	return nil
+	return err
 }

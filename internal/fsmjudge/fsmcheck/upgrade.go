@@ -59,6 +59,7 @@ type upgradeLedger struct {
 
 func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches bool) *upgradeLedger {
 	o.Supplements = false
+	o.Recording = nil
 	o.Keep = nil // a corpus is of the new version
 	l := &upgradeLedger{ledger: newLedger(u.Old, u.OldLogs, o, searches), failOnRollback: u.FailOnRollback,
 		newer: newLedger(newer, newLogs, Options{Accepted: o.Accepted}, searches), valid: map[string]bool{}}

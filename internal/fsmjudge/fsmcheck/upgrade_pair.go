@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
@@ -47,7 +48,7 @@ func (p *pair) work() error {
 	p.shareBootstrap()
 	p.learnStamps()
 	p.ledger.learnsValid.Do(p.learnValid)
-	return p.ledger.eachJob(p.judgeLog)
+	return p.ledger.eachJob(p.old.ctx, p.judgeLog)
 }
 
 // abandoned returns the reason for which the current log cannot be judged, or nil.
@@ -61,14 +62,17 @@ func (p *pair) resume() {
 // judgeLog judges upgrades in a log of the old version, and enters the outcome into the ledger.
 func (p *pair) judgeLog(j job) error {
 	p.old.take(j)
-	p.new.take(j)
 
 	// The schedule has used the stream j.number.
 	random := rand.New(rand.NewPCG(p.ledger.options.Seed, ^uint64(j.number)))
 	if j.generates {
-		j.scripts = []script{p.old.generate(j, random)}
-		p.resume()
+		if err := p.old.exploring().generate(false, random); err != nil {
+			return err
+		}
+		defer p.old.explorer.earn(time.Now())
+		j = p.old.job
 	}
+	p.new.take(j)
 	if !p.ledger.searches {
 		j.scripts = j.scripts[:1]
 	}
@@ -166,8 +170,9 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 	s.Entries = slices.Concat(s.Entries, continued(s.Entries, commands, p.old.job.clock.UTC(), random))
 
 	if generates {
-		// A draft ends at a failure, which may come before the new entries.
-		if entries, _ := p.new.draft(job{clock: p.old.job.clock, scripts: []script{s}}, random); len(entries) > len(s.Entries) {
+		// The walk ends at a failure, which may come before the new entries.
+		entries := p.new.exploring().extended(route{entries: s.Entries, clock: p.old.job.clock}, random)
+		if len(entries) > len(s.Entries) {
 			s.Entries = entries
 		}
 		p.resume()

@@ -29,14 +29,15 @@ func (l *ledger) result() *Result {
 		r.finish()
 	}
 	l.stats.Elapsed = time.Since(l.began)
-	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats())
+	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats(), l.walkCaveats())
 
 	// Beside rows alone, the owner must learn what would leave the search undecided once those are accepted.
 	undecided := slices.Concat(l.reasons, l.pendingWrites(), l.vacuity())
 	l.violations = append(l.violations, l.table.rows(l.reports)...)
 	return &Result{Machine: l.facts.Type, Violations: l.violations, Warnings: l.warnings, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest), Reached: l.reached,
-		Undecided: undecided, Caveats: caveats, MinorCaveats: l.minorCaveats}
+		NotGenerated: l.whyNotGenerated(),
+		Undecided:    undecided, Caveats: caveats, MinorCaveats: l.minorCaveats}
 }
 
 // whyUndecided returns the reason for a finding with that severity.
@@ -81,6 +82,9 @@ func (l *ledger) vacuity() (reasons []string) {
 		reasons = append(reasons, fmt.Sprintf("only %d of %d kinds of command succeeded", succeeded, len(l.kinds)))
 	case !l.changed.Load():
 		reasons = append(reasons, "the entries changed neither memory nor a database that can be read, nor a snapshot")
+	case l.isMonotonous():
+		reasons = append(reasons, "all logs repeat one entry, which changes the state only once: "+
+			"apply the other kinds of command in a test")
 	}
 
 	if l.program.Uncontrolled != "" {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/typed"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
@@ -22,6 +21,10 @@ const (
 	variedPercent = 20
 	// maxExamples limits the recorded commands that are kept of one kind.
 	maxExamples = 32
+	// untriedPercent is the share of the commands that go to kinds without a success, for their first tries.
+	untriedPercent, firstTries = 40, 24
+	// maxPause limits the logs that a kind pauses for after a panic, which may be its way to refuse an entry.
+	maxPause = 8
 	// maxHangs is the number of hangs after which no kind is tried that has not succeeded yet.
 	maxHangs = 2
 	// never is the pause of a kind that is not sent.
@@ -54,6 +57,9 @@ type kind struct {
 	// examples are recorded commands, as typed arguments.
 	examples     [][]byte
 	hasSucceeded bool
+	// isClean is set once it has succeeded without meeting an error, and tries counts its generated commands.
+	isClean bool
+	tries   int
 	// stops counts the logs that it has ended. It pauses until generator.logs has reached resumesAt.
 	stops, resumesAt int
 }
@@ -133,16 +139,36 @@ func (g *generator) Next(now time.Time) (data []byte, ok bool) {
 	}
 
 	// A pause only makes room for other kinds.
-	form, arg, ok := g.typed.Next(g.calls, g.isReady)
-	if !ok {
-		form, arg, ok = g.typed.Next(g.calls, g.isAllowed)
+	choices := []func(int) bool{g.isReady, g.isAllowed}
+	if g.values.WithProbability(untriedPercent) {
+		choices = slices.Insert(choices, 0, g.isUntried)
 	}
-	if !ok {
-		return nil, false
+	for _, isChoice := range choices {
+		if !g.hasForm(isChoice) {
+			continue
+		}
+		if form, arg, ok := g.typed.Next(g.calls, isChoice); ok {
+			g.kinds[form].tries++
+			data = g.entries.Data(form, arg)
+			g.isLearning = data != nil
+			return data, data != nil
+		}
 	}
-	data = g.entries.Data(form, arg)
-	g.isLearning = data != nil
-	return data, data != nil
+	return nil, false
+}
+
+func (g *generator) hasForm(is func(form int) bool) bool {
+	for form := range g.kinds {
+		if is(form) {
+			return true
+		}
+	}
+	return false
+}
+
+func (g *generator) isUntried(form int) bool {
+	k := g.kinds[form]
+	return g.isReady(form) && !k.hasSucceeded && k.tries < firstTries
 }
 
 func (g *generator) isAllowed(form int) bool {
@@ -157,20 +183,46 @@ func (g *generator) isReady(form int) bool {
 var indexHeader = candid.Header([]*candid.Type{{Kind: candid.Nat64}})
 
 // Observe implements fsmcheck.Generator.
-func (g *generator) Observe(e fsmcheck.Entry, effect fsmcheck.Effect, reply *image.Image) {
-	if g.isLearning {
-		g.typed.Learn(effect == fsmcheck.Succeeded, 0) // a native machine has no coverage
-		g.isLearning = false
+func (g *generator) Observe(e fsmcheck.Entry, o fsmcheck.Observation) {
+	wasLearning := g.isLearning
+	g.isLearning = false
+	if o.Effect == fsmcheck.Rejected { // most entries are, and need no decoding
+		if wasLearning {
+			g.typed.Learn(false, o.Depth)
+		}
+		return
 	}
 
 	form, arg := g.entries.Typed(e.Data)
-	if effect == fsmcheck.Succeeded {
-		g.remember(value.Call{Label: int(e.Index), Center: form, Arg: arg, Decoded: g.valuesOf(reply),
+	if wasLearning {
+		g.typed.Learn(o.Effect == fsmcheck.Succeeded && (form < 0 || g.kinds[form].isTrueSuccess(o)), o.Depth)
+	}
+	if o.Effect == fsmcheck.Succeeded {
+		g.remember(value.Call{Label: int(e.Index), Center: form, Arg: arg, Decoded: g.valuesOf(o.Reply),
 			Index: binary.LittleEndian.AppendUint64(slices.Clone(indexHeader), e.Index)})
 	} else if form >= 0 && e.IsGenerated {
-		g.pause(g.kinds[form], effect)
+		g.pause(g.kinds[form], o.Effect)
 	}
 }
+
+// isTrueSuccess guesses whether a command that was not refused has done its work. Many machines only log an error. But
+// a kind that always meets one may expect it, as when it looks for the key that it is about to create.
+func (k *kind) isTrueSuccess(o fsmcheck.Observation) bool {
+	k.isClean = k.isClean || !o.MetError
+	return !o.MetError || !k.isClean && k.tries > 8*firstTries
+}
+
+// position is a result of Position. Both lists are immutable.
+type position struct {
+	calls    *value.Call
+	messages *value.List
+}
+
+// Position implements fsmcheck.Generator.
+func (g *generator) Position() any { return position{calls: g.calls, messages: g.messages} }
+
+// Resume implements fsmcheck.Generator.
+func (g *generator) Resume(at any) { g.calls, g.messages = at.(position).calls, at.(position).messages }
 
 // remember offers the values of a successful entry to the rest of the log. Its Center is -1 if it has no form.
 func (g *generator) remember(c value.Call) {
@@ -191,7 +243,7 @@ func (g *generator) pause(k *kind, effect fsmcheck.Effect) {
 	switch effect {
 	case fsmcheck.Panicked, fsmcheck.Denied:
 		k.stops++
-		k.resumesAt = g.logs + 1 + k.stops
+		k.resumesAt = g.logs + 1 + min(k.stops, maxPause)
 	case fsmcheck.Crashed:
 		k.stops++
 		k.resumesAt = g.logs + crashFactor*k.stops

@@ -75,7 +75,8 @@ func run(t *testing.T) (commands []string, counts map[string]int) {
 
 			var reply *image.Image
 			effect, reply = effectOf(r, index, issued)
-			g.Observe(fsmcheck.Entry{Index: index, Data: data, IsGenerated: true}, effect, reply)
+			g.Observe(fsmcheck.Entry{Index: index, Data: data, IsGenerated: true},
+				fsmcheck.Observation{Effect: effect, Reply: reply})
 			commands = append(commands, string(data))
 			if effect != fsmcheck.Rejected {
 				counts[r.Op]++

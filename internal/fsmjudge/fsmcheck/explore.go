@@ -1,0 +1,180 @@
+package fsmcheck
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// An entry costs one call in a walk, and dozens in the checks. So a job walks far, and judges only the best logs.
+
+const (
+	// A search with Options.Steps must repeat, so it counts the work of walks. An entry is 1.
+	machineWork, processWork, replaysPerWork = 16, 100, 3
+	// workPerStep is that for each step of a generated log. It takes about as long as all checks of that step.
+	workPerStep = 16
+	// firstWork precedes a job's first generated log in any search.
+	firstWork = 256
+	// longestBurst limits the time of the walks between two logs, since what they find at the end is not judged.
+	longestBurst = time.Second
+)
+
+// explorer makes the walks of one job.
+type explorer struct {
+	*runner
+	recovery
+	generator Generator
+
+	// work is that of its walks, and steps counts the commands of the logs that they have led to.
+	work, steps int
+	// credit is the time that walks may take in a search without Options.Steps.
+	credit time.Duration
+	// brokenProperties counts the walks that a property has ended.
+	brokenProperties int
+}
+
+// exploring returns the runner's explorer, which it creates at first.
+func (rn *runner) exploring() *explorer {
+	if l := rn.ledger; rn.explorer == nil {
+		rn.explorer = &explorer{runner: rn, generator: noGenerator{}}
+		if l.canGenerate() {
+			rn.explorer.generator = rn.program.NewGenerator(slices.Concat(l.given, l.stale))
+		}
+	}
+	return rn.explorer
+}
+
+// generate walks for as long as that is due, and then completes the current job with a log. That may be empty.
+func (x *explorer) generate(callsProperties bool, random *rand.Rand) error {
+	l := x.ledger
+	for x.shouldWalk() {
+		began := time.Now()
+		hasWalked := x.walkSeed(callsProperties, random) || x.walkOn(callsProperties, random)
+		x.credit -= time.Since(began)
+		if !hasWalked {
+			break
+		}
+	}
+
+	p, ok := l.frontier.propose(l.isSlow())
+	if !ok {
+		p = x.ordinaryLog(random)
+	}
+	x.host.StopIfTainted()
+	x.job.proposal, x.job.clock, x.job.scripts = p, p.clock, p.scripts(random)
+
+	steps := max(1, x.job.scripts[0].Commands())
+	x.steps += steps
+	l.update(func() { l.generated.steps = l.generated.steps - generatedSteps + uint64(steps) })
+	if x.abandoned.is(fatal) {
+		return x.abandoned.err
+	}
+	return x.ctx.Err()
+}
+
+func (x *explorer) shouldWalk() bool {
+	switch l := x.ledger; {
+	case x.isAbandoned(), l.frontier.hasUrgent(), l.isDecided(), l.isOver(x.job):
+		return false
+	case l.options.Steps > 0:
+		return x.work < firstWork+workPerStep*x.steps
+	}
+	return x.credit > 0 || x.work < firstWork && x.credit > -longestBurst
+}
+
+// earn gives walks their time after the checks of a log, which began at a time. Goals that wait need checks more.
+func (x *explorer) earn(began time.Time) {
+	earned := 3 * time.Since(began)
+	if x.ledger.frontier.hasDebts() {
+		earned /= 6
+	}
+	x.credit = min(max(x.credit, -longestBurst)+earned, longestBurst)
+}
+
+// walkSeed applies the next of the saved and stale logs, unless there is none.
+func (x *explorer) walkSeed(callsProperties bool, random *rand.Rand) (ok bool) {
+	var log Log
+	f := x.ledger.frontier
+	f.update(func() {
+		if ok = len(f.seeds) > 0; ok {
+			log, f.seeds = f.seeds[0], f.seeds[1:]
+		}
+	})
+	if !ok {
+		return false
+	}
+
+	w := x.walk(walkPlan{route: route{entries: entriesOf(log), clock: log.Clock}, isSaved: !log.IsStale,
+		callsProperties: callsProperties}, random)
+	if log.IsStale && len(w.applied) > 0 { // a test knows states that matter, whatever code they reach
+		f.update(func() { f.stale = append(f.stale, route{entries: w.applied, clock: w.clock}) })
+	}
+	return true
+}
+
+// walkOn makes a walk with new commands, unless none can be generated. Three in four continue a waypoint.
+func (x *explorer) walkOn(callsProperties bool, random *rand.Rand) bool {
+	if !x.ledger.canGenerate() {
+		return false
+	}
+
+	f := x.ledger.frontier
+	p := x.plan(random.IntN(4) > 0, f.toContinue, random)
+	p.commands, p.climbs = walkLength, x.steps > 0
+	f.update(func() { p.keepsRejected = f.hasDiverged && random.IntN(2) == 0 })
+
+	// A property that writes may keep commands from succeeding, and one whose failure is known ends the walks.
+	const often = 8
+	p.callsProperties = callsProperties && random.IntN(8) > 0 && (x.brokenProperties < often || random.IntN(2) == 0)
+	x.walk(p, random)
+	return true
+}
+
+// plan returns the beginning of a walk: a waypoint if it continues one, or else mostly that of a given log.
+func (x *explorer) plan(continues bool, choose func(int, *rand.Rand) *waypoint, random *rand.Rand) walkPlan {
+	l := x.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if continues {
+		if from := choose(l.mixer.maxWalk, random); from != nil {
+			return walkPlan{route: from.route, from: from}
+		}
+	}
+	if len(l.given) == 0 {
+		return walkPlan{route: route{clock: epoch}}
+	}
+
+	log := l.given[random.IntN(len(l.given))]
+	p := walkPlan{route: route{clock: log.Clock}}
+	if random.IntN(3) > 0 {
+		p.entries = l.mixer.beginning(log, min(longestMix, l.mixer.maxWalk)/2, random)
+	}
+	return p
+}
+
+// ordinaryLog returns a log for a turn in which nothing is new. Many defects depend on values, and not on new code.
+func (x *explorer) ordinaryLog(random *rand.Rand) proposal {
+	if !x.ledger.canGenerate() || x.isAbandoned() {
+		return proposal{}
+	}
+
+	p := x.plan(random.IntN(3) > 0, x.ledger.frontier.toJudge, random)
+	p.commands = generatedSteps/2 + random.IntN(generatedSteps)
+	if p.from != nil {
+		p.commands /= 2
+	}
+	w := x.walk(p, random)
+
+	cut := len(w.applied) - random.IntN(1+len(w.applied)/2)
+	if p.from != nil && len(w.applied) >= len(p.entries) {
+		cut = max(1, len(p.entries)-random.IntN(3)/2)
+	}
+	return proposal{route: route{entries: slices.Clip(w.applied), clock: p.clock}, from: cut, to: cut}
+}
+
+// extended returns a log with further commands. If the machine has failed, the last of the entries is the cause.
+func (x *explorer) extended(log route, random *rand.Rand) []entry {
+	w := x.walk(walkPlan{route: log, commands: generatedSteps/2 + random.IntN(generatedSteps), stopsAtPanic: true}, random)
+	x.host.StopIfTainted()
+	return slices.Concat(w.applied, w.failed)
+}

@@ -1,0 +1,64 @@
+package fsmcheck
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// addLogs enters recorded and saved logs. No job is running.
+//
+// Those that the server may never send are only seeds for walks. So they take nothing from the budget of the others,
+// and cannot make the search undecided.
+func (l *ledger) addLogs(logs []Log) {
+	logs = slices.DeleteFunc(slices.Clone(logs), Log.lacksCommands)
+	if !l.options.Supplements { // the module's search knows best which logs matter
+		logs = byNovelty(logs)
+	}
+
+	for _, log := range logs {
+		if log.Clock.IsZero() {
+			log.Clock = l.began.Round(0)
+		}
+		if log.IsStale {
+			l.stale = append(l.stale, log)
+		}
+
+		isGenerated := log.Places == nil && slices.ContainsFunc(log.Entries, func(e Entry) bool { return e.IsGenerated })
+		if log.IsStale || isGenerated && l.searches && !l.options.Supplements {
+			l.frontier.seeds = append(l.frontier.seeds, log)
+		} else {
+			l.given = append(l.given, log)
+		}
+	}
+
+	l.recorded = recordedData(l.given)
+	l.stats.Given = len(l.given)
+	if l.searches {
+		l.mixer.logs = l.given
+	}
+}
+
+// takeRecording waits for Options.Recording, and enters its logs. It waits for the running jobs too, since an entry
+// must not cease to be generated while its finding is confirmed.
+func (l *ledger) takeRecording(ctx context.Context) {
+	var logs []Log
+	select {
+	case logs = <-l.options.Recording:
+	case <-ctx.Done():
+		return
+	}
+
+	l.running.Lock()
+	defer l.running.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	f := l.frontier
+	f.seeds = slices.DeleteFunc(f.seeds, func(log Log) bool { return log.IsStale })
+	f.stale, l.stale = nil, nil
+	l.addLogs(logs)
+
+	l.awaitsRecording = false
+	l.givenDelay = time.Since(l.began)
+}

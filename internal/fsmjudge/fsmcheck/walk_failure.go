@@ -1,0 +1,135 @@
+package fsmcheck
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+)
+
+// Some machines refuse an entry by a panic, since their leader has checked it. Most generated entries then panic, and a
+// new process for each would end the search. So walks take the cheapest way on that has not got them stuck:
+//
+//  1. The same machine takes the next entry. That fails if the panic has left a lock or a transaction open.
+//  2. The same process takes a new machine, without the cleanups of the last. That fails if the lock is a package's.
+//  3. A new process starts.
+//
+// No check ever runs in a process that has had such a panic.
+
+// maxHarmful is the number of places with harmful panics after which all count as such. Finding one takes a wait.
+const maxHarmful = 4
+
+// recovery is what a job has learned of going on after panics.
+type recovery struct {
+	// harmful has the places of the panics after which a machine has hung or crashed.
+	harmful []string
+	// needsProcess is set once a later machine in the same process has.
+	needsProcess bool
+}
+
+func (r *recovery) isHarmless(place string) bool {
+	return len(r.harmful) < maxHarmful && !slices.Contains(r.harmful, place)
+}
+
+// open creates the walk's machine.
+func (w *walk) open() {
+	w.session = w.begin(w.run)
+	wasTainted := w.host.IsTainted()
+	w.do(session.Open{})
+
+	// The machines of checks may still be able to share a process.
+	if wasTainted && w.session.Isolation != "" {
+		w.session.Isolation = ""
+		w.needsProcess = true
+	}
+	if w.host.IsTainted() {
+		w.session.Limit = untilBlocked.limit()
+	}
+}
+
+// close ends the walk's machine.
+func (w *walk) close() {
+	f := w.run.failure
+	if (w.lastPanic != "" || f.Is(session.Panic)) && !f.HasEnded() && !w.needsProcess {
+		w.session.Discard()
+	} else if w.lastPanic != "" || f != nil {
+		w.work += processWork
+	}
+	w.finish(w.run, w.session)
+	w.resume()
+}
+
+// noteFailure proposes the log of the walk's failure, and lets the walk go on if it can. last has the entry that has
+// failed, if any. It returns what the generator is to learn.
+func (w *walk) noteFailure(last []entry) Effect {
+	f := w.run.failure
+	switch {
+	case f.Is(session.HostError):
+		return Rejected
+	case f.HasEnded() && w.lastPanic != "":
+		w.harmful = append(w.harmful, w.lastPanic)
+		return Rejected
+	case f.HasEnded() && w.host.IsTainted():
+		w.needsProcess = true
+		return Rejected
+	}
+
+	w.proposeFailure(f, last)
+	if place := f.Method + f.Response.Stack; f.Is(session.Panic) && !f.IsProperty() && !w.stopsAtPanic &&
+		w.isHarmless(place) {
+		w.lastPanic, w.hasEnded = place, false
+		w.session.Limit = untilBlocked.limit()
+		return Rejected
+	}
+
+	w.failed = last
+	switch {
+	case f.IsProperty():
+		return Succeeded
+	case f.HasEnded() && (last == nil || w.ledger.avoidInWalks(f, last[0], len(w.applied))):
+		return Rejected
+	case f.Is(session.Crash, session.OutOfMemory):
+		return Crashed
+	case f.Is(session.Hang, session.Unreadable):
+		return Hung
+	}
+	return Panicked
+}
+
+// proposeFailure gives the frontier the log of a failure, with all entries: a rejected one may have caused it.
+func (w *walk) proposeFailure(f *session.Failure, last []entry) {
+	// A failure that only an earlier panic has caused must not stand for a real one.
+	key := fmt.Sprint(f.Kind, f.Method, f.Response.Stack, f.IsProperty() && w.lastPanic != "")
+	for _, e := range last {
+		key += fmt.Sprint(w.ledger.kindsOf(e, session.Reply{Kinds: f.Response.Kinds}))
+		if f.Is(session.Hang) { // no response tells its kind
+			key += shapeOf(e.Data)
+		}
+	}
+
+	isTolerated := f.HasEnded() || f.Is(session.Unreadable, session.Goexit) ||
+		f.Is(session.Panic) && !w.ledger.options.FailOnPanics
+	w.ledger.frontier.addFailure(key, failureLog{route: route{entries: slices.Concat(w.applied, last), clock: w.clock},
+		isUrgent: f.IsProperty() || !isTolerated, dependsOnLog: f.IsProperty() || f.Response.IsRuntimeError})
+	if f.IsProperty() {
+		w.brokenProperties++
+	}
+}
+
+// avoidInWalks keeps walks from an end of the process that is not the fault of a kind of command, and reports whether f
+// is one. A long log may fill a channel that only the server reads, or the memory.
+func (l *ledger) avoidInWalks(f *session.Failure, e entry, at int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case e.IsConfiguration():
+		l.mixer.avoidsMembers = true
+	case at >= walkLength && (f.WaitsOnChannel() || f.Is(session.OutOfMemory)):
+		l.mixer.maxWalk = min(l.mixer.maxWalk, at/2)
+	case !l.isGenerated(e):
+		l.mixer.avoided[string(e.Data)] = true
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,150 @@
+package fsmcheck
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+)
+
+// A path is a hash of the goals that one entry reaches. A deep defect lies behind several rare ones, so walks go on
+// from the logs that have found them.
+
+const (
+	// These bound the memory of a long search. Beyond them, older waypoints give way, and paths count as new again.
+	maxWaypoints, maxFeatures = 2048, 1 << 20
+	// manyRepeats is the number of times from which on a path may be filling a ring or a quota.
+	manyRepeats = 8
+)
+
+// waypoint is a log whose last entry has taken a new path, or a known one more often than any log before.
+type waypoint struct {
+	route
+	// paths has that of each successful command, and goals those of the last.
+	paths []uint64
+	goals []int
+	// visits counts the walks from it.
+	visits int
+	// positions has the Position at its end for each Generator that has been there.
+	positions sync.Map
+}
+
+// positionOf returns that of a generator. p may be nil.
+func (p *waypoint) positionOf(g Generator) (position any, isKnown bool) {
+	if p == nil {
+		return nil, false
+	}
+	return p.positions.Load(g)
+}
+
+func (p *waypoint) lastPath() uint64 { return p.paths[len(p.paths)-1] }
+
+// waypoints is the part of the frontier from which walks go on.
+type waypoints struct {
+	points []*waypoint
+	// features has the hashes of the paths with their rough numbers in one log.
+	features map[uint64]bool
+	// uses counts the entries that have taken each path.
+	uses map[uint64]int
+}
+
+// addWaypoint counts the last of the paths of a log, which has it so many times. It returns nil unless that is new.
+func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int) *waypoint {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.features) == maxFeatures {
+		clear(f.features)
+		clear(f.uses)
+	}
+
+	// Each of the first repeats counts, and later about every fourth.
+	path := paths[len(paths)-1]
+	feature := image.Mix(path, uint64(2*math.Log2(float64(times)))+uint64(times/4))
+	f.uses[path]++
+	if f.features[feature] {
+		return nil
+	}
+	f.features[feature] = true
+
+	p := &waypoint{route: log, paths: slices.Clip(paths), goals: goals}
+	if len(f.points) == maxWaypoints {
+		n := int(feature % maxWaypoints)
+		f.points = slices.Delete(f.points, n, n+1)
+	}
+	f.points = append(f.points, p)
+	return p
+}
+
+func (f *frontier) hasWaypoints() (has bool) {
+	f.update(func() { has = len(f.points) > 0 })
+	return has
+}
+
+// forget removes a waypoint whose entries do not lead to it.
+func (f *frontier) forget(p *waypoint) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.points = slices.DeleteFunc(f.points, func(other *waypoint) bool { return other == p })
+	f.hasDiverged = true
+}
+
+// toContinue returns a waypoint of fewer than so many entries for a walk, or nil. It prefers short ones that end in a
+// rare path, and have had few visits.
+func (f *frontier) toContinue(longest int, random *rand.Rand) *waypoint {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	chosen := f.draw(longest, random, func(p *waypoint) float64 {
+		return 1 / math.Sqrt(float64((1+f.uses[p.lastPath()])*(8+len(p.entries)))) / float64(1+p.visits)
+	})
+	if chosen == nil {
+		return nil
+	}
+
+	// A ring or a quota needs one path many times. Of a path's waypoints, the last has it most often.
+	if random.IntN(8) == 0 {
+		for _, p := range f.points {
+			if p.lastPath() == chosen.lastPath() && len(p.entries) < longest {
+				chosen = p
+			}
+		}
+	}
+	chosen.visits++
+	return chosen
+}
+
+// toJudge is like toContinue, for a log whose state is compared at the waypoint. It prefers goals that have seldom been
+// last, since a later entry may undo what they have done.
+func (f *frontier) toJudge(longest int, random *rand.Rand) *waypoint {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	chosen := f.draw(longest, random, func(p *waypoint) float64 {
+		fewest := math.MaxInt32
+		for _, n := range p.goals {
+			fewest = min(fewest, f.goals[n].ends)
+		}
+		return math.Pow(float64(1+fewest), -4) * math.Pow(float64(16+len(p.entries)), -2)
+	})
+	if chosen != nil {
+		for _, n := range chosen.goals {
+			f.goals[n].ends++
+		}
+	}
+	return chosen
+}
+
+// draw returns a waypoint of fewer than so many entries, with a probability in proportion to its weight, or nil.
+func (all *waypoints) draw(longest int, random *rand.Rand, weightOf func(*waypoint) float64) (chosen *waypoint) {
+	sum := 0.0
+	for _, p := range all.points {
+		if len(p.entries) >= longest {
+			continue
+		}
+		weight := weightOf(p)
+		if sum += weight; random.Float64()*sum <= weight {
+			chosen = p
+		}
+	}
+	return chosen
+}
