@@ -32,6 +32,8 @@ type Block struct {
 	// Start and End are offsets in File.Text.
 	Start, End int
 	Statements int
+	// Function names the declaration around it. Only the build of a native raft.FSM sets it.
+	Function string
 }
 
 // blockFunc and a Block.ID form the name of the function that the block calls.

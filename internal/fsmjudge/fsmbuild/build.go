@@ -44,6 +44,8 @@ type Options struct {
 // Built is a test binary that serves the user's machine.
 type Built struct {
 	Program fsmcheck.Program
+	// Sources has the files with Program.Blocks, whose indexes are the IDs.
+	Sources []gobuild.File
 	// Warnings say what the build has guessed or left out. Caveats are clauses for the verdict. With
 	// Options.Module, both leave out what the module's build says too.
 	Warnings, Caveats []string
@@ -63,8 +65,9 @@ type Built struct {
 	taps     *record.Taps
 	// binary is nil if Program.IsAdapted is set.
 	binary *record.Binary
-	// files is the overlay. plainFiles is that without probes, or nil if files has none.
-	files, plainFiles map[string][]byte
+	// files is the overlay. plainFiles is that without probes, or nil if files has none. kindFiles is that without
+	// the probes of blocks, or nil likewise.
+	files, kindFiles, plainFiles map[string][]byte
 	// otherDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
 	otherDir string
 	// guess is set if the source does not show the machine's type.
@@ -155,11 +158,27 @@ func (b *Built) compile(ctx context.Context) (err error) {
 	}
 
 	output, failed := errors.AsType[gobuild.CompileError](err)
-	if failed && b.plainFiles != nil && !strings.Contains(output.Error(), "_test.go:") {
+	switch {
+	case !failed || strings.Contains(output.Error(), "_test.go:"):
+		return err
+	case b.kindFiles != nil:
+		b.dropBlocks(output)
+	case b.plainFiles != nil:
 		b.dropProbes(output)
-		return b.compile(ctx)
+	default:
+		return err
 	}
-	return err
+	return b.compile(ctx)
+}
+
+// dropBlocks makes the build do without the probes of blocks.
+func (b *Built) dropBlocks(cause error) {
+	b.files = b.kindFiles
+	b.kindFiles = nil
+	b.Sources = nil
+	b.Program.Blocks = nil
+	b.Warnings = append(b.Warnings, fmt.Sprintf("the code below Apply cannot be instrumented, so coverage is missing, "+
+		"and cannot guide the search (%s)", firstLines(packageHeading.ReplaceAllString(cause.Error(), ""))))
 }
 
 // dropProbes makes the build do without probes.
@@ -221,6 +240,11 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.findSnapshotFacts(in)
 	b.findServerFields(o)
 	in.Try("the replicated fields", func() { b.Caveats = append(b.Caveats, in.Risks()...) })
+
+	var blocks insertions
+	if b.options.Module == nil && !b.options.Discover { // only the search of a test's machine uses coverage
+		in.Try("the coverage", func() { blocks = b.findBlocks(o) })
+	}
 	if b.files, err = o.finish(); err != nil {
 		return err
 	}
@@ -228,8 +252,14 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 
 	if len(o.probes) > 0 {
 		b.plainFiles = b.files
-		if b.files, err = o.withProbes(); err != nil {
+		if b.files, err = o.withProbes(nil); err != nil {
 			b.dropProbes(err)
+		}
+	}
+	if len(blocks) > 0 {
+		b.kindFiles = b.files
+		if b.files, err = o.withProbes(blocks); err != nil {
+			b.dropBlocks(err)
 		}
 	}
 	return ctx.Err()

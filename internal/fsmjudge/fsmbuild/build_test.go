@@ -207,6 +207,7 @@ func TestVendoredCommand(t *testing.T) {
 	check(t, b.Caveats, "[package variables were not compared (hits)]")
 	check(t, b.Program.SkipsRestoreOnStart, "true")
 	check(t, b.Program.Kinds, "[set delete or 2 more]")
+	check(t, b.Program.Blocks, "[{4 false} {1 false} {1 false} {1 false}]")
 	check(t, b.Program.Describe([]byte(`{"Key":"a","Op":"set"}`)), `command{Op: "set", Key: "a"}`)
 
 	check(t, serve(t, b, `{"Op":"set"}`), "main.fsm [InvariantOfBase] [0] false")
@@ -256,7 +257,8 @@ func TestAProbeNeedNotCompile(t *testing.T) {
 	files["main.go"] = strings.Replace(files["main.go"], "hits++", "lockstep_probe := 1; hits += lockstep_probe", 1)
 
 	b, _ := buildIn(t, files, ".")
-	check(t, b.Warnings, "cannot be instrumented")
+	check(t, b.Warnings, "branches of Apply cannot be instrumented")
+	check(t, fmt.Sprint(b.Program.Blocks, b.Sources, b.Warnings), "[] [] [the code below Apply cannot be instrumented")
 	check(t, fmt.Sprint(b.Program.Kinds, serve(t, b, `{"Op":"drop"}`)), "[]main.fsm [InvariantOfBase] [] true")
 }
 

@@ -131,11 +131,21 @@ func (o *overlay) finish() (map[string][]byte, error) {
 	return o.files, nil
 }
 
-// withProbes returns the files of finish with the probes.
-func (o *overlay) withProbes() (_ map[string][]byte, err error) {
+// withProbes returns the files of finish with the probes of kinds, and with those of blocks, which may be nil.
+func (o *overlay) withProbes(blocks insertions) (_ map[string][]byte, err error) {
+	probes := maps.Collect(maps.All(blocks))
+	for name, kinds := range o.probes {
+		for _, i := range kinds {
+			isSecondImport := blocks[name] != nil && strings.HasSuffix(i.text, o.importOf("machine/probe"))
+			if !isSecondImport {
+				probes[name] = append(probes[name], i)
+			}
+		}
+	}
+
 	files := maps.Clone(o.files)
-	for _, name := range slices.Sorted(maps.Keys(o.probes)) {
-		if files[name], err = o.edited(name, slices.Concat(o.renames[name], o.probes[name])); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(probes)) {
+		if files[name], err = o.edited(name, slices.Concat(o.renames[name], probes[name])); err != nil {
 			return nil, err
 		}
 	}
