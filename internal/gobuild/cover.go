@@ -17,12 +17,14 @@ import (
 // call of an empty function. A fuzzer's probes then see which blocks run, and the module's memory holds no counters.
 // The tool inserts no line breaks, so panics name the original lines.
 
-// File is a source file of a module that was built with Options.Cover.
+// File is a source file of a module that was built with Options.Cover, or of a native raft.FSM.
 type File struct {
 	// Name is the package's import path and the file's name.
 	Name   string
 	Text   []byte
 	Blocks []Block
+	// Path is relative to the root of its Go module. Only the build of a native raft.FSM sets it.
+	Path string
 }
 
 // Block is a run of statements without branches, as `go tool cover` defines it.

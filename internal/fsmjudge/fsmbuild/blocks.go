@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
@@ -31,8 +32,9 @@ func (b *Built) findBlocks(o *overlay) insertions {
 			}
 			text, _ := o.Compiler.ReadFile(name) // an adapter has no file, and so no blocks
 			if blocks := d.divide(name, text, o.importOf("machine/probe")); blocks != nil {
-				sources = append(sources,
-					gobuild.File{Name: path.Join(p.ImportPath, filepath.Base(name)), Text: text, Blocks: blocks})
+				f := gobuild.File{Name: path.Join(p.ImportPath, filepath.Base(name)), Text: text, Blocks: blocks}
+				f.Path = strings.TrimPrefix(f.Name, p.Module.Path+"/")
+				sources = append(sources, f)
 			}
 		}
 	}

@@ -46,6 +46,8 @@ type Built struct {
 	Program fsmcheck.Program
 	// Sources has the files with Program.Blocks, whose indexes are the IDs.
 	Sources []gobuild.File
+	// NoGenerator says why Program.NewGenerator is nil, or is "".
+	NoGenerator string
 	// Warnings say what the build has guessed or left out. Caveats are clauses for the verdict. With
 	// Options.Module, both leave out what the module's build says too.
 	Warnings, Caveats []string
@@ -236,6 +238,9 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	o := newOverlay(in)
 	b.findMachine(in)
 	b.findKinds(o)
+	if b.Program.NewGenerator == nil {
+		b.NoGenerator = whyNoGenerator(in)
+	}
 	b.findVariables(o)
 	b.findSnapshotFacts(in)
 	b.findServerFields(o)
@@ -263,6 +268,17 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 		}
 	}
 	return ctx.Err()
+}
+
+func whyNoGenerator(in *gobuild.Inspection) string {
+	const advice = ". Apply each kind of command in a test, or name their type with //lockstep:command"
+	switch {
+	case len(in.Appliers) == 0:
+		return "Apply is in none of your modules"
+	case in.Commands != nil && in.Commands.Unknown != "":
+		return "the type of Apply's commands was not found: " + in.Commands.Unknown + advice
+	}
+	return "no known decoder of commands was found in Apply" + advice
 }
 
 // creationTime limits the call of lockstepFSM that shows the machine's type.

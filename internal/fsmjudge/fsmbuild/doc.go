@@ -5,6 +5,8 @@
 //	       ╰─▶ overlay: copies of package machine, glue (glue.go), probes (overlay.go), taps ─▶ go test -c ─▶ binary
 //	                                                    fsmcheck.Log ◀── cache ◀── its tests (recording.go) ◀──╯
 //
+// Probes report the kinds of command, and the blocks of code below Apply (blocks.go). Only a search has the latter.
+//
 // For the machine of a module, or a discovered one, the module's adapter takes the place of the user's test files. They
 // are then recorded in a second binary, if at all. The same holds for an old version that borrows the lockstepFSM of
 // the new one (old.go).

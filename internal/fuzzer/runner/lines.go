@@ -59,13 +59,19 @@ func (c *CanisterResult) addSource(files []gobuild.File) {
 	}
 	c.Functions, c.Statements = ordinary, new(StatementCoverage)
 	for _, file := range files {
-		f := FileCoverage{Name: file.Name, Lines: sourceLines(file, reached), blocks: profileBlocks(file, reached)}
 		for _, b := range file.Blocks {
-			f.add(b.Statements, reached[b.ID])
 			c.Statements.add(b.Statements, reached[b.ID])
 		}
-		c.Files = append(c.Files, f)
+		c.Files = append(c.Files, newFileCoverage(file, reached))
 	}
+}
+
+func newFileCoverage(file gobuild.File, reached map[int]bool) FileCoverage {
+	f := FileCoverage{Name: file.Name, Lines: sourceLines(file, reached), blocks: profileBlocks(file, reached)}
+	for _, b := range file.Blocks {
+		f.add(b.Statements, reached[b.ID])
+	}
+	return f
 }
 
 // sourceLines returns the lines of a file. Comments and braces mark no line: the block of an if begins at its brace, so

@@ -10,12 +10,18 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
-// profileBlocks returns whether each block of a file was reached, by the beginning of its line in a cover profile.
-func profileBlocks(file gobuild.File, reached map[int]bool) map[string]bool {
+// lineStarts returns the offset of each line, and then that of the end.
+func lineStarts(text []byte) []int {
 	starts := []int{0}
-	for line := range bytes.Lines(file.Text) {
+	for line := range bytes.Lines(text) {
 		starts = append(starts, starts[len(starts)-1]+len(line))
 	}
+	return starts
+}
+
+// profileBlocks returns whether each block of a file was reached, by the beginning of its line in a cover profile.
+func profileBlocks(file gobuild.File, reached map[int]bool) map[string]bool {
+	starts := lineStarts(file.Text)
 	position := func(offset int) string {
 		line := min(sort.SearchInts(starts, offset+1), len(starts)-1) // the last block may end with the file
 		return fmt.Sprintf("%d.%d", line, offset-starts[line-1]+1)

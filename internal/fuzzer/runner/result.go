@@ -41,6 +41,10 @@ type Result struct {
 	Interrupted bool    `json:"interrupted,omitempty"`
 	// BurstSteps counts the steps of bursts. Steps includes them, unless the search had a limit on its steps.
 	BurstSteps uint64 `json:"burst_steps,omitempty"`
+	// Walked counts the entries that the walks of a native search have tried. Steps does not include them.
+	Walked uint64 `json:"walked,omitempty"`
+	// NotGenerated says why such a search could generate no entry, or is "".
+	NotGenerated string `json:"not_generated,omitempty"`
 
 	Violations []*Failure `json:"violations"`
 	Warnings   []*Failure `json:"warnings"`
@@ -219,6 +223,9 @@ type CanisterResult struct {
 	// Statements is the sum over Files. Both are set only by a search of a Go package that was given as source.
 	Statements *StatementCoverage `json:"statements,omitempty"`
 	Files      []FileCoverage     `json:"-"`
+	// Blocks and Unreached are as in SumBlocks. Only a native search sets them, and it counts only the code below Apply.
+	Blocks    []Block `json:"-"`
+	Unreached []Place `json:"unreached,omitempty"`
 
 	moduleFlags string // see Canister.ModuleFlags
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -25,6 +26,10 @@ type Result struct {
 	// Missing are the rare paths that no run reached, and Idle the faults that never had an effect.
 	Missing []history.MarkName `json:"missing"`
 	Idle    []string           `json:"idle"`
+	// Statements and Unreached are the joint coverage of native searches. NotGenerated is set if all shards have it.
+	Statements   *runner.StatementCoverage `json:"statements,omitempty"`
+	Unreached    []runner.Place            `json:"unreached,omitempty"`
+	NotGenerated string                    `json:"not_generated,omitempty"`
 	// Next is the value of --seeds with which all shards go on without skipping a seed, or "".
 	Next string `json:"next,omitempty"`
 	// Report is the path of the page, after WritePage.
@@ -66,9 +71,30 @@ func Merge(paths []string) *Result {
 	}
 	if same {
 		r.Next = r.next()
+		r.joinCoverage()
 	}
 	r.conclude()
 	return r
+}
+
+// joinCoverage counts a block as reached if any shard has reached it. The shards must have the same program.
+func (r *Result) joinCoverage() {
+	if !slices.ContainsFunc(r.folders, func(f Folder) bool { return f.NotGenerated == "" }) {
+		r.NotGenerated = r.first.NotGenerated
+	}
+
+	var joined []runner.Block
+	for _, f := range r.folders {
+		if len(joined) == 0 {
+			joined = slices.Clone(f.Blocks)
+		}
+		if slices.EqualFunc(joined, f.Blocks, func(a, b runner.Block) bool { return a.Place == b.Place }) {
+			for i, b := range f.Blocks {
+				joined[i].Reached = joined[i].Reached || b.Reached
+			}
+		}
+	}
+	r.Statements, r.Unreached = runner.SumBlocks(joined)
 }
 
 func (r *Result) doubt(format string, args ...any) {

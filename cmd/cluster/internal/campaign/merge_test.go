@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 func must(t *testing.T, err error) {
@@ -217,4 +218,20 @@ func FuzzSummary(f *testing.F) {
 		r := Merge([]string{dir})
 		expect(t, r, r.Judgement, r.word())
 	})
+}
+
+func TestMergeJoinsCoverage(t *testing.T) {
+	dir := t.TempDir()
+	for index, name := range []string{"a", "b"} {
+		s := passed(uint64(index+1), Range{First: 1, Last: 6})
+		s.NotGenerated = "no decoder"
+		for i := range 4 {
+			place := runner.Place{File: "kv.go", FirstLine: i + 1, LastLine: i + 1, Function: "put", Statements: 1}
+			s.Blocks = append(s.Blocks, runner.Block{Place: place, Reached: i == index})
+		}
+		store(t, filepath.Join(dir, name), s)
+	}
+
+	expect(t, Merge([]string{dir}), check.Agreed, `warning    no entry could be generated: no decoder`)
+	expect(t, Merge([]string{dir}), check.Agreed, "(2 of 4). Never reached:\n           kv.go:3-4 in put (2 statements)")
 }

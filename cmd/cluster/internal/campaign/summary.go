@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -67,6 +68,9 @@ type Summary struct {
 	Next uint64 `json:"next,omitempty"`
 	// Notice has sentences about what was not checked, such as the user's properties, or is "".
 	Notice string `json:"notice,omitempty"`
+	// Blocks and NotGenerated are those of a native search, as in package runner.
+	Blocks       []runner.Block `json:"blocks,omitempty"`
+	NotGenerated string         `json:"not_generated,omitempty"`
 	// Terms word the merged text and page for a user with Go packages.
 	Terms goterms.Terms `json:"go_names,omitempty"`
 	// Wordings are the parts of the causes' names and sentences. A shard without Terms has none.

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -73,6 +74,9 @@ func (r *Result) Print(w io.Writer) error {
 			fmt.Fprintf(w, "%-10s %s\n", label, cli.Escape(text, "\n\t"))
 		}
 	}
+	if r.NotGenerated != "" {
+		row("warning", "no entry could be generated: "+r.NotGenerated)
+	}
 	for _, c := range r.Causes {
 		row(c.Judgement.String(), fmt.Sprintf("%s, in %s", r.render(c.Name), r.countRuns(c.Runs)))
 		for _, e := range c.Examples[:min(len(c.Examples), 1)] {
@@ -97,6 +101,13 @@ func (r *Result) Print(w io.Writer) error {
 		row("never", "succeeded: "+list(methods))
 	} else if len(r.Missing) > 0 {
 		row("never", "reached: "+join(r.Missing))
+	}
+	if r.Statements != nil && r.Judgement != check.Violated {
+		lines := runner.CoverageLines(r.Statements, r.Unreached)
+		row("coverage", lines[0])
+		for _, place := range lines[1:] {
+			row("", place)
+		}
 	}
 	for _, doubt := range r.Doubts {
 		row("doubt", doubt)

@@ -300,6 +300,9 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	findings := findingPrinter{out: out, r: r, hasReport: report != ""}
 	isShort := r.HasMachine() && cli.NewScreen(out).Terminal
 
+	if r.NotGenerated != "" && r.Verdict != runner.Violation {
+		line("warning: no entry could be generated: %s", r.NotGenerated)
+	}
 	b.WriteString(findings.warnings())
 	if len(r.Violations) == 0 && r.Replays == nil && !r.WithoutModule {
 		b.WriteString(neverSucceededText(r.NeverSucceeded(), r.Terms))
@@ -309,13 +312,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			line("%s: %s", p.File, replayText(&p))
 		}
 	}
-	// Only the search's own steps count towards coverage. A recorded sequence may fail before the first of them.
-	failedAtOnce := r.Verdict == runner.Violation && r.Steps == 0
-	for _, c := range r.Canisters {
-		if s := c.Statements; s != nil && !failedAtOnce {
-			line("%s: %.1f%% of statements reached (%d of %d)", c.Name, s.Percent, s.Reached, s.Total)
-		}
-	}
+	b.WriteString(coverageText(r))
 	notes, upgrades := splitUpgradeVerdicts(r)
 	for _, note := range notes {
 		line("%s", r.Terms.Render(r.NoteWording(note)))
@@ -347,6 +344,30 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		line("report %s", report)
 	}
 	return b.String()
+}
+
+// coverageText returns the lines that say how far a search has got.
+func coverageText(r *runner.Result) (text string) {
+	// Only the search's own steps count towards coverage. A recorded sequence may fail before the first of them. The
+	// findings of a native search need the whole screen.
+	if r.Verdict == runner.Violation && (r.Steps == 0 || r.WithoutModule) {
+		return ""
+	}
+
+	for _, c := range r.Canisters {
+		if r.Walked > 0 {
+			text += fmt.Sprintf("%s: %s tried in walks, to choose the logs to judge\n", c.Name,
+				display.Count(r.Walked, "entry"))
+		}
+		switch s := c.Statements; {
+		case s == nil:
+		case r.WithoutModule:
+			text += fmt.Sprintf("%s: %s\n", c.Name, strings.Join(runner.CoverageLines(s, c.Unreached), "\n    "))
+		default:
+			text += fmt.Sprintf("%s: %.1f%% of statements reached (%d of %d)\n", c.Name, s.Percent, s.Reached, s.Total)
+		}
+	}
+	return text
 }
 
 // splitUpgradeVerdicts returns a paragraph for the verdict on each upgrade if r is a violation, and the notes that do

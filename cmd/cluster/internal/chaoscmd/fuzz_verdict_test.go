@@ -51,3 +51,12 @@ HELD: no check failed in 9 steps, 1 of 2 kinds, 5 caveats, 1 finding accepted
 		}
 	}
 }
+
+func TestAPassBeginsWithALackOfGeneratedEntries(t *testing.T) {
+	r := &runner.Result{Verdict: runner.Held, WithoutModule: true, NotGenerated: "all panicked", Walked: 7,
+		Canisters: []runner.CanisterResult{{Name: "kv"}}, Notes: []string{"a note"}}
+	const want = "warning: no entry could be generated: all panicked\nkv: 7 entries tried in walks"
+	if got := fuzzText(io.Discard, r, ""); !strings.HasPrefix(got, want) {
+		t.Errorf("got:\n%s", got)
+	}
+}

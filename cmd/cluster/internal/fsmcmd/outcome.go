@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -33,6 +34,10 @@ type Outcome struct {
 	notes []string
 	// warningNotes has those of the notes that are warnings, without their label.
 	warningNotes []string
+
+	// These are as in fsmbuild.Built.
+	sources     []gobuild.File
+	noGenerator string
 
 	accepted   *accept.Set
 	foundAfter map[string]float64 // seconds, by key
@@ -60,6 +65,8 @@ func (o *Outcome) addCorpus(read int, skipped []error) {
 func (o *Outcome) addBuild(b *fsmbuild.Built) {
 	o.Describe = b.Program.Describe
 	o.accepted = b.Accepted
+	o.sources = b.Sources
+	o.noGenerator = b.NoGenerator
 	o.Caveats = append(o.Caveats, b.Caveats...)
 	if len(b.Warnings) > 0 {
 		o.Caveats = append(o.Caveats, "the build gave "+display.Count(uint64(len(b.Warnings)), "warning"))
@@ -84,6 +91,8 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.MinorCaveats = ordered.Add(o.MinorCaveats, r.MinorCaveats...)
 	o.Properties = ordered.Add(o.Properties, r.Properties...)
 	o.HasOnlyOldLogs = o.HasOnlyOldLogs || r.HasOnlyOldLogs
+	o.NotGenerated = cmp.Or(o.NotGenerated, r.NotGenerated)
+	o.Reached = r.Reached // it is shown only for a search, which has one result
 	for _, note := range r.Notes {
 		o.notes = ordered.Add(o.notes, "note: "+note)
 	}
@@ -102,6 +111,7 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Stats.Lost += r.Stats.Lost
 	o.Stats.Entries += r.Stats.Entries
 	o.Stats.Succeeded += r.Stats.Succeeded
+	o.Stats.Walked += r.Stats.Walked
 	o.Stats.Elapsed += r.Stats.Elapsed
 }
 

@@ -3,6 +3,7 @@ package fsmcmd
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,6 +28,9 @@ func (o *Outcome) Report() *runner.Result {
 		Canisters: []runner.CanisterResult{o.counts()}, Faults: map[sequence.Fault]uint64{},
 		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted},
 		IsOfTest: o.isOfTest}
+	if o.isOfTest && !o.isReplay {
+		o.addDepth(r)
+	}
 
 	// With terms, the output says how to state a property. That is no help while nothing is judged.
 	if o.Stats.Judged > 0 || len(o.Violations) > 0 {
@@ -64,6 +68,15 @@ func (o *Outcome) Report() *runner.Result {
 	r.Summary = display.OneLine(r.Summary)
 	r.Notes = escaped(notes)
 	return r
+}
+
+// addDepth adds to r what a search has generated and reached.
+func (o *Outcome) addDepth(r *runner.Result) {
+	r.Walked = o.Stats.Walked
+	r.NotGenerated = display.OneLine(cmp.Or(o.noGenerator, o.NotGenerated))
+	if o.Stats.Entries > 0 {
+		r.Canisters[0].SetCoverage(o.sources, maps.Collect(slices.All(o.Reached)))
+	}
 }
 
 func (o *Outcome) whyUndecided() []string {
@@ -231,13 +244,16 @@ func countCommands(log fsmcheck.Log) (n int) {
 	return n
 }
 
-// AddToShard adds to a shard's summary what the merged verdict must not lose: the kinds of command, and the caveats.
+// AddToShard adds to a shard's summary what the merged verdict must not lose: kinds of command, coverage and caveats.
 func AddToShard(s *campaign.Summary, r *runner.Result) {
 	for _, kind := range r.Canisters[0].Methods[0].Commands {
 		name := history.MarkName(r.Canisters[0].Name + "." + metadata.ApplyExport + " with " + kind.Name)
 		s.Reachable = append(s.Reachable, name)
 		s.Marks[name] += kind.Succeeded
 	}
+
+	s.Blocks = r.Canisters[0].Blocks
+	s.NotGenerated = r.NotGenerated
 
 	s.Notice = ""
 	if r.Verdict == runner.Held {
