@@ -13,6 +13,9 @@
 // extensions and data, in any order. Bytes are a Go string literal, or 0x and hexadecimal digits. Unknown words are
 // errors, so a later version can add lines, such as one that groups entries into a batch.
 //
+// In version 2, a command may also have the word generated: neither a test nor the user has given it. Only a file with
+// such a command has that version.
+//
 // Parse also reads the entries of a sequence (package sequence) that was saved for the same machine as a module.
 //
 // # Invariants

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,9 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// A file has the lowest version that can hold it, so that older programs read all that they can.
 const (
-	formatVersion = "1"
-	firstLine     = sequence.LogFormatName + " " + formatVersion
+	plainVersion  = "1"
+	markedVersion = "2" // adds the mark of a generated command
+	firstLine     = sequence.LogFormatName + " " + plainVersion
 )
 
 // File is a stored log.
@@ -26,10 +29,20 @@ type File struct {
 	FromSequence bool
 }
 
+// HasGenerated reports whether a command is marked as generated.
+func (f *File) HasGenerated() bool { return slices.ContainsFunc(f.Entries, isMarked) }
+
+func isMarked(e fsmcheck.Entry) bool { return e.IsGenerated && !e.IsConfiguration }
+
 // Format returns the text of f, with a comment at its head. describe is as in fsmcheck.Program, and may be nil.
 func (f *File) Format(comment string, describe func(data []byte) string) []byte {
+	version := plainVersion
+	if f.HasGenerated() {
+		version = markedVersion
+	}
+
 	var b bytes.Buffer
-	fmt.Fprintln(&b, firstLine)
+	fmt.Fprintln(&b, sequence.LogFormatName, version)
 	writeComment(&b, comment)
 
 	if f.Problem != "" {
@@ -62,6 +75,9 @@ func EntryLine(e fsmcheck.Entry) string {
 		line = "configuration"
 	}
 
+	if isMarked(e) {
+		line += " generated"
+	}
 	if e.Index != 0 {
 		line += " index " + strconv.FormatUint(e.Index, 10)
 	}

@@ -54,6 +54,12 @@ func TestStoredLogsParse(t *testing.T) {
 	if got := stored.Format("Restore leaves values different from the original", nil); string(got) != storedText(t) {
 		t.Errorf("the format has changed:\n%s", got)
 	}
+
+	text, _ := os.ReadFile("testdata/version2.txt")
+	f, err := Parse("f", text)
+	if err != nil || f.Entries[0].IsGenerated || !f.Entries[1].IsGenerated || !bytes.Equal(f.Format("", nil), text) {
+		t.Errorf("version 2: got %+v, %v", f, err)
+	}
 }
 
 func TestFilesAsPeopleSaveThem(t *testing.T) {
@@ -86,7 +92,8 @@ func TestErrorsNameTheLineAndTheCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"# nothing\n":                  "f: the file is empty",
 		"command":                      "f:1: this is not a log",
-		"lockstep-log 2":               `f:1: the file has version "2", and this program reads version 1`,
+		"lockstep-log 3":               `f:1: the file has version "3", and this program reads versions 1 and 2`,
+		head + "command generated":     `f:2: "generated" marks only a command, in a file of version 2`,
 		head + "batch 2":               `f:2: unknown line "batch"`,
 		head + head:                    `f:2: line 1 has "lockstep-log" already`,
 		head + "problem fuel":          `f:2: unknown problem "fuel"`,
@@ -177,6 +184,7 @@ func TestFormattedLogsParseTheSame(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(storedText(f)))
 	f.Add([]byte("lockstep-fuzz 1\nowner calls a.skip_to_index (7)\nowner calls a.apply (blob \"a\")"))
+	f.Add([]byte("lockstep-log 2\ncommand generated data `a`"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		first, err := Parse("f", text)
 		if err != nil {

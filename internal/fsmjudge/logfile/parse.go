@@ -53,7 +53,8 @@ func ReadFile(path string) (*File, error) {
 
 // parser reads one file.
 type parser struct {
-	file File
+	file    File
+	version string
 	// given has the keywords that may occur only once, with their lines.
 	given  map[string]int
 	number int    // of the current line
@@ -109,9 +110,10 @@ func (p *parser) line(keyword string) (err error) {
 
 	switch keyword {
 	case sequence.LogFormatName:
-		if version := p.word(); version != formatVersion {
-			err = fmt.Errorf("the file has version %q, and this program reads version %s",
-				display.Shortened(version), formatVersion)
+		p.version = p.word()
+		if p.version != plainVersion && p.version != markedVersion {
+			err = fmt.Errorf("the file has version %q, and this program reads versions %s and %s: use a newer Lockstep",
+				display.Shortened(p.version), plainVersion, markedVersion)
 		}
 	case "problem":
 		p.file.Problem = fsmcheck.Problem(p.keyword())
@@ -163,6 +165,11 @@ func (p *parser) entry(isConfiguration bool) (err error) {
 		seen = append(seen, field)
 
 		switch field {
+		case "generated":
+			e.IsGenerated = true
+			if isConfiguration || p.version == plainVersion {
+				err = fmt.Errorf("%q marks only a command, in a file of version %s", field, markedVersion)
+			}
 		case "index":
 			e.Index, err = p.unsigned(field, math.MaxUint64)
 		case "term":
@@ -174,7 +181,7 @@ func (p *parser) entry(isConfiguration bool) (err error) {
 		case "data":
 			e.Data, err = p.bytes(field)
 		default:
-			err = fmt.Errorf("unexpected %q: want index, term, at, extensions or data", display.Shortened(field))
+			err = fmt.Errorf("unexpected %q: want generated, index, term, at, extensions or data", display.Shortened(field))
 		}
 	}
 

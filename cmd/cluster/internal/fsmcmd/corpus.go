@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
@@ -54,12 +55,37 @@ func readCorpus(dir string) (files []*logfile.File, skipped []error, _ error) {
 	return files, skipped, nil
 }
 
-// recordedPrefix begins the name of a log that a command has recorded.
-const recordedPrefix = "recorded-"
+// These begin the name of a log that a command has recorded, and of one with a generated entry.
+const (
+	recordedPrefix  = "recorded-"
+	generatedPrefix = "generated-"
+)
+
+// hasRecorded reports whether log has a command that a test or the user has given.
+func hasRecorded(log fsmcheck.Log) bool {
+	isRecorded := func(e fsmcheck.Entry) bool { return !e.IsGenerated && !e.IsConfiguration }
+	return slices.ContainsFunc(log.Entries, isRecorded)
+}
+
+// withoutMarks returns a copy of log in which no entry is marked as generated.
+func withoutMarks(log fsmcheck.Log) fsmcheck.Log {
+	log.Entries = slices.Clone(log.Entries)
+	for i := range log.Entries {
+		log.Entries[i].IsGenerated = false
+	}
+	return log
+}
 
 // saveInCorpus writes a log to the folder, and reports whether it is new there. The name does not depend on times, so
 // the same entries are saved once, however often they are recorded.
 func saveInCorpus(dir, prefix string, log fsmcheck.Log, describe func([]byte) string) (isNew bool, _ error) {
+	file := logfile.File{Log: log}
+	comment := "Recorded entries, which may hold secrets."
+	if file.HasGenerated() {
+		prefix = generatedPrefix
+		comment = "A log with generated entries, which the server may never send. It may hold recorded secrets."
+	}
+
 	hash := sha256.New()
 	for _, e := range log.Entries {
 		fmt.Fprintf(hash, "%d %d %t %x %x\n", e.Index, e.Term, e.IsConfiguration, e.Extensions, e.Data)
@@ -68,7 +94,5 @@ func saveInCorpus(dir, prefix string, log fsmcheck.Log, describe func([]byte) st
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
-
-	file := logfile.File{Log: log}
-	return true, fsutil.WriteFile(path, file.Format("Recorded entries, which may hold secrets.", describe), 0o600)
+	return true, fsutil.WriteFile(path, file.Format(comment, describe), 0o600)
 }

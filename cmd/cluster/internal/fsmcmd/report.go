@@ -158,10 +158,11 @@ func (o *Outcome) failures(list []*fsmcheck.Violation) []*runner.Failure {
 }
 
 func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
+	log := withoutMarks(v.Log) // the entries of a saved violation count as recorded
 	subject, reason, _ := strings.Cut(display.OneLine(v.Headline), " ")
 	f := &runner.Failure{Problem: sequence.Problem(v.Problem), Canister: o.Name, Key: display.OneLine(v.Key),
 		Subject: subject, Reason: reason, Steps: countCommands(v.Log), ShrunkFrom: v.ShrunkFrom, Confirmed: true,
-		FoundAfter: o.foundAfter[v.Key], Native: o.UnitTests != nil, Lines: entryLines(v.Log), File: o.replayed[v]}
+		FoundAfter: o.foundAfter[v.Key], Native: o.UnitTests != nil, Lines: entryLines(log), File: o.replayed[v]}
 	f.Story = storyOf(v)
 	f.Findings = v.Findings
 	f.Generated = v.Generated
@@ -179,7 +180,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	}
 
 	// In a file, traps makes any panic a violation. A replay must judge this one by the rule that has found it.
-	file := logfile.File{Log: v.Log, Problem: v.Problem}
+	file := logfile.File{Log: log, Problem: v.Problem}
 	if v.Problem == fsmcheck.Traps && !v.NeedsFailOn {
 		file.Problem = ""
 	}
