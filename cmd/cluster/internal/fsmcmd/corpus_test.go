@@ -57,3 +57,22 @@ func TestOtherFilesAreSkippedInACorpusAndRefusedInAReplay(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestGeneratedEntriesDoNotPassForRecorded(t *testing.T) {
+	dir := t.TempDir()
+	log := fsmcheck.Log{Entries: []fsmcheck.Entry{{IsConfiguration: true}, {Data: []byte("a"), IsGenerated: true}}}
+	if _, err := saveInCorpus(dir, "", log, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	files, _, err := readCorpus(dir)
+	if err != nil || len(files) != 1 || !strings.HasPrefix(filepath.Base(files[0].Name), "generated-") {
+		t.Fatalf("got %v, %v", files, err)
+	}
+	if hasRecorded(files[0].Log) || plainLogs(files) != nil {
+		t.Errorf("%+v counts as recorded", files[0])
+	}
+	if f := new(Outcome).failure(&fsmcheck.Violation{Log: log}); !strings.HasPrefix(string(f.Text), "lockstep-log 1") {
+		t.Errorf("an older release cannot replay this violation:\n%s", f.Text)
+	}
+}

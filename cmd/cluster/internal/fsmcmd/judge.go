@@ -19,7 +19,7 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 	r.outcome.Seed = r.Options.Seed
 	r.outcome.Jobs = r.Options.Jobs
 	logs := append(logsOf(files), recorded...)
-	if countEntries(logs) == 0 {
+	if !slices.ContainsFunc(logs, hasRecorded) {
 		if r.built.Program.NewGenerator == nil {
 			r.outcome.Undecided = []string{r.noEntries()}
 			return nil
@@ -147,10 +147,11 @@ func logsOf(files []*logfile.File) (logs []fsmcheck.Log) {
 	return logs
 }
 
-// plainLogs is logsOf without saved violations. Their entries may be generated, and would pass for recorded.
+// plainLogs is logsOf without saved violations. Their entries may be generated, and would pass for recorded. It also
+// leaves out the logs of walks, which would use up the limits of a judge that has no walks.
 func plainLogs(files []*logfile.File) []fsmcheck.Log {
-	isViolation := func(f *logfile.File) bool { return f.Problem != "" || f.Places != nil }
-	return logsOf(slices.DeleteFunc(slices.Clone(files), isViolation))
+	mayBeGenerated := func(f *logfile.File) bool { return f.Problem != "" || f.Places != nil || f.HasGenerated() }
+	return logsOf(slices.DeleteFunc(slices.Clone(files), mayBeGenerated))
 }
 
 // hasConsequence reports whether v is more than a difference in memory, which ends no search.
