@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"regexp"
 	"slices"
@@ -109,8 +110,33 @@ func (b *below) visit(n ast.Node) bool {
 		b.passed = append(b.passed, b.Info.TypeOf(n))
 	case *ast.CallExpr:
 		b.visitCall(n)
+	case *ast.SendStmt:
+		b.addWorkers(n)
 	}
 	return true
+}
+
+// addWorkers adds the functions that receive from a channel, if the sender then waits for an answer. Other receivers
+// run after Apply has returned, so their probes would not count.
+func (b *below) addWorkers(send *ast.SendStmt) {
+	var statement ast.Node = send
+	if clause, ok := b.Parent(send).(*ast.CommClause); ok && clause.Comm == send {
+		statement = gosource.Around[*ast.SelectStmt](b.Code, clause)
+	}
+	isAnswer := func(e *ast.UnaryExpr) bool { return e.Op == token.ARROW && e.Pos() > statement.End() }
+	if gosource.First(b.Parent(statement), isAnswer) == nil {
+		return
+	}
+
+	for _, use := range b.References(b.Info.Uses[gosource.NameOf(send.Chan)]) {
+		switch ordered.Find(b.Enclosing(use), func(n ast.Node) bool { return gosource.NameOf(n) != use }).(type) {
+		case *ast.UnaryExpr, *ast.RangeStmt:
+			b.addFunction(b.FuncAround(use))
+			if literal := gosource.Around[*ast.FuncLit](b.Code, use); literal != nil {
+				b.addValue(literal)
+			}
+		}
+	}
 }
 
 func (b *below) visitCall(call *ast.CallExpr) {
