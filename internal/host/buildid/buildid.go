@@ -20,7 +20,7 @@ func String() string { return describe() }
 func IsRunning(id string) bool { return id == String() && !strings.HasPrefix(id, unknownID) }
 
 var describe = sync.OnceValue(func() string {
-	text := hashOf("/proc/self/exe") + " " + runtime.Version()
+	text := HashOf("/proc/self/exe") + " " + runtime.Version()
 	info, ok := debug.ReadBuildInfo()
 	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-trimpath", Value: "true"}) {
 		text += " -trimpath"
@@ -31,8 +31,8 @@ var describe = sync.OnceValue(func() string {
 // unknownID is the ID of an executable that cannot be read. It equals no ID, not even itself.
 const unknownID = "unknown"
 
-// hashOf returns a hash of an executable.
-func hashOf(path string) string {
+// HashOf returns a hash of an executable, or "unknown" if it cannot be read.
+func HashOf(path string) string {
 	f, err := os.Open(path)
 	if err != nil {
 		return unknownID

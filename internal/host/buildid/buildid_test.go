@@ -22,8 +22,8 @@ func TestExecutablesHaveDifferentHashes(t *testing.T) {
 
 	seen := map[string]bool{unknownID: true}
 	for _, path := range paths {
-		hash := hashOf(path)
-		if seen[hash] || hash != hashOf(path) {
+		hash := HashOf(path)
+		if seen[hash] || hash != HashOf(path) {
 			t.Errorf("%s has the hash %s, which is taken or does not repeat", path, hash)
 		}
 		seen[hash] = true
