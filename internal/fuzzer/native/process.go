@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
@@ -25,6 +26,8 @@ type Process struct {
 	// ServerDir, unless it is "", is the directory of a server's package. The process then runs there, with more
 	// memory, with PATH and a HOME, and with what sandbox.Command.Server allows.
 	ServerDir string
+	// InCopy makes it run in a copy of ServerDir, in which it may write.
+	InCopy bool
 	// Timeout is the time after which it is killed.
 	Timeout time.Duration
 	// Output receives what it prints, and may be nil.
@@ -38,6 +41,8 @@ type Process struct {
 type Exit struct {
 	sandbox.Result
 	TimedOut bool
+	// NeedsCopy is set if it was denied a change in Process.ServerDir.
+	NeedsCopy bool
 	// Files has those of Process.Outputs that it has written.
 	Files map[string][]byte
 
@@ -57,9 +62,22 @@ func (p Process) Run(ctx context.Context) (exit Exit, err error) {
 		}
 	}
 
+	command := p.command(dir)
+	if p.ServerDir != "" {
+		resolved, err := filepath.EvalSymlinks(p.ServerDir) // as the paths of denials are
+		if err == nil && p.InCopy {
+			command.WorkDir, err = copyPackage(resolved, filepath.Join(dir, ".copy"))
+		}
+		if err != nil {
+			return exit, fmt.Errorf("prepare the working directory: %w", err)
+		}
+		command.OnDenied = func(d sandbox.Denial) {
+			exit.NeedsCopy = exit.NeedsCopy || strings.Contains(d.Action+"/", " "+resolved+"/")
+		}
+	}
+
 	limited, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
-	command := p.command(dir)
 	exit.maxBytes = command.MaxBytes
 	exit.Result, err = sandbox.Run(limited, command)
 	if ctx.Err() != nil {
