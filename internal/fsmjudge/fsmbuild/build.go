@@ -72,6 +72,8 @@ type Built struct {
 	files, kindFiles, plainFiles map[string][]byte
 	// otherDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
 	otherDir string
+	// suites has the tests that were prepared for recording, by their directory.
+	suites map[string]suite
 	// guess is set if the source does not show the machine's type.
 	guess *guess
 	// These are as in gobuild.Inspection, for BuildOld.
@@ -116,7 +118,7 @@ var packageHeading = regexp.MustCompile(`(?m)^# .*\n`)
 
 // build is Build for a machine with the given dynamic name, which is "" if it is unknown.
 func build(ctx context.Context, dir string, o Options, dynamicName string) (*Built, error) {
-	b := &Built{options: o}
+	b := &Built{options: o, suites: map[string]suite{}}
 	b.Program.Binary = filepath.Join(o.Scratch, "machine.test")
 
 	o.Phase("compiling the dependencies")

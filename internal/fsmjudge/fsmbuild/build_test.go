@@ -215,9 +215,10 @@ func TestVendoredCommand(t *testing.T) {
 
 	setCache(t)
 	for _, isCached := range []bool{false, true} {
-		r, err := b.RecordTests(t.Context(), RecordOptions{Jobs: 2})
+		ran := false
+		r, err := b.RecordTests(t.Context(), RecordOptions{Jobs: 2, Progress: func(int, int) { ran = true }})
 		check(t, logsOf(t, r, err), "[TestCrash 0 0 5 TestLockstepMachine_ 7 3 22x TestLockstepMachine_ 0 0 262144]")
-		check(t, fmt.Sprint(r.Tests, r.Problems, r.Cached), fmt.Sprint("2 [TestCrash failed] ", isCached))
+		check(t, fmt.Sprint(r.Tests, r.Problems, !ran), fmt.Sprint("2 [TestCrash failed] ", isCached))
 	}
 }
 

@@ -2,22 +2,16 @@ package fsmbuild
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/host/buildid"
-	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 // RecordOptions control a run of the tests.
@@ -25,28 +19,33 @@ type RecordOptions = record.Options
 
 // Recording has the entries that the user's code has applied.
 type Recording struct {
-	Logs []fsmcheck.Log
+	// Stale has the logs that count as generated.
+	Logs, Stale []fsmcheck.Log
 	// Tests counts the tests that have applied entries.
 	Tests int
 	// Problems are clauses about entries that may be missing.
 	Problems []string
-	// Cached is set if no test has run, since an earlier recording was of the same binary.
-	Cached bool
+	// NeedsRefresh is set by KeptTests if a pass must wait for RefreshTests. All logs are stale then.
+	NeedsRefresh bool
 	// Failure says how a command has failed, or is nil.
 	Failure error
 }
 
 func newRecording(applied *record.Applied) *Recording {
-	r := &Recording{Tests: applied.Tests, Problems: applied.Problems, Failure: applied.Failure}
-	for _, log := range applied.Logs {
-		converted := fsmcheck.Log{Name: log.Test, Clock: log.Clock}
+	return &Recording{Logs: convertLogs(applied.Logs, false), Stale: convertLogs(applied.Stale, true),
+		Tests: applied.Tests, Problems: applied.Problems, NeedsRefresh: applied.NeedsRefresh, Failure: applied.Failure}
+}
+
+func convertLogs(recorded []record.Log, isStale bool) (logs []fsmcheck.Log) {
+	for _, log := range recorded {
+		converted := fsmcheck.Log{Name: log.Test, Clock: log.Clock, IsStale: isStale}
 		for _, e := range log.Entries {
 			converted.Entries = append(converted.Entries,
 				fsmcheck.Entry{Index: e.Index, Term: e.Term, Data: e.Data, Extensions: e.Extensions})
 		}
-		r.Logs = append(r.Logs, converted)
+		logs = append(logs, converted)
 	}
-	return r
+	return logs
 }
 
 // RecordCommand runs a command of the user's outside the sandbox. If ctx ends, it returns the entries so far.
@@ -62,111 +61,100 @@ func (b *Built) RecordCommand(ctx context.Context, c record.Command) (*Recording
 // RecordTests runs the package's tests in the sandbox. If they apply no entries, it runs those of the package with the
 // machine's Apply. Without a sandbox, the error wraps sandbox.ErrUnavailable.
 func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, error) {
-	if b.taps.Methods == nil || !b.recordsTests() {
-		return &Recording{}, nil
-	}
-	own, err := b.recordOwn(ctx, o)
-	if err != nil || own.Logs != nil || b.otherDir == "" || gobuild.TestFiles(b.otherDir) == nil {
-		return own, err
-	}
+	return b.gather(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Record(ctx, o) })
+}
 
-	other, err := b.recordApart(ctx, b.otherDir, o)
-	if err != nil {
-		return nil, err
+// KeptTests returns the logs of those tests from the user's cache, or nil if they were never recorded.
+func (b *Built) KeptTests(ctx context.Context) (*Recording, error) {
+	return b.gather(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Kept(), nil })
+}
+
+// RefreshTests is RecordTests during a search. It adds the kept logs of the tests that the limits leave out.
+func (b *Built) RefreshTests(ctx context.Context, o RecordOptions) (*Recording, error) {
+	return b.gather(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Refresh(ctx, o) })
+}
+
+// RecordLateTests runs the tests that the limits have left out until ctx ends, for a later call of KeptTests.
+func (b *Built) RecordLateTests(ctx context.Context) {
+	for _, dir := range []string{b.otherDir, b.Program.Dir} {
+		if s := b.suites[dir]; s.Suite != nil {
+			s.RecordLate(ctx)
+		}
 	}
-	other.Problems = append(own.Problems, other.Problems...)
-	other.Cached = other.Cached && (own.Cached || b.binary != nil && len(b.binary.Tests) == 0)
-	return other, nil
 }
 
 func (b *Built) recordsTests() bool { return !b.Program.IsAdapted || b.options.KeepTests }
 
-// recordOwn records the tests of the built package.
-func (b *Built) recordOwn(ctx context.Context, o RecordOptions) (*Recording, error) {
-	switch {
-	case !b.Program.IsAdapted && b.options.borrow == gobuild.NoBorrowing:
-		return recordCached(ctx, b.binary, b.tests(), o)
-	case gobuild.TestFiles(b.Program.Dir) == nil:
+// gather calls get for the package's tests, and for those in otherDir if that gives no entries. It returns nil if get
+// does.
+func (b *Built) gather(ctx context.Context, get func(*record.Suite) (*record.Applied, error)) (*Recording, error) {
+	if b.taps.Methods == nil || !b.recordsTests() {
 		return &Recording{}, nil
 	}
-	return b.recordApart(ctx, b.Program.Dir, o)
+
+	all := &record.Applied{}
+	for _, dir := range []string{b.Program.Dir, b.otherDir} {
+		hasEntries := all.Logs != nil || all.NeedsRefresh && all.Stale != nil
+		if hasEntries || dir == "" {
+			break
+		}
+		s, err := b.suiteIn(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		b.suites[dir] = s
+
+		part := &record.Applied{}
+		if s.Suite != nil {
+			if part, err = get(s.Suite); part == nil {
+				return nil, err
+			}
+		}
+		part.Stale = append(part.Stale, all.Stale...)
+		part.Problems = slices.Concat(all.Problems, s.problems, part.Problems)
+		part.NeedsRefresh = part.NeedsRefresh || all.NeedsRefresh
+		all = part
+	}
+
+	if all.NeedsRefresh { // which returns the fresh logs too
+		all.Stale = append(all.Logs, all.Stale...)
+		all.Logs = nil
+	}
+	return newRecording(all), nil
 }
 
-// recordApart records the tests in dir, which the machine's binary lacks.
-func (b *Built) recordApart(ctx context.Context, dir string, o RecordOptions) (*Recording, error) {
+// suite has the tests of one package, or nil if none can run, and clauses about those that are missing.
+type suite struct {
+	*record.Suite
+	problems []string
+}
+
+// suiteIn returns the tests in dir. It compiles them if the machine's binary lacks them.
+func (b *Built) suiteIn(ctx context.Context, dir string) (suite, error) {
+	isInBinary := dir == b.Program.Dir && !b.Program.IsAdapted && b.options.borrow == gobuild.NoBorrowing
+	switch s, isKnown := b.suites[dir]; {
+	case isKnown:
+		return s, nil
+	case isInBinary:
+		return suite{Suite: b.binary.Suite()}, b.binary.Unavailable
+	case gobuild.TestFiles(dir) == nil:
+		return suite{}, nil
+	}
+
 	// With the same overlay for all other files, the build finds its dependencies compiled.
 	files := maps.Clone(b.files)
 	maps.DeleteFunc(files, func(path string, _ []byte) bool { return strings.HasSuffix(path, "_test.go") })
 
-	tests := gobuild.TestBuild{Dir: dir, Files: files, Binary: filepath.Join(b.options.Scratch, "other.test")}
+	tests := gobuild.TestBuild{Dir: dir, Files: files,
+		Binary: filepath.Join(b.options.Scratch, fmt.Sprint("other-", len(b.suites), ".test"))}
 	binary, err := b.taps.Compile(ctx, b.compiler.WithOwnTests(), tests, nil)
-	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
-		problem := fmt.Sprintf("the tests in %s do not compile (%v)", dir, output)
-		return &Recording{Problems: []string{problem}}, nil
+	switch output, failed := errors.AsType[gobuild.CompileError](err); {
+	case failed:
+		return suite{problems: []string{fmt.Sprintf("the tests in %s do not compile (%v)", dir, output)}}, nil
+	case err != nil:
+		return suite{}, err
+	case binary.Tests == nil:
+		return suite{problems: binary.Problems}, binary.Unavailable
 	}
-	if err != nil {
-		return nil, err
-	}
-	if binary.Tests == nil && binary.Unavailable == nil {
-		return &Recording{Problems: binary.Problems}, nil
-	}
-
-	r, err := recordCached(ctx, binary, tests, o)
-	if err != nil {
-		return nil, err
-	}
-	r.Problems = append(binary.Problems, r.Problems...)
-	return r, nil
-}
-
-// recordCached returns the recording of the binary of tests from the user's cache, or else makes it.
-func recordCached(ctx context.Context, binary *record.Binary, tests gobuild.TestBuild,
-	o RecordOptions) (*Recording, error) {
-	id, err := hashFile(tests.Binary)
-	if err != nil {
-		return nil, err
-	}
-	cache, key := usercache.Default(), cacheKey(id, tests.Dir)
-	if r := (&Recording{}); json.Unmarshal(cache.Get(key), r) == nil {
-		r.Cached = true
-		return r, nil
-	}
-
-	applied, err := binary.Record(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	r := newRecording(applied)
-
-	// If all tests have failed, the cause may be gone next time, as when a port was in use.
-	if data, err := json.Marshal(r); err == nil && (r.Logs != nil || r.Problems == nil) {
-		cache.Put(key, data)
-	}
-	return r, nil
-}
-
-// cacheKey returns the name of the recording of a binary that runs in dir. Of the files that tests may read, it covers
-// only the sizes and times of those in testdata.
-func cacheKey(binaryID, dir string) string {
-	hash := sha256.New()
-	fmt.Fprintln(hash, buildid.String(), binaryID, dir)
-	_ = fs.WalkDir(os.DirFS(dir), "testdata", func(path string, _ fs.DirEntry, _ error) error { // it returns no error
-		if info, err := os.Stat(filepath.Join(dir, path)); err == nil && !info.IsDir() {
-			fmt.Fprintln(hash, path, info.Size(), info.ModTime().UnixNano())
-		}
-		return nil
-	})
-	return fmt.Sprintf("%x.entries", hash.Sum(nil))
-}
-
-func hashFile(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-
-	hash := sha256.New()
-	_, err = io.Copy(hash, f)
-	return fmt.Sprintf("%x", hash.Sum(nil)), err
+	return suite{Suite: binary.Suite(), problems: binary.Problems}, nil
 }

@@ -24,5 +24,6 @@
 //
 // # Goroutines
 //
-// The package starts none. The functions of a Listener are called one at a time.
+// A timed search may have one that records the unit tests, and waits for its end (refresh.go). The functions of a
+// Listener are called one at a time.
 package fsmcmd

@@ -18,15 +18,15 @@ import (
 func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmcheck.Log) error {
 	r.outcome.Seed = r.Options.Seed
 	r.outcome.Jobs = r.Options.Jobs
-	logs := append(logsOf(files), recorded...)
-	if !slices.ContainsFunc(logs, hasRecorded) {
-		if r.built.Program.NewGenerator == nil {
-			r.outcome.Undecided = []string{r.noEntries()}
-			return nil
-		}
-		r.outcome.Caveats = append(r.outcome.Caveats, "no entry was recorded, so all were generated")
+	if !r.checkEntries(append(logsOf(files), recorded...)) {
+		return nil
 	}
+	return r.searchWith(ctx, files, recorded, nil)
+}
 
+// searchWith is search for logs that may be stale. refreshed is fsmcheck.Options.Recording.
+func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []fsmcheck.Log,
+	refreshed <-chan []fsmcheck.Log) error {
 	// A saved panic is a violation without --fail-on, as in a replay.
 	r.Phase(fuzzer.PhaseSearching)
 	for _, f := range files {
@@ -43,7 +43,9 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 		return nil
 	}
 
-	result, err := r.judge(ctx, fsmcheck.Search, logs, r.searchOptions())
+	o := r.searchOptions()
+	o.Recording = refreshed
+	result, err := r.judge(ctx, fsmcheck.Search, append(logsOf(files), recorded...), o)
 	if err == nil {
 		r.outcome.add(result)
 	}

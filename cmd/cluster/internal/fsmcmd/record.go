@@ -13,13 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// record returns the logs of the user's command that the corpus did not have, and those of the unit tests.
-func (r *run) record(ctx context.Context) (logs []fsmcheck.Log, err error) {
-	if r.Command != nil {
-		if logs, err = r.recordCommand(ctx); err != nil {
-			return nil, err
-		}
-	}
+// withTests records the unit tests, and appends their logs.
+func (r *run) withTests(ctx context.Context, logs []fsmcheck.Log) ([]fsmcheck.Log, error) {
 	if r.NoUnitTests {
 		return logs, nil
 	}
@@ -28,10 +23,13 @@ func (r *run) record(ctx context.Context) (logs []fsmcheck.Log, err error) {
 	if err != nil {
 		return nil, err
 	}
+	r.addTests(tests)
+	return append(logs, tests.Logs...), ctx.Err()
+}
 
+func (r *run) addTests(tests *fsmbuild.Recording) {
 	r.outcome.Caveats = append(r.outcome.Caveats, tests.Problems...)
 	r.outcome.UnitTests = []runner.UnitTests{{Canister: r.Name, Tests: tests.Tests, Calls: countEntries(tests.Logs)}}
-	return append(logs, tests.Logs...), ctx.Err()
 }
 
 // recordTests runs the unit tests of a build, which name describes.
@@ -50,6 +48,10 @@ func (r *run) recordTests(ctx context.Context, b *fsmbuild.Built, name string) (
 
 // recordCommand runs the user's command, saves its logs in the corpus, and returns those that are new there.
 func (r *run) recordCommand(ctx context.Context) (added []fsmcheck.Log, err error) {
+	if r.Command == nil {
+		return nil, nil
+	}
+
 	var line string
 	for _, arg := range r.Command.Args {
 		line += " " + cli.QuoteArg(arg)
@@ -118,6 +120,19 @@ func countEntries(logs []fsmcheck.Log) (n int) {
 		n += len(log.Entries)
 	}
 	return n
+}
+
+// checkEntries notes in the outcome if logs have no entry, and reports whether a search can pass all the same.
+func (r *run) checkEntries(logs []fsmcheck.Log) bool {
+	switch {
+	case slices.ContainsFunc(logs, hasRecorded):
+	case r.built.Program.NewGenerator == nil:
+		r.outcome.Undecided = []string{r.noEntries()}
+		return false
+	default:
+		r.outcome.Caveats = append(r.outcome.Caveats, "no entry was recorded, so all were generated")
+	}
+	return true
 }
 
 // noEntries returns the reason why a search without entries is undecided, with the ways to get some.

@@ -204,11 +204,7 @@ func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
 	if r.upgrade != nil {
 		return r.searchBoth(ctx, files)
 	}
-	recorded, err := r.record(ctx)
-	if err != nil {
-		return err
-	}
-	return r.search(ctx, files, recorded)
+	return r.recordAndSearch(ctx, files)
 }
 
 // searchBoth judges the upgrade and then the new version by itself, each with half of the limits.
@@ -217,7 +213,10 @@ func (r *run) searchBoth(ctx context.Context, files []*logfile.File) error {
 		return err
 	}
 	r.Built(fmt.Sprintf("%x", sha256.Sum256([]byte(r.built.ID+r.upgrade.id))))
-	recorded, err := r.record(ctx)
+	recorded, err := r.recordCommand(ctx)
+	if err == nil {
+		recorded, err = r.withTests(ctx, recorded)
+	}
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,9 @@ type testSource struct {
 	needed *regexp.Regexp
 	// startOutput is what the binary has printed if it could not list its tests.
 	startOutput []byte
+	// withSetup, unless it is "", is the binary from before the setup was removed. It starts only in a copy of the
+	// package's directory.
+	withSetup string
 }
 
 const (
@@ -141,6 +144,18 @@ func (s *testSource) removeSetup(output []byte) bool {
 		}
 	}
 	return s.removeAll(named("TestMain")) || s.removeAll(named("init"))
+}
+
+// keepSetup sets withSetup if the binary starts in a copy of the package's directory, and then returns its tests.
+func (s *testSource) keepSetup(ctx context.Context) ([]string, error) {
+	inCopy := *s
+	inCopy.process.InCopy = true
+	listed, err := inCopy.run(ctx, "-test.list=.")
+	if err != nil || listed.testNames() == nil {
+		return nil, err
+	}
+	s.withSetup = s.build.Binary + ".setup"
+	return listed.testNames(), os.Rename(s.build.Binary, s.withSetup)
 }
 
 // removeAll removes the functions and specs that match from all files, and reports whether there were any.

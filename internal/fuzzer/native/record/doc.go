@@ -9,15 +9,17 @@
 // the user names, too (command.go).
 //
 // For the native judge, a Binary logs entries when it runs a test, and nothing when it serves the machine (server.go).
-// Its likeliest tests run first (order.go).
+// Its likeliest tests run first (order.go). Its Suite keeps each test's logs in the user's cache (kept.go), so that a
+// search after an edit can start with the stale ones while the tests run again (suite.go, suiterun.go).
 //
 // # Invariants
 //
 //   - A test that fails, hangs, crashes or does not compile costs only the calls that it has not made yet.
 //   - A test's own verdict is never a verdict on the program.
+//   - Suite.Record returns no stale log, and no test that a recording with an empty cache would leave out.
 //   - Time, memory and the size of a Recording are bounded, whatever the tests do.
 //
 // # Goroutines
 //
-// Tests and Binary.Record run some processes concurrently, and wait for them.
+// Tests and the methods of Suite run some processes concurrently, and wait for them.
 package record

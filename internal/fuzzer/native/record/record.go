@@ -112,12 +112,19 @@ func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error)
 	}
 
 	// The setup of all tests may need a database, or end quietly without one, although most of them do not.
+	var namesWithSetup []string
 	for removals := 0; ; removals++ {
 		listed, err := s.run(ctx, "-test.list=.")
 		names := listed.testNames()
 		switch {
 		case err != nil:
 			return nil, err
+		case len(names) > 0 && namesWithSetup != nil:
+			if s.needed != nil { // any other binary serves no machine
+				r.problem("the machine runs without a part of the tests' setup, such as TestMain, which writes in " +
+					"the package's directory")
+			}
+			return namesWithSetup, nil
 		case len(names) > 0 && removals > 0:
 			r.problem("the tests start only without a part of their setup, such as TestMain")
 			return names, nil
@@ -131,6 +138,11 @@ func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error)
 			return nil, nil
 		}
 
+		if listed.NeedsCopy && removals == 0 {
+			if namesWithSetup, err = s.keepSetup(ctx); err != nil {
+				return nil, err
+			}
+		}
 		if _, err := s.compile(ctx); err != nil {
 			return nil, err
 		}

@@ -122,6 +122,11 @@ type outcome struct {
 	hasOtherArgs bool
 	// output is the end of what its last process has printed.
 	output []byte
+
+	// These are only for a Suite. needsCopy is set if the test should run again in a copy of its directory, and
+	// collided if it has failed after it found a port in use.
+	needsCopy, collided bool
+	elapsed             time.Duration
 }
 
 // runAll runs each test in a process of its own, so that none can end another or change its package variables.
@@ -193,6 +198,7 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 		a.read.Add(int64(len(p.Files[wire.LogFile])))
 		o.logs = append(o.logs, p.Files[wire.LogFile])
 		o.output = p.output
+		o.needsCopy = o.needsCopy || p.NeedsCopy
 		o.hasOtherArgs = o.hasOtherArgs || len(p.Files[tap.OtherArgsFile]) > 0
 
 		isCut := len(p.Files[tap.CutFile]) > 0

@@ -5,15 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
-	"sync"
-	"syscall"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/logtap"
@@ -40,8 +35,10 @@ var serverSetup = fmt.Sprintf(`
 
 // Applied has the entries that a raft.FSM has applied, for the native judge.
 type Applied struct {
-	// Logs has those of one type of machine, and none is a prefix of another.
-	Logs []Log
+	// Logs has those of one type of machine. Stale has further logs, mostly of earlier versions of the tests.
+	Logs, Stale []Log
+	// NeedsRefresh is set by Suite.Kept if tests that a pass waits for have yet to run.
+	NeedsRefresh bool
 	// Tests counts the test functions that have applied entries.
 	Tests int
 	// Problems are clauses about entries that may be missing.
@@ -127,53 +124,6 @@ func lastLines(output []byte) []byte {
 	return bytes.TrimSpace(bytes.Join(lines[max(len(lines)-shown, 0):], nil))
 }
 
-// Options control a recording of a Binary.
-type Options struct {
-	// Jobs is the number of tests that run at a time.
-	Jobs int
-	// Output receives what they print, and Progress is called after each. Both may be nil, and one runs at a time.
-	Output   io.Writer
-	Progress func(done, all int)
-}
-
-// Record runs the tests, each in a process of its own, and begins none after a minute.
-func (b *Binary) Record(ctx context.Context, o Options) (*Applied, error) {
-	if b.Unavailable != nil {
-		return nil, b.Unavailable
-	}
-	r := &serverRun{Binary: b, Options: o, allowance: &allowance{until: time.Now().Add(packageTime)},
-		outcomes: map[string]outcome{}}
-	names := b.likeliestFirst()
-
-	// Tests that listen on one fixed port fail each other, so they get a second run alone.
-	err := r.runAll(ctx, names, max(o.Jobs, 1))
-	if err == nil && o.Jobs > 1 {
-		r.allowance.until = r.allowance.until.Add(serverTestTime)
-		err = r.runAll(ctx, r.collided, 1)
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	entries, byProblem := &entryLogs{isNative: true}, map[string][]string{}
-	for _, name := range names {
-		for _, log := range r.outcomes[name].logs {
-			entries.add(name, log)
-		}
-		if problem := r.outcomes[name].problem; problem != "" {
-			byProblem[problem] = append(byProblem[problem], name)
-		}
-	}
-
-	applied := b.taps.choose(entries)
-	if left := len(names) - len(r.outcomes); left > 0 {
-		applied.Problems = append(applied.Problems,
-			fmt.Sprintf("%d of %d tests did not run within the limits", left, len(names)))
-	}
-	applied.Problems = append(applied.Problems, problemClauses(byProblem)...)
-	return applied, nil
-}
-
 // problemClauses returns a clause for each of the commonest problems, given the tests that have it.
 func problemClauses(byProblem map[string][]string) (clauses []string) {
 	const shown = 4
@@ -195,53 +145,4 @@ func problemClauses(byProblem map[string][]string) (clauses []string) {
 		clauses = append(clauses, fmt.Sprintf("further tests had other problems (%d)", others))
 	}
 	return clauses
-}
-
-// serverRun holds the state of one call to Record.
-type serverRun struct {
-	*Binary
-	Options
-	allowance *allowance
-
-	mu       sync.Mutex
-	outcomes map[string]outcome
-	// collided has the tests that have failed after they found a port in use.
-	collided []string
-}
-
-func (r *serverRun) runAll(ctx context.Context, names []string, jobs int) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(jobs)
-	for _, name := range names {
-		group.Go(func() error {
-			if r.allowance.isSpent() || ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			o, err := r.source.runTest(ctx, name, r.allowance)
-			if err == nil {
-				r.finish(name, o)
-			}
-			return err
-		})
-	}
-	return group.Wait()
-}
-
-func (r *serverRun) finish(name string, o outcome) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	if o.problem != "" && bytes.Contains(o.output, []byte(syscall.EADDRINUSE.Error())) {
-		r.collided = ordered.Add(r.collided, name)
-	}
-	if r.Output != nil {
-		_, _ = r.Output.Write(o.output) // it is only for people
-	}
-
-	o.output = nil // that of all tests could fill the memory
-	o.logs = append(o.logs, r.outcomes[name].logs...)
-	r.outcomes[name] = o
-	if r.Progress != nil {
-		r.Progress(len(r.outcomes), len(r.Tests))
-	}
 }
