@@ -141,6 +141,16 @@ func (f *facts) use(p *place) {
 	f.whole[p] = true
 }
 
+// readsWithin reports whether the value that the pointer at p points to is read.
+func (f *facts) readsWithin(p *place) bool {
+	for _, child := range p.children {
+		if f.touched[child] {
+			return true
+		}
+	}
+	return f.whole[p]
+}
+
 func (f *facts) addDecoded(p *place) {
 	f.touch(p)
 	f.decoded = ordered.Add(f.decoded, p)

@@ -102,7 +102,7 @@ func (a *analysis) splitOnce(c *kindCase, scope *place) []*kindCase {
 	switch {
 	case len(c.names) > 0 || c.other:
 		return nil
-	case selector != nil:
+	case selector != nil && !a.isOptionOfUnion(c, selector):
 		return a.splitAt(c, selector)
 	}
 	return a.splitUnion(c, scope)
@@ -163,13 +163,48 @@ func isOperation(c *kindCase, p *place) bool {
 	return c.facts.compared[p].dispatches || gotypes.IsBasicWith(pointee(p.typ), types.IsString) || typeName(p.typ) != ""
 }
 
-// splitUnion divides a case whose command has a pointer for each kind, of which one is set. It returns nil for others.
-// Two optional structs look the same, and then get a form each.
-func (a *analysis) splitUnion(c *kindCase, scope *place) (parts []*kindCase) {
-	members := slices.DeleteFunc(slices.Clone(c.facts.nilTested), func(p *place) bool {
+// unionMembers returns the command's pointers to structs that the case compares with nil.
+func unionMembers(c *kindCase, scope *place) []*place {
+	return slices.DeleteFunc(slices.Clone(c.facts.nilTested), func(p *place) bool {
 		inCommand := p.parent != nil && p.parent.decoding != nil && p.element == scope
 		return !inCommand || !pointsToStruct(p.typ) || wellKnown(pointee(p.typ)) != ""
 	})
+}
+
+// isOptionOfUnion reports whether the command's pointers select its kind, although p looks like an operation.
+func (a *analysis) isOptionOfUnion(c *kindCase, p *place) bool {
+	members := unionMembers(c, p.element)
+	countRead := func(f *facts) int {
+		return len(slices.DeleteFunc(slices.Clone(members), func(m *place) bool { return !f.readsWithin(m) }))
+	}
+	if countRead(c.facts) < 2 || a.walks > maxWalks {
+		return false
+	}
+
+	// One member of a union hides the others. Optional parts of a command do not.
+	allSet := bindings{}
+	for _, m := range members {
+		allSet[m] = binding{present: true}
+	}
+	if countRead(a.narrowed(c, allSet, "").facts) > 1 {
+		return false
+	}
+	for above := p; above != nil; above = above.parent {
+		if slices.Contains(members, above) {
+			return true
+		}
+	}
+
+	// Beside a union, p is the kind if it has as many values, or if only some of them lead to the union.
+	kinds := len(kindsOf(c, p))
+	lacksMembers := func(part *kindCase) bool { return len(unionMembers(part, p.element)) < len(members) }
+	return kinds < len(members) && !slices.ContainsFunc(a.splitAt(c, p)[:kinds], lacksMembers)
+}
+
+// splitUnion divides a case whose command has a pointer for each kind, of which one is set. It returns nil for others.
+// Two optional structs look the same, and then get a form each.
+func (a *analysis) splitUnion(c *kindCase, scope *place) (parts []*kindCase) {
+	members := unionMembers(c, scope)
 	if len(members) < 2 || a.walks > maxWalks {
 		return nil
 	}
