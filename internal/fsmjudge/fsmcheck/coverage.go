@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -14,6 +15,8 @@ import (
 type coverage struct {
 	// reached is Result.Reached.
 	reached []bool
+	// otherBranches has those of Program.OtherBranches that have succeeded.
+	otherBranches []int
 	// hasGeneratedEntry is set once one of them was generated.
 	hasGeneratedEntry bool
 	// firstCommand has the data of the first. isVaried is set once another has other data, or has changed the state.
@@ -51,6 +54,11 @@ func (l *ledger) countEntry(e entry, reply session.Reply) {
 	for _, k := range l.kindsOf(e, reply) {
 		l.kinds[k].Applied++
 		l.kinds[k].Succeeded += succeeded
+	}
+	for _, k := range reply.Kinds {
+		if k >= len(l.kinds) && !reply.IsRejected {
+			l.otherBranches = ordered.Add(l.otherBranches, k)
+		}
 	}
 }
 

@@ -22,6 +22,9 @@ type Program struct {
 	// KindOf returns the position in Kinds of an entry's kind, or -1. It is nil if the binary reports the kinds that
 	// run, through package probe.
 	KindOf func(data []byte) int
+	// OtherBranches counts the branches of a second guess at the kinds, by which a search may pass too. The binary
+	// reports them like kinds, with the numbers that follow those of Kinds.
+	OtherBranches int
 	// Describe returns an entry's data as a Go value on one line, or "" if its format is unknown. It may be nil.
 	Describe func(data []byte) string
 	// Renamings returns the ways to make many commands of one, each with another name, key or ID in some of its

@@ -78,7 +78,7 @@ func (l *ledger) vacuity() (reasons []string) {
 	case isReplay, l.options.Supplements: // the module's search has counted the kinds
 	case s.Succeeded == 0:
 		reasons = append(reasons, "no entry succeeded")
-	case 2*succeeded < len(l.kinds), l.options.NeedAllKinds && succeeded < len(l.kinds):
+	case l.hasTooFewKinds(succeeded):
 		reasons = append(reasons, fmt.Sprintf("only %d of %d kinds of command succeeded", succeeded, len(l.kinds)))
 	case !l.changed.Load():
 		reasons = append(reasons, "the entries changed neither memory nor a database that can be read, nor a snapshot")
@@ -91,6 +91,13 @@ func (l *ledger) vacuity() (reasons []string) {
 		reasons = append(reasons, "the clock, random numbers and map order could not be varied: "+l.program.Uncontrolled)
 	}
 	return reasons
+}
+
+// hasTooFewKinds reports whether too few kinds of command have succeeded, by each guess at the kinds.
+func (l *ledger) hasTooFewKinds(succeeded int) bool {
+	tooFew := func(n, all int) bool { return 2*n < all || l.options.NeedAllKinds && n < all }
+	others := l.program.OtherBranches
+	return tooFew(succeeded, len(l.kinds)) && (others == 0 || tooFew(len(l.otherBranches), others))
 }
 
 func (l *ledger) kindsWithoutSuccess() []Kind {
