@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
 // appendDispatch adds metadata.DispatchSection to the module of a raft.FSM, if it has the blocks of line coverage.
@@ -19,11 +20,9 @@ func (s *source) appendDispatch(wasm []byte, covered []File) []byte {
 	code, apply := s.fsmSource(), cmp.Or(s.fsm.ApplyBatch, s.fsm.Apply)
 	branches := code.Branches(apply)
 
-	var d metadata.Dispatch
-	for _, b := range branches {
-		if block, ok := s.blockAt(b.Body[0], covered); ok {
-			d.Branches = append(d.Branches, metadata.Branch{Name: b.Name, Block: block})
-		}
+	d := metadata.Dispatch{Branches: s.branchBlocks(branches, covered)}
+	if widest := s.branchBlocks(code.WidestChoice(apply), covered); !slices.Equal(widest, d.Branches) {
+		d.Widest = widest
 	}
 	for _, statement := range code.Rejections(apply, branches) {
 		if block, ok := s.blockAt(statement, covered); ok {
@@ -31,6 +30,15 @@ func (s *source) appendDispatch(wasm []byte, covered []File) []byte {
 		}
 	}
 	return appendSection(wasm, metadata.DispatchSection, d.Encode())
+}
+
+func (s *source) branchBlocks(branches []raftfsm.Branch, covered []File) (blocks []metadata.Branch) {
+	for _, b := range branches {
+		if block, ok := s.blockAt(b.Body[0], covered); ok {
+			blocks = append(blocks, metadata.Branch{Name: b.Name, Block: block})
+		}
+	}
+	return blocks
 }
 
 // coverableByFSM returns the part of covered that the constructor and the calls reach. A search cannot run the

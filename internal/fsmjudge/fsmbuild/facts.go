@@ -75,17 +75,27 @@ func (b *Built) findFormat(o *overlay) (_ *command.Entries, isComplete bool) {
 func (b *Built) findKinds(o *overlay) {
 	entries, isComplete := b.findFormat(o)
 
-	var branches []raftfsm.Branch
-	o.Try("the kinds of command", func() { branches = o.Kinds() })
+	var branches, widest []raftfsm.Branch
+	o.Try("the kinds of command", func() { branches, widest = o.Kinds(), o.WidestChoice() })
 	for i, branch := range branches {
 		b.Program.Kinds = append(b.Program.Kinds, shortName(branch.Name))
 		o.reportKind(branch.Body[0].Pos(), i)
 	}
 	o.Try("the rejections of entries", func() { o.reportRejections(branches) })
-	if branches != nil || !isComplete {
-		return
+	if branches == nil && isComplete {
+		b.useFormsAsKinds(entries)
 	}
 
+	isSame := func(x, y raftfsm.Branch) bool { return x.Body[0] == y.Body[0] }
+	if !slices.EqualFunc(widest, branches, isSame) {
+		b.Program.OtherBranches = len(widest)
+		for i, branch := range widest {
+			o.reportKind(branch.Body[0].Pos(), len(b.Program.Kinds)+i)
+		}
+	}
+}
+
+func (b *Built) useFormsAsKinds(entries *command.Entries) {
 	// An only form has no name, and all entries are of its kind, even those that cannot be decoded.
 	if len(entries.Forms) == 1 {
 		b.Program.Kinds = []string{"Apply"}

@@ -24,14 +24,16 @@ import (
 // dispatch describes the Apply of a raft.FSM.
 type dispatch struct {
 	metadata.Dispatch
-	// centers has a cost center for each branch, which only counts.
+	// all has Branches and then Widest. centers has a cost center for each, which only counts.
+	all     []metadata.Branch
 	centers []int
 }
 
 // addDispatch prepares the counts of a, which is a raft.FSM.
 func (t *Target) addDispatch(a *App) {
 	d := &dispatch{Dispatch: metadata.ParseDispatch(gostate.CustomSections(a.Wasm)[metadata.DispatchSection])}
-	for range d.Branches {
+	d.all = slices.Concat(d.Branches, d.Widest)
+	for range d.all {
 		d.centers = append(d.centers, t.newCenter())
 	}
 	for _, m := range a.Last.ByName {
@@ -71,7 +73,7 @@ func (o *entryObserver) Observe(m *canister.Module, t program.Trace) {
 		o.begin(d) // an entry runs again if it needs more fuel
 		o.observed = len(edges) > 0
 		o.rejected = slices.ContainsFunc(d.Rejections, ran)
-		for i, b := range d.Branches {
+		for i, b := range d.all {
 			if ran(b.Block) {
 				o.entered = append(o.entered, d.centers[i])
 			}

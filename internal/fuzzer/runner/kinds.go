@@ -19,18 +19,39 @@ import (
 const namedKinds = 12
 
 // useBranches replaces the commands in n, the counts of m, by the branches of Apply if the forms do not stand for
-// those.
-func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats) {
+// those. It takes the widest choice for the branches if only that lets the search pass.
+func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats, needsAllKinds bool) {
 	d := m.dispatch
-	if d == nil || len(d.Branches) == 0 || !n.observed {
+	if d == nil || !n.observed {
 		return
 	}
 
-	var branches NamedCounts
-	for i, b := range d.Branches {
+	var all []NamedCounts
+	for i, b := range d.all {
 		kind := NamedCounts{Name: b.Name, Counts: total.Centers[d.centers[i]]}
 		a.describeErrors(m, &kind)
-		branches.Commands = append(branches.Commands, kind)
+		all = append(all, kind)
+	}
+
+	byWidest := *n
+	a.chooseKinds(m, n, NamedCounts{Commands: all[:len(d.Branches)]})
+	a.chooseKinds(m, &byWidest, NamedCounts{Commands: all[len(d.Branches):]})
+
+	tooFew := func(n *NamedCounts) bool { return n.missesMostKinds() || needsAllKinds && len(n.failingCommands()) > 0 }
+	if d.Widest != nil && tooFew(n) && !tooFew(&byWidest) {
+		*n = byWidest
+	}
+}
+
+func (n *NamedCounts) missesMostKinds() bool {
+	missed, _ := n.missedKinds()
+	return 2*missed > len(n.Commands) && n.countsKinds()
+}
+
+// chooseKinds is useBranches for one guess at the branches.
+func (a *App) chooseKinds(m *Method, n *NamedCounts, branches NamedCounts) {
+	if len(branches.Commands) == 0 {
+		return
 	}
 
 	// Entries from recordings or from the user may succeed where no form does. And a form seems to succeed if Apply
@@ -38,7 +59,7 @@ func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats) {
 	onlyOthers := func(branch NamedCounts) bool { return branch.Succeeded > 0 && !branch.inferred }
 	missedForms, _ := n.missedKinds()
 	missedBranches, _ := branches.missedKinds()
-	complete := len(n.Commands) >= len(d.Branches) && a.Last.Commands[m.Name].Unknown == ""
+	complete := len(n.Commands) >= len(branches.Commands) && a.Last.Commands[m.Name].Unknown == ""
 	if !complete || missedBranches > missedForms || slices.ContainsFunc(branches.Commands, onlyOthers) {
 		n.Commands = branches.Commands
 		n.byBranch = true
@@ -110,7 +131,7 @@ func (r *Result) tooFewKinds() wording.Text {
 		all, steps := len(apply.Commands), display.Count(r.Steps, "step")
 		missed, names := apply.missedKinds()
 		switch {
-		case 2*missed > all && apply.countsKinds():
+		case apply.missesMostKinds():
 			return wording.Format("only %d of %d kinds of command succeeded in %s, in %s: %s. %s", all-missed, all,
 				c.applyTitle(), steps, names, c.recordingAdvice())
 		case apply.Succeeded == 0 || apply.Passed() == apply.invalidPassed:

@@ -18,7 +18,8 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	r.Faults = total.faults
 	r.Terms = t.Terms()
 	for _, a := range t.Apps {
-		r.Canisters = append(r.Canisters, a.result(total, coverage))
+		needsAllKinds := t.Config.FailOn.Has(sequence.ProblemNeverSucceeded)
+		r.Canisters = append(r.Canisters, a.result(total, coverage, needsAllKinds))
 		for _, name := range a.LeftOut {
 			r.leftOut = append(r.leftOut, a.Name+"."+name)
 		}
@@ -80,7 +81,7 @@ func (t *Target) addUncalledForGoValues(r *Result, a *App) {
 	}
 }
 
-func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
+func (a *App) result(total *Stats, coverage Coverage, needsAllKinds bool) CanisterResult {
 	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored, FSM: a.FSM,
 		moduleFlags: a.ModuleFlags,
 		Upgrades:    total.Centers[a.upgrades],
@@ -91,7 +92,7 @@ func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
 	for _, m := range a.Last.Methods {
 		if m.form == nil {
 			n := a.countsOf(m, total)
-			a.useBranches(m, &n, total)
+			a.useBranches(m, &n, total, needsAllKinds)
 			c.Methods = append(c.Methods, n)
 		}
 	}

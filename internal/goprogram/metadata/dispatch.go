@@ -9,6 +9,8 @@ const DispatchSection = FSMSection + "-dispatch"
 type Dispatch struct {
 	// Branches is empty if the build has found no choice by the kind of command.
 	Branches []Branch
+	// Widest is a second guess at the kinds, by which a search may pass too. It is empty if it equals Branches.
+	Widest []Branch `json:",omitempty"`
 	// Rejections run only if an entry is rejected, whatever Apply then returns.
 	Rejections []int
 }

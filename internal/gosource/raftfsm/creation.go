@@ -181,7 +181,12 @@ func (c *Creation) findAppliers(all []*Machine) {
 
 // Kinds returns the branches of the first applier that chooses among kinds of command, or nil. It leaves out the
 // handlers and the types of command that only the tests have, and the adapter, which may fit an interface too.
-func (c *Creation) Kinds() []Branch {
+func (c *Creation) Kinds() []Branch { return c.choice(c.source.Branches) }
+
+// WidestChoice is like Kinds, for Source.WidestChoice.
+func (c *Creation) WidestChoice() []Branch { return c.choice(c.source.WidestChoice) }
+
+func (c *Creation) choice(find func(apply *types.Func) []Branch) []Branch {
 	s := c.source
 	for _, m := range c.Appliers {
 		isForeign := func(b Branch) bool {
@@ -190,7 +195,7 @@ func (c *Creation) Kinds() []Branch {
 			return isAdapter || s.IsTest(pos) && !s.IsTest(m.Apply.Pos())
 		}
 		for _, apply := range []*types.Func{m.ApplyBatch, m.Apply} {
-			if branches := slices.DeleteFunc(s.Branches(apply), isForeign); len(branches) >= 2 {
+			if branches := slices.DeleteFunc(find(apply), isForeign); len(branches) >= 2 {
 				return branches
 			}
 		}

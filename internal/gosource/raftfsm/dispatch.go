@@ -18,6 +18,9 @@ type Branch struct {
 	Name string
 	// Body is not empty.
 	Body []ast.Stmt
+
+	// subject is set for the clause of a switch.
+	subject subject
 }
 
 // maxCallDepth is the number of calls that are followed from Apply.
@@ -25,14 +28,33 @@ const maxCallDepth = 5
 
 // Branches returns the branches among which apply chooses by the kind of an entry, or nil if it finds no such choice.
 // That dispatch is a switch, a chain of ifs, a table of handlers or a method of an interface. If the entry passes
-// several, it is the one with the most branches.
+// several, it is the one with the most branches, together with the other switches on the same value.
 func (s *Source) Branches(apply *types.Func) []Branch {
-	decl := s.FuncDecl(apply)
+	if apply == nil {
+		return nil
+	}
+	d := s.newDispatchFinder()
+	d.machine = gotypes.Receiver(apply)
+	return d.withOtherSwitches(d.largestIn(apply))
+}
+
+// WidestChoice is like Branches, but returns one choice alone, which may also be among stores. Kinds are a guess, so a
+// search that has succeeded in enough of these branches passes too.
+func (s *Source) WidestChoice(apply *types.Func) []Branch {
+	return s.newDispatchFinder().largestIn(apply)
+}
+
+func (s *Source) newDispatchFinder() *dispatchFinder {
+	return &dispatchFinder{Source: s, fromEntry: map[types.Object]bool{}, seen: map[*ast.FuncDecl]bool{},
+		expanded: map[ast.Stmt]bool{}, arguments: map[*types.Var]ast.Expr{}}
+}
+
+func (d *dispatchFinder) largestIn(apply *types.Func) []Branch {
+	decl := d.FuncDecl(apply)
 	if decl == nil {
 		return nil
 	}
-	d := &dispatchFinder{Source: s, fromEntry: map[types.Object]bool{}, seen: map[*ast.FuncDecl]bool{decl: true},
-		expanded: map[ast.Stmt]bool{}}
+	d.seen[decl] = true
 	d.markVariables(decl.Type.Params)
 	return d.largest(decl.Body.List, 0)
 }
@@ -45,6 +67,12 @@ type dispatchFinder struct {
 	seen      map[*ast.FuncDecl]bool
 	// expanded has the first statements of the branches that withVersions has entered. A batch leads back to them.
 	expanded map[ast.Stmt]bool
+	// arguments has the values of the parameters of the functions in seen.
+	arguments map[*types.Var]ast.Expr
+	// passed has the branches of all choices so far.
+	passed []Branch
+	// machine is the receiver of Apply. If it is nil, stores count as kinds.
+	machine *types.Named
 }
 
 // largest returns the largest dispatch in code and its callees that is not within a branch of another.
@@ -65,7 +93,12 @@ func (d *dispatchFinder) largest(code []ast.Stmt, depth int) (best []Branch) {
 		}
 
 		branches := slices.DeleteFunc(d.branchesOf(n), func(b Branch) bool { return len(b.Body) == 0 })
-		if len(branches) >= 2 && !d.onlyMapToConstants(branches) {
+		if d.onlyMapToConstants(branches) {
+			branches = nil
+		}
+		d.passed = append(d.passed, branches...)
+
+		if len(branches) >= 2 {
 			consider(d.withVersions(branches, depth))
 			for _, b := range branches {
 				for _, statement := range b.Body {
@@ -116,12 +149,12 @@ func (d *dispatchFinder) branchesOf(n ast.Node) []Branch {
 			return d.chainInSwitch(n)
 		}
 		if d.isKind(n.Tag) {
-			return clauseBranches(n.Body)
+			return clauseBranches(n.Body, d.subjectOf(n.Tag))
 		}
 	case *ast.TypeSwitchStmt:
 		for assertion := range gosource.Nodes[*ast.TypeAssertExpr](n.Assign) {
 			if d.isKind(assertion.X) {
-				return clauseBranches(n.Body)
+				return clauseBranches(n.Body, d.subjectOf(assertion.X))
 			}
 		}
 	case *ast.BlockStmt:
@@ -133,7 +166,7 @@ func (d *dispatchFinder) branchesOf(n ast.Node) []Branch {
 			return d.handlers(d.Info.TypeOf(n.X))
 		}
 	case *ast.SelectorExpr:
-		if method := d.FuncOf(n); method != nil && gotypes.IsAbstract(method) && d.isKind(n.X) {
+		if method := d.FuncOf(n); method != nil && gotypes.IsAbstract(method) && d.isKind(n.X) && !d.callsStore(n) {
 			return d.implementationBranches(method)
 		}
 	}
@@ -151,7 +184,7 @@ func (d *dispatchFinder) isKind(e ast.Expr) bool {
 }
 
 // clauseBranches leaves out the default clause, which is for unknown kinds.
-func clauseBranches(body *ast.BlockStmt) (branches []Branch) {
+func clauseBranches(body *ast.BlockStmt, tested subject) (branches []Branch) {
 	for _, statement := range body.List {
 		clause := statement.(*ast.CaseClause)
 		var names []string
@@ -159,7 +192,7 @@ func clauseBranches(body *ast.BlockStmt) (branches []Branch) {
 			names = append(names, kindName(e))
 		}
 		if name := strings.Join(names, " or "); name != "" && name != "nil" {
-			branches = append(branches, Branch{Name: name, Body: clause.Body})
+			branches = append(branches, Branch{Name: name, Body: clause.Body, subject: tested})
 		}
 	}
 	return branches

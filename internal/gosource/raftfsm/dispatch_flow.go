@@ -94,8 +94,13 @@ func (d *dispatchFinder) enter(call *ast.CallExpr) (callees []*ast.FuncDecl) {
 		d.seen[decl] = true
 		callees = append(callees, decl)
 
+		params := d.Info.Defs[decl.Name].(*types.Func).Signature().Params()
+		for i := 0; i < params.Len() && params.Len() == len(call.Args); i++ {
+			d.arguments[params.At(i)] = call.Args[i]
+		}
+
 		d.markVariables(decl.Type.Params)
-		if decl.Recv != nil && d.dependsOnEntry(call.Fun) {
+		if decl.Recv != nil && d.dependsOnEntry(call.Fun) && !d.callsStore(call.Fun) {
 			for _, name := range decl.Recv.List[0].Names {
 				d.fromEntry[d.Info.Defs[name]] = true
 			}

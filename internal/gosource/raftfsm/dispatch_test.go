@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"cmp"
 	"go/ast"
 	"go/types"
 	"slices"
@@ -17,7 +18,8 @@ type LogType int
 const (LogCommand LogType = iota; LogNoop; LogBarrier)
 type Log struct { Type LogType; Data []byte }
 type Command struct { Op, Key string; Version int; Put, Drop *int; Body any }
-type M struct { mode int; keys map[string]int; bound map[string]func() }
+type M struct { mode int; keys map[string]int; bound map[string]func(); db store; shards []store }
+type store interface{ set(key string) }
 type reply struct { err error }
 var ErrMissing error
 func decode([]byte, any) error
@@ -42,13 +44,27 @@ func parseApply(t *testing.T, body, declarations string) (*Source, *types.Func, 
 	return &Source{Program: effects.New(code)}, gotypes.Method(code.Root.Types.Scope().Lookup("M").Type(), "Apply"), line
 }
 
+func branchNames(branches []Branch) string {
+	var names []string
+	for _, b := range branches {
+		names = append(names, b.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
 func TestBranches(t *testing.T) {
 	const (
 		byOp    = `switch c.Op { case "put": m.put(); case "drop": m.drop(); default: panic(1); case "noop": }`
 		byKey   = `switch c.Key { case "a": m.put(); case "b": m.put(); case "c": m.put(); case "d": m.put() }`
 		putDrop = `"put", "drop"`
+		stores  = `type (plain struct{}; sharded []store; wrapped struct{ next store })
+			func (plain) set(key string) { save() }
+			func (s sharded) set(key string) { s[len(key)%len(s)].set(key) }
+			func (w wrapped) set(key string) { w.next.set(key) }
+			func (m *M) shard(key string) store { i := len(key) % 4; return m.shards[i] }
+			func write(s store, key string) { s.set(key) }`
 	)
-	for _, c := range []struct{ name, body, declarations, want string }{
+	for _, c := range []struct{ name, body, declarations, want, widest string }{
 		{name: "switch", body: byOp, want: putDrop},
 		{name: "closure", body: "func() {" + byOp + "}()", want: putDrop},
 		{name: "callee", body: "m.run(c)", declarations: "func (m *M) run(c Command) {" + byOp + "}", want: putDrop},
@@ -77,6 +93,22 @@ func TestBranches(t *testing.T) {
 			body: "switch c.Version { case 1: m.put(); case 2: m.put(); case 3: " + byKey + "}"},
 		{name: "generated decoder", body: "c.UnmarshalMsg(m);" + byOp, want: putDrop,
 			declarations: "func (c Command) UnmarshalMsg(m *M) {" + byKey + "}"},
+		{name: "checks and then writes", want: `"a", "b", "c", ` + putDrop, widest: `"a", "b", "c"`,
+			body: `switch c.Op { case "put", "drop": case "a": save(); case "b": save(); case "c": save() };` + byOp},
+		{name: "default with further kinds", want: putDrop + `, "a"`, widest: putDrop,
+			body:         `switch c.Op { case "put": m.put(); case "drop": m.drop(); default: m.more(c.Op) }`,
+			declarations: `func (m *M) more(op string) { switch op { case "a": m.put() } }`},
+		{name: "second switch without new kinds", want: putDrop, body: `switch c.Op { case "put", "drop": save() }
+			switch c.Op { case "old": return ErrMissing }; switch c.Op { case "noop": Printf() }
+			switch c.Key { case "a": save() };` + byOp},
+		{name: "store", body: "m.db.set(c.Key);" + byOp, declarations: stores, want: putDrop,
+			widest: "plain, sharded, wrapped"},
+		{name: "shard", body: "s := m.shard(c.Key); s.set(c.Key);" + byOp, declarations: stores, want: putDrop,
+			widest: "plain, sharded, wrapped"},
+		{name: "store as an argument", body: "write(m.db, c.Key)", declarations: stores,
+			widest: "plain, sharded, wrapped"},
+		{name: "handlers behind an interface", body: "m.shards[c.Version].set(c.Key)", declarations: stores,
+			want: "plain, sharded, wrapped"},
 		{name: "switch on the state", body: "switch m.mode { case 1: m.put(); case 2: m.drop() }"},
 		{name: "validation", body: `if c.Key == "" { return ErrMissing }; if c.Key == "/" { return ErrMissing }`},
 		{name: "names", body: "Printf(name(c))",
@@ -85,12 +117,11 @@ func TestBranches(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, apply, _ := parseApply(t, c.body, c.declarations)
-			var names []string
-			for _, b := range s.Branches(apply) {
-				names = append(names, b.Name)
-			}
-			if got := strings.Join(names, ", "); got != c.want {
+			if got := branchNames(s.Branches(apply)); got != c.want {
 				t.Errorf("the branches are %s, want %s", got, c.want)
+			}
+			if got, want := branchNames(s.WidestChoice(apply)), cmp.Or(c.widest, c.want); got != want {
+				t.Errorf("the widest choice is %s, want %s", got, want)
 			}
 		})
 	}
