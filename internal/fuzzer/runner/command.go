@@ -58,6 +58,9 @@ func (r *Release) takesCommands(m *Method) bool {
 // IsCommand reports whether m is a kind of command.
 func (m *Method) IsCommand() bool { return m.form != nil }
 
+// Parsed returns valid texts for the parts of a command that the program parses.
+func (m *Method) Parsed() map[*candid.Type][]string { return m.form.Samples() }
+
 // message returns the bytes that the canister receives for an argument of m. ok is false if arg does not fit a kind of
 // command.
 func (m *Method) message(arg []byte) (_ []byte, ok bool) {

@@ -19,6 +19,8 @@ type builder struct {
 	decisions []decision
 	// climbs is set if the argument varies the method's summit.
 	climbs bool
+	// isSparse is set if it leaves half of its texts and lists empty instead.
+	isSparse bool
 
 	memory
 	// taken has the hashes of the objects that the argument names so far.
@@ -53,7 +55,8 @@ func (b *builder) argument(m *method) []byte {
 	b.decisions = b.decisions[:0]
 	b.taken = b.taken[:0]
 	b.promise = 1
-	b.climbs = b.shouldClimb(m)
+	b.isSparse = b.shouldBeSparse(m)
+	b.climbs = !b.isSparse && b.shouldClimb(m)
 	b.lastTime = time.Time{}
 	if len(m.Args) > 0 || len(m.Samples) > 0 {
 		return b.values.Argument(m.Signature)
@@ -124,6 +127,9 @@ func (b *builder) choose(p *place) int {
 	if kept := b.kept(p); kept != nil {
 		i = kept.choice
 	}
+	if b.isSparse && p.t.Kind == candid.Vec && b.values.WithProbability(50) {
+		i = 0
+	}
 	b.decisions = append(b.decisions, decision{place: p, choice: i})
 	return i
 }
@@ -154,6 +160,9 @@ func (b *builder) appendScalar(out []byte, p *place) []byte {
 		}
 		return b.weightOf(p, i)
 	})
+	if b.isSparse && p.class == value.Text && b.values.WithProbability(50) {
+		i = p.emptyChoice
+	}
 
 	d, start := decision{place: p}, len(out)
 	kept := b.kept(p)

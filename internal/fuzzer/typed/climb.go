@@ -21,6 +21,14 @@ func (b *builder) shouldClimb(m *method) bool {
 	return seldom && m.summit.decisions > 1 && m.calls.tries > 10 && b.values.WithProbability(60)
 }
 
+// shouldBeSparse decides whether the next call of m leaves many fields empty. Most fields of a large request are
+// optional, and checked only if they are set, such as the name of a parent that must exist.
+func (b *builder) shouldBeSparse(m *method) bool {
+	const large = 6
+	seldom := m.calls.successes < min(m.calls.tries/8, 10)
+	return m.TriesSparse && seldom && m.summit.decisions >= large && b.values.WithProbability(50)
+}
+
 // kept returns the decision of the summit at p if it is to be repeated, or else nil.
 func (b *builder) kept(p *place) *decision {
 	// Names say more about an ID than depth does: "not found" often runs more code than the next check.

@@ -19,6 +19,10 @@ type Method struct {
 	Query   bool
 	// IsCommand is set if the argument is encoded again, which needs all of its fields.
 	IsCommand bool
+	// Parsed has valid texts for the parts of Types that the program parses.
+	Parsed map[*candid.Type][]string
+	// TriesSparse is set if a large argument that seldom succeeds is also tried with many empty texts and lists.
+	TriesSparse bool
 	// Center identifies the method, as in value.Call.
 	Center int
 	// Weight is its relative frequency.

@@ -28,6 +28,8 @@ type place struct {
 	links     []rate
 	relations [relations]rate
 	total     rate
+	// emptyChoice is the index in choices of the empty string, at the place of a text.
+	emptyChoice int
 	// namesakes is nil for a place in a reply, and for one whose name says nothing.
 	namesakes *namesakes
 	// use describes the updates that took an ID from this place.

@@ -57,6 +57,7 @@ func (list *choices) addTexts(p *place, g *Generator) {
 
 	add(groupUsual, 3, among([]string{"a", "b", "c"}))
 	add(groupUsual, 1, func(b *builder) string { return "key" + strconv.Itoa(b.IntN(1000)) })
+	p.emptyChoice = len(*list)
 	add(groupUsual, 0.2, among([]string{""}))
 	for _, f := range formats {
 		add(groupUsual, prior(f.words...), among(f.texts))
@@ -71,6 +72,15 @@ func (list *choices) addTexts(p *place, g *Generator) {
 	}
 	if all := p.method.Hints.Source.Strings; len(all) > 0 {
 		add(groupSource, 0.8, func(b *builder) string { return b.completed(generate.Pick(b, all)) })
+	}
+	for _, samples := range p.method.Hints.Samples {
+		add(groupUsual, 1/float64(len(p.method.Hints.Samples)), among(samples))
+	}
+
+	// The program may parse a text only sometimes, or want more than its parser does. So other texts keep a share.
+	if samples := p.method.Parsed[p.t]; samples != nil {
+		list.scale(0.2)
+		add(groupUsual, 7, among(samples))
 	}
 
 	// These are nearly certain to be what the program wants.

@@ -26,11 +26,13 @@ type signature struct {
 	header []byte
 	// flat leaves out a record around a single record or variant. Generators stop at a certain depth.
 	flat bool
+	// samples has Shape.Samples by type. Only free shapes have any.
+	samples map[*candid.Type][]string
 }
 
 // freeSignature returns the signature with one argument of the free shape s.
 func freeSignature(s *Shape) *signature {
-	sig := &signature{fields: []Field{{Shape: s}}, flat: true}
+	sig := &signature{fields: []Field{{Shape: s}}, flat: true, samples: map[*candid.Type][]string{}}
 	sig.types = []*candid.Type{sig.typeOf(s)}
 	sig.header = candid.Header(sig.types)
 	return sig
@@ -65,6 +67,14 @@ func parseType(definition string) *candid.Type {
 
 // typeOf returns the Candid type of a plain shape. It also sets the order of the fields within the shape.
 func (sig *signature) typeOf(s *Shape) *candid.Type {
+	t := sig.newType(s)
+	if len(s.Samples) > 0 {
+		sig.samples[t] = s.Samples
+	}
+	return t
+}
+
+func (sig *signature) newType(s *Shape) *candid.Type {
 	switch s.Kind {
 	case Bool:
 		return &candid.Type{Kind: candid.Bool}

@@ -89,6 +89,14 @@ func (f *Form) bind(params []*candid.Type) bool {
 // Types returns the types of the form's typed argument.
 func (f *Form) Types() []*candid.Type { return f.free.types }
 
+// Samples returns valid texts for the parts of Types that the program parses. f may be nil.
+func (f *Form) Samples() map[*candid.Type][]string {
+	if f == nil {
+		return nil
+	}
+	return f.free.samples
+}
+
 // Encode returns the message for the method, given a Candid message of Types. It returns nil for any other argument.
 func (f *Form) Encode(typed []byte) []byte {
 	values := f.free.decode(typed)

@@ -38,7 +38,7 @@ func decodeVerbatim(fields []Field, data []byte) []any { return []any{string(dat
 
 // free returns the shape of the values that a generator chooses.
 func (s *Shape) free() *Shape {
-	plain := &Shape{Kind: s.Kind, Bits: s.Bits, Examples: s.Examples, declared: s.declared}
+	plain := &Shape{Kind: s.Kind, Bits: s.Bits, Examples: s.Examples, Samples: s.Samples, declared: s.declared}
 	switch {
 	case s.Fixed != nil:
 		return &Shape{Kind: nothing}

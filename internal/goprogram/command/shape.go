@@ -69,6 +69,8 @@ type Shape struct {
 	Constants []Constant `json:"constants,omitempty"`
 	// Examples are texts that the parser of a string is likely to accept.
 	Examples []string `json:"examples,omitempty"`
+	// Samples are valid texts for the parsers that the program may pass a string or bytes to. Other values decode too.
+	Samples []string `json:"samples,omitempty"`
 	// Required is set for a pointer that is never nil in this form.
 	Required bool `json:"required,omitempty"`
 	// In MessagePack, a Binary time is written by its MarshalBinary, and an Any string stands for an empty interface.

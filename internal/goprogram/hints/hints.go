@@ -88,7 +88,9 @@ func (s *Section) Encode() string {
 // Hints are the hints of one module. The zero value has none.
 type Hints struct {
 	// Source has all constants in the user's packages.
-	Source  Constants
+	Source Constants
+	// Samples has valid texts for each parser that the Apply of a native raft.FSM reaches. A module has none.
+	Samples [][]string
 	section Section
 	byType  map[*candid.Type]*Hint
 }

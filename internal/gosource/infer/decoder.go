@@ -72,6 +72,7 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 	}
 
 	name, format := fn.FullName(), formatOf(fn.Pkg().Path())
+	w.noteParser(name, args)
 	source := streamOf(args[0])
 	switch {
 	case name == "encoding/gob.Register" || name == "encoding/gob.RegisterName":

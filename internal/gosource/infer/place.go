@@ -113,6 +113,8 @@ type facts struct {
 	tested    []*place
 	compared  map[*place]*comparison
 	nilTested []*place
+	// samples has valid texts for the places that reach a parser.
+	samples map[*place][]string
 
 	// foreign names a function of another format that decodes some bytes, or is "".
 	foreign string
@@ -127,7 +129,8 @@ type facts struct {
 }
 
 func newFacts() *facts {
-	return &facts{touched: map[*place]bool{}, whole: map[*place]bool{}, compared: map[*place]*comparison{}}
+	return &facts{touched: map[*place]bool{}, whole: map[*place]bool{}, compared: map[*place]*comparison{},
+		samples: map[*place][]string{}}
 }
 
 func (f *facts) touch(p *place) {

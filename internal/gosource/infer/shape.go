@@ -250,6 +250,7 @@ func (b builder) scalar(t types.Type, p *place, field *types.Var) *command.Shape
 	if encoded := b.encoded(p, s.Kind); encoded != nil && isBytes(t) {
 		return encoded
 	}
+	s.Samples = b.facts.samples[p]
 	if to, isBound := b.bindings[p]; isBound && to.constant.value != nil && !to.other {
 		s.Fixed = &command.Constant{Name: to.constant.name, Value: to.constant.text()}
 	} else if s.Kind == command.String || s.Kind == command.Int || s.Kind == command.Uint {
