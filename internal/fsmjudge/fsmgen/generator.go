@@ -90,7 +90,7 @@ func newGenerator(entries *command.Entries, h *hints.Hints, recorded []fsmcheck.
 		}
 		g.kinds = append(g.kinds, k)
 		methods = append(methods, typed.Method{Signature: k.signature, Name: "apply " + form.Name, Hints: h,
-			IsCommand: true, Center: i, Weight: 1})
+			IsCommand: true, Parsed: form.Samples(), TriesSparse: true, Center: i, Weight: 1})
 	}
 	g.typed = typed.New(g.values, methods, func() time.Time { return g.now })
 
