@@ -28,6 +28,7 @@ func (c *Creation) BelowApply() []ast.Node {
 		}
 	}
 	setup.complete()
+	b.configured = s.configuredLibraries(setup.code)
 	b.values = s.functionValues(setup.code)
 	for _, t := range setup.mentioned {
 		b.held = append(b.held, t)
@@ -48,6 +49,25 @@ func (c *Creation) BelowApply() []ast.Node {
 	return b.code
 }
 
+// configuredLibraries returns the packages whose functions or struct literals get a value of the user's types in code.
+func (s *Source) configuredLibraries(code []ast.Node) map[*types.Package]bool {
+	configured := map[*types.Package]bool{}
+	for e := range gosource.Nodes[ast.Expr](code...) {
+		if name := typeNameOf(s.Info.Types[e].Type); name == nil || !s.Owns(name.Pkg()) {
+			continue
+		}
+		if call, ok := s.Parent(e).(*ast.CallExpr); ok && s.Callee(call) != nil {
+			configured[s.Callee(call).Pkg()] = true
+		}
+		for _, outer := range s.Enclosing(e) {
+			if literal, ok := outer.(*ast.CompositeLit); ok && typeNameOf(s.Info.TypeOf(literal)) != nil {
+				configured[typeNameOf(s.Info.TypeOf(literal)).Pkg()] = true
+			}
+		}
+	}
+	return configured
+}
+
 // These match the methods that libraries look for in a value of any type.
 var (
 	decodingHook = regexp.MustCompile(`^(Unmarshal|GobDecode$|CodecDecodeSelf$|DecodeMsg)`)
@@ -64,7 +84,8 @@ var (
 // below is the state of one BelowApply.
 type below struct {
 	*Source
-	raft string
+	raft       string
+	configured map[*types.Package]bool
 	// code is the result so far. seen has its nodes, and the libraries' packages and types whose functions it calls.
 	code []ast.Node
 	seen map[any]bool
@@ -218,7 +239,7 @@ func (b *below) addLibrary(fn *types.Func) {
 	// A store calls what it was configured with, such as an indexer. The interfaces of the standard library and of raft
 	// fit too much for that rule.
 	wanted := typesOf(fn.Signature().Params())
-	if b.isNew(pkg) && !b.IsStandard(pkg.Path()) && pkg.Path() != b.raft {
+	if b.configured[pkg] && b.isNew(pkg) && !b.IsStandard(pkg.Path()) && pkg.Path() != b.raft {
 		for _, name := range gotypes.Objects[*types.TypeName](pkg) {
 			wanted = append(wanted, name.Type())
 		}
@@ -271,6 +292,12 @@ func (b *below) mayRun(e ast.Expr) bool {
 		case len(results) == 0 && b.Callee(call).Name() != "Store":
 			return false
 		case len(results) > 0 && typeNameOf(results[0]) != nil && b.seen[typeNameOf(results[0])]:
+			return true
+		}
+	}
+
+	if field, ok := b.Parent(e).(*ast.KeyValueExpr); ok { // such as New of a sync.Pool
+		if name := typeNameOf(b.Info.TypeOf(b.Parent(field).(ast.Expr))); name != nil && b.seen[name] {
 			return true
 		}
 	}

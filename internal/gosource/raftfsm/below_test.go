@@ -34,6 +34,11 @@ func TestBelowApply(t *testing.T) {
 		{name: "transaction of the constructor", apply: "t.with(func(*bbolt.Tx) { used() })", want: "used with", code: `
 			type T struct{ db *bbolt.DB }; func (t *T) with(f func(*bbolt.Tx)) { t.db.Batch(f) }
 			func New() (t *T) { t.db.Batch(func(*bbolt.Tx) { unused() }); return }`},
+		{name: "settings of a store", apply: "t.db.Put()", want: "Key used", code: `
+			type T struct{ db memdb.DB }; type id int; func (id) Key() {}
+			func New() *T { return &T{memdb.DB{By: id(0), On: used}} }`},
+		{name: "type that the store never gets", apply: "t.db.Put()", code: `
+			type T struct{ db memdb.DB }; func New() *T { return nil }; func (*T) Key() { unused() }`},
 		{name: "worker that Apply waits for", apply: "t.work <- 1; <-t.done", want: "loop used", code: `
 			type T struct{ work, done chan int }; func New() (t *T) { go t.loop(); return }
 			func (t *T) loop() { for range t.work { used(); t.done <- 1 } }`},

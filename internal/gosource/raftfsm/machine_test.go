@@ -26,6 +26,7 @@ var libraries = map[string]string{
 	"time":                "type Duration int64; const Minute Duration = 60e9",
 	"path/filepath":       "func Join(...string) string",
 	"testing":             "type TB interface{ TempDir() string; Fatal(...any); Cleanup(func()) }",
+	"example.com/memdb":   "type Indexer interface{ Key() }; type DB struct{ By Indexer; On func() }; func (DB) Put()",
 	"example.com/zstd":    "func Compress()",
 	"go.etcd.io/bbolt": `type DB struct{}; func (*DB) Update(); func (*DB) Close() error
 		func Open(path string, options *int) (*DB, error)

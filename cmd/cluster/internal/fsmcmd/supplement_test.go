@@ -46,3 +46,11 @@ func TestBrokenLogInACorpusIsReportedWithItsLine(t *testing.T) {
 		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}
 }
+
+func TestAModuleLeavesOutTheGeneratedLogsOfACorpus(t *testing.T) {
+	dir := testfiles.Write(t, map[string]string{"log.txt": sequence.LogFormatName + " 2\ncommand generated\n"})
+	s := newSupplement("kv")
+	if taken := s.TakeCorpus(dir); len(taken) != 1 || len(s.files["kv"])+len(s.skipped) > 0 {
+		t.Errorf("took %q, kept %v, skipped %v", taken, s.files, s.skipped)
+	}
+}
