@@ -27,6 +27,8 @@ type explorer struct {
 
 	// work is that of its walks, and steps counts the commands of the logs that they have led to.
 	work, steps int
+	// longWork is the part for long walks. Their entries are slower, and each path could have one.
+	longWork int
 	// credit is the time that walks may take in a search without Options.Steps.
 	credit time.Duration
 	// brokenProperties counts the walks that a property has ended.
@@ -86,7 +88,7 @@ func (x *explorer) shouldWalk() bool {
 func (x *explorer) earn(began time.Time) {
 	earned := 3 * time.Since(began)
 	if x.ledger.frontier.hasDebts() {
-		earned /= 6
+		earned /= 4
 	}
 	x.credit = min(max(x.credit, -longestBurst)+earned, longestBurst)
 }
@@ -120,13 +122,17 @@ func (x *explorer) walkOn(callsProperties bool, random *rand.Rand) bool {
 
 	f := x.ledger.frontier
 	p := x.plan(random.IntN(4) > 0, f.toContinue, random)
-	p.commands, p.climbs = walkLength, x.steps > 0
+	p.commands, p.climbs = walkLength, x.steps > 0 && 3*x.longWork < x.work
 	f.update(func() { p.keepsRejected = f.hasDiverged && random.IntN(2) == 0 })
 
 	// A property that writes may keep commands from succeeding, and one whose failure is known ends the walks.
 	const often = 8
 	p.callsProperties = callsProperties && random.IntN(8) > 0 && (x.brokenProperties < often || random.IntN(2) == 0)
-	x.walk(p, random)
+
+	before := x.work
+	if w := x.walk(p, random); len(w.applied) > 2*longestMix {
+		x.longWork += x.work - before
+	}
 	return true
 }
 

@@ -86,7 +86,7 @@ type failureLog struct {
 
 func newFrontier(p *Program) *frontier {
 	return &frontier{goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks), known: map[string]bool{},
-		waypoints: waypoints{features: map[uint64]bool{}, uses: map[uint64]int{}}}
+		waypoints: waypoints{features: map[uint64]int{}, uses: map[uint64]int{}}}
 }
 
 func (f *frontier) update(change func()) {

@@ -104,6 +104,9 @@ func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 	l.searches = searches
 	l.reached = make([]bool, len(p.Blocks))
 	l.mixer = mixer{avoided: map[string]bool{}, maxLength: longestMix, maxWalk: longestWalk}
+	if o.Steps > 0 { // one log must not take all of them
+		l.mixer.maxWalk = int(min(longestWalk, max(longestMix, o.Steps/2)))
+	}
 	l.awaitsRecording = o.Recording != nil
 	l.addLogs(logs)
 

@@ -227,6 +227,10 @@ func (l *ledger) isLate(j job) bool {
 		deadline = max(deadline, l.givenTime+o.Duration/3)
 	}
 
+	if j.generates { // on a large machine, large states would take the whole second half
+		deadline += min(l.timeOf(&l.grown), o.Duration/2)
+	}
+
 	// Once the table is pasted, the same search must not get much further than this one.
 	deadline += min(l.tableTime/time.Duration(max(1, o.Jobs)), o.Duration)
 	return time.Since(l.began) > deadline

@@ -19,7 +19,7 @@ const (
 	manyRepeats = 8
 )
 
-// waypoint is a log whose last entry has taken a new path, or a known one more often than any log before.
+// waypoint is a log whose last entry has taken a new path, or a known one more often or much sooner than before.
 type waypoint struct {
 	route
 	// paths has that of each successful command, and goals those of the last.
@@ -44,8 +44,8 @@ func (p *waypoint) lastPath() uint64 { return p.paths[len(p.paths)-1] }
 // waypoints is the part of the frontier from which walks go on.
 type waypoints struct {
 	points []*waypoint
-	// features has the hashes of the paths with their rough numbers in one log.
-	features map[uint64]bool
+	// features has the length of the last waypoint for each hash of a path with its rough number in one log.
+	features map[uint64]int
 	// uses counts the entries that have taken each path.
 	uses map[uint64]int
 }
@@ -63,10 +63,10 @@ func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int
 	path := paths[len(paths)-1]
 	feature := image.Mix(path, uint64(2*math.Log2(float64(times)))+uint64(times/4))
 	f.uses[path]++
-	if f.features[feature] {
+	if length, isKnown := f.features[feature]; isKnown && (times > 1 || 2*len(log.entries) > length) {
 		return nil
 	}
-	f.features[feature] = true
+	f.features[feature] = len(log.entries)
 
 	p := &waypoint{route: log, paths: slices.Clip(paths), goals: goals}
 	if len(f.points) == maxWaypoints {
