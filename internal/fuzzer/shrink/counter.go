@@ -1,87 +1,105 @@
 package shrink
 
 import (
+	"fmt"
 	"math/big"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink/relink"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
-// maxCounted limits the steps of a sequence, and the repetitions of a call, for removeCounted.
-const maxCounted = 20
+// counted is the relink.Sequence of a shrinker's steps.
+type counted struct{ *shrinker }
 
-// removeCounted removes calls that only advance a counter, such as a revision or the next ID. A later call names the
-// counter's value, so neither can change alone.
-func (s *shrinker) removeCounted() {
-	for i := len(s.steps) - 2; i >= 0 && len(s.steps) <= maxCounted; i = min(i, len(s.steps)-1) - 1 {
-		for tries := 0; tries < maxCounted && i < len(s.steps)-1 && s.removeWithCounter(i); tries++ {
+func (s counted) Steps() []relink.Step {
+	steps := make([]relink.Step, len(s.steps))
+	for i, step := range s.steps {
+		if step.Action != sequence.Call || s.spent() {
+			continue
+		}
+		steps[i] = relink.Step{Kind: step.Canister + "." + step.Method, Calls: max(step.Times, 1),
+			Reply: s.replyTo(step.Label, s.predicate.failingCalls())}
+		if !s.fixed(&step) {
+			steps[i].Literals = s.literalsIn(value.InCandid(step.Arg), step.References)
 		}
 	}
+	return steps
 }
 
-// removeWithCounter tries to leave out one call of step i, and to lower by one either all integers of the later steps,
-// or those with a certain value.
-func (s *shrinker) removeWithCounter(i int) bool {
-	if s.steps[i].Action != sequence.Call {
-		return false
-	}
-
-	// nil stands for all values.
-	values := s.positiveIntegers(s.steps[i+1:])
-	if len(values) > 1 {
-		values = append([]*big.Int{nil}, values[:min(len(values), 4)]...)
-	}
-
-	return slices.ContainsFunc(values, func(only *big.Int) bool {
-		steps := slices.Clone(s.steps)
-		for j := i + 1; j < len(steps); j++ {
-			if !s.fixed(&steps[j]) {
-				steps[j].Arg = lowered(steps[j].Arg, only)
-			}
+// literalsIn returns one for each part of a message. It is zero unless the part is a scalar without a reference, which
+// the runner would resolve.
+func (s counted) literalsIn(message []byte, references []value.Reference) []relink.Literal {
+	parts := s.messages.Decode(message).Parts
+	all := make([]relink.Literal, len(parts))
+	for i := range parts {
+		v, ok := value.ScalarOf(message, parts, i)
+		if ok && !slices.ContainsFunc(references, func(r value.Reference) bool { return r.Value == v }) {
+			all[i] = relink.Literal{Field: fmt.Sprint(value.PathOf(message, parts, i)), Text: v.Text, MayCount: true}
 		}
-
-		switch times := &steps[i].Times; {
-		case *times > 2:
-			*times--
-		case *times == 2:
-			*times = 0
-		default:
-			steps = slices.Delete(steps, i, i+1)
-		}
-		return s.try(steps)
-	})
+	}
+	return all
 }
 
-// positiveIntegers returns the distinct positive integers in the arguments that shrinking may change, last step first.
-func (s *shrinker) positiveIntegers(steps []sequence.Step) (values []*big.Int) {
-	for _, step := range slices.Backward(steps) {
-		value.Rewrite(step.Arg, func(p candid.Part, encoded []byte) []byte {
-			if !p.Type.Kind.IsInteger() || s.fixed(&step) {
-				return nil
+func (s counted) replyTo(label int, calls *value.Call) relink.Reply {
+	reply := relink.Reply{}
+	for c := calls; c != nil; c = c.Older {
+		if c.Label == label {
+			for _, l := range append(s.literalsIn(c.Reply, nil), s.literalsIn(c.Decoded, nil)...) {
+				reply[l.Field] = l.Text
 			}
-			n := candid.Integer(p.Type.Kind, encoded)
-			if n.Sign() > 0 && !slices.ContainsFunc(values, func(m *big.Int) bool { return m.Cmp(n) == 0 }) {
-				values = append(values, n)
-			}
-			return nil
-		})
+		}
 	}
-	return values
+	return reply
 }
 
-// lowered returns a message in which the integers that equal only are smaller by one. If only is nil, all above 1 are.
-func lowered(message []byte, only *big.Int) []byte {
-	one := big.NewInt(1)
-	return value.Rewrite(message, func(p candid.Part, encoded []byte) []byte {
-		if !p.Type.Kind.IsInteger() {
-			return nil
+func (s counted) Try(r relink.Removal, edit relink.Edit) bool {
+	steps := slices.Clone(s.steps)
+	switch r.Left {
+	case 0:
+		steps = slices.Delete(steps, r.From, r.To)
+	case 1:
+		steps[r.From].Times = 0
+	default:
+		steps[r.From].Times = r.Left
+	}
+
+	return !s.spent() && s.keep(s.predicate.failsEdited(steps, func(i int, before *value.Call) []byte {
+		replyOf := func(j int) relink.Reply { return s.replyTo(s.steps[j].Label, before) }
+		if old := i + len(s.steps) - len(steps); old >= r.To {
+			return s.changed(&steps[i], edit(old, replyOf))
 		}
-		n := candid.Integer(p.Type.Kind, encoded)
-		if only == nil && n.Cmp(one) <= 0 || only != nil && n.Cmp(only) != 0 {
-			return nil
+		return steps[i].Arg
+	}))
+}
+
+// changed returns the argument of a step with other texts in some parts. In JSON, equal values change together.
+func (s counted) changed(step *sequence.Step, changes map[int]string) []byte {
+	if len(changes) == 0 {
+		return step.Arg
+	}
+
+	out := value.Splicer{Message: value.InCandid(step.Arg)}
+	inJSON := map[value.Scalar]value.Scalar{}
+	parts := s.messages.Decode(out.Message).Parts
+	for i, p := range parts {
+		old, _ := value.ScalarOf(out.Message, parts, i)
+		now := value.Scalar{Text: changes[i], IsInteger: old.IsInteger}
+		n, isInteger := new(big.Int).SetString(now.Text, 10)
+		hasSameType := !old.IsInteger || isInteger && n.String() == now.Text
+		if now.Text != "" && hasSameType && now.Encoded(p.Type) != nil {
+			out.Replace(p.Start, p.End, now.Encoded(p.Type))
+			inJSON[old] = now
 		}
-		return candid.AppendInteger(nil, p.Type.Kind, n.Sub(n, one))
-	})
+	}
+
+	if codec.IsJSON(step.Arg) {
+		return value.ReplaceInJSON(step.Arg, inJSON)
+	}
+	if arg := out.Result(); s.isValid(step, arg) {
+		return arg
+	}
+	return step.Arg
 }

@@ -4,6 +4,7 @@
 //	                    removes steps           (confirm.go)
 //	                    simplifies faults, waits and callers (step.go)
 //	                    simplifies arguments (value.go)
+//	                    removes steps that only advance a counter (counter.go, package relink)
 //
 // Violation does all of this. Warning spends less work, and does not replay.
 //

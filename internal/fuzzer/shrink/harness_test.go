@@ -62,6 +62,9 @@ type model struct {
 	// err, unless it is nil, is the answer to each candidate from the errAt-th on.
 	err   error
 	errAt int
+	// reply, unless it is nil, returns the reply to the last of the steps. calls has those of the latest failure.
+	reply func(steps []sequence.Step) []byte
+	calls *value.Call
 }
 
 func (m *model) work() uint64 { return uint64(len(m.tried)) }
@@ -73,7 +76,13 @@ func (m *model) lastLabel() (last int) {
 	return last
 }
 
+func (m *model) failingCalls() *value.Call { return m.calls }
+
 func (m *model) fails(candidate []sequence.Step) (*runner.Counterexample, error) {
+	return m.failsEdited(candidate, nil)
+}
+
+func (m *model) failsEdited(candidate []sequence.Step, edit editor) (*runner.Counterexample, error) {
 	m.tried = append(m.tried, slices.Clone(candidate))
 	if m.err != nil && len(m.tried) >= m.errAt {
 		return nil, m.err
@@ -81,12 +90,20 @@ func (m *model) fails(candidate []sequence.Step) (*runner.Counterexample, error)
 
 	// Like a runner, the model skips the delivery of a call that was not made, and ends at the first failure.
 	var applied []sequence.Step
-	for _, s := range candidate {
+	var calls *value.Call
+	for i, s := range candidate {
 		if s.Action.Delivers() && labeled(applied, s.Of) == nil {
 			continue
 		}
+		if edit != nil {
+			s.Arg = edit(i, calls)
+		}
 		applied = append(applied, s)
+		if m.reply != nil {
+			calls = calls.Then(value.Call{Label: s.Label, Reply: m.reply(applied)})
+		}
 		if m.bug(applied) {
+			m.calls = calls
 			return failureOf(applied), nil
 		}
 	}

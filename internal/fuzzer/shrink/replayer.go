@@ -6,13 +6,15 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // replayer is the predicate that applies candidates to a runner. The same bug is a failure with the same runner.Key.
 type replayer struct {
 	r *runner.Runner
-	// failing has the steps of the latest failure.
+	// failing has the steps of the latest failure, and calls its successful calls.
 	failing []sequence.Step
+	calls   *value.Call
 	// marks holds states saved along failing, keyed by the number of steps applied, so that a candidate with the same
 	// prefix can resume from one. trial holds the same for the candidate being tried.
 	marks, trial map[int]*runner.State
@@ -39,10 +41,17 @@ func shrinkerOn(r *runner.Runner, f *runner.Counterexample, b budget) *shrinker 
 func (p *replayer) work() uint64   { return p.r.Work }
 func (p *replayer) lastLabel() int { return p.r.Labels }
 
+func (p *replayer) failingCalls() *value.Call { return p.calls }
+
 func (p *replayer) fails(candidate []sequence.Step) (*runner.Counterexample, error) {
-	err := p.apply(candidate)
+	return p.failsEdited(candidate, nil)
+}
+
+func (p *replayer) failsEdited(candidate []sequence.Step, edit editor) (*runner.Counterexample, error) {
+	err := p.apply(candidate, edit)
 	if f, failed := errors.AsType[*runner.Counterexample](err); failed {
 		p.failing = f.Trace.Steps()
+		p.calls = p.r.Calls
 		p.marks = p.trial
 		return f, nil
 	}
@@ -64,8 +73,8 @@ func (p *replayer) failsExpanded(candidate []sequence.Step) (*runner.Counterexam
 	return f, err
 }
 
-// apply runs a candidate up to its first error, and saves states along it in p.trial.
-func (p *replayer) apply(candidate []sequence.Step) error {
+// apply runs a candidate up to its first error, and saves states along it in p.trial. edit may be nil.
+func (p *replayer) apply(candidate []sequence.Step, edit editor) error {
 	// Resume from the last mark in the prefix that the candidate shares with the latest failure. An expansion must run
 	// every step to record its parts.
 	r, from := p.r, 0
@@ -85,9 +94,12 @@ func (p *replayer) apply(candidate []sequence.Step) error {
 	r.AllowFullFuel()
 
 	every := len(candidate)/32 + 1
-	for _, next := range candidate[from:] {
+	for i, next := range candidate[from:] {
 		if err != nil {
 			break
+		}
+		if edit != nil {
+			next.Arg = edit(from+i, r.Calls)
 		}
 		if err = r.Apply(next); err == runner.ErrSkipped {
 			err = nil

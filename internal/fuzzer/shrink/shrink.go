@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink/relink"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
@@ -53,11 +54,19 @@ type predicate interface {
 	fails(candidate []sequence.Step) (*runner.Counterexample, error)
 	// failsExpanded is like fails, but the trace has the parts of each compound step, such as a repeated call.
 	failsExpanded(candidate []sequence.Step) (*runner.Counterexample, error)
+	// failsEdited is like fails, but takes the arguments from edit. That must keep those of a prefix that the candidate
+	// shares with the latest failure.
+	failsEdited(candidate []sequence.Step, edit editor) (*runner.Counterexample, error)
+	// failingCalls returns the successful calls in the latest failure. Only a Go package has any.
+	failingCalls() *value.Call
 	// work returns the effort so far, in the unit of the budget.
 	work() uint64
 	// lastLabel returns the highest label in the run of the latest candidate.
 	lastLabel() int
 }
+
+// editor returns the argument for step i of a candidate, given the successful calls before it.
+type editor func(i int, calls *value.Call) []byte
 
 // budget limits the effort of a shrinker.
 type budget struct {
@@ -115,7 +124,7 @@ func (s *shrinker) minimize() (_ *runner.Counterexample, complete bool, err erro
 		s.simplifySteps()
 		s.settleTranslations()
 		s.simplifyValues()
-		s.removeCounted()
+		relink.Shrink(counted{s})
 	}
 	complete = !s.spent()
 
@@ -153,16 +162,20 @@ func (s *shrinker) change(edit func(steps []sequence.Step)) bool {
 	candidate := slices.Clone(s.steps)
 	edit(candidate)
 
-	// Like the search, the shrinker makes no invalid json.RawMessage or json.Number.
 	for i := range candidate {
-		if step := &candidate[i]; !bytes.Equal(step.Arg, s.steps[i].Arg) {
-			if m := s.method(step); m != nil && !bytes.Equal(m.Repaired(step.Arg), step.Arg) {
-				return false
-			}
+		if step := &candidate[i]; !bytes.Equal(step.Arg, s.steps[i].Arg) && !s.isValid(step, step.Arg) {
+			return false
 		}
 	}
 	return !slices.EqualFunc(candidate, s.steps, func(a, b sequence.Step) bool { return a.Equal(&b) }) &&
 		s.try(candidate)
+}
+
+// isValid reports whether a step may get an argument. Like the search, the shrinker makes no invalid json.RawMessage or
+// json.Number.
+func (s *shrinker) isValid(step *sequence.Step, arg []byte) bool {
+	m := s.method(step)
+	return m == nil || bytes.Equal(m.Repaired(arg), arg)
 }
 
 // longSequence is the number of steps above which the shrinker first tries large reductions (see shortcuts), because

@@ -65,8 +65,8 @@ func (c Cache) Replace(arg []byte, now map[Scalar]Scalar) []byte {
 	parts := c.Decode(arg).Parts
 	for i, p := range parts {
 		old, isScalar := ScalarOf(arg, parts, i)
-		if s, changes := now[old]; isScalar && changes && s.encoded(p.Type) != nil {
-			out.Replace(p.Start, p.End, s.encoded(p.Type))
+		if s, changes := now[old]; isScalar && changes && s.Encoded(p.Type) != nil {
+			out.Replace(p.Start, p.End, s.Encoded(p.Type))
 		}
 	}
 	return out.Result()
@@ -107,8 +107,8 @@ func (c Cache) lookUp(calls *Call, r Reference) (_ Scalar, found bool) {
 	return Scalar{}, false
 }
 
-// encoded returns s as a value of type t, or nil if it does not fit.
-func (s Scalar) encoded(t *candid.Type) []byte {
+// Encoded returns s as a value of type t, or nil if it does not fit.
+func (s Scalar) Encoded(t *candid.Type) []byte {
 	if !s.IsInteger {
 		if t.Kind == candid.Text && !utf8.ValidString(s.Text) {
 			return nil
