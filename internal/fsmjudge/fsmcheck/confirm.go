@@ -222,7 +222,7 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 		k.removeBlocks()
 	}
 	if !isGrown || k.length() <= longestMix/3 {
-		k.removeRanges(f.check.Retries)
+		relinker{runner: j.runner, k: &k, base: func() *result { return shortest.base }}.removeRanges(f.check.Retries)
 	}
 	if isViolation(f) || isRowOfData(f) {
 		k.removePairs()

@@ -30,6 +30,8 @@ type Program struct {
 	// Renamings returns the ways to make many commands of one, each with another name, key or ID in some of its
 	// fields. Each function gives other data for each n from 0 to 9999, and the same for the same n. It may be nil.
 	Renamings func(data []byte) []func(n int) []byte
+	// Rewrite returns a command with the texts that replace returns for its strings and integers. It may be nil.
+	Rewrite func(data []byte, replace func(field, text string) string) []byte
 	// NewGenerator returns the generator of one job. It is nil if no kind of command has a usable form.
 	NewGenerator func(recorded []Log) Generator
 	// Blocks has the code below Apply, by the numbers that its probes report. It is empty if there are none.

@@ -77,6 +77,9 @@ func newToy(t *testing.T, trait string) raft.FSM {
 	if traits, ok := strings.CutPrefix(trait, "roster "); ok {
 		return newRoster(strings.Fields(traits))
 	}
+	if replies, ok := strings.CutPrefix(trait, "desk-"); ok {
+		return &desk{replies: replies}
+	}
 	if traits, ok := strings.CutPrefix(trait, "gate "); ok {
 		return newGate(strings.Fields(traits))
 	}

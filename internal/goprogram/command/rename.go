@@ -184,15 +184,15 @@ func wordRewriter(data []byte) rewriter {
 // other changes to inForm.
 func inPlace(data []byte, inForm rewriter) rewriter {
 	return func(replace func(leaf) any) []byte {
-		patched, isPatched := data, true
+		patched, isPatched := slices.Clone(data), true
 		encoded := inForm(func(l leaf) any {
 			old, _ := l.value.(string)
 			canPatch := len(old) >= digits && bytes.Count(data, []byte(old)) == 1
 			l.keepsLength = l.keepsLength || canPatch
 
 			v := replace(l)
-			if v != l.value && canPatch {
-				patched = bytes.Replace(patched, []byte(old), []byte(v.(string)), 1)
+			if v != l.value && canPatch && len(v.(string)) == len(old) {
+				copy(patched[bytes.Index(data, []byte(old)):], v.(string))
 			} else if v != l.value {
 				isPatched = false
 			}
