@@ -67,6 +67,7 @@ func (b *Built) findFormat(o *overlay) (_ *command.Entries, isComplete bool) {
 	isComplete = o.Commands != nil && o.Commands.Unknown == ""
 	b.Program.Describe = func(data []byte) string { return describe(entries, isComplete, data) }
 	b.Program.Renamings = entries.Renamings
+	b.Program.Rewrite = entries.Rewrite
 	o.Try("the constants", func() { b.Program.NewGenerator = fsmgen.Constructor(entries, o.Hints()) })
 	return entries, isComplete
 }
