@@ -64,14 +64,11 @@ func (l *ledger) countEntry(e entry, reply session.Reply) {
 
 // settle tells the frontier what a judged log has reached, and gives it to the corpus if that is new.
 func (l *ledger) settle(j job, s script, run *result) {
-	goals, d := l.goalsIn(s, run), allChecks
-	if j.isPartial {
-		d = basicChecks
-	}
+	goals := l.goalsIn(s, run)
 	if run.covers {
 		l.frontier.release(j.proposal, goals)
 	}
-	if isUnsaved := l.frontier.settle(goals, d); !isUnsaved || j.isGiven || l.options.Keep == nil {
+	if isUnsaved := l.frontier.settle(goals, j.depth); !isUnsaved || j.isGiven || l.options.Keep == nil {
 		return
 	}
 

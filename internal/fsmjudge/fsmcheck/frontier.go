@@ -19,6 +19,8 @@ const (
 	noChecks depth = iota
 	// basicChecks are those that find the most for their cost (sample.go).
 	basicChecks
+	// usualChecks lack the costly ones, which a given log gets only now and then.
+	usualChecks
 	allChecks
 )
 
@@ -207,12 +209,12 @@ func (f *frontier) hasLogs() (has bool) {
 	return has || f.hasDebts()
 }
 
-// hasUnchecked reports whether one of some goals has not met every check.
-func (f *frontier) hasUnchecked(goals map[int]bool) bool {
+// hasUnchecked reports whether one of some goals has not met every check. It may look only at kinds.
+func (f *frontier) hasUnchecked(goals map[int]bool, onlyKinds bool) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for n := range goals {
-		if f.goals[n].judged < allChecks {
+		if f.goals[n].judged < allChecks && (n >= f.firstKind || !onlyKinds) {
 			return true
 		}
 	}

@@ -35,6 +35,9 @@ type seed struct {
 	entries []entry
 	at      int
 	clock   time.Time
+	kind    string
+	// isOfWalk is set if the log is generated.
+	isOfWalk bool
 }
 
 // grower is a seed with the function that gives its nth copy.
@@ -48,7 +51,6 @@ type grower struct {
 // addSeeds keeps the earliest commands of each kind that have succeeded. One of a kind may be unable to grow anything,
 // so the logs take turns. The caller holds the lock.
 func (l *ledger) addSeeds(j job, s script, run *result) {
-	const perKind = 2
 	seen := map[string]bool{}
 	for i, e := range s.Entries[:min(len(s.Entries), longestMix)] {
 		kind := fmt.Sprint(l.kindsOf(e, run.Replies[i]))
@@ -60,11 +62,26 @@ func (l *ledger) addSeeds(j job, s script, run *result) {
 		}
 
 		seen[kind] = true
-		if l.seedsOfKind[kind] < perKind && len(l.seeds) < maxSeeds {
-			l.seedsOfKind[kind]++
-			l.seeds = append(l.seeds, seed{entries: s.Entries, at: i, clock: j.clock})
+		l.seeds = withSeed(l.seeds, seed{entries: s.Entries, at: i, clock: j.clock, kind: kind, isOfWalk: j.generates})
+	}
+}
+
+// withSeed returns a new list with another seed, if there is room. Those of walks give way to the others, whose
+// findings need no generated entry.
+func withSeed(seeds []seed, next seed) (kept []seed) {
+	const perKind = 2
+	at := slices.IndexFunc(seeds, func(s seed) bool { return s.isOfWalk })
+	if at < 0 || next.isOfWalk {
+		at = len(seeds)
+	}
+
+	counts := map[string]int{}
+	for _, s := range slices.Concat(seeds[:at], []seed{next}, seeds[at:]) {
+		if counts[s.kind]++; counts[s.kind] <= perKind && len(kept) < maxSeeds {
+			kept = append(kept, s)
 		}
 	}
+	return kept
 }
 
 // script returns the log of the seed with n copies of it, and a snapshot after those. They follow each other quickly,

@@ -16,13 +16,28 @@ const maxDropped = 12
 // judge gives the logs of one job to the checks, and enters their findings into the ledger.
 type judge struct {
 	*runner
-	// stuck has the IfStuck of the optional checks that have hung or crashed, since each further run would cost as much.
-	stuck map[string]bool
-	// skipsRetries is the same for tryRetries.
-	skipsRetries bool
+	// stuck has the optional checks that have hung or crashed, since each further run would cost as much.
+	stuck map[stuckCheck]bool
 	// repeated is the finding that is being confirmed and shrunk, or nil.
 	repeated *finding
 	sample   sample
+}
+
+// stuckCheck is the IfStuck of a check, or retries. A generated log ends it only for others of its kind.
+type stuckCheck struct {
+	name        string
+	inGenerated bool
+}
+
+// retries names tryRetries.
+const retries = "retries"
+
+func (j *judge) isStuck(name string) bool {
+	return j.stuck[stuckCheck{name: name}] || j.stuck[stuckCheck{name: name, inGenerated: j.job.generates}]
+}
+
+func (j *judge) noteStuck(name string) {
+	j.stuck[stuckCheck{name: name, inGenerated: j.job.generates}] = true
 }
 
 // judgeLog runs the checks on a log, and enters the outcome into the ledger.
@@ -104,13 +119,13 @@ func (j *judge) runChecks() (script, *result) {
 	began := time.Now()
 	j.chooseChecks(s, base)
 	j.runStages(s, base)
-	if j.job.isPartial = j.sample.isPartial; !j.job.isPartial && !j.isDone() {
+	if j.job.depth = j.sample.depth(); !j.sample.isPartial && !j.isDone() {
 		j.ledger.noteFullChecks(time.Since(began))
 	}
 
 	for _, moved := range j.job.scripts[1:] {
-		// With entries after its first snapshot, a log has met every check.
-		if j.job.generates && !j.job.isPartial && s.Cut < len(s.Entries) {
+		// With entries after its first snapshot, a log has met every check. But a restart applies only those again.
+		if j.job.generates && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.facts.HasFolder {
 			j.sample = sample{isPartial: true}
 		}
 		moved.Entries = s.Entries
@@ -226,7 +241,7 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 
 	for _, c := range check.All {
 		switch {
-		case c.Stage != stage, !c.IsDue(x), !c.Fits(s), j.stuck[c.IfStuck], !j.mayBeginCheck():
+		case c.Stage != stage, !c.IsDue(x), !c.Fits(s), j.isStuck(c.IfStuck), !j.mayBeginCheck():
 		case isBasic(c):
 			run(c)
 		default:
@@ -289,10 +304,10 @@ func (j *judge) examineOptional(c *check.Check, s script, base *result) {
 
 	switch a := j.abandoned; {
 	case isAdvisory && (j.resume() || j.crashes > crashes):
-		j.stuck[c.IfStuck] = true
+		j.noteStuck(c.IfStuck)
 		j.ledger.caveat(c.IfStuck)
 	case j.resume():
-		j.stuck[c.IfStuck] = true
+		j.noteStuck(c.IfStuck)
 		j.ledger.caveat(c.IfStuck + ": " + a.reason)
 	}
 }
@@ -301,7 +316,7 @@ func (j *judge) examineOptional(c *check.Check, s script, base *result) {
 // state that later ones have made, as when it has waited in a queue. Only a runtime error counts.
 func (j *judge) tryRetries(s script, base *result) {
 	const most = 32
-	if j.isDone() || j.skipsRetries {
+	if j.isDone() || j.isStuck(retries) {
 		return
 	}
 
@@ -318,5 +333,7 @@ func (j *judge) tryRetries(s script, base *result) {
 		j.examine(check.Plain, retried, run)
 	}
 	j.acceptsEntries = true
-	j.skipsRetries = j.resume() // a hang is costly
+	if j.resume() {
+		j.noteStuck(retries)
+	}
 }

@@ -55,10 +55,9 @@ type ledger struct {
 	// lostGenerated counts the generated logs that were lost. Stats.Lost does not. judgedWalks counts the others.
 	lostGenerated, judgedWalks int
 
-	// seeds are the commands that may grow a large state, with their numbers by kind.
-	seeds       []seed
-	seedsOfKind map[string]int
-	hasGrown    bool
+	// seeds are the commands that may grow a large state.
+	seeds    []seed
+	hasGrown bool
 	// earlierTries counts the runs of earlierSuccess for each place of a panic.
 	earlierTries map[string]int
 	// liveResults has the methods whose results are known to change.
@@ -98,7 +97,7 @@ type ledger struct {
 
 func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 	l := &ledger{program: p, options: o, began: time.Now(), frontier: newFrontier(p), known: map[defectKey]bool{},
-		seedsOfKind: map[string]int{}, earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
+		earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.sought = map[defectKey]int{}
 	l.searches = searches

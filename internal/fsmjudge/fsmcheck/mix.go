@@ -23,9 +23,9 @@ type job struct {
 	// generates is set if the runner finds the log by walks. It then sets the proposal, the clock and the scripts.
 	generates bool
 	proposal  proposal
-	// isPartial is set once the log has skipped checks, and dropped has the entries that it has lost by panics.
-	isPartial bool
-	dropped   []dropped
+	// depth is that of the checks that the log has met, and dropped has the entries that it has lost by panics.
+	depth   depth
+	dropped []dropped
 	// avoidsIndexZero is set if a log without room for a first configuration gets none.
 	avoidsIndexZero bool
 	// sharesProcess is set if the machines of large states cannot be compared across processes.

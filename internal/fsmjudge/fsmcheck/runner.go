@@ -37,9 +37,9 @@ type runner struct {
 	// explorer is nil until the first generated log.
 	explorer *explorer
 
-	// job is the current log, and logs counts those of this runner.
-	job  job
-	logs int
+	// job is the current log, and logs its number among this runner's generated logs, or else among the others.
+	job                            job
+	logs, generatedLogs, otherLogs int
 	// acceptsEntries is set once a machine has applied all entries of the current log.
 	acceptsEntries bool
 	// resaved has the results of resave for the current log.
@@ -110,7 +110,13 @@ func (rn *runner) close() {
 // take makes a log the current one.
 func (rn *runner) take(next job) {
 	rn.job = next
-	rn.logs++
+	counter := &rn.otherLogs
+	if next.generates {
+		counter = &rn.generatedLogs
+	}
+	*counter++
+	rn.logs = *counter
+
 	rn.isolated = rn.isolated || rn.ledger.needsIsolation.Load()
 	rn.abandoned = nil
 	rn.host.Recycle()

@@ -29,6 +29,17 @@ type sample struct {
 	isCatchingUp bool
 }
 
+// depth returns that of the checks so far.
+func (x *sample) depth() depth {
+	switch {
+	case x.isPartial:
+		return basicChecks
+	case x.hasNewGoal:
+		return allChecks
+	}
+	return usualChecks
+}
+
 func isBasic(c *check.Check) bool {
 	return c == check.Plain || c == check.Restore || c == check.ConcurrentPersist
 }
@@ -36,8 +47,8 @@ func isBasic(c *check.Check) bool {
 // chooseChecks begins the sample of the current log, from its plain run. Without probes, any log may reach new code.
 func (j *judge) chooseChecks(s script, plain *result) {
 	l := j.ledger
-	j.sample = sample{hasNewGoal: !j.job.isGiven && !l.options.Supplements &&
-		l.frontier.hasUnchecked(l.goalsIn(s, plain))}
+	j.sample = sample{hasNewGoal: l.searches && !l.options.Supplements &&
+		l.frontier.hasUnchecked(l.goalsIn(s, plain), j.job.isGiven)}
 
 	switch d := j.job.proposal.depth; {
 	case !j.job.generates, len(j.program.Blocks) == 0, d == allChecks:
@@ -86,11 +97,7 @@ func (l *ledger) noteFullChecks(took time.Duration) {
 // isSlow reports whether the search has time to take only a few logs to all checks. One with Options.Steps never asks
 // the clock.
 func (l *ledger) isSlow() (is bool) {
-	l.update(func() { is = l.isSlowLocked() })
-	return is
-}
-
-func (l *ledger) isSlowLocked() bool {
 	o := l.options
-	return o.Steps == 0 && o.Duration > 0 && l.quickestChecks > o.Duration/slowShare
+	l.update(func() { is = o.Steps == 0 && o.Duration > 0 && l.quickestChecks > o.Duration/slowShare })
+	return is
 }

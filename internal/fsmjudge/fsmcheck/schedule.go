@@ -20,6 +20,8 @@ const (
 	generatedSteps = 24
 	// leastGenerated is the share of the budget that walks and their logs get, if need be on top of it.
 	leastGenerated = 0.5
+	// mixShare is about that of mixes, beside walks.
+	mixShare = 0.1
 	// maxLostGenerated is the number of lost ones after which they become rare. Each hang may take many seconds.
 	maxLostGenerated = 3
 )
@@ -144,7 +146,7 @@ func (l *ledger) hasBudget(j job) bool {
 		return false
 	case limit == 0, l.steps() < limit:
 		return true
-	case j.isGiven:
+	case j.isGiven, !j.generates && l.shareOf(&l.mixed) < mixShare:
 		return l.steps()-l.generated.steps < limit
 	}
 	return j.generates && l.shareOf(&l.generated) < leastGenerated
@@ -200,10 +202,10 @@ func (l *ledger) isTurnOfWalks(isGiven bool) bool {
 		return generated < min(recorded/2, 1)
 	case l.mixed.logs > 0 && l.frontier.hasDebts() && (l.options.Steps == 0 || generated < 2.0/3):
 		return true // a mix mostly reaches old goals
-	case l.mixed.logs < firstMixes && recorded < 1.0/3 && !l.isSlowLocked():
+	case l.mixed.logs < firstMixes && recorded < 1.0/3 && (l.options.Steps > 0 || mixed < mixShare):
 		return generated < recorded/2
 	}
-	return generated < 8*mixed
+	return mixShare*generated < mixed
 }
 
 // isLate reports whether the time for such a job is over. It lasts until one log has ended.

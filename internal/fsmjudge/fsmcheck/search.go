@@ -29,7 +29,7 @@ func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, er
 
 func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	if err := l.runJobs(ctx, slices.Concat(l.given, l.frontier.seeds), func(ctx context.Context, name string) error {
-		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[string]bool{}}
+		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[stuckCheck]bool{}}
 		defer j.close()
 		if err := j.learnBaseline(); err != nil {
 			return l.unlessDenied(j.abandoned, err)

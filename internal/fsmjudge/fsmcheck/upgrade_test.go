@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -25,9 +24,11 @@ var (
 // keylessPuts generates entries that no test has.
 type keylessPuts struct{}
 
-func (keylessPuts) Begin(uint64)                                          {}
-func (keylessPuts) Next(time.Time) ([]byte, bool)                         { return []byte("put  {}"), true }
-func (keylessPuts) Observe(fsmcheck.Entry, fsmcheck.Effect, *image.Image) {}
+func (keylessPuts) Begin(uint64)                                 {}
+func (keylessPuts) Next(time.Time) ([]byte, bool)                { return []byte("put  {}"), true }
+func (keylessPuts) Observe(fsmcheck.Entry, fsmcheck.Observation) {}
+func (keylessPuts) Position() any                                { return nil }
+func (keylessPuts) Resume(any)                                   {}
 
 type upgradeCase struct {
 	// old and new are the traits of the versions.
