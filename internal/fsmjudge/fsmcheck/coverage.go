@@ -24,10 +24,10 @@ type coverage struct {
 	isVaried     bool
 }
 
-// dropped is an entry that was taken out of a log because it panics.
+// dropped is an entry that was taken out of a log because it panics. Its blocks have met no check.
 type dropped struct {
 	entry
-	reply session.Reply
+	kinds []int
 }
 
 // countEntry enters an entry of a judged log. The caller holds the lock.
@@ -142,8 +142,9 @@ func (l *ledger) walkCaveats() (caveats []string) {
 		caveats = append(caveats, fmt.Sprintf("the search ended before %s had met every check",
 			display.Count(uint64(statements), "reached statement")))
 	}
-	if n := len(l.frontier.failures); n > 0 {
-		caveats = append(caveats, fmt.Sprintf("the search ended before it had judged %s in which Apply failed",
+	if n := len(l.frontier.suspects) + len(l.frontier.failures); n > 0 {
+		caveats = append(caveats, fmt.Sprintf("the search ended before it had judged %s in which Apply "+
+			"failed, or read the clock or random numbers",
 			display.Count(uint64(n), "generated log")))
 	}
 	return caveats

@@ -29,6 +29,8 @@ const (
 	spareCandidates = 64
 	// maxMisses is the number of logs that may fail to reach a goal before it is given up. It may need a goroutine.
 	maxMisses = 3
+	// maxPromoted limits the suspects that are judged beyond the budget.
+	maxPromoted = 4
 )
 
 // frontier is what the walks of all jobs have reached, and which logs are worth judging therefore. Its methods take its
@@ -45,15 +47,14 @@ type frontier struct {
 	stale []route
 	// candidates reach goals that are owed.
 	candidates []*candidate
-	// reads end with an entry that reads the clock or random numbers at a new place.
-	reads []route
-	// urgent and failures end with a new failure. recurring has at most one, with the last failure that was not new.
-	urgent, failures, recurring []route
-	// known has the keys of the reads and failures so far.
-	known map[string]bool
+	// urgent logs end with a likely violation. suspects end with a new read of the clock or of random numbers, or with a
+	// new failure that may be one. failures end with any other, and recurring has the last that was not new.
+	urgent, suspects, failures, recurring []route
+	// known counts the reads and failures by their keys.
+	known map[string]int
 
-	// turns counts the proposals.
-	turns int
+	// turns counts the proposals, and promoted the successes of promote.
+	turns, promoted int
 	// hasDiverged is set once a log has done something else than its walk.
 	hasDiverged bool
 }
@@ -87,7 +88,7 @@ type failureLog struct {
 }
 
 func newFrontier(p *Program) *frontier {
-	return &frontier{goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks), known: map[string]bool{},
+	return &frontier{goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks), known: map[string]int{},
 		waypoints: waypoints{features: map[uint64]int{}, uses: map[uint64]int{}}}
 }
 
@@ -158,11 +159,13 @@ func (f *frontier) addReads(log route, sites []protocol.Site, kinds []int) {
 	isNew := false
 	for _, site := range sites {
 		if site.Source == protocol.Clock || site.Source == protocol.Random {
-			isNew = f.isFirst(fmt.Sprint(site, kinds)) || isNew
+			key := fmt.Sprint(site, kinds)
+			f.known[key]++
+			isNew = isNew || f.known[key] == 1
 		}
 	}
 	if isNew {
-		f.reads = append(f.reads, log)
+		f.suspects = append(f.suspects, log)
 	}
 }
 
@@ -170,21 +173,31 @@ func (f *frontier) addReads(log route, sites []protocol.Site, kinds []int) {
 func (f *frontier) addFailure(key string, log failureLog) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	switch isNew := f.isFirst(key); {
-	case isNew && log.isUrgent:
+	f.known[key]++
+
+	// The first log may not fail in the checks, as when a property that writes has caused it.
+	switch n := f.known[key]; {
+	case log.isUrgent && (n == 1 || n == 4 || n == 16 || n == 64):
 		f.urgent = append(f.urgent, log.route)
-	case isNew:
+	case n == 1 && log.dependsOnLog:
+		f.suspects = append(f.suspects, log.route)
+	case n == 1:
 		f.failures = append(f.failures, log.route)
 	case log.dependsOnLog && len(log.entries) <= longestMix:
 		f.recurring = []route{log.route}
 	}
 }
 
-// isFirst reports whether it has not had a key before. The caller holds the lock.
-func (f *frontier) isFirst(key string) bool {
-	was := f.known[key]
-	f.known[key] = true
-	return !was
+// promote makes a suspect urgent at the end of the search, and reports whether it has.
+func (f *frontier) promote() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.suspects) == 0 || f.promoted == maxPromoted {
+		return false
+	}
+	f.promoted++
+	f.urgent, f.suspects = append(f.urgent, f.suspects[0]), f.suspects[1:]
+	return true
 }
 
 // hasUrgent reports whether a likely violation waits for the checks. No limit ends the search before those.
@@ -205,7 +218,7 @@ func (f *frontier) hasDebts() bool {
 
 // hasLogs reports whether there is something to judge without a generator.
 func (f *frontier) hasLogs() (has bool) {
-	f.update(func() { has = len(f.seeds)+len(f.stale)+len(f.failures) > 0 })
+	f.update(func() { has = len(f.seeds)+len(f.stale)+len(f.suspects)+len(f.failures) > 0 })
 	return has || f.hasDebts()
 }
 

@@ -21,6 +21,8 @@ type judge struct {
 	// repeated is the finding that is being confirmed and shrunk, or nil.
 	repeated *finding
 	sample   sample
+	// postponed has ended a skipped check. It ends the log only once the finding that has called for that is reported.
+	postponed *abandonment
 }
 
 // stuckCheck is the IfStuck of a check, or retries. A generated log ends it only for others of its kind.
@@ -61,9 +63,10 @@ func (j *judge) judgeLog(next job) error {
 	attempt := func() {
 		j.abandoned = nil
 		j.acceptsEntries = false
-		j.sample, j.job.dropped = sample{}, nil
+		j.sample, j.postponed, j.job.dropped = sample{}, nil, nil
 		clear(j.resaved)
 		s, base = j.runChecks()
+		j.abandon(j.postponed)
 	}
 
 	attempt()
@@ -159,9 +162,8 @@ func (j *judge) withoutPanics(s script) (script, *result) {
 		if !base.failure.IsAtEntry() {
 			return s, base
 		}
-		out := base.failure.Response
 		j.job.dropped = append(j.job.dropped, dropped{entry: s.Entries[base.failure.At],
-			reply: session.Reply{Kinds: out.Kinds, Blocks: out.Blocks, IsRejected: true}})
+			kinds: base.failure.Response.Kinds})
 
 		end := base.failure.At + 1
 		if n == maxDropped-1 {

@@ -319,6 +319,7 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 }
 
 func (l *ledger) addAbandoned(j job, a *abandonment) {
+	l.frontier.release(j.proposal, nil)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -370,13 +371,15 @@ func (l *ledger) finish(j job, s script, run *result) {
 	isLost := run == nil
 	l.update(func() {
 		for _, d := range j.dropped {
-			l.countEntry(d.entry, d.reply)
+			l.countEntry(d.entry, session.Reply{Kinds: d.kinds, IsRejected: true})
 		}
 		// A walk may propose a log for its panic alone.
 		isLost = isLost && !l.isDecidedLocked() && (!j.generates || l.stats.Judged == 0 && !l.frontier.hasWaypoints())
 	})
 	if isLost {
 		l.addAbandoned(j, &abandonment{reason: "Apply failed at too many entries"})
+	} else if run == nil {
+		l.frontier.release(j.proposal, nil)
 	}
 	if run == nil {
 		return

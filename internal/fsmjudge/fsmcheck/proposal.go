@@ -64,11 +64,11 @@ func (f *frontier) propose(isSlow bool) (p proposal, ok bool) {
 	switch turn := f.turns; {
 	case takes(&f.urgent, hurried):
 		p.isUrgent = true
+	case turn%2 == 0 && takes(&f.suspects, hurried):
 	case turn%4 == 2 && takes(&f.failures, hurried):
-	case turn%2 == 0 && takes(&f.reads, hurried):
 	case isSlow && turn%8 != 7 && claims(basicChecks):
 	case claims(allChecks):
-	case takes(&f.reads, hurried), takes(&f.failures, hurried):
+	case takes(&f.suspects, hurried), takes(&f.failures, hurried):
 	case turn%4 == 0 && takes(&f.recurring, hurried):
 	case turn%2 == 1 && takes(&f.stale, allChecks):
 	default:

@@ -81,6 +81,10 @@ func (j *judge) catchUp() {
 		if j.acceptsEntries = true; !j.isDone() {
 			run()
 		}
+		if a := j.abandoned; j.resume() {
+			j.postponed = a
+			break
+		}
 	}
 	j.sample.isCatchingUp, j.acceptsEntries = false, accepted
 }

@@ -117,7 +117,7 @@ func (l *ledger) chooseJob() (j job, ok bool) {
 			return j, true
 		}
 	}
-	return generated, mayGenerate
+	return generated, mayGenerate || l.hasWalks() && l.frontier.promote()
 }
 
 // recordedJob returns the next given log or a mix, unless there is none.

@@ -21,7 +21,7 @@ const maxHarmful = 4
 
 // recovery is what a job has learned of going on after panics.
 type recovery struct {
-	// harmful has the places of the panics after which a machine has hung or crashed.
+	// harmful has the places of the panics after which a machine has hung.
 	harmful []string
 	// needsProcess is set once a later machine in the same process has.
 	needsProcess bool
@@ -63,18 +63,21 @@ func (w *walk) close() {
 // failed, if any. It returns what the generator is to learn.
 func (w *walk) noteFailure(last []entry) Effect {
 	f := w.run.failure
-	switch {
-	case f.Is(session.HostError):
+	if f.Is(session.HostError) {
 		return Rejected
-	case f.HasEnded() && w.lastPanic != "":
+	}
+
+	// The checks will tell whether the machine hangs without a panic too.
+	w.proposeFailure(f, last)
+	switch {
+	case f.Is(session.Hang) && w.lastPanic != "":
 		w.harmful = append(w.harmful, w.lastPanic)
 		return Rejected
-	case f.HasEnded() && w.host.IsTainted():
+	case f.Is(session.Hang, session.OutOfMemory) && w.host.IsTainted():
 		w.needsProcess = true
 		return Rejected
 	}
 
-	w.proposeFailure(f, last)
 	if place := f.Method + f.Response.Stack; f.Is(session.Panic) && !f.IsProperty() && !w.stopsAtPanic &&
 		w.isHarmless(place) {
 		w.lastPanic, w.hasEnded = place, false
@@ -98,19 +101,27 @@ func (w *walk) noteFailure(last []entry) Effect {
 
 // proposeFailure gives the frontier the log of a failure, with all entries: a rejected one may have caused it.
 func (w *walk) proposeFailure(f *session.Failure, last []entry) {
+	isTolerated := f.HasEnded() || f.Is(session.Unreadable, session.Goexit) ||
+		f.Is(session.Panic) && !w.ledger.options.FailOnPanics
+	log := failureLog{route: route{entries: slices.Concat(w.applied, last), clock: w.clock},
+		isUrgent: f.IsProperty() || !isTolerated, dependsOnLog: f.IsProperty() || f.Response.IsRuntimeError}
+
 	// A failure that only an earlier panic has caused must not stand for a real one.
-	key := fmt.Sprint(f.Kind, f.Method, f.Response.Stack, f.IsProperty() && w.lastPanic != "")
+	followsPanic := w.lastPanic != "" || w.host.IsTainted()
+	key := fmt.Sprint(f.Kind, f.Method, f.Response.Stack, followsPanic && (log.isUrgent || f.HasEnded()))
 	for _, e := range last {
-		key += fmt.Sprint(w.ledger.kindsOf(e, session.Reply{Kinds: f.Response.Kinds}))
-		if f.Is(session.Hang) { // no response tells its kind
+		switch {
+		case e.IsConfiguration():
+			key += "members"
+			log.dependsOnLog = !f.HasEnded()
+		case f.Is(session.Hang): // no response tells its kind
 			key += shapeOf(e.Data)
+		case !log.isUrgent: // all kinds may panic at one line, and each is to be counted
+			key += fmt.Sprint(w.ledger.kindsOf(e, session.Reply{Kinds: f.Response.Kinds}))
 		}
 	}
 
-	isTolerated := f.HasEnded() || f.Is(session.Unreadable, session.Goexit) ||
-		f.Is(session.Panic) && !w.ledger.options.FailOnPanics
-	w.ledger.frontier.addFailure(key, failureLog{route: route{entries: slices.Concat(w.applied, last), clock: w.clock},
-		isUrgent: f.IsProperty() || !isTolerated, dependsOnLog: f.IsProperty() || f.Response.IsRuntimeError})
+	w.ledger.frontier.addFailure(key, log)
 	if f.IsProperty() {
 		w.brokenProperties++
 	}
