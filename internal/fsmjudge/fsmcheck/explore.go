@@ -24,6 +24,8 @@ type explorer struct {
 	*runner
 	recovery
 	generator Generator
+	// examples is the number of given logs that it knows.
+	examples int
 
 	// work is that of its walks, and steps counts the commands of the logs that they have led to.
 	work, steps int
@@ -35,13 +37,13 @@ type explorer struct {
 	brokenProperties int
 }
 
-// exploring returns the runner's explorer, which it creates at first.
+// exploring returns the runner's explorer. Its generator starts anew once Options.Recording has brought examples.
 func (rn *runner) exploring() *explorer {
-	if l := rn.ledger; rn.explorer == nil {
-		rn.explorer = &explorer{runner: rn, generator: noGenerator{}}
-		if l.canGenerate() {
-			rn.explorer.generator = rn.program.NewGenerator(slices.Concat(l.given, l.stale))
-		}
+	if rn.explorer == nil {
+		rn.explorer = &explorer{runner: rn, generator: noGenerator{}, examples: -1}
+	}
+	if l, x := rn.ledger, rn.explorer; l.canGenerate() && x.examples != len(l.given) {
+		x.generator, x.examples = rn.program.NewGenerator(slices.Concat(l.given, l.stale)), len(l.given)
 	}
 	return rn.explorer
 }
@@ -49,6 +51,7 @@ func (rn *runner) exploring() *explorer {
 // generate walks for as long as that is due, and then completes the current job with a log. That may be empty.
 func (x *explorer) generate(callsProperties bool, random *rand.Rand) error {
 	l := x.ledger
+	x.walkSeed(callsProperties, random) // without a generator, there may be no other log
 	for x.shouldWalk() {
 		began := time.Now()
 		hasWalked := x.walkSeed(callsProperties, random) || x.walkOn(callsProperties, random)
@@ -93,7 +96,7 @@ func (x *explorer) earn(began time.Time) {
 	x.credit = min(max(x.credit, -longestBurst)+earned, longestBurst)
 }
 
-// walkSeed applies the next of the saved and stale logs, unless there is none.
+// walkSeed applies the next of the saved and stale logs, unless there is none. Stale ones take turns with new walks.
 func (x *explorer) walkSeed(callsProperties bool, random *rand.Rand) (ok bool) {
 	var log Log
 	f := x.ledger.frontier
@@ -106,17 +109,22 @@ func (x *explorer) walkSeed(callsProperties bool, random *rand.Rand) (ok bool) {
 		return false
 	}
 
-	w := x.walk(walkPlan{route: route{entries: entriesOf(log), clock: log.Clock}, isSaved: !log.IsStale,
-		callsProperties: callsProperties}, random)
+	// The corpus takes no steps from new walks.
+	entries, work := entriesOf(log), x.work
+	w := x.walk(walkPlan{route: route{entries: entries[:min(len(entries), longestWalk)], clock: log.Clock},
+		isSaved: !log.IsStale, callsProperties: callsProperties}, random)
+	x.work = work
+
 	if log.IsStale && len(w.applied) > 0 { // a test knows states that matter, whatever code they reach
 		f.update(func() { f.stale = append(f.stale, route{entries: w.applied, clock: w.clock}) })
+		x.walkOn(callsProperties, random)
 	}
 	return true
 }
 
 // walkOn makes a walk with new commands, unless none can be generated. Three in four continue a waypoint.
 func (x *explorer) walkOn(callsProperties bool, random *rand.Rand) bool {
-	if !x.ledger.canGenerate() {
+	if !x.ledger.canGenerate() || x.isAbandoned() {
 		return false
 	}
 
