@@ -83,6 +83,9 @@ func newToy(t *testing.T, trait string) raft.FSM {
 	if traits, ok := strings.CutPrefix(trait, "gate "); ok {
 		return newGate(strings.Fields(traits))
 	}
+	if traits, ok := strings.CutPrefix(trait, "safe "); ok {
+		return newSafe(strings.Fields(traits))
+	}
 	if version, ok := strings.CutPrefix(trait, "library-"); ok {
 		return newLibraryVersion(version)
 	}
@@ -176,6 +179,9 @@ var toyKinds = []string{"add", "delete", "own", "freeze"}
 
 func (m *toy) misbehave(op, key string, l *raft.Log) {
 	switch _, exists := m.values()[key]; m.trait {
+	case "sets":
+		m.Data.Last = 0
+		delete(m.values(), key)
 	case "counts":
 		m.reads++
 	case "counts-in-variable":
