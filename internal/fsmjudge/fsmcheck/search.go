@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -48,6 +49,11 @@ func (l *ledger) runJobs(ctx context.Context, logs []Log, work func(ctx context.
 			return err
 		}
 	}
+
+	// Most searches have a small live heap, which the collector would scan all the time. Unlike a higher GOGC, memory
+	// that is never touched adds only a constant to that of a large state.
+	const ballast = 32 << 20
+	defer runtime.KeepAlive(make([]byte, ballast))
 
 	group, jobs := errgroup.WithContext(ctx)
 	for n := range max(1, l.options.Jobs) {
