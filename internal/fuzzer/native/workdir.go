@@ -78,7 +78,7 @@ func (c *copier) copyDir(dir string, entries []fs.DirEntry) error {
 func (c *copier) copy(from string) error {
 	to := filepath.Join(c.parent, from)
 	switch info, err := os.Lstat(from); {
-	case err != nil, info.Name() == ".git":
+	case err != nil, info.Name() == ".git", from == c.parent: // TMPDIR may be in the package
 	case info.IsDir():
 		if entries, err := os.ReadDir(from); err == nil && len(entries) <= c.entries {
 			return c.copyDir(from, entries)

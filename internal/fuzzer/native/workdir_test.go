@@ -31,3 +31,11 @@ func TestCopyLinksToLargeFilesAndOtherPackages(t *testing.T) {
 		}
 	}
 }
+
+// TMPDIR may be in the package's directory.
+func TestCopyDoesNotCopyItself(t *testing.T) {
+	dir := testfiles.Write(t, map[string]string{"go.mod": "", "tmp/x": ""})
+	if _, err := copyPackage(dir, filepath.Join(dir, "tmp/copy")); err != nil {
+		t.Errorf("%.200v", err)
+	}
+}
