@@ -197,6 +197,9 @@ func (d *divider) walk(root ast.Node, failed bool) {
 			}
 			d.addList(n.Colon+1, n.Body, failed || len(n.List) == 1 && d.fails(n.List[0], true))
 		case *ast.CommClause:
+			if n.Comm != nil { // it may send a function
+				d.walk(n.Comm, failed)
+			}
 			d.addList(n.Colon+1, n.Body, failed)
 		default:
 			return true

@@ -22,7 +22,7 @@ func (*T[K]) f(err error, p *int, c chan int) int {@
 	@switch { case (err != nil && n > 0):# fallthrough; default:@ }
 	@switch func() any {@ return n }().(type) {}
 //line other.y:7
-	@select { case <-c:@ goto again; default:@ }
+	@select { case <-c:@ goto again; case c <- func() int {@ return n }():@ default:@ }
 	@n++
 again:
 	@n++
