@@ -26,9 +26,10 @@ type kept struct {
 type keptTest struct {
 	Status status
 	// These are as in outcome.
-	Logs    [][]byte
-	Problem string
-	Elapsed time.Duration
+	Logs     [][]byte
+	Problem  string
+	Collided bool
+	Elapsed  time.Duration
 	// IsLate is set if the limits have left it out of the last complete recording, of any version.
 	IsLate bool
 	// Turn is the time at which Suite.RecordLate has last begun it.
@@ -56,8 +57,8 @@ func logBytes(logs [][]byte) (n int64) {
 
 func (k *kept) set(name string, s status, o outcome) {
 	t := k.Tests[name]
-	k.Tests[name] = keptTest{Status: s, Logs: o.logs, Problem: o.problem, Elapsed: o.elapsed, IsLate: t.IsLate,
-		Turn: t.Turn}
+	k.Tests[name] = keptTest{Status: s, Logs: o.logs, Problem: o.problem, Collided: o.collided, Elapsed: o.elapsed,
+		IsLate: t.IsLate, Turn: t.Turn}
 }
 
 // cacheKeys returns Suite.key and Suite.latestKey. Of the files that tests may read, key covers only the sizes and

@@ -175,3 +175,31 @@ func TestCopiesDisplaceNoTest(t *testing.T) {
 		f.want("ran=BBDE fresh=ACBDE stale= []")(f.Kept(), nil)
 	})
 }
+
+func TestSearchTakesThePortOfATestThatWasFixed(t *testing.T) {
+	afterEdit(t, func(ctx context.Context, f *fakeSuite) {
+		f.names = []string{"A"}
+		// A test that collides without a search too must not make each search run twice.
+		for collidedBefore, want := range map[bool]error{false: ErrPortInUse, true: nil} {
+			f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", collided: collidedBefore} }
+			if _, err := f.Record(ctx, Options{}); err != nil {
+				f.t.Fatal(err)
+			}
+
+			f.key += "-edited"
+			f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", collided: true} }
+			if _, err := f.Refresh(ctx, Options{}); !errors.Is(err, want) {
+				f.t.Errorf("got the error %v, want %v", err, want)
+			}
+		}
+	})
+}
+
+func TestRecordDoesNotReuseATestThatGotMoreTime(t *testing.T) {
+	afterEdit(t, func(ctx context.Context, f *fakeSuite) {
+		f.names = []string{"A"}
+		f.each = serverTestTime + time.Second
+		f.want("ran=A fresh=A stale= []")(f.Refresh(ctx, Options{}))
+		f.want("ran=A fresh=A stale= []")(f.Record(ctx, Options{}))
+	})
+}

@@ -72,7 +72,7 @@ func (r *suiteRun) record(ctx context.Context) error {
 	defer r.save(r.kept)
 	err := r.runRounds(ctx, r.filter(r.names, func(_ string, o outcome) bool { return o.logs == nil }))
 
-	lostPort := func(name string, o outcome) bool { return o.collided && r.mayBeDisturbed(name) }
+	lostPort := func(name string, o outcome) bool { return o.collided && r.grace > 0 && !r.kept.Tests[name].Collided }
 	if err == nil && len(r.filter(r.names, lostPort)) > 0 {
 		err = ErrPortInUse
 	}
@@ -96,7 +96,7 @@ func (r *suiteRun) complete() {
 	for _, name := range r.names {
 		o, ran := r.outcomes[name]
 		hasEntries = hasEntries || logBytes(o.logs) > 0
-		hasProblems = hasProblems || !ran || o.problem != ""
+		hasProblems = hasProblems || !ran || o.problem != "" || o.elapsed > serverTestTime
 
 		t := r.kept.Tests[name]
 		t.IsLate = !ran || t.IsLate && o.problem != "" // a bug may fail all tests at once
