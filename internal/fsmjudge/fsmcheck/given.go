@@ -61,4 +61,5 @@ func (l *ledger) takeRecording(ctx context.Context) {
 
 	l.awaitsRecording = false
 	l.givenDelay = time.Since(l.began)
+	l.endedBeforeGiven = l.stats.Judged + l.stats.Lost
 }

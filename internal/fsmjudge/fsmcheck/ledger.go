@@ -48,6 +48,8 @@ type ledger struct {
 	accounts
 	// givenDelay is when Options.Recording has delivered, and givenTime when a given log last ran.
 	givenDelay, givenTime time.Duration
+	// endedBeforeGiven counts the logs that had ended at givenDelay.
+	endedBeforeGiven int
 	// quickestChecks is the least time in which a log has met all checks.
 	quickestChecks time.Duration
 	// lostGiven and cutGiven count the given logs that were lost, and that the end of the search has cut short.

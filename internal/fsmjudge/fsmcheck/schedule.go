@@ -215,6 +215,8 @@ func (l *ledger) isLate(j job) bool {
 	switch {
 	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.isUrgent:
 		return false
+	case j.isGiven && l.stats.Judged+l.stats.Lost == l.endedBeforeGiven: // a stale log is not that one
+		return false
 	case j.generates && float64(l.timeOf(&l.generated)) < leastGenerated*float64(o.Duration):
 		return false
 	case o.Supplements && !l.hasMixed: // its time is short, and a busy host must not make it useless
