@@ -107,6 +107,7 @@ func (l *ledger) eachJob(ctx context.Context, judge func(job) error) (err error)
 		if !mayGetMore || l.isDecided() {
 			return nil
 		}
+		l.update(l.reportProgress)
 		time.Sleep(pause)
 		err = ctx.Err()
 	}
