@@ -56,8 +56,12 @@ func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []
 func (r *run) followed(o fsmcheck.Options, outcome *Outcome) fsmcheck.Options {
 	show := r.newProgress()
 	o.Progress = func(s fsmcheck.Stats) {
-		show(fmt.Sprintf("%s  %s judged  %d of %d given logs", display.Count(s.Entries, "step"),
-			display.Count(uint64(s.Judged), "log"), s.Reached, s.Given))
+		given := fmt.Sprintf("%d of %d given logs", s.Reached, s.Given)
+		if recording := r.refreshing.Load(); recording != nil {
+			given = *recording
+		}
+		show(fmt.Sprintf("%s  %s judged  %s", display.Count(s.Entries, "step"),
+			display.Count(uint64(s.Judged), "log"), given))
 	}
 
 	began := time.Now()

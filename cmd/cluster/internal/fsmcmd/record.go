@@ -37,14 +37,16 @@ func (r *run) addTests(tests *fsmbuild.Recording) {
 func (r *run) recordTests(ctx context.Context, b *fsmbuild.Built, name string) (*fsmbuild.Recording, error) {
 	r.Phase("running " + name)
 	show := r.newProgress()
-	progress := func(done, all int) {
-		show(fmt.Sprintf("recorded %d of %s", done, display.Count(uint64(all), "test")))
-	}
+	progress := func(done, all int) { show(recordingProgress(done, all)) }
 	tests, err := b.RecordTests(ctx, fsmbuild.RecordOptions{Jobs: r.Options.Jobs, Output: r.log, Progress: progress})
 	if err != nil {
 		return nil, fmt.Errorf("record %s: %w", name, err)
 	}
 	return tests, nil
+}
+
+func recordingProgress(done, all int) string {
+	return fmt.Sprintf("recorded %d of %s", done, display.Count(uint64(all), "test"))
 }
 
 // recordCommand runs the user's command, saves its logs in the corpus, and returns those that are new there.

@@ -64,8 +64,7 @@ func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, l
 	var recorder sync.WaitGroup
 	recorder.Go(func() {
 		if kept.NeedsRefresh {
-			tests, testsErr = r.built.RefreshTests(recording,
-				fsmbuild.RecordOptions{Jobs: r.Options.Jobs, Output: r.log, Search: r.Options.Duration})
+			tests, testsErr = r.refreshTests(recording)
 			if testsErr != nil {
 				refreshed <- nil
 				return
@@ -101,4 +100,14 @@ func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, l
 		return fmt.Errorf("record the unit tests: %w", testsErr)
 	}
 	return nil
+}
+
+// refreshTests records the tests again. The search shows its progress, since a Listener takes one call at a time.
+func (r *run) refreshTests(ctx context.Context) (*fsmbuild.Recording, error) {
+	r.refreshing.Store(new("running the unit tests"))
+	defer r.refreshing.Store(nil)
+
+	progress := func(done, all int) { r.refreshing.Store(new(recordingProgress(done, all))) }
+	return r.built.RefreshTests(ctx,
+		fsmbuild.RecordOptions{Jobs: r.Options.Jobs, Output: r.log, Progress: progress, Search: r.Options.Duration})
 }

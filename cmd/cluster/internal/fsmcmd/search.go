@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -64,6 +65,8 @@ type run struct {
 	upgrade *upgradeRun
 	// commandRuns is locked while the user's command runs.
 	commandRuns sync.Mutex
+	// refreshing has the progress of a recording that the search waits for, or nil.
+	refreshing atomic.Pointer[string]
 }
 
 // Run builds the machine, gathers its logs, and judges them.
