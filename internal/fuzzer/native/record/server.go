@@ -35,7 +35,7 @@ var serverSetup = fmt.Sprintf(`
 
 // Applied has the entries that a raft.FSM has applied, for the native judge.
 type Applied struct {
-	// Logs has those of one type of machine. Stale has further logs, mostly of earlier versions of the tests.
+	// Logs has those of one type of machine. Stale has those of earlier versions, and of tests beyond the limits.
 	Logs, Stale []Log
 	// NeedsRefresh is set by Suite.Kept if tests that a pass waits for have yet to run.
 	NeedsRefresh bool

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -116,8 +115,8 @@ func (s *Suite) RecordLate(ctx context.Context) {
 	s.save(k)
 }
 
-// applied returns the entries of the tests with the given statuses. Each status has its own limits, so that further
-// tests never displace an entry of the due ones.
+// applied returns the entries of the tests with the given statuses, of which due is the first. Each has its own limits,
+// so that further tests never displace an entry of the due ones.
 func (s *Suite) applied(k *kept, statuses ...status) *Applied {
 	all, byProblem, left := &Applied{}, map[string][]string{}, len(s.names)
 	for _, status := range statuses {
@@ -140,16 +139,11 @@ func (s *Suite) applied(k *kept, statuses ...status) *Applied {
 		entries.logs = slices.DeleteFunc(entries.logs, isOfOtherMachine)
 		part := s.taps.choose(entries)
 
-		// Without due entries, the caller turns to another package's tests. Further entries must not prevent that.
-		switch {
-		case status == stale:
+		// A search is undecided unless it judges half of Logs, so those must not grow from one search to the next.
+		if status == due {
+			all = part
+		} else {
 			all.Stale = append(all.Stale, part.Logs...)
-		case status == extra && all.Logs == nil:
-			all.Stale = part.Logs
-		default:
-			all.Logs = append(all.Logs, part.Logs...)
-			all.Tests += part.Tests
-			all.Problems = ordered.Add(all.Problems, part.Problems...)
 		}
 	}
 

@@ -111,7 +111,7 @@ func TestLateTestsTakeTurns(t *testing.T) {
 		f.key = "first"
 		f.RecordLate(f.searchOf(time.Second))
 		f.RecordLate(f.searchOf(30 * time.Second))
-		f.want("ran=DED fresh=ABCE stale= [1 of 5 left]")(f.Kept(), nil)
+		f.want("ran=DED fresh=ABC stale=E [1 of 5 left]")(f.Kept(), nil)
 		f.want("ran= fresh=ABC stale= [2 of 5 left]")(f.Record(ctx, Options{}))
 
 		f.key = "second"
@@ -172,7 +172,7 @@ func TestCopiesDisplaceNoTest(t *testing.T) {
 		}
 		f.want("ran=ABCA fresh=AC stale= [3 of 5 left]")(f.Record(ctx, Options{}))
 		f.RecordLate(ctx)
-		f.want("ran=BBDE fresh=ACBDE stale= []")(f.Kept(), nil)
+		f.want("ran=BBDE fresh=AC stale=BDE []")(f.Kept(), nil)
 	})
 }
 
