@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// search judges the files of the corpus and the recorded logs, and then mixes of them.
+// search judges the files of the corpus and the recorded logs, mixes of them, and generated logs.
 func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmcheck.Log) error {
 	r.outcome.Seed = r.Options.Seed
 	r.outcome.Jobs = r.Options.Jobs
