@@ -73,7 +73,9 @@ func (d *dispatchFinder) isState(e ast.Expr, depth int) bool {
 			isOwn := owner != nil && types.Identical(gotypes.WithoutPointer(owner.Recv()), d.machine)
 			return !isOwn && !d.isState(origin.X, depth+1)
 		case *ast.IndexExpr:
-			return !slices.ContainsFunc(d.origins(origin.Index), d.isHash)
+			isLiteral := func(e ast.Expr) bool { _, is := e.(*ast.CompositeLit); return is }
+			return slices.ContainsFunc(d.origins(origin.X), isLiteral) ||
+				!slices.ContainsFunc(d.origins(origin.Index), d.isHash)
 		}
 		return true
 	})

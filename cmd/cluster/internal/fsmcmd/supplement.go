@@ -91,7 +91,8 @@ func (s *Supplement) TakeCorpus(dir string) (taken []string) {
 
 	for name, files := range s.files {
 		// Those logs are for the walks of a native search. This judge has no walks, and takes all entries for valid.
-		s.files[name] = slices.DeleteFunc(files, func(f *logfile.File) bool { return f.HasGenerated() && f.Problem == "" })
+		isForWalks := func(f *logfile.File) bool { return f.HasGenerated() && f.Problem == "" }
+		s.files[name] = slices.DeleteFunc(files, isForWalks)
 	}
 	for _, a := range s.machines() {
 		if files := s.files[a.Name]; files != nil && !s.searchesUpgrade(a) {
