@@ -52,7 +52,7 @@ func (rn *runner) exploring() *explorer {
 func (x *explorer) generate(callsProperties bool, random *rand.Rand) error {
 	l := x.ledger
 	x.walkSeed(callsProperties, random) // without a generator, there may be no other log
-	for x.shouldWalk() {
+	for x.shouldWalk(callsProperties) {
 		began := time.Now()
 		hasWalked := x.walkSeed(callsProperties, random) || x.walkOn(callsProperties, random)
 		x.credit -= time.Since(began)
@@ -77,10 +77,16 @@ func (x *explorer) generate(callsProperties bool, random *rand.Rand) error {
 	return x.ctx.Err()
 }
 
-func (x *explorer) shouldWalk() bool {
-	switch l := x.ledger; {
+func (x *explorer) shouldWalk(callsProperties bool) bool {
+	l := x.ledger
+	var lacksKinds bool
+	l.update(func() { lacksKinds = len(l.kindsWithoutSuccess()) > 0 })
+
+	switch {
 	case x.isAbandoned(), l.frontier.hasUrgent(), l.isDecided(), l.isOver(x.job):
 		return false
+	case len(x.program.Blocks) == 0 && !callsProperties: // they can only find kinds, and teach the generator
+		return lacksKinds && 4*x.work < firstWork+workPerStep*x.steps
 	case l.options.Steps > 0:
 		return x.work < firstWork+workPerStep*x.steps
 	}

@@ -88,6 +88,7 @@ func (p *pair) judgeLog(j job) error {
 
 	switch a := p.abandoned(); {
 	case a == nil:
+		j.depth = allChecks
 		p.ledger.finish(j, x.oldLog(), x.original)
 	case a.err != nil:
 		return a.err
