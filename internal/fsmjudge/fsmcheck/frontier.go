@@ -50,6 +50,8 @@ type frontier struct {
 	// urgent logs end with a likely violation. suspects end with a new read of the clock or of random numbers, or with a
 	// new failure that may be one. failures end with any other, and recurring has the last that was not new.
 	urgent, suspects, failures, recurring []route
+	// rereads end with a known read, in another state.
+	rereads []route
 	// known counts the reads and failures by their keys.
 	known map[string]int
 
@@ -156,18 +158,27 @@ func (f *frontier) addWalk(w *walk) {
 func (f *frontier) addReads(log route, sites []protocol.Site, kinds []int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	isNew := false
+	isNew, isDue := false, false
 	for _, site := range sites {
 		if site.Source == protocol.Clock || site.Source == protocol.Random {
 			key := fmt.Sprint(site, kinds)
 			f.known[key]++
 			isNew = isNew || f.known[key] == 1
+
+			// One state may leave a random number no choice.
+			f.known[site.Line]++
+			isDue = isDue || isEarlyPowerOfTwo(f.known[site.Line])
 		}
 	}
 	if isNew {
 		f.suspects = append(f.suspects, log)
+	} else if isDue && len(log.entries) <= longestMix {
+		f.rereads = append(f.rereads, log)
 	}
 }
+
+// isEarlyPowerOfTwo selects a few of the first times that something happens, at growing distances.
+func isEarlyPowerOfTwo(n int) bool { return n <= 64 && n&(n-1) == 0 }
 
 // addFailure takes the log of a failure, which a key identifies.
 func (f *frontier) addFailure(key string, log failureLog) {

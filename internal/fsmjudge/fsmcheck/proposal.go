@@ -69,6 +69,7 @@ func (f *frontier) propose(isSlow bool) (p proposal, ok bool) {
 	case isSlow && turn%8 != 7 && claims(basicChecks):
 	case claims(allChecks):
 	case takes(&f.suspects, hurried), takes(&f.failures, hurried):
+	case turn%3 == 0 && takes(&f.rereads, basicChecks):
 	case turn%4 == 0 && takes(&f.recurring, hurried):
 	case turn%2 == 1 && takes(&f.stale, allChecks):
 	default:

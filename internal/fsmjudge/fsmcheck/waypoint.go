@@ -20,6 +20,7 @@ const (
 )
 
 // waypoint is a log whose last entry has taken a new path, or a known one more often or much sooner than before.
+// A path also has a few with other histories, since its first may be a special case.
 type waypoint struct {
 	route
 	// paths has that of each successful command, and goals those of the last.
@@ -63,10 +64,12 @@ func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int
 	path := paths[len(paths)-1]
 	feature := image.Mix(path, uint64(2*math.Log2(float64(times)))+uint64(times/4))
 	f.uses[path]++
-	if length, isKnown := f.features[feature]; isKnown && (times > 1 || 2*len(log.entries) > length) {
+	switch length, isKnown := f.features[feature]; {
+	case !isKnown, times == 1 && 2*len(log.entries) <= length:
+		f.features[feature] = len(log.entries)
+	case times > 1, !isEarlyPowerOfTwo(f.uses[path]), len(log.entries) > longestMix:
 		return nil
 	}
-	f.features[feature] = len(log.entries)
 
 	p := &waypoint{route: log, paths: slices.Clip(paths), goals: goals}
 	if len(f.points) == maxWaypoints {
