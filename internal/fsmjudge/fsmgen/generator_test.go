@@ -114,4 +114,8 @@ func TestAPayloadOfUnknownTypeIsNotGenerated(t *testing.T) {
 	if Constructor(command.NewEntries(m), &hints.Hints{}) != nil {
 		t.Error("got a generator")
 	}
+	m.Forms[0].IsKnown = true
+	if Constructor(command.NewEntries(m), &hints.Hints{}) == nil {
+		t.Error("got no generator, though only another kind has that decoder")
+	}
 }

@@ -71,10 +71,10 @@ func (e *Entries) Data(form int, typed []byte) []byte {
 	return []byte(f.Params.toWire(values[0]).([]any)[0].(string))
 }
 
-// IsWhole reports whether each argument of a form gives a well-formed command. If the type of some command was not
-// found, any plain bytes in a form may stand for it.
+// IsWhole reports whether each argument of a form gives a well-formed command. If the type of a part of it was not
+// found, any plain bytes in it may stand for it.
 func (e *Entries) IsWhole(form int) bool {
-	return e.isComplete || !e.Forms[form].Params.hasPlainBytes()
+	return e.isComplete || e.Forms[form].IsKnown || !e.Forms[form].Params.hasPlainBytes()
 }
 
 func (s *Shape) hasPlainBytes() bool {

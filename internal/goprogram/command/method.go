@@ -35,6 +35,8 @@ type Form struct {
 	Name string `json:"name,omitempty"`
 	// Other is set for the form whose kind is none that the program compares with. Most programs refuse it.
 	Other bool `json:"other,omitempty"`
+	// IsKnown is set if Method.Unknown certainly concerns only other forms. A module does not store it.
+	IsKnown bool `json:"-"`
 	// Params is a Struct of the method's parameters.
 	Params *Shape `json:"params"`
 

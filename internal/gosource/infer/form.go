@@ -21,7 +21,8 @@ func (a *analysis) forms(cases []*kindCase) (forms []*command.Form) {
 			params.Fields = append(params.Fields, command.Field{Name: a.names[i], Shape: b.argument(p)})
 		}
 
-		form := &command.Form{Name: strings.Join(c.names, " "), Other: c.other, Params: params}
+		form := &command.Form{Name: strings.Join(c.names, " "), Other: c.other, Params: params,
+			IsKnown: len(c.facts.decoded) > 0 && !c.facts.incomplete && c.whyUnknown(true) == ""}
 		if len(c.names) == 0 && !c.other {
 			forms = append(forms, splitChoice(form)...)
 		} else {

@@ -1,6 +1,7 @@
 package infer
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
@@ -123,25 +124,31 @@ func (p *Program) Method(fn *types.Func, params []*types.Var) *command.Method {
 		m.Forms = a.forms(cases)
 	}
 
-	// A walk in which a kind is not bound yet loses types that later walks find.
-	isLost := func(p *place) bool { return !p.isDecoded() }
 	for _, c := range cases {
-		switch {
-		case c.facts.foreign != "":
-			m.Unknown = "it decodes them with " + c.facts.foreign
-		case slices.ContainsFunc(c.facts.untyped, isLost):
-			m.Unknown = "the variable that it decodes them into could have any type"
-		case c.facts.keyed:
-			m.Unknown = "it decodes them into a map"
-		case c.facts.parsed && m.Forms == nil:
-			m.Unknown = "it takes their bytes apart itself"
-		}
+		m.Unknown = cmp.Or(c.whyUnknown(m.Forms != nil), m.Unknown)
 	}
 
 	if m.Forms == nil && m.Unknown == "" {
 		return nil
 	}
 	return m
+}
+
+// whyUnknown returns command.Method.Unknown for one case. A method with forms may read single bytes for their kinds.
+func (c *kindCase) whyUnknown(hasForms bool) string {
+	// A walk in which a kind is not bound yet loses types that later walks find.
+	isLost := func(p *place) bool { return !p.isDecoded() }
+	switch {
+	case c.facts.foreign != "":
+		return "it decodes them with " + c.facts.foreign
+	case slices.ContainsFunc(c.facts.untyped, isLost):
+		return "the variable that it decodes them into could have any type"
+	case c.facts.keyed:
+		return "it decodes them into a map"
+	case c.facts.parsed && !hasForms:
+		return "it takes their bytes apart itself"
+	}
+	return ""
 }
 
 // Directive names a type of command that a walk cannot find.
