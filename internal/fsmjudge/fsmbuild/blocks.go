@@ -21,7 +21,13 @@ import (
 // findBlocks sets b.Sources and b.Program.Blocks, and returns their probes. Dependencies get the first numbers, so
 // that an edit does not renumber and recompile the packages below it.
 func (b *Built) findBlocks(o *overlay) insertions {
-	d := newDivider(o.Source.Code, o.BelowApply(), o.Position)
+	code, hasWorkers := o.BelowApply()
+	if hasWorkers { // or their coverage would suggest that their effects were compared
+		b.Caveats = append(b.Caveats,
+			"Apply seems to wait for a goroutine, whose own variables were seen only through replies")
+	}
+
+	d := newDivider(o.Source.Code, code, o.Position)
 	var sources []gobuild.File
 
 	for _, p := range o.Source.Users {

@@ -15,7 +15,9 @@ import (
 // BelowApply returns the user's function declarations and literals that an entry may run. Unlike Reach, it has the
 // callbacks of libraries, and lacks the code that only fills a table of handlers. Interfaces and function values can
 // hold what that code, the machine's creation or an initializer mentions, which leaves out most of a server.
-func (c *Creation) BelowApply() []ast.Node {
+//
+// hasWorkers is set if that code sends on a channel, and then waits for an answer.
+func (c *Creation) BelowApply() (code []ast.Node, hasWorkers bool) {
 	s := c.source
 	b := &below{Source: s, raft: c.Raft, seen: map[any]bool{}, hooks: []*regexp.Regexp{decodingHook}}
 
@@ -46,7 +48,7 @@ func (c *Creation) BelowApply() []ast.Node {
 			ast.Inspect(b.code[read], b.visit)
 		}
 	}
-	return b.code
+	return b.code, b.hasWorkers
 }
 
 // configuredLibraries returns the packages whose functions or struct literals get a value of the user's types in code.
@@ -89,6 +91,8 @@ type below struct {
 	// code is the result so far. seen has its nodes, and the libraries' packages and types whose functions it calls.
 	code []ast.Node
 	seen map[any]bool
+	// hasWorkers is the other result.
+	hasWorkers bool
 
 	// held has the types that interfaces may hold, and passed those that the code may hand to a library.
 	held, passed []types.Type
@@ -149,6 +153,7 @@ func (b *below) addWorkers(send *ast.SendStmt) {
 		return
 	}
 
+	b.hasWorkers = true
 	for _, use := range b.References(b.Info.Uses[gosource.NameOf(send.Chan)]) {
 		switch ordered.Find(b.Enclosing(use), func(n ast.Node) bool { return gosource.NameOf(n) != use }).(type) {
 		case *ast.UnaryExpr, *ast.RangeStmt:

@@ -50,8 +50,13 @@ func TestBelowApply(t *testing.T) {
 			func used() {}; func unused() {}; func lockstepFSM(testing.TB) *T { return New() }`)
 		own := s.Root.Types.Scope().Lookup(Function).(*types.Func)
 
+		code, hasWorkers := s.Created(own, "").BelowApply()
+		if hasWorkers != strings.HasPrefix(c.name, "worker") {
+			t.Errorf("%s: hasWorkers is %t", c.name, hasWorkers)
+		}
+
 		var names []string
-		for _, n := range s.Created(own, "").BelowApply()[1:] {
+		for _, n := range code[1:] {
 			name := "func"
 			if decl, ok := n.(*ast.FuncDecl); ok {
 				name = decl.Name.Name
