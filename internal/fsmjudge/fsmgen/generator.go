@@ -46,9 +46,9 @@ type generator struct {
 	calls    *value.Call
 	messages *value.List
 	now      time.Time
-	// isLearning is set while package typed waits for the outcome of its command.
-	isLearning bool
-	cache      value.Cache
+	// pending has the form and the argument of the command whose outcome package typed waits for, or is nil.
+	pending *value.Call
+	cache   value.Cache
 }
 
 // kind is a form of command, with its results so far.
@@ -123,7 +123,7 @@ func (g *generator) Begin(seed uint64) {
 	g.logs++
 	g.calls = nil
 	g.messages = nil
-	g.isLearning = false
+	g.pending = nil
 	g.values.NewMix()
 	g.typed.NewStyle()
 }
@@ -149,8 +149,9 @@ func (g *generator) Next(now time.Time) (data []byte, ok bool) {
 		}
 		if form, arg, ok := g.typed.Next(g.calls, isChoice); ok {
 			g.kinds[form].tries++
-			data = g.entries.Data(form, arg)
-			g.isLearning = data != nil
+			if data = g.entries.Data(form, arg); data != nil {
+				g.pending = &value.Call{Center: form, Arg: arg}
+			}
 			return data, data != nil
 		}
 	}
@@ -184,24 +185,21 @@ var indexHeader = candid.Header([]*candid.Type{{Kind: candid.Nat64}})
 
 // Observe implements fsmcheck.Generator.
 func (g *generator) Observe(e fsmcheck.Entry, o fsmcheck.Observation) {
-	wasLearning := g.isLearning
-	g.isLearning = false
-	if o.Effect == fsmcheck.Rejected { // most entries are, and need no decoding
-		if wasLearning {
-			g.typed.Learn(false, o.Depth)
-		}
-		return
+	succeeded := o.Effect == fsmcheck.Succeeded
+	var c value.Call
+	if g.pending != nil {
+		c, g.pending = *g.pending, nil
+		g.typed.Learn(succeeded && g.kinds[c.Center].isTrueSuccess(o), o.Depth)
+	} else {
+		c.Center, c.Arg = g.entries.Typed(e.Data)
 	}
 
-	form, arg := g.entries.Typed(e.Data)
-	if wasLearning {
-		g.typed.Learn(o.Effect == fsmcheck.Succeeded && (form < 0 || g.kinds[form].isTrueSuccess(o)), o.Depth)
-	}
-	if o.Effect == fsmcheck.Succeeded {
-		g.remember(value.Call{Label: int(e.Index), Center: form, Arg: arg, Decoded: g.valuesOf(o.Reply),
-			Index: binary.LittleEndian.AppendUint64(slices.Clone(indexHeader), e.Index)})
-	} else if form >= 0 && e.IsGenerated {
-		g.pause(g.kinds[form], o.Effect)
+	if succeeded {
+		c.Label, c.Decoded = int(e.Index), g.valuesOf(o.Reply)
+		c.Index = binary.LittleEndian.AppendUint64(slices.Clone(indexHeader), e.Index)
+		g.remember(c)
+	} else if c.Center >= 0 && e.IsGenerated {
+		g.pause(g.kinds[c.Center], o.Effect)
 	}
 }
 

@@ -191,15 +191,18 @@ func (b *builder) hasNamedID(p *place) bool {
 }
 
 func (b *builder) anyFact(offers []offer, r relation) (chosen *fact) {
-	from := offers[b.weighted(len(offers), func(i int) float64 {
-		best := 0.0
-		for _, f := range b.facts {
-			if f.place == offers[i].from {
-				best = max(best, b.fitness(f, r))
-			}
+	for _, o := range offers {
+		o.from.bestFitness = 0
+	}
+	for _, f := range b.facts {
+		if p := f.place; p.class == offers[0].from.class && p.bestFitness < 1 {
+			p.bestFitness = max(p.bestFitness, b.fitness(f, r))
 		}
-		// There are many poor places, and few good ones.
-		return offers[i].weight * offers[i].weight * best
+	}
+
+	// There are many poor places, and few good ones.
+	from := offers[b.weighted(len(offers), func(i int) float64 {
+		return offers[i].weight * offers[i].weight * offers[i].from.bestFitness
 	})].from
 
 	sum, recency := 0.0, 1.0

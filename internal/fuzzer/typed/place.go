@@ -44,6 +44,9 @@ type place struct {
 	looksLikeID bool
 	// hasIssuer is set once a reply has had an ID that, judging by names, is of the kind that the place takes.
 	hasIssuer bool
+
+	// bestFitness is scratch space for builder.anyFact.
+	bestFitness float64
 }
 
 // maxPlaces limits the places of a Generator, since recursive types have no end of them.
