@@ -48,7 +48,8 @@ func splitChoice(form *command.Form) (forms []*command.Form) {
 
 	for _, c := range choice.Fields {
 		one := &command.Shape{Kind: command.Choice, Fields: []command.Field{c}}
-		forms = append(forms, &command.Form{Name: c.Name, Params: replaced(form.Params, choice, one)})
+		forms = append(forms, &command.Form{Name: c.Name, IsKnown: form.IsKnown,
+			Params: replaced(form.Params, choice, one)})
 	}
 	return forms
 }
