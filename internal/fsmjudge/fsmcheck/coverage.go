@@ -147,5 +147,9 @@ func (l *ledger) walkCaveats() (caveats []string) {
 			"failed, or read the clock or random numbers",
 			display.Count(uint64(n), "generated log")))
 	}
+	if n := len(l.frontier.seeds) + len(l.frontier.stale); n > 0 {
+		caveats = append(caveats, fmt.Sprintf("the search ended before it had used %s of earlier searches",
+			display.Count(uint64(n), "log")))
+	}
 	return caveats
 }

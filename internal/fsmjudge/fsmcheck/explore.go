@@ -61,7 +61,9 @@ func (x *explorer) generate(callsProperties bool, random *rand.Rand) error {
 		}
 	}
 
-	p, ok := l.frontier.propose(l.isSlow())
+	var needsKinds bool
+	l.update(func() { needsKinds = l.needsKinds() })
+	p, ok := l.frontier.propose(l.isSlow(), needsKinds)
 	if !ok {
 		p = x.ordinaryLog(random)
 	}

@@ -326,8 +326,11 @@ func (l *ledger) addAbandoned(j job, a *abandonment) {
 	defer l.mu.Unlock()
 
 	// The server may never send what has ended a generated log, so that does not make the search undecided.
-	if j.generates && (l.stats.Judged > 0 || len(l.given) > 0 || l.awaitsRecording) {
-		l.lostGenerated++
+	isExpected := j.proposal.queue == &l.frontier.failures && l.frontier.hasWaypoints()
+	if j.generates && (l.stats.Judged > 0 || len(l.given) > 0 || l.awaitsRecording || isExpected) {
+		if !isExpected { // the generator avoids that cause already
+			l.lostGenerated++
+		}
 		l.caveats = ordered.Add(l.caveats, "some generated logs could not be judged: "+a.reason)
 		return
 	}

@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 )
@@ -12,8 +13,8 @@ type proposal struct {
 	from, to int
 	// depth is that of its checks. With noChecks, the judge chooses by the goals that it reaches.
 	depth depth
-	// isUrgent is as in failureLog.
-	isUrgent bool
+	// queue is that of the frontier which had it, or nil.
+	queue *[]route
 	// claims has the goals of a candidate that it is to reach.
 	claims    []reach
 	candidate *candidate
@@ -37,7 +38,7 @@ func (p proposal) scripts(random *rand.Rand) []script {
 // propose returns the log that is most worth the checks, unless none has anything new.
 //
 // A slow machine has time to take only a few logs to all checks. So each goal first meets the basic ones.
-func (f *frontier) propose(isSlow bool) (p proposal, ok bool) {
+func (f *frontier) propose(isSlow, needsKinds bool) (p proposal, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.turns++
@@ -51,7 +52,7 @@ func (f *frontier) propose(isSlow bool) (p proposal, ok bool) {
 			return false
 		}
 		n := len((*queue)[0].entries)
-		p = proposal{route: (*queue)[0], from: max(0, n-1), to: n, depth: d}
+		p = proposal{route: (*queue)[0], from: max(0, n-1), to: n, depth: d, queue: queue}
 		*queue = slices.Delete(*queue, 0, 1)
 		return true
 	}
@@ -63,7 +64,7 @@ func (f *frontier) propose(isSlow bool) (p proposal, ok bool) {
 	// A server may have dozens of panics and of harmless reads, so those only take turns with the goals.
 	switch turn := f.turns; {
 	case takes(&f.urgent, hurried):
-		p.isUrgent = true
+	case needsKinds && claims(cmp.Or(hurried, allChecks)):
 	case turn%2 == 0 && takes(&f.suspects, hurried):
 	case turn%4 == 2 && takes(&f.failures, hurried):
 	case isSlow && turn%8 != 7 && claims(basicChecks):
@@ -76,6 +77,21 @@ func (f *frontier) propose(isSlow bool) (p proposal, ok bool) {
 		return proposal{}, false
 	}
 	return p, true
+}
+
+// giveBack takes back a proposal that the end of the search has cut short, so that the verdict can count it.
+func (f *frontier) giveBack(p proposal) {
+	if p.queue != nil {
+		f.update(func() { *p.queue = slices.Insert(*p.queue, 0, p.route) })
+	}
+}
+
+// owesKind reports whether a kind has succeeded in a candidate, and in no log that a job has taken.
+func (f *frontier) owesKind() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	isOwed := func(r reach) bool { return r.goal >= f.firstKind && f.goals[r.goal].claimed == noChecks }
+	return slices.ContainsFunc(f.candidates, func(c *candidate) bool { return slices.ContainsFunc(c.owed, isOwed) })
 }
 
 // claim returns the beginning of a candidate that takes the most goals to a depth, for its cost. The caller holds the

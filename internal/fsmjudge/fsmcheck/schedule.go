@@ -117,7 +117,7 @@ func (l *ledger) chooseJob() (j job, ok bool) {
 			return j, true
 		}
 	}
-	return generated, mayGenerate || l.hasWalks() && l.frontier.promote()
+	return generated, mayGenerate || l.frontier.promote()
 }
 
 // recordedJob returns the next given log or a mix, unless there is none.
@@ -149,7 +149,12 @@ func (l *ledger) hasBudget(j job) bool {
 	case j.isGiven, !j.generates && l.shareOf(&l.mixed) < mixShare:
 		return l.steps()-l.generated.steps < limit
 	}
-	return j.generates && l.shareOf(&l.generated) < leastGenerated
+	return j.generates && (l.shareOf(&l.generated) < leastGenerated || l.needsKinds())
+}
+
+// needsKinds reports whether the search would be undecided for a lack of kinds, though walks have found more.
+func (l *ledger) needsKinds() bool {
+	return l.hasTooFewKinds(len(l.kinds)-len(l.kindsWithoutSuccess())) && l.frontier.owesKind()
 }
 
 // cost returns the number of steps that a job counts as. A module's log meets few checks, and must leave steps for mixes.
@@ -213,7 +218,7 @@ func (l *ledger) isLate(j job) bool {
 	o := l.options
 	deadline := o.Duration
 	switch {
-	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.isUrgent:
+	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.queue == &l.frontier.urgent:
 		return false
 	case j.isGiven && l.stats.Judged+l.stats.Lost == l.endedBeforeGiven: // a stale log is not that one
 		return false
@@ -253,6 +258,7 @@ func (l *ledger) isOver(j job) bool {
 
 // giveBack notes that a job was cut short.
 func (l *ledger) giveBack(j job) {
+	l.frontier.giveBack(j.proposal)
 	if j.isGiven {
 		l.update(func() { l.cutGiven++ })
 	}

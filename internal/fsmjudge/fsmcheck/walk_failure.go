@@ -21,7 +21,7 @@ const maxHarmful = 4
 
 // recovery is what a job has learned of going on after panics.
 type recovery struct {
-	// harmful has the places of the panics after which a machine has hung.
+	// harmful has the places of the panics after which a machine has hung or crashed.
 	harmful []string
 	// needsProcess is set once a later machine in the same process has.
 	needsProcess bool
@@ -67,10 +67,10 @@ func (w *walk) noteFailure(last []entry) Effect {
 		return Rejected
 	}
 
-	// The checks will tell whether the machine hangs without a panic too.
+	// The checks will tell whether the machine fails without a panic too.
 	w.proposeFailure(f, last)
 	switch {
-	case f.Is(session.Hang) && w.lastPanic != "":
+	case f.HasEnded() && w.lastPanic != "":
 		w.harmful = append(w.harmful, w.lastPanic)
 		return Rejected
 	case f.Is(session.Hang, session.OutOfMemory) && w.host.IsTainted():
@@ -108,7 +108,8 @@ func (w *walk) proposeFailure(f *session.Failure, last []entry) {
 
 	// A failure that only an earlier panic has caused must not stand for a real one.
 	followsPanic := w.lastPanic != "" || w.host.IsTainted()
-	key := fmt.Sprint(f.Kind, f.Method, f.Response.Stack, followsPanic && (log.isUrgent || f.HasEnded()))
+	key := fmt.Sprint(f.Kind, f.Method, f.Response.Stack, followsPanic && (log.isUrgent || f.HasEnded()),
+		log.dependsOnLog && w.lastPanic != "")
 	for _, e := range last {
 		switch {
 		case e.IsConfiguration():
