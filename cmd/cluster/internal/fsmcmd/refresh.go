@@ -89,7 +89,8 @@ func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, l
 		for _, log := range kept.Stale {
 			names[log.Name] = true
 		}
-		r.addTests(&fsmbuild.Recording{Logs: kept.Stale, Tests: len(names), Problems: []string{unfinished}})
+		problem := unfinished + ", so a generated entry may come from their earlier version (--steps uses none)"
+		r.addTests(&fsmbuild.Recording{Logs: kept.Stale, Tests: len(names), Problems: []string{problem}})
 
 		if len(r.outcome.Violations)+len(r.outcome.Undecided) == 0 && ctx.Err() == nil {
 			r.outcome.Undecided = []string{unfinished}
