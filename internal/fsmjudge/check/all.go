@@ -98,7 +98,7 @@ var ofEntries = []*Check{
 
 // Plain applies a log, judges the properties, and saves the result. It also has the failures of a log's first run.
 var Plain = &Check{
-	Name: "plain", Stage: Determinism, When: hasProperties,
+	Name: "plain", Stage: Determinism, When: hasProperties, IsBasic: true,
 	Base: &Run{Ops: Uninterrupted.Ops, Properties: AfterEachCall},
 }
 

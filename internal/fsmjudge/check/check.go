@@ -36,6 +36,8 @@ type Check struct {
 	IsOneDefect bool
 
 	Stage Stage
+	// IsBasic is set for the few checks that find the most for their cost. No generated log skips them.
+	IsBasic bool
 	// AlsoOn adds kinds of logs to the ordinary ones.
 	AlsoOn Logs
 	// When, unless it is nil, selects the machines and the logs that get the check.

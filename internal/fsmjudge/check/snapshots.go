@@ -63,7 +63,7 @@ func isEarly(c Context) bool { return c.IsEarly }
 
 // Restore is the first check of its stage. A search without it has judged no snapshot.
 var Restore = &Check{
-	Name: "restore", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates,
+	Name: "restore", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
 	Base: Uninterrupted, Other: Restored,
 	Traits:   []policy.Fact{policy.TestsRestore, policy.IntoNew},
 	Headline: "Restore of a snapshot into a new instance differs from the original",
@@ -72,7 +72,7 @@ var Restore = &Check{
 }
 
 var overwrite = &Check{
-	Name: "overwrite", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates,
+	Name: "overwrite", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
 	Needs: func(s Script) bool { return s.Lag > 0 },
 	Base:  Restored, Other: intoLagging(session.Restore{}), Overwrites: true,
 	Traits:      []policy.Fact{policy.TestsRestore, policy.IntoUsed},
@@ -84,7 +84,7 @@ var overwrite = &Check{
 
 // ConcurrentPersist is the only check whose differences at the cut are a policy.LiveSnapshot.
 var ConcurrentPersist = &Check{
-	Name: "meanwhile", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates,
+	Name: "meanwhile", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
 	Base: Restored, Reapplies: true,
 	Other: atCutOf(func(s Script) Ops {
 		snapshot := session.SnapshotDuringApply{Before: s.prepare(s.Cut, s.Late),

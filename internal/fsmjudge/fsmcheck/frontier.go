@@ -17,7 +17,7 @@ type depth int
 
 const (
 	noChecks depth = iota
-	// basicChecks are those that find the most for their cost (sample.go).
+	// basicChecks are those with IsBasic, and a twin for each source.
 	basicChecks
 	// usualChecks lack the costly ones, which a given log gets only now and then.
 	usualChecks
@@ -91,7 +91,7 @@ type failureLog struct {
 
 func newFrontier(p *Program) *frontier {
 	return &frontier{goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks), known: map[string]int{},
-		waypoints: waypoints{features: map[uint64]int{}, uses: map[uint64]int{}}}
+		waypoints: waypoints{features: map[uint64]int{}, uses: map[uint64]int{}, ends: map[uint64]int{}}}
 }
 
 func (f *frontier) update(change func()) {

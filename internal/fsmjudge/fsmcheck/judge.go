@@ -244,7 +244,7 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 	for _, c := range check.All {
 		switch {
 		case c.Stage != stage, !c.IsDue(x), !c.Fits(s), j.isStuck(c.IfStuck), !j.mayBeginCheck():
-		case isBasic(c):
+		case c.IsBasic:
 			run(c)
 		default:
 			j.maybe(func() { run(c) })

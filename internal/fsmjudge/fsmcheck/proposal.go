@@ -23,6 +23,10 @@ type proposal struct {
 // scripts returns those of its job.
 func (p proposal) scripts(random *rand.Rand) []script {
 	after := snapshotAt(p.entries, p.to, random)
+	if p.claims == nil && p.to > 1 && random.IntN(2) == 0 { // a lagging instance still has what the entry removes
+		after.Lag = p.to - 1
+	}
+
 	before := snapshotAt(p.entries, p.from, random)
 	for before.Cut < p.to && before.UpTo(before.Cut).Commands() == 0 { // a snapshot needs one
 		before.Cut++

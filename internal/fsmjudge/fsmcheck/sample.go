@@ -40,10 +40,6 @@ func (x *sample) depth() depth {
 	return usualChecks
 }
 
-func isBasic(c *check.Check) bool {
-	return c == check.Plain || c == check.Restore || c == check.ConcurrentPersist
-}
-
 // chooseChecks begins the sample of the current log, from its plain run. Without probes, any log may reach new code.
 func (j *judge) chooseChecks(s script, plain *result) {
 	l := j.ledger

@@ -47,8 +47,8 @@ type waypoints struct {
 	points []*waypoint
 	// features has the length of the last waypoint for each hash of a path with its rough number in one log.
 	features map[uint64]int
-	// uses counts the entries that have taken each path.
-	uses map[uint64]int
+	// uses counts the entries that have taken each path, and ends the judged waypoints that end in it.
+	uses, ends map[uint64]int
 }
 
 // addWaypoint counts the last of the paths of a log, which has it so many times. It returns nil unless that is new.
@@ -58,6 +58,7 @@ func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int
 	if len(f.features) == maxFeatures {
 		clear(f.features)
 		clear(f.uses)
+		clear(f.ends)
 	}
 
 	// Each of the first repeats counts, and later about every fourth.
@@ -117,8 +118,8 @@ func (f *frontier) toContinue(longest int, random *rand.Rand) *waypoint {
 	return chosen
 }
 
-// toJudge is like toContinue, for a log whose state is compared at the waypoint. It prefers goals that have seldom been
-// last, since a later entry may undo what they have done.
+// toJudge is like toContinue, for a log whose state is compared at the waypoint. It prefers goals and paths that have
+// seldom been last, since a later entry may undo what they have done.
 func (f *frontier) toJudge(longest int, random *rand.Rand) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -127,9 +128,11 @@ func (f *frontier) toJudge(longest int, random *rand.Rand) *waypoint {
 		for _, n := range p.goals {
 			fewest = min(fewest, f.goals[n].ends)
 		}
-		return math.Pow(float64(1+fewest), -4) * math.Pow(float64(16+len(p.entries)), -2)
+		return math.Pow(float64(1+fewest), -2) * math.Pow(float64(1+f.ends[p.lastPath()]), -4) *
+			math.Pow(float64(16+len(p.entries)), -2)
 	})
 	if chosen != nil {
+		f.ends[chosen.lastPath()]++
 		for _, n := range chosen.goals {
 			f.goals[n].ends++
 		}
