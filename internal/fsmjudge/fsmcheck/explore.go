@@ -15,6 +15,8 @@ const (
 	workPerStep = 16
 	// firstWork precedes a job's first generated log in any search.
 	firstWork = 256
+	// firstRenewal is the least work of one generator.
+	firstRenewal = 6000
 	// longestBurst limits the time of the walks between two logs, since what they find at the end is not judged.
 	longestBurst = time.Second
 )
@@ -24,8 +26,8 @@ type explorer struct {
 	*runner
 	recovery
 	generator Generator
-	// examples is the number of given logs that it knows.
-	examples int
+	// examples is the number of given logs that it knows, and renewsAt the work at which it is replaced.
+	examples, renewsAt int
 
 	// work is that of its walks, and steps counts the commands of the logs that they have led to.
 	work, steps int
@@ -37,15 +39,24 @@ type explorer struct {
 	brokenProperties int
 }
 
-// exploring returns the runner's explorer. Its generator starts anew once Options.Recording has brought examples.
+// exploring returns the runner's explorer, which it creates at first.
 func (rn *runner) exploring() *explorer {
-	if rn.explorer == nil {
-		rn.explorer = &explorer{runner: rn, generator: noGenerator{}, examples: -1}
-	}
-	if l, x := rn.ledger, rn.explorer; l.canGenerate() && x.examples != len(l.given) {
-		x.generator, x.examples = rn.program.NewGenerator(slices.Concat(l.given, l.stale)), len(l.given)
+	if l := rn.ledger; rn.explorer == nil {
+		rn.explorer = &explorer{runner: rn, generator: noGenerator{}, examples: len(l.given), renewsAt: firstRenewal}
+		if l.canGenerate() {
+			rn.explorer.generator = rn.program.NewGenerator(slices.Concat(l.given, l.stale))
+		}
 	}
 	return rn.explorer
+}
+
+// renewIfDue replaces the generator once Options.Recording has brought examples, and at growing intervals. Early
+// results can teach it to avoid the very order of commands that a defect needs. The waypoints keep what it has reached.
+func (x *explorer) renewIfDue() {
+	if l := x.ledger; x.work >= x.renewsAt || x.examples != len(l.given) {
+		x.generator, x.examples = x.generator.Renewed(slices.Concat(l.given, l.stale)), len(l.given)
+		x.renewsAt = x.work + max(firstRenewal, x.work/4)
+	}
 }
 
 // generate walks for as long as that is due, and then completes the current job with a log. That may be empty.

@@ -17,6 +17,8 @@ type Generator interface {
 	// Position returns what it knows of the current log. After Begin, Resume stands for observing those commands again.
 	Position() any
 	Resume(position any)
+	// Renewed returns one with these examples that has learned only which kinds to avoid. It knows no earlier Position.
+	Renewed(recorded []Log) Generator
 }
 
 // Observation is what a command has done.
@@ -53,3 +55,4 @@ func (noGenerator) Next(time.Time) ([]byte, bool) { return nil, false }
 func (noGenerator) Observe(Entry, Observation)    {}
 func (noGenerator) Position() any                 { return nil }
 func (noGenerator) Resume(any)                    {}
+func (g noGenerator) Renewed([]Log) Generator     { return g }

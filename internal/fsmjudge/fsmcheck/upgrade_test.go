@@ -29,6 +29,7 @@ func (keylessPuts) Next(time.Time) ([]byte, bool)                { return []byte
 func (keylessPuts) Observe(fsmcheck.Entry, fsmcheck.Observation) {}
 func (keylessPuts) Position() any                                { return nil }
 func (keylessPuts) Resume(any)                                   {}
+func (g keylessPuts) Renewed([]fsmcheck.Log) fsmcheck.Generator  { return g }
 
 type upgradeCase struct {
 	// old and new are the traits of the versions.

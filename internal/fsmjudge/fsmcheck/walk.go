@@ -69,6 +69,7 @@ type walk struct {
 
 // walk carries out a plan. Afterwards, the log is abandoned only if the search cannot go on.
 func (x *explorer) walk(p walkPlan, random *rand.Rand) *walk {
+	x.renewIfDue()
 	x.generator.Begin(random.Uint64())
 	x.job.clock = p.clock
 	x.acceptsEntries = false

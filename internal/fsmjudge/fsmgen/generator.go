@@ -34,6 +34,7 @@ const (
 // generator implements fsmcheck.Generator.
 type generator struct {
 	entries *command.Entries
+	hints   *hints.Hints
 	source  *rand.PCG
 	values  *generate.Generator
 	typed   *typed.Generator
@@ -75,7 +76,7 @@ func Constructor(entries *command.Entries, h *hints.Hints) func(recorded []fsmch
 }
 
 func newGenerator(entries *command.Entries, h *hints.Hints, recorded []fsmcheck.Log) *generator {
-	g := &generator{entries: entries, source: rand.NewPCG(0, 0), cache: value.Cache{}}
+	g := &generator{entries: entries, hints: h, source: rand.NewPCG(0, 0), cache: value.Cache{}}
 	g.values = generate.New(rand.New(g.source), generate.Environment{
 		Messages: func() *value.List { return g.messages }, Now: func() int64 { return g.now.UnixNano() }})
 	g.values.SetConstants("",
@@ -100,6 +101,17 @@ func newGenerator(entries *command.Entries, h *hints.Hints, recorded []fsmcheck.
 		}
 	}
 	return g
+}
+
+// Renewed implements fsmcheck.Generator.
+func (g *generator) Renewed(recorded []fsmcheck.Log) fsmcheck.Generator {
+	next := newGenerator(g.entries, g.hints, recorded)
+	next.logs, next.hangs = g.logs, g.hangs
+	for form, old := range g.kinds {
+		k := next.kinds[form]
+		k.hasSucceeded, k.stops, k.resumesAt = old.hasSucceeded, old.stops, old.resumesAt
+	}
+	return next
 }
 
 // addExample offers the values of a recorded entry to all logs.

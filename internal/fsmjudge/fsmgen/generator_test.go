@@ -63,6 +63,9 @@ func run(t *testing.T) (commands []string, counts map[string]int) {
 
 	counts = map[string]int{}
 	for seed := range uint64(logs) {
+		if seed == logs/2 { // it must not hang again
+			g = g.Renewed(recorded)
+		}
 		g.Begin(seed)
 		issued := map[any]bool{}
 		effect := fsmcheck.Succeeded
