@@ -46,7 +46,8 @@ func (b *Built) findBlocks(o *overlay) insertions {
 	}
 
 	if len(d.blocks) > probe.MaxBlocks {
-		o.Warn(o.Function.Pos(), "coverage is missing, since Apply reaches more than %d blocks of code", probe.MaxBlocks)
+		o.Warn(o.Function.Pos(), "coverage is missing, since Apply reaches more than %d blocks of code",
+			probe.MaxBlocks)
 		return nil
 	}
 	b.Sources = sources
@@ -79,7 +80,8 @@ type place struct {
 func placeOf(at token.Position) place { return place{at.Filename, at.Line, at.Column} }
 
 func newDivider(code *gosource.Code, functions []ast.Node, position func(token.Pos) token.Position) *divider {
-	d := &divider{files: map[string]bool{}, functions: map[place]bool{}, failsIf: map[place]bool{}, probes: insertions{}}
+	d := &divider{files: map[string]bool{}, functions: map[place]bool{}, failsIf: map[place]bool{},
+		probes: insertions{}}
 	for _, fn := range functions {
 		at := position(fn.Pos())
 		d.files[at.Filename] = true
@@ -136,7 +138,8 @@ func (d *divider) divide(name string, text []byte, probeImport string) []gobuild
 		case *ast.FuncDecl:
 			d.function = n.Name.Name
 			if n.Recv.NumFields() > 0 {
-				d.function = gosource.First(n.Recv.List[0].Type, func(*ast.Ident) bool { return true }).Name + "." + d.function
+				receiver := gosource.First(n.Recv.List[0].Type, func(*ast.Ident) bool { return true })
+				d.function = receiver.Name + "." + d.function
 			}
 		case *ast.FuncLit:
 		default:

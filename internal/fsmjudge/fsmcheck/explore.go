@@ -207,7 +207,8 @@ func (x *explorer) ordinaryLog(random *rand.Rand) proposal {
 
 // extended returns a log with further commands. If the machine has failed, the last of the entries is the cause.
 func (x *explorer) extended(log route, random *rand.Rand) []entry {
-	w := x.walk(walkPlan{route: log, commands: generatedSteps/2 + random.IntN(generatedSteps), stopsAtPanic: true}, random)
+	commands := generatedSteps/2 + random.IntN(generatedSteps)
+	w := x.walk(walkPlan{route: log, commands: commands, stopsAtPanic: true}, random)
 	x.host.StopIfTainted()
 	return slices.Concat(w.applied, w.failed)
 }

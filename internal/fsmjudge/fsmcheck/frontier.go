@@ -47,8 +47,8 @@ type frontier struct {
 	stale []route
 	// candidates reach goals that are owed.
 	candidates []*candidate
-	// urgent logs end with a likely violation. suspects end with a new read of the clock or of random numbers, or with a
-	// new failure that may be one. failures end with any other, and recurring has the last that was not new.
+	// urgent logs end with a likely violation. suspects end with a new read of the clock or of random numbers, or with
+	// a new failure that may be one. failures end with any other, and recurring has the last that was not new.
 	urgent, suspects, failures, recurring []route
 	// rereads end with a known read, in another state.
 	rereads []route

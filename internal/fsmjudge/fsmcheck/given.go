@@ -24,7 +24,8 @@ func (l *ledger) addLogs(logs []Log) {
 			l.stale = append(l.stale, log)
 		}
 
-		isGenerated := log.Places == nil && slices.ContainsFunc(log.Entries, func(e Entry) bool { return e.IsGenerated })
+		isGenerated := log.Places == nil &&
+			slices.ContainsFunc(log.Entries, func(e Entry) bool { return e.IsGenerated })
 		if log.IsStale || isGenerated && l.searches && !l.options.Supplements {
 			l.frontier.seeds = append(l.frontier.seeds, log)
 		} else {

@@ -118,7 +118,8 @@ func (f *frontier) claim(d depth, isSlow bool) (best proposal) {
 			}
 			if yield := float64(gain) / float64(fixedCost+r.at); yield > bestYield {
 				bestYield = yield
-				best = proposal{route: c.route, from: owed[0].at, to: r.at + 1, depth: d, claims: owed[:i+1], candidate: c}
+				best = proposal{route: c.route, from: owed[0].at, to: r.at + 1, depth: d,
+					claims: owed[:i+1], candidate: c}
 			}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // overtime is how long Options.FinishRecorded may extend a search.
 const overtime = 10 * time.Minute
 
-// Search judges the given logs, mixes of them and generated logs, until a limit of o is reached or a violation is found.
+// Search judges the given logs, mixes of them and generated logs, until a limit of o or a violation ends it.
 //
 // Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
 func Search(ctx context.Context, p *Program, logs []Log, o Options) (*Result, error) {

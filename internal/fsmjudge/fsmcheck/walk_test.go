@@ -129,7 +129,8 @@ func TestStaleLogs(t *testing.T) {
 	t.Run("a violation does not wait", func(t *testing.T) {
 		p, o := toyRun(t, "invariant")
 		o.Recording, o.Jobs = make(chan []fsmcheck.Log), 2
-		if v := expect(t, p, staleOf("add a", "add a", "add a"), o, "1 of invariant", "").Violations[0]; v.Generated == nil {
+		v := expect(t, p, staleOf("add a", "add a", "add a"), o, "1 of invariant", "").Violations[0]
+		if v.Generated == nil {
 			t.Error("the entries pass for recorded")
 		}
 	})

@@ -181,7 +181,8 @@ func (p *parser) entry(isConfiguration bool) (err error) {
 		case "data":
 			e.Data, err = p.bytes(field)
 		default:
-			err = fmt.Errorf("unexpected %q: want generated, index, term, at, extensions or data", display.Shortened(field))
+			err = fmt.Errorf("unexpected %q: want generated, index, term, at, extensions or data",
+				display.Shortened(field))
 		}
 	}
 
