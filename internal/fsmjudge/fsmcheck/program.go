@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
@@ -106,6 +107,8 @@ type Log struct {
 	Entries []Entry
 	// Places is set in the log of a violation. Without it, the judge chooses.
 	Places *Places
+	// Fault is set, with Places, if that violation needs a kill or a failing write.
+	Fault *check.Fault
 	// IsStale is set if an earlier version of the tests has applied the entries. They count as generated.
 	IsStale bool
 }
@@ -133,6 +136,10 @@ type Options struct {
 	// FailOnPanics makes a panic of Apply a violation, and NeedAllKinds makes the search undecided unless each kind of
 	// command has succeeded.
 	FailOnPanics, NeedAllKinds bool
+	// NoCrashes leaves out kills and failing writes. FailOnDiskErrors makes a finding of the latter a violation.
+	NoCrashes, FailOnDiskErrors bool
+	// Race replays the logs under the race detector. FailOnRaces, which needs it, makes a getter's race a violation.
+	Race, FailOnRaces bool
 	// Accepted has the findings that are not reported. It may be nil.
 	Accepted *accept.Set
 	// Supplements is set if the machine has been judged as a module, and the logs are of that search. A difference in

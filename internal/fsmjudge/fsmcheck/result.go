@@ -49,7 +49,10 @@ type Stats struct {
 	// Entries counts the entries of the judged logs, and Succeeded those that the machine seems to have accepted.
 	Entries, Succeeded uint64
 	// Walked counts the entries that walks have tried, in search of logs to judge.
-	Walked  uint64
+	Walked uint64
+	// Kills and FailedWrites count the faults whose outcome was judged, and Raced the logs under the race detector.
+	Kills, FailedWrites, Raced int
+
 	Elapsed time.Duration
 }
 
@@ -64,6 +67,9 @@ const (
 	Traps          Problem = "traps"
 	Upgrades       Problem = "upgrade"
 	Rollbacks      Problem = "rollback"
+	Crashes        Problem = "crashes"
+	DiskErrors     Problem = "disk-errors"
+	Races          Problem = "races"
 )
 
 // Violation is one defect, with the shortest log that was found to show it. Its texts may have any bytes of the
@@ -74,7 +80,7 @@ type Violation struct {
 	Key string
 	// Findings has its names, one for each field that differs. Directives for all of them accept it.
 	Findings []accept.Finding
-	// NeedsFailOn is set for a panic that is a violation only by Options.FailOnPanics.
+	// NeedsFailOn is set if it is a violation only because --fail-on names its Problem.
 	NeedsFailOn bool
 	// IsCrash is set for a panic, an exit or a hang that an Upgrade has found.
 	IsCrash bool

@@ -33,6 +33,8 @@ type Config struct {
 	// random numbers and map order differ in any two processes. It also keeps each sync.Pool empty. Calls read the
 	// usual sources.
 	OtherInit bool
+	// OnChange is as in sandbox.Command.
+	OnChange func(sandbox.Change) sandbox.Answer
 }
 
 // Ended is the error of a call that has got no response.

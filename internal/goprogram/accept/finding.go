@@ -40,9 +40,12 @@ const (
 	ReadError     Check = "read error"
 	// NewProcess is a dependence on package initialization or on a sync.Pool.
 	NewProcess Check = "new process"
+	// Crash follows a kill of the process, and DiskError a write that has failed.
+	Crash     Check = "crash"
+	DiskError Check = "disk error"
 )
 
-var rareChecks = []Check{EmptySnapshot, Backup, FailedRestore, ReadError, NewProcess}
+var rareChecks = []Check{EmptySnapshot, Backup, FailedRestore, ReadError, NewProcess, Crash, DiskError}
 
 // NamesFailures reports whether the subject of c may also be a method that fails in it.
 func (c Check) NamesFailures() bool { return slices.Contains(rareChecks, c) }

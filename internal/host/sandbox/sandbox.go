@@ -37,6 +37,9 @@ type Command struct {
 	// OnDenied, unless it is nil, is called with each denied action before its system call returns, or before the
 	// program is killed for it. Calls do not overlap, and the program's other supervised calls wait for them.
 	OnDenied func(Denial)
+	// OnChange, unless it is nil, is called like OnDenied before each system call that changes a file in Dir. It needs
+	// Server, SkipSync and CanWatch, and must not wait for the program.
+	OnChange func(Change) Answer
 }
 
 // Denial is an action that the sandbox has denied.

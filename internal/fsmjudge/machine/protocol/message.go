@@ -46,6 +46,12 @@ const (
 	Diagnose
 	// Ready does nothing. Its response shows that package initialization and TestMain are over.
 	Ready
+	// Locate asks where the machine waits for a system call that the sandbox holds.
+	Locate
+	// Overlap runs methods concurrently, for the race detector.
+	Overlap
+	// Query calls the getters, and returns their results.
+	Query
 )
 
 // View says how a machine sees the AppendedAt of its entries. The zero value leaves the times as they are.
@@ -63,7 +69,7 @@ const (
 func (o Op) String() string {
 	return [...]string{"", "lockstepFSM", "a cleanup of lockstepFSM", "Apply", "ApplyBatch", "StoreConfiguration",
 		"Snapshot", "Persist", "Persist", "Release", "Restore", "reading the state", "a property", "a property",
-		"a getter", "reading the goroutines", "the start"}[o]
+		"a getter", "reading the goroutines", "the start", "reading the goroutines", "concurrent calls", "a getter"}[o]
 }
 
 // Entry is a raft.Log.
@@ -164,6 +170,7 @@ type Response struct {
 	ChangesEntry bool
 	Changed      *ChangedResult // of Getters
 	Blocked      *Blocked       // of Diagnose
+	Place        Place          // of Locate
 	// IsNil is set if Snapshot has returned nil.
 	IsNil bool
 	// Unread is the number of bytes that Restore has left.
@@ -193,6 +200,14 @@ type Blocked struct {
 	IsCertain bool
 	// IsDeadlock is set if all calls wait for locks or for each other, and the machine has no other goroutine.
 	IsDeadlock bool
+}
+
+// Place says where the machine makes a system call.
+type Place struct {
+	// Lines has the user's innermost frames, as "file.go:12". It is empty if no stack has one.
+	Lines []string
+	// InStore is set if the first of them has called a database, and OpensStore if that call opens it.
+	InStore, OpensStore bool
 }
 
 // Machine describes the result of lockstepFSM.
