@@ -20,6 +20,8 @@ type decision struct {
 	denied string
 	// isWrite is Denial.IsWrite, if there is a denial.
 	isWrite bool
+	// hold leaves the call without an answer.
+	hold bool
 }
 
 // proceed lets the kernel perform the call.

@@ -26,6 +26,19 @@
 // A socket is replaced when it first needs an address. Of the options that were set before, it keeps SO_REUSEADDR,
 // SO_REUSEPORT and IPV6_V6ONLY. Earlier copies of its descriptor, and registrations with epoll, stay with the old one.
 //
+// # Changes
+//
+// With Command.OnChange, the filter also sends writes and msync to the supervisor, which reports each call that may
+// change the names or contents of the folder's files. The caller lets it proceed, fails it, or holds it until the
+// program is killed. Other threads go on meanwhile. These are not reported:
+//
+//   - calls that certainly change nothing, such as the removal of a missing file or a write to an unlinked one;
+//   - fsync, and changes of modes, owners and times;
+//   - writes through a mapping, or to the descriptor numbers of the standard streams and Command.Files.
+//
+// Once the supervisor has received a call, only a fatal signal ends its wait (Linux 5.19, see CanWatch). An earlier
+// signal restarts the call unseen if its handler has SA_RESTART, as all of Go's do. Otherwise it fails with EINTR.
+//
 // # Invariants
 //
 //   - The filter lists what is allowed, so a system call that Linux gains later is denied.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -52,13 +51,17 @@ func (r *request) descriptorFile() string {
 
 // descriptorFlags returns the flags, such as O_NONBLOCK and O_CLOEXEC, of the descriptor in the first argument.
 func (r *request) descriptorFlags() (flags int, err error) {
-	info, err := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%d", r.thread, int32(r.args[0])))
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(info), "flags:")
-	_, err = fmt.Sscanf(rest, "%o", &flags)
+	_, flags, err = r.descriptorState()
 	return flags, err
+}
+
+// descriptorState is like descriptorFlags, but also returns the offset in the file.
+func (r *request) descriptorState() (offset int64, flags int, err error) {
+	info, err := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%d", r.thread, int32(r.args[0])))
+	if err == nil {
+		_, err = fmt.Sscanf(string(info), "pos: %d\nflags: %o", &offset, &flags)
+	}
+	return offset, flags, err
 }
 
 // text returns the string to which an argument points.

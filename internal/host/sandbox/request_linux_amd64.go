@@ -13,7 +13,9 @@ func withModernCall(r *request) *request {
 		return r.as(unix.SYS_OPENAT, workingDir, first, unix.O_WRONLY|unix.O_CREAT|unix.O_TRUNC)
 	case unix.SYS_MKDIR:
 		return r.as(unix.SYS_MKDIRAT, workingDir, first)
-	case unix.SYS_UNLINK, unix.SYS_RMDIR:
+	case unix.SYS_RMDIR:
+		return r.as(unix.SYS_UNLINKAT, workingDir, first, unix.AT_REMOVEDIR)
+	case unix.SYS_UNLINK:
 		return r.as(unix.SYS_UNLINKAT, workingDir, first)
 	case unix.SYS_RENAME:
 		return r.as(unix.SYS_RENAMEAT, workingDir, first, workingDir, second)

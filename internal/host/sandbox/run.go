@@ -21,6 +21,9 @@ import (
 
 // Run runs a program in the sandbox, and kills it when ctx ends. A program that fails or is killed is no error.
 func Run(ctx context.Context, c Command) (Result, error) {
+	if c.OnChange != nil && (!c.Server || !c.SkipSync) {
+		return Result{}, errors.New("sandbox: OnChange needs Server and SkipSync")
+	}
 	version, err := launcher.LandlockVersion()
 	if err != nil {
 		return Result{}, fmt.Errorf("%w (Landlock: %w)", ErrUnavailable, err)
@@ -48,6 +51,8 @@ func Run(ctx context.Context, c Command) (Result, error) {
 	s := supervisor{dir: dir, movesFiles: version >= launcher.LandlockRefer, denials: denials{notify: c.OnDenied}}
 	if c.Server {
 		s.server = true
+		s.onChange = c.OnChange
+		s.givenDir = c.Dir
 		s.maxDisk = diskFactor * c.MaxBytes
 	}
 	exceeded := limit(cmd.Process, c)
@@ -61,6 +66,9 @@ func Run(ctx context.Context, c Command) (Result, error) {
 		defer unix.Close(s.listener)
 		s.network = newNetwork(s.listener)
 		err = s.serve()
+	}
+	if err == nil {
+		err = execError(control)
 	}
 	if err != nil {
 		_ = cmd.Process.Kill() // it may have ended
@@ -87,7 +95,8 @@ func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, c
 	theirs := os.NewFile(uintptr(pair[1]), "control")
 	defer theirs.Close()
 
-	profile := launcher.Profile{Dir: []byte(dir), Files: len(c.Files), Server: c.Server, SkipSync: c.SkipSync}
+	profile := launcher.Profile{Dir: []byte(dir), Files: len(c.Files), Server: c.Server, SkipSync: c.SkipSync,
+		Watch: c.OnChange != nil}
 	cmd = exec.CommandContext(ctx, "/proc/self/exe")
 	cmd.Args = profile.Args(c.Path, c.Args)
 	cmd.Dir = cmp.Or(c.WorkDir, dir)
@@ -108,7 +117,7 @@ func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, c
 	return cmd, pair[0], nil
 }
 
-// awaitLaunch waits until the launcher has become the program, and returns the listener of its filter.
+// awaitLaunch waits until the launcher has installed its filter, and returns the listener.
 func awaitLaunch(control int) (listener int, err error) {
 	report, rights, err := receive(control)
 	switch {
@@ -119,16 +128,17 @@ func awaitLaunch(control int) (listener int, err error) {
 	case len(rights) != 1:
 		return 0, errors.New("the sandbox's launcher has ended early")
 	}
-
-	// A successful execve closes the socket.
-	if report, _, err = receive(control); len(report) > 0 {
-		err = fmt.Errorf("%s: %w", report[1:], syscall.Errno(report[0]))
-	}
-	if err != nil {
-		unix.Close(rights[0])
-		return 0, err
-	}
 	return rights[0], nil
+}
+
+// execError returns the error of the launcher's execve, whose success closes the socket. It must not be called before
+// the launcher has ended, since the write of the report may wait for the supervisor.
+func execError(control int) error {
+	report, _, err := receive(control)
+	if len(report) > 0 {
+		return fmt.Errorf("%s: %w", report[1:], syscall.Errno(report[0]))
+	}
+	return err
 }
 
 // receive returns the launcher's next report with its descriptors. The report is empty once the socket is closed.

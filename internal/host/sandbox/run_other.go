@@ -8,6 +8,9 @@ import (
 	"syscall"
 )
 
+// CanWatch returns ErrUnavailable.
+func CanWatch() error { return ErrUnavailable }
+
 // Run returns ErrUnavailable.
 func Run(context.Context, Command) (Result, error) {
 	return Result{}, fmt.Errorf("%w (Landlock: %w)", ErrUnavailable, syscall.ENOSYS)

@@ -64,16 +64,23 @@ func (s *supervisor) decideOnUnixSocket(r *request, address []byte) decision {
 		return proceed
 	}
 
-	name, _, _ := bytes.Cut(address[min(2, len(address)):], []byte{0})
-	if len(name) == 0 {
+	path := r.socketPath(address)
+	if path == "" {
 		return deny("use an abstract socket")
 	}
-
-	path := r.as(r.call, workingDir).resolveName(0, string(name), r.call != unix.SYS_BIND)
 	if r.call == unix.SYS_BIND {
 		return s.create(path)
 	}
 	return s.use("connect to", path)
+}
+
+// socketPath returns the resolved path in the address of a Unix socket, or "" if that is abstract.
+func (r *request) socketPath(address []byte) string {
+	name, _, _ := bytes.Cut(address[min(2, len(address)):], []byte{0})
+	if len(name) == 0 {
+		return ""
+	}
+	return r.as(r.call, workingDir).resolveName(0, string(name), r.call != unix.SYS_BIND)
 }
 
 // option identifies an option of setsockopt.

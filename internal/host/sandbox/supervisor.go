@@ -27,6 +27,10 @@ type supervisor struct {
 	server  bool
 	maxDisk uint64 // in bytes, or 0
 	network network
+
+	// These are Command.OnChange and Command.Dir.
+	onChange func(Change) Answer
+	givenDir string
 }
 
 // serve answers calls until the program has ended.
@@ -55,6 +59,9 @@ func (s *supervisor) answer() error {
 	}
 
 	d := s.decide(r)
+	if d.hold {
+		return nil
+	}
 	if d.denied != "" {
 		// The arguments of an interrupted call may have been overwritten, so its denial does not count.
 		if err := checkWaiting(s.listener, r.id); err != nil {
@@ -73,6 +80,9 @@ func (s *supervisor) answer() error {
 func (s *supervisor) decide(r *request) decision {
 	if r.arch != launcher.AuditArch {
 		return deny("make a system call of another architecture")
+	}
+	if s.onChange != nil {
+		return s.decideOnChange(r)
 	}
 	if s.server {
 		return s.decideForServer(withModernCall(r))

@@ -45,6 +45,10 @@ var (
 var syncCalls = []uint32{unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNC_FILE_RANGE, unix.SYS_MSYNC, unix.SYS_SYNCFS,
 	unix.SYS_SYNC}
 
+// WriteCalls has the otherwise unsupervised calls that change an open file, each with the index of its descriptor.
+var WriteCalls = map[uint32]int{unix.SYS_WRITE: 0, unix.SYS_WRITEV: 0, unix.SYS_PWRITE64: 0, unix.SYS_PWRITEV: 0,
+	unix.SYS_PWRITEV2: 0, unix.SYS_FTRUNCATE: 0, unix.SYS_SENDFILE: 0, unix.SYS_COPY_FILE_RANGE: 2, unix.SYS_SPLICE: 2}
+
 // writeFlags are the flags with which openat may change a file. O_TRUNC does so even with O_RDONLY.
 const writeFlags = unix.O_WRONLY | unix.O_RDWR | unix.O_CREAT | unix.O_TRUNC
 
@@ -69,6 +73,13 @@ func newFilter(p Profile, pid uint32) []unix.SockFilter {
 	rule := func(call uint32, body ...unix.SockFilter) { filter = append(filter, when(call, body...)...) }
 
 	// The first rule for a call decides.
+	if p.Watch {
+		firstOwn := uint32(p.controlSocket()) // execve frees it
+		for call, index := range WriteCalls {
+			rule(call, loadArg(index), jump(unix.BPF_JGE, firstOwn, 0, 1), ret(supervise), ret(allow))
+		}
+		rule(unix.SYS_MSYNC, ret(supervise))
+	}
 	if p.SkipSync {
 		for _, call := range syncCalls {
 			rule(call, ret(succeed))

@@ -23,6 +23,7 @@ type Profile struct {
 	Files    int
 	Server   bool
 	SkipSync bool
+	Watch    bool // for Command.OnChange
 }
 
 // Args returns the arguments, from the name on, with which this binary launches a program.
@@ -81,7 +82,7 @@ func launch(p Profile, args []string) (step string, err error) {
 	if err := confineWrites(p); err != nil {
 		return "Landlock", err
 	}
-	listener, err := installFilter(newFilter(p, uint32(os.Getpid())))
+	listener, err := installFilter(newFilter(p, uint32(os.Getpid())), p.Watch)
 	if err != nil {
 		return "seccomp", err
 	}

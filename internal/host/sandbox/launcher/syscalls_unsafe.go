@@ -40,9 +40,21 @@ func restrictSelf(ruleset int) error {
 	return err
 }
 
+// watchFlags keep a signal from repeating a call that the supervisor has received.
+const watchFlags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
+
+// SupportsWatch reports whether the kernel can serve Profile.Watch. It checks the flags before it reads the filter.
+func SupportsWatch() bool {
+	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, watchFlags, 0)
+	return errno == unix.EFAULT
+}
+
 // installFilter installs a seccomp filter for the calling thread, and returns its listener, which closes on exec.
-func installFilter(filter []unix.SockFilter) (int, error) {
+func installFilter(filter []unix.SockFilter, watch bool) (int, error) {
+	flags := uintptr(unix.SECCOMP_FILTER_FLAG_NEW_LISTENER)
+	if watch {
+		flags = watchFlags
+	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	return result(unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER,
-		uintptr(unsafe.Pointer(&program))))
+	return result(unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program))))
 }
