@@ -18,9 +18,15 @@ type goroutine struct {
 var goroutineHeader = regexp.MustCompile(`^goroutine \d+ [^\[]*\[([^,\](]+)`)
 
 func allGoroutines() (all []goroutine) {
-	const room = 16 << 20
-	text := make([]byte, room)
-	for stack := range strings.SplitSeq(string(text[:runtime.Stack(text, true)]), "\n\n") {
+	const firstRoom, maxRoom = 64 << 10, 16 << 20
+	text := make([]byte, firstRoom)
+	n := runtime.Stack(text, true)
+	for n == len(text) && n < maxRoom {
+		text = make([]byte, 4*n)
+		n = runtime.Stack(text, true)
+	}
+
+	for stack := range strings.SplitSeq(string(text[:n]), "\n\n") {
 		if header := goroutineHeader.FindStringSubmatch(stack); header != nil {
 			all = append(all, goroutine{state: strings.TrimSpace(header[1]), stack: stack})
 		}

@@ -96,9 +96,12 @@ func Serve(t *testing.T, setup Setup) {
 		if err := requests.Decode(r); err != nil {
 			return
 		}
-		if r.Op == protocol.Resume {
+		switch r.Op {
+		case protocol.Resume:
 			s.sink.Load().resume <- r
-		} else {
+		case protocol.Locate:
+			s.respond(&protocol.Response{ID: r.ID, Place: locate(allGoroutines(), r.Held)})
+		default:
 			go s.serve(r)
 		}
 	}

@@ -58,6 +58,10 @@ type Process struct {
 	exited chan struct{}
 	err    error
 
+	// changing is locked during Config.OnChange. held is Change.Call of the first call that it has held, or zero.
+	changing sync.Mutex
+	held     [3]uint64
+
 	sending  sync.Mutex
 	requests *gob.Encoder
 
@@ -114,7 +118,8 @@ func (p *Process) command(c Config) sandbox.Command {
 	args := []string{"-test.run=^" + protocol.Test + "$", "-test.timeout=0", "-test.v"}
 	return sandbox.Command{Path: c.Binary, Args: args,
 		Dir: c.Dir, WorkDir: c.WorkDir, Output: p.output, EmptyEnv: true, Env: env,
-		MaxBytes: cmp.Or(c.MaxBytes, DefaultMaxBytes), Server: true, SkipSync: true, OnDenied: p.noteDenial}
+		MaxBytes: cmp.Or(c.MaxBytes, DefaultMaxBytes), Server: true, SkipSync: true, OnDenied: p.noteDenial,
+		OnChange: p.notingHold(c.OnChange)}
 }
 
 // explain returns the error for a process that has ended without being killed by the judge.

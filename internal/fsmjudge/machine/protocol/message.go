@@ -88,6 +88,8 @@ func (e Entry) IsConfiguration() bool { return e.Members != nil }
 type Request struct {
 	ID uint64
 	Op Op
+	// Held, for Locate, has the number of the system call and its first two arguments.
+	Held [3]uint64
 
 	// Now is the original clock of the call, and Key selects its original random numbers.
 	Now       time.Time
