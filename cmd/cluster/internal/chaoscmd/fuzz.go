@@ -36,6 +36,7 @@ type fuzzOptions struct {
 	off, failOn, without []string
 	show                 []string
 	selfCalls, keepGoing bool
+	race                 bool
 	seed, steps          uint64
 	duration             time.Duration
 	jobs                 int
@@ -69,7 +70,11 @@ func NewFuzzCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringSliceVar(&o.off, "no", nil,
 		"do not inject these `faults` (see docs/reference/fuzzing.md): "+
-			"all, or some of "+sequence.Set[sequence.Fault](sequence.Faults).String())
+			"all, or some of "+sequence.Set[sequence.Fault](sequence.Faults).String()+". With lockstepFSM(t), only "+
+			"all or crashes: both leave out kills and failing writes")
+	f.BoolVar(&o.race, "race", false,
+		"also run the logs of a raft.FSM under the race detector, with Persist and getters concurrent to Apply and "+
+			"Restore; takes a second build")
 	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a program's calls to itself")
 	f.StringSliceVar(&o.failOn, "fail-on", nil, fuzzFailOnUsage)
 	f.BoolVar(&o.keepGoing, "keep-going", false,
@@ -128,11 +133,11 @@ func addFuzzApplicationFlags(c *cobra.Command, s *application.Spec) {
 		"its starting point (format: docs/reference/workloads.md)")
 }
 
-// replayCommand returns the command that replays a saved sequence.
-func (o *fuzzOptions) replayCommand(file string) string {
+// replayCommand returns the command that replays a saved sequence, with further flags.
+func (o *fuzzOptions) replayCommand(file string, flags ...string) string {
 	own := o.own
 	own.Calls, own.Queries, own.Workload = nil, nil, ""
-	args := append(own.Args(), o.outcalls.Args()...)
+	args := slices.Concat(own.Args(), o.outcalls.Args(), flags)
 	if file != "" {
 		args = append(args, "--replay", file)
 	}
@@ -143,14 +148,15 @@ func (o *fuzzOptions) replayCommand(file string) string {
 type fuzzConfig struct {
 	runner.Config
 	fuzzer.Options
-	failOnRollback bool
+	failOnRollback, failOnDiskErrors, failOnRaces bool
+	noCrashes, race                               bool
 }
 
 // config validates the flags that control the search and converts them to a fuzzConfig. runIn
 // adds the application later.
 func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	changed := c.Flags().Changed
-	searchFlags := []string{"no", "keep-going", "seed", "shard", "steps", "duration", "jobs", "corpus", "without"}
+	searchFlags := []string{"keep-going", "seed", "shard", "steps", "duration", "jobs", "corpus", "without"}
 	for _, flag := range searchFlags {
 		if len(o.replays) > 0 && changed(flag) {
 			return cfg, fmt.Errorf("--%s is for a search, not for --replay", flag)
@@ -189,9 +195,11 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	if changed("steps") && !changed("duration") {
 		cfg.Duration = 0
 	}
-	if cfg.Off, err = sequence.ParseSet(o.off, sequence.Faults); err != nil {
+	if cfg.Off, err = sequence.ParseSet(o.off, append(slices.Clip(sequence.Faults), fsmcmd.FaultCrashes)); err != nil {
 		return cfg, fmt.Errorf("--no: %w", err)
 	}
+	cfg.noCrashes = cfg.Off.Has(fsmcmd.FaultCrashes)
+	cfg.Off = slices.DeleteFunc(cfg.Off, func(f sequence.Fault) bool { return f == fsmcmd.FaultCrashes })
 	if err := o.parseFailOn(&cfg); err != nil {
 		return cfg, err
 	}
@@ -214,6 +222,9 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 	machine, err := fsmcmd.Select(c, o.own.Modules, o.failOn)
 	if err != nil {
 		return err
+	}
+	if err := o.checkCrashFlags(cfg, machine); err != nil {
+		return cli.UsageError(c, err)
 	}
 
 	search := func() error {
@@ -292,6 +303,9 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	sequences, err := o.readReplays(target, supplement)
 	if err != nil {
 		return err
+	}
+	if err := supplement.CheckRace(); err != nil {
+		return cli.UsageError(c, err)
 	}
 	if err := out.begin(); err != nil {
 		return err

@@ -59,7 +59,7 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	for _, v := range r.Violations {
 		e := search
 		if v.File != "" {
-			e.Again, e.Sequence = f.o.replayCommand(""), filepath.Base(v.File)
+			e.Again, e.Sequence = f.o.replayCommand("", f.replayFlags(r, v)...), filepath.Base(v.File)
 		}
 
 		sentence := v.Wording()

@@ -15,7 +15,8 @@ The machine runs as WebAssembly. Afterwards, unless --no-unit-tests is set, it r
 sandbox, with the search's entries in batches, new terms and large states. That adds about a fifth
 to --duration or --steps. A machine on disk or with cgo needs this function in a test file:
   func lockstepFSM(t testing.TB) raft.FSM
-It then runs only natively. A machine that runs natively prints to machine.log in --out.
+It then runs only natively, is killed while it changes its files, and meets failing writes. A
+machine that runs natively prints to machine.log in --out.
 
 A raft.FSM is upgraded only on request. With --upgrade-from, both versions run natively. The new one
 must restore the old one's snapshots and replay its logs (see docs/reference/fsm-upgrades.md). That
@@ -52,6 +53,9 @@ const fuzzOtherLanguagesExample = "" +
 const fuzzFailOnUsage = "treat these `warnings` as violations:" + `
 "rollback": with --upgrade-from, the old raft.FSM cannot
   continue from a snapshot of the new one
+"disk-errors": with lockstepFSM(t), the machine goes on
+  after a failed write, and its state differs
+"races": a getter of a raft.FSM races; implies --race
 "traps": a method panics or traps
 "never-succeeded": an update never succeeded, which
   makes the search undecided

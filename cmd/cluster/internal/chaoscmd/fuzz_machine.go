@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -24,12 +25,9 @@ func (o *fuzzOptions) runMachine(c *cobra.Command, cfg fuzzConfig, machine fsmcm
 
 	s := &fsmcmd.Search{Machine: machine, Corpus: o.corpus, Replays: o.replays, NoUnitTests: o.own.NoUnitTests,
 		Again: c.CommandPath() + givenFlags(c)}
-	s.Options = fsmcheck.Options{
-		Seed: cfg.Seed, Steps: cfg.Steps, Duration: cfg.Duration, Jobs: cfg.Jobs, KeepGoing: cfg.KeepGoing,
-		FinishRecorded: !changed("duration") && !changed("steps"),
-		FailOnPanics:   cfg.FailOn.Has(sequence.ProblemTrap),
-		NeedAllKinds:   cfg.FailOn.Has(sequence.ProblemNeverSucceeded),
-	}
+	s.Options = cfg.judgeOptions()
+	s.Options.FinishRecorded = !changed("duration") && !changed("steps")
+	s.Options.NeedAllKinds = cfg.FailOn.Has(sequence.ProblemNeverSucceeded)
 	s.Listener = out.machineListener()
 	s.Built = func(id string) { o.shard.identifyMachine(machine.Name, id) }
 	if out.saves() {
@@ -59,6 +57,52 @@ func (o *fuzzOptions) runMachine(c *cobra.Command, cfg fuzzConfig, machine fsmcm
 	return out.end(result)
 }
 
+// judgeOptions returns the options of any native judge.
+func (cfg *fuzzConfig) judgeOptions() fsmcheck.Options {
+	return fsmcheck.Options{Seed: cfg.Seed, Steps: cfg.Steps, Duration: cfg.Duration, Jobs: cfg.Jobs,
+		KeepGoing: cfg.KeepGoing, FailOnPanics: cfg.FailOn.Has(sequence.ProblemTrap), NoCrashes: cfg.noCrashes,
+		FailOnDiskErrors: cfg.failOnDiskErrors, Race: cfg.race, FailOnRaces: cfg.failOnRaces}
+}
+
+// checkCrashFlags returns an error if --no or --fail-on disk-errors can have no effect. machine may be nil.
+func (o *fuzzOptions) checkCrashFlags(cfg fuzzConfig, machine *fsmcmd.Machine) error {
+	const needsDisk = " is for a raft.FSM on disk, whose tests declare lockstepFSM(t) (see docs/raft-fsm.md)"
+	switch {
+	case machine != nil && cfg.failOnDiskErrors && cfg.noCrashes:
+		return errors.New("--fail-on disk-errors needs the failing writes that --no leaves out: remove one of them")
+	case machine != nil:
+		return nil
+	case cfg.failOnDiskErrors:
+		return errors.New("--fail-on disk-errors" + needsDisk)
+	case len(o.replays) > 0 && len(o.off) > 0:
+		return errors.New("--no is for a search, not for --replay")
+	case cfg.noCrashes && len(cfg.Off) < len(sequence.Faults):
+		return errors.New("--no crashes" + needsDisk)
+	}
+	return nil
+}
+
+// replayFlags returns the flags for crashes and races that apply to the replay of v.
+func (f *fuzzOutput) replayFlags(r *runner.Result, v *runner.Failure) (flags []string) {
+	if v.CrossesVersions || !bytes.HasPrefix(v.Text, []byte(sequence.LogFormatName)) {
+		return nil
+	}
+
+	if f.cfg.noCrashes && r.IsOfTest {
+		flags = append(flags, "--no", string(fsmcmd.FaultCrashes))
+	}
+	if f.cfg.failOnDiskErrors {
+		flags = append(flags, "--fail-on", string(fsmcmd.ProblemDiskErrors))
+	}
+	if f.o.race {
+		flags = append(flags, "--race")
+	}
+	if f.cfg.failOnRaces {
+		flags = append(flags, "--fail-on", string(fsmcmd.ProblemRaces))
+	}
+	return flags
+}
+
 // machineListener returns the functions that show the progress of a native judge. It leaves out Built.
 func (f *fuzzOutput) machineListener() fsmcmd.Listener {
 	return fsmcmd.Listener{
@@ -73,18 +117,15 @@ func (f *fuzzOutput) machineListener() fsmcmd.Listener {
 
 // newSupplement returns the native judge of the raft.FSMs among the modules.
 func (f *fuzzOutput) newSupplement(t *runner.Target) *fsmcmd.Supplement {
-	cfg := f.cfg
 	s := &fsmcmd.Supplement{Target: t, Listener: f.machineListener(), Dirs: application.PackageDirs(f.o.own.Modules),
-		NoUnitTests: f.o.own.NoUnitTests}
-	s.Options = fsmcheck.Options{Seed: cfg.Seed, Steps: cfg.Steps, Duration: cfg.Duration, Jobs: cfg.Jobs,
-		KeepGoing: cfg.KeepGoing, FailOnPanics: cfg.FailOn.Has(sequence.ProblemTrap)}
+		NoUnitTests: f.o.own.NoUnitTests, Options: f.cfg.judgeOptions()}
 	if f.saves() {
 		s.Out = f.o.out
 	}
 	return s
 }
 
-// machineOutput returns the output for a machine that runs natively, and so has no injected faults.
+// machineOutput returns the output for a machine that runs natively, and so has none of a module's faults.
 func (o *fuzzOptions) machineOutput(c *cobra.Command, cfg fuzzConfig) *fuzzOutput {
 	cfg.Off = sequence.Faults
 	return newFuzzOutput(c, o, &cfg)

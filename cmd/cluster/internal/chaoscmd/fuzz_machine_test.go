@@ -47,15 +47,18 @@ func TestFlagsOfANativeMachineWorkOrAreRefused(t *testing.T) {
 	}
 
 	for args, want := range map[string]string{
-		"--init 1 --no all --seed 1":     "not as WebAssembly: remove --init, --no, which",
-		"--fail-on all,Fuel,traps,state": "remove --fail-on Fuel, --fail-on state, which",
-		"--module other.wasm":            "must be the only --module",
-		"--fail-on rollback":             "--fail-on rollback needs --upgrade-from",
-		"--upgrade-from bad.txt":         "must be a directory or git:REVISION",
-		"--upgrade-from absent":          "--upgrade-from absent: no such file",
+		"--init 1 --no all,time --seed 1": "not as WebAssembly: remove --init, --no time, which",
+		"--no all --fail-on disk-errors":  "needs the failing writes that --no leaves out",
+		"--fail-on all,Fuel,traps,state":  "remove --fail-on Fuel, --fail-on state, which",
+		"--module other.wasm":             "must be the only --module",
+		"--fail-on rollback":              "--fail-on rollback needs --upgrade-from",
+		"--upgrade-from bad.txt":          "must be a directory or git:REVISION",
+		"--upgrade-from absent":           "--upgrade-from absent: no such file",
 
 		"--fail-on all,snapshots,never-succeeded --no-unit-tests --json --replay bad.txt": "--replay: bad.txt:2: unknown",
 
+		"--no Crashes --race --replay bad.txt":                 "--replay: bad.txt:2: unknown",
+		"--fail-on races,disk-errors --replay bad.txt":         "--replay: bad.txt:2: unknown",
 		"--fail-on rollback --upgrade-from . --replay bad.txt": "--replay: bad.txt:2: unknown",
 	} {
 		c := NewFuzzCommand()

@@ -236,7 +236,7 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 // save writes the failing sequences, the cover profile and the report. It returns the report's path, or "" if it wrote
 // none. It also sets each violation's File and Again.
 func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
-	again := func(v *runner.Failure) { v.Again = f.o.replayCommand(v.File) }
+	again := func(v *runner.Failure) { v.Again = f.o.replayCommand(v.File, f.replayFlags(r, v)...) }
 	for _, v := range r.Violations {
 		if v.File == "" && err == nil {
 			v.File, err = saveSequence(f.o.out, v)

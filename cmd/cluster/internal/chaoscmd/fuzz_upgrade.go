@@ -21,13 +21,17 @@ import (
 
 // parseFailOn sets the fields of cfg for --fail-on.
 func (o *fuzzOptions) parseFailOn(cfg *fuzzConfig) error {
-	problems, err := sequence.ParseFailOn(o.failOn, fsmcmd.ProblemRollback)
+	native := sequence.Set[sequence.Problem]{fsmcmd.ProblemRollback, fsmcmd.ProblemDiskErrors, fsmcmd.ProblemRaces}
+	problems, err := sequence.ParseFailOn(o.failOn, native...)
 	if err != nil {
 		return fmt.Errorf("--fail-on: %w", err)
 	}
 
 	cfg.failOnRollback = problems.Has(fsmcmd.ProblemRollback)
-	cfg.FailOn = slices.DeleteFunc(problems, func(p sequence.Problem) bool { return p == fsmcmd.ProblemRollback })
+	cfg.failOnDiskErrors = problems.Has(fsmcmd.ProblemDiskErrors)
+	cfg.failOnRaces = problems.Has(fsmcmd.ProblemRaces)
+	cfg.race = o.race || cfg.failOnRaces
+	cfg.FailOn = slices.DeleteFunc(problems, native.Has)
 	return nil
 }
 

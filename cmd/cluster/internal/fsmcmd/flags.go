@@ -20,11 +20,11 @@ type Machine struct{ Name, Dir string }
 
 // workingFlags are those that work for a machine. All others are refused, so a new flag is never ignored.
 var workingFlags = []string{"module", "no-unit-tests", "fail-on", "keep-going", "seed", "shard", "steps", "duration",
-	"jobs", "corpus", "replay", "out", "json", "junit", "upgrade-from"}
+	"jobs", "corpus", "replay", "out", "json", "junit", "upgrade-from", "no", "race"}
 
 // workingFailOn are the values of --fail-on that work, besides "all".
 var workingFailOn = sequence.Set[sequence.Problem]{sequence.ProblemTrap, sequence.ProblemNeverSucceeded,
-	sequence.ProblemNondeterminism, sequence.ProblemSnapshots, ProblemRollback}
+	sequence.ProblemNondeterminism, sequence.ProblemSnapshots, ProblemRollback, ProblemDiskErrors, ProblemRaces}
 
 // GroupRefusedFlags gives the flags of c that do not work for a machine their own heading in the help.
 func GroupRefusedFlags(c *cobra.Command) {
@@ -75,6 +75,12 @@ func checkFlags(flags *pflag.FlagSet, failOn []string) error {
 	for _, word := range failOn {
 		if _, err := sequence.ParseSet([]string{word}, nil, workingFailOn...); err != nil {
 			refused = append(refused, "--fail-on "+strings.TrimSpace(word))
+		}
+	}
+	off, _ := flags.GetStringSlice("no")
+	for _, word := range off {
+		if _, err := sequence.ParseSet([]string{word}, nil, FaultCrashes); err != nil {
+			refused = append(refused, "--no "+strings.TrimSpace(word))
 		}
 	}
 

@@ -127,8 +127,12 @@ func (r *run) replayTogether(ctx context.Context, files []*logfile.File) (*fsmch
 	}
 
 	o := fsmcheck.Options{Jobs: min(r.Options.Jobs, len(files)), KeepGoing: len(files) > 1,
-		Supplements:  r.Options.Supplements,
-		FailOnPanics: r.Options.FailOnPanics || files[0].Problem == fsmcheck.Traps}
+		Supplements:      r.Options.Supplements,
+		NoCrashes:        r.Options.NoCrashes,
+		Race:             r.Options.Race,
+		FailOnRaces:      r.Options.FailOnRaces,
+		FailOnDiskErrors: r.Options.FailOnDiskErrors,
+		FailOnPanics:     r.Options.FailOnPanics || files[0].Problem == fsmcheck.Traps}
 	return r.judge(ctx, fsmcheck.Replay, logsOf(files), o)
 }
 

@@ -112,6 +112,9 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Stats.Entries += r.Stats.Entries
 	o.Stats.Succeeded += r.Stats.Succeeded
 	o.Stats.Walked += r.Stats.Walked
+	o.Stats.Kills += r.Stats.Kills
+	o.Stats.FailedWrites += r.Stats.FailedWrites
+	o.Stats.Raced += r.Stats.Raced
 	o.Stats.Elapsed += r.Stats.Elapsed
 }
 

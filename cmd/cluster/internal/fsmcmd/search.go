@@ -80,6 +80,7 @@ func (s *Search) Run(c *cobra.Command) (*runner.Result, error) {
 		return nil, err
 	}
 
+	r.outcome.requireChecks(s.Options)
 	result := r.outcome.Report()
 	if u := r.upgrade; u != nil {
 		u.outcome.LogNote = r.outcome.LogNote

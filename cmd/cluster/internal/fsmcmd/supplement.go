@@ -161,6 +161,9 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 		} else {
 			m.addSearch(s.Options.KeepGoing)
 		}
+		if s.Options.Race {
+			m.requireRace()
+		}
 	}
 	s.addUpgrades(result)
 

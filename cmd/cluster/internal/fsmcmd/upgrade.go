@@ -63,6 +63,9 @@ func newUpgradeRun(name string, u *Upgrade, o fsmcheck.Options) *upgradeRun {
 
 	o = halved(o)
 	o.NeedAllKinds = false // the old version lacks the new ones
+	o.Race = false
+	o.FailOnRaces = false
+	o.FailOnDiskErrors = false
 	if o.Steps == 0 && o.Duration == 0 {
 		o.Duration = unlimitedUpgrade
 	}

@@ -1,0 +1,72 @@
+package fsmcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// These are the words of --fail-on and --no for the optional checks of the native judge. No sequence can name them.
+const (
+	ProblemRaces      = sequence.Problem(fsmcheck.Races)
+	ProblemDiskErrors = sequence.Problem(fsmcheck.DiskErrors)
+	FaultCrashes      = sequence.Fault(fsmcheck.Crashes)
+)
+
+const noRacedLog = "no log ran under the race detector"
+
+// requireChecks makes the outcome undecided if a check that was asked for has judged nothing.
+func (o *Outcome) requireChecks(asked fsmcheck.Options) {
+	if len(o.Violations) > 0 || len(o.whyUndecided()) > 0 {
+		return
+	}
+
+	if asked.Race && o.Stats.Raced == 0 {
+		o.Undecided = append(o.Undecided, noRacedLog)
+	}
+	if asked.FailOnDiskErrors && o.Stats.FailedWrites == 0 {
+		const clause = "no write was made to fail, so --fail-on disk-errors judged nothing"
+		if o.isReplay { // the log of another violation may write nothing
+			o.Caveats = append(o.Caveats, clause)
+		} else {
+			o.Undecided = append(o.Undecided, clause)
+		}
+	}
+}
+
+// CheckRace returns an error if the race detector is asked for, and it is already certain that it cannot run. It must
+// follow TakeReplay.
+func (s *Supplement) CheckRace() error {
+	const need = "--race and --fail-on races need "
+	switch {
+	case !s.Options.Race:
+		return nil
+	case len(s.machines()) == 0:
+		return errors.New(need + "a raft.FSM, and no --module is tested as one (see docs/raft-fsm.md)")
+	case s.isReplay && len(s.files) == 0:
+		return errors.New(need + "a log of a native run, and --replay has only sequences for WebAssembly")
+	}
+
+	for _, a := range s.machines() {
+		if why := s.obstacle(a); why != "" && why != noValidEntry {
+			return fmt.Errorf(need+"the native run of %s, which is left out (%s)", a.Name, why)
+		}
+	}
+	return nil
+}
+
+// requireRace overrules a pass unless the race detector has a verdict. Any other native run may fail with a caveat.
+func (m *merger) requireRace() {
+	m.outcome.requireChecks(fsmcheck.Options{Race: true})
+	why := cmp.Or(m.obstacle, cmp.Or(m.outcome.whyUndecided()...))
+	if why != "" && m.result.Verdict == runner.Held {
+		m.result.Overrule(runner.Undecided, wording.Verbatim(display.OneLine(
+			fmt.Sprintf("--race has no verdict on %s: %s", m.app.Name, why))))
+	}
+}
