@@ -12,5 +12,5 @@
 // # Goroutines
 //
 // A Host has one Session at a time, and both belong to one goroutine. The operations in overlap.go start a second one,
-// and wait for it.
+// and wait for it. During an Interrupt, the sandbox's supervisor runs the code of watch.go.
 package session

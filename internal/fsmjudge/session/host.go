@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 )
@@ -29,10 +30,19 @@ type Host struct {
 	initDenials int
 	// discarded counts the machines that Session.Discard has left in the process.
 	discarded int
+
+	// watched is the process if it reports its changes of files, and watch gets them during an Interrupt.
+	watched atomic.Pointer[process.Process]
+	watch   atomic.Pointer[watch]
 }
 
 // prepare makes sure that a process is ready for a machine.
-func (h *Host) prepare(ctx context.Context, wipe bool) (err error) {
+func (h *Host) prepare(ctx context.Context, e Environment, wipe bool) (err error) {
+	if h.OtherInit != e.OtherInit || e.WatchesChanges && h.watched.Load() == nil {
+		h.Stop()
+	}
+	h.OtherInit = e.OtherInit
+
 	// If the folder cannot be removed, an earlier machine may still write to it.
 	if h.machines >= maxMachines || wipe && h.process != nil && RemoveAll(h.Folder) != nil {
 		h.Stop()
@@ -47,7 +57,14 @@ func (h *Host) prepare(ctx context.Context, wipe bool) (err error) {
 	}
 
 	h.machines = 0
-	h.process, err = process.Start(ctx, h.Config)
+	config := h.Config
+	if e.WatchesChanges {
+		config.OnChange = h.onChange
+	}
+	h.process, err = process.Start(ctx, config)
+	if e.WatchesChanges {
+		h.watched.Store(h.process)
+	}
 	return err
 }
 
@@ -77,6 +94,7 @@ func (h *Host) Stop() {
 	if h.process != nil {
 		h.process.Stop()
 		h.process, h.discarded = nil, 0
+		h.watched.Store(nil)
 	}
 }
 

@@ -60,6 +60,16 @@ func (op Restart) print(st *Story) {
 	}
 }
 
+// Shutdown closes the current machine.
+type Shutdown struct{}
+
+func (Shutdown) run(s *Session) *Failure {
+	s.Close()
+	return nil
+}
+
+func (Shutdown) print(*Story) {}
+
 // Sleep lets real time pass.
 type Sleep time.Duration
 
@@ -81,7 +91,7 @@ func (s *Session) open(wipe bool) *Failure {
 	// A server makes one machine in a process. So a later one that fails to start, or that finds other values in the
 	// package variables, is no defect.
 	isUnlikeFirst := f.Is(StartFailed) || f == nil && s.Machine.Variables != s.host.variables
-	if s.host.machines == 1 || !isUnlikeFirst {
+	if s.host.machines == 1 || !isUnlikeFirst || s.host.watch.Load().hasKilled() {
 		return f
 	}
 
@@ -102,11 +112,10 @@ func (s *Session) open(wipe bool) *Failure {
 func (s *Session) create(wipe bool) *Failure {
 	h := s.host
 	s.current = nil
-	if s.Isolated || h.OtherInit != s.OtherInit {
+	if s.Isolated {
 		h.Stop()
 	}
-	h.OtherInit = s.OtherInit
-	if err := h.prepare(s.ctx, wipe); err != nil {
+	if err := h.prepare(s.ctx, s.Environment, wipe); err != nil {
 		return &Failure{Kind: HostError, Op: protocol.New, At: -1, Err: err}
 	}
 
@@ -117,6 +126,9 @@ func (s *Session) create(wipe bool) *Failure {
 	} else {
 		_, _ = h.process.Call(protocol.Request{Op: protocol.Ready}, limit) // the next call gets the same error
 		h.initDenials, _ = h.process.LastDenial()
+	}
+	if s.isRecovering { // so may one after a crash
+		limit.Time = s.Limit.Time
 	}
 
 	// A machine may name a file after the time of each start, or after a random number.
@@ -151,8 +163,7 @@ func (s *Session) create(wipe bool) *Failure {
 // abortStart ends the process after a failure of the constructor, and completes that failure.
 func (s *Session) abortStart(f *Failure) *Failure {
 	ended := s.host.process
-	s.host.Stop()
-	s.current = nil
+	s.Kill()
 
 	if f.Is(Error) { // the test has printed why
 		lines, separator := ended.LastOutput(), "\n"
@@ -182,6 +193,12 @@ func (s *Session) Close() {
 		s.CleanupFailed = true
 		s.host.Stop()
 	}
+}
+
+// Kill ends the process, without the cleanups of its machine.
+func (s *Session) Kill() {
+	s.current = nil
+	s.host.Stop()
 }
 
 // Discard gives up a machine that has panicked, without its cleanups. Unlike Close, it keeps the process, which is

@@ -48,6 +48,8 @@ type Environment struct {
 	View protocol.View
 	// OtherInit is as in process.Config.
 	OtherInit bool
+	// WatchesChanges asks for a process that reports its changes of files. Later sessions may get that one too.
+	WatchesChanges bool
 }
 
 // Options configure a Session. They may change between calls of Do.
@@ -105,6 +107,8 @@ type Outcome struct {
 	Final []byte
 	// Sites has the places that have read a source.
 	Sites map[Phase][]protocol.Site
+	// Interruptions has the result of each Interrupt.
+	Interruptions []Interruption
 
 	// Unanswered has the calls that have got no response. If calls overlap, Do returns only one of them.
 	Unanswered []*Failure
@@ -132,6 +136,11 @@ type Session struct {
 	host *Host
 	// saved is the last snapshot that was written for a Restore.
 	saved []byte
+	// isStored is set if the last Snapshot has closed its sink, so that it outlasts a crash.
+	isStored bool
+	// downtime is the time that all starts of Recover have taken. The flags say which calls see it.
+	downtime                      time.Duration
+	isRecovering, repeatsSnapshot bool
 	// window limits the entries that follow the first in a request.
 	window int
 
@@ -195,6 +204,7 @@ func (s *Session) send(r protocol.Request, limit process.Limit) (*protocol.Respo
 		r.Variation = s.Variation
 	}
 	r.IsReal = s.IsReal
+	s.addDowntime(&r)
 
 	before, _ := s.host.process.LastDenial()
 	out, err := s.host.process.Call(r, limit)

@@ -9,6 +9,7 @@ func (Snapshot) run(s *Session) *Failure {
 	to := newSink()
 	f := s.withSnapshot(func() *Failure { return s.persist(to) })
 	s.saved = to.data
+	s.isStored = to.closed && !to.canceled
 	return f
 }
 

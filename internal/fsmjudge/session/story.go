@@ -20,7 +20,9 @@ type Story struct {
 	Log []protocol.Entry
 	// Command returns the text for the command at a position.
 	Command func(at int) string
-	Steps   []Step
+	// Interruptions has those of the run that are not yet printed.
+	Interruptions []Interruption
+	Steps         []Step
 
 	// applied is the number of entries that the current machine has had.
 	applied     int
