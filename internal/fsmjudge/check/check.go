@@ -60,6 +60,8 @@ type Check struct {
 	Retries int
 	// Site is the place that a Twin varies. Its line is empty if all are.
 	Site protocol.Site
+	// Plan is set if Other has a kill or a failing write.
+	Plan *Plan
 }
 
 // Stage is a group of checks. More basic defects come first, since they make later checks fail too.

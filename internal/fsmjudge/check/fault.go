@@ -6,7 +6,7 @@ import "github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 type Call string
 
 const (
-	// InStart is the first start, on an empty folder.
+	// InStart is the first start, on an empty folder. Script.Late is 0.
 	InStart Call = "start"
 	// InApply delivers the last entries before Script.Late.
 	InApply Call = "apply"

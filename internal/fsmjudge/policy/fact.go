@@ -17,6 +17,7 @@ const (
 	Denied         Subject = "a finding that a denial of the sandbox may have caused"
 	// For DeniedInInit, Undecided makes it Denied.
 	DeniedInInit Subject = "a failure after a denial in package initialization or TestMain alone"
+	Fault        Subject = "the worst that a finding after a kill or a failing write can be"
 	Upgrade      Subject = "a mismatch between two versions"
 )
 
@@ -27,6 +28,7 @@ type Fact string
 const (
 	AfterModule         Fact = "the machine has been searched as a module"
 	FailOnPanics        Fact = "--fail-on traps is set"
+	FailOnDiskErrors    Fact = "--fail-on disk-errors is set"
 	FailOnRollback      Fact = "--fail-on rollback is set"
 	PersistMayLock      Fact = "Persist may take a lock"
 	CallsBarrier        Fact = "the module calls Raft.Barrier"
@@ -47,11 +49,16 @@ const (
 	NeedsBarrier     Fact = "it takes a snapshot before the first command"
 	NeedsRaftRestore Fact = "it restores a snapshot into a later state"
 	VariesInit       Fact = "it varies package initialization"
+	AfterFault       Fact = "it kills the process, or fails a write"
+	AfterKill        Fact = "it kills the process"
+	AfterFailedWrite Fact = "it fails a write"
+	RestartsLater    Fact = "a clean restart follows the fault"
 )
 
 // Facts about a difference.
 const (
 	AtCut          Fact = "it shows at the place of the snapshot"
+	InBytes        Fact = "it shows only in the bytes of the last snapshot"
 	Stored         Fact = "it lies in a database other than BuntDB"
 	Provisional    Fact = "that database is goleveldb, whose rows fail only if a reply or a snapshot shows them"
 	Resident       Fact = "it lies in BuntDB, whose rows have the excuses of memory"
@@ -111,6 +118,17 @@ const (
 	IsViolation Fact = "it would be a violation"
 	Visible     Fact = "a failure, a reply, a row or a restored snapshot has shown it"
 	Frequent    Fact = "it was seen so often that its field is no longer compared"
+)
+
+// Facts about a kill or a failing write.
+const (
+	InTestFile          Fact = "a line of a test file was making the change"
+	StoreFailsToOpen    Fact = "the start fails after a kill inside the Open of a store"
+	DeniedInRecovery    Fact = "the sandbox has denied an action that a machine without the fault does not try"
+	DiffersWhenClean    Fact = "a clean stop before or after the call has such a finding too"
+	StartHangs          Fact = "the next start does not end"
+	RestoreRepairs      Fact = "it needs NoSnapshotRestoreOnStart"
+	CleanupRemovesFiles Fact = "a cleanup of lockstepFSM removes the machine's files"
 )
 
 // Facts about a mismatch between two versions.

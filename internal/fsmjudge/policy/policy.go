@@ -81,6 +81,9 @@ func Causes(c accept.Check) []accept.Check {
 		return append(causes, accept.Restore, accept.Snapshot, accept.Restart)
 	case accept.Restart, accept.Backup, accept.FailedRestore, accept.ReadError:
 		return append(causes, accept.Restore)
+	case accept.Crash, accept.DiskError: // entries are applied again, in a new process and at a later time
+		return append(causes, accept.Clock, accept.Random, accept.MapOrder, accept.Batches, accept.Snapshot,
+			accept.Restore, accept.Restart, accept.NewProcess)
 	case accept.NewProcess:
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
 	case accept.Divergence: // the first directive that matches counts as used, so the specific sources come first

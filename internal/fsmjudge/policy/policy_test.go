@@ -20,7 +20,21 @@ type example struct {
 }
 
 var examples = map[Subject][]example{
+	Fault: {
+		{"a fixture's half-written file", facts{InTestFile}, None},
+		{"goleveldb without its manifest", facts{StoreFailsToOpen}, None},
+		{"a repair by another program", facts{DeniedInRecovery}, None},
+		{"an index that is never stored", facts{DiffersWhenClean}, None},
+		{"a wait for a lock file", facts{StartHangs}, Warning},
+		{"a disk behind the snapshot", facts{AfterKill, IsViolation, RestoreRepairs}, Warning},
+		{"a folder that the test removes", facts{AfterKill, IsViolation, CleanupRemovesFiles}, Warning},
+		{"an index apart from its data", facts{AfterKill, IsViolation}, Violation},
+	},
 	Memory: {
+		{"a flag for an unclean stop", facts{AfterFault, AfterKill}, None},
+		{"a row for an unclean stop", facts{AfterFault, AfterKill, Stored}, Warning},
+		{"a write that waits for its retry", facts{AfterFault, AfterFailedWrite, Stored}, None},
+		{"a write that is never retried", facts{AfterFault, AfterFailedWrite, RestartsLater, Stored}, Violation},
 		{"a row of goleveldb", facts{Provisional}, Warning},
 		{"an applied index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition, Scalar}, None},
 		{"a row with that index", facts{NeedsRaftRestore, LaterPosition, Stored}, Warning},
@@ -50,6 +64,7 @@ var examples = map[Subject][]example{
 		{"a module's row", facts{AfterModule, TestsRestore, Stored}, Violation},
 	},
 	Variable: {
+		{"a count of recoveries", facts{AfterFault}, None},
 		{"a row of goleveldb", facts{Provisional, IntoNew}, Warning},
 		{"a seed", facts{VariesInit}, None},
 		{"a metric", nil, Warning},
@@ -61,6 +76,7 @@ var examples = map[Subject][]example{
 		{"kept, but never saved", facts{IntoUsed, AtCut}, Undecided},
 	},
 	Output: {
+		{"a leftover in an archive", facts{AfterKill, InBytes}, Warning},
 		{"a saved index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition, Scalar}, None},
 		{"a saved row with that index", facts{NeedsRaftRestore, LaterPosition}, Warning},
 		{"a saved ID of the process", facts{VariesInit, DiffersWhenNew}, Warning},
@@ -117,6 +133,8 @@ var examples = map[Subject][]example{
 		{"a file", facts{Repeatable, WritesUnseen}, Undecided},
 	},
 	Ceiling: {
+		{"a swallowed error", facts{AfterFailedWrite}, Warning},
+		{"that error on request", facts{AfterFailedWrite, FailOnDiskErrors}, Violation},
 		{"an empty snapshot that the server never causes", facts{NeedsBarrier, CallsRestore}, Warning},
 		{"one after a barrier", facts{NeedsBarrier, CallsBarrier}, Violation},
 		{"one after a configuration", facts{NeedsBarrier, TakesConfigurations}, Violation},

@@ -3,6 +3,12 @@ package policy
 // table has the rows for each subject. The first that matches decides. A costly fact stands last in its row.
 var table = map[Subject][]rule{
 	Memory: {
+		// A machine may note a fault, even in its database. It may also repeat a failed write as late as in Close.
+		{when: facts{AfterFault}, unless: facts{Stored, Provisional, Resident}, then: None},
+		{when: facts{AfterKill}, then: Warning},
+		{when: facts{AfterFailedWrite, RestartsLater}, then: Violation},
+		{when: facts{AfterFailedWrite}, then: None},
+
 		// Indexes go on rising after a backup, so a machine may keep its last. A row or a text may hold stale data too.
 		{when: facts{NeedsRaftRestore, Scalar, LaterPosition}, then: None},
 		{when: facts{NeedsRaftRestore, LaterPosition}, then: Warning},
@@ -33,6 +39,7 @@ var table = map[Subject][]rule{
 
 	// A variable is state only if Restore brings it back. Any other may be a metric.
 	Variable: {
+		{when: facts{AfterFault}, then: None},
 		{when: facts{VariesInit}, then: None},
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None},
@@ -48,6 +55,7 @@ var table = map[Subject][]rule{
 	},
 
 	Output: {
+		{when: facts{AfterKill, InBytes}, then: Warning}, // an archive of the folder may have a file that nothing reads
 		{when: facts{NeedsRaftRestore, Scalar, LaterPosition}, then: None},
 		{when: facts{NeedsRaftRestore, LaterPosition}, then: Warning},
 		{when: facts{VariesInit, DiffersWhenNew}, then: Warning}, // a copy of the database has that row too
@@ -120,6 +128,7 @@ var table = map[Subject][]rule{
 	},
 
 	Ceiling: {
+		{when: facts{AfterFailedWrite}, unless: facts{FailOnDiskErrors}, then: Warning}, // the server may stop the node
 		{when: facts{NeedsBarrier}, unless: facts{CallsBarrier, TakesConfigurations}, then: Warning},
 		{when: facts{NeedsRaftRestore}, unless: facts{CallsRestore}, then: Warning},
 		{when: facts{Advisory}, then: Warning},
@@ -148,6 +157,17 @@ var table = map[Subject][]rule{
 		{when: facts{OnChannel}, then: Undecided},      // its reader may never have started
 		{when: facts{WorksOtherwise}, then: Counts},
 		{then: Undecided},
+	},
+
+	Fault: {
+		{when: facts{InTestFile}, then: None},
+		{when: facts{StoreFailsToOpen}, then: None}, // goleveldb does that
+		{when: facts{DeniedInRecovery}, then: None},
+		{when: facts{DiffersWhenClean}, then: None}, // it belongs to another check
+		{when: facts{StartHangs}, then: Warning},
+		{when: facts{AfterKill, IsViolation, RestoreRepairs}, then: Warning}, // the server may decide at each start
+		{when: facts{AfterKill, IsViolation, CleanupRemovesFiles}, then: Warning},
+		{then: Violation},
 	},
 
 	Upgrade: {
