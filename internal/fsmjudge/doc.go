@@ -7,7 +7,7 @@
 //	stdlib ───────────────────────▶ machine/sources       controls its clock, random numbers and map order
 //	session, process ◀────────────▶ machine/protocol      the requests and responses
 //	   ▲
-//	fsmcheck, raftdrill ─▶ check, policy
+//	fsmcheck, raftdrill ─▶ check, policy, faultpool
 //
 // # Invariants
 //

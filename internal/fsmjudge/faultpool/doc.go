@@ -1,0 +1,13 @@
+// Package faultpool chooses the kills and the failing writes of a search. A machine has far more points than a search
+// can try, so the pool groups those that are alike, and spreads the faults over the groups.
+//
+//	judged logs ─▶ Offer ─▶ NextLog ─▶ a run that lists the points ─▶ Add ─▶ Next ─▶ a Trial
+//
+// # Invariants
+//
+//   - The choices depend only on the seed and on the order of the calls.
+//   - A machine that changes no file gets no Trial.
+//   - A group keeps a bounded sample of its points.
+//
+// The package runs nothing. All jobs of a search share one Pool.
+package faultpool

@@ -1,0 +1,50 @@
+package faultpool
+
+import (
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// These limit the entries after a fault. Many may overwrite the damage, and few may not read it.
+const fewEntries, manyEntries = 3, 48
+
+// Trial is a fault in a part of a log.
+type Trial struct {
+	Log    *Log
+	Script check.Script
+	check.Fault
+}
+
+func (t Trial) kind() string {
+	switch {
+	case t.In != check.InApply:
+		return ""
+	case t.Batch > 0:
+		return "a batch"
+	}
+	return t.Log.Kinds[t.Script.Late-1]
+}
+
+// vary completes the trial of a point in a group. The tries of a group alternate between two endings: one compares
+// at once, and the other goes on.
+func (p *Pool) vary(t Trial, g *group) Trial {
+	t.Tears = t.At.Verb == sandbox.Write && !t.FailsWrite && p.random.IntN(2) == 0
+
+	// Restore repairs most damage, so most entries have no snapshot before them.
+	before := t.Script.Late - max(1, t.Batch)
+	if t.In == check.InApply && g.tries%3 == 2 && before > 0 {
+		t.Script.Cut = 1 + p.random.IntN(before)
+	}
+
+	goesOn := (g.tries+g.lot)%2 == 1
+	further := 0
+	switch {
+	case t.Script.UpTo(t.Script.Late).Commands() == 0, goesOn && g.tries%4 >= 2:
+		further = manyEntries
+	case goesOn:
+		further = fewEntries
+	}
+	t.RestartsLater = goesOn
+	t.Script = t.Script.UpTo(min(t.Script.Late+further, len(t.Script.Entries)))
+	return t
+}
