@@ -64,6 +64,8 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 	case f.Is(session.Unreadable):
 		return &abandonment{reason: "the machine could not be read: " + f.Text +
 			". //lockstep:local can leave out a field or a type"}
+	case f.Is(session.StartFailed) && run.hasFault(): // blameFault weighs its denials
+		return nil
 	case f.Is(session.StartFailed) && run.DeniedEver != "" && (!f.IsRestart || run.DeniedAfterInit != ""):
 		return &abandonment{kind: startDenied,
 			reason: "lockstepFSM failed" + deniedClause(run.DeniedEver) + ": " + f.Text + atClause(f)}

@@ -49,7 +49,7 @@ func (f *finding) plainName() accept.Finding {
 		return accept.In(accept.LiveState, failed.Method)
 	case failed.Is(session.ChangedEntry):
 		return changedEntry
-	case failed.IsProperty():
+	case failed.IsProperty() && f.check.Plan == nil:
 		return accept.In(accept.Property, failed.Method)
 	case f.check.Accept.NamesFailures():
 		return accept.In(f.check.Accept, failed.Method)
@@ -72,7 +72,7 @@ func (l *ledger) accepts(f *finding) bool {
 	if f.failure == nil {
 		causes = policy.Causes(name.Check)
 	} else if name.Check.NamesFailures() {
-		causes = []accept.Check{accept.Failure, accept.Restore}
+		causes = []accept.Check{accept.Failure, accept.Restore, accept.Property}
 	}
 	if f.check == check.NewProcess && f.where == inSnapshot { // Restore may note which process has written it
 		causes = append(causes, accept.Restore)

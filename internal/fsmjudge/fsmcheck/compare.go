@@ -19,20 +19,28 @@ import (
 // the snapshot, the replies, the final state, and what snapshots restore, and ends after the first with a violation.
 func (j *judge) compare(ck *check.Check, s script, base, other *result) []*finding {
 	c := &comparison{judge: j, check: ck, script: s, base: base, other: other}
+	if ck.Plan != nil {
+		return c.blameFault(c.collect())
+	}
+	return c.collect()
+}
+
+func (c *comparison) collect() []*finding {
+	base, other := c.base, c.other
 	switch {
-	case j.isAbandoned():
+	case c.isAbandoned():
 	case other == nil && base.failure != nil:
 		c.addFailure(base.failure, nil)
 	case other == nil, !base.isComplete():
 	case other.failure.WaitsOnChannel() && other.dropsSnapshots() && c.waitsForServer():
-		j.abandon(&abandonment{reason: endText(other.failure)})
+		c.abandon(&abandonment{reason: endText(other.failure)})
 	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
 		c.suspectMemory()
 		c.addFailure(other.failure, nil)
 	case other.isComplete():
 		c.compareRuns()
 	}
-	if j.isAbandoned() {
+	if c.isAbandoned() {
 		return nil
 	}
 
@@ -84,6 +92,7 @@ type evidence = map[policy.Fact]func() bool
 func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly evidence) policy.Severity {
 	facts[policy.AfterModule] = c.ledger.options.Supplements
 	facts[policy.FailOnPanics] = c.ledger.options.FailOnPanics
+	facts[policy.FailOnDiskErrors] = c.ledger.options.FailOnDiskErrors
 	facts[policy.PersistMayLock] = c.program.PersistMayLock
 	facts[policy.CallsBarrier] = c.program.CallsBarrier
 	facts[policy.CallsRestore] = c.program.CallsRestore
@@ -145,9 +154,10 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		f.field = c.fieldAt(at, d)
 	}
 	f.severity = c.classify(subject, policy.Facts{
-		policy.AtCut:  at == inMemory,
-		policy.Stored: d.IsData(),
-		policy.Scalar: d.Scalar,
+		policy.AtCut:   at == inMemory,
+		policy.InBytes: at == inBytes,
+		policy.Stored:  d.IsData(),
+		policy.Scalar:  d.Scalar,
 	}, evidence{
 		policy.Provisional:    func() bool { return d.Provisional },
 		policy.Resident:       func() bool { return d.Resident },

@@ -46,6 +46,8 @@ func (j *judge) examineRecorded(f *finding) {
 func (j *judge) report(f *finding) {
 	if f.failure.Is(session.Hang) {
 		j.reportHang(f)
+	} else if f.check.Plan != nil && f.hangsAtStart() { // it only warns, and each repetition would take callLimit
+		j.ledger.add(f, narrator{j.runner}.describe(f))
 	} else if isRow(f) {
 		j.reportRow(f)
 	} else if shrunk := j.confirmAndShrink(f); shrunk != nil {
@@ -154,8 +156,13 @@ func (j *judge) confirm(f *finding) (confirmed *finding) {
 
 // recur returns f as it last appeared, if it does so often enough.
 func (j *judge) recur(f *finding) *finding {
+	retries := f.check.Retries
+	if f.check.Plan != nil { // the goroutines of a store may shift the point
+		retries = check.Again.Retries
+	}
+
 	seen := 0
-	for range (recurrences + 1) * (1 + f.check.Retries) {
+	for range (recurrences + 1) * (1 + retries) {
 		if next := j.repeat(f, f.script); next != nil {
 			f = next
 			seen++
@@ -204,9 +211,10 @@ func (j *judge) repeat(f *finding, s script) *finding {
 // shrinkWithin returns f with fewer entries, if that is confirmed too.
 func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 	// A shorter script may make an entry hang, which must cost neither the log nor the finding.
-	shortest := f
-	k := shrinker{best: f.script, until: time.Now().Add(limit), fails: func(s script) (script, bool) {
-		next := j.repeat(f, s)
+	until := time.Now().Add(limit)
+	shortest := j.simplifyFault(f, until)
+	k := shrinker{best: shortest.script, until: until, fails: func(s script) (script, bool) {
+		next := j.repeatShorter(shortest, s)
 		if j.resume() || next == nil {
 			return s, false
 		}
@@ -228,6 +236,7 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 		k.removePairs()
 	}
 	k.removeEvents()
+	shortest = j.simplifyFault(shortest, until)
 
 	if shortest != f {
 		shortest = j.confirm(shortest)
@@ -241,6 +250,11 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 
 // explainUnconfirmed looks for the reason why a finding has not recurred in new processes.
 func (j *judge) explainUnconfirmed(f *finding) {
+	if f.check.Plan != nil {
+		j.warnUnconfirmed(f)
+		return
+	}
+
 	j.examinePools(f)
 	if j.isDone() {
 		return

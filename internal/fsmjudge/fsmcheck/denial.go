@@ -55,7 +55,13 @@ func (d denials) advice(f *session.Failure) []string {
 		"since other calls work."}
 }
 
-func (f *finding) denials() denials { return denials{}.with(f.resaved, f.base, f.other) }
+// denials returns none after a fault, since a machine with the same denials has worked without that.
+func (f *finding) denials() denials {
+	if f.check.Plan != nil {
+		return denials{}
+	}
+	return denials{}.with(f.resaved, f.base, f.other)
+}
 
 func (j *judge) denialOf(f *finding) string {
 	return f.denials().possibleCause(j.runner, f.failure, f.script)

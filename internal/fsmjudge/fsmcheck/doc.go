@@ -13,6 +13,9 @@
 //	     ▲                       │
 //	     └────── waypoint.go ◀───┘
 //
+// Judged logs go on to package faultpool. fault.go tries its kills and failing writes, and fault_evidence.go decides
+// whether a finding is due to one.
+//
 // An Upgrade uses the same schedule, runners, shrinker and policy. In place of checks, each script meets one exchange
 // (upgrade_exchange.go), whose mismatches upgrade_rule.go declares.
 //

@@ -41,6 +41,9 @@ type finding struct {
 	isOvertaken   bool
 	succeedsAfter int
 
+	// excuse is a sentence that says why the finding of a fault only warns, or "".
+	excuse string
+
 	// related has the other findings of this severity in the same runs, once it has recurred.
 	related []*finding
 	// shrunkFrom is the number of commands with which it was found.
@@ -144,12 +147,13 @@ func (k defectKey) String() string {
 	return fmt.Sprintf("%v %s: %s", k.severity, k.check, k.area)
 }
 
-// key returns the line that reads a source, or else the check and the area. A failure is the same defect in any check.
+// key returns the line that reads a source, or else the check and the area. A failure is the same defect in any check
+// without a fault.
 func (f *finding) key() defectKey {
 	switch {
 	case isViolation(f) && f.check.Site.Line != "":
 		return siteKey(f.check.Site)
-	case f.failure != nil && f.check.Site.Source == 0:
+	case f.failure != nil && f.check.Site.Source == 0 && f.check.Plan == nil:
 		return f.keyIn("failure")
 	}
 	return f.keyIn(f.check.Name)

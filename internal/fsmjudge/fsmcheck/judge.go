@@ -23,6 +23,8 @@ type judge struct {
 	sample   sample
 	// postponed has ended a skipped check. It ends the log only once the finding that has called for that is reported.
 	postponed *abandonment
+	// rechecks counts the calls of injector.recheck.
+	rechecks int
 }
 
 // stuckCheck is the IfStuck of a check, or retries. A generated log ends it only for others of its kind.
@@ -48,6 +50,10 @@ func (j *judge) judgeLog(next job) error {
 	if next.kind == check.LargeStates {
 		return growth{j}.judgeAll(next)
 	}
+	if next.injectsFaults {
+		return j.injectFaults(next)
+	}
+
 	j.take(next)
 	if next.generates {
 		// The schedule uses the stream next.number.
@@ -91,7 +97,7 @@ func (j *judge) judgeLog(next job) error {
 		}
 	}
 	j.ledger.finish(j.job, s, base)
-	return nil
+	return j.offerForFaults(s, base)
 }
 
 // isDone reports whether the current log needs no further checks.

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
@@ -35,6 +37,7 @@ type ledger struct {
 	needsIsolation atomic.Bool
 
 	frontier *frontier
+	faults   *faultpool.Pool
 
 	// running is locked for reading during each job. It guards the logs, which only Options.Recording changes.
 	running      sync.RWMutex
@@ -56,6 +59,8 @@ type ledger struct {
 	lostGiven, cutGiven int
 	// lostGenerated counts the generated logs that were lost. Stats.Lost does not. judgedWalks counts the others.
 	lostGenerated, judgedWalks int
+	// faultHangs counts the calls that have hung after a kill.
+	faultHangs int
 
 	// seeds are the commands that may grow a large state.
 	seeds    []seed
@@ -102,6 +107,7 @@ func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 		earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.sought = map[defectKey]int{}
+	l.faults = faultpool.New(o.Seed)
 	l.searches = searches
 	l.reached = make([]bool, len(p.Blocks))
 	l.mixer = mixer{avoided: map[string]bool{}, maxLength: longestMix, maxWalk: longestWalk}
@@ -137,6 +143,15 @@ func (l *ledger) update(change func()) {
 func (l *ledger) caveat(text string) { l.update(func() { l.caveats = ordered.Add(l.caveats, text) }) }
 func (l *ledger) undecided(text string) {
 	l.update(func() { l.reasons = ordered.Add(l.reasons, text) })
+}
+
+// caveatOnce adds a caveat unless one with its beginning exists. The rest may have a name that differs each time.
+func (l *ledger) caveatOnce(beginning, rest string) {
+	l.update(func() {
+		if !slices.ContainsFunc(l.caveats, func(text string) bool { return strings.HasPrefix(text, beginning) }) {
+			l.caveats = append(l.caveats, beginning+rest)
+		}
+	})
 }
 
 func (l *ledger) minorCaveat(text string) {

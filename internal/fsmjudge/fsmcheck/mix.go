@@ -30,6 +30,9 @@ type job struct {
 	avoidsIndexZero bool
 	// sharesProcess is set if the machines of large states cannot be compared across processes.
 	sharesProcess bool
+	// injectsFaults is set for a job of kills and failing writes. fault is Log.Fault.
+	injectsFaults bool
+	fault         *check.Fault
 	// seeds is set, in place of scripts, for the job that grows large states.
 	seeds []seed
 	clock time.Time
@@ -70,7 +73,7 @@ func logOf(s script, clock time.Time) Log {
 // givenJob returns the job for a recorded or saved log.
 func givenJob(log Log, random *rand.Rand) job {
 	entries := entriesOf(log)
-	j := job{name: log.Name, isGiven: true, clock: log.Clock}
+	j := job{name: log.Name, isGiven: true, clock: log.Clock, fault: log.Fault}
 	if p := log.Places; p != nil {
 		j.scripts = append(j.scripts, placed(entries, *p))
 	}

@@ -69,6 +69,8 @@ type result struct {
 	failure *session.Failure
 	// suspects is that of its last comparison with a base run.
 	suspects []*finding
+	// differsWhenClean is set if its fault could not be judged, since the machine fails without one.
+	differsWhenClean bool
 }
 
 // isComplete reports whether the run has reached the end of its script. Its last snapshot may still have failed.
@@ -164,6 +166,9 @@ func (rn *runner) begin(run *result) *session.Session {
 		o.Limit = untilBlocked.limit() // a getter may wait for the server
 		rn.ledger.update(func() { o.SkippedResults = rn.ledger.liveResults })
 	}
+	if run.failsWrite() {
+		o.Limit = untilBlocked.limit() // so may a machine that wants to be stopped
+	}
 
 	// A story must name the entry at which a process has ended. So only runs that are likely to pass are pipelined.
 	switch {
@@ -178,8 +183,25 @@ func (rn *runner) begin(run *result) *session.Session {
 
 // finish ends the session of a run, and draws the conclusions that do not depend on a check.
 func (rn *runner) finish(run *result, s *session.Session) {
-	run.Outcome = s.Outcome // a denial in the last cleanup has caused nothing
+	run.Outcome = s.Outcome                                                       // a denial in the last cleanup has caused nothing
+	if run.failsWrite() && run.hasFault() && !run.failure.Is(session.HostError) { // it may stop in any way
+		s.Kill()
+		return
+	}
+
 	s.Close()
+	if !run.WatchesChanges { // a damaged machine says nothing about others
+		rn.learnFrom(run, s)
+	}
+	for _, f := range ordered.Add(run.Unanswered, run.failure) {
+		if f.Is(session.Crash, session.OutOfMemory) {
+			rn.crashes++
+		}
+		rn.abandon(rn.abandonmentFor(run, f))
+	}
+}
+
+func (rn *runner) learnFrom(run *result, s *session.Session) {
 	for _, state := range run.States {
 		rn.noteState(state)
 	}
@@ -195,13 +217,6 @@ func (rn *runner) finish(run *result, s *session.Session) {
 	}
 	if run.WasBlocked && rn.blockedRuns == blockedEvidence {
 		rn.ledger.minorCaveat("an open snapshot blocks Apply or Restore")
-	}
-
-	for _, f := range ordered.Add(run.Unanswered, run.failure) {
-		if f.Is(session.Crash, session.OutOfMemory) {
-			rn.crashes++
-		}
-		rn.abandon(rn.abandonmentFor(run, f))
 	}
 }
 

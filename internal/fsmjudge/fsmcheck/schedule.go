@@ -46,7 +46,7 @@ func (a *account) addRunning(n int) {
 }
 
 // accounts has those of a search.
-type accounts struct{ ofGiven, mixed, generated, grown account }
+type accounts struct{ ofGiven, mixed, generated, grown, faulted account }
 
 func (all *accounts) accountOf(j job) *account {
 	switch {
@@ -56,6 +56,8 @@ func (all *accounts) accountOf(j job) *account {
 		return &all.generated
 	case j.seeds != nil:
 		return &all.grown
+	case j.injectsFaults:
+		return &all.faulted
 	}
 	return &all.mixed
 }
@@ -106,6 +108,8 @@ func (l *ledger) chooseJob() (j job, ok bool) {
 		return generated, true
 	case isHopeless:
 		return j, false
+	case l.hasFaultsDue():
+		return job{number: l.faulted.logs, injectsFaults: true}, true
 	case l.isTimeToGrow():
 		l.hasGrown = true
 		return job{name: "a grown log", kind: check.LargeStates, seeds: l.seeds}, true
@@ -163,6 +167,8 @@ func (j job) cost() uint64 {
 	switch {
 	case j.generates: // until its log is known
 		return generatedSteps
+	case j.injectsFaults: // they count only in their own account
+		return faultsPerJob
 	case j.kind == check.LargeStates:
 		return 0
 	case j.kind == check.ModuleLogs:
@@ -218,7 +224,7 @@ func (l *ledger) isLate(j job) bool {
 	o := l.options
 	deadline := o.Duration
 	switch {
-	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.queue == &l.frontier.urgent:
+	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.queue == &l.frontier.urgent, j.injectsFaults:
 		return false
 	case j.isGiven && l.stats.Judged+l.stats.Lost == l.endedBeforeGiven: // a stale log is not that one
 		return false
@@ -238,6 +244,11 @@ func (l *ledger) isLate(j job) bool {
 
 	if j.generates { // on a large machine, large states would take the whole second half
 		deadline += min(l.timeOf(&l.grown), o.Duration/2)
+	}
+
+	// Faults must not take the time that a search needs for a verdict.
+	if j.isGiven || j.seeds != nil || l.hasTooFewKinds(len(l.kinds)-len(l.kindsWithoutSuccess())) {
+		deadline += l.timeOf(&l.faulted)
 	}
 
 	// Once the table is pasted, the same search must not get much further than this one.

@@ -30,6 +30,10 @@ func (nr narrator) describe(f *finding) *Violation {
 	v.Advice = append(v.Advice, f.denials().advice(f.failure)...)
 	v.Log.Name = nr.job.name
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.ledger.options.FailOnPanics
+	if p := f.check.Plan; p != nil {
+		v.Log.Fault = &p.Fault
+		v.NeedsFailOn = p.FailsWrite && isViolation(f)
+	}
 	v.Generated = generatedNumbers(f.script, nr.ledger.isGeneratedAt)
 
 	all := append([]*finding{f}, f.related...)
@@ -90,6 +94,10 @@ func (nr narrator) causesAndEffects(causes, effects []*finding) []string {
 
 func (f *finding) problem() Problem {
 	switch {
+	case f.check.Has(policy.AfterKill):
+		return Crashes
+	case f.check.Has(policy.AfterFailedWrite):
+		return DiskErrors
 	case f.check.Other != nil && f.check.Stage == check.Snapshots:
 		return Snapshots
 	case f.check.Other != nil:
@@ -111,7 +119,7 @@ func (nr narrator) headline(f *finding) string {
 		return "the result of " + f.failure.Method + " shares memory with the state, and a later entry changes it"
 	}
 	if f.failure != nil {
-		text := nr.failureText(f.failure)
+		text := f.faultClause() + nr.failureText(f.failure)
 		if f.check.Site.Source != 0 {
 			return f.check.Headline + ": in the twin, " + text
 		}
@@ -122,7 +130,7 @@ func (nr narrator) headline(f *finding) string {
 	}
 
 	const shown = 3
-	text := f.check.Headline + ", in " + firstOf(f.areas(), shown, ", ")
+	text := f.faultClause() + f.check.Headline + ", in " + firstOf(f.areas(), shown, ", ")
 
 	var earlier []string
 	for _, g := range f.likelyCauses() {
@@ -209,6 +217,7 @@ func (nr narrator) steps(f *finding) []session.Step {
 	story := session.Story{Log: f.script.Entries, Command: func(at int) string {
 		return nr.commandText(f.script.Entries[at], f.base.Replies[at].Value) + f.contrastAt(at)
 	}}
+	story.Interruptions = cmp.Or(f.other, f.base).Interruptions
 	if f.base.Bootstrapped {
 		story.Add("the cluster's first configuration")
 	}
@@ -257,6 +266,8 @@ func (nr narrator) advice(f *finding) (advice []string) {
 	switch {
 	case f.failure != nil && nr.program.UnsetField(&f.failure.Response) != "":
 		return []string{metadata.UnsetAdvice(nr.program.UnsetField(&f.failure.Response))}
+	case f.check.Plan != nil:
+		return f.faultAdvice()
 	case f.problem() == Traps && f.failure.Is(session.Hang):
 		return []string{"Every replica would stop at such an entry. An earlier call may have returned with a lock held."}
 	case f.problem() == Traps:

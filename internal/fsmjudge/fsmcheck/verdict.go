@@ -29,7 +29,7 @@ func (l *ledger) result() *Result {
 		r.finish()
 	}
 	l.stats.Elapsed = time.Since(l.began)
-	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats(), l.walkCaveats())
+	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats(), l.walkCaveats(), l.faultCaveats())
 
 	// Beside rows alone, the owner must learn what would leave the search undecided once those are accepted.
 	undecided := slices.Concat(l.reasons, l.pendingWrites(), l.vacuity())

@@ -1,0 +1,169 @@
+package fsmcheck
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// hasFault reports whether the process was killed in the run, or a write has failed.
+func (r *result) hasFault() bool { return len(r.Interruptions) > 0 && r.Interruptions[0].IsFault() }
+
+// failsWrite reports whether the run is meant to fail one.
+func (r *result) failsWrite() bool {
+	return slices.ContainsFunc(r.ops, func(op session.Op) bool {
+		interrupt, _ := op.(session.Interrupt)
+		return interrupt.By == session.FailWrite
+	})
+}
+
+// blameFault returns the new findings that are due to the fault and to the user's code, with their final severity.
+func (c *comparison) blameFault(found []*finding) []*finding {
+	if found = c.ledger.unknown(found); len(found) == 0 || !c.other.hasFault() {
+		return nil
+	}
+	if c.check.Plan.FailsWrite {
+		c.locateWrite()
+	}
+
+	controls, repairs := sync.OnceValue(c.runControls), sync.OnceValue(c.restoreRepairs)
+	for _, f := range found {
+		// The verdict or the warning must say what has excused the machine.
+		withCaveat := func(holds bool, reason, detail string) bool {
+			if holds {
+				c.ledger.caveatOnce("some crashes or failing writes were not judged, since "+reason, detail)
+			}
+			return holds
+		}
+		withExcuse := func(holds bool, text string) bool {
+			if holds {
+				f.excuse = text
+			}
+			return holds
+		}
+
+		facts := f.facts()
+		facts[policy.StartHangs] = withExcuse(f.hangsAtStart(), "It may only wait for a lock to expire.")
+		f.severity = min(f.severity, c.classify(policy.Fault, facts, evidence{
+			policy.InTestFile: func() bool {
+				return withCaveat(slices.ContainsFunc(c.other.Interruptions, session.Interruption.IsInTestFile),
+					"a test file made the change", "")
+			},
+			policy.StoreFailsToOpen: func() bool {
+				return withCaveat(f.isOfStore(), "the store itself does not open after a kill in its Open", "")
+			},
+			policy.DeniedInRecovery: func() bool {
+				action := c.other.DeniedAfterInit
+				return withCaveat(action != "" && action != c.base.DeniedAfterInit,
+					"the sandbox did not let the machine ", action)
+			},
+			policy.DiffersWhenClean: func() bool {
+				if controls().isBroken {
+					c.other.differsWhenClean = true
+					return withCaveat(true, "a clean restart in a new process differs too", "")
+				}
+				return slices.ContainsFunc(controls().found, f.sameKind)
+			},
+			policy.RestoreRepairs: func() bool {
+				return withExcuse(repairs(), "Restore would repair this, so your server must not set "+
+					"NoSnapshotRestoreOnStart at such a start.")
+			},
+			policy.CleanupRemovesFiles: func() bool {
+				return withExcuse(c.cleanupRemovesFiles(), "A cleanup of lockstepFSM removes files, which may stand "+
+					"for the start of your server. To make this a violation, let it only close the machine.")
+			},
+		}))
+	}
+
+	if c.isAbandoned() {
+		return nil
+	}
+	return slices.DeleteFunc(found, func(f *finding) bool { return f.severity == policy.None })
+}
+
+func (f *finding) hangsAtStart() bool {
+	return f.failure.Is(session.StartFailed) && f.failure.HasHung()
+}
+
+// isOfStore is policy.StoreFailsToOpen.
+func (f *finding) isOfStore() bool {
+	opens := func(seen session.Interruption) bool { return seen.Place.OpensStore }
+	failsToStart := f.failure != nil && (f.failure.Op == protocol.New || f.failure.Op == protocol.Restore)
+	return failsToStart && slices.ContainsFunc(f.other.Interruptions, opens)
+}
+
+// locateWrite adds its place to the failed write. Only a process whose call is held can tell that.
+func (c *comparison) locateWrite() {
+	if killed := c.play(c.script, c.check.Plan.UntilFault(session.Kill)); killed.hasFault() {
+		c.other.Interruptions[0].Place = killed.Interruptions[0].Place
+	}
+}
+
+// control is the outcome of runs that replace the other run of a comparison.
+type control struct {
+	found []*finding
+	// isBroken is set after a failure or a violation, either of which ends a comparison early.
+	isBroken bool
+}
+
+func (c *comparison) runInstead(runs ...*check.Run) (out control) {
+	for _, r := range runs {
+		run := c.play(c.script, r)
+		instead := &comparison{judge: c.judge, check: c.check, script: c.script, base: c.base, other: run}
+		out.found = append(out.found, instead.collect()...)
+
+		hasFailed := !run.isComplete() || run.failure != nil && c.base.failure == nil
+		isWorst := func(f *finding) bool { return f.severity == c.ceiling() }
+		if out.isBroken = hasFailed || slices.ContainsFunc(out.found, isWorst); out.isBroken {
+			break
+		}
+	}
+	return out
+}
+
+func (c *comparison) runControls() control { return c.runInstead(c.check.Plan.Controls()...) }
+
+// restoreRepairs is policy.RestoreRepairs.
+func (c *comparison) restoreRepairs() bool {
+	p := *c.check.Plan
+	if !p.SkipsRestore || !c.other.Interruptions[0].HasSnapshot || p.In == check.InInstall {
+		return false
+	}
+	p.SkipsRestore = false
+	return !c.runInstead(p.Check().Other).isBroken
+}
+
+// cleanupRemovesFiles is policy.CleanupRemovesFiles. A store also removes files as it closes, and a server its lock
+// file. So the removal must be at a line of a test file, or leave the machine as new.
+func (c *comparison) cleanupRemovesFiles() bool {
+	killAt := func(at session.Point) session.Interruption {
+		return append(c.play(c.script, check.InCleanup(at)).Interruptions, session.Interruption{})[0]
+	}
+	removals := slices.DeleteFunc(killAt(session.Point{}).Points, func(at session.Point) bool {
+		return at.Verb != sandbox.Remove
+	})
+	if len(removals) == 0 {
+		return false
+	}
+
+	// Cleanups run in reverse order, so the removal of a folder may come before Close or after it.
+	return slices.ContainsFunc(slices.Compact([]session.Point{removals[len(removals)-1], removals[0]}),
+		func(at session.Point) bool {
+			seen := killAt(at)
+			return !seen.Place.InStore && (seen.IsInTestFile() || c.restartsAsNew(c.script))
+		})
+}
+
+// restartsAsNew reports whether a clean restart leaves nothing of a script, not even a number.
+func (rn *runner) restartsAsNew(s script) bool {
+	s.Cut = len(s.Entries)
+	state := rn.play(s, check.AtCut(session.Restart{})).Cut
+	isLeft := func(d image.Difference) bool { return !rn.noise.has(d) }
+	return state != nil && !slices.ContainsFunc(image.Distinct(rn.empty.Image, state), isLeft) && !rn.restartsWithData(s)
+}

@@ -1,0 +1,104 @@
+package fsmcheck_test
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// faultCases has traits of testdata/meter. Those with a dash before them are options. text is a regular expression.
+var faultCases = []struct {
+	traits, word, text string
+	warnings           int
+	hasNoKills         bool
+	steps              uint64
+}{
+	{traits: "apart", word: "1 of crashes", text: `after a crash at \S*meter.go:\d+, the machine differs.*\n` +
+		`\[{1 Apply[^}]*} {0 the process is killed in that call, before it can [^}]*} ` +
+		`{0 a restart, after which raft applies step 1 again}`},
+	{traits: "locks", word: "1 of crashes", text: `\[crash: lockstepFSM\]`},
+	{traits: "checkpoints", word: "1 of crashes", text: `before it can remove checkpoint`},
+	{traits: "restores-in-place", word: "1 of crashes", text: `\[{1 Apply[^}]*} {0 Snapshot.*can write state`, steps: 200},
+	{traits: "journal keeps-tail", word: "1 of crashes", text: `before it can finish writing journal`, steps: 200},
+	{traits: "batches", word: "1 of crashes", text: `killed in the batch of steps 1 to 2`, steps: 200},
+	{traits: "marks repairs-in-place", word: "1 of crashes", text: `killed.*killed in that restart`, steps: 400},
+	{traits: "marks minds", word: "1 of crashes", text: `\[crash: InvariantAlive\]`},
+	{traits: "swallows -disk-errors", word: "1 of disk-errors", text: `fails with ENOSPC, at \S*meter.go`},
+
+	{traits: "swallows", word: "held", warnings: 1, text: `--fail-on disk-errors makes this a violation`},
+	{traits: "lazy marks -skips-restore", word: "held", warnings: 1, text: `Restore would repair this`},
+	{traits: "apart test-removes", word: "held", warnings: 1, text: `A cleanup of lockstepFSM removes files`},
+	{traits: "apart destroys", word: "held", warnings: 1, text: `A cleanup of lockstepFSM removes files`},
+
+	{traits: "marks retries -disk-errors", word: "held"},
+	{traits: "journal marks fails-once -disk-errors", word: "held"},
+	{traits: "memory fixture", word: "held", text: `since a test file made the change`},
+	{traits: "memory marks repairs-outside", word: "held", text: `since the sandbox did not let the machine`},
+	{traits: "memory one-process", word: "held", text: `since a clean restart in a new process differs too`},
+
+	{traits: "memory", word: "held", hasNoKills: true},
+	{traits: "apart -no-crashes", word: "held", hasNoKills: true, text: `no crash was tried, since --no crashes`},
+}
+
+// Restarts need the hooks of the standard library, so this test builds its machine as a search does.
+func TestFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("links a test binary")
+	}
+	if err := sandbox.CanWatch(); err != nil {
+		facility.Skip(t, err, facility.Sandbox)
+	}
+	built, err := fsmbuild.Build(t.Context(), "testdata/meter", fsmbuild.Options{Scratch: t.TempDir()})
+	check(t, nil, err)
+
+	for _, c := range faultCases {
+		t.Run(c.traits, func(t *testing.T) {
+			p, o := toyRun(t, c.traits)
+			p.Binary, p.Blocks, p.Kinds = built.Program.Binary, built.Program.Blocks, nil
+			p.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
+			o.Steps = cmp.Or(c.steps, 3)
+			o.FailOnDiskErrors = strings.Contains(c.traits, "-disk-errors")
+			o.NoCrashes = strings.Contains(c.traits, "-no-crashes")
+
+			result, err := fsmcheck.Search(t.Context(), p, recorded[:1], o)
+			word, text := textOf(check(t, result, err))
+			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) {
+				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
+			}
+			if s := result.Stats; s.Lost > 0 || c.hasNoKills != (s.Kills == 0) {
+				t.Errorf("%d logs were lost, with %d kills:\n%s", s.Lost, s.Kills, text)
+			}
+			if word == "held" && len(result.Warnings) != c.warnings {
+				t.Errorf("want %d warnings:\n%s", c.warnings, text)
+			}
+			if word != "held" {
+				replayFault(t, p, result.Violations[0], o)
+			}
+		})
+	}
+}
+
+// replayFault checks that the first fault of a replay repeats a violation.
+func replayFault(t *testing.T, p *fsmcheck.Program, v *fsmcheck.Violation, o fsmcheck.Options) {
+	t.Helper()
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+	_, text := textOf(check(t, result, err))
+	if len(result.Violations) != 1 || result.Violations[0].Key != v.Key || result.Stats.Kills > 2 {
+		t.Fatalf("a replay of %s gave, after %d kills:\n%s", v.Key, result.Stats.Kills, text)
+	}
+	if !strings.HasSuffix(p.Dir, "apart") {
+		return
+	}
+
+	v.Log.Fault.At.Nth += 100 // as after an edit
+	result, err = fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+	if word, text := textOf(check(t, result, err)); word != "1 of crashes" {
+		t.Errorf("a replay with a point that has moved gave %s:\n%s", word, text)
+	}
+}
