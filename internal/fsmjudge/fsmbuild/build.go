@@ -246,6 +246,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.findVariables(o)
 	b.findSnapshotFacts(in)
 	b.findServerFields(o)
+	in.Try("the commits to Badger", o.markCommits)
 	in.Try("the replicated fields", func() { b.Caveats = append(b.Caveats, in.Risks()...) })
 
 	var blocks insertions
