@@ -136,6 +136,15 @@ func StoreOfTransaction(pkg, name string) string {
 	return ""
 }
 
+// OpensStore reports whether a function opens a database. A driver for database/sql does so at its first query.
+func OpensStore(pkg, name string) bool {
+	const openers = "Open OpenFile OpenManaged Recover RecoverFile Driver.Open SQLiteDriver.Open"
+	return Of(pkg).KeepsFiles() && has(openers, name)
+}
+
+// KeepsFiles reports whether the library is a store that can keep its data on disk.
+func (l Library) KeepsFiles() bool { return l.Kind == Database || l.Store == BuntDB }
+
 // MetricsLibraryOf returns the path of the library whose metrics a package holds, or "". An upgrade may start those
 // metrics again.
 func MetricsLibraryOf(pkg string) string {

@@ -93,3 +93,9 @@ func TestOtherInitReachesTheProcess(t *testing.T) {
 		}
 	}
 }
+
+func TestLocateReturnsWithoutAnAnswer(t *testing.T) {
+	if at := start(t, nil).Locate(); at.Lines != nil {
+		t.Errorf("got %+v, want no place", at)
+	}
+}

@@ -120,7 +120,7 @@ func init() {
 }
 
 func findAction(name string) func(arg string) error {
-	for _, actions := range []map[string]func(string) error{commandActions, fileActions, socketActions} {
+	for _, actions := range []map[string]func(string) error{commandActions, fileActions, socketActions, watchActions} {
 		if do := actions[name]; do != nil {
 			return do
 		}
