@@ -2,6 +2,8 @@ package faultpool
 
 import (
 	"cmp"
+	"fmt"
+	"hash/crc32"
 	"math/bits"
 	"math/rand/v2"
 	"slices"
@@ -57,12 +59,14 @@ type group struct {
 	seen, tries int
 	// lot orders the groups that are otherwise equal, and selects the first ending.
 	lot int
+	// random is the group's own, so that a stray change by a store's goroutine does not alter the others' trials.
+	random *rand.Rand
 }
 
 // Pool has the points of a search.
 type Pool struct {
-	mu     sync.Mutex
-	random *rand.Rand
+	seed uint64
+	mu   sync.Mutex
 
 	hasLogs bool
 	waiting []*Log
@@ -81,7 +85,7 @@ type Pool struct {
 
 // New returns an empty pool.
 func New(seed uint64) *Pool {
-	return &Pool{random: rand.New(rand.NewPCG(seed, 0)), listed: map[int]bool{}, byKey: map[groupKey]*group{},
+	return &Pool{seed: seed, listed: map[int]bool{}, byKey: map[groupKey]*group{},
 		tries: map[family]int{}, turns: slices.Clone(rotation)}
 }
 
@@ -148,7 +152,8 @@ func (p *Pool) add(t Trial, at session.Point) {
 
 	g := p.byKey[key]
 	if g == nil {
-		g = &group{groupKey: key, lot: p.random.IntN(1 << 30)}
+		random := rand.New(rand.NewPCG(p.seed, uint64(crc32.ChecksumIEEE(fmt.Append(nil, key)))))
+		g = &group{groupKey: key, random: random, lot: random.IntN(1 << 30)}
 		if key.turn == secondKill { // the repairs come first, and first kills have covered the entries after them
 			g.lot = key.ordinal
 		}
@@ -159,7 +164,7 @@ func (p *Pool) add(t Trial, at session.Point) {
 	g.seen++
 	if len(g.sample) < sampleSize {
 		g.sample = append(g.sample, t)
-	} else if i := p.random.IntN(min(g.seen, 4*sampleSize)); i < sampleSize { // later logs must still get in
+	} else if i := g.random.IntN(min(g.seen, 4*sampleSize)); i < sampleSize { // later logs must still get in
 		g.sample[i] = t
 	}
 }
@@ -199,9 +204,9 @@ func (p *Pool) Next() (t Trial, ok bool) {
 		g := slices.MinFunc(open, func(a, b *group) int {
 			return cmp.Or(a.tries-b.tries, p.tries[a.family]-p.tries[b.family], a.lot-b.lot)
 		})
-		t = g.sample[p.random.IntN(len(g.sample))]
+		t = g.sample[g.random.IntN(len(g.sample))]
 		if now != secondKill { // its points belong to one way of recovering
-			t = p.vary(t, g)
+			t = g.vary(t)
 		}
 		g.tries++
 		p.tries[g.family]++

@@ -27,13 +27,13 @@ func (t Trial) kind() string {
 
 // vary completes the trial of a point in a group. The tries of a group alternate between two endings: one compares
 // at once, and the other goes on.
-func (p *Pool) vary(t Trial, g *group) Trial {
-	t.Tears = t.At.Verb == sandbox.Write && !t.FailsWrite && p.random.IntN(2) == 0
+func (g *group) vary(t Trial) Trial {
+	t.Tears = t.At.Verb == sandbox.Write && !t.FailsWrite && g.random.IntN(2) == 0
 
 	// Restore repairs most damage, so most entries have no snapshot before them.
 	before := t.Script.Late - max(1, t.Batch)
 	if t.In == check.InApply && g.tries%3 == 2 && before > 0 {
-		t.Script.Cut = 1 + p.random.IntN(before)
+		t.Script.Cut = 1 + g.random.IntN(before)
 	}
 
 	goesOn := (g.tries+g.lot)%2 == 1
@@ -44,7 +44,7 @@ func (p *Pool) vary(t Trial, g *group) Trial {
 	case goesOn:
 		further = fewEntries
 	}
-	t.RestartsLater = goesOn
+	t.RestartsLater = goesOn && (further == fewEntries || g.random.IntN(3) == 0) // a restart may repair too
 	t.Script = t.Script.UpTo(min(t.Script.Late+further, len(t.Script.Entries)))
 	return t
 }
