@@ -10,7 +10,7 @@ const (
 	InStart Call = "start"
 	// InApply delivers the last entries before Script.Late.
 	InApply Call = "apply"
-	// InSnapshot is the snapshot at Script.Cut.
+	// InSnapshot is the snapshot at Script.Cut. Unless Script.Lag is 0, another precedes it, whose files it may replace.
 	InSnapshot Call = "snapshot"
 	// InRestart is a start at Script.Late, with its Restore.
 	InRestart Call = "restart"

@@ -140,7 +140,7 @@ func (p Plan) run(effect session.Effect) *Run {
 func (p Plan) untilFault(s Script, effect session.Effect) Ops {
 	upTo := func(n int) Ops {
 		ops := append(Ops{session.Open{}}, s.Apply(0, s.Cut)...)
-		if s.hasSnapshot() && p.In != InSnapshot {
+		if s.hasSnapshot() && (p.In != InSnapshot || s.Lag > 0) {
 			ops = append(ops, session.Snapshot{})
 		}
 		return append(ops, s.Apply(s.Cut, n)...)

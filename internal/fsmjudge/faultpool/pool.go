@@ -96,6 +96,13 @@ func (p *Pool) Prefer(f check.Fault) {
 	p.turns = append(slices.Repeat([]turn{turnOf(f)}, len(p.turns)), p.turns...)
 }
 
+// NoteStoredState says that the machine has data after a clean restart. It may write that only as it closes.
+func (p *Pool) NoteStoredState() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.changesFiles, p.storesState = true, true
+}
+
 // EndFailingWrites gives their turns to kills.
 func (p *Pool) EndFailingWrites() {
 	p.mu.Lock()

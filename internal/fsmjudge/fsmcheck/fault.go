@@ -176,7 +176,9 @@ func (in injector) planOf(t faultpool.Trial) check.Plan {
 // list enters the points of a log into the pool. s has the places for its snapshot.
 func (in injector) list(log *faultpool.Log, s script) {
 	in.with(log, func() {
-		in.skipsRestore(s)
+		if in.skipsRestore(s) {
+			in.pool.NoteStoredState()
+		}
 		in.listEntries(log, 0)
 		if in.facts.IsBatching {
 			in.listEntries(log, faultedBatch)
@@ -186,10 +188,10 @@ func (in injector) list(log *faultpool.Log, s script) {
 	if s.UpTo(s.Cut).Commands() == 0 {
 		s.Cut = len(s.Entries)
 	}
-	atSnapshot := Places{Snapshot: s.Cut, Lagging: min(s.Lag, s.Cut-1)}
 	in.listCall(log, check.InStart, Places{})
-	in.listCall(log, check.InSnapshot, atSnapshot)
-	in.listCall(log, check.InInstall, atSnapshot)
+	in.listCall(log, check.InSnapshot, Places{Snapshot: s.Cut})
+	in.listCall(log, check.InSnapshot, Places{Snapshot: s.Cut, Lagging: s.Cut})
+	in.listCall(log, check.InInstall, Places{Snapshot: s.Cut, Lagging: min(s.Lag, s.Cut-1)})
 	in.listCall(log, check.InRestart, Places{Snapshot: s.Cut, Persist: s.Late})
 	in.listCall(log, check.InRestart, Places{Persist: s.Late}) // Restore would repair what a start has lost
 }

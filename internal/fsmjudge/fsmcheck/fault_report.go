@@ -54,10 +54,13 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 		func(p *check.Plan, _ *script) { p.RestartsLater = false },
 		func(p *check.Plan, _ *script) { p.Tears = false },
 		func(p *check.Plan, _ *script) { p.Batch = 0 },
+		func(_ *check.Plan, s *script) { s.Lag = 0 },
 		func(_ *check.Plan, s *script) { s.Cut, s.Lag = 0, 0 },
 	} {
 		p, s := *f.check.Plan, f.script
-		if simplify(&p, &s); p == *f.check.Plan && s.Cut == f.script.Cut || time.Now().After(until) {
+		simplify(&p, &s)
+		isSame := p == *f.check.Plan && s.Cut == f.script.Cut && s.Lag == f.script.Lag
+		if isSame || time.Now().After(until) {
 			continue
 		}
 		if next := j.repeat(f.withPlan(p), s); !j.resume() && next != nil {

@@ -81,6 +81,9 @@ func (op Interrupt) run(s *Session) *Failure {
 
 	switch op.By {
 	case FailWrite:
+		if f.Is(Error) && f.Op == protocol.Restore { // raft goes on, and the leader sends its snapshot again
+			f = op.Op.run(s)
+		}
 		if f != nil || !seen.IsFault() {
 			return &Failure{Kind: NotApplicable, At: -1, Text: "the machine has not gone on after a failed write"}
 		}

@@ -136,7 +136,7 @@ type Session struct {
 	host *Host
 	// saved is the last snapshot that was written for a Restore.
 	saved []byte
-	// isStored is set if the last Snapshot has closed its sink, so that it outlasts a crash.
+	// isStored is set once a Snapshot has closed its sink, so that it outlasts a crash.
 	isStored bool
 	// downtime is the time that all starts of Recover have taken. The flags say which calls see it.
 	downtime                      time.Duration

@@ -8,8 +8,9 @@ type Snapshot struct{}
 func (Snapshot) run(s *Session) *Failure {
 	to := newSink()
 	f := s.withSnapshot(func() *Failure { return s.persist(to) })
-	s.saved = to.data
-	s.isStored = to.closed && !to.canceled
+	if to.closed && !to.canceled {
+		s.saved, s.isStored = to.data, true
+	}
 	return f
 }
 
