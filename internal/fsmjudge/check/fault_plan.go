@@ -26,7 +26,8 @@ var (
 		ExplainedBy: faultExplanations,
 		// At any other failure, the machine has only stopped a little later.
 		Reports: func(f *session.Failure) bool {
-			return f.IsProperty() || f.Op == protocol.New || f.Op == protocol.Restore
+			return f.IsProperty() || f.Is(session.StartFailed, session.Error, session.Panic) && !f.HasHung() &&
+				(f.Op == protocol.New || f.Op == protocol.Restore)
 		},
 		Headline: "the machine goes on with another state",
 		Sides:    [2]string{"without the error", "after it"},

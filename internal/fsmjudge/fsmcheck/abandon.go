@@ -61,18 +61,18 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 	switch {
 	case f.Is(session.HostError):
 		return &abandonment{kind: fatal, err: f.Err}
+	case f.Is(session.Crash, session.OutOfMemory) && f.SharedProcess:
+		return &abandonment{kind: sharedProcessCrashed, reason: endText(f)}
+	case run.hasFault(): // blameFault decides
+		return nil
 	case f.Is(session.Unreadable):
 		return &abandonment{reason: "the machine could not be read: " + f.Text +
 			". //lockstep:local can leave out a field or a type"}
-	case f.Is(session.StartFailed) && run.hasFault(): // blameFault weighs its denials
-		return nil
 	case f.Is(session.StartFailed) && run.DeniedEver != "" && (!f.IsRestart || run.DeniedAfterInit != ""):
 		return &abandonment{kind: startDenied,
 			reason: "lockstepFSM failed" + deniedClause(run.DeniedEver) + ": " + f.Text + atClause(f)}
 	case f.Is(session.StartFailed) && !f.IsRestart:
 		return &abandonment{kind: startFailed, reason: "lockstepFSM failed: " + f.Text + atClause(f)}
-	case f.Is(session.Crash, session.OutOfMemory) && f.SharedProcess:
-		return &abandonment{kind: sharedProcessCrashed, reason: endText(f)}
 	case !f.HasEnded():
 		return nil
 	}

@@ -229,7 +229,7 @@ func (rn *runner) emptySnapshot() *result {
 // is nothing to save, and raft tries again later.
 func (rn *runner) excuseEmptyState(run *result) *result {
 	if f := run.failure; f.Is(session.Error, session.Goexit) && f.Op == protocol.Snapshot && rn.isRefusalOfEmpty(f) {
-		run.failure = nil
+		run.failure, run.refusal = nil, f
 		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
 	}
 	return run

@@ -18,6 +18,9 @@ const lengthSlack = 8
 // machine has state that cannot be read.
 func (c *comparison) compareSnapshots() {
 	a, b := c.base.Final, c.other.Final
+	if a != nil && c.other.refusal != nil && c.check.Plan != nil { // it has lost everything, and memory does not count
+		c.addFailure(c.other.refusal, nil)
+	}
 	if a == nil || b == nil || bytes.Equal(a, b) {
 		return
 	}

@@ -44,10 +44,10 @@ func (j *judge) examineRecorded(f *finding) {
 
 // report confirms a finding, shrinks it, and enters it into the ledger.
 func (j *judge) report(f *finding) {
-	if f.failure.Is(session.Hang) {
-		j.reportHang(f)
-	} else if f.check.Plan != nil && f.hangsAtStart() { // it only warns, and each repetition would take callLimit
+	if f.check.Plan != nil && f.failure.HasHung() && !isViolation(f) { // each repetition would take callLimit
 		j.ledger.add(f, narrator{j.runner}.describe(f))
+	} else if f.failure.Is(session.Hang) {
+		j.reportHang(f)
 	} else if isRow(f) {
 		j.reportRow(f)
 	} else if shrunk := j.confirmAndShrink(f); shrunk != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -53,6 +54,9 @@ func (l *ledger) mayInjectFault() bool {
 
 // faultCaveats says which kills were left out.
 func (l *ledger) faultCaveats() []string {
+	if l.faultHangs >= maxFaultHangs {
+		return []string{fmt.Sprintf("no further crash was tried after %d had led to a hang", l.faultHangs)}
+	}
 	if tried, all := l.faults.Coverage(); tried < all && len(l.violations) == 0 {
 		return []string{fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all)}
 	}
@@ -238,7 +242,7 @@ func (in injector) try(t faultpool.Trial) {
 		in.count(other)
 		in.reportAll(found)
 
-		if other.differsWhenClean {
+		if other.unjudged == policy.FailsWhenClean {
 			in.recheck(t.Script)
 		} else if seen := other.Interruptions; len(found) == 0 && len(seen) == 2 && !seen[1].IsFault() {
 			in.pool.AddRecovery(t, seen[1].Points)
@@ -260,7 +264,7 @@ func (in injector) count(run *result) {
 
 	for _, seen := range run.Interruptions {
 		switch {
-		case in.isAbandoned(), run.differsWhenClean:
+		case in.isAbandoned(), run.unjudged != "":
 		case seen.IsKill:
 			l.stats.Kills++
 		case seen.IsFault():

@@ -34,50 +34,17 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 
 	controls, repairs := sync.OnceValue(c.runControls), sync.OnceValue(c.restoreRepairs)
 	for _, f := range found {
-		// The verdict or the warning must say what has excused the machine.
-		withCaveat := func(holds bool, reason, detail string) bool {
-			if holds {
-				c.ledger.caveatOnce("some crashes or failing writes were not judged, since "+reason, detail)
-			}
-			return holds
-		}
-		withExcuse := func(holds bool, text string) bool {
-			if holds {
-				f.excuse = text
-			}
-			return holds
-		}
+		f.severity = min(f.severity, c.weigh(f, evidence{
+			policy.InTestFile:       func() bool { return c.other.hasInterruption(session.Interruption.IsInTestFile) },
+			policy.StoreFailsToOpen: func() bool { return f.failsToStart() && c.other.hasInterruption(opensStore) },
+			policy.FailsWhenClean:   func() bool { return controls().isBroken },
+			policy.DiffersWhenClean: func() bool { return slices.ContainsFunc(controls().found, f.sameKind) },
+			policy.DeniedInRecovery: func() bool { return !slices.Contains(controls().denied, c.other.DeniedAfterInit) },
 
-		facts := f.facts()
-		facts[policy.StartHangs] = withExcuse(f.hangsAtStart(), "It may only wait for a lock to expire.")
-		f.severity = min(f.severity, c.classify(policy.Fault, facts, evidence{
-			policy.InTestFile: func() bool {
-				return withCaveat(slices.ContainsFunc(c.other.Interruptions, session.Interruption.IsInTestFile),
-					"a test file made the change", "")
-			},
-			policy.StoreFailsToOpen: func() bool {
-				return withCaveat(f.isOfStore(), "the store itself does not open after a kill in its Open", "")
-			},
-			policy.DeniedInRecovery: func() bool {
-				action := c.other.DeniedAfterInit
-				return withCaveat(action != "" && action != c.base.DeniedAfterInit,
-					"the sandbox did not let the machine ", action)
-			},
-			policy.DiffersWhenClean: func() bool {
-				if controls().isBroken {
-					c.other.differsWhenClean = true
-					return withCaveat(true, "a clean restart in a new process differs too", "")
-				}
-				return slices.ContainsFunc(controls().found, f.sameKind)
-			},
-			policy.RestoreRepairs: func() bool {
-				return withExcuse(repairs(), "Restore would repair this, so your server must not set "+
-					"NoSnapshotRestoreOnStart at such a start.")
-			},
-			policy.CleanupRemovesFiles: func() bool {
-				return withExcuse(c.cleanupRemovesFiles(), "A cleanup of lockstepFSM removes files, which may stand "+
-					"for the start of your server. To make this a violation, let it only close the machine.")
-			},
+			policy.OpensStore:          func() bool { return c.other.hasInterruption(opensStore) },
+			policy.Inconclusive:        f.isInconclusive,
+			policy.RestoreRepairs:      repairs,
+			policy.CleanupRemovesFiles: c.cleanupRemovesFiles,
 		}))
 	}
 
@@ -87,15 +54,62 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 	return slices.DeleteFunc(found, func(f *finding) bool { return f.severity == policy.None })
 }
 
-func (f *finding) hangsAtStart() bool {
-	return f.failure.Is(session.StartFailed) && f.failure.HasHung()
+// unjudgedFaults has the clause of the verdict for each fact that leaves a fault unjudged.
+var unjudgedFaults = map[policy.Fact]string{
+	policy.InTestFile:       "a test file made the change",
+	policy.StoreFailsToOpen: "the store itself does not open after a fault in its Open",
+	policy.FailsWhenClean:   "a clean restart in a new process differs too",
+	policy.DeniedInRecovery: "the sandbox denied an action of the recovery",
 }
 
-// isOfStore is policy.StoreFailsToOpen.
-func (f *finding) isOfStore() bool {
-	opens := func(seen session.Interruption) bool { return seen.Place.OpensStore }
-	failsToStart := f.failure != nil && (f.failure.Op == protocol.New || f.failure.Op == protocol.Restore)
-	return failsToStart && slices.ContainsFunc(f.other.Interruptions, opens)
+// faultExcuses has finding.excuse for each fact that leaves only a warning.
+var faultExcuses = map[policy.Fact]string{
+	policy.OpensStore:   "The store was in its own Open, so this may be a defect of the store.",
+	policy.Inconclusive: "This only warns, since the machine may be waiting, or unreadable only to Lockstep.",
+	policy.RestoreRepairs: "Restore would repair this, so your server must not set NoSnapshotRestoreOnStart at " +
+		"such a start.",
+	policy.CleanupRemovesFiles: "A cleanup of lockstepFSM removes files, which may stand for the start of your " +
+		"server. To make this a violation, let it only close the machine.",
+}
+
+// weigh returns the worst severity of f, and notes the excuse that has limited it.
+func (c *comparison) weigh(f *finding, excuses evidence) policy.Severity {
+	var decisive policy.Fact
+	for fact, holds := range excuses {
+		excuses[fact] = func() bool {
+			if holds() {
+				decisive = fact
+			}
+			return decisive == fact
+		}
+	}
+	worst := c.classify(policy.Fault, f.facts(), excuses)
+
+	f.excuse = faultExcuses[decisive]
+	if reason, ok := unjudgedFaults[decisive]; ok && c.repeated == nil {
+		c.other.unjudged = decisive
+		c.ledger.caveat("some crashes or failing writes were not judged, since " + reason)
+	}
+	return worst
+}
+
+func (r *result) hasInterruption(is func(session.Interruption) bool) bool {
+	return slices.ContainsFunc(r.Interruptions, is)
+}
+
+func opensStore(seen session.Interruption) bool { return seen.Place.OpensStore }
+
+func (f *finding) failsToStart() bool {
+	return f.failure != nil && (f.failure.Op == protocol.New || f.failure.Op == protocol.Restore)
+}
+
+// isInconclusive is policy.Inconclusive.
+func (f *finding) isInconclusive() bool {
+	failed := f.failure
+	if failed.HasHung() {
+		return failed.Blocked == nil || !failed.Blocked.IsDeadlock || failed.Op == protocol.New
+	}
+	return failed.Is(session.Unreadable, session.OutOfMemory) || failed != nil && failed.Op == protocol.Capture
 }
 
 // locateWrite adds its place to the failed write. Only a process whose call is held can tell that.
@@ -110,13 +124,17 @@ type control struct {
 	found []*finding
 	// isBroken is set after a failure or a violation, either of which ends a comparison early.
 	isBroken bool
+	// denied has the values of DeniedAfterInit with which the machine works.
+	denied []string
 }
 
 func (c *comparison) runInstead(runs ...*check.Run) (out control) {
+	out.denied = []string{"", c.base.DeniedAfterInit}
 	for _, r := range runs {
 		run := c.play(c.script, r)
 		instead := &comparison{judge: c.judge, check: c.check, script: c.script, base: c.base, other: run}
 		out.found = append(out.found, instead.collect()...)
+		out.denied = append(out.denied, run.DeniedAfterInit)
 
 		hasFailed := !run.isComplete() || run.failure != nil && c.base.failure == nil
 		isWorst := func(f *finding) bool { return f.severity == c.ceiling() }

@@ -101,7 +101,7 @@ func (f *finding) faultClause() string {
 
 func (f *finding) faultAdvice() []string {
 	advice := []string{f.check.Advice}
-	if f.failure.Is(session.StartFailed) && !f.hangsAtStart() {
+	if f.failure.Is(session.StartFailed) && !f.failure.HasHung() {
 		advice = append(advice, fmt.Sprintf("The start failed %d times in a row. If your server removes or recovers "+
 			"files at its start, lockstepFSM must too.", session.StartTries))
 	}

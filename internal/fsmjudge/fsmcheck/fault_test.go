@@ -39,7 +39,7 @@ var faultCases = []struct {
 	{traits: "marks retries -disk-errors", word: "held"},
 	{traits: "journal marks fails-once -disk-errors", word: "held"},
 	{traits: "memory fixture", word: "held", text: `since a test file made the change`},
-	{traits: "memory marks repairs-outside", word: "held", text: `since the sandbox did not let the machine`},
+	{traits: "memory marks repairs-outside", word: "held", text: `since the sandbox denied an action of the recovery`},
 	{traits: "memory one-process", word: "held", text: `since a clean restart in a new process differs too`},
 
 	{traits: "memory", word: "held", hasNoKills: true},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -69,8 +70,10 @@ type result struct {
 	failure *session.Failure
 	// suspects is that of its last comparison with a base run.
 	suspects []*finding
-	// differsWhenClean is set if its fault could not be judged, since the machine fails without one.
-	differsWhenClean bool
+	// refusal is the error of Snapshot that excuseEmptyState has taken out of failure, or nil.
+	refusal *session.Failure
+	// unjudged says why its fault could not be judged, or is "".
+	unjudged policy.Fact
 }
 
 // isComplete reports whether the run has reached the end of its script. Its last snapshot may still have failed.

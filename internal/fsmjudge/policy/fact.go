@@ -126,7 +126,9 @@ const (
 	StoreFailsToOpen    Fact = "the start fails after a kill inside the Open of a store"
 	DeniedInRecovery    Fact = "the sandbox has denied an action that a machine without the fault does not try"
 	DiffersWhenClean    Fact = "a clean stop before or after the call has such a finding too"
-	StartHangs          Fact = "the next start does not end"
+	FailsWhenClean      Fact = "such a stop leads to a failure or a violation"
+	OpensStore          Fact = "the change was one of a store's Open"
+	Inconclusive        Fact = "a call hangs without a deadlock, runs out of memory, or only reads the state"
 	RestoreRepairs      Fact = "it needs NoSnapshotRestoreOnStart"
 	CleanupRemovesFiles Fact = "a cleanup of lockstepFSM removes the machine's files"
 )

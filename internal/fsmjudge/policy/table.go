@@ -162,9 +162,11 @@ var table = map[Subject][]rule{
 	Fault: {
 		{when: facts{InTestFile}, then: None},
 		{when: facts{StoreFailsToOpen}, then: None}, // goleveldb does that
+		{when: facts{FailsWhenClean}, then: None},   // it belongs to another check
+		{when: facts{DiffersWhenClean}, then: None},
 		{when: facts{DeniedInRecovery}, then: None},
-		{when: facts{DiffersWhenClean}, then: None}, // it belongs to another check
-		{when: facts{StartHangs}, then: Warning},
+		{when: facts{AfterKill, OpensStore}, then: Warning}, // Apply may open one for each tenant
+		{when: facts{Inconclusive}, then: Warning},
 		{when: facts{AfterKill, IsViolation, RestoreRepairs}, then: Warning}, // the server may decide at each start
 		{when: facts{AfterKill, IsViolation, CleanupRemovesFiles}, then: Warning},
 		{then: Violation},
