@@ -36,6 +36,23 @@ var (
 	}
 )
 
+// TwoRestarts has clean ones at Lag and at the end. The controls of faults cover that, so it is only for a log in which
+// one of those has failed.
+var TwoRestarts = &Check{
+	Name: restart.Name, Accept: accept.Restart, Stage: Snapshots,
+	Base: &Run{Ops: func(s Script) Ops { return s.frame(s.Apply(0, len(s.Entries)), nil) }},
+	Other: &Run{Ops: func(s Script) Ops {
+		again := func(n int) Ops { return append(Ops{session.Recover{}}, s.prepare(0, n)...) }
+		end := len(s.Entries)
+		return s.frame(slices.Concat(s.Apply(0, s.Lag), again(s.Lag), s.Apply(s.Lag, end), again(end)), nil)
+	}},
+	Traits:      []policy.Fact{policy.TestsRestore, policy.IgnoresMemory},
+	ExplainedBy: twinNames(session.InApply),
+	Headline:    "two restarts on its own disk leave the machine different from one that kept running",
+	Sides:       [2]string{"without a restart", "after them"},
+	Advice:      "A machine that reopens its files must go on at their end.", AdvisesFailures: true,
+}
+
 var faultExplanations = append(twinNames(session.InApply), Restore.Name, overwrite.Name, restart.Name,
 	restartWithRestore.Name, RestartWithoutRestore.Name)
 

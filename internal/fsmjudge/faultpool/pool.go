@@ -89,7 +89,7 @@ func New(seed uint64) *Pool {
 		tries: map[family]int{}, turns: slices.Clone(rotation)}
 }
 
-// Prefer gives half of the turns to the faults that are like f.
+// Prefer gives the next turns to the faults that are like f.
 func (p *Pool) Prefer(f check.Fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -20,7 +20,7 @@ const (
 	faultsPerJob, logsPerJob = 14, 2
 	// stepsPerFault gives faults about a quarter of a search with Options.Steps. firstFaults come on top of that.
 	stepsPerFault, firstFaults = 4, 28
-	// replayedFaults limits the faults of a replay, and those around each saved one.
+	// replayedFaults limits the faults of a replay, besides those of repeatFault.
 	replayedFaults = 56
 	// longestFaulted limits the entries before a fault, each of which is applied up to four times.
 	longestFaulted = 512
@@ -76,8 +76,7 @@ func (j *judge) whyNoFaults() string {
 	return ""
 }
 
-// offerForFaults gives the current log, which has met its checks, to the pool. plain is its run, or nil. A saved fault
-// is tried at once, and so are others around it: an edit may have moved its point.
+// offerForFaults gives the current log, which has met its checks, to the pool. plain is its run, or nil.
 func (j *judge) offerForFaults(s script, plain *result) error {
 	l, saved := j.ledger, j.job.fault
 	if why := j.whyNoFaults(); why != "" {
@@ -97,16 +96,28 @@ func (j *judge) offerForFaults(s script, plain *result) error {
 	for at, e := range s.Entries {
 		log.Kinds = append(log.Kinds, fmt.Sprint(l.kindsOf(e, plain.Replies[at]), e.IsConfiguration()))
 	}
+	l.faults.Offer(log)
 	if saved == nil {
-		l.faults.Offer(log)
 		return nil
 	}
+	return j.repeatFault(faultpool.Trial{Log: log, Script: s, Fault: *saved})
+}
 
-	in := injector{judge: j, pool: faultpool.New(l.options.Seed)}
-	in.pool.Prefer(*saved)
-	in.try(faultpool.Trial{Log: log, Script: s, Fault: *saved})
-	in.list(log, s)
-	return in.trySome(replayedFaults)
+// repeatFault tries a saved fault, and others like it: an edit may have moved its point.
+func (j *judge) repeatFault(t faultpool.Trial) error {
+	in := injector{judge: j, pool: faultpool.New(j.ledger.options.Seed)}
+	in.pool.Prefer(t.Fault)
+
+	isJudged := false
+	for range 1 + check.Again.Retries { // so may the goroutines of a store
+		isJudged = in.try(t) || isJudged
+	}
+	if !isJudged && !j.ledger.searches && !in.isDone() {
+		j.ledger.undecided("the saved crash or failing write could not be judged")
+	}
+
+	in.list(t.Log, t.Script)
+	return in.trySome(faultsPerJob)
 }
 
 // injectFaults is the job of that sort.
@@ -229,16 +240,17 @@ func (rn *runner) pointsOf(p check.Plan, s script) (points []session.Point, ok b
 	return nil, false
 }
 
-// try judges one fault.
-func (in injector) try(t faultpool.Trial) {
+// try runs one fault, and reports whether it could be judged.
+func (in injector) try(t faultpool.Trial) (isJudged bool) {
 	c := in.planOf(t).Check()
 	if !c.Fits(t.Script) || t.Script.Commands() == 0 {
-		return
+		return false
 	}
 
 	in.with(t.Log, func() {
 		base, other := in.runsOf(c, t.Script, nil)
 		found := in.compare(c, t.Script, base, other)
+		isJudged = !in.isAbandoned() && other.unjudged == "" && len(other.Interruptions) > 0
 		in.count(other)
 		in.reportAll(found)
 
@@ -251,6 +263,7 @@ func (in injector) try(t faultpool.Trial) {
 	if in.ledger.knows(defectKey{check: check.DiskError.Name}) {
 		in.pool.EndFailingWrites()
 	}
+	return isJudged
 }
 
 // count enters the faults of a run into the ledger, if it was judged.
@@ -284,5 +297,6 @@ func (in injector) recheck(s script) {
 	in.host.Stop()
 	if plain := in.play(s, check.Uninterrupted); plain.failure == nil {
 		in.runStages(s, plain)
+		in.examine(check.TwoRestarts, placed(s.Entries, Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
 	}
 }

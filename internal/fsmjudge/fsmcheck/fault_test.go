@@ -29,6 +29,7 @@ var faultCases = []struct {
 	{traits: "batches", word: "1 of crashes", text: `killed in the batch of steps 1 to 2`, steps: 200},
 	{traits: "marks repairs-in-place", word: "1 of crashes", text: `killed.*killed in that restart`, steps: 400},
 	{traits: "marks minds", word: "1 of crashes", text: `\[crash: InvariantAlive\]`},
+	{traits: "backs-up", word: "1 of snapshots", text: `a restart, 2 times`},
 	{traits: "swallows -disk-errors", word: "1 of disk-errors", text: `fails with ENOSPC, at \S*meter.go`},
 
 	{traits: "swallows", word: "held", warnings: 1, text: `--fail-on disk-errors makes this a violation`},
@@ -89,7 +90,7 @@ func replayFault(t *testing.T, p *fsmcheck.Program, v *fsmcheck.Violation, o fsm
 	t.Helper()
 	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
 	_, text := textOf(check(t, result, err))
-	if len(result.Violations) != 1 || result.Violations[0].Key != v.Key || result.Stats.Kills > 2 {
+	if len(result.Violations) != 1 || result.Violations[0].Key != v.Key || v.Log.Fault != nil && result.Stats.Kills > 2 {
 		t.Fatalf("a replay of %s gave, after %d kills:\n%s", v.Key, result.Stats.Kills, text)
 	}
 	if !strings.HasSuffix(p.Dir, "apart") {

@@ -44,6 +44,10 @@ func (m *meter) open() {
 		must(os.Mkdir(m.path("running"), 0o700))
 	}
 
+	if _, err := os.Stat(m.path("state")); err == nil && m.has("backs-up") {
+		must(os.Link(m.path("state"), m.path("backup")))
+	}
+
 	m.load("state", &m.state)
 	m.load("index", &m.Index)
 	journal, _ := os.ReadFile(m.path("journal"))
