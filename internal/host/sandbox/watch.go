@@ -4,6 +4,7 @@ package sandbox
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -148,7 +149,7 @@ func (r *request) changeOfContent(index int) Change {
 
 	c := changeIf(r.args[2] > 0, Write, path)
 	if r.call == unix.SYS_WRITE || r.call == unix.SYS_PWRITE64 {
-		c.Tear = r.tear(file.Size)
+		c.Tear = r.tear(path, file.Size)
 	}
 	return c
 }
@@ -170,7 +171,7 @@ const maxTorn = 16 << 20
 
 // tear returns Change.Tear for a write to a file of the given size, or nil unless it appends more than a page. Linux
 // looks for a fatal signal between the pages that it copies to its cache, which O_DIRECT bypasses.
-func (r *request) tear(size int64) func() bool {
+func (r *request) tear(path string, size int64) func() bool {
 	page, length := int64(os.Getpagesize()), int64(r.args[2])
 	if length <= page {
 		return nil
@@ -193,8 +194,9 @@ func (r *request) tear(size int64) func() bool {
 		}
 		defer f.Close()
 
-		// The write of another thread may have ended since.
-		if info, err := f.Stat(); err != nil || info.Size() != size {
+		// Since then, another thread may have ended a write, or reused the descriptor for a file outside the folder.
+		opened, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", f.Fd()))
+		if info, err := f.Stat(); err != nil || info.Size() != size || opened != path {
 			return false
 		}
 		end := (size + max(page, min(length/2, maxTorn))) / page * page
