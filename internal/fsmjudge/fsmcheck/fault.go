@@ -97,10 +97,13 @@ func (j *judge) offerForFaults(s script, plain *result) error {
 		log.Kinds = append(log.Kinds, fmt.Sprint(l.kindsOf(e, plain.Replies[at]), e.IsConfiguration()))
 	}
 	l.faults.Offer(log)
-	if saved == nil {
-		return nil
+	if saved != nil {
+		return j.repeatFault(faultpool.Trial{Log: log, Script: s, Fault: *saved})
 	}
-	return j.repeatFault(faultpool.Trial{Log: log, Script: s, Fault: *saved})
+	if !l.searches { // it may be a finding of recheck
+		j.examine(check.TwoRestarts, s, nil)
+	}
+	return nil
 }
 
 // repeatFault tries a saved fault, and others like it: an edit may have moved its point.
