@@ -16,6 +16,11 @@
 // In version 2, a command may also have the word generated: neither a test nor the user has given it. Only a file with
 // such a command has that version.
 //
+// Version 3 adds the problems crashes, disk-errors and races, and two lines. Only a file that needs it has it.
+//
+//	fail-on disk-errors
+//	fault error in apply at write 2
+//
 // Parse also reads the entries of a sequence (package sequence) that was saved for the same machine as a module.
 //
 // # Invariants

@@ -17,6 +17,7 @@ import (
 const (
 	plainVersion  = "1"
 	markedVersion = "2" // adds the mark of a generated command
+	faultVersion  = "3" // adds faults, and the problems that came with them
 	firstLine     = sequence.LogFormatName + " " + plainVersion
 )
 
@@ -25,6 +26,8 @@ type File struct {
 	fsmcheck.Log
 	// Problem is that of a saved violation, and otherwise "".
 	Problem fsmcheck.Problem
+	// FailOn is DiskErrors or Races if that warning is a violation in this log, and otherwise "".
+	FailOn fsmcheck.Problem
 	// FromSequence is set if the file is a module's sequence, of which the log has only the entries.
 	FromSequence bool
 }
@@ -34,10 +37,16 @@ func (f *File) HasGenerated() bool { return slices.ContainsFunc(f.Entries, isMar
 
 func isMarked(e fsmcheck.Entry) bool { return e.IsGenerated && !e.IsConfiguration }
 
+func (f *File) needsFaultVersion() bool {
+	return f.Fault != nil || f.FailOn != "" || faultProblems.Has(f.Problem)
+}
+
 // Format returns the text of f, with a comment at its head. describe is as in fsmcheck.Program, and may be nil.
 func (f *File) Format(comment string, describe func(data []byte) string) []byte {
 	version := plainVersion
-	if f.HasGenerated() {
+	if f.needsFaultVersion() {
+		version = faultVersion
+	} else if f.HasGenerated() {
 		version = markedVersion
 	}
 
@@ -48,9 +57,15 @@ func (f *File) Format(comment string, describe func(data []byte) string) []byte 
 	if f.Problem != "" {
 		fmt.Fprintln(&b, "problem", f.Problem)
 	}
+	if f.FailOn != "" {
+		fmt.Fprintln(&b, "fail-on", f.FailOn)
+	}
 	fmt.Fprintln(&b, "clock", timeText(f.Clock))
 	if p := f.Places; p != nil {
 		fmt.Fprintln(&b, "places snapshot", p.Snapshot, "persist", p.Persist, "lagging", p.Lagging)
+	}
+	if f.Fault != nil {
+		fmt.Fprintln(&b, faultLine(f.Fault))
 	}
 
 	for _, e := range f.Entries {

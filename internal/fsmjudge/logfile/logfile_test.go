@@ -92,7 +92,8 @@ func TestErrorsNameTheLineAndTheCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"# nothing\n":                  "f: the file is empty",
 		"command":                      "f:1: this is not a log",
-		"lockstep-log 3":               `f:1: the file has version "3", and this program reads versions 1 and 2`,
+		"lockstep-log 4":               `f:1: the file has version "4", and this program reads versions 1 to 3`,
+		head + "problem races":         "f:2: this line needs a file of version 3",
 		head + "command generated":     `f:2: "generated" marks only a command, in a file of version 2`,
 		head + "batch 2":               `f:2: unknown line "batch"`,
 		head + head:                    `f:2: line 1 has "lockstep-log" already`,
@@ -185,6 +186,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(storedText(f)))
 	f.Add([]byte("lockstep-fuzz 1\nowner calls a.skip_to_index (7)\nowner calls a.apply (blob \"a\")"))
 	f.Add([]byte("lockstep-log 2\ncommand generated data `a`"))
+	f.Add([]byte("lockstep-log 3\nplaces snapshot 0 persist 0 lagging 0\nfault kill in start at write 1 torn"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		first, err := Parse("f", text)
 		if err != nil {

@@ -30,8 +30,11 @@ var errTooManyEntries = fmt.Errorf("the log has more than %d entries", maxEntrie
 // defaultClock is the clock of a file that names none. A module's clock begins there too.
 var defaultClock = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-var problems = sequence.Set[fsmcheck.Problem]{fsmcheck.Nondeterminism, fsmcheck.Snapshots, fsmcheck.Invariant,
-	fsmcheck.AtRest, fsmcheck.Traps, fsmcheck.Upgrades, fsmcheck.Rollbacks}
+// faultProblems need faultVersion.
+var faultProblems = sequence.Set[fsmcheck.Problem]{fsmcheck.Crashes, fsmcheck.DiskErrors, fsmcheck.Races}
+
+var problems = append(sequence.Set[fsmcheck.Problem]{fsmcheck.Nondeterminism, fsmcheck.Snapshots, fsmcheck.Invariant,
+	fsmcheck.AtRest, fsmcheck.Traps, fsmcheck.Upgrades, fsmcheck.Rollbacks}, faultProblems...)
 
 // ReadFile reads and parses a file.
 func ReadFile(path string) (*File, error) {
@@ -92,6 +95,9 @@ func Parse(name string, file []byte) (*File, error) {
 		return nil, fmt.Errorf("%s:%d: a place lies beyond the log's %s: lower it, or remove this line", name,
 			p.given["places"], display.Count(uint64(n), "entry"))
 	}
+	if p.file.Fault != nil && p.file.Places == nil {
+		return nil, fmt.Errorf(`%s:%d: a fault needs the line "places"`, name, p.given["fault"])
+	}
 	return &p.file, nil
 }
 
@@ -111,24 +117,34 @@ func (p *parser) line(keyword string) (err error) {
 	switch keyword {
 	case sequence.LogFormatName:
 		p.version = p.word()
-		if p.version != plainVersion && p.version != markedVersion {
-			err = fmt.Errorf("the file has version %q, and this program reads versions %s and %s: use a newer Lockstep",
-				display.Shortened(p.version), plainVersion, markedVersion)
+		if !slices.Contains([]string{plainVersion, markedVersion, faultVersion}, p.version) {
+			err = fmt.Errorf("the file has version %q, and this program reads versions %s to %s: use a newer Lockstep",
+				display.Shortened(p.version), plainVersion, faultVersion)
 		}
 	case "problem":
 		p.file.Problem = fsmcheck.Problem(p.keyword())
 		if !problems.Has(p.file.Problem) {
 			err = fmt.Errorf("unknown problem %q: want one of %s", display.Shortened(string(p.file.Problem)), problems)
 		}
+	case "fail-on":
+		p.file.FailOn = fsmcheck.Problem(p.keyword())
+		if p.file.FailOn != fsmcheck.DiskErrors && p.file.FailOn != fsmcheck.Races {
+			err = errors.New(`want "fail-on disk-errors" or "fail-on races"`)
+		}
+	case "fault":
+		p.file.Fault, err = p.fault()
 	case "clock":
 		p.file.Clock, err = p.time()
 	case "places":
 		p.file.Places, err = p.places()
 	default:
-		err = fmt.Errorf("unknown line %q: want command, configuration, problem, clock or places",
+		err = fmt.Errorf("unknown line %q: want command, configuration, problem, fail-on, clock, places or fault",
 			display.Shortened(keyword))
 	}
 
+	if err == nil && p.file.needsFaultVersion() && p.version != faultVersion {
+		err = fmt.Errorf("this line needs a file of version %s", faultVersion)
+	}
 	if err == nil && !p.atEnd() {
 		err = fmt.Errorf("unexpected %q at the end of the line", display.Shortened(p.rest))
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -123,6 +124,12 @@ func (r *Result) CountAccepted(complete bool) string {
 	if len(r.FSMUpgrades) == 0 || slices.ContainsFunc(r.FSMUpgrades, isUntried) {
 		unused = slices.DeleteFunc(unused, func(d accept.Directive) bool { return d.Finding.Check.NeedsUpgrade() })
 	}
+
+	// Nor is one for a fault that was not injected.
+	unused = slices.DeleteFunc(unused, func(d accept.Directive) bool {
+		return d.Check == accept.Crash && r.Faults[sequence.FaultCrashes] == 0 ||
+			d.Check == accept.DiskError && r.Faults[sequence.FaultDiskErrors] == 0
+	})
 	if len(used)+len(unused) == 0 {
 		return ""
 	}

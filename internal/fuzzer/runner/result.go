@@ -57,6 +57,8 @@ type Result struct {
 	Canisters []CanisterResult `json:"canisters"`
 	// Faults counts the injected faults by kind.
 	Faults map[sequence.Fault]uint64 `json:"faults"`
+	// Raced counts the logs of raft.FSMs that ran under the race detector.
+	Raced int `json:"raced_logs,omitempty"`
 	// CutShort counts the executions that were undone because they were slow.
 	CutShort uint64     `json:"cut_short"`
 	Corpus   int        `json:"corpus"`

@@ -14,7 +14,13 @@ const (
 	FaultUpgrades Fault = "upgrades" // a canister is upgraded
 )
 
-// Faults lists all faults.
+// The faults of a raft.FSM that runs natively. No sequence has them.
+const (
+	FaultCrashes    Fault = "crashes"
+	FaultDiskErrors Fault = "disk-errors"
+)
+
+// Faults lists all faults of modules.
 var Faults = []Fault{FaultOrder, FaultRejects, FaultTimeouts, FaultTraps, FaultTime, FaultStops, FaultUpgrades}
 
 // FaultsOf calls do for each fault that a step injects, other than reordering.

@@ -195,11 +195,11 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	if changed("steps") && !changed("duration") {
 		cfg.Duration = 0
 	}
-	if cfg.Off, err = sequence.ParseSet(o.off, append(slices.Clip(sequence.Faults), fsmcmd.FaultCrashes)); err != nil {
+	if cfg.Off, err = sequence.ParseSet(o.off, append(slices.Clip(sequence.Faults), sequence.FaultCrashes)); err != nil {
 		return cfg, fmt.Errorf("--no: %w", err)
 	}
-	cfg.noCrashes = cfg.Off.Has(fsmcmd.FaultCrashes)
-	cfg.Off = slices.DeleteFunc(cfg.Off, func(f sequence.Fault) bool { return f == fsmcmd.FaultCrashes })
+	cfg.noCrashes = cfg.Off.Has(sequence.FaultCrashes)
+	cfg.Off = slices.DeleteFunc(cfg.Off, func(f sequence.Fault) bool { return f == sequence.FaultCrashes })
 	if err := o.parseFailOn(&cfg); err != nil {
 		return cfg, err
 	}

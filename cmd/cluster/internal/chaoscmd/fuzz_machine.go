@@ -89,7 +89,7 @@ func (f *fuzzOutput) replayFlags(r *runner.Result, v *runner.Failure) (flags []s
 	}
 
 	if f.cfg.noCrashes && r.IsOfTest {
-		flags = append(flags, "--no", string(fsmcmd.FaultCrashes))
+		flags = append(flags, "--no", string(sequence.FaultCrashes))
 	}
 	if f.cfg.failOnDiskErrors {
 		flags = append(flags, "--fail-on", string(fsmcmd.ProblemDiskErrors))

@@ -162,3 +162,19 @@ func TestPassOfANativeMachine(t *testing.T) {
 	}
 	wantParts(t, "the text", text, "\nUNDECIDED: too few kinds succeeded\n", "See machine.log.")
 }
+
+func TestEachOutputCountsKills(t *testing.T) {
+	r := fsmcheck.Result{Stats: fsmcheck.Stats{Judged: 2, Entries: 9, Kills: 7, FailedWrites: 1, Raced: 2}}
+	const counts = "on 2 logs, with 7 kills (power loss was not tried) and 1 failed write and 2 logs under the race"
+
+	text, _ := endMachine(t, r, true)
+	wantParts(t, "the JSON", text, counts, `"faults":{"crashes":7,"disk-errors":1}`, `"raced_logs":2`)
+	wantInFile(t, "out/report.html", "<dt>kills</dt><dd>7</dd>")
+
+	var merged bytes.Buffer
+	_ = campaign.Merge([]string{"out"}).Print(&merged)
+	wantParts(t, "the merge", merged.String(), "crashes, disk-errors", counts)
+
+	outcome := fsmcmd.Outcome{Result: r}
+	wantParts(t, "the terminal", shortVerdict(io.Discard, outcome.Report(), ""), counts, "in 9 steps, 7 kills\n")
+}

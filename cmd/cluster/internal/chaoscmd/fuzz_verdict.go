@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -82,6 +83,9 @@ func acceptedNames(r *runner.Result) (names []string) {
 func heldCounts(r *runner.Result, clauses []summaryClause, accepted int) (text string) {
 	if succeeded, all := r.Kinds(); all > 0 && r.Replays == nil {
 		text += fmt.Sprintf(", %d of %s", succeeded, display.Count(uint64(all), "kind"))
+	}
+	if kills := r.Faults[sequence.FaultCrashes]; kills > 0 {
+		text += ", " + display.Count(kills, "kill")
 	}
 
 	var caveats uint64

@@ -6,17 +6,17 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// These are the words of --fail-on and --no for the optional checks of the native judge. No sequence can name them.
+// These are the words of --fail-on for the optional checks of the native judge. No sequence can name them.
 const (
 	ProblemRaces      = sequence.Problem(fsmcheck.Races)
 	ProblemDiskErrors = sequence.Problem(fsmcheck.DiskErrors)
-	FaultCrashes      = sequence.Fault(fsmcheck.Crashes)
 )
 
 const noRacedLog = "no log ran under the race detector"
@@ -69,4 +69,35 @@ func (m *merger) requireRace() {
 		m.result.Overrule(runner.Undecided, wording.Verbatim(display.OneLine(
 			fmt.Sprintf("--race has no verdict on %s: %s", m.app.Name, why))))
 	}
+}
+
+// replayOptions returns the checks of the flags, with those that the saved violation in f needs.
+func replayOptions(flags fsmcheck.Options, f *logfile.File) fsmcheck.Options {
+	return fsmcheck.Options{
+		Supplements:      flags.Supplements,
+		NoCrashes:        flags.NoCrashes,
+		Race:             flags.Race || isRace(f),
+		FailOnPanics:     flags.FailOnPanics || f.Problem == fsmcheck.Traps,
+		FailOnDiskErrors: flags.FailOnDiskErrors || f.FailOn == fsmcheck.DiskErrors,
+		FailOnRaces:      flags.FailOnRaces || f.FailOn == fsmcheck.Races,
+	}
+}
+
+func isRace(f *logfile.File) bool { return f.Problem == fsmcheck.Races || f.FailOn == fsmcheck.Races }
+
+func needsFault(f *logfile.File) bool {
+	return f.Fault != nil || f.Problem == fsmcheck.Crashes || f.Problem == fsmcheck.DiskErrors
+}
+
+// whyUntried returns the reason why a replay with these counts says nothing about the violation in f, or "".
+func (r *run) whyUntried(f *logfile.File, s fsmcheck.Stats) string {
+	switch {
+	case needsFault(f) && r.Options.NoCrashes:
+		return "--no leaves out the kill or the failing write that it needs"
+	case needsFault(f) && s.Kills+s.FailedWrites == 0:
+		return "it needs a kill or a failing write, and none was tried"
+	case isRace(f) && s.Raced == 0:
+		return noRacedLog
+	}
+	return ""
 }

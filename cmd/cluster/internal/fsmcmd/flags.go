@@ -79,7 +79,7 @@ func checkFlags(flags *pflag.FlagSet, failOn []string) error {
 	}
 	off, _ := flags.GetStringSlice("no")
 	for _, word := range off {
-		if _, err := sequence.ParseSet([]string{word}, nil, FaultCrashes); err != nil {
+		if _, err := sequence.ParseSet([]string{word}, nil, sequence.FaultCrashes); err != nil {
 			refused = append(refused, "--no "+strings.TrimSpace(word))
 		}
 	}

@@ -27,10 +27,12 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 // searchWith is search for logs that may be stale. refreshed is fsmcheck.Options.Recording.
 func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []fsmcheck.Log,
 	refreshed <-chan []fsmcheck.Log) error {
-	// A saved panic is a violation without --fail-on, as in a replay.
+	// A saved violation fails without its flag, as in a replay. One that --no leaves out gets a caveat.
 	r.Phase(fuzzer.PhaseSearching)
 	for _, f := range files {
-		if f.Problem != fsmcheck.Traps || r.Options.FailOnPanics {
+		needsOtherFlags := f.Problem == fsmcheck.Traps && !r.Options.FailOnPanics || f.FailOn != "" || isRace(f) ||
+			needsFault(f) && r.Options.NoCrashes
+		if !needsOtherFlags {
 			continue
 		}
 		result, err := r.replayTogether(ctx, []*logfile.File{f})
@@ -38,6 +40,10 @@ func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []
 			return err
 		}
 		r.outcome.Violations = addDistinct(r.outcome.Violations, result.Violations)
+		if why := r.whyUntried(f, result.Stats); why != "" && len(result.Violations) == 0 {
+			r.outcome.CorpusFiles.NotRunnable++
+			r.outcome.Caveats = append(r.outcome.Caveats, fmt.Sprintf("%s was not repeated (%s)", f.Name, why))
+		}
 	}
 	if slices.ContainsFunc(r.outcome.Violations, hasConsequence) && !r.Options.KeepGoing {
 		return nil
@@ -97,7 +103,7 @@ func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 	var groups [][]*logfile.File
 	var others []*logfile.File
 	for _, f := range files {
-		if f.Problem != "" || f.Places != nil {
+		if f.Problem != "" || f.FailOn != "" || f.Places != nil {
 			groups = append(groups, []*logfile.File{f})
 		} else {
 			others = append(others, f)
@@ -126,14 +132,18 @@ func (r *run) replayTogether(ctx context.Context, files []*logfile.File) (*fsmch
 		return r.replayUpgrade(ctx, files[0])
 	}
 
-	o := fsmcheck.Options{Jobs: min(r.Options.Jobs, len(files)), KeepGoing: len(files) > 1,
-		Supplements:      r.Options.Supplements,
-		NoCrashes:        r.Options.NoCrashes,
-		Race:             r.Options.Race,
-		FailOnRaces:      r.Options.FailOnRaces,
-		FailOnDiskErrors: r.Options.FailOnDiskErrors,
-		FailOnPanics:     r.Options.FailOnPanics || files[0].Problem == fsmcheck.Traps}
-	return r.judge(ctx, fsmcheck.Replay, logsOf(files), o)
+	o := replayOptions(r.Options, files[0])
+	o.Jobs = min(r.Options.Jobs, len(files))
+	o.KeepGoing = len(files) > 1
+	result, err := r.judge(ctx, fsmcheck.Replay, logsOf(files), o)
+	if err != nil {
+		return nil, err
+	}
+
+	if why := r.whyUntried(files[0], result.Stats); why != "" && len(result.Violations)+len(result.Undecided) == 0 {
+		result.Undecided = []string{why}
+	}
+	return result, nil
 }
 
 // judgeFunc is Search or Replay, of package fsmcheck or of its Upgrade.

@@ -53,6 +53,7 @@ func (m *merger) addSearch(keepGoing bool) {
 	m.addFailures(o.failures(violations), o.failures(o.Warnings))
 	m.addBuildNotes()
 
+	r.Raced += o.Stats.Raced
 	r.CorpusFiles.Total += m.files
 	if !r.HasConsequence() { // which may have ended the replays
 		r.CorpusFiles.NotRunnable += m.files - o.Corpus
@@ -126,8 +127,7 @@ func (m *merger) addLogNote() {
 
 // sentence returns the end of a verdict for which the judge has run.
 func (m *merger) sentence() string {
-	logs := display.Count(uint64(m.outcome.Stats.Judged), "log")
-	return fmt.Sprintf("%s also ran natively, on %s%s", m.app.Name, logs, m.caveats())
+	return fmt.Sprintf("%s also ran natively, on %s%s", m.app.Name, m.outcome.work(), m.caveats())
 }
 
 // caveats returns the end of that sentence, from ", but" on, or "".
@@ -157,6 +157,7 @@ func (m *merger) addReplay() *runner.Result {
 	}
 
 	r := m.result
+	r.Raced += own.Raced
 	r.Replays = append(r.Replays, own.Replays...)
 	r.Interrupted = r.Interrupted || own.Interrupted
 	m.addFailures(own.Violations, own.Warnings)

@@ -25,7 +25,7 @@ func (o *Outcome) Report() *runner.Result {
 	r := &runner.Result{WithoutModule: true, Seed: o.Seed, Jobs: o.Jobs, Interrupted: o.Interrupted,
 		Steps: o.Stats.Entries, Seconds: o.Stats.Elapsed.Seconds(), Replays: o.replays,
 		Violations: o.failures(o.Violations), Warnings: o.failures(o.Warnings),
-		Canisters: []runner.CanisterResult{o.counts()}, Faults: map[sequence.Fault]uint64{},
+		Canisters: []runner.CanisterResult{o.counts()}, Faults: o.faults(), Raced: o.Stats.Raced,
 		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted},
 		IsOfTest: o.isOfTest}
 	if o.isOfTest && !o.isReplay {
@@ -105,8 +105,36 @@ func (o *Outcome) heldSummary() string {
 	if len(o.Caveats) > 0 {
 		text += ", but " + strings.Join(o.Caveats, ", and ")
 	}
-	return fmt.Sprintf("%s. %s ran natively, on %s", text, cmp.Or(o.Machine, o.Name),
-		display.Count(uint64(o.Stats.Judged), "log"))
+	return fmt.Sprintf("%s. %s ran natively, on %s", text, cmp.Or(o.Machine, o.Name), o.work())
+}
+
+// work counts the judged logs, and the faults and races that were tried with them.
+func (o *Outcome) work() string {
+	s := o.Stats
+	var tried []string
+	if s.Kills > 0 {
+		tried = append(tried, display.Count(uint64(s.Kills), "kill")+" (power loss was not tried)")
+	}
+	if s.FailedWrites > 0 {
+		tried = append(tried, display.Count(uint64(s.FailedWrites), "failed write"))
+	}
+	if s.Raced > 0 {
+		tried = append(tried, display.Count(uint64(s.Raced), "log")+" under the race detector")
+	}
+
+	text := display.Count(uint64(s.Judged), "log")
+	if tried != nil {
+		text += ", with " + strings.Join(tried, " and ")
+	}
+	return text
+}
+
+// faults counts the faults that were injected at least once.
+func (o *Outcome) faults() map[sequence.Fault]uint64 {
+	counts := map[sequence.Fault]uint64{sequence.FaultCrashes: uint64(o.Stats.Kills),
+		sequence.FaultDiskErrors: uint64(o.Stats.FailedWrites)}
+	maps.DeleteFunc(counts, func(_ sequence.Fault, n uint64) bool { return n == 0 })
+	return counts
 }
 
 // kindNotes names all kinds of command that lack entries, and all that never succeeded.
@@ -184,6 +212,9 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	if v.Problem == fsmcheck.Traps && !v.NeedsFailOn {
 		file.Problem = ""
 	}
+	if v.NeedsFailOn && (v.Problem == fsmcheck.DiskErrors || v.Problem == fsmcheck.Races) {
+		file.FailOn = v.Problem
+	}
 	f.Text = file.Format(f.Sentence(), o.Describe)
 	return f
 }
@@ -245,7 +276,7 @@ func countCommands(log fsmcheck.Log) (n int) {
 	return n
 }
 
-// AddToShard adds to a shard's summary what the merged verdict must not lose: kinds of command, coverage and caveats.
+// AddToShard adds to a shard's summary what the merged verdict must not lose: kinds, faults, coverage and caveats.
 func AddToShard(s *campaign.Summary, r *runner.Result) {
 	for _, kind := range r.Canisters[0].Methods[0].Commands {
 		name := history.MarkName(r.Canisters[0].Name + "." + metadata.ApplyExport + " with " + kind.Name)
@@ -253,6 +284,9 @@ func AddToShard(s *campaign.Summary, r *runner.Result) {
 		s.Marks[name] += kind.Succeeded
 	}
 
+	for fault, n := range r.Faults {
+		s.Struck[string(fault)] = n
+	}
 	s.Blocks = r.Canisters[0].Blocks
 	s.NotGenerated = r.NotGenerated
 

@@ -1,0 +1,59 @@
+package fsmcmd
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+)
+
+func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {
+	for _, c := range []struct {
+		found fsmcheck.Violation
+		want  fsmcheck.Options
+	}{
+		{found: fsmcheck.Violation{Problem: fsmcheck.Crashes}},
+		{found: fsmcheck.Violation{Problem: fsmcheck.DiskErrors}},
+		{found: fsmcheck.Violation{Problem: fsmcheck.DiskErrors, NeedsFailOn: true},
+			want: fsmcheck.Options{FailOnDiskErrors: true}},
+		{found: fsmcheck.Violation{Problem: fsmcheck.Races}, want: fsmcheck.Options{Race: true}},
+		{found: fsmcheck.Violation{Problem: fsmcheck.Races, NeedsFailOn: true},
+			want: fsmcheck.Options{Race: true, FailOnRaces: true}},
+		{found: fsmcheck.Violation{Problem: fsmcheck.Traps, NeedsFailOn: true},
+			want: fsmcheck.Options{FailOnPanics: true}},
+	} {
+		f, err := logfile.Parse("f", new(Outcome).failure(&c.found).Text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := replayOptions(fsmcheck.Options{}, f); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%+v: got %+v", c.found, got)
+		}
+	}
+}
+
+func TestRequestedCheckThatJudgedNothingIsNoPass(t *testing.T) {
+	for _, asked := range []fsmcheck.Options{{Race: true}, {FailOnDiskErrors: true}} {
+		for count, want := range []runner.Verdict{runner.Undecided, runner.Held} {
+			o := Outcome{Result: fsmcheck.Result{Stats: fsmcheck.Stats{Entries: 1, Raced: count, FailedWrites: count}}}
+			o.requireChecks(asked)
+			if r := o.Report(); r.Verdict != want {
+				t.Errorf("%+v, %d: got %s: %s", asked, count, r.Verdict, r.Summary)
+			}
+		}
+	}
+
+	for obstacle, want := range map[string]string{"": noRacedLog, "the native build failed": "build failed"} {
+		r := &runner.Result{Verdict: runner.Held}
+		m := newMerger(r, Outcome{Result: fsmcheck.Result{Stats: judged}})
+		m.obstacle = obstacle
+		m.addSearch(false)
+		m.requireRace()
+		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary, want) {
+			t.Errorf("got %s: %s", r.Verdict, r.Summary)
+		}
+	}
+}
