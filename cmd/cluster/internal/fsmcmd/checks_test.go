@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {
@@ -54,6 +55,23 @@ func TestRequestedCheckThatJudgedNothingIsNoPass(t *testing.T) {
 		m.requireRace()
 		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary, want) {
 			t.Errorf("got %s: %s", r.Verdict, r.Summary)
+		}
+	}
+}
+
+func TestDirectiveOfAFaultIsStaleOnlyAfterOne(t *testing.T) {
+	for check, stats := range map[accept.Check]fsmcheck.Stats{
+		accept.Crash:     {Kills: 1},
+		accept.DiskError: {FailedWrites: 1},
+	} {
+		o := Outcome{accepted: accept.NewSet([]accept.Directive{{Finding: accept.Finding{Check: check, Subject: "a"}}})}
+		if got := o.Report().CountAccepted(true); got != "" {
+			t.Errorf("without a %s: %q", check, got)
+		}
+
+		o.Stats = stats
+		if got := o.Report().CountAccepted(true); !strings.Contains(got, "nothing matches") {
+			t.Errorf("with a %s: %q", check, got)
 		}
 	}
 }
