@@ -1,5 +1,5 @@
 // Package counters keeps named counters in bbolt, as a state machine for hashicorp/raft. It has a bug that only a
-// restart shows: Raft then sends its log again, and Apply counts the last entry twice.
+// crash shows: the index of an entry is committed apart from its change, so Apply can count the entry twice.
 package counters
 
 import (
@@ -65,15 +65,22 @@ func (s *store) Apply(entry *raft.Log) any {
 	return nil
 }
 
-// update commits a change together with the index of its entry, unless the database had it before a restart.
+// update commits a change and the index of its entry, unless the database had them before a restart.
 func (s *store) update(entry *raft.Log, change func(*bbolt.Bucket) error) {
-	err := s.db.Update(func(tx *bbolt.Tx) error {
-		b := tx.Bucket(bucket)
-		if entry.Index < b.Sequence() { // the bug: the entry with that very index has been applied too
+	s.commit(func(b *bbolt.Bucket) error {
+		if entry.Index <= b.Sequence() {
 			return nil
 		}
-		return errors.Join(change(b), b.SetSequence(entry.Index))
+		return change(b)
 	})
+
+	// The bug: a process that dies here has the change, but not its index.
+	s.commit(func(b *bbolt.Bucket) error { return b.SetSequence(max(b.Sequence(), entry.Index)) })
+}
+
+// commit runs one transaction.
+func (s *store) commit(write func(*bbolt.Bucket) error) {
+	err := s.db.Update(func(tx *bbolt.Tx) error { return write(tx.Bucket(bucket)) })
 	if err != nil {
 		panic(err) // the other replicas have applied the entry, so this one must not go on without it
 	}

@@ -17,7 +17,7 @@ func lockstepFSM(t testing.TB) raft.FSM {
 	return s
 }
 
-// This test never restarts the store, and so passes despite the bug. cluster fuzz records its entries.
+// This test never kills the process, and so passes despite the bug. cluster fuzz records its entries.
 func TestCounting(t *testing.T) {
 	s := lockstepFSM(t)
 	for i, entry := range []string{
