@@ -23,7 +23,7 @@ const (
 
 // All has the checks, in the order in which a log meets those of a stage. A Twin follows the stage Determinism for each
 // source that the log reads.
-var All = slices.Concat(ofEntries, ofSnapshots, emptySnapshots, rare)
+var All = slices.Concat(ofEntries, ofSnapshots, emptySnapshots, rare, hazards)
 
 var ofEntries = []*Check{
 	Plain,

@@ -94,6 +94,8 @@ type Context struct {
 	SkipsRestore bool
 	// CallsRestore is set if the server calls Raft.Restore.
 	CallsRestore bool
+	// RemovesFolders is set if an entry may call RemoveAll.
+	RemovesFolders bool
 	// AfterModule is set if the machine has been searched as a module.
 	AfterModule bool
 

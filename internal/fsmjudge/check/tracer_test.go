@@ -26,6 +26,9 @@ func TestLockstepMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	machine.Serve(t, machine.Setup{New: func(*testing.T) any {
+		if trait, ok := strings.CutPrefix(filepath.Base(dir), "gallery-"); ok {
+			return newGallery(trait)
+		}
 		return (&tracer{folder: os.Getenv(protocol.FolderVariable)}).open(filepath.Base(dir))
 	}})
 }

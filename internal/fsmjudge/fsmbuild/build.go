@@ -248,6 +248,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.findServerFields(o)
 	in.Try("the commits to Badger", o.markCommits)
 	in.Try("the replicated fields", func() { b.Caveats = append(b.Caveats, in.Risks()...) })
+	in.Try("folders and locks", func() { b.findHazards(in) })
 
 	var blocks insertions
 	if b.options.Module == nil && !b.options.Discover { // only the search of a test's machine uses coverage

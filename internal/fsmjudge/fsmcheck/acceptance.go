@@ -51,7 +51,7 @@ func (f *finding) plainName() accept.Finding {
 		return changedEntry
 	case failed.IsProperty() && f.check.Plan == nil:
 		return accept.In(accept.Property, failed.Method)
-	case f.check.Accept.NamesFailures():
+	case f.check.Accept.NamesFailures(), failed.Is(session.Hazard):
 		return accept.In(f.check.Accept, failed.Method)
 	case f.isOvertaken:
 		return accept.In(accept.Overtaken, cmp.Or(failed.Response.Function, failed.Method))

@@ -153,6 +153,7 @@ func (f *finding) key() defectKey {
 	switch {
 	case isViolation(f) && f.check.Site.Line != "":
 		return siteKey(f.check.Site)
+	case f.failure.Is(session.Hazard): // only its own check can find it
 	case f.failure != nil && f.check.Site.Source == 0 && f.check.Plan == nil:
 		return f.keyIn("failure")
 	}

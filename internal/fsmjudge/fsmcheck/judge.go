@@ -221,7 +221,8 @@ func (j *judge) inCurrentProcess(s script, r *check.Run, earlier *result) *resul
 func (j *judge) context(s script, plain *result) check.Context {
 	return check.Context{Machine: j.facts, HasOwnClock: hasOwnClock(&j.survey),
 		AfterModule: j.ledger.options.Supplements, CallsRestore: j.program.CallsRestore,
-		Kind: j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
+		RemovesFolders: j.program.RemovesFolders,
+		Kind:           j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
 		IsEarly:    j.logs <= check.FirstLogs || !j.ledger.searches || j.sample.hasNewGoal,
 		IsSampled:  j.job.isGiven || j.job.number%4 == 0 || j.sample.hasNewGoal,
 		HasNewKind: j.sample.hasNewGoal || j.ledger.hasNewKind(s, plain)}

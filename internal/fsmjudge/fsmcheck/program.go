@@ -51,6 +51,8 @@ type Program struct {
 	NeverSnapshots bool
 	// PersistMayLock is set unless Persist certainly takes no lock.
 	PersistMayLock bool
+	// RemovesFolders is set if an entry may call RemoveAll.
+	RemovesFolders bool
 	// SkipsRestoreOnStart is set if the user's code sets raft's NoSnapshotRestoreOnStart.
 	SkipsRestoreOnStart bool
 	// CallsBarrier and CallsRestore are set if the user's modules call those methods of raft.Raft, outside of tests.

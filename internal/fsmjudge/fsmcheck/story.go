@@ -48,6 +48,9 @@ func (nr narrator) describe(f *finding) *Violation {
 	if f.failure.Is(session.ChangedResult) {
 		v.Differences = []string{nr.withoutFolder(changeText(f.failure.Response.Changed))}
 	}
+	if f.failure.Is(session.Hazard) {
+		v.Differences = []string{nr.withoutFolder(f.failure.Text)}
+	}
 	if f.failure.Is(session.Panic) {
 		v.Frames = strings.Split(f.failure.Response.Stack, ", ")
 	}
@@ -115,6 +118,9 @@ func (f *finding) problem() Problem {
 }
 
 func (nr narrator) headline(f *finding) string {
+	if f.failure.Is(session.Hazard) {
+		return f.failure.Method + " " + f.check.Headline
+	}
 	if f.failure.Is(session.ChangedResult) {
 		return "the result of " + f.failure.Method + " shares memory with the state, and a later entry changes it"
 	}

@@ -35,6 +35,8 @@ const (
 	UnreadSnapshot
 	ChangedEntry
 	ChangedResult
+	// Hazard may harm a server. Its Text is the evidence.
+	Hazard
 
 	// These are no fault of the machine's.
 

@@ -30,6 +30,8 @@ type Host struct {
 	initDenials int
 	// discarded counts the machines that Session.Discard has left in the process.
 	discarded int
+	// fillsFolders is set once ReplayedRemoval has seen a file in a folder that an entry has created.
+	fillsFolders bool
 
 	// watched is the process if it reports its changes of files, and watch gets them during an Interrupt.
 	watched atomic.Pointer[process.Process]

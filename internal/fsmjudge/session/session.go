@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -181,6 +182,12 @@ func (s *Session) Do(ops ...Op) *Failure {
 		ops = ops[n:]
 	}
 	return nil
+}
+
+// runParts is Do for the parts of one operation, which do not count in Outcome.Done.
+func (s *Session) runParts(parts ...[]Op) *Failure {
+	defer func(done int) { s.Done = done }(s.Done)
+	return s.Do(slices.Concat(parts...)...)
 }
 
 // call makes one request. The response is nil if there is none.

@@ -61,6 +61,8 @@ const (
 	Property Check = "property"
 	// LiveState is a result that later entries change.
 	LiveState Check = "live state"
+	// RemovedFolder removes a live folder in the replay after a restart.
+	RemovedFolder Check = "removed folder"
 )
 
 // ChangedEntry is a change to a raft.Log that raft still owns. Its subject is the field.
@@ -95,7 +97,8 @@ var comparisons = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetit
 	Persist, Restore, Restart}
 
 var checks = slices.Concat(comparisons,
-	[]Check{Panic, Overtaken, Failure, Property, LiveState, ChangedEntry, Divergence}, rareChecks, upgradeChecks)
+	[]Check{Panic, Overtaken, Failure, Property, LiveState, RemovedFolder, ChangedEntry, Divergence},
+	rareChecks, upgradeChecks)
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
 func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }

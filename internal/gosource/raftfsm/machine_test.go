@@ -21,21 +21,22 @@ var libraries = map[string]string{
 	"fmt":                 "func Sprint(...any) string; func Errorf(string, ...any) error",
 	"expvar":              "type Map struct{ m *int }; func (*Map) Add(string, int)",
 	"container/heap":      "type Interface interface{ Push(any) }; func Push(Interface, any)",
-	"os":                  "func ReadFile(string); func WriteFile(string)",
-	"sync":                "type Mutex struct{}; func (*Mutex) Lock()",
+	"os":                  "func ReadFile(string); func WriteFile(string); func Remove(string); func RemoveAll(string)",
 	"time":                "type Duration int64; const Minute Duration = 60e9",
 	"path/filepath":       "func Join(...string) string",
 	"testing":             "type TB interface{ TempDir() string; Fatal(...any); Cleanup(func()) }",
 	"example.com/memdb":   "type Indexer interface{ Key() }; type DB struct{ By Indexer; On func() }; func (DB) Put()",
 	"example.com/zstd":    "func Compress()",
+	"sync": `type Mutex struct{}; func (*Mutex) Lock()
+		type RWMutex struct{}; func (*RWMutex) Lock(); func (*RWMutex) RLock(); func (*RWMutex) Unlock()`,
 	"go.etcd.io/bbolt": `type DB struct{}; func (*DB) Update(); func (*DB) Close() error
 		func Open(path string, options *int) (*DB, error)
 		type Tx struct{ db *DB }; func (*DB) Batch(func(*Tx)); func (*DB) Begin() *Tx; func (*Tx) Commit()
 		func (*Tx) Bucket(string) *Tx; func (*Tx) Put(k, v []byte); func (*Tx) Get([]byte) []byte`,
 	"example.com/raft": `type Log struct{ Index uint64; Data []byte }; type Sink interface{ ID() string }
 		type Snapshot interface{ Persist(Sink) error; Release() }; type FSM interface{ Apply(*Log) any }
-		type ApplyFuture interface{ Error() error }
-		type Raft struct{}; func NewRaft(); func (*Raft) State() int; func (*Raft) Apply([]byte)`,
+		type ApplyFuture interface{ Error() error }; type InmemSnapshotStore struct{}
+		type Raft struct{}; func NewRaft(...any); func (*Raft) State() int; func (*Raft) Apply([]byte)`,
 	"github.com/prometheus/client_golang/prometheus": "type Timer struct{}; func (*Timer) ObserveDuration() int64",
 }
 
