@@ -28,7 +28,9 @@ func (t Trial) kind() string {
 // vary completes the trial of a point in a group. The tries of a group alternate between two endings: one compares
 // at once, and the other goes on.
 func (g *group) vary(t Trial) Trial {
-	t.Tears = t.At.Verb == sandbox.Write && !t.FailsWrite && g.random.IntN(2) == 0
+	// bbolt does not survive a torn first write, which no user can change.
+	mayTear := t.At.Verb == sandbox.Write && !t.FailsWrite && t.In != check.InStart
+	t.Tears = mayTear && g.random.IntN(2) == 0
 
 	// Restore repairs most damage, so most entries have no snapshot before them.
 	before := t.Script.Late - max(1, t.Batch)
