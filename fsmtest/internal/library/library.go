@@ -6,7 +6,6 @@ package library
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -111,9 +110,15 @@ func OfMain(importPath string) Library {
 	return l
 }
 
-var majorVersion = regexp.MustCompile(`/v[1-9][0-9]*(/|$)`)
-
-func withoutVersion(importPath string) string { return majorVersion.ReplaceAllString(importPath, "$1") }
+// withoutVersion removes elements such as v2. It runs in hooks under the race detector, where the sync.Pool of a
+// regular expression would order the user's goroutines.
+func withoutVersion(importPath string) string {
+	elements := strings.Split(importPath, "/")
+	rest := slices.DeleteFunc(elements[1:], func(e string) bool {
+		return len(e) > 1 && e[1] != '0' && strings.TrimRight(e, "0123456789") == "v"
+	})
+	return strings.Join(elements[:1+len(rest)], "/")
+}
 
 func has(names, name string) bool { return slices.Contains(strings.Fields(names), name) }
 
