@@ -15,6 +15,8 @@ type Compiler struct {
 	// dir is the directory whose go.mod or go.work applies, with the toolchain of the settings. If it is "", each
 	// package has its own, and the user's toolchain.
 	dir string
+	// flags follow the user's.
+	flags []string
 }
 
 // ReadFile returns the contents of a source file, after the user's own overlay.
@@ -94,7 +96,7 @@ func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
 
 	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, settings.variables...), " ")
 	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false", "-gcflags=-e"},
-		settings.args, []string{ldflags, "-overlay", list, "-o", b.Binary, pattern})
+		settings.args, c.flags, []string{ldflags, "-overlay", list, "-o", b.Binary, pattern})
 	cmd := newGoCommand(ctx, dir, args...)
 	cmd.Env = append(cmd.Env, "GOOS=", "GOARCH=")
 	output, err := cmd.CombinedOutput()

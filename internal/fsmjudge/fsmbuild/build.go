@@ -35,6 +35,8 @@ type Options struct {
 	// KeepTests lets Built.RecordTests record the tests that the binary lacks. They get a binary of their own, so that
 	// their setup cannot change the machine. If they do not compile, that is one of Recording.Problems.
 	KeepTests bool
+	// Race also builds Program.Race.
+	Race bool
 
 	// BuildOld sets these, which are as in gobuild.InspectOptions.
 	newer  string
@@ -90,7 +92,16 @@ type guess struct {
 
 // Build builds the tests of the package in dir, which must declare lockstepFSM unless o.Module or o.Discover is set.
 func Build(ctx context.Context, dir string, o Options) (*Built, error) {
+	if o.Race {
+		if err := gobuild.CheckRace(ctx, dir); err != nil {
+			return nil, err
+		}
+	}
+
 	b, err := buildConfirmed(ctx, dir, o)
+	if err == nil && o.Race {
+		err = b.compileRace(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("build %s: %w", dir, err)
 	}
@@ -242,6 +253,9 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.findKinds(o)
 	if b.Program.NewGenerator == nil {
 		b.NoGenerator = whyNoGenerator(in)
+	}
+	if b.options.Race {
+		b.findRaceFacts(in)
 	}
 	b.findVariables(o)
 	b.findSnapshotFacts(in)

@@ -97,6 +97,7 @@ func (j *judge) judgeLog(next job) error {
 		}
 	}
 	j.ledger.finish(j.job, s, base)
+	j.offerToRace(s, base)
 	return j.offerForFaults(s, base)
 }
 

@@ -62,6 +62,8 @@ type ledger struct {
 	// faultHangs counts the calls that have hung after a kill.
 	faultHangs int
 
+	races raceQueue
+
 	// seeds are the commands that may grow a large state.
 	seeds    []seed
 	hasGrown bool

@@ -17,6 +17,8 @@ import (
 type Program struct {
 	// Binary is an absolute path, and Dir the package's directory, in which its tests expect to run.
 	Binary, Dir string
+	// Race may be nil without Options.Race.
+	Race *RaceBuild
 
 	// Kinds names the kinds of command. It is empty if they cannot be counted.
 	Kinds []string

@@ -39,6 +39,7 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	}); err != nil {
 		return nil, err
 	}
+	l.race(ctx)
 	return l.result(), nil
 }
 

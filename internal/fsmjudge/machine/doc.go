@@ -16,4 +16,5 @@
 // # Goroutines
 //
 // Each request has a goroutine, since Persist and Apply overlap. The judge keeps all other calls apart, as raft does.
+// Under the race detector, one request runs readers and a writer concurrently (overlap.go).
 package machine

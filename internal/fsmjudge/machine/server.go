@@ -226,6 +226,8 @@ func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 			return s.restoreFile(r, out)
 		}
 		return s.restore(r, out)
+	case protocol.Overlap:
+		return s.overlap(r, out)
 	case protocol.Capture:
 		defer reportUnreadable(out)
 		out.State = s.capture(r)

@@ -187,4 +187,6 @@ var table = map[Subject][]rule{
 	DrillReplays:    drillReplays,
 	DrillDivergence: drillDivergence,
 	DrillBytes:      drillBytes,
+
+	Race: race,
 }

@@ -97,7 +97,7 @@ func (s *Set) Split() (used, unused []Directive) {
 	for i, d := range s.directives {
 		if s.used[i] {
 			used = append(used, d)
-		} else if d.Check != Divergence { // no search can match it
+		} else if d.Check != Divergence && d.Check != Race { // no search matches the first, and few the second
 			unused = append(unused, d)
 		}
 	}

@@ -68,6 +68,9 @@ const (
 // ChangedEntry is a change to a raft.Log that raft still owns. Its subject is the field.
 const ChangedEntry Check = "changed entry"
 
+// Race is a finding of the race detector. Its subject is a getter, or a pair such as "Persist with Apply".
+const Race Check = "race"
+
 // Divergence is a field in which the folders of real nodes differ. Only cluster drill raft finds it.
 const Divergence Check = "divergence"
 
@@ -97,7 +100,7 @@ var comparisons = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetit
 	Persist, Restore, Restart}
 
 var checks = slices.Concat(comparisons,
-	[]Check{Panic, Overtaken, Failure, Property, LiveState, RemovedFolder, ChangedEntry, Divergence},
+	[]Check{Panic, Overtaken, Failure, Property, LiveState, RemovedFolder, ChangedEntry, Race, Divergence},
 	rareChecks, upgradeChecks)
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.

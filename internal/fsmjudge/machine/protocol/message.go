@@ -115,6 +115,9 @@ type Request struct {
 	// that they have started can run.
 	CaptureAtOnce bool
 
+	// Pairing is that of Overlap.
+	Pairing Pairing
+
 	// Property, unless it is "", names the only one that Invariants and AtRest call.
 	Property string
 
@@ -179,6 +182,8 @@ type Response struct {
 	Unread int
 	// Property names the property that has failed with Error or Panic.
 	Property string
+
+	Overlapped Overlapped // of Overlap
 
 	// Written has the bytes that Persist has written within its Room. They come before the SinkCall, whose argument
 	// is Data.

@@ -1,11 +1,11 @@
 package sources
 
 import (
-	"fmt"
 	"path"
 	"reflect"
 	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 )
 
@@ -69,23 +69,31 @@ func isLockstep(f runtime.Frame) bool { return strings.Contains(f.File, "/_locks
 // userLine returns a frame's place from the root of its module, as "store/a.go:12", or "" if it is not the user's. The
 // file decides, since a closure is named after the function into which it was inlined.
 func userLine(f runtime.Frame) string {
-	if isLockstep(f) || standardDir != "" && strings.HasPrefix(f.File, standardDir) {
+	if file := UserFile(userModules, f.File); file != "" {
+		return file + ":" + strconv.Itoa(f.Line)
+	}
+	return ""
+}
+
+// UserFile returns the name of a stack's file from the root of its module, or "" if that is none of modules.
+func UserFile(modules []Module, fullName string) string {
+	if isLockstep(runtime.Frame{File: fullName}) || standardDir != "" && strings.HasPrefix(fullName, standardDir) {
 		return ""
 	}
 
 	// Of nested modules, the innermost counts.
 	file := ""
-	for _, m := range userModules {
-		if name, ok := m.cut(f.File); ok && (file == "" || len(name) < len(file)) {
+	for _, m := range modules {
+		if name, ok := m.cut(fullName); ok && (file == "" || len(name) < len(file)) {
 			file = name
 		}
 	}
 
 	// A version marks a dependency whose path begins with the module's, or a module cache in the module's directory.
-	if file == "" || strings.HasPrefix(file, "vendor/") || strings.Contains(file, "@v") {
+	if strings.HasPrefix(file, "vendor/") || strings.Contains(file, "@v") {
 		return ""
 	}
-	return fmt.Sprintf("%s:%d", file, f.Line)
+	return file
 }
 
 // cut returns the name of a file from the module's root, and whether it is below that.

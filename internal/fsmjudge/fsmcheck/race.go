@@ -1,0 +1,271 @@
+package fsmcheck
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+)
+
+const (
+	// A search races up to maxRaced logs that add coverage, and others until it has minRaced.
+	minRaced, maxRaced = 6, 32
+	// A pass runs a log once. Four have each order of the calls, on one processor and on several.
+	searchPasses, replayPasses = 4, 30
+	// maxOverlaps limits those of a pass. A longer log has several entries in each.
+	maxOverlaps = 48
+	// A timed search races for another half of its time, but at least for leastRaceTime.
+	leastRaceTime = 10 * time.Second
+)
+
+// RaceBuild is a second binary of a Program, with the race detector.
+type RaceBuild struct {
+	Binary  string
+	Getters []protocol.Getter
+	// UserFile returns the name of a stack's file from the root of its module, or "" if it is not the user's.
+	UserFile func(file string) string
+}
+
+func named(name string) func(protocol.Getter) bool {
+	return func(g protocol.Getter) bool { return g.Name == name }
+}
+
+// raceQueue has the judged logs that the race detector will get, each with one script.
+type raceQueue struct {
+	// novel has those that have added to goals.
+	novel, others []job
+	goals         map[int]bool
+	// baseline is that of any job. It may be read once all have ended.
+	baseline *baseline
+}
+
+// offerToRace queues the current log. plain is its uninterrupted run, or nil.
+func (j *judge) offerToRace(s script, plain *result) {
+	l, q := j.ledger, &j.ledger.races
+	if !l.options.Race || plain == nil {
+		return
+	}
+	next, goals := j.job, l.goalsIn(s, plain)
+	next.scripts = []script{s}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for goal := range q.goals {
+		goals[goal] = true
+	}
+	if len(goals) > len(q.goals) && len(q.novel) < maxRaced || !l.searches {
+		q.novel = append(q.novel, next)
+	} else { // a longer log has more pairs of states and entries
+		q.others = append(q.others, next)
+		slices.SortStableFunc(q.others, func(a, b job) int { return b.scripts[0].Commands() - a.scripts[0].Commands() })
+		q.others = q.others[:min(len(q.others), minRaced)]
+	}
+	q.goals = goals
+	q.baseline = &j.baseline
+}
+
+// racer runs logs under the race detector.
+type racer struct {
+	*runner
+	passes int
+	// getters has those that have neither raced, nor failed when called alone. dropped names the latter.
+	getters []protocol.Getter
+	dropped []string
+	// called has the readers that have overlapped a writer, reported the keys of races, and hung the pairings that have.
+	called, reported, hung map[string]bool
+}
+
+// race runs the queued logs under the race detector. All jobs have ended.
+func (l *ledger) race(ctx context.Context) {
+	q := l.races
+	if !l.options.Race || q.baseline == nil || l.isDecided() { // without a judged log, the search is undecided
+		return
+	}
+
+	r := &racer{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, "race")), passes: searchPasses,
+		getters: l.program.Race.Getters, called: map[string]bool{}, reported: map[string]bool{}, hung: map[string]bool{}}
+	defer r.close()
+	r.baseline = *q.baseline
+	r.host.Binary = l.program.Race.Binary
+	if !l.searches && len(q.novel) == 1 {
+		r.passes = replayPasses
+	}
+
+	began := time.Now()
+	for _, next := range append(q.novel, q.others[:min(len(q.others), max(1, minRaced-len(q.novel)))]...) {
+		isLate := l.options.Duration > 0 && time.Since(began) > max(l.options.Duration/2, leastRaceTime)
+		if isLate || r.isDone() {
+			break
+		}
+		r.take(next)
+		if r.raceLog(next.scripts[0]) {
+			l.stats.Raced++
+		}
+		l.update(l.reportProgress)
+	}
+	r.conclude()
+}
+
+func (r *racer) isDone() bool { return r.ctx.Err() != nil || r.ledger.isDecided() }
+
+// conclude enters what was not raced.
+func (r *racer) conclude() {
+	l := r.ledger
+	switch {
+	case l.isDecided():
+		return
+	case r.ctx.Err() != nil:
+		l.undecided("the search was interrupted")
+	case l.stats.Raced == 0:
+		l.undecided("no log could be run under the race detector")
+	case !r.called["Persist"]:
+		l.undecided("Persist could not be run under the race detector")
+	}
+
+	var uncalled []string
+	for _, g := range r.getters {
+		if !r.called[g.Name] {
+			uncalled = ordered.Add(uncalled, g.Name)
+		}
+	}
+	if r.dropped != nil {
+		l.caveat("getters that block or panic were not raced: " + listOf(r.dropped))
+	}
+	if uncalled != nil {
+		l.caveat("getters for which no receiver or arguments were found were not raced: " + listOf(uncalled))
+	}
+}
+
+// raceLog tries one pairing at a time, and reports whether any calls have overlapped.
+func (r *racer) raceLog(s script) (hasRaced bool) {
+	r.dropFailingGetters(s)
+	for _, p := range []protocol.Pairing{{Persists: true}, {Persists: true, Restores: true}, {}, {Restores: true}} {
+		// The detector reports one race at an address. So the other getters run again without those that have raced.
+		for before := -1; before != len(r.getters) && !r.hung[pairingText(p)] && !r.isDone(); {
+			before = len(r.getters)
+			if p.Getters = r.getters; before == 0 && !p.Persists {
+				break
+			}
+
+			t := r.try(s, p, r.passes)
+			hasRaced = hasRaced || t.hasOverlapped || t.races != nil
+			r.reportAll(s, p, t.races)
+			if f := t.failure; f != nil && t.races == nil && !r.isDone() {
+				r.hung[pairingText(p)] = f.Is(session.Hang)
+				r.noteFailure(p, f)
+			}
+		}
+	}
+	return hasRaced
+}
+
+// dropFailingGetters calls the getters alone, on a machine of their own: those calls fill its caches.
+func (r *racer) dropFailingGetters(s script) {
+	fails := func(getters ...protocol.Getter) bool {
+		return r.try(s, protocol.Pairing{Getters: getters, IsSerial: true}, 1).failure != nil
+	}
+	if len(r.getters) == 0 || !fails(r.getters...) || fails() {
+		return
+	}
+	for _, g := range r.getters {
+		if fails(g) && !r.isDone() {
+			r.dropped = ordered.Add(r.dropped, g.Name)
+			r.leaveOut(g.Name)
+		}
+	}
+}
+
+func (r *racer) leaveOut(getter string) {
+	r.getters = slices.DeleteFunc(slices.Clone(r.getters), named(getter))
+}
+
+// raceTrial is the outcome of the passes of one pairing.
+type raceTrial struct {
+	races         []race
+	hasOverlapped bool
+	failure       *session.Failure
+}
+
+// try runs passes in a new process, since the detector reports each race only once.
+func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
+	var output raceOutput
+	r.host.Output = io.MultiWriter(&output, r.ledger.output)
+	for p.Pass = 0; p.Pass < passes && t.failure == nil && !r.isDone(); p.Pass++ {
+		r.runPass(s, p, &t)
+	}
+	r.host.Stop()
+
+	build := RaceBuild{Getters: p.Getters, UserFile: r.program.Race.UserFile}
+	t.races = build.racesIn(string(output.text))
+	if f := t.failure; f != nil && f.Response.Overlapped.Panicked != "" {
+		t.races = append(t.races, race{{method: f.Response.Overlapped.Panicked, verb: f.Text, isGetter: true,
+			frames: strings.Split(f.Response.Stack, ", ")}, {method: "Restore"}})
+	}
+	return t
+}
+
+func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
+	// OtherInit keeps each sync.Pool empty. A buffer that fmt or a codec passes on would order two calls.
+	run := r.begin(&result{settings: settings{Environment: session.Environment{OtherInit: true}}})
+	defer run.Close()
+	run.Limit = process.Limit{Time: callLimit}
+	if p.IsSerial && p.Getters != nil {
+		run.Limit = untilBlocked.limit()
+	}
+	t.failure = run.Do(session.Open{})
+
+	// Some passes keep a snapshot open for several entries.
+	size := 1 + len(s.Entries)/maxOverlaps
+	if p.Persists {
+		size += p.Pass / 2 % 3
+	}
+	for at := 0; at < len(s.Entries) && t.failure == nil; {
+		step, entries := p, s.Entries[at:min(at+size, len(s.Entries))]
+		if s.UpTo(at).Commands() == 0 { // a machine may rely on a command before its first snapshot
+			entries = entries[:1]
+			if entries[0].IsConfiguration() || p.Persists && !p.Restores {
+				step = protocol.Pairing{}
+			}
+		}
+		step.Keys = r.keysOf(entries[0])
+
+		var readers []string
+		readers, t.failure = run.Overlap(session.Apply{Entries: entries, At: at}, step)
+		for _, name := range readers {
+			r.called[name] = r.called[name] || !p.IsSerial
+			t.hasOverlapped = true
+		}
+		at += len(entries)
+	}
+}
+
+// keysOf returns the first values in a command, so that getters ask for the record that it changes.
+func (r *racer) keysOf(e entry) (keys []string) {
+	const most, largest = 4, 1 << 16 // a getter may take a number for a size
+	if r.program.Rewrite != nil && !e.IsConfiguration() {
+		r.program.Rewrite(e.Data, func(_, text string) string {
+			if n, _ := strconv.ParseUint(text, 10, 64); n <= largest && len(keys) < most {
+				keys = ordered.Add(keys, text)
+			}
+			return text
+		})
+	}
+	return keys
+}
+
+// noteFailure enters the first failure of a pairing that no race explains.
+func (r *racer) noteFailure(p protocol.Pairing, f *session.Failure) {
+	if text := pairingText(p); !r.reported[text] {
+		r.reported[text] = true
+		r.ledger.caveat(fmt.Sprintf("a run of %s ended early (%s)", text, narrator{r.runner}.failureText(f)))
+	}
+}

@@ -1,0 +1,18 @@
+package policy
+
+// Race is the subject of the race detector's findings.
+const Race Subject = "a race between two calls"
+
+// Facts about a race.
+const (
+	FailOnRaces      Fact = "--fail-on races is set"
+	RaftOverlaps     Fact = "one call is Persist or Release, and the other applies entries or is Restore"
+	AccessInTestFile Fact = "an access lies in a test file"
+)
+
+var race = []rule{
+	{when: facts{FailOnRaces}, then: Violation},
+	{when: facts{AccessInTestFile}, then: Warning}, // a stand-in may lack the lock of the real thing
+	{when: facts{RaftOverlaps}, then: Violation},
+	{then: Warning}, // a getter's callers are unknown, and may hold a lock
+}
