@@ -2,6 +2,7 @@ package fsmcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -56,6 +58,9 @@ func (s *Supplement) CheckRace() error {
 	for _, a := range s.machines() {
 		if why := s.obstacle(a); why != "" && why != noValidEntry {
 			return fmt.Errorf(need+"the native run of %s, which is left out (%s)", a.Name, why)
+		}
+		if err := gobuild.CheckRace(context.Background(), s.Dirs[a.Name]); err != nil {
+			return err
 		}
 	}
 	return nil

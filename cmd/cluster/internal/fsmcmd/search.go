@@ -190,8 +190,13 @@ func (r *run) build(ctx context.Context, o fsmbuild.Options) (err error) {
 	return err
 }
 
+// needsRace reports whether a flag or a saved violation asks for the race detector.
+func (r *run) needsRace(files []*logfile.File) bool {
+	return r.Options.Race || slices.ContainsFunc(files, isRace)
+}
+
 func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
-	if err := r.build(ctx, fsmbuild.Options{Phase: r.Phase}); err != nil {
+	if err := r.build(ctx, fsmbuild.Options{Phase: r.Phase, Race: r.needsRace(files)}); err != nil {
 		return err
 	}
 	r.Phase("")
