@@ -30,7 +30,8 @@ func CheckRace(ctx context.Context, dir string) error {
 
 	if cc := splitQuoted(env.CC); len(cc) > 0 {
 		if _, err := exec.LookPath(cc[0]); err != nil {
-			return fmt.Errorf("the race detector needs a C compiler, and %s was not found: install one, or set CC", cc[0])
+			return fmt.Errorf("the race detector needs a C compiler, and %s was not found: install one, or set CC",
+				cc[0])
 		}
 	}
 	if env.Cgo != "1" {

@@ -80,7 +80,8 @@ type racer struct {
 	// getters has those that have neither raced, nor failed when called alone. dropped names the latter.
 	getters []protocol.Getter
 	dropped []string
-	// called has the readers that have overlapped a writer, reported the keys of races, and hung the pairings that have.
+	// called has the readers that have overlapped a writer, reported the keys of races and failures, and hung the
+	// pairings that have reached the time limit.
 	called, reported, hung map[string]bool
 }
 
@@ -92,7 +93,8 @@ func (l *ledger) race(ctx context.Context) {
 	}
 
 	r := &racer{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, "race")), passes: searchPasses,
-		getters: l.program.Race.Getters, called: map[string]bool{}, reported: map[string]bool{}, hung: map[string]bool{}}
+		getters: l.program.Race.Getters, called: map[string]bool{}, reported: map[string]bool{},
+		hung: map[string]bool{}}
 	defer r.close()
 	r.baseline = *q.baseline
 	r.host.Binary = l.program.Race.Binary
@@ -159,7 +161,7 @@ func (r *racer) raceLog(s script) (hasRaced bool) {
 			t := r.try(s, p, r.passes)
 			hasRaced = hasRaced || t.hasOverlapped || t.races != nil
 			r.reportAll(s, p, t.races)
-			if f := t.failure; f != nil && t.races == nil && !r.isDone() {
+			if f := t.failure; f != nil && before == len(r.getters) && !r.isDone() {
 				r.hung[pairingText(p)] = f.Is(session.Hang)
 				r.noteFailure(p, f)
 			}
@@ -262,7 +264,7 @@ func (r *racer) keysOf(e entry) (keys []string) {
 	return keys
 }
 
-// noteFailure enters the first failure of a pairing that no race explains.
+// noteFailure enters the first failure of a pairing that does not run again.
 func (r *racer) noteFailure(p protocol.Pairing, f *session.Failure) {
 	if text := pairingText(p); !r.reported[text] {
 		r.reported[text] = true

@@ -13,7 +13,8 @@ func TestRaceReports(t *testing.T) {
 	in := func(call string) string { return frame("m/_lockstep/machine.raced"+call, "m/_lockstep/machine/a.go") }
 	report := func(x, y, creation string) string {
 		return "output without a newline" + raceFooter + raceHeader + "Write at 0x00c0 by goroutine 8:\n" + x +
-			"\nPrevious read at 0x00c0 by goroutine 9:\n" + y + "\nGoroutine 9 (running) created at:\n" + creation + raceFooter
+			"\nPrevious read at 0x00c0 by goroutine 9:\n" + y + "\nGoroutine 9 (running) created at:\n" +
+			creation + raceFooter
 	}
 	code, test := frame("m.put", "user/a.go"), frame("m.fake", "user/a_test.go")
 	apply, persist := code+in("Apply"), code+in("Persist")
@@ -27,7 +28,8 @@ func TestRaceReports(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"a goroutine of Persist": {report(apply, code, persist), violation},
 		"an adapter":             {report(code+test+in("Apply"), persist, ""), violation},
-		"a stand-in's helper":    {report(code+test+apply, persist, ""), "Persist races with Apply, in a test file: warning"},
+		"a stand-in's helper": {report(code+test+apply, persist, ""),
+			"Persist races with Apply, in a test file: warning"},
 		"a generic getter":       {report(apply, getter, ""), "Store.Get races with Apply: warning"},
 		"a background goroutine": {report(code, persist, ""), "Persist races with another goroutine: warning"},
 		"two of those":           {report(code, code, ""), ""},

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/sources"
 )
 
-// The judge attributes a stack of the race detector by the functions named raced…, so they are never inlined. From the
+// The judge attributes a stack of the race detector by the functions named racedX, so they are never inlined. From the
 // start of concurrent calls to their end, this file must not synchronize one with another.
 
 // maxGetterCalls limits the calls at a time. Each has two goroutines, and the detector tells only 256 apart.

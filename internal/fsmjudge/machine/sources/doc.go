@@ -11,6 +11,8 @@
 //	a database, the network or Raft, then the user's  real                        fixed        no
 //	none of the user's before a folder _lockstep      real                        fixed        no
 //
+// Under the race detector, ShiftClock takes the place of Enter, and controls only the clock.
+//
 // # Invariants
 //
 //   - An original value depends only on Call.Now, Call.Key, the frames from the user's line to the read, and the reads
