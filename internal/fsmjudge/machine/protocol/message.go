@@ -50,8 +50,6 @@ const (
 	Locate
 	// Overlap runs methods concurrently, for the race detector.
 	Overlap
-	// Query calls the getters, and returns their results.
-	Query
 )
 
 // View says how a machine sees the AppendedAt of its entries. The zero value leaves the times as they are.
@@ -69,7 +67,7 @@ const (
 func (o Op) String() string {
 	return [...]string{"", "lockstepFSM", "a cleanup of lockstepFSM", "Apply", "ApplyBatch", "StoreConfiguration",
 		"Snapshot", "Persist", "Persist", "Release", "Restore", "reading the state", "a property", "a property",
-		"a getter", "reading the goroutines", "the start", "reading the goroutines", "concurrent calls", "a getter"}[o]
+		"a getter", "reading the goroutines", "the start", "reading the goroutines", "concurrent calls"}[o]
 }
 
 // Entry is a raft.Log.
