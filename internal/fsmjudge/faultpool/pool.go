@@ -129,6 +129,11 @@ func (p *Pool) Add(t Trial, points []session.Point) {
 		p.storesState = p.storesState || t.In != check.InStart && t.In != check.InRestart
 	}
 
+	// A kill before the first change is like one after the previous call. But a write may also be torn, or fail.
+	if len(points) > 0 && points[0].Verb != sandbox.Write {
+		points = points[1:]
+	}
+
 	p.add(t, session.Point{})
 	for _, t.At = range points {
 		p.add(t, t.At)

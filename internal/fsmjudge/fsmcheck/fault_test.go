@@ -1,7 +1,6 @@
 package fsmcheck_test
 
 import (
-	"cmp"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,17 +16,16 @@ var faultCases = []struct {
 	traits, word, text string
 	warnings           int
 	hasNoKills         bool
-	steps              uint64
 }{
 	{traits: "apart", word: "1 of crashes", text: `after a crash at \S*meter.go:\d+, the machine differs.*\n` +
 		`\[{1 Apply[^}]*} {0 the process is killed in that call, before it can [^}]*} ` +
 		`{0 a restart, after which raft applies step 1 again}`},
 	{traits: "locks", word: "1 of crashes", text: `\[crash: lockstepFSM\]`},
 	{traits: "checkpoints", word: "1 of crashes", text: `before it can remove checkpoint`},
-	{traits: "restores-in-place", word: "1 of crashes", text: `\[{1 Apply[^}]*} {0 Snapshot.*can write state`, steps: 200},
-	{traits: "journal keeps-tail", word: "1 of crashes", text: `before it can finish writing journal`, steps: 200},
-	{traits: "batches", word: "1 of crashes", text: `killed in the batch of steps 1 to 2`, steps: 200},
-	{traits: "marks repairs-in-place", word: "1 of crashes", text: `killed.*killed in that restart`, steps: 400},
+	{traits: "restores-in-place", word: "1 of crashes", text: `\[{1 Apply[^}]*} {0 Snapshot.*can write state`},
+	{traits: "journal keeps-tail", word: "1 of crashes", text: `before it can finish writing journal`},
+	{traits: "batches", word: "1 of crashes", text: `killed in the batch of steps 1 to 2`},
+	{traits: "marks repairs-in-place", word: "1 of crashes", text: `killed.*killed in that restart`},
 	{traits: "marks minds", word: "1 of crashes", text: `\[crash: InvariantAlive\]`},
 	{traits: "backs-up", word: "1 of snapshots", text: `a restart, 2 times`},
 	{traits: "swallows -disk-errors", word: "1 of disk-errors", text: `fails with ENOSPC, at \S*meter.go`},
@@ -63,7 +61,10 @@ func TestFaults(t *testing.T) {
 			p, o := toyRun(t, c.traits)
 			p.Binary, p.Blocks, p.Kinds = built.Program.Binary, built.Program.Blocks, nil
 			p.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
-			o.Steps = cmp.Or(c.steps, 3)
+			o.Steps = 400 // the violation ends it
+			if c.word == "held" {
+				o.Steps = 3
+			}
 			o.FailOnDiskErrors = strings.Contains(c.traits, "-disk-errors")
 			o.NoCrashes = strings.Contains(c.traits, "-no-crashes")
 
