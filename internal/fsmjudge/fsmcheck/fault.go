@@ -19,7 +19,7 @@ const (
 	// faultsPerJob follow the listing of up to logsPerJob logs.
 	faultsPerJob, logsPerJob = 14, 2
 	// stepsPerFault gives faults about a quarter of a search with Options.Steps. firstFaults come on top of that.
-	stepsPerFault, firstFaults = 4, 28
+	stepsPerFault, firstFaults = 8, 28
 	// replayedFaults limits the faults of a replay, besides those of repeatFault.
 	replayedFaults = 56
 	// longestFaulted limits the entries before a fault, each of which is applied up to four times.

@@ -186,8 +186,10 @@ func (rn *runner) begin(run *result) *session.Session {
 
 // finish ends the session of a run, and draws the conclusions that do not depend on a check.
 func (rn *runner) finish(run *result, s *session.Session) {
-	run.Outcome = s.Outcome                                                       // a denial in the last cleanup has caused nothing
-	if run.failsWrite() && run.hasFault() && !run.failure.Is(session.HostError) { // it may stop in any way
+	run.Outcome = s.Outcome // a denial in the last cleanup has caused nothing
+
+	// After a failed write, a machine may stop in any way.
+	if run.failsWrite() && run.hasFault() && !run.failure.Is(session.HostError) {
 		s.Kill()
 		return
 	}
