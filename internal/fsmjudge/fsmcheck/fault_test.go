@@ -21,7 +21,7 @@ var faultCases = []struct {
 		`\[{1 Apply[^}]*} {0 the process is killed in that call, before it can [^}]*} ` +
 		`{0 a restart, after which raft applies step 1 again}`},
 	{traits: "locks", word: "1 of crashes", text: `\[crash: lockstepFSM\]`},
-	{traits: "checkpoints", word: "1 of crashes", text: `before it can remove checkpoint`},
+	{traits: "checkpoints", word: "1 of crashes", text: `before it can remove checkpoint.*restart.*Snapshot`},
 	{traits: "restores-in-place", word: "1 of crashes", text: `\[{1 Apply[^}]*} {0 Snapshot.*can write state`},
 	{traits: "journal keeps-tail", word: "1 of crashes", text: `before it can finish writing journal`},
 	{traits: "batches", word: "1 of crashes", text: `killed in the batch of steps 1 to 2`},

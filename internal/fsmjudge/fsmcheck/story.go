@@ -228,6 +228,9 @@ func (nr narrator) steps(f *finding) []session.Step {
 		story.Add("the cluster's first configuration")
 	}
 	story.Print(cmp.Or(f.check.Other, f.check.Base).Ops(f.script)...)
+	if f.check.Plan != nil && f.failure != nil && f.other.isComplete() && f.other.Final == nil {
+		story.Print(session.Snapshot{}) // the last one, which is otherwise no part of a story
+	}
 	return story.Steps
 }
 
