@@ -111,12 +111,15 @@ func (s *Source) lockCallOf(call *ast.CallExpr) lockCall {
 		return lockCall{}
 	}
 
-	// The lock may be an embedded field.
+	// The lock may be an embedded field. If its struct has no other, that is a lock of which the user may have many.
 	lock, t := s.Info.Uses[gosource.NameOf(selector.X)], s.Info.TypeOf(selector.X)
 	_, path, _ := types.LookupFieldOrMethod(t, true, nil, selector.Sel.Name)
 	for _, i := range path[:len(path)-1] {
-		lock = gotypes.Fields(gotypes.WithoutPointer(t))[i]
-		t = lock.Type()
+		fields := gotypes.Fields(gotypes.WithoutPointer(t))
+		if len(fields) > 1 {
+			lock = fields[i]
+		}
+		t = fields[i].Type()
 	}
 	if lock == nil {
 		return lockCall{}
