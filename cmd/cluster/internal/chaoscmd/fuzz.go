@@ -195,7 +195,8 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	if changed("steps") && !changed("duration") {
 		cfg.Duration = 0
 	}
-	if cfg.Off, err = sequence.ParseSet(o.off, append(slices.Clip(sequence.Faults), sequence.FaultCrashes)); err != nil {
+	faults := append(slices.Clip(sequence.Faults), sequence.FaultCrashes)
+	if cfg.Off, err = sequence.ParseSet(o.off, faults); err != nil {
 		return cfg, fmt.Errorf("--no: %w", err)
 	}
 	cfg.noCrashes = cfg.Off.Has(sequence.FaultCrashes)
