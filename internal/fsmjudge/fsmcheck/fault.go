@@ -53,14 +53,18 @@ func (l *ledger) mayInjectFault() bool {
 }
 
 // faultCaveats says which kills were left out.
-func (l *ledger) faultCaveats() []string {
+func (l *ledger) faultCaveats() (caveats []string) {
 	if l.faultHangs >= maxFaultHangs {
-		return []string{fmt.Sprintf("no further crash was tried after %d had led to a hang", l.faultHangs)}
+		caveats = append(caveats, fmt.Sprintf("no further crash was tried after %d had led to a hang", l.faultHangs))
 	}
 	if tried, all := l.faults.Coverage(); tried < all && len(l.violations) == 0 {
-		return []string{fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all)}
+		caveats = append(caveats, fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all))
 	}
-	return nil
+	if l.hasKeptState && l.stats.Kills > 0 {
+		caveats = append(caveats, "a Restore that a crash interrupted was repeated, which your server must do "+
+			"despite NoSnapshotRestoreOnStart")
+	}
+	return caveats
 }
 
 // whyNoFaults returns the reason for which the machine gets none, or "".
