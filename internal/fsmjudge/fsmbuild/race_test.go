@@ -20,14 +20,17 @@ var racing = map[string]string{
 	"go.mod":                          "module example.com/m\n\ngo 1.24\n\nrequire example.com/fork v1.0.0\n",
 	"vendor/modules.txt":              "# example.com/fork v1.0.0\n## explicit\nexample.com/fork\n",
 	"vendor/example.com/fork/raft.go": ownRaft,
+	"race.go":                         "//go:build race\n\npackage m\nfunc init() { underDetector = true }",
 	"hall.go": `package m
 import ("encoding/json"; "fmt"; "io"; "maps"; "sync"; "time"; "unsafe"; "example.com/fork")
-type plan struct { mu sync.Mutex; seats *map[string]int; hits int }
+type plan struct { mu sync.Mutex; seats *map[string]int; hits int; rows *[]int //lockstep:local
+}
 func (p *plan) Len() int { p.mu.Lock(); defer p.mu.Unlock(); return len(*p.seats) }
 func (p *plan) Unguarded() int { return len(*p.seats) }
 func (p *plan) Counted() int { p.mu.Lock(); p.mu.Unlock(); p.hits++; return 0 }
 type Hall struct { mu sync.RWMutex; plan *plan; cache map[string]int; trait string; report func(); led chan bool }
 func noise() { _ = fmt.Sprint(time.Now()) }
+var underDetector bool
 var sunk *[1 << 20]byte
 func init() { sunk = (*[1 << 20]byte)(unsafe.Pointer(new([64]byte))) } // checkptr would end the process
 func (h *Hall) Apply(l *raft.Log) any {
@@ -47,6 +50,9 @@ func (h *Hall) Must(string) int { panic("no such seat") }
 func (h *Hall) Old() bool { if time.Now().Year() != 2020 { panic("not the log's clock") }; return true }
 func (h *Hall) Match(func()) int { return 0 }
 func (h *Hall) Vacuum() int { clear(*h.plan.seats); return 0 }
+func (h *Hall) OpenSeats() int { return len(h.view()) }
+func (h *Hall) AddHit() int { h.plan.hits++; return 0 }
+func (h *Hall) Lost() int { h.mu.RLock(); defer h.mu.RUnlock(); return len(*h.plan.rows) }
 type saved struct { h *Hall; seats map[string]int }
 func (h *Hall) Snapshot() (raft.FSMSnapshot, error) { return saved{h, maps.Clone(h.view())}, nil }
 func (saved) Release() {}
@@ -54,7 +60,8 @@ func (s saved) Persist(sink raft.SnapshotSink) error {
 	noise(); defer noise(); s.h.report()
 	switch s.h.trait {
 	case "unlocks-early": s.seats = s.h.view()
-	case "reads-field": if s.h.plan == nil { return io.EOF }
+	case "fails": if underDetector && len(s.seats) == 2 { panic("full") }
+	case "reads-field", "skips-same": if s.h.plan == nil { return io.EOF }
 	}
 	if err := json.NewEncoder(sink).Encode(s.seats); err != nil { return err }
 	return sink.Close()
@@ -64,6 +71,7 @@ func (h *Hall) Restore(r io.ReadCloser) error {
 	if err := json.NewDecoder(r).Decode(&next.seats); err != nil { return err }
 	h.mu.Lock(); defer h.mu.Unlock()
 	h.plan.mu.Lock(); defer h.plan.mu.Unlock()
+	if h.trait == "skips-same" && maps.Equal(*h.plan.seats, *next.seats) { return nil }
 	h.plan.seats = nil
 	h.plan = next
 	return nil
@@ -74,7 +82,7 @@ import ("os"; "path/filepath"; "testing")
 func lockstepFSM(testing.TB) *Hall {
 	dir, _ := os.Getwd()
 	trait, events := filepath.Base(dir), 0
-	return &Hall{plan: &plan{seats: &map[string]int{}}, cache: map[string]int{}, trait: trait,
+	return &Hall{plan: &plan{seats: &map[string]int{}, rows: new([]int)}, cache: map[string]int{}, trait: trait,
 		report: func() { if trait == "stand-in" { events++ } }}
 }`,
 }
@@ -95,18 +103,26 @@ func TestRaces(t *testing.T) {
 		t.Skip(b.binary.Unavailable)
 	}
 
+	if slices.ContainsFunc(b.Program.Race.Getters, func(g protocol.Getter) bool { return g.Method == "Snapshot" }) {
+		t.Error("Snapshot counts as a getter")
+	}
+
 	for trait, c := range map[string]struct {
 		getters, violations, warnings string
+		undecided                     string // of a saved race
 		failOn                        bool
 		caveats                       []string
 	}{
-		"correct": {getters: "Taken Len Unguarded Leads Must Old Match Vacuum", failOn: true,
-			caveats: []string{"panic were not raced: Hall.Leads, Hall.Must;", "found were not raced: Hall.Match;"}},
+		"correct": {getters: "Taken Len Unguarded Leads Must Old Match Vacuum AddHit Lost", failOn: true,
+			caveats: []string{"panic were not raced: Hall.Leads, Hall.Must;", "found were not raced: Hall.Match;",
+				"after Restore were not raced with it: Hall.Lost;"}},
 		"getters": {getters: "Accepted Early Cached Counted",
 			warnings: "Hall.Cached races with itself; Hall.Early races with Apply; plan.Counted races with itself"},
-		"fail-on":       {getters: "Early", failOn: true, violations: "Hall.Early races with Apply"},
-		"stand-in":      {warnings: "Persist races with Apply, in a test file"},
+		"fail-on":       {getters: "OpenSeats", failOn: true, violations: "Hall.OpenSeats races with Apply"},
+		"stand-in":      {warnings: "Persist races with Apply, in a test file", caveats: []string{"no getter was"}},
 		"unlocks-early": {violations: "Persist races with Apply"},
+		"skips-same":    {violations: "Persist races with Restore"},
+		"fails":         {undecided: "a run of Persist concurrently with Restore ended early"},
 		"reads-field":   {violations: "Persist races with Restore"},
 	} {
 		t.Run(trait, func(t *testing.T) {
@@ -124,13 +140,17 @@ func TestRaces(t *testing.T) {
 				Entries: []fsmcheck.Entry{{Data: []byte("a")}, {Data: []byte("b")}}}
 			p.NewGenerator = nil
 			r, err := fsmcheck.Search(t.Context(), &p, []fsmcheck.Log{log}, fsmcheck.Options{Steps: 2, Race: true,
-				FailOnRaces: c.failOn, Accepted: b.Accepted, Scratch: t.TempDir()})
+				FailOnRaces: c.failOn, RepeatsRace: c.undecided != "", Accepted: b.Accepted, Scratch: t.TempDir()})
 			if err != nil {
 				t.Fatal(err)
 			}
+			if c.undecided != "" {
+				check(t, strings.Join(r.Undecided, ";"), c.undecided)
+				return
+			}
 
 			violations, warnings := racesOf(t, r.Violations, c.failOn), racesOf(t, r.Warnings, false)
-			caveats := strings.Join(r.Caveats, ";") + ";"
+			caveats := strings.Join(r.RaceCaveats, ";") + ";"
 			isComplete := r.Stats.Raced > 0 && len(r.Undecided) == 0 && !strings.Contains(caveats, "ended early")
 			if violations != c.violations || warnings != c.warnings || !isComplete {
 				t.Errorf("got violations %q and warnings %q in %+v", violations, warnings, r)

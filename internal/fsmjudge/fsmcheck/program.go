@@ -144,6 +144,8 @@ type Options struct {
 	NoCrashes, FailOnDiskErrors bool
 	// Race replays the logs under the race detector. FailOnRaces, which needs it, makes a getter's race a violation.
 	Race, FailOnRaces bool
+	// RepeatsRace is set for the replay of a saved race, which is undecided if its calls may not have overlapped.
+	RepeatsRace bool
 	// Accepted has the findings that are not reported. It may be nil.
 	Accepted *accept.Set
 	// Supplements is set if the machine has been judged as a module, and the logs are of that search. A difference in

@@ -80,21 +80,40 @@ type racer struct {
 	// getters has those that have neither raced, nor failed when called alone. dropped names the latter.
 	getters []protocol.Getter
 	dropped []string
-	// called has the readers that have overlapped a writer, reported the keys of races and failures, and hung the
-	// pairings that have reached the time limit.
+	// broken names those that panic once Restore has returned.
+	broken []string
+	// called says for getters, and for the pairings of Persist that were tried, whether they have overlapped a writer.
+	// reported has the keys of races and failures, and hung the pairings that have reached the time limit.
 	called, reported, hung map[string]bool
+	// skipsCleanups is set once one has failed. It may wait for a transaction that a getter has returned.
+	skipsCleanups bool
+	began         time.Time
 }
 
-// race runs the queued logs under the race detector. All jobs have ended.
+// raceAndConclude returns the result, with that of the race detector. All jobs have ended.
+func (l *ledger) raceAndConclude(ctx context.Context) *Result {
+	before := len(l.caveats)
+	l.race(ctx)
+	added := slices.Clone(l.caveats[before:])
+
+	result := l.result()
+	result.RaceCaveats = added
+	if l.options.Race && l.stats.Raced == 0 && len(result.Violations)+len(result.Undecided) == 0 {
+		result.Undecided = []string{"no log could be run under the race detector"}
+	}
+	return result
+}
+
+// race runs the queued logs under the race detector.
 func (l *ledger) race(ctx context.Context) {
 	q := l.races
-	if !l.options.Race || q.baseline == nil || l.isDecided() { // without a judged log, the search is undecided
+	if q.baseline == nil || l.isDecided() {
 		return
 	}
 
 	r := &racer{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, "race")), passes: searchPasses,
 		getters: l.program.Race.Getters, called: map[string]bool{}, reported: map[string]bool{},
-		hung: map[string]bool{}}
+		hung: map[string]bool{}, began: time.Now()}
 	defer r.close()
 	r.baseline = *q.baseline
 	r.host.Binary = l.program.Race.Binary
@@ -102,10 +121,8 @@ func (l *ledger) race(ctx context.Context) {
 		r.passes = replayPasses
 	}
 
-	began := time.Now()
 	for _, next := range append(q.novel, q.others[:min(len(q.others), max(1, minRaced-len(q.novel)))]...) {
-		isLate := l.options.Duration > 0 && time.Since(began) > max(l.options.Duration/2, leastRaceTime)
-		if isLate || r.isDone() {
+		if r.isLate() || r.isDone() {
 			break
 		}
 		r.take(next)
@@ -119,18 +136,34 @@ func (l *ledger) race(ctx context.Context) {
 
 func (r *racer) isDone() bool { return r.ctx.Err() != nil || r.ledger.isDecided() }
 
+// isLate reports whether the time is over. The first log has no limit, since the verdict needs one.
+func (r *racer) isLate() bool {
+	limit := r.ledger.options.Duration
+	return limit > 0 && r.ledger.stats.Raced > 0 && time.Since(r.began) > max(limit/2, leastRaceTime)
+}
+
 // conclude enters what was not raced.
 func (r *racer) conclude() {
 	l := r.ledger
+	withApply := pairingText(protocol.Pairing{Persists: true})
+	withRestore := pairingText(protocol.Pairing{Persists: true, Restores: true})
 	switch {
 	case l.isDecided():
 		return
 	case r.ctx.Err() != nil:
 		l.undecided("the search was interrupted")
-	case l.stats.Raced == 0:
-		l.undecided("no log could be run under the race detector")
-	case !r.called["Persist"]:
+	case !r.called[withApply] && !r.called[withRestore]:
 		l.undecided("Persist could not be run under the race detector")
+	}
+
+	for _, text := range []string{withApply, withRestore} {
+		// A saved log that is too short for a pairing has not raced in it.
+		if hasRun, wasTried := r.called[text]; !hasRun && !r.reported[text] && (wasTried || !l.options.RepeatsRace) {
+			l.caveat("the race detector never saw " + text)
+		}
+	}
+	if len(r.program.Race.Getters) == 0 && (!l.options.RepeatsRace || l.options.FailOnRaces) {
+		l.caveat("no getter was raced, since none was found")
 	}
 
 	var uncalled []string
@@ -141,6 +174,9 @@ func (r *racer) conclude() {
 	}
 	if r.dropped != nil {
 		l.caveat("getters that block or panic were not raced: " + listOf(r.dropped))
+	}
+	if r.broken != nil {
+		l.caveat("getters that panic after Restore were not raced with it: " + listOf(r.broken))
 	}
 	if uncalled != nil {
 		l.caveat("getters for which no receiver or arguments were found were not raced: " + listOf(uncalled))
@@ -195,13 +231,16 @@ type raceTrial struct {
 	races         []race
 	hasOverlapped bool
 	failure       *session.Failure
+	// snapshots has those of earlier passes, by their numbers of entries.
+	snapshots map[int][]byte
 }
 
 // try runs passes in a new process, since the detector reports each race only once.
 func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
+	t.snapshots = map[int][]byte{}
 	var output raceOutput
 	r.host.Output = io.MultiWriter(&output, r.ledger.output)
-	for p.Pass = 0; p.Pass < passes && t.failure == nil && !r.isDone(); p.Pass++ {
+	for p.Pass = 0; p.Pass < passes && t.failure == nil && !r.isLate() && !r.isDone(); p.Pass++ {
 		r.runPass(s, p, &t)
 	}
 	r.host.Stop()
@@ -218,7 +257,13 @@ func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
 func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 	// OtherInit keeps each sync.Pool empty. A buffer that fmt or a codec passes on would order two calls.
 	run := r.begin(&result{settings: settings{Environment: session.Environment{OtherInit: true}}})
-	defer run.Close()
+	defer func() {
+		if r.skipsCleanups {
+			run.Kill()
+		}
+		run.Close()
+		r.skipsCleanups = r.skipsCleanups || run.CleanupFailed
+	}()
 	run.Limit = process.Limit{Time: callLimit}
 	if p.IsSerial && p.Getters != nil {
 		run.Limit = untilBlocked.limit()
@@ -230,23 +275,33 @@ func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 	if p.Persists {
 		size += p.Pass / 2 % 3
 	}
-	for at := 0; at < len(s.Entries) && t.failure == nil; {
+	for at, n := 0, 0; at < len(s.Entries) && t.failure == nil; n++ {
 		step, entries := p, s.Entries[at:min(at+size, len(s.Entries))]
 		if s.UpTo(at).Commands() == 0 { // a machine may rely on a command before its first snapshot
 			entries = entries[:1]
 			if entries[0].IsConfiguration() || p.Persists && !p.Restores {
 				step = protocol.Pairing{}
 			}
+		} else if n%2 == 1 { // Restore may skip a state that the machine has
+			step.Later = t.snapshots[at+len(entries)]
 		}
 		step.Keys = r.keysOf(entries[0])
 
-		var readers []string
-		readers, t.failure = run.Overlap(session.Apply{Entries: entries, At: at}, step)
-		for _, name := range readers {
+		var out protocol.Overlapped
+		out, t.failure = run.Overlap(session.Apply{Entries: entries, At: at}, step)
+		for _, name := range out.Readers {
 			r.called[name] = r.called[name] || !p.IsSerial
 			t.hasOverlapped = true
 		}
+		if step.Persists {
+			r.called[pairingText(p)] = r.called[pairingText(p)] || len(out.Readers) > 0
+		}
+		r.broken = ordered.Add(r.broken, out.Broken...)
+
 		at += len(entries)
+		if out.Saved != nil {
+			t.snapshots[at] = out.Saved
+		}
 	}
 }
 
@@ -268,6 +323,10 @@ func (r *racer) keysOf(e entry) (keys []string) {
 func (r *racer) noteFailure(p protocol.Pairing, f *session.Failure) {
 	if text := pairingText(p); !r.reported[text] {
 		r.reported[text] = true
-		r.ledger.caveat(fmt.Sprintf("a run of %s ended early (%s)", text, narrator{r.runner}.failureText(f)))
+		enter := r.ledger.caveat
+		if o := r.ledger.options; o.RepeatsRace && (p.Persists || o.FailOnRaces) { // a file does not name its pairing
+			enter = r.ledger.undecided
+		}
+		enter(fmt.Sprintf("a run of %s ended early (%s)", text, narrator{r.runner}.failureText(f)))
 	}
 }

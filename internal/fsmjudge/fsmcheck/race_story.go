@@ -99,10 +99,13 @@ func (r *racer) report(s script, p protocol.Pairing, found race) {
 	k.fails = func(shorter script) (script, bool) {
 		races := r.try(shorter, p, searchPasses).races
 		i := slices.IndexFunc(races, func(c race) bool { return c.headline() == key })
-		if i >= 0 {
-			found = races[i]
+
+		// A replay does not race a log that fails by itself.
+		if i < 0 || r.try(shorter, protocol.Pairing{IsSerial: true}, 1).failure != nil || r.isLate() {
+			return shorter, false
 		}
-		return shorter, i >= 0
+		found = races[i]
+		return shorter, true
 	}
 	k.removeRanges(0)
 

@@ -18,7 +18,8 @@ type Result struct {
 	// Undecided has the reasons, and Caveats what was skipped or guessed. Both are clauses without a full stop.
 	Undecided, Caveats []string
 	// MinorCaveats has those that a module's verdict has too, or that only concern speed.
-	MinorCaveats []string
+	// RaceCaveats has those about the race detector.
+	MinorCaveats, RaceCaveats []string
 	// Notes are such clauses too, about facts that need no report.
 	Notes []string
 	Kinds []Kind

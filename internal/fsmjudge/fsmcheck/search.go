@@ -39,8 +39,7 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	}); err != nil {
 		return nil, err
 	}
-	l.race(ctx)
-	return l.result(), nil
+	return l.raceAndConclude(ctx), nil
 }
 
 // runJobs validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.

@@ -37,14 +37,17 @@ func (s *server) overlap(r *protocol.Request, out *protocol.Response) (err error
 	p, fsm := r.Pairing, s.current.fsm
 
 	write := func() { racedApply(fsm, r.Entries) }
-	if p.Restores || p.IsSerial {
+	if p.Restores && p.Later == nil || p.IsSerial {
 		write()
 	}
-	if p.Restores {
+	if p.Later != nil {
+		write = func() { err = racedRestore(fsm, p.Later) }
+	} else if p.Restores {
 		to := newMemorySink(r.Now)
 		if snapshot, err := fsm.Snapshot(); err != nil || racedPersist(snapshot, to) != nil {
 			return nil // the machine may decline, and other checks judge that
 		}
+		out.Overlapped.Saved = to.written
 		write = func() { err = racedRestore(fsm, to.written) }
 	}
 
@@ -62,11 +65,18 @@ func (s *server) overlap(r *protocol.Request, out *protocol.Response) (err error
 	failed := runTogether(append(readers, task{call: write}), p.Pass, out)
 	if failed.name != "" && p.Restores && !p.Persists && err == nil {
 		// A store that Restore has closed and replaced panics again. The server may never see it in that state.
-		var again protocol.Response
-		if runTogether([]task{failed}, 0, &again); again.Panic == "" {
+		// Before a later snapshot, a getter may panic only because its key is still absent.
+		panics := func(t task) bool {
+			return t.name == failed.name && runTogether([]task{t}, 0, new(protocol.Response)).name != ""
+		}
+		if p.Later == nil && !panics(failed) {
 			out.Overlapped.Panicked = failed.name
-		} else {
-			out.Panic = ""
+			return nil
+		}
+
+		out.Panic = ""
+		if slices.ContainsFunc(s.getterCalls(p), panics) { // these calls have the new stores
+			out.Overlapped.Broken = []string{failed.name}
 		}
 	}
 	if err != nil { // the leader sends its snapshot again

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"go/types"
+	"regexp"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
@@ -9,6 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
+
+// neverGetter matches the methods of raft's goroutine and those that wait, which need not write anything.
+var neverGetter = regexp.MustCompile(`^(Apply|Restore|Snapshot|Wait)([A-Z0-9]|$)`)
 
 // Getter is a method of Type, which may be promoted.
 type Getter struct {
@@ -66,7 +70,12 @@ func (r *replicated) isReadBy(method *types.Func) bool {
 	s, name := r.source, method.Name()
 	results, _ := gotypes.Results(method)
 	isForTests := s.IsTest(method.Pos()) || gonames.Property(name) != ""
-	if len(results) == 0 || isForTests || effects.IsCommandName(name) || s.Failure != nil {
+	if len(results) == 0 || isForTests || neverGetter.MatchString(name) || s.Failure != nil {
+		return false
+	}
+
+	// The first word may be no verb, as in CommitIndex.
+	if effects.IsCommandName(name) && s.Whole().Of(effects.Changes|effects.Files, s.FuncDecl(method)) != effects.No {
 		return false
 	}
 

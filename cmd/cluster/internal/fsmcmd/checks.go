@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
@@ -82,6 +83,7 @@ func replayOptions(flags fsmcheck.Options, f *logfile.File) fsmcheck.Options {
 		Supplements:      flags.Supplements,
 		NoCrashes:        flags.NoCrashes,
 		Race:             flags.Race || isRace(f),
+		RepeatsRace:      isRace(f),
 		FailOnPanics:     flags.FailOnPanics || f.Problem == fsmcheck.Traps,
 		FailOnDiskErrors: flags.FailOnDiskErrors || f.FailOn == fsmcheck.DiskErrors,
 		FailOnRaces:      flags.FailOnRaces || f.FailOn == fsmcheck.Races,
@@ -94,15 +96,15 @@ func needsFault(f *logfile.File) bool {
 	return f.Fault != nil || f.Problem == fsmcheck.Crashes || f.Problem == fsmcheck.DiskErrors
 }
 
-// whyUntried returns the reason why a replay with these counts says nothing about the violation in f, or "".
-func (r *run) whyUntried(f *logfile.File, s fsmcheck.Stats) string {
-	switch {
-	case needsFault(f) && r.Options.NoCrashes:
-		return "--no leaves out the kill or the failing write that it needs"
-	case needsFault(f) && s.Kills+s.FailedWrites == 0:
-		return "it needs a kill or a failing write, and none was tried"
-	case isRace(f) && s.Raced == 0:
-		return noRacedLog
+// skipRaces leaves the saved races out of a corpus if the package in dir cannot be built with the race detector.
+func skipRaces(dir string, files []*logfile.File) (others []*logfile.File, skipped []error) {
+	check := sync.OnceValue(func() error { return gobuild.CheckRace(context.Background(), dir) })
+	for _, f := range files {
+		if isRace(f) && check() != nil {
+			skipped = append(skipped, fmt.Errorf("%s: %w", f.Name, check()))
+		} else {
+			others = append(others, f)
+		}
 	}
-	return ""
+	return others, skipped
 }

@@ -20,9 +20,9 @@ func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {
 		{found: fsmcheck.Violation{Problem: fsmcheck.DiskErrors}},
 		{found: fsmcheck.Violation{Problem: fsmcheck.DiskErrors, NeedsFailOn: true},
 			want: fsmcheck.Options{FailOnDiskErrors: true}},
-		{found: fsmcheck.Violation{Problem: fsmcheck.Races}, want: fsmcheck.Options{Race: true}},
+		{found: fsmcheck.Violation{Problem: fsmcheck.Races}, want: fsmcheck.Options{Race: true, RepeatsRace: true}},
 		{found: fsmcheck.Violation{Problem: fsmcheck.Races, NeedsFailOn: true},
-			want: fsmcheck.Options{Race: true, FailOnRaces: true}},
+			want: fsmcheck.Options{Race: true, RepeatsRace: true, FailOnRaces: true}},
 		{found: fsmcheck.Violation{Problem: fsmcheck.Traps, NeedsFailOn: true},
 			want: fsmcheck.Options{FailOnPanics: true}},
 	} {

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -35,15 +36,11 @@ func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []
 		if !needsOtherFlags {
 			continue
 		}
-		result, err := r.replayTogether(ctx, []*logfile.File{f})
+		result, err := r.replayFromCorpus(ctx, f)
 		if err != nil {
 			return err
 		}
 		r.outcome.Violations = addDistinct(r.outcome.Violations, result.Violations)
-		if why := r.whyUntried(f, result.Stats); why != "" && len(result.Violations) == 0 {
-			r.outcome.CorpusFiles.NotRunnable++
-			r.outcome.Caveats = append(r.outcome.Caveats, fmt.Sprintf("%s was not repeated (%s)", f.Name, why))
-		}
 	}
 	if slices.ContainsFunc(r.outcome.Violations, hasConsequence) && !r.Options.KeepGoing {
 		return nil
@@ -56,6 +53,25 @@ func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []
 		r.outcome.add(result)
 	}
 	return err
+}
+
+// replayFromCorpus replays a file before a search, and notes what that has left out.
+func (r *run) replayFromCorpus(ctx context.Context, f *logfile.File) (*fsmcheck.Result, error) {
+	flags := r.Options
+	flags.Race = false // unless f is a saved race, that is left to the search
+	result, err := r.replayTogether(ctx, []*logfile.File{f}, flags)
+	if err != nil {
+		return nil, err
+	}
+
+	o := &r.outcome
+	o.Caveats = ordered.Add(o.Caveats, result.RaceCaveats...)
+	isUndecided := len(result.Violations) == 0 && len(result.Undecided) > 0
+	if isUndecided && (isRace(f) || needsFault(f)) {
+		o.CorpusFiles.NotRunnable++
+		o.Caveats = append(o.Caveats, fmt.Sprintf("%s was not repeated (%s)", f.Name, result.Undecided[0]))
+	}
+	return result, nil
 }
 
 // followed returns o with the functions that show the progress and the violations of a search.
@@ -114,7 +130,7 @@ func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 	}
 
 	for _, group := range groups {
-		result, err := r.replayTogether(ctx, group)
+		result, err := r.replayTogether(ctx, group, r.Options)
 		if err != nil {
 			return err
 		}
@@ -127,12 +143,13 @@ func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 }
 
 // replayTogether judges files that have the same problem.
-func (r *run) replayTogether(ctx context.Context, files []*logfile.File) (*fsmcheck.Result, error) {
+func (r *run) replayTogether(ctx context.Context, files []*logfile.File, flags fsmcheck.Options) (
+	*fsmcheck.Result, error) {
 	if crossesVersions(files[0].Problem) { // a saved violation is judged alone
 		return r.replayUpgrade(ctx, files[0])
 	}
 
-	o := replayOptions(r.Options, files[0])
+	o := replayOptions(flags, files[0])
 	o.Jobs = min(r.Options.Jobs, len(files))
 	o.KeepGoing = len(files) > 1
 	result, err := r.judge(ctx, fsmcheck.Replay, logsOf(files), o)
@@ -140,8 +157,10 @@ func (r *run) replayTogether(ctx context.Context, files []*logfile.File) (*fsmch
 		return nil, err
 	}
 
-	if why := r.whyUntried(files[0], result.Stats); why != "" && len(result.Violations)+len(result.Undecided) == 0 {
-		result.Undecided = []string{why}
+	// The judge answers for the saved fault, but only if the file names it and the log runs to its end.
+	isPass := len(result.Violations)+len(result.Undecided) == 0
+	if isPass && needsFault(files[0]) && result.Stats.Kills+result.Stats.FailedWrites == 0 {
+		result.Undecided = []string{"it needs a kill or a failing write, and none was tried"}
 	}
 	return result, nil
 }

@@ -168,7 +168,9 @@ func (r *run) readFiles() ([]*logfile.File, error) {
 			files, upgrades = skipUpgrades(files)
 			skipped = append(upgrades, skipped...)
 		}
-		r.outcome.addCorpus(len(files), skipped)
+		var races []error
+		files, races = skipRaces(r.Dir, files)
+		r.outcome.addCorpus(len(files), append(skipped, races...))
 	}
 
 	if slices.ContainsFunc(files, func(f *logfile.File) bool { return f.FromSequence }) {

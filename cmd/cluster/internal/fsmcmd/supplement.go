@@ -92,7 +92,9 @@ func (s *Supplement) TakeCorpus(dir string) (taken []string) {
 	for name, files := range s.files {
 		// Those logs are for the walks of a native search. This judge has no walks, and takes all entries for valid.
 		isForWalks := func(f *logfile.File) bool { return f.HasGenerated() && f.Problem == "" }
-		s.files[name] = slices.DeleteFunc(files, isForWalks)
+		others, races := skipRaces(s.Dirs[name], slices.DeleteFunc(files, isForWalks))
+		s.files[name] = others
+		s.skipped = append(s.skipped, races...)
 	}
 	for _, a := range s.machines() {
 		if files := s.files[a.Name]; files != nil && !s.searchesUpgrade(a) {
@@ -301,7 +303,7 @@ func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs 
 	o := &r.outcome
 	for _, f := range files {
 		r.Phase("replaying the logs of the corpus")
-		result, err := r.replayTogether(ctx, []*logfile.File{f})
+		result, err := r.replayFromCorpus(ctx, f)
 		if err != nil || ctx.Err() != nil {
 			return err
 		}

@@ -47,6 +47,23 @@ func TestBrokenLogInACorpusIsReportedWithItsLine(t *testing.T) {
 	}
 }
 
+func TestCorpusLeavesOutSavedRacesWithoutCgo(t *testing.T) {
+	t.Setenv("CGO_ENABLED", "0")
+	dir := testfiles.Write(t, map[string]string{"plain.txt": sequence.LogFormatName + " 1\ncommand\n",
+		"race.txt": sequence.LogFormatName + " 3\nproblem races\ncommand\n"})
+
+	s := newSupplement("kv")
+	s.TakeCorpus(dir)
+	if len(s.files["kv"]) != 1 || len(s.skipped) != 1 || !strings.Contains(s.skipped[0].Error(), "race detector") {
+		t.Errorf("kept %v, skipped %v", s.files, s.skipped)
+	}
+
+	r := &run{Search: &Search{Corpus: dir}}
+	if files, err := r.readFiles(); len(files) != 1 || r.outcome.CorpusFiles.NotRunnable != 1 {
+		t.Errorf("got %v, %v", files, err)
+	}
+}
+
 func TestAModuleLeavesOutTheGeneratedLogsOfACorpus(t *testing.T) {
 	dir := testfiles.Write(t, map[string]string{"log.txt": sequence.LogFormatName + " 2\ncommand generated\n"})
 	s := newSupplement("kv")

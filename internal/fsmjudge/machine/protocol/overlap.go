@@ -7,6 +7,8 @@ type Pairing struct {
 	Getters  []Getter
 	// Restores selects a Restore of the state after the entries as the writer. Otherwise that applies the entries.
 	Restores bool
+	// Later is another machine's snapshot of that state, or nil. With it, the entries are not applied.
+	Later []byte
 	// IsSerial calls the getters one by one after the entries, to find those that block or panic.
 	IsSerial bool
 	// Pass selects the order of the calls. Keys has arguments for getters, besides the keys in the state.
@@ -28,4 +30,8 @@ type Overlapped struct {
 	Readers []string
 	// Panicked names the getter of Response.Panic, if the same call succeeds once Restore has returned.
 	Panicked string
+	// Broken names getters that panic even then.
+	Broken []string
+	// Saved is the machine's own snapshot, if it has restored that.
+	Saved []byte
 }
