@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -82,6 +83,19 @@ func (j *judge) warnUnconfirmed(f *finding) {
 	default:
 		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
 	}
+}
+
+// shownReply returns the reply to an entry in the story of f, or nil. It is that of the base run, except from a fault
+// on: an interrupted call has none.
+func (f *finding) shownReply(at int) *image.Image {
+	run := f.base
+	if p := f.check.Plan; p != nil && f.contrastAt(at) == "" {
+		isInterrupted := p.In == check.InApply && at >= f.script.Late-max(1, p.Batch)
+		if isInterrupted || at >= f.script.Late {
+			run = f.other
+		}
+	}
+	return run.Replies[at].Value
 }
 
 // faultClause returns the beginning of the headline of f, or "" if it has no fault.

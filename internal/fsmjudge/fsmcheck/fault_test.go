@@ -18,7 +18,7 @@ var faultCases = []struct {
 	hasNoKills         bool
 }{
 	{traits: "apart", word: "1 of crashes", text: `after a crash at \S*meter.go:\d+, the machine differs.*\n` +
-		`\[{1 Apply[^}]*} {0 the process is killed in that call, before it can [^}]*} ` +
+		`\[{1 Apply[^}→]*} {0 the process is killed in that call, before it can [^}]*} ` +
 		`{0 a restart, after which raft applies step 1 again}`},
 	{traits: "locks", word: "1 of crashes", text: `\[crash: lockstepFSM\]`},
 	{traits: "checkpoints", word: "1 of crashes", text: `before it can remove checkpoint.*restart.*Snapshot`},

@@ -190,7 +190,11 @@ func (nr narrator) differenceText(f *finding, d image.Difference) string {
 	case inReplies:
 		place = replyPlace(f.script, f.reply, d.Path)
 	case inSnapshot:
-		place += ", restored from the last snapshot"
+		if f.check.Plan != nil { // its story may have another Restore, or none
+			place += ", in a snapshot at the end"
+		} else {
+			place += ", restored from the last snapshot"
+		}
 	}
 	if f.isAccepted {
 		place += ", accepted in memory"
@@ -221,7 +225,7 @@ func (nr narrator) commandText(e entry, reply *image.Image) string {
 // steps tells the operations of a finding's other run, with the replies of its base.
 func (nr narrator) steps(f *finding) []session.Step {
 	story := session.Story{Log: f.script.Entries, Command: func(at int) string {
-		return nr.commandText(f.script.Entries[at], f.base.Replies[at].Value) + f.contrastAt(at)
+		return nr.commandText(f.script.Entries[at], f.shownReply(at)) + f.contrastAt(at)
 	}}
 	story.Interruptions = cmp.Or(f.other, f.base).Interruptions
 	if f.base.Bootstrapped {
