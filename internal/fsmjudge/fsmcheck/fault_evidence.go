@@ -34,6 +34,7 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 
 	controls, repairs := sync.OnceValue(c.runControls), sync.OnceValue(c.restoreRepairs)
 	for _, f := range found {
+		var removal string
 		f.severity = min(f.severity, c.weigh(f, evidence{
 			policy.InTestFile:       func() bool { return c.other.hasInterruption(session.Interruption.IsInTestFile) },
 			policy.StoreFailsToOpen: func() bool { return f.failsToStart() && c.other.hasInterruption(opensStore) },
@@ -41,11 +42,15 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 			policy.DiffersWhenClean: func() bool { return slices.ContainsFunc(controls().found, f.sameKind) },
 			policy.DeniedInRecovery: func() bool { return !slices.Contains(controls().denied, c.other.DeniedAfterInit) },
 
-			policy.OpensStore:          func() bool { return c.other.hasInterruption(opensStore) },
-			policy.Inconclusive:        f.isInconclusive,
-			policy.RestoreRepairs:      repairs,
-			policy.CleanupRemovesFiles: c.cleanupRemovesFiles,
+			policy.OpensStore:     func() bool { return c.other.hasInterruption(opensStore) },
+			policy.Inconclusive:   f.isInconclusive,
+			policy.RestoreRepairs: repairs,
+			policy.CleanupRemovesFiles: func() bool {
+				removal = c.removalInCleanup()
+				return removal != ""
+			},
 		}))
+		f.excuse += removal
 	}
 
 	if c.isAbandoned() {
@@ -157,9 +162,10 @@ func (c *comparison) restoreRepairs() bool {
 	return !c.runInstead(p.Check().Other).isBroken
 }
 
-// cleanupRemovesFiles is policy.CleanupRemovesFiles. A store also removes files as it closes, and a server its lock
-// file. So the removal must be at a line of a test file, or leave the machine as new.
-func (c *comparison) cleanupRemovesFiles() bool {
+// removalInCleanup returns a sentence that names the evidence for policy.CleanupRemovesFiles, or "". A store also
+// removes files as it closes, and a server its lock file. So the removal must be at a line of a test file, or leave the
+// machine as new.
+func (c *comparison) removalInCleanup() string {
 	killAt := func(at session.Point) session.Interruption {
 		return append(c.play(c.script, check.InCleanup(at)).Interruptions, session.Interruption{})[0]
 	}
@@ -167,15 +173,17 @@ func (c *comparison) cleanupRemovesFiles() bool {
 		return at.Verb != sandbox.Remove
 	})
 	if len(removals) == 0 {
-		return false
+		return ""
 	}
 
 	// Cleanups run in reverse order, so the removal of a folder may come before Close or after it.
-	return slices.ContainsFunc(slices.Compact([]session.Point{removals[len(removals)-1], removals[0]}),
-		func(at session.Point) bool {
-			seen := killAt(at)
-			return !seen.Place.InStore && (seen.IsInTestFile() || c.restartsAsNew(c.script))
-		})
+	for _, at := range slices.Compact([]session.Point{removals[0], removals[len(removals)-1]}) {
+		seen := killAt(at)
+		if seen.Change != "" && !seen.Place.InStore && (seen.IsInTestFile() || c.restartsAsNew(c.script)) {
+			return " It was seen to " + seen.Change + seen.AtClause() + "."
+		}
+	}
+	return ""
 }
 
 // restartsAsNew reports whether a clean restart leaves nothing of a script, not even a number.

@@ -32,7 +32,7 @@ var faultCases = []struct {
 
 	{traits: "swallows", word: "held", warnings: 1, text: `--fail-on disk-errors makes this a violation`},
 	{traits: "lazy -skips-restore", word: "held", warnings: 1, text: `(?s)must do despite.*Restore would repair`},
-	{traits: "apart test-removes", word: "held", warnings: 1, text: `A cleanup of lockstepFSM removes files`},
+	{traits: "apart test-removes", word: "held", warnings: 1, text: `removes files.*to remove \w+, at \S*_test.go`},
 	{traits: "apart destroys", word: "held", warnings: 1, text: `A cleanup of lockstepFSM removes files`},
 
 	{traits: "marks retries -disk-errors", word: "held"},

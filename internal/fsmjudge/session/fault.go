@@ -54,6 +54,14 @@ func (in Interruption) IsInTestFile() bool {
 	return len(in.Place.Lines) > 0 && strings.Contains(in.Place.Lines[0], "_test.go:")
 }
 
+// AtClause returns the lines of Place as the end of a sentence, or "".
+func (in Interruption) AtClause() string {
+	if len(in.Place.Lines) == 0 {
+		return ""
+	}
+	return ", at " + strings.Join(in.Place.Lines, ", ")
+}
+
 func (op Interrupt) run(s *Session) *Failure {
 	// The made-up first configuration is a call of its own, whose changes must not shift the points.
 	if entries, ok := op.Op.(Apply); ok {
@@ -137,19 +145,15 @@ func (op Interrupt) print(st *Story) {
 			call = "the batch of " + stepRange(first, st.step())
 		}
 	}
-	place := ""
-	if seen.Place.Lines != nil {
-		place = ", at " + strings.Join(seen.Place.Lines, ", ")
-	}
 
 	switch {
 	case !seen.IsFault():
 	case !seen.IsKill:
-		st.Add("in %s, one attempt to %s fails with ENOSPC%s", call, seen.Change, place)
+		st.Add("in %s, one attempt to %s fails with ENOSPC%s", call, seen.Change, seen.AtClause())
 	case seen.Change == "":
 		st.Add("the process is killed after %s", call)
 	default:
-		st.Add("the process is killed in %s, before it can %s%s", call, seen.Change, place)
+		st.Add("the process is killed in %s, before it can %s%s", call, seen.Change, seen.AtClause())
 	}
 }
 
