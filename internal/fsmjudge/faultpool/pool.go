@@ -129,8 +129,10 @@ func (p *Pool) Add(t Trial, points []session.Point) {
 		p.storesState = p.storesState || t.In != check.InStart && t.In != check.InRestart
 	}
 
-	// A kill before the first change is like one after the previous call. But a write may also be torn, or fail.
-	if len(points) > 0 && points[0].Verb != sandbox.Write {
+	// A kill before the first change is like one after the previous call, unless a sink has been closed or a mapping
+	// written since. A write may also be torn, or fail.
+	beginsWithMetadata := len(points) > 0 && points[0].Verb != sandbox.Write && points[0].Verb != sandbox.Commit
+	if beginsWithMetadata && t.In != check.InSnapshot {
 		points = points[1:]
 	}
 

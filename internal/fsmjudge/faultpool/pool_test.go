@@ -102,3 +102,21 @@ func TestLogsWithNewGoalsComeFirst(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestFirstChangeIsAPointUnlessItIsRedundant(t *testing.T) {
+	for _, c := range []struct {
+		in   check.Call
+		verb sandbox.Verb
+		want int
+	}{
+		{in: check.InRestart, verb: sandbox.Remove, want: 1},
+		{in: check.InRestart, verb: sandbox.Commit, want: 2},
+		{in: check.InSnapshot, verb: sandbox.Remove, want: 2},
+	} {
+		p := New(1)
+		p.Add(Trial{Fault: check.Fault{In: c.in}}, []session.Point{{Verb: c.verb, Nth: 1}})
+		if _, got := p.Coverage(); got != c.want {
+			t.Errorf("%+v: got %d points", c, got)
+		}
+	}
+}
