@@ -37,7 +37,7 @@ var (
 )
 
 // TwoRestarts has clean ones at Lag and at the end. The controls of faults cover that, so it is only for a log in which
-// one of those has failed.
+// one of those has failed, and for a saved violation.
 var TwoRestarts = &Check{
 	Name: restart.Name, Accept: accept.Restart, Stage: Snapshots,
 	Base: &Run{Ops: func(s Script) Ops { return s.frame(s.Apply(0, len(s.Entries)), nil) }},
@@ -50,7 +50,8 @@ var TwoRestarts = &Check{
 	ExplainedBy: twinNames(session.InApply),
 	Headline:    "two restarts on its own disk leave the machine different from one that kept running",
 	Sides:       [2]string{"without a restart", "after them"},
-	Advice:      "A machine that reopens its files must go on at their end.", AdvisesFailures: true,
+	Advice: "Raft applies the earlier steps again after each restart. A start must leave files from which the " +
+		"next one can go on.", AdvisesFailures: true,
 }
 
 var faultExplanations = append(twinNames(session.InApply), Restore.Name, overwrite.Name, restart.Name,

@@ -104,9 +104,6 @@ func (j *judge) offerForFaults(s script, plain *result) error {
 	if saved != nil {
 		return j.repeatFault(faultpool.Trial{Log: log, Script: s, Fault: *saved})
 	}
-	if !l.searches { // it may be a finding of recheck
-		j.examine(check.TwoRestarts, s, nil)
-	}
 	return nil
 }
 

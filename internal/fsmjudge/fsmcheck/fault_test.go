@@ -89,6 +89,7 @@ func TestFaults(t *testing.T) {
 // replayFault checks that the first fault of a replay repeats a violation.
 func replayFault(t *testing.T, p *fsmcheck.Program, v *fsmcheck.Violation, o fsmcheck.Options) {
 	t.Helper()
+	o.NoCrashes = v.Log.Fault == nil
 	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
 	_, text := textOf(check(t, result, err))
 	if len(result.Violations) != 1 || result.Violations[0].Key != v.Key || v.Log.Fault != nil && result.Stats.Kills > 2 {

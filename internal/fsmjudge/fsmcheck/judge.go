@@ -133,6 +133,10 @@ func (j *judge) runChecks() (script, *result) {
 		j.ledger.noteFullChecks(time.Since(began))
 	}
 
+	if j.job.isSaved && j.facts.HasFolder && !j.ledger.options.Supplements && j.mayBeginCheck() {
+		j.examine(check.TwoRestarts, s, nil)
+	}
+
 	for _, moved := range j.job.scripts[1:] {
 		// With entries after its first snapshot, a log has met every check. But a restart applies only those again.
 		if j.job.generates && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.facts.HasFolder {

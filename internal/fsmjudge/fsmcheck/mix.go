@@ -30,6 +30,8 @@ type job struct {
 	avoidsIndexZero bool
 	// sharesProcess is set if the machines of large states cannot be compared across processes.
 	sharesProcess bool
+	// isSaved is set for the log of a violation.
+	isSaved bool
 	// injectsFaults is set for a job of kills and failing writes. fault is Log.Fault.
 	injectsFaults bool
 	fault         *check.Fault
@@ -73,7 +75,7 @@ func logOf(s script, clock time.Time) Log {
 // givenJob returns the job for a recorded or saved log.
 func givenJob(log Log, random *rand.Rand) job {
 	entries := entriesOf(log)
-	j := job{name: log.Name, isGiven: true, clock: log.Clock, fault: log.Fault}
+	j := job{name: log.Name, isGiven: true, clock: log.Clock, isSaved: log.Places != nil, fault: log.Fault}
 	if p := log.Places; p != nil {
 		j.scripts = append(j.scripts, placed(entries, *p))
 	}
