@@ -61,7 +61,7 @@ func (l *ledger) faultCaveats() (caveats []string) {
 		caveats = append(caveats, fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all))
 	}
 	if l.hasKeptState && l.stats.Kills > 0 {
-		caveats = append(caveats, "a Restore that a crash interrupted was repeated, which your server must do "+
+		caveats = append(caveats, "your server is assumed to repeat a Restore that a crash interrupts, "+
 			"despite NoSnapshotRestoreOnStart")
 	}
 	return caveats

@@ -72,7 +72,8 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 }
 
 // warnUnconfirmed enters the finding of a fault that has not recurred. Its moment may be one inside a store, which the
-// user can neither repeat nor fix, so it does not make the search undecided.
+// user can neither repeat nor fix, so after a kill it only warns. Under --fail-on disk-errors, that warning would be
+// the check's only report, so the search is undecided instead.
 func (j *judge) warnUnconfirmed(f *finding) {
 	switch {
 	case len(j.ledger.unknown([]*finding{f})) == 0: // another job was faster

@@ -31,7 +31,7 @@ var faultCases = []struct {
 	{traits: "swallows -disk-errors", word: "1 of disk-errors", text: `fails with ENOSPC, at \S*meter.go`},
 
 	{traits: "swallows", word: "held", warnings: 1, text: `--fail-on disk-errors makes this a violation`},
-	{traits: "lazy -skips-restore", word: "held", warnings: 1, text: `(?s)must do despite.*Restore would repair`},
+	{traits: "lazy -skips-restore", word: "held", warnings: 1, text: `(?s)assumed to repeat.*Restore would repair`},
 	{traits: "apart test-removes", word: "held", warnings: 1, text: `removes files.*to remove \w+, at \S*_test.go`},
 	{traits: "apart destroys", word: "held", warnings: 1, text: `A cleanup of lockstepFSM removes files`},
 
