@@ -187,6 +187,10 @@ func (r *racer) conclude() {
 func (r *racer) raceLog(s script) (hasRaced bool) {
 	r.dropFailingGetters(s)
 	for _, p := range []protocol.Pairing{{Persists: true}, {Persists: true, Restores: true}, {}, {Restores: true}} {
+		if r.isLate() {
+			break
+		}
+
 		// The detector reports one race at an address. So the other getters run again without those that have raced.
 		for before := -1; before != len(r.getters) && !r.hung[pairingText(p)] && !r.isDone(); {
 			before = len(r.getters)
@@ -240,7 +244,7 @@ func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
 	t.snapshots = map[int][]byte{}
 	var output raceOutput
 	r.host.Output = io.MultiWriter(&output, r.ledger.output)
-	for p.Pass = 0; p.Pass < passes && t.failure == nil && !r.isLate() && !r.isDone(); p.Pass++ {
+	for p.Pass = 0; p.Pass < passes && t.failure == nil && !r.isDone(); p.Pass++ {
 		r.runPass(s, p, &t)
 	}
 	r.host.Stop()

@@ -101,7 +101,7 @@ func (r *racer) report(s script, p protocol.Pairing, found race) {
 		i := slices.IndexFunc(races, func(c race) bool { return c.headline() == key })
 
 		// A replay does not race a log that fails by itself.
-		if i < 0 || r.try(shorter, protocol.Pairing{IsSerial: true}, 1).failure != nil || r.isLate() {
+		if i < 0 || r.try(shorter, protocol.Pairing{IsSerial: true}, 1).failure != nil {
 			return shorter, false
 		}
 		found = races[i]
