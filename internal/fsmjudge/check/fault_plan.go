@@ -46,6 +46,7 @@ var TwoRestarts = &Check{
 		end := len(s.Entries)
 		return s.frame(slices.Concat(s.Apply(0, s.Lag), again(s.Lag), s.Apply(s.Lag, end), again(end)), nil)
 	}},
+	Reports:     func(f *session.Failure) bool { return !f.HasHung() }, // Recover gives a slow start little time
 	Traits:      []policy.Fact{policy.TestsRestore, policy.IgnoresMemory},
 	ExplainedBy: twinNames(session.InApply),
 	Headline:    "two restarts on its own disk leave the machine different from one that kept running",
