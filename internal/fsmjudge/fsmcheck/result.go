@@ -73,6 +73,9 @@ const (
 	Races          Problem = "races"
 )
 
+// UpgradeDifferences is a name only for --fail-on. Its findings have the Problem Upgrades.
+const UpgradeDifferences Problem = "upgrade-differences"
+
 // Violation is one defect, with the shortest log that was found to show it. Its texts may have any bytes of the
 // machine's, so they need escaping.
 type Violation struct {
@@ -83,6 +86,8 @@ type Violation struct {
 	Findings []accept.Finding
 	// NeedsFailOn is set if it is a violation only because --fail-on names its Problem.
 	NeedsFailOn bool
+	// IsUpgradeDifference is set if it is a violation with Upgrade.FailOnDifferences, and a warning without.
+	IsUpgradeDifference bool
 	// IsCrash is set for a panic, an exit or a hang that an Upgrade has found.
 	IsCrash bool
 	// Generated has the numbers of the steps whose entries are generated.

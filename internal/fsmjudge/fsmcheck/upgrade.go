@@ -20,6 +20,8 @@ type Upgrade struct {
 	OldLogs []Log
 	// FailOnRollback makes it a violation if the old version cannot go on from a snapshot of the new one.
 	FailOnRollback bool
+	// FailOnDifferences makes violations of the findings with IsUpgradeDifference.
+	FailOnDifferences bool
 }
 
 // Search is like the function Search, but runs only the checks between the versions. newLogs has entries that may
