@@ -42,8 +42,8 @@ func (u *Upgrade) Replay(ctx context.Context, newer *Program, saved []Log, o Opt
 // Its lock guards the other fields too.
 type upgradeLedger struct {
 	*ledger
-	newer          *ledger
-	failOnRollback bool
+	newer                             *ledger
+	failOnRollback, failOnDifferences bool
 
 	// valid has the data of the commands that the old version has accepted at least once.
 	valid       map[string]bool
@@ -65,6 +65,7 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 	o.Keep = nil // a corpus is of the new version
 	l := &upgradeLedger{ledger: newLedger(u.Old, u.OldLogs, o, searches), failOnRollback: u.FailOnRollback,
 		newer: newLedger(newer, newLogs, Options{Accepted: o.Accepted}, searches), valid: map[string]bool{}}
+	l.failOnDifferences = u.FailOnDifferences
 	l.newer.output = l.output
 	l.hasGrown = true // so no job grows a large state
 	return l

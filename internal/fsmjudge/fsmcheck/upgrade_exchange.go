@@ -177,6 +177,7 @@ func (x *exchange) blameOldEntry(f *session.Failure) {
 
 	m := x.failureOf(x.new, oldLogFails, f)
 	m.script = x.script.UpTo(f.At + 1)
+	m.isAtNewCommand = x.isNewCommand(f.At, session.Reply{Kinds: f.Response.Kinds})
 	e := x.script.Entries[f.At]
 	x.add(m.unusualIf(!e.IsConfiguration() && !x.ledger.isValid(e) || x.hasUntested(m.script)))
 }

@@ -18,8 +18,10 @@ import (
 type mismatch struct {
 	rule     *upgradeRule
 	severity policy.Severity
-	// isUnusual is set if it needs an entry that no old server may have proposed. It then only warns.
+	// isUnusual is set if it needs an entry that no old server may have proposed.
 	isUnusual bool
+	// isAtNewCommand is policy.NewCommand, and isDifference is Violation.IsUpgradeDifference.
+	isAtNewCommand, isDifference bool
 
 	// subject is the field, the function or the kind of command.
 	subject string
@@ -67,7 +69,13 @@ func (m *mismatch) name() accept.Finding {
 	return accept.In(m.rule.check, subjectOf(m.subject))
 }
 
-func (m *mismatch) key() defectKey { return defectKey{check: string(m.name().Check), area: m.cause} }
+// key tells differences apart from other warnings, so that a harmless one with the same cause does not hide them.
+func (m *mismatch) key() defectKey {
+	if m.isDifference {
+		return defectKey{check: string(m.name().Check), area: m.cause + ", between the versions"}
+	}
+	return defectKey{check: string(m.name().Check), area: m.cause}
+}
 
 // differenceOf returns the mismatch for a difference in the state after the old log.
 func (x *exchange) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
@@ -104,15 +112,8 @@ func (x *exchange) add(m *mismatch) bool {
 		return false
 	}
 
-	m.severity = policy.Classify(policy.Observation{Subject: policy.Upgrade, Facts: policy.Facts{
-		policy.Advisory:       m.rule.onlyWarns,
-		policy.ChangedEffect:  m.rule == effectDiffers,
-		policy.InRollback:     m.rule.stage == inRollback,
-		policy.FailOnRollback: x.ledger.failOnRollback,
-		policy.Provisional:    m.difference.Provisional,
-		policy.UnusualEntry:   m.isUnusual,
-		policy.UnsetField:     m.unsetField != "",
-	}})
+	m.severity = x.severityOf(m, x.ledger.failOnDifferences)
+	m.isDifference = x.severityOf(m, true) == policy.Violation && x.severityOf(m, false) == policy.Warning
 	if m.severity == policy.Undecided && m.unsetField != "" {
 		x.ledger.undecided("in a rollback, " + metadata.UnsetCaveat(m.unsetField))
 	}
@@ -120,6 +121,20 @@ func (x *exchange) add(m *mismatch) bool {
 	m.exchange = x
 	x.found = append(x.found, m)
 	return true
+}
+
+func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severity {
+	return policy.Classify(policy.Observation{Subject: policy.Upgrade, Facts: policy.Facts{
+		policy.Advisory:          m.rule.onlyWarns,
+		policy.ChangedEffect:     m.rule == effectDiffers,
+		policy.InRollback:        m.rule.stage == inRollback,
+		policy.FailOnRollback:    x.ledger.failOnRollback,
+		policy.FailOnDifferences: failOnDifferences,
+		policy.Provisional:       m.difference.Provisional,
+		policy.UnusualEntry:      m.isUnusual,
+		policy.NewCommand:        m.isAtNewCommand,
+		policy.UnsetField:        m.unsetField != "",
+	}})
 }
 
 func (x *exchange) has(r *upgradeRule) bool {
@@ -150,21 +165,11 @@ func (m *mismatch) withOthers() []*mismatch {
 func (p *pair) describe(all []*mismatch) *Violation {
 	m := all[0]
 	v := &Violation{Problem: Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
-		Advice: []string{m.rule.advice}, Log: logOf(m.script, p.old.job.clock)}
+		Advice: m.advice(), Log: p.savedLog(m), IsUpgradeDifference: m.isDifference}
 	v.IsCrash = m.call != nil && !m.call.HasReturned()
-	v.Log.Name = p.old.job.name
-	v.Log.Places = &Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
 	if m.rule.stage == inRollback {
 		v.Problem = Rollbacks
 	}
-	if m.unsetField != "" {
-		v.Advice = []string{metadata.UnsetAdvice(m.unsetField)}
-	} else if m.isUnusual {
-		v.Advice = []string{unusualAdvice}
-	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
-		v.Advice = append(v.Advice, m.hint)
-	}
-	v.Advice = append(v.Advice, m.exchange.denials.advice(m.call)...)
 
 	// Each field gets a line before any gets its second.
 	var subjects, further []string
@@ -182,6 +187,41 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	v.Differences = v.Differences[:min(len(v.Differences), shownDifferences)]
 	v.Generated = generatedNumbers(m.script, p.isGenerated)
 	return v
+}
+
+func (m *mismatch) advice() []string {
+	advice := []string{m.rule.advice}
+	if m.unsetField != "" {
+		advice = []string{metadata.UnsetAdvice(m.unsetField)}
+	} else if m.isUnusual {
+		advice = []string{unusualAdvice}
+	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
+		advice = append(advice, m.hint)
+	}
+	advice = append(advice, m.exchange.denials.advice(m.call)...)
+
+	switch {
+	case m.isViolation():
+	case m.isDifference:
+		advice = append(advice, "--fail-on upgrade-differences makes this a violation.")
+	case m.rule.stage == inRollback && !m.difference.Provisional && m.unsetField == "":
+		advice = append(advice, "--fail-on rollback makes this a violation.")
+	}
+	return advice
+}
+
+// savedLog returns the log that repeats m.
+func (p *pair) savedLog(m *mismatch) Log {
+	log := logOf(m.script, p.old.job.clock)
+	log.Name = p.old.job.name
+	log.Places = &Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
+
+	// A replay must find it unusual too, or its directive would not match there.
+	for i, e := range m.script.Entries {
+		isUnusual := p.ledger.isGenerated(e) || !e.IsConfiguration() && !p.ledger.isValid(e)
+		log.Entries[i].IsGenerated = m.isUnusual && isUnusual
+	}
+	return log
 }
 
 // isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.

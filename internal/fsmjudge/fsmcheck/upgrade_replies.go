@@ -3,6 +3,7 @@ package fsmcheck
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
@@ -12,7 +13,7 @@ import (
 )
 
 // compareOutcomes compares the replies of the two versions to the old log. It returns the position of the first entry
-// that only one of them refuses, or -1.
+// that only one of them refuses or knows, or -1.
 func (x *exchange) compareOutcomes() int {
 	for i, e := range x.oldLog().Entries {
 		before, after := x.original.Replies[i].Value, x.replayed.Replies[i].Value
@@ -20,22 +21,39 @@ func (x *exchange) compareOutcomes() int {
 			continue
 		}
 
+		// A generator also tries unknown numbers and names. No old server has sent one that has a meaning now.
+		isNew := x.isNewCommand(i, x.replayed.Replies[i])
+		if isNew && x.ledger.isGenerated(e) {
+			return i
+		}
+
 		refusal := x.onlyRefusal(i, x.original, x.replayed)
 		isValid := x.ledger.isValid(e)
 
-		// A refusal that is only guessed is no evidence. If it is real, the states differ.
-		if refusal == nil || isValid && !statesError(refusal) {
+		// A refusal that is only guessed is no evidence for a violation. If it is real, the states differ.
+		wouldFail := isValid || x.ledger.failOnDifferences && !isNew
+		if refusal == nil || wouldFail && !statesError(refusal) {
 			x.compareWording(i)
 			continue
 		}
 
 		if !x.isNoise(outcomeGroup(e), image.Difference{}) {
 			m := x.outcomeAt(i, x.original, x.replayed)
+			m.isAtNewCommand = isNew
 			x.add(m.unusualIf(!isValid || x.hasUntested(m.script)))
 		}
 		return i
 	}
 	return -1
+}
+
+// isNewCommand reports whether an entry of the old log is of a kind that only the new version knows. reply is that of
+// the new version.
+func (x *exchange) isNewCommand(at int, reply session.Reply) bool {
+	e, oldKinds := x.script.Entries[at], x.old.program.Kinds
+	isNew := func(k int) bool { return !slices.Contains(oldKinds, x.new.program.Kinds[k]) }
+	return len(oldKinds) > 0 && len(x.ledger.kindsOf(e, x.original.Replies[at])) == 0 &&
+		slices.ContainsFunc(x.ledger.newer.kindsOf(e, reply), isNew)
 }
 
 func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.Index) }

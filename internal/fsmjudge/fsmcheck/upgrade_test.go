@@ -36,8 +36,8 @@ type upgradeCase struct {
 	name, old, new string
 	dropped        []string
 	// oldLogs replaces the usual ones.
-	oldLogs                   []fsmcheck.Log
-	generates, failOnRollback bool
+	oldLogs                                      []fsmcheck.Log
+	generates, failOnRollback, failOnDifferences bool
 
 	// word is "held" unless it is set. text is a part of the report; without it, there must be no warning.
 	word, text string
@@ -69,7 +69,7 @@ var upgradeCases = []upgradeCase{
 	{name: "a new command", new: "lends", text: "entries of the new one (lend)"},
 	{name: "a fatal new command", old: "exits-at-unknown", new: "lends", text: "entries of the new one (lend)"},
 	{name: "a test's unknown command", new: "lends", oldLogs: []fsmcheck.Log{logOf(putKim, "lend b")},
-		text: "that it has always refused"},
+		failOnDifferences: true, text: "that it has always refused"},
 	{name: "a nil map", new: "lends+nil-map", word: oneViolation, text: "assignment to entry in nil map"},
 	{name: "an invariant", new: "lends+nil-map+has-invariant", word: oneViolation, text: "InvariantLoans failed"},
 	{name: "a new rule for old data", new: "one-book", word: oneViolation, text: "does not hold for old data"},
@@ -78,7 +78,7 @@ var upgradeCases = []upgradeCase{
 	{name: "new state in old data", new: "lends+adds-loans", word: oneViolation, text: "drift apart"},
 
 	{name: "a reworded error", new: "rewords", text: "may get either reply"},
-	{name: "false as an answer", new: "says-if-deleted", text: "may get either reply"},
+	{name: "false as an answer", new: "says-if-deleted", failOnDifferences: true, text: "may get either reply"},
 	{name: "a new refusal", new: "strict", word: oneViolation, text: "one of the versions, in put"},
 	{name: "a removed refusal", old: "strict", word: oneViolation, text: "one of the versions, in put"},
 	{name: "another effect", new: "doubles", word: oneViolation, text: "1 from the old snapshot, 2 from the log"},
@@ -86,7 +86,9 @@ var upgradeCases = []upgradeCase{
 	{name: "a refusal hides nothing", new: "retagged+strict", word: "2 of upgrade", text: "Title"},
 
 	{name: "an untested refusal", new: "needs-key", generates: true, text: "the old version's tests lack"},
-	{name: "an untested effect", new: "ignores-empty", generates: true, text: "the old version's tests lack"},
+	{name: "an untested effect", new: "ignores-empty", generates: true, text: "--fail-on upgrade-differences makes"},
+	{name: "that effect on request", new: "ignores-empty", generates: true, failOnDifferences: true,
+		word: oneViolation, text: "unusual entry: "},
 	{name: "a refusal without tests", new: "needs-key", generates: true, oldLogs: []fsmcheck.Log{},
 		word: oneViolation, text: "refuses an old entry"},
 
@@ -118,7 +120,8 @@ func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmcheck.Program, 
 		o.Steps = 10
 	}
 
-	u := &fsmcheck.Upgrade{Old: old, OldLogs: oldLogs, FailOnRollback: c.failOnRollback}
+	u := &fsmcheck.Upgrade{Old: old, OldLogs: oldLogs, FailOnRollback: c.failOnRollback,
+		FailOnDifferences: c.failOnDifferences}
 	if c.oldLogs != nil {
 		u.OldLogs = c.oldLogs
 	}

@@ -30,6 +30,7 @@ const (
 	FailOnPanics        Fact = "--fail-on traps is set"
 	FailOnDiskErrors    Fact = "--fail-on disk-errors is set"
 	FailOnRollback      Fact = "--fail-on rollback is set"
+	FailOnDifferences   Fact = "--fail-on upgrade-differences is set"
 	PersistMayLock      Fact = "Persist may take a lock"
 	CallsBarrier        Fact = "the module calls Raft.Barrier"
 	CallsRestore        Fact = "the module calls Raft.Restore"
@@ -137,5 +138,6 @@ const (
 const (
 	InRollback    Fact = "the old version has got a snapshot of the new one"
 	UnusualEntry  Fact = "it needs an entry that no old server may have proposed"
+	NewCommand    Fact = "that entry is of a kind that only the new version knows"
 	ChangedEffect Fact = "an old entry leaves another value, and the old version writes no snapshots"
 )

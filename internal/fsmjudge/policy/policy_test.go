@@ -166,6 +166,10 @@ var examples = map[Subject][]example{
 	},
 	Upgrade: {
 		{"a row of goleveldb", facts{Provisional}, Warning},
+		{"that row on request", facts{Provisional, FailOnDifferences}, Violation},
+		{"that row in a rollback", facts{Provisional, Advisory, InRollback, FailOnRollback, FailOnDifferences}, Warning},
+		{"a generated entry on request", facts{UnusualEntry, FailOnDifferences}, Violation},
+		{"a test's unknown command", facts{UnusualEntry, NewCommand, FailOnDifferences}, Warning},
 		{"lost data", facts{FailOnRollback}, Violation},
 		{"a generated entry", facts{UnusualEntry, ChangedEffect}, Warning},
 		{"another effect", facts{Advisory, ChangedEffect}, Undecided},

@@ -173,11 +173,13 @@ var table = map[Subject][]rule{
 	},
 
 	Upgrade: {
-		{when: facts{Provisional}, then: Warning},
+		{when: facts{Provisional, Advisory}, then: Warning},
+		{when: facts{Provisional}, unless: facts{FailOnDifferences}, then: Warning},
 		{when: facts{InRollback, FailOnRollback, UnsetField}, then: Undecided},
 		{when: facts{InRollback, FailOnRollback}, then: Violation},
 		{when: facts{UnsetField}, then: Warning},
-		{when: facts{UnusualEntry}, then: Warning},
+		{when: facts{UnusualEntry, NewCommand}, then: Warning}, // tests use the next free number as an invalid one
+		{when: facts{UnusualEntry}, unless: facts{FailOnDifferences}, then: Warning},
 		{when: facts{ChangedEffect}, then: Undecided}, // only a snapshot could show whether both values mean the same
 		{when: facts{Advisory}, then: Warning},
 		{then: Violation},
