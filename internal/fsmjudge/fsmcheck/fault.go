@@ -68,11 +68,11 @@ func (l *ledger) faultCaveats() (caveats []string) {
 }
 
 // whyNoFaults returns the reason for which the machine gets none, or "".
-func (j *judge) whyNoFaults() string {
+func (rn *runner) whyNoFaults() string {
 	switch {
-	case !j.facts.HasFolder, j.ledger.options.Supplements:
+	case !rn.facts.HasFolder, rn.ledger.options.Supplements:
 		return "the machine has no folder that outlasts a restart"
-	case j.ledger.options.NoCrashes:
+	case rn.ledger.options.NoCrashes:
 		return "--no crashes is set"
 	case sandbox.CanWatch() != nil:
 		return sandbox.CanWatch().Error()

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Upgrade is the older version of a machine. It exchanges only logs and snapshots with the newer one.
+// Upgrade is the older version of a machine. It exchanges only logs, snapshots and its folder with the newer one.
 type Upgrade struct {
 	Old *Program
 	// OldLogs are those of the old version's tests.
@@ -57,6 +57,7 @@ type upgradeLedger struct {
 	dropped, noisy []string
 	// changedEffects has the fields of the warnings by effectDiffers.
 	changedEffects []string
+	disks          diskTrials
 }
 
 func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches bool) *upgradeLedger {
@@ -64,8 +65,10 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 	o.Recording = nil
 	o.Keep = nil // a corpus is of the new version
 	l := &upgradeLedger{ledger: newLedger(u.Old, u.OldLogs, o, searches), failOnRollback: u.FailOnRollback,
-		newer: newLedger(newer, newLogs, Options{Accepted: o.Accepted}, searches), valid: map[string]bool{}}
+		newer: newLedger(newer, newLogs, Options{Accepted: o.Accepted, NoCrashes: o.NoCrashes}, searches),
+		valid: map[string]bool{}}
 	l.failOnDifferences = u.FailOnDifferences
+	l.disks = diskTrials{kinds: map[string]bool{}, kills: map[killClass]int{}}
 	l.newer.output = l.output
 	l.hasGrown = true // so no job grows a large state
 	return l
@@ -101,6 +104,10 @@ func (l *upgradeLedger) result() *Result {
 		r.Notes = []string{"the old version refuses or fails at some entries of the new one (" + listOf(l.refusedByOld) +
 			"): propose them only once all nodes are upgraded"}
 	}
+	if l.searches && l.disks.judged > 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("the new version had %s on the old one's disk, with %s",
+			display.Count(uint64(l.disks.judged), "start"), display.Count(uint64(l.stats.Kills), "kill")))
+	}
 	return r
 }
 
@@ -124,6 +131,8 @@ func (l *upgradeLedger) vacuity() []string {
 			", and no old snapshot shows whether they mean the same"
 	case l.hasOnlyLogs() && l.failOnRollback:
 		reason = "the old version writes no snapshots, so --fail-on rollback judged nothing"
+	case l.failOnDifferences && l.disks.judged == 0 && l.disks.obstacle != "":
+		reason = "no start on the old version's disk could be judged: " + l.disks.obstacle
 	case !l.searches: // a saved log may change nothing once its defect is fixed or accepted
 		return nil
 	case len(l.valid) == 0:
@@ -157,7 +166,7 @@ func (l *upgradeLedger) allCaveats() []string {
 		"the old version's database was not read while writes were pending in a "+listOf(l.survey.Pending))
 	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
 	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))
-	add(l.facts.HasFolder, "no start of the new version on the old one's disk was tried")
+	caveats = append(caveats, l.diskCaveats()...)
 	if why := cmp.Or(l.program.Uncontrolled, l.newer.program.Uncontrolled); why != "" {
 		caveats = append(caveats, "the versions had different clocks and random numbers: "+why)
 	}
@@ -265,6 +274,8 @@ func (l *upgradeLedger) giveUp(m *mismatch, reason string) {
 	l.unconfirmed[m.key()]++
 	if l.unconfirmed[m.key()] == 1 && (m.isViolation() || m.changesEffect()) {
 		l.reasons = ordered.Add(l.reasons, reason)
+	} else if l.unconfirmed[m.key()] == 1 && m.isDifference {
+		l.caveats = ordered.Add(l.caveats, reason)
 	}
 	if l.unconfirmed[m.key()] == maxUnconfirmed {
 		l.known[m.key()] = true

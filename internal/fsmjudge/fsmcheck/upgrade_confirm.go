@@ -18,7 +18,7 @@ func (p *pair) reportAll(found []*mismatch) {
 
 		// A finding must not seem to need generated entries.
 		if s := withoutGenerated(m.script, p.isGenerated); len(s.Entries) < len(m.script.Entries) {
-			x := p.exchange(s)
+			x := p.exchangeFor(m, s, settings{})
 			p.resume()
 			p.reportAll(x.found)
 		}
@@ -65,7 +65,7 @@ func (p *pair) report(m *mismatch) {
 
 // repeat judges a script, and returns the mismatch that is like m, or nil.
 func (p *pair) repeat(m *mismatch, s script) *mismatch {
-	x := p.exchangeUntil(m.rule.stage, s, settings{})
+	x := p.exchangeFor(m, s, settings{})
 	p.resume()
 
 	i := slices.IndexFunc(x.found, func(other *mismatch) bool { return other.rule == m.rule && other.key() == m.key() })

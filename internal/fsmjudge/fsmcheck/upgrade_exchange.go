@@ -28,6 +28,8 @@ type exchange struct {
 	found              []*mismatch
 	// hasOnlyLog is set if both versions have applied the old log, and the old one writes no snapshot of it.
 	hasOnlyLog bool
+	// start is set if the versions exchange a folder instead.
+	start *diskStart
 
 	// observed has all that was compared, and reads has the sources that the machines have read. Both are for learnNoise.
 	observed map[observation]*image.Image
@@ -60,6 +62,14 @@ func (p *pair) exchangeUntil(last upgradeStage, s script, how settings) *exchang
 	return x
 }
 
+// exchangeFor is like exchange, but runs only what can show a mismatch like m.
+func (p *pair) exchangeFor(m *mismatch, s script, how settings) *exchange {
+	if start := m.exchange.start; start != nil {
+		return p.newOldDisk(s, how).judge(start.kill)
+	}
+	return p.exchangeUntil(m.rule.stage, s, how)
+}
+
 func (p *pair) newExchange(s script, how settings) *exchange {
 	return &exchange{pair: p, script: s, settings: how, restorations: map[restorationKey]*restoration{},
 		observed: map[observation]*image.Image{}}
@@ -74,10 +84,7 @@ func (x *exchange) runFrom(v *version, saved []byte, from, to int) *result {
 	how := x.settings
 	how.watchesFiles = saved == nil
 
-	ops := check.Ops{session.Open{}}
-	if from > 0 {
-		ops = append(ops, session.AdvanceClock(x.script.Entries[from-1].AppendedAt))
-	}
+	ops := append(check.Ops{session.Open{}}, clockAt(x.script, from)...)
 	if saved != nil {
 		ops = append(ops, session.Restore{Data: saved})
 	}

@@ -132,11 +132,12 @@ func (p *pair) learnStamps() {
 
 // isStamp reports whether the same two values differ without any entry.
 func (v *version) isStamp(d image.Difference) bool {
-	isSame := func(a, b *image.Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
 	return slices.ContainsFunc(v.stamps, func(stamp image.Difference) bool {
-		return stamp.Path == d.Path && isSame(stamp.Before, d.Before) && isSame(stamp.After, d.After)
+		return stamp.Path == d.Path && isSameImage(stamp.Before, d.Before) && isSameImage(stamp.After, d.After)
 	})
 }
+
+func isSameImage(a, b *image.Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
 
 // isReencoded guesses whether two rows hold one value in different bytes, which the verdict then mentions. A new field
 // makes a row longer in most binary formats.

@@ -117,9 +117,7 @@ func (x *exchange) compareUnread(s *states) {
 		return
 	}
 
-	d := image.Difference{Path: bytesArea, Kind: bytesArea,
-		Before: image.NewLeaf(image.Quoted, string(a), false), After: image.NewLeaf(image.Quoted, string(b), false)}
-
+	d := bytesDifference(a, b)
 	if word := x.lostWord(d, string(x.original.Final)); word != "" {
 		m := x.differenceOf(stateDiffers, d)
 		m.lines = append(m.lines, fmt.Sprintf("%q is in the old snapshot, and is lost", word))
@@ -130,6 +128,11 @@ func (x *exchange) compareUnread(s *states) {
 
 	x.ledger.caveat("snapshots differed after the upgrade, in state that cannot be read")
 	x.add(x.differenceOf(encodingDiffers, d))
+}
+
+func bytesDifference(before, after []byte) image.Difference {
+	return image.Difference{Path: bytesArea, Kind: bytesArea,
+		Before: image.NewLeaf(image.Quoted, string(before), false), After: image.NewLeaf(image.Quoted, string(after), false)}
 }
 
 // lostWord returns a word of the commands and of the old bytes that only d.After has, or "". It shows a loss in bytes of

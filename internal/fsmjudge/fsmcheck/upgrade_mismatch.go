@@ -110,6 +110,9 @@ func (x *exchange) add(m *mismatch) bool {
 	if x.abandoned() != nil || isAcceptedIn(m.name().Check) || isAcceptedIn(m.rule.check) {
 		return false
 	}
+	if x.start != nil && slices.ContainsFunc(x.start.acceptedAs(), isAcceptedIn) {
+		return false
+	}
 
 	m.severity = x.severityOf(m, x.ledger.failOnDifferences)
 	m.isDifference = x.severityOf(m, true) == policy.Violation && x.severityOf(m, false) == policy.Warning
@@ -127,6 +130,7 @@ func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severi
 		policy.Advisory:          m.rule.onlyWarns,
 		policy.ChangedEffect:     m.rule == effectDiffers,
 		policy.InRollback:        m.rule.stage == inRollback,
+		policy.OnOldDisk:         m.rule.stage == onOldDisk,
 		policy.FailOnRollback:    x.ledger.failOnRollback,
 		policy.FailOnDifferences: failOnDifferences,
 		policy.Provisional:       m.difference.Provisional,

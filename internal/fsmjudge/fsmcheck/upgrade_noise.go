@@ -60,6 +60,8 @@ func (p *pair) isNoise(group string, d image.Difference) bool {
 	place := "replies"
 	if group == p.old.name || group == p.new.name {
 		place = areaOf(d)
+	} else if group == bytesArea {
+		place = bytesArea
 	}
 	p.ledger.update(func() { p.ledger.noisy = ordered.Add(p.ledger.noisy, place) })
 	return true
@@ -89,14 +91,14 @@ func (p *pair) isOnlyNoise(m *mismatch) bool {
 
 // learnNoise adds the places that differ if the script of m runs in other processes, or with a varied source.
 func (p *pair) learnNoise(m *mismatch) {
-	base := p.exchangeUntil(m.rule.stage, m.script, settings{})
+	base := p.exchangeFor(m, m.script, settings{})
 	p.old.host.Stop()
 	p.new.host.Stop()
 
 	var found []noisyPlace
 	for _, how := range append([]settings{{}}, base.reads...) {
 		p.resume()
-		found = append(found, base.variesIn(p.exchangeUntil(m.rule.stage, m.script, how))...)
+		found = append(found, base.variesIn(p.exchangeFor(m, m.script, how))...)
 	}
 	p.resume()
 

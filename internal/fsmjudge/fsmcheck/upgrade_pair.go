@@ -23,6 +23,8 @@ type pair struct {
 	constants map[string]bool
 	// skipsNewEntries is set once the old version has hung at an entry of the new one.
 	skipsNewEntries bool
+	// diskStamps has the differences that a start on the old disk leaves without any entry. It is nil until needed.
+	diskStamps *[]image.Difference
 }
 
 // version runs the machines of one of the two programs.
@@ -117,6 +119,7 @@ func (p *pair) judgeScript(s script) *exchange {
 
 		// A mismatch that was only noise may have ended the exchange early.
 		if len(p.noise) == noise || p.abandoned() != nil || p.ledger.isDecided() {
+			p.tryOldDisks(x)
 			return x
 		}
 		x = p.exchange(s)

@@ -23,10 +23,13 @@ const (
 	atUpgrade
 	afterUpgrade
 	inRollback
+	// onOldDisk has an exchange of its own.
+	onOldDisk
 )
 
 var (
 	versionSides  = [2]string{"in the old version", "in the new one"}
+	diskSides     = [2]string{"from the old disk", "on a new node"}
 	snapshotSides = [2]string{"from the old snapshot", "from the log"}
 )
 
@@ -66,6 +69,22 @@ var (
 		headline: "upgraded nodes differ after an old snapshot", advice: divergenceAdvice}
 	statesDrift = &upgradeRule{check: accept.Upgrade, stage: afterUpgrade, sides: snapshotSides,
 		headline: "upgraded nodes drift apart after an old snapshot", advice: divergenceAdvice}
+)
+
+// The starts on the old disk.
+var (
+	oldDiskDiffers = &upgradeRule{check: accept.OldDisk, stage: onOldDisk, sides: diskSides,
+		headline: "on the old version's disk, the new one differs from other nodes",
+		advice: "An upgraded node keeps its files. Migrate them at the start, or keep reading their format. " +
+			"If your server or a separate tool migrates or removes them, call that code in lockstepFSM."}
+	killedStartDiffers = &upgradeRule{check: accept.InterruptedUpgrade, stage: onOldDisk, sides: diskSides,
+		headline: "after a crash on the old version's disk, the new one differs from other nodes",
+		advice: "Without the crash, the upgrade works. Make the migration atomic, together with its version mark, " +
+			"or safe to repeat. If your server repairs it at the next start, call that code in lockstepFSM."}
+	oldDiskMayDiffer = &upgradeRule{check: accept.NewState, stage: onOldDisk, onlyWarns: true, sides: diskSides,
+		headline: "on the old version's disk, the new one may differ from other nodes",
+		advice: "No reply showed it. It may only be another encoding, a leftover file, or new state in which " +
+			"other nodes differ too."}
 )
 
 // The warnings.

@@ -63,6 +63,10 @@ func (p *pair) savedLog(m *mismatch) Log {
 	log := logOf(m.script, p.old.job.clock)
 	log.Name = p.old.job.name
 	log.Places = &Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
+	if start := m.exchange.start; start != nil {
+		log.Places.Lagging = m.script.Lag
+		log.Fault = start.kill
+	}
 
 	// A replay must find it unusual too, or its directive would not match there.
 	for i, e := range m.script.Entries {
@@ -101,8 +105,12 @@ func (p *pair) steps(m *mismatch) []session.Step {
 		}
 		return p.new.commandText(s.Entries[at], nil)
 	}}
-	story.Print(s.Apply(0, s.Cut)...)
+	if start := m.exchange.start; start != nil {
+		start.print(&story, s)
+		return story.Steps
+	}
 
+	story.Print(s.Apply(0, s.Cut)...)
 	if m.rule.stage == inOldLog || m.exchange.hasOnlyLog {
 		story.Add("the new version replays these entries of the old one")
 	} else {

@@ -139,5 +139,6 @@ const (
 	InRollback    Fact = "the old version has got a snapshot of the new one"
 	UnusualEntry  Fact = "it needs an entry that no old server may have proposed"
 	NewCommand    Fact = "that entry is of a kind that only the new version knows"
+	OnOldDisk     Fact = "the new version has started on the folder of the old one"
 	ChangedEffect Fact = "an old entry leaves another value, and the old version writes no snapshots"
 )

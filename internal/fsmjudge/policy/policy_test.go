@@ -170,6 +170,8 @@ var examples = map[Subject][]example{
 		{"that row in a rollback", facts{Provisional, Advisory, InRollback, FailOnRollback, FailOnDifferences}, Warning},
 		{"a generated entry on request", facts{UnusualEntry, FailOnDifferences}, Violation},
 		{"a test's unknown command", facts{UnusualEntry, NewCommand, FailOnDifferences}, Warning},
+		{"a forgotten migration", facts{OnOldDisk}, Warning},
+		{"that migration on request", facts{OnOldDisk, FailOnDifferences}, Violation},
 		{"lost data", facts{FailOnRollback}, Violation},
 		{"a generated entry", facts{UnusualEntry, ChangedEffect}, Warning},
 		{"another effect", facts{Advisory, ChangedEffect}, Undecided},

@@ -12,6 +12,17 @@ import (
 // repairs by that.
 const StartTries = 3
 
+// StoredSnapshot is the one that an earlier session has left in raft's store, or nil. Recover can then begin a session
+// on that one's folder.
+type StoredSnapshot []byte
+
+func (op StoredSnapshot) run(s *Session) *Failure {
+	s.saved, s.isStored = op, op != nil
+	return nil
+}
+
+func (StoredSnapshot) print(*Story) {}
+
 // Recover starts the machine on its folder as raft does: with the newest snapshot, and the entries after that.
 type Recover struct {
 	// Log has the committed entries. If a snapshot has been stored, it holds the first Cut of them.

@@ -90,11 +90,16 @@ const (
 	UnusualEntry Check = "unusual entry"
 	// ChangedReply is a change in Replies between the versions.
 	ChangedReply Check = "changed reply"
+	// OldDisk is a field, Replies or a function that differs after a start on the old version's folder.
+	// InterruptedUpgrade needs a kill there.
+	OldDisk            Check = "old disk"
+	InterruptedUpgrade Check = "interrupted upgrade"
 	// Rollback is a field that differs, or a method that fails, when the old version restores a new snapshot.
 	Rollback Check = "rollback"
 )
 
-var upgradeChecks = []Check{Upgrade, NewState, LostData, LostValue, OldData, Outcome, UnusualEntry, ChangedReply, Rollback}
+var upgradeChecks = []Check{Upgrade, NewState, LostData, LostValue, OldData, Outcome, UnusualEntry, ChangedReply,
+	OldDisk, InterruptedUpgrade, Rollback}
 
 var comparisons = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches, Snapshot,
 	Persist, Restore, Restart}

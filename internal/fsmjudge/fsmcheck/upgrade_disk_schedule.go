@@ -1,0 +1,276 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// Each start on the old disk needs two processes or more. So only some scripts get them, on the budget of faults.
+
+const (
+	// killsPerScript follow the clean starts of a script. A replay has no other script, and gets more.
+	killsPerScript, killsPerReplay = 6, 24
+	// edgePoints is the number of points at each end of a call that have a killClass of their own.
+	edgePoints = 6
+)
+
+// diskTrials is what the jobs of an upgrade have tried on the old disk.
+type diskTrials struct {
+	// judged counts the starts, and obstacle is that of the first that could not be judged.
+	judged   int
+	obstacle string
+	// hasHadNoFiles is set once the old machine has left none.
+	hasHadNoFiles bool
+	// kinds has the kinds of command that have written a folder.
+	kinds map[string]bool
+	// kills counts the kills of each class that has been listed.
+	kills map[killClass]int
+}
+
+// killClass has the points that are alike in all scripts.
+type killClass struct {
+	in          check.Call
+	hasSnapshot bool
+	// at counts from the end of the call if its Nth is negative, and stands for the middle if that is 0.
+	at session.Point
+}
+
+// diskKill is a point at which a start can be killed.
+type diskKill struct {
+	disk  *oldDisk
+	fault check.Fault
+	class killClass
+}
+
+// tryOldDisks judges starts on the old disk with the script of an exchange, if it is their turn. It loses no log.
+func (p *pair) tryOldDisks(x *exchange) {
+	l, s := p.ledger, x.script
+	hasPassed := p.abandoned() == nil && x.original.isComplete() && !slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
+	if !p.new.facts.HasFolder || !hasPassed || !l.takesDiskTurn(x) {
+		return
+	}
+	defer l.update(func() { l.faulted.addRunning(-1) })
+	defer p.new.host.Stop() // other runs need a process whose writes do not wait
+
+	p.new.skipsRestore(x.oldLog())
+	p.resume()
+
+	// Restore repairs most damage, and later entries may overwrite it.
+	plain := s
+	plain.Lag = 0
+	scripts := []script{plain.UpTo(s.Cut)}
+	if s.Cut < len(s.Entries) {
+		scripts = append(scripts, plain)
+	}
+	if x.original.Final != nil {
+		if s.UpTo(s.Lag).Commands() == 0 || l.searches && p.old.logs%2 == 1 {
+			s.Lag = s.Cut
+		}
+		scripts = append(scripts, s)
+	}
+
+	var kills []diskKill
+	for _, s := range scripts {
+		if d := p.newOldDisk(s, settings{}); d.try(nil) {
+			kills = append(kills, d.listKills()...)
+		}
+	}
+	p.tryKills(x.script, kills)
+}
+
+// takesDiskTurn reports whether an exchange gets starts on the old disk. If so, their account is running.
+func (l *upgradeLedger) takesDiskTurn(x *exchange) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	// A migration may forget the data of one kind of command.
+	known := len(l.disks.kinds)
+	for at, e := range x.oldLog().Entries {
+		if x.original.succeeded(at) {
+			l.disks.kinds[x.old.kindOf(e, x.original.Replies[at])] = true
+		}
+	}
+
+	isDue := len(l.disks.kinds) > known || l.hasDiskBudget()
+	if !isDue || l.isDecidedLocked() || l.faultHangs >= maxFaultHangs {
+		return false
+	}
+	l.faulted.addRunning(1)
+	return true
+}
+
+// hasDiskBudget gives the starts about a third of a search. The caller holds the lock.
+func (l *upgradeLedger) hasDiskBudget() bool {
+	switch {
+	case !l.searches, l.faulted.steps < firstFaults/2:
+		return true
+	case l.options.Steps > 0:
+		return l.faulted.steps < firstFaults+min(l.steps(), l.options.Steps)/stepsPerFault
+	}
+	return 3*l.timeOf(&l.faulted) < time.Since(l.began)
+}
+
+// try judges and reports one start, and reports whether the node has worked. kill may be nil.
+func (d *oldDisk) try(kill *check.Fault) bool {
+	l := d.ledger
+	defer d.resume()
+	if l.isDecided() {
+		return false
+	}
+
+	start := d.judge(kill).start
+	l.countStart(start)
+	d.resume()
+
+	// The report may find that the mismatches were only noise.
+	noise := len(d.noise)
+	d.reportAll(d.found)
+	if len(d.noise) > noise {
+		return d.try(kill)
+	}
+	hasAppliedAll := start.obstacle == "" && start.run.Done >= len(start.ops(d.script))
+	return hasAppliedAll && !slices.ContainsFunc(d.found, func(m *mismatch) bool { return m.isDifference })
+}
+
+func (l *upgradeLedger) countStart(start *diskStart) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	defer l.reportProgress()
+
+	l.faulted.steps++
+	if start.run != nil && start.run.failure.HasHung() {
+		l.faultHangs++
+	}
+	switch start.obstacle {
+	case noOldFiles:
+		l.disks.hasHadNoFiles = true
+	case "":
+		l.disks.judged++
+		if start.run.hasFault() {
+			l.stats.Kills++
+		}
+	default:
+		l.disks.obstacle = cmp.Or(l.disks.obstacle, start.obstacle)
+	}
+}
+
+// listKills returns the points of the last start, which was clean. A kill after each call finds a migration that is
+// only complete in memory.
+func (d *oldDisk) listKills() (kills []diskKill) {
+	for i, seen := range d.start.run.Interruptions {
+		class := killClass{in: []check.Call{check.InRestart, check.InApply}[i], hasSnapshot: d.start.snapshot != nil}
+		last := map[sandbox.Verb]int{}
+		for _, at := range seen.Points {
+			last[at.Verb] = at.Nth
+		}
+
+		for _, at := range append(seen.Points, session.Point{}) {
+			class.at = at
+			if fromEnd := last[at.Verb] + 1 - at.Nth; min(at.Nth, fromEnd) > edgePoints {
+				class.at.Nth = 0
+			} else if fromEnd < at.Nth {
+				class.at.Nth = -fromEnd
+			}
+			kills = append(kills, diskKill{disk: d, fault: check.Fault{In: class.in, At: at}, class: class})
+		}
+	}
+	return kills
+}
+
+// tryKills tries the saved kill of a script, and those whose classes have had the fewest.
+func (p *pair) tryKills(s script, kills []diskKill) {
+	l, saved := p.ledger, p.old.job.fault
+	if why := p.new.whyNoFaults(); why != "" {
+		reason := "no crash was tried on the old disk, since " + why
+		if saved != nil {
+			l.undecided(reason)
+		} else {
+			l.caveat(reason)
+		}
+		return
+	}
+	if saved != nil {
+		d := p.newOldDisk(s, settings{})
+		if !d.try(saved) && d.start != nil && d.start.obstacle != "" {
+			l.undecided("the saved crash could not be judged: " + d.start.obstacle)
+		}
+	}
+
+	random := rand.New(rand.NewPCG(l.options.Seed+1, uint64(p.old.job.number)))
+	random.Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
+	for n := 0; n < killsPerScript || !l.searches && n < killsPerReplay; n++ {
+		i := l.takeKill(kills)
+		if i < 0 {
+			return
+		}
+
+		next := kills[i]
+		kills = slices.Delete(kills, i, i+1)
+		next.fault.Tears = next.fault.At.Verb == sandbox.Write && random.IntN(2) == 0
+		next.disk.try(&next.fault)
+	}
+}
+
+// takeKill returns the position of the next kill to try, or -1.
+func (l *upgradeLedger) takeKill(kills []diskKill) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, k := range kills {
+		if _, isListed := l.disks.kills[k.class]; !isListed {
+			l.disks.kills[k.class] = 0
+		}
+	}
+	if len(kills) == 0 || !l.hasDiskBudget() || l.isDecidedLocked() || l.faultHangs >= maxFaultHangs {
+		return -1
+	}
+
+	// Most migrations run at the start, and most changes of Apply and Restore are no migration.
+	cost := func(k diskKill) int {
+		const rarer = 3
+		if k.class.hasSnapshot && !k.disk.start.skipsRestore || k.class.in == check.InApply {
+			return rarer*l.disks.kills[k.class] + 1
+		}
+		return l.disks.kills[k.class]
+	}
+	next := slices.MinFunc(kills, func(a, b diskKill) int { return cmp.Compare(cost(a), cost(b)) })
+	l.disks.kills[next.class]++
+	return slices.Index(kills, next)
+}
+
+// diskCaveats says which starts on the old disk were left out.
+func (l *upgradeLedger) diskCaveats() (caveats []string) {
+	const untried = "no start of the new version on the old one's disk was tried"
+	switch t := l.disks; {
+	case t.obstacle != "":
+		caveats = append(caveats, "some starts on the old disk could not be judged: "+t.obstacle)
+	case t.judged > 0:
+	case t.hasHadNoFiles:
+		caveats = append(caveats, untried+", since "+noOldFiles)
+	case l.facts.HasFolder, l.survey.Files:
+		caveats = append(caveats, untried)
+	}
+
+	if l.disks.judged > 0 && l.newer.program.NeverSnapshots {
+		caveats = append(caveats, "on the old disk, only failures and replies were judged, for lack of snapshots")
+	}
+	if l.faultHangs >= maxFaultHangs {
+		caveats = append(caveats, fmt.Sprintf("no further start on the old disk was tried after %d had hung", l.faultHangs))
+	}
+
+	tried := 0
+	for _, n := range l.disks.kills {
+		tried += min(n, 1)
+	}
+	if all := len(l.disks.kills); tried < all && len(l.violations) == 0 {
+		caveats = append(caveats, fmt.Sprintf("on the old disk, the process was killed at only %d of %d distinct points",
+			tried, all))
+	}
+	return caveats
+}

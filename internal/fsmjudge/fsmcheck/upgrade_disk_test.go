@@ -1,0 +1,92 @@
+package fsmcheck_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// oldDiskCases has traits of testdata/tally. Those with a dash before them are options. text is a regular expression.
+var oldDiskCases = []struct{ traits, word, text string }{
+	{traits: "migrates -kills", word: "held", text: `on the old one's disk, with [1-9]\d* kills`},
+	{traits: "lazy uncached", word: "held", text: `no crash was tried on the old disk`},
+	{traits: "wipes", word: "held", text: `starts on the old one's disk`},
+	{traits: "migrates records", word: "held", text: `since it differs without any entry`},
+	{traits: "test-removes", word: "held", text: `since the old machine left no files`},
+	{traits: "migrates reapplies", word: "held", text: `on its own disk too`},
+	{traits: "refuses -lenient", word: "held",
+		text: `(?s)run the migration tool.*call that code in lockstepFSM.*--fail-on upgrade-differences`},
+
+	{traits: "forgets", word: oneViolation, text: `Units: 0 from the old disk, 1 on a new node`},
+	{traits: "forgets uncached", word: oneViolation, text: `the new one gets its folder} {0 a restart[^{]*\]`},
+	{traits: "wipes -skips-restore", word: oneViolation, text: `Snapshot.*a restart without Restore`},
+	{traits: "migrates-blindly -kills", word: oneViolation, text: `killed in that restart, before it can`},
+	{traits: "lazy clears-first -kills", word: oneViolation, text: `{2 Apply[^}]*} {0 the process is killed in that call`},
+}
+
+func TestStartsOnTheOldDisk(t *testing.T) {
+	if testing.Short() {
+		t.Skip("links a test binary")
+	}
+	if err := sandbox.CanWatch(); err != nil {
+		facility.Skip(t, err, facility.Sandbox)
+	}
+	built, err := fsmbuild.Build(t.Context(), "testdata/tally", fsmbuild.Options{Scratch: t.TempDir()})
+	check(t, nil, err)
+	logs := []fsmcheck.Log{logOf("apples")}
+
+	for _, c := range oldDiskCases {
+		t.Run(c.traits, func(t *testing.T) {
+			old, _ := toyRun(t, strings.ReplaceAll(c.traits, "clears-first", ""))
+			newer, o := toyRun(t, "new "+c.traits)
+			for _, p := range []*fsmcheck.Program{old, newer} {
+				p.Binary, p.Blocks, p.Kinds = built.Program.Binary, built.Program.Blocks, nil
+			}
+			newer.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
+			o.NoCrashes = !strings.Contains(c.traits, "-kills")
+			o.Steps = 400 // the violation ends it
+			if c.word == "held" {
+				o.Steps = 1
+			}
+
+			u := &fsmcheck.Upgrade{Old: old, OldLogs: logs, FailOnDifferences: !strings.Contains(c.traits, "-lenient")}
+			result, err := u.Search(t.Context(), newer, logs, o)
+			word, text := textOf(check(t, result, err))
+			isNoisy := u.FailOnDifferences && len(result.Warnings) > 0 || result.Stats.Lost > 0
+			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) || isNoisy {
+				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
+			}
+
+			if c.traits == "migrates-blindly -kills" || newer.SkipsRestoreOnStart {
+				replayStart(t, u, newer, result.Violations[0], o)
+			}
+		})
+	}
+}
+
+// replayStart checks that a saved start fails again, unless it is accepted. Without its kill, it is undecided.
+func replayStart(t *testing.T, u *fsmcheck.Upgrade, p *fsmcheck.Program, v *fsmcheck.Violation, o fsmcheck.Options) {
+	t.Helper()
+	want := func(verdict string) {
+		t.Helper()
+		result, err := u.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+		if word, text := textOf(check(t, result, err)); word != verdict || result.Stats.Kills > 1 {
+			t.Errorf("got %s after %d kills, want %s:\n%s", word, result.Stats.Kills, verdict, text)
+		}
+	}
+
+	want(oneViolation)
+	if v.Log.Fault != nil {
+		o.NoCrashes = true
+		want("undecided")
+	} else {
+		o.Accepted = accept.NewSet(directivesOf(t, v))
+		want("held")
+	}
+}
