@@ -21,7 +21,7 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "test-removes", word: "held", text: `since the old machine left no files`},
 	{traits: "migrates reapplies", word: "held", text: `on its own disk too`},
 	{traits: "refuses -lenient", word: "held",
-		text: `(?s)run the migration tool.*call that code in lockstepFSM.*--fail-on upgrade-differences`},
+		text: `(?s)run the migration tool.*{1 Apply.*call that code in lockstepFSM.*--fail-on upgrade-differences`},
 
 	{traits: "forgets", word: oneViolation, text: `Units: 0 from the old disk, 1 on a new node`},
 	{traits: "forgets uncached", word: oneViolation, text: `the new one gets its folder} {0 a restart[^{]*\]`},

@@ -64,10 +64,14 @@ func (p *pair) exchangeUntil(last upgradeStage, s script, how settings) *exchang
 
 // exchangeFor is like exchange, but runs only what can show a mismatch like m.
 func (p *pair) exchangeFor(m *mismatch, s script, how settings) *exchange {
-	if start := m.exchange.start; start != nil {
+	switch start := m.exchange.start; {
+	case start == nil:
+		return p.exchangeUntil(m.rule.stage, s, how)
+	case s.UpTo(s.Cut).Commands() == 0: // a replay needs an old command
+		return p.newExchange(s, how)
+	default:
 		return p.newOldDisk(s, how).judge(start.kill)
 	}
-	return p.exchangeUntil(m.rule.stage, s, how)
 }
 
 func (p *pair) newExchange(s script, how settings) *exchange {
