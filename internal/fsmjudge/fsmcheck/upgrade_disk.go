@@ -2,6 +2,7 @@ package fsmcheck
 
 import (
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -69,12 +70,9 @@ func (d *oldDisk) judge(kill *check.Fault) *exchange {
 		d.found = nil
 	}
 
-	// A wrong state explains a wrong reply, and either says more than a doubtful difference.
-	if i := slices.IndexFunc(d.found, func(m *mismatch) bool { return m.isDifference }); i >= 0 {
-		first := d.found[i]
-		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool {
-			return !m.isDifference || m != first && m.subject == accept.Replies
-		})
+	// Doubtful differences beside a certain one are likely its consequences.
+	if d.has(d.start.rule()) {
+		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool { return m.rule == oldDiskMayDiffer })
 	}
 	return d.exchange
 }
@@ -90,8 +88,8 @@ func (d *oldDisk) excuse() {
 	case failsToStart && start.run.hasInterruption(opensStore):
 		start.obstacle = unjudgedFaults[policy.StoreFailsToOpen]
 		return
-	case f.Is(session.Unreadable, session.OutOfMemory), f.WaitsOnChannel(), f.HasHung() && start.kill != nil:
-		start.obstacle = d.new.failureText(f) // it may wait for its server, or for a lock to expire
+	case f.Is(session.Unreadable, session.OutOfMemory), f.HasHung() && start.kill != nil:
+		start.obstacle = d.new.failureText(f) // after a kill, it may wait for a lock to expire
 		return
 	}
 
@@ -119,12 +117,22 @@ func (d *oldDisk) startAfter(writer *version, kill *check.Fault) *diskStart {
 		return start
 	}
 
+	folders := d.new.countFolders()
 	how := d.settings
 	how.WatchesChanges = d.new.whyNoFaults() == ""
 	d.new.inNewProcesses(func() { start.run = d.new.execute(how, append(start.ops(d.script), d.ending()...)...) })
 	d.new.resume() // the peers show whose fault a failure is
 	d.denials = d.denials.with(start.run)
+	if d.new.countFolders() > folders {
+		d.ledger.caveat("the new lockstepFSM calls t.TempDir more often, so it may not have found the old files")
+	}
 	return start
+}
+
+// countFolders returns the number of folders that t.TempDir has created.
+func (v *version) countFolders() int {
+	folders, _ := os.ReadDir(v.host.Folder) // it is only for a caveat
+	return len(folders)
 }
 
 // writeFolder applies the old log in the folder of the new version, since files may hold their own paths.

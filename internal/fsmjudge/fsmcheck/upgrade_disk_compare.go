@@ -107,26 +107,33 @@ func (d *oldDisk) contrastStates(start *diskStart, role string, own, other *rest
 	}
 
 	for _, diff := range slices.DeleteFunc(d.distinct(d.new.name, role, own.state, other.state), d.new.noise.has) {
-		add(diff, !d.isReencoded(diff) || d.lostWord(diff, diff.After.Text) != "")
+		isOldRow := isBinaryRow(diff.Before) && slices.Contains(textsOf(d.original.End), diff.Before.Text)
+		add(diff, !isOldRow || !d.isReencoded(diff))
 	}
 
-	// The copy of a database has other pages, and its rows were compared.
-	a, b := own.saved, other.saved
-	if found != nil || !d.new.hasUnreadState() || d.new.survey.Database || a == nil || b == nil {
+	if !d.new.hasUnreadState() || !d.bytesDiffer(role, own.saved, other.saved) {
 		return found
 	}
 
-	// An encoder may follow the order of a map.
+	diff := bytesDifference(own.saved, other.saved)
+	isText, hasLoss := isPlainText(diff.After.Text), d.lostWord(diff, diff.After.Text) != ""
+	switch {
+	case slices.ContainsFunc(found, func(m *mismatch) bool { return m.difference.After != nil }): // that explains it
+	case hasLoss: // the copy of a database keeps deleted words in its free pages
+		add(diff, isText || !d.new.survey.Database)
+	case found == nil && (isText || !d.new.survey.Database):
+		// Equal memory may be encoded otherwise, an archive has times, and a longer one may have a leftover file.
+		add(diff, isText && !d.new.savesMemory() && len(own.saved) <= len(other.saved)+lengthSlack)
+	}
+	return found
+}
+
+// bytesDiffer reports whether two snapshots differ in more than their order, which may be that of a map.
+func (d *oldDisk) bytesDiffer(role string, own, ofPeer []byte) bool {
 	counts := func(saved []byte) *image.Image {
 		return image.NewLeaf(image.Quoted, fmt.Sprint(histogramOf(saved)), false)
 	}
-	if len(d.distinct(bytesArea, role, counts(a), counts(b))) > 0 {
-		// Equal memory may be encoded otherwise, an archive has times, and a longer one may have a leftover file.
-		diff := bytesDifference(a, b)
-		isOnlyData := !d.new.savesMemory() && isPlainText(string(b)) && len(a) <= len(b)+lengthSlack
-		add(diff, isOnlyData || d.lostWord(diff, string(b)) != "")
-	}
-	return found
+	return own != nil && ofPeer != nil && len(d.distinct(bytesArea, role, counts(own), counts(ofPeer))) > 0
 }
 
 // contrastReplies returns a mismatch for each later entry whose reply differs from a peer's.
@@ -146,22 +153,20 @@ func (d *oldDisk) contrastReplies(start *diskStart, role string, peer *result) (
 	return found
 }
 
-// isDiskStamp reports whether a start on the old disk leaves that difference without any entry, as a record of its
-// migration does. The verdict then names it.
+// isDiskStamp reports whether m is a value that new nodes lack, and that a start on the old disk leaves without any
+// entry too: the record of a migration, or its backup. The verdict then names it.
 func (d *oldDisk) isDiskStamp(m *mismatch) bool {
-	diff := m.difference
-	if diff.Path == "" {
+	isExtra := func(diff image.Difference) bool {
+		return diff.Path == m.difference.Path && diff.Before != nil && (diff.After == nil || diff.After.Zero)
+	}
+	if !isExtra(m.difference) {
 		return false
 	}
 	if d.diskStamps == nil {
 		d.diskStamps = new(d.findDiskStamps())
 	}
 
-	// A value that new nodes lack may count the migrated rows, or be their backup.
-	is := slices.ContainsFunc(*d.diskStamps, func(stamp image.Difference) bool {
-		return stamp.Path == diff.Path && isSameImage(stamp.After, diff.After) &&
-			(diff.After == nil || isSameImage(stamp.Before, diff.Before))
-	})
+	is := slices.ContainsFunc(*d.diskStamps, isExtra)
 	if is {
 		d.ledger.caveat("on the old disk, some of " + m.subject + " was not compared, since it differs without any entry")
 	}

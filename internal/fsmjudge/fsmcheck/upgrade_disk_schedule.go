@@ -136,7 +136,7 @@ func (d *oldDisk) try(kill *check.Fault) bool {
 		return d.try(kill)
 	}
 	hasAppliedAll := start.obstacle == "" && start.run.Done >= len(start.ops(d.script))
-	return hasAppliedAll && !slices.ContainsFunc(d.found, func(m *mismatch) bool { return m.isDifference })
+	return hasAppliedAll && !d.has(start.rule())
 }
 
 func (l *upgradeLedger) countStart(start *diskStart) {

@@ -25,6 +25,7 @@ var oldDiskCases = []struct{ traits, word, text string }{
 
 	{traits: "forgets", word: oneViolation, text: `Units: 0 from the old disk, 1 on a new node`},
 	{traits: "forgets uncached", word: oneViolation, text: `the new one gets its folder} {0 a restart[^{]*\]`},
+	{traits: "migrates unseeded", word: oneViolation, text: `"quota"\]: absent from the old disk`},
 	{traits: "wipes -skips-restore", word: oneViolation, text: `Snapshot.*a restart without Restore`},
 	{traits: "migrates-blindly -kills", word: oneViolation, text: `killed in that restart, before it can`},
 	{traits: "lazy clears-first -kills", word: oneViolation, text: `{2 Apply[^}]*} {0 the process is killed in that call`},

@@ -85,7 +85,7 @@ func Causes(c accept.Check) []accept.Check {
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder, accept.Batches, accept.Snapshot,
 			accept.Restore, accept.Restart, accept.NewProcess)
 	case accept.OldDisk:
-		return append(Causes(accept.Crash), accept.Upgrade, accept.NewState)
+		return Causes(accept.Crash)
 	case accept.InterruptedUpgrade:
 		return append(Causes(accept.OldDisk), accept.OldDisk, accept.Crash)
 	case accept.NewProcess:

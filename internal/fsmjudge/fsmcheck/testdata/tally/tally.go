@@ -78,6 +78,9 @@ func (t *tally) wipe() {
 func (t *tally) open() {
 	t.rows = snapshot{}
 	must(0, os.MkdirAll(t.path(""), 0o700))
+	if t.has("unseeded") {
+		t.put("quota", row{Units: 100})
+	}
 
 	mark := filepath.Join(t.dir, "old")
 	if !t.has("new") {
@@ -96,6 +99,8 @@ func (t *tally) migrate() {
 	switch {
 	case t.has("refuses"):
 		panic("run the migration tool first")
+	case t.has("unseeded"):
+		must(0, os.Remove(t.path("quota")))
 	case t.has("wipes"):
 		t.wipe()
 	case t.has("records"):
