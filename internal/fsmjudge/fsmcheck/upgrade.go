@@ -242,7 +242,8 @@ func (l *upgradeLedger) isOpen(m *mismatch) (is bool) {
 func (l *upgradeLedger) isOpenLocked(m *mismatch) bool {
 	// A rollback that fails the test must not hide a defect of the upgrade in the same field.
 	v := cmp.Or(l.violationOf(m.cause), l.violationOf(m.alias))
-	isExplained := v != nil && (v.Problem == Upgrades || !m.failsUpgrade())
+	isExplained := v != nil && (v.Problem == Upgrades || !m.failsUpgrade()) ||
+		m.isUnusual && slices.Contains(l.changedEffects, m.subject)
 	return !l.isDecidedLocked() && !l.known[m.key()] && !isExplained
 }
 

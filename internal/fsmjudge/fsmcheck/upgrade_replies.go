@@ -24,6 +24,10 @@ func (x *exchange) compareOutcomes() int {
 		// A generator also tries unknown numbers and names. No old server has sent one that has a meaning now.
 		isNew := x.isNewCommand(i, x.replayed.Replies[i])
 		if isNew && x.ledger.isGenerated(e) {
+			if !x.original.Replies[i].IsRejected {
+				x.ledger.caveat("generated old logs had no " + x.new.kindOf(e, x.replayed.Replies[i]) +
+					", which seems to be a new kind of command")
+			}
 			return i
 		}
 
@@ -31,8 +35,7 @@ func (x *exchange) compareOutcomes() int {
 		isValid := x.ledger.isValid(e)
 
 		// A refusal that is only guessed is no evidence for a violation. If it is real, the states differ.
-		wouldFail := isValid || x.ledger.failOnDifferences && !isNew
-		if refusal == nil || wouldFail && !statesError(refusal) {
+		if refusal == nil || !statesError(refusal) && (isValid || !isNew && x.failsOnUnusual(i)) {
 			x.compareWording(i)
 			continue
 		}
@@ -45,6 +48,12 @@ func (x *exchange) compareOutcomes() int {
 		return i
 	}
 	return -1
+}
+
+// failsOnUnusual reports whether another outcome of an old entry is a violation, even if that entry is unusual.
+func (x *exchange) failsOnUnusual(at int) bool {
+	kind := x.old.kindOf(x.script.Entries[at], x.original.Replies[at])
+	return x.ledger.failOnDifferences && !x.ledger.options.Accepted.Accepts(accept.In(accept.UnusualEntry, kind))
 }
 
 // isNewCommand reports whether an entry of the old log is of a kind that only the new version knows. reply is that of

@@ -169,6 +169,7 @@ var examples = map[Subject][]example{
 		{"that row on request", facts{Provisional, FailOnDifferences}, Violation},
 		{"that row in a rollback", facts{Provisional, Advisory, InRollback, FailOnRollback, FailOnDifferences}, Warning},
 		{"a generated entry on request", facts{UnusualEntry, FailOnDifferences}, Violation},
+		{"that entry without old snapshots", facts{UnusualEntry, Advisory, ChangedEffect, FailOnDifferences}, Violation},
 		{"a test's unknown command", facts{UnusualEntry, NewCommand, FailOnDifferences}, Warning},
 		{"a forgotten migration", facts{OnOldDisk}, Warning},
 		{"that migration on request", facts{OnOldDisk, FailOnDifferences}, Violation},
