@@ -253,8 +253,10 @@ func (l *upgradeLedger) diskCaveats() (caveats []string) {
 	case t.judged > 0:
 	case t.hasHadNoFiles:
 		caveats = append(caveats, untried+", since "+noOldFiles)
-	case l.facts.HasFolder, l.survey.Files:
+	case l.facts.HasFolder:
 		caveats = append(caveats, untried)
+	case l.survey.Files, l.survey.Database, l.survey.Store:
+		caveats = append(caveats, untried+", since the machine has no folder from t.TempDir")
 	}
 
 	if l.disks.judged > 0 && l.newer.program.NeverSnapshots {
