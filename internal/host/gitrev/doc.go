@@ -5,7 +5,7 @@
 //
 // # Invariants
 //
-//   - Git only reads objects. No file of the repository changes, nothing is fetched, and no hook or filter runs. Files
+//   - Git only reads. No file of the repository changes, nothing is fetched, and no hook or filter runs. Files
 //     are as they were committed, whatever .gitattributes says.
 //   - A path that led into the repository leads into the extracted tree, also if it is absolute. Otherwise the old
 //     version would be built from new code. A path that led outside still leads there.

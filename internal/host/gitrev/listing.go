@@ -41,7 +41,8 @@ type listing struct {
 	dir, workspace string
 	parts          []part
 	files          map[string]*file
-	warnings       []string
+	// absent has the warnings about submodules, and warnings the others.
+	absent, warnings []string
 }
 
 // add lists a commit of the repository in the directory prefix, and those of its submodules.
@@ -75,13 +76,13 @@ func (l *listing) add(ctx context.Context, prefix, commit string) error {
 func (l *listing) addSubmodule(ctx context.Context, f *file) error {
 	r := repository(l.original(f.name))
 	if _, err := os.Stat(filepath.Join(string(r), ".git")); err != nil {
-		l.warn("the old version lacks the submodule %q, which is not checked out. If it is needed, run: %s", f.name,
-			l.top.advice("submodule", "update", "--init", "--recursive"))
+		l.absent = append(l.absent, fmt.Sprintf("the old version lacks the submodule %q, which is not checked out. "+
+			"If it is needed, run: %s", f.name, l.top.advice("submodule", "update", "--init", "--recursive")))
 		return nil
 	}
 	if r.commit(ctx, f.object) == "" {
-		l.warn("the old version lacks the submodule %q. If it is needed, run: %s", f.name,
-			r.advice("fetch", "origin", f.object))
+		l.absent = append(l.absent, fmt.Sprintf("the old version lacks the submodule %q. If it is needed, run: %s", f.name,
+			r.advice("fetch", "origin", f.object)))
 		return nil
 	}
 	return l.add(ctx, f.name, f.object)

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -26,6 +27,9 @@ type Tree struct {
 	// Warnings name what is missing, or is not from that revision.
 	Warnings []string
 
+	// origin is the user's checkout, and absent is as in listing.
+	origin  repository
+	absent  []string
 	release func() error
 }
 
@@ -71,7 +75,8 @@ func extract(ctx context.Context, dir, revision string) (*Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tree{Root: filepath.Join(folder, l.rootName()), Commit: commit, Warnings: l.warnings, release: release}
+	t := &Tree{Root: filepath.Join(folder, l.rootName()), Commit: commit, Warnings: slices.Concat(l.absent, l.warnings),
+		origin: r, absent: l.absent, release: release}
 	t.Dir = filepath.Join(t.Root, l.dir)
 	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
 		return nil, errors.Join(fmt.Errorf("that revision has no directory %q. If the package has moved, check the "+

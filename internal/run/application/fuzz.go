@@ -223,8 +223,8 @@ func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error
 
 	old, err := a.readModule(ctx, "--upgrade-from", k.Name+"="+path)
 	if err != nil {
-		if text := a.Olds.reword(err.Error()); text != err.Error() && ctx.Err() == nil {
-			return errors.New(text)
+		if v := a.Olds[k.Name]; v != nil && v.tree != nil && ctx.Err() == nil {
+			return errors.New(v.Explain(ctx, err))
 		}
 		return err
 	}

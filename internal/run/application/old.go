@@ -53,6 +53,14 @@ func (v *OldVersion) Reword(text string) string {
 	return strings.ReplaceAll(text, v.tree.Root+"/", v.Given+":")
 }
 
+// Explain returns the reworded text of an error of the version's build, with the files that a revision lacks.
+func (v *OldVersion) Explain(ctx context.Context, err error) string {
+	if v.tree == nil {
+		return err.Error()
+	}
+	return strings.Join(append([]string{v.Reword(err.Error())}, v.tree.Missing(ctx, err.Error())...), "\n")
+}
+
 // OldVersions has the old versions by the names of their modules.
 type OldVersions map[string]*OldVersion
 

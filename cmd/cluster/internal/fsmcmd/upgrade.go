@@ -121,7 +121,7 @@ func (r *run) prepareOld(ctx context.Context, withTests bool) error {
 	r.Phase("compiling " + u.From.Given + " natively")
 	old, err := fsmbuild.BuildOld(ctx, u.From.Path, r.Dir, fsmbuild.Options{Scratch: scratch, Module: u.Module})
 	if err != nil {
-		return errors.New("--upgrade-from: " + u.From.Reword(err.Error()))
+		return errors.New("--upgrade-from: " + u.From.Explain(ctx, err))
 	}
 	u.id = old.ID
 	u.creationAdvice = u.From.Reword(old.CreationAdvice)
