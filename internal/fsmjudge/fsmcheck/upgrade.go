@@ -18,6 +18,8 @@ type Upgrade struct {
 	Old *Program
 	// OldLogs are those of the old version's tests.
 	OldLogs []Log
+	// SkipsTests is set if those tests were not run. Generated entries then count as they do beside tests.
+	SkipsTests bool
 	// FailOnRollback makes it a violation if the old version cannot go on from a snapshot of the new one.
 	FailOnRollback bool
 	// FailOnDifferences makes violations of the findings with IsUpgradeDifference.
@@ -48,6 +50,8 @@ type upgradeLedger struct {
 	// valid has the data of the commands that the old version has accepted at least once.
 	valid       map[string]bool
 	learnsValid sync.Once
+	// skipsTests is Upgrade.SkipsTests.
+	skipsTests bool
 	// usedNewLogs counts the given logs of the new version that have followed an upgrade.
 	usedNewLogs int
 	// refusedByOld has the kinds of the new entries that only the old version has refused.
@@ -71,6 +75,7 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 	l.disks = diskTrials{kinds: map[string]bool{}, kills: map[killClass]int{}}
 	l.newer.output = l.output
 	l.hasGrown = true // so no job grows a large state
+	l.skipsTests = u.SkipsTests
 	return l
 }
 

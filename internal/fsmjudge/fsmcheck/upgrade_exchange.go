@@ -195,7 +195,8 @@ func (x *exchange) blameOldEntry(f *session.Failure) {
 
 // hasUntested reports whether the old version has tests, and the old log of s has an entry that they lack.
 func (x *exchange) hasUntested(s script) bool {
-	return len(x.ledger.given) > 0 && slices.ContainsFunc(s.Entries[:s.Cut], x.ledger.isGenerated)
+	hasTests := len(x.ledger.given) > 0 || x.ledger.skipsTests
+	return hasTests && slices.ContainsFunc(s.Entries[:s.Cut], x.ledger.isGenerated)
 }
 
 func (x *exchange) haveBothSaved() bool {
