@@ -150,6 +150,8 @@ type Failure struct {
 	InGetter bool `json:"-"`
 	// CrossesVersions is set for a failure of an FSMUpgrade.
 	CrossesVersions bool `json:"-"`
+	// IsUpgradeDifference is set if --fail-on upgrade-differences decides whether it is a violation.
+	IsUpgradeDifference bool `json:"-"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
 	// Events describes that run, step by step.
 	Confirmed bool    `json:"confirmed,omitempty"`

@@ -20,6 +20,8 @@ type FSMUpgrade struct {
 	// Summary is a clause that names both, and gives the reason for the verdict.
 	Summary string `json:"summary"`
 	Steps   uint64 `json:"steps"`
+	// Obstacle says why a search could not test the upgrade, or is "".
+	Obstacle string `json:"-"`
 }
 
 // AddFSMUpgrades puts the verdicts on upgrades into the summary of r, or else at the head of its notes. It must be
