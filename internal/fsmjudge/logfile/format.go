@@ -26,7 +26,7 @@ type File struct {
 	fsmcheck.Log
 	// Problem is that of a saved violation, and otherwise "".
 	Problem fsmcheck.Problem
-	// FailOn is DiskErrors or Races if that warning is a violation in this log, and otherwise "".
+	// FailOn is DiskErrors, Races or UpgradeDifferences if that warning is a violation in this log, and otherwise "".
 	FailOn fsmcheck.Problem
 	// FromSequence is set if the file is a module's sequence, of which the log has only the entries.
 	FromSequence bool

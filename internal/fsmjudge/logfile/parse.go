@@ -128,8 +128,9 @@ func (p *parser) line(keyword string) (err error) {
 		}
 	case "fail-on":
 		p.file.FailOn = fsmcheck.Problem(p.keyword())
-		if p.file.FailOn != fsmcheck.DiskErrors && p.file.FailOn != fsmcheck.Races {
-			err = errors.New(`want "fail-on disk-errors" or "fail-on races"`)
+		warnings := []fsmcheck.Problem{fsmcheck.DiskErrors, fsmcheck.Races, fsmcheck.UpgradeDifferences}
+		if !slices.Contains(warnings, p.file.FailOn) {
+			err = errors.New(`want "fail-on disk-errors", "fail-on races" or "fail-on upgrade-differences"`)
 		}
 	case "fault":
 		p.file.Fault, err = p.fault()

@@ -185,7 +185,7 @@ func (t *fuzzTarget) setOldOfSearch(ctx context.Context, k *runner.Canister, pat
 		return nil
 	}
 
-	runsNatively := !t.Spec.NoUnitTests && t.Spec.Data == ""
+	runsNatively := t.Spec.Data == ""
 	if !runsNatively || ctx.Err() != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ var applicationUsage = map[string]string{
 		"or cluster",
 	"no-properties": "do not check the application's properties: its methods Invariant… and AtRest…",
 	"no-unit-tests": "do not run a Go package's unit tests to learn valid calls for the search, and do not search " +
-		"natively",
+		"natively, except to test the upgrade of a raft.FSM",
 	"upgrade-from": "older Go package or .wasm file to install first, to test the upgrade from it to --module; " +
 		"git:REVISION is that package at a revision of its repository; with several programs, NAME=PATH (repeatable)",
 	"upgrade-arg": "argument for upgrades, as ARG, or as NAME=ARG if there are several programs (repeatable; " +

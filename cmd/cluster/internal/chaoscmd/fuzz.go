@@ -148,8 +148,10 @@ func (o *fuzzOptions) replayCommand(file string, flags ...string) string {
 type fuzzConfig struct {
 	runner.Config
 	fuzzer.Options
-	failOnRollback, failOnDiskErrors, failOnRaces bool
-	noCrashes, race                               bool
+	// failOnUpgrade is fsmcmd.Upgrade.FailOn.
+	failOnUpgrade                 sequence.Set[sequence.Problem]
+	failOnDiskErrors, failOnRaces bool
+	noCrashes, race               bool
 }
 
 // config validates the flags that control the search and converts them to a fuzzConfig. runIn
@@ -298,7 +300,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 
 	out := newFuzzOutput(c, o, &cfg)
 	supplement := out.newSupplement(target)
-	if err := supplement.SetUpgrades(o.olds, cfg.failOnRollback); err != nil {
+	if err := supplement.SetUpgrades(o.olds, cfg.failOnUpgrade); err != nil {
 		return cli.UsageError(c, err)
 	}
 	sequences, err := o.readReplays(target, supplement)

@@ -35,19 +35,26 @@ type findingPrinter struct {
 	hasReport bool
 }
 
-// warnings returns the first warnings, and counts the others. Beside a violation, it only counts.
+// warnings returns all differences of upgrades, since only the user can judge them. It adds the first of the other
+// warnings, and counts the rest. Beside a violation, it only counts those.
 func (p findingPrinter) warnings() (text string) {
-	for i, w := range p.r.Warnings {
+	differences, others := splitDifferences(p.r)
+	for _, w := range differences {
+		text += p.abridged(*w, p.warning)
+		text += indented("  ", p.r.ClosingLines(&runner.Failure{Accept: w.Accept}))
+	}
+
+	for i, w := range others {
 		if i < shownWarnings && len(p.r.Violations) == 0 {
 			text += p.abridged(*w, p.warning)
 			continue
 		}
 
 		noun := "warning"
-		if i > 0 {
+		if text != "" {
 			noun = "more warning"
 		}
-		text += "warning: the report has " + display.Count(uint64(len(p.r.Warnings)-i), noun)
+		text += "warning: the report has " + display.Count(uint64(len(others)-i), noun)
 		if !p.hasReport && p.r.HasMachine() {
 			text += " (a replay writes it with --out)"
 		}

@@ -19,8 +19,9 @@ It then runs only natively, is killed while it changes its files, and meets fail
 machine that runs natively prints to machine.log in --out.
 
 A raft.FSM is upgraded only on request. With --upgrade-from, both versions run natively. The new one
-must restore the old one's snapshots and replay its logs (see docs/reference/fsm-upgrades.md). That
-takes half of --duration or --steps with lockstepFSM(t), and otherwise adds a half.
+must restore the old one's snapshots, replay its logs and start on its disk (see
+docs/reference/fsm-upgrades.md). That takes half of --duration or --steps with lockstepFSM(t), and
+otherwise adds a half.
 
 In any other Go package, the search calls the exported methods of the result of New. Either kind of
 package can state rules, as methods without arguments that return error or bool:
@@ -35,7 +36,7 @@ run.`
 const fuzzExample = `  cluster fuzz --module ./store
   cluster fuzz --module ./store --replay fuzz/
   cluster fuzz --module ./store --corpus corpus -- go test ./...
-  cluster fuzz --module ./store --upgrade-from git:v1.4.0 --fail-on rollback
+  cluster fuzz --module ./store --upgrade-from git:v1.4.0 --fail-on upgrade-differences
   cluster fuzz --module locks=./new --upgrade-from locks=./old`
 
 const fuzzOtherLanguages = "" +
@@ -51,6 +52,9 @@ const fuzzOtherLanguagesExample = "" +
 
 // fuzzFailOnUsage is the help of --fail-on. Its lines fit beside the column of flags.
 const fuzzFailOnUsage = "treat these `warnings` as violations:" + `
+"upgrade-differences": with --upgrade-from, the new
+  raft.FSM fails or differs on the old one's disk, or an
+  old entry has another effect
 "rollback": with --upgrade-from, the old raft.FSM cannot
   continue from a snapshot of the new one
 "disk-errors": with lockstepFSM(t), the machine goes on

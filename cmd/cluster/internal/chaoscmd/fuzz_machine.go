@@ -34,7 +34,7 @@ func (o *fuzzOptions) runMachine(c *cobra.Command, cfg fuzzConfig, machine fsmcm
 		s.Out = o.out
 	}
 	if old := o.olds[machine.Name]; old != nil {
-		s.Upgrade = &fsmcmd.Upgrade{From: old, FailOnRollback: cfg.failOnRollback}
+		s.Upgrade = &fsmcmd.Upgrade{From: old, FailOn: cfg.failOnUpgrade}
 	}
 	if c.Flags().NArg() > 0 {
 		s.Command = new(commandToRecord(c))
@@ -84,13 +84,17 @@ func (o *fuzzOptions) checkCrashFlags(cfg fuzzConfig, machine *fsmcmd.Machine) e
 
 // replayFlags returns the flags for crashes and races that apply to the replay of v.
 func (f *fuzzOutput) replayFlags(r *runner.Result, v *runner.Failure) (flags []string) {
-	if v.CrossesVersions || !bytes.HasPrefix(v.Text, []byte(sequence.LogFormatName)) {
+	if !bytes.HasPrefix(v.Text, []byte(sequence.LogFormatName)) {
 		return nil
 	}
 
 	if f.cfg.noCrashes && r.IsOfTest {
 		flags = append(flags, "--no", string(sequence.FaultCrashes))
 	}
+	if v.CrossesVersions {
+		return flags
+	}
+
 	if f.cfg.failOnDiskErrors {
 		flags = append(flags, "--fail-on", string(fsmcmd.ProblemDiskErrors))
 	}

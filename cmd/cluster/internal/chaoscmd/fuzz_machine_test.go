@@ -51,6 +51,7 @@ func TestFlagsOfANativeMachineWorkOrAreRefused(t *testing.T) {
 		"--no all --fail-on disk-errors":  "needs the failing writes that --no leaves out",
 		"--fail-on all,Fuel,traps,state":  "remove --fail-on Fuel, --fail-on state, which",
 		"--module other.wasm":             "must be the only --module",
+		"--fail-on upgrade-differences":   "--fail-on upgrade-differences needs --upgrade-from",
 		"--fail-on rollback":              "--fail-on rollback needs --upgrade-from",
 		"--upgrade-from bad.txt":          "must be a directory or git:REVISION",
 		"--upgrade-from absent":           "--upgrade-from absent: no such file",

@@ -300,6 +300,11 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	findings := findingPrinter{out: out, r: r, hasReport: report != ""}
 	isShort := r.HasMachine() && cli.NewScreen(out).Terminal
 
+	for _, u := range r.FSMUpgrades {
+		if u.Obstacle != "" {
+			line("warning: the upgrade of %s was not tested with old snapshots and logs (%s)", u.Canister, u.Obstacle)
+		}
+	}
 	if r.NotGenerated != "" && r.Verdict != runner.Violation {
 		line("warning: no entry could be generated: %s", r.NotGenerated)
 	}

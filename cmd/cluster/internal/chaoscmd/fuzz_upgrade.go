@@ -21,13 +21,16 @@ import (
 
 // parseFailOn sets the fields of cfg for --fail-on.
 func (o *fuzzOptions) parseFailOn(cfg *fuzzConfig) error {
-	native := sequence.Set[sequence.Problem]{fsmcmd.ProblemRollback, fsmcmd.ProblemDiskErrors, fsmcmd.ProblemRaces}
+	native := sequence.Set[sequence.Problem]{fsmcmd.ProblemRollback, fsmcmd.ProblemDiskErrors, fsmcmd.ProblemRaces,
+		fsmcmd.ProblemUpgradeDifferences}
 	problems, err := sequence.ParseFailOn(o.failOn, native...)
 	if err != nil {
 		return fmt.Errorf("--fail-on: %w", err)
 	}
 
-	cfg.failOnRollback = problems.Has(fsmcmd.ProblemRollback)
+	cfg.failOnUpgrade = slices.DeleteFunc(slices.Clone(problems), func(p sequence.Problem) bool {
+		return p != fsmcmd.ProblemRollback && p != fsmcmd.ProblemUpgradeDifferences
+	})
 	cfg.failOnDiskErrors = problems.Has(fsmcmd.ProblemDiskErrors)
 	cfg.failOnRaces = problems.Has(fsmcmd.ProblemRaces)
 	cfg.race = o.race || cfg.failOnRaces
@@ -40,8 +43,9 @@ func (o *fuzzOptions) openOldVersions(c *cobra.Command, cfg fuzzConfig, machine 
 	if o.olds, err = o.own.OpenOldVersions(c.Context()); err != nil {
 		return err
 	}
-	if cfg.failOnRollback && len(o.olds) == 0 {
-		return cli.UsageError(c, errors.New("--fail-on rollback needs --upgrade-from, the old version of a raft.FSM"))
+	if len(cfg.failOnUpgrade) > 0 && len(o.olds) == 0 {
+		return cli.UsageError(c, fmt.Errorf("--fail-on %s needs --upgrade-from, the old version of a raft.FSM",
+			cfg.failOnUpgrade))
 	}
 	if machine == nil {
 		return nil
@@ -103,6 +107,18 @@ func (f *fuzzOutput) fitToReplays(s *fsmcmd.Supplement, sequences []*sequence.Se
 
 func (f *fuzzOutput) addNote(format string, args ...any) {
 	f.notes = append(f.notes, display.OneLine("note: "+fmt.Sprintf(format, args...)))
+}
+
+// splitDifferences separates the warnings of --fail-on upgrade-differences from the others.
+func splitDifferences(r *runner.Result) (differences, others []*runner.Failure) {
+	for _, w := range r.Warnings {
+		if w.IsUpgradeDifference {
+			differences = append(differences, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+	return differences, others
 }
 
 // upgradeCases returns a case for each upgrade of a raft.FSM that was judged, and has no violation of its own. whole is

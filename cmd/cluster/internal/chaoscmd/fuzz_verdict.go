@@ -23,6 +23,13 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 		b.WriteString(cli.Hang(out, fmt.Sprintf("%-*s", labelWidth, label), display.OneLine(text)) + "\n")
 	}
 
+	// The end of the verdict is never clipped.
+	var end string
+	if differences, _ := splitDifferences(r); differences != nil {
+		end = "; " + display.Count(uint64(len(differences)), "difference") + " (see --fail-on upgrade-differences)"
+	}
+	width := lineWidth - len(end)
+
 	accepted := acceptedNames(r)
 	clauses := splitSummary(r.Terms.Render(r.Wording()), r.Verdict == runner.Held)
 	verdict := strings.ToUpper(string(r.Verdict)) + ": "
@@ -31,11 +38,14 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 		verdict += findingCounts(r)
 		clauses = nil
 	case runner.Held:
-		verdict += clauses[0].text + heldCounts(r, clauses, len(accepted))
+		verdict += clauses[0].text
+		if end == "" { // the line has no room for both
+			verdict += heldCounts(r, clauses, len(accepted))
+		}
 		clauses = clauses[1:]
 	default:
 		verdict += clauses[0].text
-		if utf8.RuneCountInString(verdict) <= lineWidth {
+		if utf8.RuneCountInString(verdict) <= width {
 			clauses = clauses[1:]
 		}
 	}
@@ -53,7 +63,7 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 	if report != "" {
 		row("report", report)
 	}
-	return "\n" + b.String() + clipped(verdict, lineWidth) + "\n"
+	return "\n" + b.String() + clipped(verdict, width) + end + "\n"
 }
 
 // clipped returns text in at most n characters.

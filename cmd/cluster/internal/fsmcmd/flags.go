@@ -24,7 +24,8 @@ var workingFlags = []string{"module", "no-unit-tests", "fail-on", "keep-going", 
 
 // workingFailOn are the values of --fail-on that work, besides "all".
 var workingFailOn = sequence.Set[sequence.Problem]{sequence.ProblemTrap, sequence.ProblemNeverSucceeded,
-	sequence.ProblemNondeterminism, sequence.ProblemSnapshots, ProblemRollback, ProblemDiskErrors, ProblemRaces}
+	sequence.ProblemNondeterminism, sequence.ProblemSnapshots, ProblemRollback, ProblemDiskErrors, ProblemRaces,
+	ProblemUpgradeDifferences}
 
 // GroupRefusedFlags gives the flags of c that do not work for a machine their own heading in the help.
 func GroupRefusedFlags(c *cobra.Command) {

@@ -196,6 +196,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	f.Generated = v.Generated
 	f.Cause = causeOf(v)
 	f.CrossesVersions = crossesVersions(v.Problem)
+	f.IsUpgradeDifference = v.IsUpgradeDifference
 
 	f.Name = string(v.Problem)
 	if row := v.Field; row != nil {
@@ -214,6 +215,9 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	}
 	if v.NeedsFailOn && (v.Problem == fsmcheck.DiskErrors || v.Problem == fsmcheck.Races) {
 		file.FailOn = v.Problem
+	}
+	if v.IsUpgradeDifference {
+		file.FailOn = fsmcheck.UpgradeDifferences
 	}
 	f.Text = file.Format(f.Sentence(), o.Describe)
 	return f

@@ -236,6 +236,7 @@ func (r *run) searchBoth(ctx context.Context, files []*logfile.File) error {
 	if err := r.searchUpgrade(ctx, saved, append(plainLogs(others), recorded...)); err != nil {
 		return err
 	}
+	r.outcome.Stats.Kills += r.upgrade.outcome.Stats.Kills
 
 	r.Options = halved(r.Options)
 	isEndless := r.Options.Steps == 0 && r.Options.Duration == 0

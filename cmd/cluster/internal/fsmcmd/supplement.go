@@ -207,12 +207,15 @@ func (s *Supplement) judge(c *cobra.Command, m *merger) {
 	case err != nil:
 		m.obstacle = "the native run failed"
 		m.cause = err
+	case s.NoUnitTests && !s.isReplay: // only the upgrade has run
+		m.obstacle = withoutTests
 	}
 }
 
 const (
 	noValidEntry = "the search has no valid entry"
 	noSource     = "a .wasm file has no source"
+	withoutTests = "--no-unit-tests"
 )
 
 // obstacle returns the reason why the judge cannot begin, or "".
@@ -220,8 +223,8 @@ func (s *Supplement) obstacle(a *runner.App) string {
 	switch {
 	case s.Interrupted:
 		return "interrupted"
-	case s.NoUnitTests:
-		return "--no-unit-tests"
+	case s.NoUnitTests && (s.Options.Race || !s.judgesUpgrade(a)):
+		return withoutTests
 	case s.Target.Config.Restore != nil:
 		return "--data"
 	case s.Dirs[a.Name] == "":
@@ -274,7 +277,8 @@ func (s *Supplement) searchOf(m *merger) *Search {
 func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error {
 	a := m.app
 	r.Phase("compiling " + r.Dir + " natively")
-	o := fsmbuild.Options{Module: s.newModule(a), KeepTests: s.searchesUpgrade(a), Race: r.needsRace(s.files[a.Name])}
+	o := fsmbuild.Options{Module: s.newModule(a), KeepTests: s.searchesUpgrade(a) && !s.NoUnitTests,
+		Race: r.needsRace(s.files[a.Name])}
 	if err := r.build(ctx, o); err != nil {
 		return err
 	}
@@ -291,7 +295,7 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error
 	if s.searchesUpgrade(a) {
 		s.judgeUpgrade(ctx, r, a)
 	}
-	if m.onlyUpgrade || ctx.Err() != nil {
+	if m.onlyUpgrade || s.NoUnitTests || ctx.Err() != nil {
 		return nil
 	}
 	_, others := splitUpgrades(s.files[a.Name])

@@ -17,13 +17,17 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// ProblemRollback is the word of --fail-on that makes a failed rollback a violation. No sequence can name it.
-const ProblemRollback = sequence.Problem(fsmcheck.Rollbacks)
+// These are the words of --fail-on that need an old version. No sequence can name them.
+const (
+	ProblemRollback           = sequence.Problem(fsmcheck.Rollbacks)
+	ProblemUpgradeDifferences = sequence.Problem(fsmcheck.UpgradeDifferences)
+)
 
 // Upgrade is the --upgrade-from of a machine.
 type Upgrade struct {
-	From           *application.OldVersion
-	FailOnRollback bool
+	From *application.OldVersion
+	// FailOn may have ProblemRollback and ProblemUpgradeDifferences.
+	FailOn sequence.Set[sequence.Problem]
 	// Module says how the old version creates its machine. If it is nil, the build finds that out.
 	Module *gobuild.ModuleFSM
 }
@@ -139,7 +143,8 @@ func (r *run) prepareOld(ctx context.Context, withTests bool) error {
 		}
 	}
 
-	checks := &fsmcheck.Upgrade{Old: &old.Program, FailOnRollback: u.FailOnRollback}
+	checks := &fsmcheck.Upgrade{Old: &old.Program, FailOnRollback: u.FailOn.Has(ProblemRollback),
+		FailOnDifferences: u.FailOn.Has(ProblemUpgradeDifferences)}
 	if withTests {
 		tests, err := r.recordTests(ctx, old, "the unit tests of "+u.From.Given)
 		if err != nil {
@@ -203,11 +208,12 @@ func (r *run) replayUpgrade(ctx context.Context, f *logfile.File) (*fsmcheck.Res
 		return nil, err
 	}
 
-	// A saved rollback is a violation without --fail-on, like a saved panic.
+	// A saved rollback or difference is a violation without --fail-on, like a saved panic.
 	checks := *u.checks
 	checks.FailOnRollback = checks.FailOnRollback || f.Problem == fsmcheck.Rollbacks
+	checks.FailOnDifferences = checks.FailOnDifferences || f.FailOn == fsmcheck.UpgradeDifferences
 	result, err := r.judge(ctx, checks.Replay, []fsmcheck.Log{f.Log},
-		fsmcheck.Options{Jobs: 1, FailOnPanics: u.limits.FailOnPanics})
+		fsmcheck.Options{Jobs: 1, FailOnPanics: u.limits.FailOnPanics, NoCrashes: u.limits.NoCrashes})
 	if err != nil {
 		return nil, fmt.Errorf("replay %s: %w", f.Name, err)
 	}

@@ -3,19 +3,22 @@ package fsmcmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // SetUpgrades makes Add judge the upgrades of the machines that have an old version. The target must still have their
-// old modules. It returns an error if there is no such machine for failOnRollback.
-func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bool) error {
+// old modules. It returns an error if there is no such machine for failOn, which is Upgrade.FailOn.
+func (s *Supplement) SetUpgrades(olds application.OldVersions, failOn sequence.Set[sequence.Problem]) error {
 	s.upgrades = map[string]*upgradeRun{}
 	for _, a := range s.machines() {
 		// With --data, the old version is a stored module.
@@ -27,7 +30,7 @@ func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bo
 			continue
 		}
 
-		upgrade := &Upgrade{From: from, FailOnRollback: failOnRollback, Module: oldModule(a)}
+		upgrade := &Upgrade{From: from, FailOn: failOn, Module: oldModule(a)}
 		u := newUpgradeRun(a.Name, upgrade, s.Options)
 		if u.limits.Steps > 0 {
 			u.limits.Steps = max(u.limits.Steps, leastSteps)
@@ -41,8 +44,8 @@ func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bo
 		}
 	}
 
-	if failOnRollback && len(s.upgrades) == 0 {
-		return errors.New("--fail-on rollback is for a raft.FSM, and --upgrade-from names another program")
+	if len(failOn) > 0 && len(s.upgrades) == 0 {
+		return fmt.Errorf("--fail-on %s is for a raft.FSM, and --upgrade-from names another program", failOn)
 	}
 	return nil
 }
@@ -83,19 +86,27 @@ func (s *Supplement) searchesUpgrade(a *runner.App) bool {
 	return u != nil && !s.isReplay && gobuild.IsPackage(u.From.Path)
 }
 
+// judgesUpgrade is like searchesUpgrade, but also reports the replay of an upgrade's log.
+func (s *Supplement) judgesUpgrade(a *runner.App) bool {
+	saved, _ := splitUpgrades(s.files[a.Name])
+	return s.searchesUpgrade(a) || s.upgrades[a.Name] != nil && len(saved) > 0
+}
+
 // judgeUpgrade searches the upgrade of a. A failure leaves the other checks to run.
 func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 	u := r.upgrade
 	u.obstacle = "the native build of the old version failed"
-	if u.cause = r.prepareOld(ctx, true); u.cause != nil {
+	if u.cause = r.prepareOld(ctx, !s.NoUnitTests); u.cause != nil {
 		return
 	}
 
 	u.obstacle = "the native run failed"
-	tests, err := r.recordTests(ctx, r.built, "the unit tests")
-	if err != nil {
-		u.cause = err
-		return
+	u.checks.SkipsTests = s.NoUnitTests
+	tests := &fsmbuild.Recording{}
+	if !s.NoUnitTests {
+		if tests, u.cause = r.recordTests(ctx, r.built, "the unit tests"); u.cause != nil {
+			return
+		}
 	}
 	u.outcome.Caveats = append(u.outcome.Caveats, tests.Problems...)
 
@@ -185,7 +196,13 @@ func (s *Supplement) endUpgrade(m *merger) {
 
 	// The judge is undecided about any machine that cannot run in the sandbox. That must not fail its module's search.
 	cannotRun := !s.isReplay && !s.Interrupted && !m.onlyUpgrade && m.outcome.cannotRun()
-	switch {
+	// Nor must a lack of valid entries, if the user has left out the tests that would supply them.
+	lacksTests := !s.isReplay && !s.Interrupted && s.NoUnitTests && len(u.outcome.Violations) == 0
+	switch reasons := u.outcome.whyUndecided(); {
+	case u.isJudged && lacksTests && len(reasons) > 0:
+		u.isJudged = false
+		u.obstacle = withoutTests
+		u.cause = errors.New(strings.Join(reasons, "; "))
 	case u.isJudged && cannotRun && len(u.outcome.Undecided) > 0:
 		u.isJudged = false
 		u.obstacle = "the machine does not run natively"
@@ -210,7 +227,6 @@ func (s *Supplement) addUpgrades(result *runner.Result) {
 	var upgrades []*upgradeRun
 	for _, a := range s.machines() {
 		if u := s.upgrades[a.Name]; u != nil {
-			u.outcome.isReplay = s.isReplay
 			upgrades = append(upgrades, u)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 func addUpgrades(r *runner.Result, isReplay bool, upgrades ...*upgradeRun) {
 	var verdicts []runner.FSMUpgrade
 	for _, u := range upgrades {
+		u.outcome.isReplay = isReplay
 		verdicts = append(verdicts, u.verdict())
 		if !isReplay { // which reports the failures of each file
 			u.addFailures(r)
@@ -52,9 +53,12 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 	case !u.isJudged:
 		v.Verdict = runner.NotTried
 		v.Summary = fmt.Sprintf("no old snapshot was tried in %s (%s)", subject, u.obstacle)
-		if u.FailOnRollback {
+		if !o.isReplay {
+			v.Obstacle = display.OneLine(u.obstacle)
+		}
+		if len(u.FailOn) > 0 {
 			v.Verdict = runner.Undecided
-			v.Summary += ", so --fail-on rollback judged nothing"
+			v.Summary += fmt.Sprintf(", so --fail-on %s judged nothing", u.FailOn)
 		} else if u.From.Unbuilt != nil && !o.isReplay {
 			v.Verdict = runner.Undecided
 			v.Summary += ", and the old version cannot run as a module"

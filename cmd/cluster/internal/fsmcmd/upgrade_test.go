@@ -7,7 +7,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
@@ -60,35 +62,38 @@ func TestUpgradeHasItsOwnVerdict(t *testing.T) {
 }
 
 func TestUpgradeThatCannotRunNatively(t *testing.T) {
+	rollback := sequence.Set[sequence.Problem]{ProblemRollback}
 	for _, c := range []struct {
-		name           string
-		old            application.OldVersion
-		failOnRollback bool
-		isCopyRefused  bool
-		want           runner.Verdict
-		why            string
+		name          string
+		old           application.OldVersion
+		failOn        sequence.Set[sequence.Problem]
+		isCopyRefused bool
+		want          runner.Verdict
+		why           string
 	}{
-		{name: "flag", old: application.OldVersion{Path: "."}, want: runner.Held, why: "(--no-unit-tests)"},
+		{name: "new file", old: application.OldVersion{Path: "."}, want: runner.Held, why: noSource},
 		{name: "file", old: application.OldVersion{Path: "old.wasm"}, want: runner.Held, why: noSource},
-		{name: "rollback", old: application.OldVersion{Path: "."}, failOnRollback: true, want: runner.Undecided},
+		{name: "rollback", old: application.OldVersion{Path: "."}, failOn: rollback, want: runner.Undecided},
+		{name: "differences", old: application.OldVersion{Path: "."}, want: runner.Undecided,
+			failOn: []sequence.Problem{ProblemUpgradeDifferences}, why: "--fail-on upgrade-differences judged nothing"},
 		{name: "no copy either", old: application.OldVersion{Path: "."}, isCopyRefused: true, want: runner.Undecided},
 		{name: "no module either", old: application.OldVersion{Path: ".", Unbuilt: errors.New("cgo")},
 			want: runner.Undecided},
 	} {
 		s := newSupplement("kv")
-		if err := s.SetUpgrades(application.OldVersions{"kv": &c.old}, c.failOnRollback); err != nil {
+		if err := s.SetUpgrades(application.OldVersions{"kv": &c.old}, c.failOn); err != nil {
 			t.Fatal(err)
 		}
 		s.upgrades["kv"].isCopyRefused = c.isCopyRefused
 
 		r := s.Add(nil, &runner.Result{Verdict: runner.Held})
 		_, rest, says := strings.Cut(strings.ToLower(r.Summary), "no old snapshot was tried")
-		if r.Verdict != c.want || !says || !strings.Contains(rest, c.why) {
+		if r.Verdict != c.want || !says || !strings.Contains(rest, c.why) || r.FSMUpgrades[0].Obstacle == "" {
 			t.Errorf("%s: got %s: %s", c.name, r.Verdict, r.Summary)
 		}
 	}
 
-	if err := newSupplement("kv").SetUpgrades(application.OldVersions{"other": {}}, true); err == nil {
+	if err := newSupplement("kv").SetUpgrades(application.OldVersions{"other": {}}, rollback); err == nil {
 		t.Error("--fail-on rollback is accepted without the old version of a machine")
 	}
 }
@@ -99,17 +104,33 @@ func TestUndecidedUpgradeOfAModule(t *testing.T) {
 		runner.NotTried:  {Undecided: []string{"Apply hangs"}, Stats: fsmcheck.Stats{Lost: 3}},
 	} {
 		s := newSupplement("kv")
-		if err := s.SetUpgrades(application.OldVersions{"kv": {Path: "."}}, false); err != nil {
+		if err := s.SetUpgrades(application.OldVersions{"kv": {Path: "."}}, nil); err != nil {
 			t.Fatal(err)
 		}
 		u := s.upgrades["kv"]
 		u.isJudged = true
 		u.outcome.Undecided = []string{"no entry succeeded"}
 
+		s.NoUnitTests = false
 		s.endUpgrade(newMerger(nil, Outcome{Result: others}))
 		if got := u.verdict(); got.Verdict != want {
 			t.Errorf("got %+v, want %s", got, want)
 		}
+
+		s.NoUnitTests = true
+		s.endUpgrade(newMerger(nil, Outcome{Result: others}))
+		if got := u.verdict(); got.Verdict != runner.NotTried {
+			t.Errorf("with --no-unit-tests: got %+v", got)
+		}
+	}
+}
+
+func TestSavedDifferenceNeedsNoFlag(t *testing.T) {
+	f := new(Outcome).failure(&fsmcheck.Violation{Problem: fsmcheck.Upgrades, IsUpgradeDifference: true,
+		Log: fsmcheck.Log{Entries: []fsmcheck.Entry{{Index: 1, Term: 1, Data: []byte("a")}}}})
+	saved, err := logfile.ReadFile(testfiles.Write(t, map[string]string{"log.txt": string(f.Text)}) + "/log.txt")
+	if err != nil || saved.FailOn != fsmcheck.UpgradeDifferences || !f.IsUpgradeDifference {
+		t.Errorf("got %v for:\n%s", err, f.Text)
 	}
 }
 
