@@ -81,8 +81,8 @@ func (l *listing) addSubmodule(ctx context.Context, f *file) error {
 		return nil
 	}
 	if r.commit(ctx, f.object) == "" {
-		l.absent = append(l.absent, fmt.Sprintf("the old version lacks the submodule %q. If it is needed, run: %s", f.name,
-			r.advice("fetch", "origin", f.object)))
+		l.absent = append(l.absent, fmt.Sprintf("the old version lacks the submodule %q. If it is needed, run: %s",
+			f.name, r.advice("fetch", "origin", f.object)))
 		return nil
 	}
 	return l.add(ctx, f.name, f.object)

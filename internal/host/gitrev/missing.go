@@ -7,6 +7,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -47,20 +48,16 @@ func (t *Tree) Missing(ctx context.Context, output string) []string {
 		"package's directory there: "+t.origin.advice("worktree", "add", "../old", t.Commit))
 }
 
-// These match errors of the go command. The groups are the base name of the file, and the message or the pattern.
+// These match errors of the go command. The groups are the base name of the file and the message, or the pattern.
 var (
 	undefinedName    = regexp.MustCompile(`([^\s/]+\.go):[\d:]+ (.*(?:undefined|missing method).*)`)
-	unmatchedPattern = regexp.MustCompile(`([^\s/]+\.go):[\d:]+ pattern (?:all:)?(.+?): `)
+	unmatchedPattern = regexp.MustCompile(`pattern (?:all:)?(.+?): `)
 )
 
 // isImported reports whether the output names the package of a Go file, of which t has no code.
 func (t *Tree) isImported(name, output string) bool {
 	dir := filepath.Dir(name)
-	if !strings.Contains(output, "/"+filepath.Base(dir)) || strings.HasSuffix(name, "_test.go") {
-		return false
-	}
-	entries, _ := os.ReadDir(filepath.Join(t.Root, dir)) // it may be absent
-	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".go") }) {
+	if !strings.Contains(output, "/"+filepath.Base(dir)) || strings.HasSuffix(name, "_test.go") || t.hasCode(dir, "") {
 		return false
 	}
 
@@ -114,15 +111,26 @@ func (t *Tree) declares(name string, undefined [][]string) bool {
 func (t *Tree) isEmbedded(name string, patterns [][]string) bool {
 	parts := strings.Split(name, "/")
 	for _, m := range patterns {
-		depth := strings.Count(m[2], "/") + 1
+		depth := strings.Count(m[1], "/") + 1
 		for i := 0; i+depth <= len(parts); i++ {
-			matches, _ := filepath.Match(m[2], filepath.Join(parts[i:i+depth]...))
-			if matches && exists(t.Root, filepath.Join(parts[:i]...), m[1]) {
+			matches, _ := filepath.Match(m[1], filepath.Join(parts[i:i+depth]...))
+			if matches && t.hasCode(filepath.Join(parts[:i]...), "//go:embed .*"+regexp.QuoteMeta(m[1])) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// hasCode reports whether a Go file in a directory of t matches a regular expression. Any error means no match.
+func (t *Tree) hasCode(dir, expression string) bool {
+	files := os.DirFS(filepath.Join(t.Root, dir))
+	names, _ := fs.Glob(files, "*.go")
+	return slices.ContainsFunc(names, func(name string) bool {
+		text, _ := fs.ReadFile(files, name)
+		found, _ := regexp.Match(expression, text)
+		return found
+	})
 }
 
 // mentions reports whether a word or a path in text ends with suffix.

@@ -7,7 +7,8 @@ import (
 
 func TestMissingNamesOnlyNeededFiles(t *testing.T) {
 	setUp(t, `module .; mkdir -p app/dist other gen/pb cache/pb; printf '*.pb.go\ndist\n*.sql\n.env\n' >.gitignore
-		touch app/a.go other/b.go app/.env app/dist/x.js app/s.sql other/s.sql gen/pb/p.pb.go cache/pb/p.pb.go
+		echo '//go:embed *.sql all:dist' >app/a.go
+		touch other/b.go app/.env app/dist/x.js app/s.sql other/s.sql gen/pb/p.pb.go cache/pb/p.pb.go
 		echo 'package app; const step = 1; func (*Op) String()' >app/c.pb.go
 		echo 'package app; func (Kind) String() { var step int }' >app/d.pb.go
 		echo 'package other; var step int; type Put int' >other/c.pb.go; commit v1`)
@@ -20,7 +21,7 @@ func TestMissingNamesOnlyNeededFiles(t *testing.T) {
 
 		"a.go:3:4: k.String undefined (type Kind has no field or method String)": "app/d.pb.go",
 		"no required module provides package example.com/m/gen/pb; to add it":    "gen/pb/p.pb.go",
-		"a.go:3:4: pattern *.sql: no matching files found":                       "app/s.sql",
+		"pattern *.sql: no matching files found":                                 "app/s.sql",
 		"a.go:3:4: pattern all:dist: no matching files found":                    "app/dist/x.js",
 		"# example.com/m/app\na.go:3:4: syntax error":                            "",
 	} {
