@@ -23,6 +23,9 @@ func (s Source) Variants() int {
 	return [...]int{MapOrder: 7, Clock: 4, Random: 3, TimeZone: 2}[s]
 }
 
+// ClockTick is the nanoseconds that pass with each read of the clock in its first variant.
+const ClockTick = 1001001
+
 // Variation says how the sources of a call differ from the original ones. The zero value varies nothing.
 type Variation struct {
 	Source Source

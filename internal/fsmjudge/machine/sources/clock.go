@@ -1,6 +1,10 @@
 package sources
 
-import "time"
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+)
 
 const (
 	// odd changes the hour, the minute, the second and each fraction, so that a rounded time differs too.
@@ -56,7 +60,7 @@ func (c *call) clockOffset(variant int) time.Duration {
 		// This one gains with each call and each read, so that the difference between two reads changes too. A read
 		// takes far less than a usual timeout.
 		c.variedReads++
-		return odd*time.Duration(c.Key%(1<<16)+1) + 1001001*time.Duration(c.variedReads)
+		return odd*time.Duration(c.Key%(1<<16)+1) + protocol.ClockTick*time.Duration(c.variedReads)
 	case 2:
 		return 400*day + odd
 	case 3:
