@@ -15,6 +15,8 @@ const (
 	InCapture      Fact = "the call reads the state"
 	InProperty     Fact = "the call is one of a property"
 	NoSnapshots    Fact = "neither the nodes nor the machine have snapshots"
+	OnlyTimes      Fact = "replies differ only in times and durations"
+	StatesAgree    Fact = "no difference between states is a violation"
 	Transient      Fact = "later entries remove the difference"
 	Written        Fact = "an entry was seen to write the field"
 	InRow          Fact = "the value has a key or an index, or one side lacks it"
@@ -36,6 +38,7 @@ var drillFailure = []rule{
 
 var drillReplays = []rule{
 	{when: facts{Accepted}, then: None},
+	{when: facts{OnlyTimes, StatesAgree}, then: Warning}, // raft returns only the leader's reply
 	{when: facts{NoSnapshots, Provisional}, then: Warning},
 	{when: facts{NoSnapshots, Scalar}, then: Warning}, // nothing tells state from statistics
 	{then: Violation},

@@ -24,6 +24,8 @@ func TestDrillRows(t *testing.T) {
 		"a counter in memory varies": {DrillReplays, facts{NoSnapshots, Scalar}, Warning},
 		"unsaved goleveldb varies":   {DrillReplays, facts{NoSnapshots, Provisional}, Warning},
 		"saved goleveldb varies":     {DrillReplays, facts{Provisional}, Violation},
+		"a reply has a time":         {DrillReplays, facts{OnlyTimes, StatesAgree}, Warning},
+		"states differ too":          {DrillReplays, facts{OnlyTimes}, Violation},
 		"that counter is accepted":   {DrillReplays, facts{NoSnapshots, Scalar, Accepted}, None},
 
 		"a field diverges":         {DrillDivergence, facts{}, Violation},

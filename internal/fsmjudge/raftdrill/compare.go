@@ -17,15 +17,18 @@ import (
 type comparison struct {
 	*drill
 	from, target *raftfolder.Snapshot
+	// at is the index of the comparison: the target's, or a later one to which both sides replay the log.
+	at uint64
 	// zonedPaths and zonedKinds have the places in which the replay depends on the local time zone.
 	zonedPaths, zonedKinds map[string]bool
 }
 
-// compare judges whether a snapshot plus the log has the state of the target.
-func (d *drill) compare(from, target *raftfolder.Snapshot) error {
-	c := comparison{drill: d, from: from, target: target, zonedPaths: map[string]bool{}, zonedKinds: map[string]bool{}}
-	replayed := route{from: from, to: target.Index}
-	a, b, err := c.sidesAt(target.Index)
+// compare judges whether the log leads from two snapshots to one state at an index.
+func (d *drill) compare(from, target *raftfolder.Snapshot, at uint64) error {
+	c := comparison{drill: d, from: from, target: target, at: at, zonedPaths: map[string]bool{},
+		zonedKinds: map[string]bool{}}
+	replayed, stored := route{from: from, to: at}, route{from: target, to: at}
+	a, b, err := c.sidesAt(at)
 	if err != nil {
 		return err
 	}
@@ -33,7 +36,7 @@ func (d *drill) compare(from, target *raftfolder.Snapshot) error {
 
 	// A field that differs between any two runs is reported once, with its cause.
 	if len(c.unexplained(a, b)) > 0 {
-		if err := cmp.Or(d.varyRestore(route{from: target, to: target.Index}), d.varyReplay(replayed)); err != nil {
+		if err := cmp.Or(d.varyReplay(stored), d.varyRestore(stored), d.varyReplay(replayed)); err != nil {
 			return err
 		}
 		if err := c.varyZone(a, b); err != nil {
@@ -49,7 +52,10 @@ func (d *drill) compare(from, target *raftfolder.Snapshot) error {
 		return err
 	}
 	if agrees && len(c.zonedPaths) == 0 {
-		d.Agreed = append(d.Agreed, fmt.Sprintf("%s, and %s", replayed, nameOf(target)))
+		d.Agreed = append(d.Agreed, fmt.Sprintf("%s, and %s", replayed, stored))
+	}
+	if at > target.Index { // neither side is a state that the server has saved
+		return nil
 	}
 	return c.confirmMachine()
 }
@@ -62,6 +68,7 @@ func (c comparison) sidesAt(index uint64) (a, b *state, err error) {
 	if b, err = c.stateAt(route{from: c.target, to: index}); err != nil {
 		return nil, nil, err
 	}
+	c.judgedTo[[2]*raftfolder.Snapshot{c.from, c.target}] = index
 
 	if (a.isPartial || b.isPartial) && a.saved != b.saved {
 		c.undecided("the machine has files or a store that cannot be read, and saves other bytes at index %d from %s "+
@@ -124,12 +131,12 @@ func (c comparison) confirmMachine() (err error) {
 	return nil
 }
 
-// classify judges the fields that differ at the target's index. A Persist that reads live state puts later entries
+// classify judges the fields that differ at the index c.at. A Persist that reads live state puts later entries
 // into a snapshot, so a difference counts only if it outlasts the rest of the log.
 func (c comparison) classify(fields []*field) (err error) {
 	lasting := fields
 	end := c.reach(c.target)
-	if end > c.target.Index {
+	if end > c.at {
 		if lasting, err = c.differencesAt(end); err != nil {
 			c.undecided("%s differs in %s, and the rest of the log could not be compared", fields[0].name,
 				nameOf(c.target))
@@ -140,7 +147,7 @@ func (c comparison) classify(fields []*field) (err error) {
 	var found []*mismatch
 	for _, f := range fields {
 		if !slices.ContainsFunc(lasting, f.isLike) {
-			c.addMismatch(c.mismatch(f, c.target.Index), policy.Facts{policy.Transient: true})
+			c.addMismatch(c.mismatch(f, c.at), policy.Facts{policy.Transient: true})
 		}
 	}
 	for _, f := range lasting {
@@ -162,23 +169,24 @@ func (c comparison) classify(fields []*field) (err error) {
 
 func (f *field) isLike(other *field) bool { return f.fieldKey == other.fieldKey }
 
-// earliestMismatch describes a field that differs at the end of the log. It prefers the target's index, where one side
-// is a real node's state, if a place is known to differ at both.
-func (c comparison) earliestMismatch(last *field, atTarget []*field, end uint64) *mismatch {
-	if i := slices.IndexFunc(atTarget, last.isLike); i >= 0 {
-		early := *atTarget[i]
+// earliestMismatch describes a field that differs at the end of the log. It prefers c.at, where one side may
+// be a real node's state, if a place is known to differ at both.
+func (c comparison) earliestMismatch(last *field, earlier []*field, end uint64) *mismatch {
+	if i := slices.IndexFunc(earlier, last.isLike); i >= 0 {
+		early := *earlier[i]
 		early.examples = slices.DeleteFunc(slices.Clone(early.examples), func(x example) bool {
 			return !slices.ContainsFunc(last.examples, func(y example) bool { return x.Path == y.Path })
 		})
 		if len(early.examples) > 0 {
-			return c.mismatch(&early, c.target.Index)
+			return c.mismatch(&early, c.at)
 		}
 	}
 	return c.mismatch(last, end)
 }
 
 func (c comparison) mismatch(f *field, index uint64) *mismatch {
-	return &mismatch{field: f, from: c.from, target: c.target, index: index, isZoned: c.zonedKinds[f.kind]}
+	return &mismatch{field: f, from: c.from, target: c.target, index: index, isZoned: c.zonedKinds[f.kind],
+		isRestart: c.at > c.target.Index}
 }
 
 // factsOf describes a lasting difference.

@@ -91,18 +91,13 @@ func (d *drill) varyReplay(r route) error {
 		}
 
 		for _, f := range d.differences(base, other) {
-			d.reportNondeterminism(f, c, fmt.Sprintf("replays of %s differ in %s", r, display.Count(f.places, "place")))
+			d.reportNondeterminism(f, c, fmt.Sprintf("replays of %s differ in %s", r, display.Count(f.places, "place")),
+				policy.Facts{policy.Scalar: f.examples[0].Scalar, policy.Provisional: f.examples[0].Provisional})
 		}
 		if base.isPartial && base.saved != other.saved {
 			d.undecided("the machine has files or a store that cannot be read, and its replays save other bytes")
 		}
-		for i, answer := range base.replies {
-			if answer != other.replies[i] {
-				d.reportNondeterminism(repliesField, c,
-					fmt.Sprintf("replays of %s first differ at entry %d", r, answer.index))
-				break
-			}
-		}
+		d.compareReplies(r, c, base.replies, other.replies)
 	}
 	return nil
 }
@@ -133,7 +128,7 @@ func causeOf(source protocol.Source, sites []protocol.Site) cause {
 }
 
 // reportNondeterminism reports a field that differs between replays, once. Comparisons of snapshots then leave it out.
-func (d *drill) reportNondeterminism(f *field, c cause, detail string) {
+func (d *drill) reportNondeterminism(f *field, c cause, detail string, facts policy.Facts) {
 	if d.nondeterministic[f.fieldKey] {
 		return
 	}
@@ -146,9 +141,8 @@ func (d *drill) reportNondeterminism(f *field, c cause, detail string) {
 		found.Details = append(found.Details, "read at "+strings.Join(display.Abridged(c.lines, shownLines), ", "))
 	}
 
-	facts := policy.Facts{policy.Accepted: d.accepts(c.check, f) || d.acceptsCause(c.check, f),
-		policy.NoSnapshots: d.comparesMemory, policy.Scalar: f != repliesField && f.examples[0].Scalar,
-		policy.Provisional: f != repliesField && f.examples[0].Provisional}
+	facts[policy.Accepted] = d.accepts(c.check, f) || d.acceptsCause(c.check, f)
+	facts[policy.NoSnapshots] = d.comparesMemory
 	switch policy.Classify(policy.Observation{Subject: policy.DrillReplays, Facts: facts}) {
 	case policy.Violation:
 		d.Violations = append(d.Violations, found)

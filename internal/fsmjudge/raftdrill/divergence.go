@@ -24,6 +24,8 @@ type mismatch struct {
 	ahead uint64
 	// isZoned is set if the field depends on the local time zone, though not provably in these places.
 	isZoned bool
+	// isRestart is set if it was found between the restarts of two nodes.
+	isRestart bool
 }
 
 // warningReasons words the facts for which a divergence is only a warning.
@@ -84,6 +86,9 @@ func (s *mismatch) String() string {
 		places += fmt.Sprintf(", last written by %s", s.writer)
 	} else if s.writer == nil && s.searched != nil {
 		places += ", with no entry seen to write there"
+	}
+	if s.isRestart {
+		places += ". So the nodes differ after a restart"
 	}
 	return fmt.Sprintf("%s, against %s: %s", route{from: s.from, to: s.index}, route{from: s.target, to: s.index}, places)
 }

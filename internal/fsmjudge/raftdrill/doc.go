@@ -3,6 +3,9 @@
 //	restart.go      each snapshot restores, and each node's log replays. Is this the server's machine?
 //	determinism.go  two replays agree, also with another clock, map order and random numbers
 //	compare.go      a snapshot plus the log is the next snapshot, of that node or of another
+//	pairs.go        which snapshots are compared, and the states that two nodes' restarts reach
+//	lineage.go      members with different entries, and snapshots that a recovery has left behind
+//	timing.go       replies that differ only in times
 //	writer.go       the last entry that wrote a field which differs
 //
 // # Invariants

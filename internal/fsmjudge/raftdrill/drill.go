@@ -54,6 +54,10 @@ type drill struct {
 	noisyKeys map[string]uint64
 	// compared has the snapshots that were in a comparison.
 	compared map[*raftfolder.Snapshot]bool
+	// judgedTo has the highest index at which the replays from two snapshots were compared.
+	judgedTo map[[2]*raftfolder.Snapshot]uint64
+	// appliedBits has a bit for the index of each command that was applied.
+	appliedBits map[uint64]uint64
 	// restored has the snapshots that Restore has accepted.
 	restored map[*raftfolder.Snapshot]bool
 	// comparesMemory is set if neither the nodes nor the machine have snapshots.
@@ -77,6 +81,7 @@ type drill struct {
 	divergences  []*divergence
 	failures     map[string]*Finding
 	bytesWarning *Finding
+	timedReply   *timedReply
 	// zonedFields has the names of the fields with a warning about the time zone.
 	zonedFields []string
 }
@@ -86,7 +91,8 @@ func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Clu
 	d := &drill{Options: o, ctx: ctx, program: program, cluster: cluster, nodes: map[*raftfolder.Node]*Node{},
 		noisy: map[string]bool{}, restored: map[*raftfolder.Snapshot]bool{}, states: map[route]*state{},
 		varied: map[route]bool{}, nondeterministic: map[fieldKey]bool{}, failures: map[string]*Finding{},
-		noisyKeys: map[string]uint64{}, compared: map[*raftfolder.Snapshot]bool{}, restoresVaried: map[route]bool{}}
+		noisyKeys: map[string]uint64{}, compared: map[*raftfolder.Snapshot]bool{}, restoresVaried: map[route]bool{},
+		judgedTo: map[[2]*raftfolder.Snapshot]uint64{}, appliedBits: map[uint64]uint64{}}
 	d.describeFolders()
 
 	if err := d.judge(); ctx.Err() != nil {
@@ -95,8 +101,12 @@ func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Clu
 		return nil, err
 	}
 
+	d.noteReplaced()
 	d.reportDivergences()
+	d.reportTimedReply()
 	d.weighEvidence()
+	d.reportConflicts()
+
 	used, _ := o.Accepted.Split()
 	for _, directive := range used {
 		d.caveat("//lockstep:accept covers %s", directive.Finding)
@@ -106,7 +116,7 @@ func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Clu
 
 func (d *drill) judge() error {
 	for _, step := range []func() error{d.setLimits, d.learnBaseline, d.restartNodes, d.judgeDeterminism,
-		d.compareWithinNodes, d.compareNodes} {
+		d.compareWithinNodes, d.compareNodes, d.compareRestarts} {
 		if err := step(); errors.Is(err, errTooLarge) {
 			d.undecided("a new machine cannot be read: %s", d.tooLarge)
 			return nil
@@ -219,7 +229,7 @@ func indexOf(s *raftfolder.Snapshot) uint64 {
 
 // reaches reports whether a replay can begin at a snapshot, and has all entries up to an index.
 func (d *drill) reaches(from *raftfolder.Snapshot, index uint64) bool {
-	canStart := from == nil || d.restored[from]
+	canStart := from == nil || d.isComparable(from)
 	return canStart && indexOf(from) <= index && index <= d.reach(from)
 }
 

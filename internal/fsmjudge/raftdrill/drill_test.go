@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -61,13 +62,33 @@ type node struct {
 	// The machine skips one entry, and applies one twice. Its snapshots hold so many later entries.
 	skips, repeats, ahead uint64
 	hasStaleTail          bool
+	// lags counts the last entries that it has not got. stray is an entry that only it has.
+	lags, stray uint64
+	// recovered is the index of a snapshot with uncommitted entries of term 2, and backup that of a Raft.Restore.
+	recovered, backup uint64
 }
 
 func (n node) write(t *testing.T, dir, trait string) {
 	m := newToy(t, trait, filepath.Base(dir))
 	var log []*raft.Log
-	for index := uint64(1); index <= logLength; index++ {
+	for index := uint64(1); index <= logLength-n.lags; index++ {
 		l := entryAt(index)
+		l.AppendedAt = l.AppendedAt.Add(time.Nanosecond)
+		const otherState = `{"Counts":{"secret-other":1}}`
+		switch {
+		case index == n.stray:
+			l = raftfiles.Command(index, l.Term, "secret-stray")
+		case index == n.recovered:
+			raftfiles.Snapshot(t, dir, raftfiles.Command(index, 2, ""), []byte(otherState))
+		case index == n.backup:
+			raftfiles.Snapshot(t, dir, l, []byte(otherState))
+			m = newToy(t, trait, filepath.Base(dir))
+			must(t, json.Unmarshal([]byte(otherState), &m.(*toy).Data))
+			continue
+		case index == n.backup+1 && n.backup > 0:
+			l.Type, l.Data = raft.LogNoop, nil
+		}
+
 		if filepath.Base(dir) == "b" {
 			l.AppendedAt = l.AppendedAt.UTC()
 		}
@@ -175,6 +196,8 @@ func TestVerdicts(t *testing.T) {
 	live := node{snapshots: at(30), ahead: 2}
 	bare := node{snapshots: at(30), compacted: logLength}
 	one, two := []node{late}, []node{early, late}
+	recovered := node{snapshots: at(39), compacted: 35}
+	restored := node{snapshots: at(40), backup: 25}
 
 	for name, s := range map[string]scenario{
 		"nodes agree":        {nodes: two, verdict: "passed", text: `"compared_to":20`},
@@ -208,6 +231,29 @@ func TestVerdicts(t *testing.T) {
 			verdict: "undecided", text: "38, its newest"},
 		"a stretch is gone": {nodes: []node{{snapshots: at(10, 30), compacted: 25}}, verdict: "passed",
 			text: "entry 11 is gone"},
+
+		"restarts differ": {trait: "reads-unsaved", nodes: two, verdict: "1 divergence", text: "on a, b; entry 33 last"},
+		"that is accepted": {trait: "reads-unsaved", nodes: two, accept: "divergence: Data.NextID",
+			verdict: "passed"},
+		"a follower lags": {nodes: []node{{snapshots: at(20), lags: 7}, late}, verdict: "passed",
+			text: "b's snapshot 30 plus the log up to 33"},
+		"a leader is deposed": {nodes: []node{{snapshots: at(20), hasStaleTail: true}, late}, verdict: "passed",
+			text: "b's snapshot 30 plus the log up to 35"},
+		"a member has another entry": {nodes: []node{{snapshots: at(30), stray: rareIndex}, late, late},
+			verdict: "2 divergence", text: `has diverged on a"`},
+		"a backup has replaced it": {nodes: []node{{snapshots: at(40), stray: 3, backup: 25}, restored},
+			verdict: "passed"},
+		"nothing is newer than a backup": {nodes: []node{{backup: 25}, {backup: 25}}, verdict: "passed"},
+		"a recovery saves a tail": {nodes: []node{{snapshots: at(39), compacted: 35, recovered: 40}, recovered},
+			verdict: "passed", text: "RecoverCluster"},
+		"a restart begins with it": {nodes: []node{{compacted: 35, recovered: 36}, {snapshots: at(35), compacted: 35}},
+			verdict: "1 divergence", text: "a restart begins with it"},
+		"nothing refutes it": {nodes: []node{{compacted: 35, recovered: 36}}, verdict: "undecided",
+			text: "RecoverCluster"},
+		"all commands count":     {nodes: []node{{snapshots: at(40)}}, verdict: "passed", text: `"applied":35`},
+		"a reply has a duration": {trait: "timed", nodes: []node{{}}, verdict: "warned"},
+		"it hides no outcome": {trait: "timed-and-more", nodes: []node{{}}, verdict: "1 nondeterminism",
+			text: "entry 33"},
 
 		"snapshots alone":        {nodes: []node{bare, bare}, verdict: "passed"},
 		"no log between them":    {nodes: []node{{snapshots: at(20), compacted: logLength}, bare}, verdict: "undecided"},

@@ -1,6 +1,7 @@
 package raftdrill
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -16,12 +17,12 @@ func (d *drill) compareWithinNodes() error {
 
 		var previous *raftfolder.Snapshot
 		for _, s := range n.Snapshots {
-			if !d.restored[s] || d.tooLarge != "" {
+			if !d.isComparable(s) || d.tooLarge != "" {
 				continue
 			}
 
 			if d.reaches(previous, s.Index) {
-				err := d.compare(previous, s)
+				err := d.compare(previous, s, s.Index)
 				if err == nil && len(d.Nodes) == 1 {
 					d.nodes[n].ComparedTo = s.Index
 				}
@@ -51,7 +52,7 @@ func (d *drill) compareNodes() error {
 			if s == nil {
 				continue
 			}
-			if err := d.compare(s, t); err != nil {
+			if err := d.compare(s, t, t.Index); err != nil {
 				if err := d.recordFailure(err); err != nil {
 					return err
 				}
@@ -75,6 +76,35 @@ func (d *drill) compareNodes() error {
 	return nil
 }
 
+// compareRestarts compares the states that each two nodes reach after a restart. Snapshots that agree do not settle
+// that: Restore may build memory that no snapshot holds in another way than Apply, and later entries read it.
+func (d *drill) compareRestarts() error {
+	for j, b := range d.cluster.Nodes {
+		for _, a := range d.cluster.Nodes[:j] {
+			s, t := a.Newest(), b.Newest()
+			if indexOf(s) > indexOf(t) {
+				s, t = t, s
+			}
+
+			shared := min(d.restartIndex(a), d.restartIndex(b))
+			areCopies := indexOf(s) == indexOf(t) && (t == nil || bytes.Equal(s.CRC, t.CRC))
+			isSettled := areCopies || d.judgedTo[[2]*raftfolder.Snapshot{s, t}] >= shared
+			if isSettled || !d.reaches(s, shared) || !d.reaches(t, shared) {
+				continue
+			}
+			if err := d.recordFailure(d.compare(s, t, shared)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// restartIndex returns the last index of the cluster's history that a node reaches with its own folder.
+func (d *drill) restartIndex(n *raftfolder.Node) uint64 {
+	return min(max(indexOf(n.Newest()), n.Tail.Last()), d.reach(n.Newest()))
+}
+
 // newestPair returns a snapshot of each node, such that the log leads from s to t, or nil.
 func (d *drill) newestPair(a, b *raftfolder.Node) (s, t *raftfolder.Snapshot) {
 	for _, x := range a.Snapshots {
@@ -84,7 +114,7 @@ func (d *drill) newestPair(a, b *raftfolder.Node) (s, t *raftfolder.Snapshot) {
 				from, to = to, from
 			}
 			hasCopy := d.cluster.IsInstalled(x) || d.cluster.IsInstalled(y)
-			if !hasCopy && d.restored[to] && d.reaches(from, to.Index) && from.Index >= indexOf(s) {
+			if !hasCopy && d.isComparable(to) && d.reaches(from, to.Index) && from.Index >= indexOf(s) {
 				s, t = from, to
 			}
 		}

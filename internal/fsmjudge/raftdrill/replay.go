@@ -27,7 +27,8 @@ type replay struct {
 	keepsReplies bool
 }
 
-type reply struct{ index, sum uint64 }
+// reply has the hash of a whole reply, and that of outcomeOf.
+type reply struct{ index, sum, outcome uint64 }
 
 // advance applies the entries up to an index.
 func (m *machine) advance(history raftfolder.History, to uint64) error {
@@ -64,12 +65,17 @@ func (m *machine) noteReply(e protocol.Entry, r session.Reply) {
 		r.Value = &image.Image{}
 	}
 
+	if word, bit := e.Index/64, uint64(1)<<(e.Index%64); m.appliedBits[word]&bit == 0 {
+		m.appliedBits[word] |= bit
+		m.Applied++
+	}
+
 	m.commands++
 	if r.IsRejected {
 		m.refused++
 	}
 	if m.keepsReplies {
-		m.replies = append(m.replies, reply{index: e.Index, sum: r.Value.Sum})
+		m.replies = append(m.replies, reply{index: e.Index, sum: r.Value.Sum, outcome: outcomeOf(r.Value)})
 	}
 }
 

@@ -14,6 +14,8 @@ type Result struct {
 	Nodes      []*Node    `json:"nodes"`
 	Violations []*Finding `json:"violations,omitempty"`
 	Warnings   []*Finding `json:"warnings,omitempty"`
+	// Applied counts the commands that any replay has applied, each index once.
+	Applied uint64 `json:"applied"`
 	// Agreed describes the comparisons that have found no difference.
 	Agreed []string `json:"agreed,omitempty"`
 	// Undecided has the reasons against a pass, and Caveats says what was skipped or guessed. Both have clauses.

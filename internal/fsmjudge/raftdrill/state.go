@@ -58,7 +58,7 @@ func (d *drill) stateAt(r route) (*state, error) {
 		return nil, err
 	}
 
-	const replyBytes = 16
+	const replyBytes = 24
 	if size := s.size + replyBytes*len(s.replies); d.cachedBytes+size <= maxCachedBytes {
 		d.cachedBytes += size
 		d.states[r] = s

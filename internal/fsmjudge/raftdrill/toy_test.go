@@ -123,6 +123,17 @@ func (m *toy) Apply(l *raft.Log) any {
 		m.Data.Counts[key] = m.pid
 	case "queue":
 		m.Data.Queue = append(m.Data.Queue, key)
+	case "reads-unsaved":
+		m.Data.Counts[key]++
+		if l.Index == 33 {
+			m.Data.NextID = m.applied
+		}
+	case "timed", "timed-and-more":
+		m.Data.Counts[key]++
+		if m.trait == "timed-and-more" && l.Index == 33 {
+			return m.pid
+		}
+		return time.Duration(m.pid)
 	default:
 		m.Data.Counts[key]++
 	}

@@ -48,7 +48,7 @@ func (c comparison) compareBytes(a, b *state) (agrees bool, _ error) {
 	if (a.isPartial || b.isPartial) && a.saved != b.saved {
 		return false, nil // sidesAt has said so
 	}
-	originalsDiffer := indexOf(c.from) == c.target.Index && !bytes.Equal(c.from.CRC, c.target.CRC)
+	originalsDiffer := indexOf(c.from) == c.at && !bytes.Equal(c.from.CRC, c.target.CRC)
 	if a.saved == b.saved && !originalsDiffer {
 		return true, nil
 	}
@@ -57,7 +57,7 @@ func (c comparison) compareBytes(a, b *state) (agrees bool, _ error) {
 	hasReason := a.hasDatabase || a.hasLocal || c.snapshotSources != nil
 	image.Each(a.image, b.image, func(x image.Difference, _ image.Place) { hasReason = hasReason || !c.noisy[x.Path] })
 	if !hasReason {
-		again, err := c.computeState(route{from: c.target, to: c.target.Index})
+		again, err := c.computeState(route{from: c.target, to: c.at})
 		if err != nil {
 			return false, err
 		}
@@ -82,6 +82,6 @@ func (c comparison) warnOfBytes() {
 		c.bytesWarning = &Finding{Problem: Divergence, Summary: summary}
 		c.Warnings = append(c.Warnings, c.bytesWarning)
 	}
-	pair := fmt.Sprintf("%s, against %s", route{from: c.from, to: c.target.Index}, nameOf(c.target))
+	pair := fmt.Sprintf("%s, against %s", route{from: c.from, to: c.at}, route{from: c.target, to: c.at})
 	c.bytesWarning.Details = append(c.bytesWarning.Details, pair)
 }

@@ -138,7 +138,7 @@ func (d *drill) watch(from *raftfolder.Snapshot, stops []uint64, see func(uint64
 func (c comparison) findLaterEntries(fields []*field, end uint64) (ahead uint64, _ error) {
 	n, errStops := c.stopsFor()
 	stored, err := c.stateAt(route{from: c.target, to: c.target.Index})
-	if err = cmp.Or(errStops, err); err != nil || end == c.target.Index {
+	if err = cmp.Or(errStops, err); err != nil || end == c.at || c.at > c.target.Index {
 		return 0, err
 	}
 

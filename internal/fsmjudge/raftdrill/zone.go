@@ -19,7 +19,7 @@ func (c comparison) varyZone(replayed, stored *state) error {
 
 	for i := range protocol.TimeZone.Variants() {
 		zone := protocol.Variation{Source: protocol.TimeZone, Variant: i + 1}
-		other, err := c.computeState(route{from: c.from, to: c.target.Index, inApply: zone})
+		other, err := c.computeState(route{from: c.from, to: c.at, inApply: zone})
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,16 @@ import (
 type Cluster struct {
 	Nodes []*Node
 	// History has the entries of all nodes that lead to a snapshot, or to the end of the most recent log.
+	// It begins after the last conflict.
 	History History
+	// Conflicts has one element for each two nodes that have committed different entries.
+	Conflicts []*Conflict
+
+	// groups has one number for all nodes that are proven to be of one cluster.
+	groups map[*Node]int
+	// replaced is for IsReplaced, and backups has the indexes at which Raft.Restore was called.
+	replaced map[*Snapshot]bool
+	backups  map[uint64]bool
 }
 
 // Node is the contents of one folder.
@@ -24,6 +33,8 @@ type Node struct {
 	Snapshots []*Snapshot
 	// Log is nil if the folder has no valid log with entries.
 	Log *Log
+	// hasEmptyLog is set if it has a valid store without entries.
+	hasEmptyLog bool
 	// Tail has the entries that follow the newest snapshot without a gap. Superseded counts the further ones, which
 	// another leader has replaced.
 	Tail       History
@@ -31,7 +42,7 @@ type Node struct {
 
 	// Corruptions has a sentence for each damaged file. Unread names the other stores and files that were left out.
 	Corruptions, Unread []string
-	// Doubts has a clause for each file that may be a destroyed log.
+	// Doubts has a clause for each file that may be a destroyed log, or that raft may not start from.
 	Doubts []string
 }
 
@@ -45,7 +56,7 @@ func (n *Node) Newest() *Snapshot {
 
 // Open reads and verifies the folders of nodes. Corruption is no error: the node lists it. progress gets each step.
 func Open(ctx context.Context, dirs []string, progress func(step string)) (_ *Cluster, err error) {
-	c := &Cluster{}
+	c := &Cluster{groups: map[*Node]int{}, replaced: map[*Snapshot]bool{}, backups: map[uint64]bool{}}
 	defer func() {
 		if err != nil {
 			c.Close()
@@ -61,17 +72,33 @@ func Open(ctx context.Context, dirs []string, progress func(step string)) (_ *Cl
 	}
 
 	for i, b := range c.Nodes {
+		c.groups[b] = i
 		for _, a := range c.Nodes[:i] {
 			if sharesFiles(a, b) {
 				return nil, fmt.Errorf("%s and %s are the same node: name each node once", a.Dir, b.Dir)
 			}
 			progress(fmt.Sprintf("comparing the logs of %s and %s", a.Name, b.Name))
-			if err := checkIdentity(ctx, a, b); err != nil {
+			if err := c.compareLogs(ctx, a, b); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return c, c.merge()
+
+	c.findReplaced()
+	c.compareTerms()
+	c.merge()
+	if err := c.checkIdentity(); err != nil {
+		return nil, err
+	}
+
+	for _, n := range c.Nodes {
+		c.findTail(n)
+		if err := n.checkStart(); err != nil {
+			return nil, err
+		}
+	}
+	c.dropDisputed()
+	return c, c.findBackups()
 }
 
 // Close releases the locks of the logs.
@@ -112,15 +139,17 @@ func namesOf(dirs []string) []string {
 
 // sharesFiles reports whether two folders lead to one store. A node would always agree with itself.
 func sharesFiles(a, b *Node) bool {
-	isSame := func(x, y string) bool {
-		first, errFirst := os.Stat(x)
-		second, errSecond := os.Stat(y)
-		return errFirst == nil && errSecond == nil && os.SameFile(first, second)
-	}
 	if a.Log != nil && b.Log != nil {
 		return isSame(a.Log.Path, b.Log.Path)
 	}
 	return a.Newest() != nil && b.Newest() != nil && isSame(a.Newest().Dir, b.Newest().Dir)
+}
+
+// isSame reports whether two paths lead to one file.
+func isSame(x, y string) bool {
+	first, errFirst := os.Stat(x)
+	second, errSecond := os.Stat(y)
+	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
 }
 
 // corruption is the error for a damaged file.

@@ -208,6 +208,8 @@ func (n *Node) readLog(ctx context.Context, in *inventory) error {
 			return n.ambiguous("logs", n.Log.Path, path)
 		case log != nil:
 			n.Log = log
+		default:
+			n.hasEmptyLog = true
 		}
 	}
 
@@ -233,6 +235,7 @@ func (n *Node) readSnapshots(ctx context.Context, in *inventory) error {
 			n.Corruptions = append(n.Corruptions, "the snapshot "+err.Error())
 		case errors.Is(err, errOtherStore):
 			in.addOther("snapshots of another store than FileSnapshotStore")
+			n.noteUnverified(dir)
 		case err != nil:
 			return err
 		case n.Snapshots != nil && filepath.Dir(n.Newest().Dir) != filepath.Dir(dir):

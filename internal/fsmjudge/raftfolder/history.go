@@ -84,10 +84,9 @@ func (h History) Read(first, last uint64) ([]raft.Log, error) {
 	return entries, err
 }
 
-// merge sets the cluster's history, and the tail of each node.
-func (c *Cluster) merge() error {
+// validSpans returns the entries of all logs that no other leader has replaced, by their first indexes.
+func (c *Cluster) validSpans() (spans []span) {
 	ends := c.termEnds()
-	var spans []span
 	for _, l := range c.logs() {
 		for _, s := range l.History {
 			s.last = min(s.last, ends[s.term])
@@ -97,12 +96,16 @@ func (c *Cluster) merge() error {
 		}
 	}
 	slices.SortStableFunc(spans, func(a, b span) int { return cmp.Compare(a.first, b.first) })
+	return spans
+}
 
-	for _, s := range spans {
+// merge sets the cluster's history.
+func (c *Cluster) merge() {
+	for _, s := range c.validSpans() {
 		for _, other := range c.History.overlapping(s) {
 			if other.term != s.term {
-				return twoClusters(other.log.Path, s.log.Path,
-					fmt.Sprintf("the committed entry %d has two terms", max(s.first, other.first)))
+				c.addConflict(Conflict{A: c.nodeOf(other.log), B: c.nodeOf(s.log), last: min(s.last, other.last),
+					Evidence: fmt.Sprintf("the committed entry %d has two terms", max(s.first, other.first))})
 			}
 		}
 		s.first = max(s.first, c.History.Last()+1)
@@ -110,11 +113,22 @@ func (c *Cluster) merge() error {
 			c.History.add(s)
 		}
 	}
+}
 
-	for _, n := range c.Nodes {
-		c.findTail(n)
+// dropDisputed removes the history up to the last conflict. A replay of one side's entries would accuse the other.
+func (c *Cluster) dropDisputed() {
+	for _, conflict := range c.Conflicts {
+		c.History = c.History.from(conflict.last + 1)
+		if len(c.History) == 0 {
+			c.History = nil
+			return
+		}
+		c.History[0].first = max(c.History[0].first, conflict.last+1)
 	}
-	return nil
+}
+
+func (c *Cluster) nodeOf(l *Log) *Node {
+	return c.Nodes[slices.IndexFunc(c.Nodes, func(n *Node) bool { return n.Log == l })]
 }
 
 func (c *Cluster) logs() (logs []*Log) {
@@ -133,7 +147,7 @@ func (c *Cluster) logs() (logs []*Log) {
 // vouches for the earlier entries of its term, and for those before them in any log.
 func (c *Cluster) termEnds() map[uint64]uint64 {
 	ends := map[uint64]uint64{}
-	snapshots := c.Snapshots()
+	snapshots := c.committedSnapshots()
 	var head span
 	for _, s := range snapshots {
 		ends[s.Term] = s.Index
@@ -188,7 +202,7 @@ func (c *Cluster) findTail(n *Node) {
 	}
 
 	valid := end
-	snapshots := c.Snapshots()
+	snapshots := c.committedSnapshots()
 	for _, s := range n.Log.from(start + 1) {
 		s.first = max(s.first, start+1)
 		for _, other := range c.History.overlapping(s) {

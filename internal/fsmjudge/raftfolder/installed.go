@@ -14,10 +14,11 @@ func (s *Snapshot) IsInLog() bool {
 	return len(spans) > 0 && spans[0].term == s.Term
 }
 
-// IsInstalled reports whether the log of a snapshot's node shows that its machine did not write that snapshot.
+// IsInstalled reports whether the log of a snapshot's node shows that its machine did not write that snapshot. At the
+// index of a restored backup it shows nothing: a snapshot that is taken before the next command has that index too.
 func (c *Cluster) IsInstalled(s *Snapshot) bool {
 	log := s.Node.Log
-	if log == nil || s.IsInLog() {
+	if log == nil || s.IsInLog() || c.backups[s.Index] || c.IsReplaced(s) {
 		return false
 	}
 
@@ -43,7 +44,10 @@ func (c *Cluster) Originals(s *Snapshot) []*Snapshot {
 // followsInstall reports whether a span was appended after an installed snapshot, which a newer one may have replaced.
 // The entries before it may then be stale.
 func (c *Cluster) followsInstall(s span) bool {
-	return s.log.midTerm[s.first] && slices.ContainsFunc(c.Nodes, func(n *Node) bool {
-		return n.Log == s.log && n.Newest() != nil && n.Newest().Index+1 >= s.first
+	// The no-op of Raft.Restore looks like the beginning of a term, unless another log has that.
+	isMidTerm := s.log.midTerm[s.first] || slices.ContainsFunc(c.logs(), func(l *Log) bool {
+		return slices.ContainsFunc(l.History, func(t span) bool { return t.term == s.term && t.first < s.first })
 	})
+	newest := c.nodeOf(s.log).Newest()
+	return isMidTerm && newest != nil && newest.Index+1 >= s.first
 }

@@ -72,14 +72,13 @@ func (r *Raft) sentence(named int) string {
 }
 
 func (r *Raft) achieved() string {
-	var snapshots, commands uint64
+	var snapshots uint64
 	for _, n := range r.Nodes {
 		snapshots += uint64(len(n.Snapshots))
-		commands += n.Replayed
 	}
 
 	text := fmt.Sprintf("%s restored %s and replayed %s", r.Machine, display.Count(snapshots, "snapshot"),
-		display.Count(commands, "command"))
+		display.Count(r.Applied, "command"))
 	if len(r.Nodes) > 1 {
 		text += fmt.Sprintf(", and the %d nodes agree", len(r.Nodes))
 		if len(r.Warnings) > 0 {
@@ -93,7 +92,7 @@ func (r *Raft) extent() string {
 	var compared []string
 	end := "; a folder holds no later state."
 	for _, n := range r.Nodes {
-		if slices.ContainsFunc(n.Snapshots, func(s raftdrill.Snapshot) bool { return s.Index > n.ComparedTo }) {
+		if count := len(n.Snapshots); count > 0 && n.Snapshots[count-1].Index > n.ComparedTo {
 			end = "; that leaves out a node's newest snapshot."
 		}
 		if n.ComparedTo > 0 {

@@ -14,6 +14,11 @@ func TestRaftSentenceClaimsOnlyWhatWasCompared(t *testing.T) {
 		t.Errorf("a full comparison: %s", got)
 	}
 
+	r.Applied = 98
+	if got := r.Sentence(); !strings.Contains(got, "replayed 98 commands") {
+		t.Errorf("commands before the newest snapshot: %s", got)
+	}
+
 	node.Snapshots = append(node.Snapshots, raftdrill.Snapshot{Index: 900})
 	r.Warnings = []*raftdrill.Finding{{}}
 	if got := r.Sentence(); !strings.Contains(got, "agree apart from") || strings.Contains(got, "no later state") {

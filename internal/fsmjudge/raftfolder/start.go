@@ -1,0 +1,83 @@
+package raftfolder
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+	"github.com/hashicorp/raft"
+)
+
+// checkStart notes why raft.NewRaft would fail although each file is valid, apart from the gaps that findTail reports.
+// Snapshots without a log are a backup, which may have any layout.
+func (n *Node) checkStart() error {
+	if s := n.Newest(); s != nil && n.hasLog() {
+		n.checkNewest(s)
+	}
+
+	for next := n.Tail.First(); n.Tail != nil && next <= n.Tail.Last(); {
+		entries, err := n.Tail.Read(next, n.Tail.Last())
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			hasPeers := e.Type == raft.LogAddPeerDeprecated || e.Type == raft.LogRemovePeerDeprecated
+			if hasPeers && !arePeers(e.Data) {
+				n.cannotStart(n.Log.Path, fmt.Sprintf("the peers in entry %d do not decode", e.Index))
+				return nil
+			}
+		}
+		next += uint64(len(entries))
+	}
+	return nil
+}
+
+func (n *Node) hasLog() bool { return n.Log != nil || n.hasEmptyLog }
+
+// noteUnverified takes the folder of a snapshot without a checksum. In FileSnapshotStore's layout, raft would list it
+// and fail to open it, even if the log is complete.
+func (n *Node) noteUnverified(dir string) {
+	_, err := os.Stat(filepath.Join(dir, stateFile))
+	if err == nil && n.hasLog() && filepath.Base(filepath.Dir(dir)) == "snapshots" {
+		n.Doubts = append(n.Doubts, dir+" has no checksum (CRC), so raft cannot start from it with FileSnapshotStore")
+	}
+}
+
+// checkNewest follows FileSnapshotStore, which lists the folders in "snapshots", and opens each by the ID in it.
+func (n *Node) checkNewest(s *Snapshot) {
+	hasID := func(t *Snapshot) bool { return filepath.Base(t.Dir) == s.ID && t.Index == s.Index }
+	isNeeded := n.Log == nil || n.Log.Reach(0) < n.Log.Last()
+
+	switch listed := n.isListed(s); {
+	case !listed && isNeeded:
+		n.Doubts = append(n.Doubts, fmt.Sprintf("raft needs %s to start, but finds only the folders in a folder named "+
+			"snapshots, and no links", s.Dir))
+	case !listed: // raft replays the whole log
+	case !slices.ContainsFunc(n.Snapshots, hasID):
+		n.cannotStart(s.Dir, "the folder's name must be the ID in its "+metaFile)
+	case s.Version == 0 && !arePeers(s.Peers):
+		n.cannotStart(s.Dir, "the peers in its "+metaFile+" do not decode")
+	}
+}
+
+// isListed reports whether FileSnapshotStore would list a snapshot. The store's own folder may be a link.
+func (n *Node) isListed(s *Snapshot) bool {
+	if info, err := os.Lstat(s.Dir); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		return false
+	}
+	store := filepath.Dir(s.Dir)
+	isLinked := n.Log != nil && isSame(store, filepath.Join(filepath.Dir(n.Log.Path), "snapshots"))
+	return filepath.Base(store) == "snapshots" || isLinked || isSame(store, filepath.Join(n.Dir, "snapshots"))
+}
+
+func (n *Node) cannotStart(path, reason string) {
+	n.Corruptions = append(n.Corruptions, fmt.Sprintf("raft cannot start from %s: %s", path, reason))
+}
+
+// arePeers reports whether data has members in the format of raft's early protocols.
+func arePeers(data []byte) bool {
+	return codec.NewDecoderBytes(data, &codec.MsgpackHandle{}).Decode(new([][]byte)) == nil
+}
