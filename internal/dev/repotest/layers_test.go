@@ -40,6 +40,11 @@ var homes = map[string][]string{
 	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
 	"golang.org/x/tools":         {"internal/dev", "internal/gosource"},
 	"google.golang.org/protobuf": {"chaos/bench/rounds", "internal/goprogram/command", "internal/guest/protocall"},
+
+	// The imports of raft-wal's main package and of its fs redirect package log, and open a socket, in every process.
+	"github.com/hashicorp/raft-wal/metadb":  {"internal/fsmjudge/raftfolder"},
+	"github.com/hashicorp/raft-wal/segment": {"internal/fsmjudge/raftfolder"},
+	"github.com/hashicorp/raft-wal/types":   {"internal/fsmjudge/raftfolder"},
 }
 
 // denied has the imports that the order would allow, but that would break a property of a folder.

@@ -157,7 +157,7 @@ func (d *drill) describeFolders() {
 				n.Name, n.Superseded)
 		}
 		if n.Log == nil {
-			d.caveat("%s has no readable entries in a log of raft-boltdb", n.Name)
+			d.caveat("%s has no readable entries in a log of raft-boltdb or raft-wal", n.Name)
 			continue
 		}
 		node.FirstIndex, node.LastIndex = n.Log.First(), n.Log.Last()

@@ -149,7 +149,7 @@ func (s scenario) run(t *testing.T) *raftdrill.Result {
 		n.write(t, dirs[i], s.trait)
 	}
 	o := raftdrill.Options{Scratch: t.TempDir(), ShowState: s.shows, Progress: func(string) {}}
-	cluster, err := raftfolder.Open(t.Context(), dirs, o.Progress)
+	cluster, err := raftfolder.Open(t.Context(), dirs, t.TempDir(), o.Progress)
 	must(t, err)
 	defer cluster.Close()
 

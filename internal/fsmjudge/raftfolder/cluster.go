@@ -55,7 +55,8 @@ func (n *Node) Newest() *Snapshot {
 }
 
 // Open reads and verifies the folders of nodes. Corruption is no error: the node lists it. progress gets each step.
-func Open(ctx context.Context, dirs []string, progress func(step string)) (_ *Cluster, err error) {
+// Archives are unpacked below scratch, a private folder that the caller removes, also after an error.
+func Open(ctx context.Context, dirs []string, scratch string, progress func(step string)) (_ *Cluster, err error) {
 	c := &Cluster{groups: map[*Node]int{}, replaced: map[*Snapshot]bool{}, backups: map[uint64]bool{}}
 	defer func() {
 		if err != nil {
@@ -66,7 +67,10 @@ func Open(ctx context.Context, dirs []string, progress func(step string)) (_ *Cl
 	for i, name := range namesOf(dirs) {
 		n := &Node{Name: name, Dir: dirs[i]}
 		c.Nodes = append(c.Nodes, n)
-		if err := n.read(ctx, progress); err != nil {
+		if err := n.read(ctx, scratch, progress); err != nil {
+			return nil, err
+		}
+		if err := n.checkNoBackup(); err != nil && len(dirs) > 1 {
 			return nil, err
 		}
 	}
@@ -139,6 +143,9 @@ func namesOf(dirs []string) []string {
 
 // sharesFiles reports whether two folders lead to one store. A node would always agree with itself.
 func sharesFiles(a, b *Node) bool {
+	if isSame(a.Dir, b.Dir) {
+		return true
+	}
 	if a.Log != nil && b.Log != nil {
 		return isSame(a.Log.Path, b.Log.Path)
 	}

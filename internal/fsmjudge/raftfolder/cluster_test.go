@@ -54,7 +54,7 @@ func termsOf(t *testing.T, h raftfolder.History) (terms string) {
 }
 
 func open(t testing.TB, dirs ...string) (*raftfolder.Cluster, error) {
-	c, err := raftfolder.Open(t.Context(), dirs, func(string) {})
+	c, err := raftfolder.Open(t.Context(), dirs, t.TempDir(), func(string) {})
 	if err == nil {
 		t.Cleanup(c.Close)
 	}

@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hashicorp/raft-wal/metadb"
 )
 
 // inventory lists the stores below a folder.
@@ -25,6 +27,10 @@ type inventory struct {
 	others []string
 	// headless has the files with the name of a log and no known header.
 	headless []string
+	// newestSegment has the highest ID among raft-wal's segments in each folder, as their names spell it.
+	newestSegment map[string]string
+	// doubts has a clause for each file of raft-wal that may be lost.
+	doubts []string
 	// denied is the error of the first file that could not be read, and may be a store.
 	denied  error
 	visited map[string]bool
@@ -88,15 +94,16 @@ func hasBoltExtension(name string) bool {
 	return slices.Contains([]string{".db", ".dat", ".bolt"}, filepath.Ext(name))
 }
 
+func exists(dir, name string) bool {
+	_, err := os.Stat(filepath.Join(dir, name))
+	return err == nil
+}
+
 func isSnapshot(dir string) bool {
-	has := func(name string) bool {
-		_, err := os.Stat(filepath.Join(dir, name))
-		return err == nil
-	}
 	if snapshotName.MatchString(filepath.Base(dir)) {
-		return filepath.Base(filepath.Dir(dir)) == "snapshots" || has(metaFile)
+		return filepath.Base(filepath.Dir(dir)) == "snapshots" || exists(dir, metaFile)
 	}
-	return has(metaFile) && has(stateFile)
+	return exists(dir, metaFile) && exists(dir, stateFile)
 }
 
 // addFile recognizes a store by the beginning of a file, or by its name.
@@ -117,11 +124,15 @@ func (in *inventory) addFile(path string) error {
 	isBlank := head == [len(head)]byte{}
 
 	switch name := filepath.Base(path); {
-	case name == "wal-meta.db":
-		in.addOther("a raft-wal store")
+	case segmentName.MatchString(name):
+		dir := filepath.Dir(path)
+		if in.newestSegment[dir] == "" && !exists(dir, metadb.FileName) {
+			in.doubts = append(in.doubts, dir+" has segments of raft-wal, but no "+metadb.FileName)
+		}
+		in.newestSegment[dir] = max(in.newestSegment[dir], segmentName.FindStringSubmatch(name)[1])
 	case bytes.HasPrefix(head[:], []byte("SQLite format 3\x00")):
 		in.addOther("an SQLite database")
-	case hasMagic(0), hasMagic(usualPage), name == "raft.db" && isBlank:
+	case hasMagic(0), hasMagic(usualPage), name == "raft.db" && isBlank, name == metadb.FileName:
 		resolved, err := filepath.EvalSymlinks(path)
 		if err != nil || in.visited[resolved] {
 			return err
@@ -150,14 +161,21 @@ func (in *inventory) addOther(kind string) {
 }
 
 // read finds and verifies the node's stores.
-func (n *Node) read(ctx context.Context, progress func(string)) error {
-	if info, err := os.Stat(n.Dir); err != nil {
+func (n *Node) read(ctx context.Context, scratch string, progress func(string)) error {
+	switch info, err := os.Stat(n.Dir); {
+	case err != nil:
 		return err
-	} else if !info.IsDir() {
-		return fmt.Errorf("%s is a file: name the folder of a node", n.Dir)
+	case info.IsDir():
+		return n.readFolder(ctx, n.Dir, progress)
+	case info.Mode().IsRegular():
+		return n.readArchive(ctx, scratch, progress)
 	}
-	in := &inventory{root: n.Dir, visited: map[string]bool{}}
-	if err := in.walk(ctx, n.Dir); err != nil {
+	return fmt.Errorf("%s is a pipe, socket or device: name the folder of a node, or an archive in a file", n.Dir)
+}
+
+func (n *Node) readFolder(ctx context.Context, dir string, progress func(string)) error {
+	in := &inventory{root: dir, visited: map[string]bool{}, newestSegment: map[string]string{}}
+	if err := in.walk(ctx, dir); err != nil {
 		return err
 	}
 
@@ -181,9 +199,11 @@ func (n *Node) read(ctx context.Context, progress func(string)) error {
 		}
 	}
 
+	n.Doubts = append(n.Doubts, in.doubts...)
 	n.Unread = in.others
-	if len(in.snapshots)+len(in.databases)+len(in.others) == 0 {
-		return fmt.Errorf("%s has no snapshot of FileSnapshotStore and no log of raft-boltdb", n.Dir)
+	if len(in.snapshots)+len(in.databases)+len(in.others)+len(in.doubts) == 0 {
+		return fmt.Errorf("%s has no snapshot of FileSnapshotStore and no log of raft-boltdb or raft-wal. "+
+			"An archive is read only if you name it", n.Dir)
 	}
 	return nil
 }
@@ -194,18 +214,23 @@ var logName = regexp.MustCompile(`(?i)^(raft|logs?|stable)([-_.]?(logs?|stable|s
 func (n *Node) readLog(ctx context.Context, in *inventory) error {
 	var damaged []*corruption
 	for _, path := range in.databases {
-		log, err := openLog(ctx, path)
+		log, err := openLog(ctx, path, in)
 		c, isDamaged := errors.AsType[*corruption](err)
 		switch {
+		case isDamaged && filepath.Base(path) == metadb.FileName:
+			n.Corruptions = append(n.Corruptions, c.Error())
 		case isDamaged:
 			damaged = append(damaged, c)
+		case errors.Is(err, errCustomCodec):
+			in.addOther(err.Error())
 		case errors.Is(err, errOtherStore):
 			in.addOther("a bolt database that is not raft-boltdb's")
 		case err != nil:
 			return err
 		case log != nil && n.Log != nil:
-			log.close()
-			return n.ambiguous("logs", n.Log.Path, path)
+			if err := n.addSecondLog(log, in); err != nil {
+				return err
+			}
 		case log != nil:
 			n.Log = log
 		default:
@@ -229,7 +254,7 @@ func (n *Node) readLog(ctx context.Context, in *inventory) error {
 
 func (n *Node) readSnapshots(ctx context.Context, in *inventory) error {
 	for _, dir := range in.snapshots {
-		s, err := readSnapshot(ctx, dir)
+		s, err := readSnapshot(ctx, dir, len(in.snapshots) == 1 && len(in.databases) == 0)
 		switch {
 		case errors.As(err, new(*corruption)):
 			n.Corruptions = append(n.Corruptions, "the snapshot "+err.Error())
@@ -250,6 +275,32 @@ func (n *Node) readSnapshots(ctx context.Context, in *inventory) error {
 }
 
 var errOtherStore = errors.New("the format is that of another store")
+
+// addSecondLog keeps the later of two logs if their formats show a migration. Otherwise the earlier one may be that of
+// a lagging node, so the user must decide.
+func (n *Node) addSecondLog(second *Log, in *inventory) error {
+	old, current := n.Log, second
+	lastTerm := func(l *Log) uint64 { return l.History[len(l.History)-1].term }
+	order := cmp.Or(cmp.Compare(lastTerm(old), lastTerm(current)), cmp.Compare(old.Last(), current.Last()))
+	if order > 0 || order == 0 && old.isWAL() {
+		old, current = current, old
+	}
+	n.Log = current
+	old.close()
+
+	if old.isWAL() != current.isWAL() {
+		in.addOther(fmt.Sprintf("%s, a log up to entry %d that a migration seems to have left",
+			filepath.Base(old.Path), old.Last()))
+		return nil
+	}
+
+	advice := fmt.Sprintf("remove %s from a copy of the folder: it ends earlier, at entry %d", old.Path, old.Last())
+	if order == 0 {
+		advice = fmt.Sprintf("remove either, such as %s, from a copy of the folder: both end at entry %d",
+			old.Path, old.Last())
+	}
+	return fmt.Errorf("%w. If a migration has left its source, %s", n.ambiguous("logs", old.Path, current.Path), advice)
+}
 
 func (n *Node) ambiguous(stores, first, second string) error {
 	return fmt.Errorf("%s has two %s, %s and %s: name the folder of each node on its own, for one Raft group",

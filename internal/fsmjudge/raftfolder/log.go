@@ -26,8 +26,9 @@ const (
 
 var logsBucket, stableBucket = []byte("logs"), []byte("conf")
 
-// Log is a file of raft-boltdb, all of whose entries decode.
+// Log is a file of raft-boltdb or a folder of raft-wal, all of whose entries decode.
 type Log struct {
+	// Path names the log in messages. It may lead into an archive.
 	Path string
 	// History has all its entries. Bytes is the sum of their data.
 	History
@@ -37,16 +38,29 @@ type Log struct {
 	members []raft.Server
 	// midTerm has the first indexes of the spans that begin with a command. A leader begins its term with a no-op.
 	midTerm map[uint64]bool
-	lock    *bolt.DB
+
+	// file is the bolt database that a running node locks: the log itself, or raft-wal's list of segments.
+	file string
+	lock *bolt.DB
+	// segments and their files are those of raft-wal.
+	segments []walSegment
+	files    []*os.File
 }
 
 // openLog reads a whole log once. It returns nil for one without entries, such as a stable store.
-func openLog(ctx context.Context, path string) (_ *Log, err error) {
-	l := &Log{Path: path, midTerm: map[uint64]bool{}}
+func openLog(ctx context.Context, path string, in *inventory) (_ *Log, err error) {
+	l := &Log{Path: path, file: path, midTerm: map[uint64]bool{}}
 	if l.lock, err = l.open(); err != nil {
 		return nil, err
 	}
-	if err := l.scan(ctx); err != nil || l.History == nil {
+
+	if l.isWAL() {
+		err = l.openSegments(ctx, in)
+	}
+	if err == nil {
+		err = l.scan(ctx)
+	}
+	if err != nil || l.History == nil {
 		l.close()
 		return nil, err
 	}
@@ -56,6 +70,9 @@ func openLog(ctx context.Context, path string) (_ *Log, err error) {
 func (l *Log) close() {
 	if l != nil {
 		_ = l.lock.Close() // nothing was written
+		for _, file := range l.files {
+			_ = file.Close()
+		}
 	}
 }
 
@@ -64,11 +81,11 @@ func (l *Log) open() (db *bolt.DB, err error) {
 	defer l.recoverCorruption(&err)
 
 	// bbolt would try to initialize an empty file.
-	if info, err := os.Stat(l.Path); err == nil && info.Size() == 0 {
+	if info, err := os.Stat(l.file); err == nil && info.Size() == 0 {
 		return nil, &corruption{l.Path, "it is empty"}
 	}
 
-	db, err = bolt.Open(l.Path, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout})
+	db, err = bolt.Open(l.file, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout})
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return nil, fmt.Errorf("%s is locked, so its node is running: stop the node, or use a copy from a snapshot "+
@@ -120,6 +137,10 @@ var handle codec.MsgpackHandle
 
 // chunk returns the first entries in a range of indexes. It maps the file anew, so that its pages do not stay resident.
 func (l *Log) chunk(first, last uint64) (entries []raft.Log, err error) {
+	if l.isWAL() {
+		return l.walChunk(first, last)
+	}
+
 	db, err := l.open()
 	if err != nil {
 		return nil, err
@@ -129,7 +150,7 @@ func (l *Log) chunk(first, last uint64) (entries []raft.Log, err error) {
 	defer l.recoverCorruption(&err)
 
 	err = db.View(func(tx *bolt.Tx) (err error) {
-		if info, err := os.Stat(l.Path); err == nil && info.Size() < tx.Size() {
+		if info, err := os.Stat(l.file); err == nil && info.Size() < tx.Size() {
 			return &corruption{l.Path, fmt.Sprintf("it is truncated to %d of %d bytes", info.Size(), tx.Size())}
 		}
 		if tx.Bucket(logsBucket) == nil || tx.Bucket(stableBucket) == nil {

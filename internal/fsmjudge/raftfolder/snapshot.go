@@ -33,16 +33,20 @@ type Snapshot struct {
 	Dir  string `json:"-"`
 	// Taken is the time in its ID, or zero.
 	Taken time.Time `json:"-"`
+
+	// folder has the files. It differs from Dir for an archive.
+	folder   string
+	isBackup bool
 }
 
 // Open opens the bytes that Persist has written.
-func (s *Snapshot) Open() (*os.File, error) { return openRegular(s.Dir, stateFile) }
+func (s *Snapshot) Open() (*os.File, error) { return openRegular(s.folder, stateFile) }
 
 func compareSnapshots(a, b *Snapshot) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), a.Taken.Compare(b.Taken))
 }
 
-// openRegular opens a file of a snapshot. Opening a pipe would block.
+// openRegular opens a file of a store. Opening a pipe would block.
 func openRegular(dir, name string) (*os.File, error) {
 	path := filepath.Join(dir, name)
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
@@ -51,21 +55,30 @@ func openRegular(dir, name string) (*os.File, error) {
 	return os.Open(path)
 }
 
-func readSnapshot(ctx context.Context, dir string) (*Snapshot, error) {
+// readSnapshot reads a snapshot of FileSnapshotStore. If the folder has no other store, it may also be a backup: a node
+// would not start from a backup that lies among its files.
+func readSnapshot(ctx context.Context, dir string, isAlone bool) (*Snapshot, error) {
 	meta, err := openRegular(dir, metaFile)
 	if err != nil {
 		return nil, cmp.Or(otherLayout(dir), err)
 	}
 	defer meta.Close()
 
-	s := &Snapshot{Dir: dir}
+	s := &Snapshot{Dir: dir, folder: dir}
 	if json.NewDecoder(io.LimitReader(meta, maxMetaBytes)).Decode(s) != nil || s.Index == 0 {
 		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " is invalid"})
 	}
-	if s.CRC == nil && anyHasCRC(filepath.Dir(dir)) {
+
+	s.isBackup = s.CRC == nil && exists(dir, sumsFile)
+	switch {
+	case s.CRC != nil:
+	case s.isBackup && isAlone:
+		if err := verifySums(ctx, dir); err != nil {
+			return nil, err
+		}
+	case !s.isBackup && anyHasCRC(filepath.Dir(dir)):
 		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " has no checksum"})
-	}
-	if s.CRC == nil {
+	default:
 		return nil, errOtherStore
 	}
 	if s.Version < raft.SnapshotVersionMin || s.Version > raft.SnapshotVersionMax {
@@ -112,28 +125,36 @@ func otherLayout(dir string) (err error) {
 	return err
 }
 
-func (s *Snapshot) verify(ctx context.Context) error {
-	state, err := s.Open()
+// hashFile writes a file to sum, and returns its size.
+func hashFile(ctx context.Context, sum io.Writer, dir, name string) (size int64, _ error) {
+	file, err := openRegular(dir, name)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	defer state.Close()
+	defer file.Close()
 
 	const piece = 16 << 20
-	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
-	var size int64
 	for err == nil {
 		var n int64
-		n, err = io.CopyN(sum, state, piece)
+		n, err = io.CopyN(sum, file, piece)
 		size += n
 		err = cmp.Or(ctx.Err(), err)
 	}
+	if err == io.EOF {
+		return size, nil
+	}
+	return 0, err
+}
 
-	switch {
-	case err != io.EOF:
+func (s *Snapshot) verify(ctx context.Context) error {
+	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
+	switch size, err := hashFile(ctx, sum, s.folder, stateFile); {
+	case err != nil:
 		return err
 	case size != s.Size:
 		return &corruption{s.Dir, fmt.Sprintf("%s has %d bytes, and should have %d", stateFile, size, s.Size)}
+	case s.isBackup:
+		s.CRC = sum.Sum(nil)
 	case !bytes.Equal(sum.Sum(nil), s.CRC):
 		return &corruption{s.Dir, "the checksum (CRC) of " + stateFile + " is wrong"}
 	}

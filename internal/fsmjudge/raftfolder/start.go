@@ -65,12 +65,17 @@ func (n *Node) checkNewest(s *Snapshot) {
 
 // isListed reports whether FileSnapshotStore would list a snapshot. The store's own folder may be a link.
 func (n *Node) isListed(s *Snapshot) bool {
-	if info, err := os.Lstat(s.Dir); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+	if info, err := os.Lstat(s.folder); err == nil && info.Mode()&fs.ModeSymlink != 0 {
 		return false
 	}
-	store := filepath.Dir(s.Dir)
-	isLinked := n.Log != nil && isSame(store, filepath.Join(filepath.Dir(n.Log.Path), "snapshots"))
-	return filepath.Base(store) == "snapshots" || isLinked || isSame(store, filepath.Join(n.Dir, "snapshots"))
+
+	homes := []string{n.Dir}
+	if n.Log != nil { // raft-wal has a folder of its own
+		homes = append(homes, filepath.Dir(n.Log.file), filepath.Dir(filepath.Dir(n.Log.file)))
+	}
+	store := filepath.Dir(s.folder)
+	isHome := func(dir string) bool { return isSame(store, filepath.Join(dir, "snapshots")) }
+	return filepath.Base(store) == "snapshots" || slices.ContainsFunc(homes, isHome)
 }
 
 func (n *Node) cannotStart(path, reason string) {

@@ -38,10 +38,13 @@ func newDrillRaftCommand() *cobra.Command {
   - Does its log replay to the same state, also with another clock?
   - Have the nodes diverged? It names each field that differs, and the last entry that wrote it.
 
-It finds the snapshots of FileSnapshotStore and the log of raft-boltdb below each FOLDER, and only
-reads them. Snapshots alone work too, as does a log from its first entry. The machine is created as
-in cluster fuzz, and runs in a sandbox. Keys, values, entries and the machine's errors are shown
-only with --show state.
+It finds the snapshots of FileSnapshotStore and the log of raft-boltdb or raft-wal below each
+FOLDER, and only reads them. Snapshots alone work too, as does a log from its first entry. The
+machine is created as in cluster fuzz, and runs in a sandbox. Keys, values, entries and the
+machine's errors are shown only with --show state.
+
+FOLDER may be a .tar or .tar.gz of a node's folder, of up to 64 GiB unpacked and 100,000 entries. A
+backup as Consul and Nomad write it, packed or unpacked, is drilled on its own.
 
 A folder does not hold a node's memory, so a node is compared only up to its newest snapshot. Take
 one on each node just before it stops. If a snapshot has over 256 MiB or 3 million values, only
@@ -52,6 +55,7 @@ the wrong module or a node without a comparable snapshot; 3 usage error, a node 
 folders are of two clusters, or the drill could not run.`,
 		Example: `  cluster drill raft --module ./store --data /var/lib/app
   cluster drill raft --module ./store --data copies/node1 copies/node2 copies/node3
+  cluster drill raft --module ./store --data backup.snap
   cluster drill raft --module ./store --data copies/* --show state --out ./drill`,
 		Annotations: map[string]string{argumentsAreData: ""},
 		Args:        cobra.ArbitraryArgs,
@@ -61,7 +65,7 @@ folders are of two clusters, or the drill could not run.`,
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&o.modules, "module", nil, "`directory` of the Go package with your raft.FSM or lockstepFSM")
-	f.StringArrayVar(&o.folders, "data", nil, "`folder` of a node; further ones may follow it (repeatable)")
+	f.StringArrayVar(&o.folders, "data", nil, "`folder` or archive of a node; further ones may follow it (repeatable)")
 	f.StringSliceVar(&o.show, "show", nil, "with `state`, show keys, values, entries and errors, which may be private")
 	f.StringVar(&o.out.Dir, "out", "", "write report.html and raft.json to this `directory`, replacing earlier ones")
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object")

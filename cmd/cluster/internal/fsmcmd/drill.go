@@ -51,7 +51,7 @@ func (d *Drill) judge(ctx context.Context, r *run) (*raftdrill.Result, error) {
 	defer stop()
 
 	// The folders come first, so that a mistake does not wait for the build.
-	cluster, err := raftfolder.Open(ctx, d.Folders, progress)
+	cluster, err := raftfolder.Open(ctx, d.Folders, r.scratch, progress)
 	if err != nil {
 		return nil, fmt.Errorf("--data: %w", err)
 	}
