@@ -22,7 +22,7 @@ import (
 // that an edit does not renumber and recompile the packages below it.
 func (b *Built) findBlocks(o *overlay) insertions {
 	code, hasWorkers := o.BelowApply()
-	if hasWorkers { // or their coverage would suggest that their effects were compared
+	if hasWorkers && b.options.reportsCoverage() { // or that would suggest that their effects were compared
 		b.Caveats = append(b.Caveats,
 			"Apply seems to wait for a goroutine, whose own variables were seen only through replies")
 	}
@@ -45,6 +45,10 @@ func (b *Built) findBlocks(o *overlay) insertions {
 		}
 	}
 
+	b.Program.Fingerprints = d.fingerprints
+	if !b.options.reportsCoverage() && b.options.newer == "" { // only the old version's walks need its code
+		return nil
+	}
 	if len(d.blocks) > probe.MaxBlocks {
 		o.Warn(o.Function.Pos(), "coverage is missing, since Apply reaches more than %d blocks of code",
 			probe.MaxBlocks)
@@ -62,9 +66,12 @@ type divider struct {
 	functions map[place]bool
 	// failsIf has the value of a condition that implies an error.
 	failsIf map[place]bool
+	// values is the result of namedValues.
+	values map[place]string
 
-	blocks []fsmcheck.Block
-	probes insertions
+	blocks       []fsmcheck.Block
+	fingerprints []string
+	probes       insertions
 
 	// These describe the current file and declaration.
 	file     *token.File
@@ -81,7 +88,7 @@ func placeOf(at token.Position) place { return place{at.Filename, at.Line, at.Co
 
 func newDivider(code *gosource.Code, functions []ast.Node, position func(token.Pos) token.Position) *divider {
 	d := &divider{files: map[string]bool{}, functions: map[place]bool{}, failsIf: map[place]bool{},
-		probes: insertions{}}
+		values: namedValues(code, functions, position), probes: insertions{}}
 	for _, fn := range functions {
 		at := position(fn.Pos())
 		d.files[at.Filename] = true
@@ -162,6 +169,8 @@ func (d *divider) divide(name string, text []byte, probeImport string) []gobuild
 
 func (d *divider) place(pos token.Pos) place { return placeOf(d.file.PositionFor(pos, false)) }
 
+func (d *divider) valueOf(id *ast.Ident) string { return d.values[d.place(id.Pos())] }
+
 func (d *divider) insert(pos token.Pos, text string) {
 	d.probes[d.file.Name()] = append(d.probes[d.file.Name()], insertion{d.file.PositionFor(pos, false), text})
 }
@@ -191,7 +200,7 @@ func (d *divider) walk(root ast.Node, failed bool) {
 			failed = failed || d.fails(parent.Cond, n == parent.Body)
 			if next, isElseIf := n.(*ast.IfStmt); isElseIf {
 				d.insert(next.Pos(), "{")
-				d.addList(next.Pos(), []ast.Stmt{next}, failed)
+				d.addList(next.Pos(), []ast.Stmt{next}, hashSyntax(d.valueOf, parent.Cond), failed)
 				d.insert(next.End(), "}")
 				return false
 			}
@@ -199,17 +208,18 @@ func (d *divider) walk(root ast.Node, failed bool) {
 
 		switch n := n.(type) {
 		case *ast.BlockStmt:
-			d.addList(n.Lbrace+1, n.List, failed)
+			d.addList(n.Lbrace+1, n.List, d.guardOf(n, parent), failed)
 		case *ast.CaseClause:
 			for _, e := range n.List {
 				d.walk(e, failed)
 			}
-			d.addList(n.Colon+1, n.Body, failed || len(n.List) == 1 && d.fails(n.List[0], true))
+			guard := hashSyntax(d.valueOf, n.List...)
+			d.addList(n.Colon+1, n.Body, guard, failed || len(n.List) == 1 && d.fails(n.List[0], true))
 		case *ast.CommClause:
 			if n.Comm != nil { // it may send a function
 				d.walk(n.Comm, failed)
 			}
-			d.addList(n.Colon+1, n.Body, failed)
+			d.addList(n.Colon+1, n.Body, "", failed)
 		default:
 			return true
 		}
@@ -217,12 +227,25 @@ func (d *divider) walk(root ast.Node, failed bool) {
 	})
 }
 
-// addList adds the blocks of a list of statements that begins at start, and those within them.
-func (d *divider) addList(start token.Pos, list []ast.Stmt, failed bool) {
+// guardOf returns a hash of the code that decides whether body runs. parent may be nil.
+func (d *divider) guardOf(body *ast.BlockStmt, parent ast.Node) string {
+	switch parent := parent.(type) {
+	case nil:
+		return ""
+	case *ast.IfStmt:
+		return fmt.Sprint(hashSyntax(d.valueOf, parent), body == parent.Body)
+	}
+	return hashSyntax(d.valueOf, parent)
+}
+
+// addList adds the blocks of a list of statements that begins at start, and those within them. before is a hash of the
+// code that leads to it.
+func (d *divider) addList(start token.Pos, list []ast.Stmt, before string, failed bool) {
 	// A probe before a last, empty statement would follow the terminating one.
 	list = slices.DeleteFunc(list, func(s ast.Stmt) bool { _, isEmpty := s.(*ast.EmptyStmt); return isEmpty })
 	if len(list) == 0 {
 		d.addBlock(start, start, 0, failed)
+		d.fingerprints = append(d.fingerprints, before)
 	}
 
 	first := 0
@@ -232,6 +255,9 @@ func (d *divider) addList(start token.Pos, list []ast.Stmt, failed bool) {
 		}
 		if end, branches := straightEnd(s); branches || i == len(list)-1 || isLabeled(list[i+1]) {
 			d.addBlock(start, end, i+1-first, failed)
+			own := hashSyntax(d.valueOf, list[first:i+1]...)
+			d.fingerprints = append(d.fingerprints, fmt.Sprint(before, own, i == len(list)-1))
+			before = hashSyntax(d.valueOf, s)
 			first = i + 1
 		}
 		d.walk(s, failed)

@@ -43,6 +43,9 @@ type Options struct {
 	borrow gobuild.Borrowing
 }
 
+// reportsCoverage reports whether the build is for the search of a test's machine.
+func (o Options) reportsCoverage() bool { return o.Module == nil && !o.Discover }
+
 // Built is a test binary that serves the user's machine.
 type Built struct {
 	Program fsmcheck.Program
@@ -265,7 +268,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	in.Try("folders and locks", func() { b.findHazards(in) })
 
 	var blocks insertions
-	if b.options.Module == nil && !b.options.Discover { // only the search of a test's machine uses coverage
+	if b.options.reportsCoverage() || b.options.KeepTests { // the search of an upgrade keeps the tests
 		in.Try("the coverage", func() { blocks = b.findBlocks(o) })
 	}
 	if b.files, err = o.finish(); err != nil {

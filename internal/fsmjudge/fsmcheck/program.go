@@ -39,6 +39,8 @@ type Program struct {
 	NewGenerator func(recorded []Log) Generator
 	// Blocks has the code below Apply, by the numbers that its probes report. It is empty if there are none.
 	Blocks []Block
+	// Fingerprints has a hash of each block's code, for comparing versions. A build without probes may have them too.
+	Fingerprints []string
 
 	// Dropped has the names in //lockstep:drop. An upgrade to this program may lose those fields.
 	Dropped []string
