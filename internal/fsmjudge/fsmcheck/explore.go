@@ -37,6 +37,8 @@ type explorer struct {
 	credit time.Duration
 	// brokenProperties counts the walks that a property has ended.
 	brokenProperties int
+	// preview, unless it is nil, gets walks with new commands after their end.
+	preview func(*walk, *rand.Rand)
 }
 
 // exploring returns the runner's explorer, which it creates at first.
@@ -157,7 +159,11 @@ func (x *explorer) walkOn(callsProperties bool, random *rand.Rand) bool {
 	p.callsProperties = callsProperties && random.IntN(8) > 0 && (x.brokenProperties < often || random.IntN(2) == 0)
 
 	before := x.work
-	if w := x.walk(p, random); len(w.applied) > 2*longestMix {
+	w := x.walk(p, random)
+	if x.preview != nil && (w.changed != nil || random.IntN(8) == 0) { // a type or a library may have changed
+		x.preview(w, random)
+	}
+	if len(w.applied) > 2*longestMix {
 		x.longWork += x.work - before
 	}
 	return true

@@ -40,6 +40,8 @@ type frontier struct {
 	goals []goal
 	// firstKind is the number of the first goal that is a kind.
 	firstKind int
+	// changed has the blocks that differ in the other version of an Upgrade, in ascending order. It is constant.
+	changed []int
 	waypoints
 
 	// seeds has the saved and stale logs that no walk has applied yet, and stale those that wait for checks then.
@@ -48,7 +50,8 @@ type frontier struct {
 	// candidates reach goals that are owed.
 	candidates []*candidate
 	// urgent logs end with a likely violation. suspects end with a new read of the clock or of random numbers, or with
-	// a new failure that may be one. failures end with any other, and recurring has the last that was not new.
+	// a new failure that may be one, or with a new difference between versions. failures end with any other failure,
+	// and recurring has the last that was not new.
 	urgent, suspects, failures, recurring []route
 	// rereads end with a known read, in another state.
 	rereads []route

@@ -101,7 +101,8 @@ func (f *frontier) owesKind() bool {
 // claim returns the beginning of a candidate that takes the most goals to a depth, for its cost. The caller holds the
 // lock.
 func (f *frontier) claim(d depth, isSlow bool) (best proposal) {
-	// A verdict depends on the kinds. A slow machine spends its time in its constructor, and not in entries.
+	// A verdict depends on the kinds, and on changed code. A slow machine spends its time in its constructor, and not
+	// in entries.
 	const kindWeight, longestTail = 8, 6
 	fixedCost := 32
 	if isSlow {
@@ -113,7 +114,7 @@ func (f *frontier) claim(d depth, isSlow bool) (best proposal) {
 		owed := slices.DeleteFunc(slices.Clone(c.owed), func(r reach) bool { return f.goals[r.goal].claimed >= d })
 		gain := 0
 		for i, r := range owed {
-			if gain++; r.goal >= f.firstKind {
+			if gain++; r.goal >= f.firstKind || f.isChanged(r.goal) {
 				gain += kindWeight
 			}
 			if yield := float64(gain) / float64(fixedCost+r.at); yield > bestYield {

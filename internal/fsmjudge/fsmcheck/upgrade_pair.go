@@ -68,11 +68,15 @@ func (p *pair) judgeLog(j job) error {
 	// The schedule has used the stream j.number.
 	random := rand.New(rand.NewPCG(p.ledger.options.Seed, ^uint64(j.number)))
 	if j.generates {
-		if err := p.old.exploring().generate(false, random); err != nil {
+		if p.old.explorer == nil {
+			p.old.exploring().preview = p.preview
+		}
+		if err := p.old.explorer.generate(false, random); err != nil {
 			return err
 		}
 		defer p.old.explorer.earn(time.Now())
 		j = p.old.job
+		j.scripts = upgradesIn(j, random)
 	}
 	p.new.take(j)
 	if !p.ledger.searches {
@@ -98,6 +102,17 @@ func (p *pair) judgeLog(j job) error {
 		p.ledger.addAbandoned(j, a)
 	}
 	return nil
+}
+
+// upgradesIn returns the scripts of a generated log. Only the entries before a cut are compared between the versions.
+func upgradesIn(j job, random *rand.Rand) []script {
+	switch p := j.proposal; {
+	case p.claims != nil: // its new code also runs on an old snapshot
+		return j.scripts
+	case j.number%2 == 0:
+		return []script{snapshotAt(p.entries, len(p.entries), random)}
+	}
+	return j.scripts[:1]
 }
 
 // judgeScript runs the exchange of a script, and reports its mismatches.

@@ -20,6 +20,8 @@ const (
 	longestWalk = 512
 	// recordedPercent is the share of recorded commands among those that it adds.
 	recordedPercent = 10
+	// repeatedPercent is that of repeats, once a command has run changed code. A changed limit needs many on one key.
+	repeatedPercent = 25
 )
 
 // route is a log, with its machine's first time.
@@ -61,6 +63,9 @@ type walk struct {
 	repeats map[uint64]int
 	// owed has the goals that still need checks, in the order in which kept reaches them.
 	owed []reach
+	// changed has the changed blocks that it has run, and inChanged the positions in applied that have run each.
+	changed   []int
+	inChanged map[int][]int
 	// lastPanic is the place of the last panic after which the walk has gone on, or "".
 	lastPanic string
 	// hasClimbed is set if a path has repeated more than ever since the walk last planned entries.
@@ -76,7 +81,8 @@ func (x *explorer) walk(p walkPlan, random *rand.Rand) *walk {
 	x.work += machineWork
 	x.host.Recycle()
 
-	w := &walk{explorer: x, walkPlan: p, run: &result{settings: settings{covers: true}}, repeats: map[uint64]int{}}
+	w := &walk{explorer: x, walkPlan: p, run: &result{settings: settings{covers: true}}, repeats: map[uint64]int{},
+		inChanged: map[int][]int{}}
 	w.open()
 	w.applyBeginning()
 	for goesOn := p.commands > 0; goesOn && !w.hasEnded; goesOn = p.climbs && w.hasClimbed {
@@ -139,6 +145,7 @@ func (w *walk) replay() {
 	w.session.Covers, w.session.MinPipeline = true, 0
 
 	w.applied, w.kept, w.paths = slices.Clip(w.entries), slices.Clip(w.entries), slices.Clip(w.from.paths)
+	w.noteChanged(w.from.goals)
 	for _, path := range w.paths {
 		w.repeats[path]++
 	}
@@ -172,7 +179,10 @@ func (w *walk) addCommands(random *rand.Rand) {
 		}
 
 		// Without a new command, the entry keeps its recorded one.
-		if e.Data == nil || random.IntN(100) >= recordedPercent {
+		if w.changed != nil && !w.hasLostProcess && random.IntN(100) < repeatedPercent {
+			earlier := w.applied[w.someChanged(random)]
+			e.Data, e.Extensions = earlier.Data, earlier.Extensions
+		} else if e.Data == nil || random.IntN(100) >= recordedPercent {
 			if data, ok := w.generator.Next(e.AppendedAt); ok {
 				e.Data, e.Extensions = data, nil
 			}
@@ -224,6 +234,7 @@ func (w *walk) apply(e entry) {
 // noteReturned keeps an entry that has succeeded or reached a goal that is owed, and offers the log as a waypoint.
 func (w *walk) noteReturned(e entry, reply session.Reply) {
 	front, goals := w.ledger.frontier, w.ledger.goalsOf(e, reply)
+	w.noteChanged(goals)
 	before := len(w.owed)
 	for _, goal := range front.see(goals, w.isSaved) {
 		if !slices.ContainsFunc(w.owed, func(r reach) bool { return r.goal == goal }) {

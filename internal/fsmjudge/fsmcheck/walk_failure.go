@@ -25,6 +25,8 @@ type recovery struct {
 	harmful []string
 	// needsProcess is set once a later machine in the same process has.
 	needsProcess bool
+	// hasLostProcess is set once a walk has hung or crashed. Only the generator learns to avoid such commands.
+	hasLostProcess bool
 }
 
 func (r *recovery) isHarmless(place string) bool {
@@ -69,6 +71,7 @@ func (w *walk) noteFailure(last []entry) Effect {
 
 	// The checks will tell whether the machine fails without a panic too.
 	w.proposeFailure(f, last)
+	w.hasLostProcess = w.hasLostProcess || f.HasEnded()
 	switch {
 	case f.HasEnded() && w.lastPanic != "":
 		w.harmful = append(w.harmful, w.lastPanic)

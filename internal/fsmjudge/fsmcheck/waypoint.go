@@ -141,13 +141,23 @@ func (f *frontier) toJudge(longest int, random *rand.Rand) *waypoint {
 }
 
 // draw returns a waypoint of fewer than so many entries, with a probability in proportion to its weight, or nil.
-func (all *waypoints) draw(longest int, random *rand.Rand, weightOf func(*waypoint) float64) (chosen *waypoint) {
+// Half of the draws of an Upgrade favour those that end in one of the changed blocks.
+func (f *frontier) draw(longest int, random *rand.Rand, weightOf func(*waypoint) float64) (chosen *waypoint) {
+	const favour = 1000
+	favoured := -1
+	if len(f.changed) > 0 && random.IntN(2) == 0 {
+		favoured = f.changed[random.IntN(len(f.changed))]
+	}
+
 	sum := 0.0
-	for _, p := range all.points {
+	for _, p := range f.points {
 		if len(p.entries) >= longest {
 			continue
 		}
 		weight := weightOf(p)
+		if favoured >= 0 && slices.Contains(p.goals, favoured) {
+			weight *= favour
+		}
 		if sum += weight; random.Float64()*sum <= weight {
 			chosen = p
 		}
