@@ -74,6 +74,8 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 	l.failOnDifferences = u.FailOnDifferences
 	l.disks = diskTrials{kinds: map[string]bool{}, kills: map[killClass]int{}}
 	l.newer.output = l.output
+	l.frontier.changed = changedBlocks(u.Old, newer)
+	l.newer.frontier.changed = changedBlocks(newer, u.Old)
 	l.hasGrown = true // so no job grows a large state
 	l.skipsTests = u.SkipsTests
 	return l

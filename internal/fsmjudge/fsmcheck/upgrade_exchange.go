@@ -87,6 +87,7 @@ func (x *exchange) oldLog() script { return x.script.UpTo(x.script.Cut) }
 func (x *exchange) runFrom(v *version, saved []byte, from, to int) *result {
 	how := x.settings
 	how.watchesFiles = saved == nil
+	how.covers = saved == nil && v == x.old
 
 	ops := append(check.Ops{session.Open{}}, clockAt(x.script, from)...)
 	if saved != nil {

@@ -29,7 +29,7 @@ type safe struct {
 	traits []string
 	mu     *sync.Mutex
 	events chan struct{}
-	Data   struct{ Position, Opened int }
+	Data   struct{ Position, Opened, Tries, Alarm int }
 }
 
 var lockOfAllSafes sync.Mutex
@@ -49,6 +49,14 @@ func (m *safe) Apply(l *raft.Log) any {
 	probe.Kind(slices.Index(toyKinds, op))
 	if m.has("notifies") {
 		m.events <- struct{}{}
+	}
+
+	if m.has("counts") {
+		m.Data.Tries++
+		m.Data.Alarm = 0
+	}
+	if m.has("alarms") && m.Data.Tries == 15 {
+		m.Data.Alarm = 1
 	}
 
 	m.mu.Lock()

@@ -1,0 +1,24 @@
+package fsmcheck_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+)
+
+// The old version has no block for the alarm, and the next entry clears it.
+func TestWalksFindAChangeThatIsErased(t *testing.T) {
+	old, _ := safeRun(t, "counts")
+	newer, o := safeRun(t, "counts alarms")
+	old.Fingerprints = strings.Fields("0 1 2 3 4 5 6 7 wrong unreachable")
+	newer.Fingerprints = strings.Fields("0 1 2 3 4 5 6 7 changed unreachable")
+	o.Steps = 150
+
+	u := &fsmcheck.Upgrade{Old: old, OldLogs: []fsmcheck.Log{logOf("add a")}}
+	result, err := u.Search(t.Context(), newer, nil, o)
+	word, text := textOf(check(t, result, err))
+	if word != "held" || !strings.Contains(text, "unusual entry: Data.Alarm") {
+		t.Errorf("got %s, want a warning about Data.Alarm after generated entries:\n%s", word, text)
+	}
+}
