@@ -106,7 +106,11 @@ func (p *pair) shrink(m *mismatch) *mismatch {
 		m = next
 		return m.script, true
 	}}
-	k.removeRanges(0)
+	if m.script.Cut == len(m.script.Entries) { // the old version cannot rewrite the new one's commands
+		relinker{runner: p.old.runner, k: &k, base: func() *result { return m.exchange.original }}.removeRanges(0)
+	} else {
+		k.removeRanges(0)
+	}
 	k.removePairs()
 	k.removeEvents()
 	return m
