@@ -17,7 +17,8 @@
 // whether a finding is due to one.
 //
 // An Upgrade uses the same schedule, runners, shrinker and policy. In place of checks, each script meets one exchange
-// (upgrade_exchange.go), whose mismatches upgrade_rule.go declares.
+// (upgrade_exchange.go), whose mismatches upgrade_rule.go declares. Some then meet starts on the old version's folder
+// (upgrade_disk.go).
 //
 // # Invariants
 //
