@@ -49,6 +49,6 @@ func (d *drill) reportConflicts() {
 
 	d.Violations = slices.Insert(d.Violations, 0, &Finding{Problem: Divergence, Nodes: v.nodes(),
 		Summary: "the committed log has diverged on " + strings.Join(v.nodes(), ", "),
-		Details: append(v.details, "other entries are equal to the nanosecond, so the nodes are of one cluster. A "+
+		Details: append(v.details, "a shared entry or a recovery's snapshot shows that they are of one cluster. A "+
 			"member may have bootstrapped itself before it joined, or may have been recovered alone")})
 }

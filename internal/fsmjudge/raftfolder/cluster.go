@@ -1,6 +1,7 @@
 package raftfolder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -82,7 +83,7 @@ func Open(ctx context.Context, dirs []string, scratch string, progress func(step
 				return nil, fmt.Errorf("%s and %s are the same node: name each node once", a.Dir, b.Dir)
 			}
 			progress(fmt.Sprintf("comparing the logs of %s and %s", a.Name, b.Name))
-			if err := c.compareLogs(ctx, a, b); err != nil {
+			if err := cmp.Or(c.compareLogs(ctx, a, b), c.linkRecovered(a, b), c.linkRecovered(b, a)); err != nil {
 				return nil, err
 			}
 		}

@@ -37,7 +37,7 @@ func (c *Cluster) addConflict(found Conflict) {
 	c.Conflicts = append(c.Conflicts, &found)
 }
 
-// checkIdentity returns an error if two nodes conflict, and no shared entry links them. Raft stores no ID of a cluster.
+// checkIdentity returns an error if two nodes conflict, and nothing links them. Raft stores no ID of a cluster.
 func (c *Cluster) checkIdentity() error {
 	for _, x := range c.Conflicts {
 		if c.groups[x.A] != c.groups[x.B] {
@@ -59,7 +59,8 @@ func (c *Cluster) link(a, b *Node) {
 }
 
 func twoClusters(a, b, evidence string) error {
-	return fmt.Errorf("%s and %s are of two clusters: %s. Name the folders of one cluster", a, b, evidence)
+	return fmt.Errorf("%s and %s are of two clusters: %s. Name the folders of one cluster. If they were one, it "+
+		"has split after RecoverCluster", a, b, evidence)
 }
 
 // Members returns the servers of all configurations that the node has, with repetitions.

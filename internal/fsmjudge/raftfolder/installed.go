@@ -6,12 +6,15 @@ import (
 )
 
 // IsInLog reports whether the node's own log has the snapshot's last entry.
-func (s *Snapshot) IsInLog() bool {
-	if s.Node.Log == nil {
+func (s *Snapshot) IsInLog() bool { return s.Node.Log.has(s.Index, s.Term) }
+
+// has reports whether a log, which may be nil, has an entry.
+func (l *Log) has(index, term uint64) bool {
+	if l == nil {
 		return false
 	}
-	spans := s.Node.Log.overlapping(span{first: s.Index, last: s.Index})
-	return len(spans) > 0 && spans[0].term == s.Term
+	spans := l.overlapping(span{first: index, last: index})
+	return len(spans) > 0 && spans[0].term == term
 }
 
 // IsInstalled reports whether the log of a snapshot's node shows that its machine did not write that snapshot. At the
