@@ -152,7 +152,10 @@ func (d *drill) describeFolders() {
 		if n.Unread != nil {
 			d.caveat("not read in %s: %s", n.Name, strings.Join(n.Unread, ", "))
 		}
-		if n.Superseded > 0 {
+		if d.cluster.MayHaveCommitted(n) {
+			d.undecided("the cluster may have split, as after RecoverCluster: a majority of %s's voters have entries "+
+				"that a node with other voters has replaced", n.Name)
+		} else if n.Superseded > 0 {
 			d.caveat("%s's log ends with %d uncommitted entries that another leader has replaced, which were left out",
 				n.Name, n.Superseded)
 		}

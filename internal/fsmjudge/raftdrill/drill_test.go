@@ -66,6 +66,8 @@ type node struct {
 	lags, stray uint64
 	// recovered is the index of a snapshot with uncommitted entries of term 2, and backup that of a Raft.Restore.
 	recovered, backup uint64
+	// alone is the index of an entry that makes it the only voter.
+	alone uint64
 }
 
 func (n node) write(t *testing.T, dir, trait string) {
@@ -78,6 +80,9 @@ func (n node) write(t *testing.T, dir, trait string) {
 		switch {
 		case index == n.stray:
 			l = raftfiles.Command(index, l.Term, "secret-stray")
+		case index == n.alone:
+			l.Type = raft.LogConfiguration
+			l.Data = raft.EncodeConfiguration(raft.Configuration{Servers: raftfiles.Members.Servers[2:]})
 		case index == n.recovered:
 			raftfiles.Snapshot(t, dir, raftfiles.Command(index, 2, ""), []byte(otherState))
 		case index == n.backup:
@@ -197,6 +202,7 @@ func TestVerdicts(t *testing.T) {
 	bare := node{snapshots: at(30), compacted: logLength}
 	one, two := []node{late}, []node{early, late}
 	recovered := node{snapshots: at(39), compacted: 35}
+	stale := node{snapshots: at(30), hasStaleTail: true}
 	restored := node{snapshots: at(40), backup: 25}
 
 	for name, s := range map[string]scenario{
@@ -250,6 +256,8 @@ func TestVerdicts(t *testing.T) {
 			verdict: "1 divergence", text: "a restart begins with it"},
 		"nothing refutes it": {nodes: []node{{compacted: 35, recovered: 36}}, verdict: "undecided",
 			text: "RecoverCluster"},
+		"a majority has another tail": {nodes: []node{stale, stale, {snapshots: at(30), alone: 36}},
+			verdict: "undecided", text: "may have split"},
 		"all commands count":     {nodes: []node{{snapshots: at(40)}}, verdict: "passed", text: `"applied":35`},
 		"a reply has a duration": {trait: "timed", nodes: []node{{}}, verdict: "warned"},
 		"it hides no outcome": {trait: "timed-and-more", nodes: []node{{}}, verdict: "1 nondeterminism",

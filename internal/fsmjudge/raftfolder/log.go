@@ -36,6 +36,9 @@ type Log struct {
 
 	// members has the servers of all its configurations.
 	members []raft.Server
+	// latest is the last of them, from the entry at latestIndex.
+	latest      raft.Configuration
+	latestIndex uint64
 	// midTerm has the first indexes of the spans that begin with a command. A leader begins its term with a no-op.
 	midTerm map[uint64]bool
 
@@ -127,6 +130,7 @@ func (l *Log) scan(ctx context.Context) error {
 				return &corruption{l.Path, fmt.Sprintf("the configuration in entry %d does not decode", e.Index)}
 			}
 			l.members = append(l.members, members.Servers...)
+			l.latest, l.latestIndex = members, e.Index
 		}
 	}
 	return ctx.Err()

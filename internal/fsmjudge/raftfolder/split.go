@@ -3,6 +3,8 @@ package raftfolder
 import (
 	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 func (s *Snapshot) hasMembersOf(t *Snapshot) bool {
@@ -31,4 +33,48 @@ func (c *Cluster) linkRecovered(a, b *Node) error {
 		}
 	}
 	return nil
+}
+
+// MayHaveCommitted reports whether a majority of a node's voters may have committed its superseded entries.
+func (c *Cluster) MayHaveCommitted(n *Node) bool {
+	voters := n.voters()
+	if n.Superseded == 0 || voters == nil {
+		return false
+	}
+	index := n.Tail.Last() + 1
+	if s := n.Newest(); s != nil {
+		index = max(index, s.Index+1)
+	}
+	term := n.Log.from(index)[0].term
+
+	// A leader of the same voters may replace an entry of a majority, as in figure 8 of the Raft paper.
+	holders, hasRival := 0, false
+	for _, other := range c.Nodes {
+		if other.Log.has(index, term) {
+			holders++
+		} else if theirs := other.voters(); theirs != nil && !slices.Equal(theirs, voters) {
+			hasRival = true
+		}
+	}
+	return hasRival && 2*holders > len(voters)
+}
+
+// voters returns the sorted voters of the configuration with which the node would start.
+func (n *Node) voters() (ids []raft.ServerID) {
+	var latest raft.Configuration
+	var index uint64
+	if s := n.Newest(); s != nil {
+		latest, index = s.Configuration, s.Index
+	}
+	if n.Log != nil && n.Log.latestIndex > index {
+		latest = n.Log.latest
+	}
+
+	for _, server := range latest.Servers {
+		if server.Suffrage == raft.Voter {
+			ids = append(ids, server.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }

@@ -56,3 +56,30 @@ func TestRecoveryLinksTheSidesOfASplit(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacedEntriesOfAMajority(t *testing.T) {
+	for name, c := range map[string]struct {
+		b                    string
+		isRecovered, isSplit bool
+	}{
+		"both sides commit":      {b: "12222", isRecovered: true, isSplit: true},
+		"only a leader has them": {b: "122", isRecovered: true},
+		"figure 8 of the paper":  {b: "12222"},
+	} {
+		t.Chdir(t.TempDir())
+		for dir, terms := range map[string]string{"a": "12222", "b": c.b, "c": "122"} {
+			raftfiles.Append(t, dir, logOf(terms)...)
+			raftfiles.Snapshot(t, dir, logOf(".2")[0], mockState)
+		}
+		if c.isRecovered {
+			recoverAlone(t)
+		}
+		raftfiles.Append(t, "c", logOf("...33")...)
+
+		cluster, err := open(t, "a", "b", "c")
+		must(t, err)
+		if got := cluster.MayHaveCommitted(cluster.Nodes[0]); got != c.isSplit {
+			t.Errorf("%s: got %t, want %t", name, got, c.isSplit)
+		}
+	}
+}
