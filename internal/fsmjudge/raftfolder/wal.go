@@ -118,6 +118,10 @@ func (l *Log) openSegment(info types.SegmentInfo, in *inventory) (err error) {
 		s.last = tail.LastIndex()
 		offset, _ := tail.OffsetForFrame(s.last) // 0 without entries
 		lastFrame = uint64(offset)
+		if isFull, _, _ := tail.Sealed(); isFull {
+			in.doubts = append(in.doubts, path+" is sealed, but not in wal-meta.db, "+
+				"so raft-wal 0.4.2 cannot append to it")
+		}
 	}
 
 	hasInvalidFrame := lastFrame != 0 && lastFrame >= sums.validBytes

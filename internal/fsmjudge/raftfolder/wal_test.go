@@ -175,3 +175,24 @@ func FuzzDamagedWAL(f *testing.F) {
 		expect(t, "log ", dir) // it checks each entry that is left
 	})
 }
+
+// A node is killed after the write that fills a segment, and before wal-meta.db says so.
+func TestSealedTailIsADoubt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeWAL(t, ".")
+	must(t, os.CopyFS("b/wal", os.DirFS("a/wal")))
+	store, err := wal.Open("b/wal", wal.WithSegmentSize(4096))
+	must(t, err)
+	large := logOf("........3")[0]
+	large.Extensions = make([]byte, 4096)
+	next := logOf(".........3")[0]
+	must(t, cmp.Or(store.StoreLog(large), store.StoreLog(next), store.Close(), os.Rename("b"+tail[1:], tail)))
+	expect(t, "doubts ["+tail+" is sealed", "a")
+
+	store, err = wal.Open("a/wal")
+	must(t, err)
+	defer store.Close()
+	if store.StoreLog(next) == nil {
+		t.Error("raft-wal appends to it")
+	}
+}
