@@ -38,6 +38,11 @@ func (d *drill) reportConflicts() {
 		text := fmt.Sprintf("between %s and %s, %s", c.A.Name, c.B.Name, c.Evidence)
 		if c.IsOverwritten() {
 			d.caveat("%s, but a snapshot was installed since", text)
+
+			// It may have replaced the state that was right.
+			if min(d.nodes[c.A].ComparedTo, d.nodes[c.B].ComparedTo) < c.Last() {
+				d.undecided("%s, and they were not both compared after that: take a snapshot on each", text)
+			}
 			continue
 		}
 		v.pairs = append(v.pairs, []string{c.A.Name, c.B.Name})

@@ -20,6 +20,9 @@ type Conflict struct {
 	isHarmless bool
 }
 
+// Last returns the highest index at which the nodes conflict.
+func (c *Conflict) Last() uint64 { return c.last }
+
 // IsOverwritten reports whether an installed snapshot has since replaced either state, as a gap in its log shows.
 func (c *Conflict) IsOverwritten() bool {
 	hasGap := func(l *Log) bool { return l != nil && l.First() <= c.last && l.Reach(c.last) < l.Last() }
