@@ -260,8 +260,9 @@ func TestVerdicts(t *testing.T) {
 			verdict: "undecided", text: "may have split"},
 		"the other node has the gap": {nodes: []node{{snapshots: at(10), stray: rareIndex},
 			{snapshots: at(10, 30), missed: 30}}, verdict: "undecided", text: "not both compared"},
-		"all commands count":     {nodes: []node{{snapshots: at(40)}}, verdict: "passed", text: `"applied":35`},
-		"a reply has a duration": {trait: "timed", nodes: []node{{}}, verdict: "warned"},
+		"an install empties a log": {nodes: []node{early, bare}, verdict: "passed", text: "30 may be a copy"},
+		"all commands count":       {nodes: []node{{snapshots: at(40)}}, verdict: "passed", text: `"applied":35`},
+		"a reply has a duration":   {trait: "timed", nodes: []node{{}}, verdict: "warned"},
 		"it hides no outcome": {trait: "timed-and-more", nodes: []node{{}}, verdict: "1 nondeterminism",
 			text: "entry 33"},
 

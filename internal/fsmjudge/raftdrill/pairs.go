@@ -128,7 +128,7 @@ func (d *drill) noteCompared(s *raftfolder.Snapshot) {
 	node.ComparedTo = max(node.ComparedTo, s.Index)
 
 	// A node that has taken a snapshot itself has had its last entry, and usually keeps it.
-	if !s.IsInLog() && (s.Node.Log != nil || len(d.cluster.Originals(s)) > 0) {
+	if !s.IsInLog() && (s.Node.HasLog() || len(d.cluster.Originals(s)) > 0) {
 		d.caveat("%s may be a copy that the leader installed, which shows nothing of that node's memory", nameOf(s))
 	}
 }

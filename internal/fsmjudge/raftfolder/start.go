@@ -14,7 +14,7 @@ import (
 // checkStart notes why raft.NewRaft would fail although each file is valid, apart from the gaps that findTail reports.
 // Snapshots without a log are a backup, which may have any layout.
 func (n *Node) checkStart() error {
-	if s := n.Newest(); s != nil && n.hasLog() {
+	if s := n.Newest(); s != nil && n.HasLog() {
 		n.checkNewest(s)
 	}
 
@@ -35,13 +35,14 @@ func (n *Node) checkStart() error {
 	return nil
 }
 
-func (n *Node) hasLog() bool { return n.Log != nil || n.hasEmptyLog }
+// HasLog reports whether the node has a valid log, which may be empty.
+func (n *Node) HasLog() bool { return n.Log != nil || n.hasEmptyLog }
 
 // noteUnverified takes the folder of a snapshot without a checksum. In FileSnapshotStore's layout, raft would list it
 // and fail to open it, even if the log is complete.
 func (n *Node) noteUnverified(dir string) {
 	_, err := os.Stat(filepath.Join(dir, stateFile))
-	if err == nil && n.hasLog() && filepath.Base(filepath.Dir(dir)) == "snapshots" {
+	if err == nil && n.HasLog() && filepath.Base(filepath.Dir(dir)) == "snapshots" {
 		n.Doubts = append(n.Doubts, dir+" has no checksum (CRC), so raft cannot start from it with FileSnapshotStore")
 	}
 }
