@@ -57,6 +57,8 @@ var anyTime = image.NewLeaf(image.Leaf, "a time", false)
 func outcomeOf(reply *image.Image) uint64 {
 	return image.Rewrite(reply, func(field string, value *image.Image) *image.Image {
 		switch {
+		case value.Form == image.Table:
+			return withTimedKeys(value)
 		case !isTime(field, value):
 			return cmp.Or(image.OfJSON(value.Text), value)
 		case field != "": // the image of JSON lacks a member that is zero
@@ -66,17 +68,31 @@ func outcomeOf(reply *image.Image) uint64 {
 	}).Sum
 }
 
-const timeWords = `Time|Timestamp|Now|At|Unix|Elapsed|Duration|Took|Latency|Seconds|Millis?|Micros?|Nanos?|Ms`
+// withTimedKeys returns a copy of a map in which each time has the form of a duration. Rewrite does not pass on keys.
+func withTimedKeys(table *image.Image) *image.Image {
+	out := *table
+	out.Parts = slices.Clone(table.Parts)
+	for i, p := range out.Parts {
+		if isTime("."+strings.Trim(p.Name, `["]`), p.Image) {
+			out.Parts[i].Image = image.NewLeaf(image.Leaf, "0s", false)
+		}
+	}
+	return &out
+}
+
+const timeWords = `Time|Timestamp|Now|At|Unix|Elapsed|Duration|Took|Latency|Seconds|Millis?|Micros?|Nanos?|` +
+	`Ms|Us|Ns|Ts|Secs?|Expires|Expiry|Expiration|Deadline`
 
 // timeField matches a field whose last word names a time or its unit.
-var timeField = regexp.MustCompile(`([._](?i:` + timeWords + `)|` + timeWords + `)$`)
+var timeField = regexp.MustCompile(`([._](?i:` + timeWords + `)|` + timeWords + `|[a-z][MUNT]S)$`)
 
 // isTime reports whether a value may be a time or a duration. A time that is not set is an outcome.
 func isTime(field string, value *image.Image) bool {
 	if number, err := strconv.ParseFloat(value.Text, 64); err == nil {
 		// A replay measures 0, or some ticks. In a finer unit than seconds, that is a multiple of a tick too.
 		isMeasured := math.Mod(math.Round(number*1e9), float64(protocol.ClockTick)) == 0
-		return value.Form == image.Leaf && (isMeasured || timeField.MatchString(field))
+		isUnixNano := field == "" && 1e18 <= number && number < 4e18 // from 2001 to 2096
+		return value.Form == image.Leaf && (isMeasured || isUnixNano || timeField.MatchString(field))
 	}
 
 	text := value.Text

@@ -15,6 +15,7 @@ func TestOutcomeLeavesOutOnlyTimes(t *testing.T) {
 		Time, Price            float64
 		Expired                bool
 	}
+	type names struct{ ElapsedMS, DurationUs, Ts, Expires, Deadline int }
 	ticks := 3 * time.Duration(protocol.ClockTick)
 	rule := &image.Rule{Modules: []string{"github.com/lockstep-raft/lockstep"}}
 
@@ -28,9 +29,15 @@ func TestOutcomeLeavesOutOnlyTimes(t *testing.T) {
 		"bare seconds":        {0.0, ticks.Seconds(), true},
 		"Unix time":           {result{CreatedAt: 1}, result{CreatedAt: 2}, true},
 		"JSON":                {[]byte(`{"n":1}`), []byte(`{"n":1,"took_ms":3}`), true},
+		"a map":               {map[string]any{"took_ms": 0}, map[string]any{"took_ms": 1}, true},
+		"other names":         {names{1, 1, 1, 1, 1}, names{2, 2, 2, 2, 2}, true},
+		"bare UnixNano":       {time.Unix(17e8, 1).UnixNano(), time.Unix(18e8, 7777).UnixNano(), true},
 
 		"rows beside a time": {result{}, result{Rows: 1, Time: 0.25}, false},
 		"rows in JSON":       {`{"n":1}`, `{"n":2,"time":3}`, false},
+		"a count in a map":   {map[string]int{"items": 1, "ts": 1}, map[string]int{"items": 2, "ts": 1}, false},
+		"other keys":         {map[string]int{"a_ms": 1}, map[string]int{"b_ms": 1}, false},
+		"a bare count":       {1, 2, false},
 		"a count":            {result{Times: 1}, result{Times: 2}, false},
 		"a price":            {result{}, result{Price: 0.25}, false},
 		"a flag":             {result{}, result{Expired: true}, false},
