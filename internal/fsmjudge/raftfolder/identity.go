@@ -82,7 +82,7 @@ func (c *Cluster) compareTerms() {
 	all := slices.DeleteFunc(c.Snapshots(), func(s *Snapshot) bool { return c.replaced[s] && s != s.Node.Newest() })
 	for i, t := range all {
 		for _, s := range all[:i] {
-			if s.Node != t.Node && s.contradicts(t) {
+			if s.Node != t.Node && s.contradicts(t) && !s.yieldsTo(t) {
 				c.addConflict(Conflict{A: s.Node, B: t.Node, last: s.Index, isHarmless: c.replaced[s] || c.replaced[t],
 					Evidence: fmt.Sprintf("one has committed entry %d in term %d, and the other entry %d in term %d",
 						s.Index, s.Term, t.Index, t.Term)})

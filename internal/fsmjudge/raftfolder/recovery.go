@@ -19,6 +19,12 @@ func (s *Snapshot) contradicts(t *Snapshot) bool {
 	return s.Term != t.Term && cmp.Compare(s.Term, t.Term) != cmp.Compare(s.Index, t.Index)
 }
 
+// yieldsTo reports whether s looks like the recovery of a deposed leader, which has yet to catch up with t.
+func (s *Snapshot) yieldsTo(t *Snapshot) bool {
+	isWaiting := s.mayBeRecovered() && s.Node.Log == nil && s.Node.hasEmptyLog
+	return isWaiting && s.Term < t.Term && s.contradicts(t) && s.hasMembersOf(t)
+}
+
 func (c *Cluster) committedSnapshots() []*Snapshot {
 	return slices.DeleteFunc(c.Snapshots(), c.IsReplaced)
 }
@@ -36,7 +42,8 @@ func (c *Cluster) findReplaced() {
 	// Without a log, it is unknown which of two snapshots has prevailed. An older one is not needed.
 	rest := c.committedSnapshots()
 	for _, s := range rest {
-		c.replaced[s] = s.mayBeRecovered() && s != s.Node.Newest() && slices.ContainsFunc(rest, s.contradicts)
+		isOlder := s.mayBeRecovered() && s != s.Node.Newest()
+		c.replaced[s] = isOlder && slices.ContainsFunc(rest, s.contradicts) || slices.ContainsFunc(rest, s.yieldsTo)
 	}
 }
 
