@@ -255,7 +255,7 @@ func TestVerdicts(t *testing.T) {
 		"a restart begins with it": {nodes: []node{{compacted: 35, recovered: 36}, {snapshots: at(35), compacted: 35}},
 			verdict: "1 divergence", text: "a restart begins with it"},
 		"nothing refutes it": {nodes: []node{{compacted: 35, recovered: 36}}, verdict: "undecided",
-			text: "RecoverCluster"},
+			text: "RecoverCluster: let that node catch up, apply a command or call Barrier"},
 		"a majority has another tail": {nodes: []node{stale, stale, {snapshots: at(30), alone: 36}},
 			verdict: "undecided", text: "may have split"},
 		"the other node has the gap": {nodes: []node{{snapshots: at(10), stray: rareIndex},

@@ -26,7 +26,8 @@ func (d *drill) noteReplaced() {
 		case d.compared[s]:
 			d.caveat("%s %s, but a restart begins with it until that node takes another", nameOf(s), cause)
 		default:
-			d.undecided("%s %s: let that node catch up, and take a snapshot", nameOf(s), cause)
+			d.undecided("%s %s: let that node catch up, apply a command or call Barrier, and take a snapshot",
+				nameOf(s), cause)
 		}
 	}
 }
