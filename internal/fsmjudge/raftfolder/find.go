@@ -29,6 +29,8 @@ type inventory struct {
 	headless []string
 	// newestSegment has the highest ID among raft-wal's segments in each folder, as their names spell it.
 	newestSegment map[string]string
+	// emptyWALNext is the index at which a raft-wal without entries would go on, or 0.
+	emptyWALNext uint64
 	// doubts has a clause for each file of raft-wal that may be lost.
 	doubts []string
 	// denied is the error of the first file that could not be read, and may be a store.
@@ -238,6 +240,13 @@ func (n *Node) readLog(ctx context.Context, in *inventory) error {
 		}
 	}
 
+	// An install or a recovery empties the log to which a node has migrated.
+	if n.Log != nil && !n.Log.isWAL() && n.Log.Last() < in.emptyWALNext {
+		in.addMigrated(n.Log)
+		n.Log.close()
+		n.Log = nil
+	}
+
 	for _, c := range damaged {
 		switch {
 		case logName.MatchString(filepath.Base(c.path)):
@@ -289,8 +298,7 @@ func (n *Node) addSecondLog(second *Log, in *inventory) error {
 	old.close()
 
 	if old.isWAL() != current.isWAL() {
-		in.addOther(fmt.Sprintf("%s, a log up to entry %d that a migration seems to have left",
-			filepath.Base(old.Path), old.Last()))
+		in.addMigrated(old)
 		return nil
 	}
 
@@ -300,6 +308,11 @@ func (n *Node) addSecondLog(second *Log, in *inventory) error {
 			old.Path, old.Last())
 	}
 	return fmt.Errorf("%w. If a migration has left its source, %s", n.ambiguous("logs", old.Path, current.Path), advice)
+}
+
+func (in *inventory) addMigrated(old *Log) {
+	in.addOther(fmt.Sprintf("%s, a log up to entry %d that a migration seems to have left",
+		filepath.Base(old.Path), old.Last()))
 }
 
 func (n *Node) ambiguous(stores, first, second string) error {

@@ -63,6 +63,9 @@ func openLog(ctx context.Context, path string, in *inventory) (_ *Log, err error
 	if err == nil {
 		err = l.scan(ctx)
 	}
+	if err == nil && l.History == nil && l.segments != nil {
+		in.emptyWALNext = l.segments[0].first
+	}
 	if err != nil || l.History == nil {
 		l.close()
 		return nil, err

@@ -196,3 +196,17 @@ func TestSealedTailIsADoubt(t *testing.T) {
 		t.Error("raft-wal appends to it")
 	}
 }
+
+func TestEmptiedWALIsLaterThanTheSourceOfItsMigration(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeWAL(t, ".")
+	store, err := wal.Open("a/wal", wal.WithSegmentSize(4096))
+	must(t, err)
+	must(t, cmp.Or(store.DeleteRange(2, 8), store.Close()))
+	raftfiles.Append(t, "a", logOf("111")...)
+	expect(t, "log  snapshots 0 damaged [] doubts [] unread [raft.db, a log up to entry 3", "a")
+
+	// The node has gone back to bolt.
+	raftfiles.Append(t, "a", logOf("111133333")...)
+	expect(t, "log 111133333 snapshots 0 "+healthy, "a")
+}
