@@ -227,3 +227,17 @@ func BenchmarkOpen100000Entries(b *testing.B) {
 		}
 	}
 }
+
+func BenchmarkOpen20000Terms(b *testing.B) {
+	dir := b.TempDir()
+	var entries []*raft.Log
+	for i := range uint64(20_000) {
+		entries = append(entries, &raft.Log{Index: i + 1, Term: i + 1, Type: raft.LogNoop})
+	}
+	raftfiles.Append(b, dir, entries...)
+
+	for b.Loop() {
+		_, err := open(b, dir)
+		must(b, err)
+	}
+}

@@ -49,7 +49,8 @@ func (c *Cluster) Originals(s *Snapshot) []*Snapshot {
 func (c *Cluster) followsInstall(s span) bool {
 	// The no-op of Raft.Restore looks like the beginning of a term, unless another log has that.
 	isMidTerm := s.log.midTerm[s.first] || slices.ContainsFunc(c.logs(), func(l *Log) bool {
-		return slices.ContainsFunc(l.History, func(t span) bool { return t.term == s.term && t.first < s.first })
+		first, hasTerm := l.termStarts[s.term]
+		return hasTerm && first < s.first
 	})
 	newest := c.nodeOf(s.log).Newest()
 	return isMidTerm && newest != nil && newest.Index+1 >= s.first

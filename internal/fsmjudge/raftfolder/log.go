@@ -1,6 +1,7 @@
 package raftfolder
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -41,6 +42,8 @@ type Log struct {
 	latestIndex uint64
 	// midTerm has the first indexes of the spans that begin with a command. A leader begins its term with a no-op.
 	midTerm map[uint64]bool
+	// termStarts has the first index of each term.
+	termStarts map[uint64]uint64
 
 	// file is the bolt database that a running node locks: the log itself, or raft-wal's list of segments.
 	file string
@@ -52,7 +55,7 @@ type Log struct {
 
 // openLog reads a whole log once. It returns nil for one without entries, such as a stable store.
 func openLog(ctx context.Context, path string, in *inventory) (_ *Log, err error) {
-	l := &Log{Path: path, file: path, midTerm: map[uint64]bool{}}
+	l := &Log{Path: path, file: path, midTerm: map[uint64]bool{}, termStarts: map[uint64]uint64{}}
 	if l.lock, err = l.open(); err != nil {
 		return nil, err
 	}
@@ -121,6 +124,7 @@ func (l *Log) scan(ctx context.Context) error {
 		for _, e := range entries {
 			l.Bytes += int64(len(e.Data))
 			l.add(span{first: e.Index, last: e.Index, term: e.Term, log: l})
+			l.termStarts[e.Term] = cmp.Or(l.termStarts[e.Term], e.Index)
 			if e.Type == raft.LogCommand && l.History[len(l.History)-1].first == e.Index {
 				l.midTerm[e.Index] = true
 			}
