@@ -168,6 +168,9 @@ func (l *Log) chunk(first, last uint64) (entries []raft.Log, err error) {
 			return errOtherStore
 		}
 		entries, err = l.decode(tx.Bucket(logsBucket).Cursor(), first, last)
+		if term := tx.Bucket(stableBucket).Get([]byte("CurrentTerm")); err == nil && term != nil && len(term) < 8 {
+			return &corruption{l.Path, "its current term does not decode"}
+		}
 		return err
 	})
 	return entries, err

@@ -52,6 +52,11 @@ func TestFolderPassesOnlyIfRaftStarts(t *testing.T) {
 		"it lacks peers": {"..22", func(s string) error {
 			return cmp.Or(replaceIn(s+"/meta.json", "Version", "x"), replaceIn(s+"/meta.json", "Peers", "y"))
 		}},
+		"a short term": {"..22", func(string) error {
+			store, err := raftboltdb.NewBoltStore("a/raft.db")
+			must(t, err)
+			return cmp.Or(store.Set([]byte("CurrentTerm"), []byte{2}), store.Close())
+		}},
 		"an entry lacks peers": {"..22", func(string) error {
 			raftfiles.Append(t, "a", &raft.Log{Index: 5, Term: 2, Type: raft.LogAddPeerDeprecated, Data: []byte{0xc1}})
 			return nil
