@@ -16,10 +16,12 @@ const (
 	InRestart Call = "restart"
 	// InInstall is the Restore of the leader's snapshot at Script.Lag.
 	InInstall Call = "install"
+	// InShutdown is the old version's stop before an upgrade. It has no point: the kill replaces the cleanups.
+	InShutdown Call = "shutdown"
 )
 
 // Calls has all of them.
-var Calls = []Call{InStart, InApply, InSnapshot, InRestart, InInstall}
+var Calls = []Call{InStart, InApply, InSnapshot, InRestart, InInstall, InShutdown}
 
 // Fault is a kill or a failing write, at a place of a Script.
 type Fault struct {

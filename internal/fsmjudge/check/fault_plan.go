@@ -136,6 +136,8 @@ func (p Plan) fits(s Script) bool {
 		return s.hasSnapshot() && s.Late == s.Cut
 	case InInstall:
 		return s.hasSnapshot() && s.Late == s.Cut && s.Lag < s.Cut
+	case InShutdown:
+		return false
 	}
 	return true
 }

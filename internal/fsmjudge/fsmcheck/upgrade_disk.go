@@ -28,7 +28,8 @@ type oldDisk struct {
 
 // diskStart is the first start of the new version on a folder.
 type diskStart struct {
-	// kill is nil for a clean start. It is InRestart, or InApply for the first later entry, which may migrate lazily.
+	// kill is nil for a clean start. It is InShutdown, InRestart, or InApply for the first later entry, which may
+	// migrate lazily.
 	kill *check.Fault
 	// snapshot is the one in raft's store, or nil.
 	snapshot     []byte
@@ -52,7 +53,7 @@ func (p *pair) newOldDisk(s script, how settings) *oldDisk {
 // judge returns the exchange with the mismatches of one start. kill may be nil.
 func (d *oldDisk) judge(kill *check.Fault) *exchange {
 	d.found = nil
-	d.start = d.startAfter(d.old, kill)
+	d.start = d.startAfter(d.old, kill, stopFor(kill))
 	if d.start.obstacle != "" {
 		return d.exchange
 	}
@@ -94,22 +95,43 @@ func (d *oldDisk) excuse() {
 	}
 
 	// The checks of restarts and crashes report what the new version does on its own disk too.
-	own := d.startAfter(d.new, start.kill)
-	if own.obstacle != "" {
+	stop := stopFor(start.kill)
+	if own := d.startAfter(d.new, start.kill, stop); own.obstacle == "" && d.isExplainedBy(own) {
+		start.obstacle = "the new version differs after such a start on its own disk too"
 		return
 	}
-	for _, other := range d.contrast(own) {
-		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool { return m.subject == other.subject })
-	}
-	if len(d.found) == 0 {
-		start.obstacle = "the new version differs after such a start on its own disk too"
+
+	// No migration can repair what the old version loses in any crash.
+	if killsOld(start.kill) {
+		recovered := d.startAfter(d.old, nil, stop, start.recovery(d.script, d.script.Cut), session.Shutdown{})
+		if recovered.obstacle != "" || d.isExplainedBy(recovered) {
+			start.obstacle = "the old version does not recover from a kill either"
+		}
 	}
 }
 
-// startAfter lets a version write the folder, and then runs the new version on it.
-func (d *oldDisk) startAfter(writer *version, kill *check.Fault) *diskStart {
+// isExplainedBy removes the mismatches that another start has too, and reports whether none is left.
+func (d *oldDisk) isExplainedBy(control *diskStart) bool {
+	for _, other := range d.contrast(control) {
+		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool { return m.subject == other.subject })
+	}
+	return len(d.found) == 0
+}
+
+func killsOld(kill *check.Fault) bool { return kill != nil && kill.In == check.InShutdown }
+
+// stopFor returns the operation that ends the writer of a folder. kill may be nil.
+func stopFor(kill *check.Fault) session.Op {
+	if killsOld(kill) {
+		return session.Interrupt{Op: session.Sleep(0), By: session.Kill}
+	}
+	return session.Shutdown{}
+}
+
+// startAfter lets a version write the folder and stop, and then runs the new version on it.
+func (d *oldDisk) startAfter(writer *version, kill *check.Fault, stop ...session.Op) *diskStart {
 	start := &diskStart{kill: kill, skipsRestore: d.new.hasKeptState}
-	start.snapshot, start.obstacle = d.writeFolder(writer)
+	start.snapshot, start.obstacle = d.writeFolder(writer, stop)
 	if a := d.abandoned(); a != nil {
 		start.obstacle = a.reason
 	}
@@ -136,7 +158,7 @@ func (v *version) countFolders() int {
 }
 
 // writeFolder applies the old log in the folder of the new version, since files may hold their own paths.
-func (d *oldDisk) writeFolder(v *version) (snapshot []byte, obstacle string) {
+func (d *oldDisk) writeFolder(v *version, stop check.Ops) (snapshot []byte, obstacle string) {
 	d.new.host.Stop()
 	writer := v.ledger.newRunner(v.ctx, d.new.host.Dir)
 	writer.baseline = v.baseline
@@ -148,7 +170,7 @@ func (d *oldDisk) writeFolder(v *version) (snapshot []byte, obstacle string) {
 	if s.UpTo(s.Lag).Commands() > 0 {
 		ops = append(ops, session.FinalSnapshot{})
 	}
-	run := writer.execute(d.settings, slices.Concat(ops, s.Apply(s.Lag, s.Cut), check.Ops{session.Shutdown{}})...)
+	run := writer.execute(d.settings, slices.Concat(ops, s.Apply(s.Lag, s.Cut), stop)...)
 	d.denials = d.denials.with(run)
 
 	switch {
@@ -175,27 +197,30 @@ func hasFiles(folder string) (has bool) {
 // ops returns the start and the later entries. A clean start lists the points of both calls that can be killed.
 func (start *diskStart) ops(s script) check.Ops {
 	ops := append(clockAt(s, s.Cut), session.StoredSnapshot(start.snapshot))
-	recovery := func(entries int) session.Recover {
-		return session.Recover{Log: s.Entries[:entries], Cut: s.Lag, SkipsRestore: start.skipsRestore}
-	}
 	interrupt := func(in check.Call, op session.Op, committed int) {
+		again := start.recovery(s, committed)
 		switch kill := start.kill; {
 		case kill == nil:
 			ops = append(ops, session.Interrupt{Op: op})
 		case kill.In != in:
 			ops = append(ops, op)
 		case kill.Tears:
-			ops = append(ops, session.Interrupt{Op: op, At: kill.At, By: session.TearAndKill}, recovery(committed))
+			ops = append(ops, session.Interrupt{Op: op, At: kill.At, By: session.TearAndKill}, again)
 		default:
-			ops = append(ops, session.Interrupt{Op: op, At: kill.At, By: session.Kill}, recovery(committed))
+			ops = append(ops, session.Interrupt{Op: op, At: kill.At, By: session.Kill}, again)
 		}
 	}
 
-	interrupt(check.InRestart, recovery(s.Cut), s.Cut)
+	interrupt(check.InRestart, start.recovery(s, s.Cut), s.Cut)
 	if s.Cut < len(s.Entries) {
 		interrupt(check.InApply, s.Apply(s.Cut, s.Cut+1)[0], s.Cut+1)
 	}
 	return append(ops, s.Apply(s.Cut+1, len(s.Entries))...)
+}
+
+// recovery returns a start with so many committed entries.
+func (start *diskStart) recovery(s script, entries int) session.Recover {
+	return session.Recover{Log: s.Entries[:entries], Cut: s.Lag, SkipsRestore: start.skipsRestore}
 }
 
 // clockAt returns the operation, if any, for a run that begins after so many entries.
@@ -244,7 +269,10 @@ func (d *oldDisk) peer(entries int) *result {
 }
 
 func (start *diskStart) rule() *upgradeRule {
-	if start.kill != nil {
+	switch {
+	case killsOld(start.kill):
+		return killedOldDiffers
+	case start.kill != nil:
 		return killedStartDiffers
 	}
 	return oldDiskDiffers
@@ -263,7 +291,11 @@ func (start *diskStart) print(story *session.Story, s script) {
 		story.Print(session.Snapshot{})
 	}
 	story.Print(s.Apply(s.Lag, s.Cut)...)
-	story.Add("the old version stops, and the new one gets its folder")
+	if killsOld(start.kill) {
+		story.Add("the old version is killed, and the new one gets its folder")
+	} else {
+		story.Add("the old version stops, and the new one gets its folder")
+	}
 
 	story.Interruptions = start.run.Interruptions
 	story.Print(start.ops(s)...)

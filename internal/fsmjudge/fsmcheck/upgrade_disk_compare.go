@@ -180,7 +180,7 @@ func (p *pair) findDiskStamps() []image.Difference {
 	}
 
 	d := &oldDisk{exchange: p.newExchange(script{}, settings{}), peers: map[int]*result{}}
-	start := d.startAfter(p.old, nil)
+	start := d.startAfter(p.old, nil, stopFor(nil))
 	if start.run == nil {
 		return nil
 	}

@@ -49,6 +49,17 @@ type diskKill struct {
 	class killClass
 }
 
+// rarity is greater for a kill that is less likely to show a defect of the upgrade.
+func (k diskKill) rarity() int {
+	switch restores := k.class.hasSnapshot && !k.disk.start.skipsRestore; {
+	case restores, k.class.in == check.InApply: // most changes of Restore and Apply are no migration
+		return 5
+	case k.class.in == check.InShutdown: // it has only one point, whose files depend on the log
+		return 1
+	}
+	return 3
+}
+
 // tryOldDisks judges starts on the old disk with the script of an exchange, if it is their turn. It loses no log.
 func (p *pair) tryOldDisks(x *exchange) {
 	l, s := p.ledger, x.script
@@ -153,7 +164,7 @@ func (l *upgradeLedger) countStart(start *diskStart) {
 		l.disks.hasHadNoFiles = true
 	case "":
 		l.disks.judged++
-		if start.run.hasFault() {
+		if start.run.hasFault() || killsOld(start.kill) {
 			l.stats.Kills++
 		}
 	default:
@@ -164,8 +175,11 @@ func (l *upgradeLedger) countStart(start *diskStart) {
 // listKills returns the points of the last start, which was clean. A kill after each call finds a migration that is
 // only complete in memory.
 func (d *oldDisk) listKills() (kills []diskKill) {
+	class := killClass{in: check.InShutdown, hasSnapshot: d.start.snapshot != nil}
+	kills = append(kills, diskKill{disk: d, fault: check.Fault{In: class.in}, class: class})
+
 	for i, seen := range d.start.run.Interruptions {
-		class := killClass{in: []check.Call{check.InRestart, check.InApply}[i], hasSnapshot: d.start.snapshot != nil}
+		class.in = []check.Call{check.InRestart, check.InApply}[i]
 		last := map[sandbox.Verb]int{}
 		for _, at := range seen.Points {
 			last[at.Verb] = at.Nth
@@ -231,14 +245,7 @@ func (l *upgradeLedger) takeKill(kills []diskKill) int {
 		return -1
 	}
 
-	// Most migrations run at the start, and most changes of Apply and Restore are no migration.
-	cost := func(k diskKill) int {
-		const rarer = 3
-		if k.class.hasSnapshot && !k.disk.start.skipsRestore || k.class.in == check.InApply {
-			return rarer*l.disks.kills[k.class] + 1
-		}
-		return l.disks.kills[k.class]
-	}
+	cost := func(k diskKill) int { return (1 + l.disks.kills[k.class]) * k.rarity() }
 	next := slices.MinFunc(kills, func(a, b diskKill) int { return cmp.Compare(cost(a), cost(b)) })
 	l.disks.kills[next.class]++
 	return slices.Index(kills, next)

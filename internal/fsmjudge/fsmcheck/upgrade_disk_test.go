@@ -15,6 +15,7 @@ import (
 // oldDiskCases has traits of testdata/tally. Those with a dash before them are options. text is a regular expression.
 var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "migrates -kills", word: "held", text: `on the old one's disk, with [1-9]\d* kills`},
+	{traits: "migrates buffers -kills", word: "held", text: `the old version does not recover from a kill either`},
 	{traits: "lazy uncached", word: "held", text: `no crash was tried on the old disk`},
 	{traits: "wipes", word: "held", text: `starts on the old one's disk`},
 	{traits: "migrates records", word: "held", text: `since it differs without any entry`},
@@ -28,6 +29,7 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "migrates unseeded", word: oneViolation, text: `"quota"\]: absent from the old disk`},
 	{traits: "wipes -skips-restore", word: oneViolation, text: `Snapshot.*a restart without Restore`},
 	{traits: "migrates-blindly -kills", word: oneViolation, text: `killed in that restart, before it can`},
+	{traits: "migrates marks-late -kills", word: oneViolation, text: `the old version is killed, and`},
 	{traits: "lazy clears-first -kills", word: oneViolation, text: `{2 Apply[^}]*} {0 the process is killed in that call`},
 }
 

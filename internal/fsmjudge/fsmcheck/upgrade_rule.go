@@ -81,6 +81,10 @@ var (
 		headline: "after a crash on the old version's disk, the new one differs from other nodes",
 		advice: "Without the crash, the upgrade works. Make the migration atomic, together with its version mark, " +
 			"or safe to repeat. If your server repairs it at the next start, call that code in lockstepFSM."}
+	killedOldDiffers = &upgradeRule{check: accept.InterruptedUpgrade, stage: onOldDisk, sides: diskSides,
+		headline: "on the disk of an old version that was killed, the new one differs from other nodes",
+		advice: "After a clean stop, the upgrade works. Keep reading the files that only a crash leaves, such as a " +
+			"journal. That is needless if each node is sure to close its machine before it is upgraded."}
 	oldDiskMayDiffer = &upgradeRule{check: accept.NewState, stage: onOldDisk, onlyWarns: true, sides: diskSides,
 		headline: "on the old version's disk, the new one may differ from other nodes",
 		advice: "No reply showed it. It may only be another encoding, a leftover file, or new state in which " +

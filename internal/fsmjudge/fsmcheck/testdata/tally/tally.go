@@ -46,6 +46,9 @@ func (t *tally) read(key string) (r row) {
 }
 
 func (t *tally) get(key string) row {
+	if r, isCached := t.rows[key]; isCached {
+		return r
+	}
 	r := t.read(key)
 	if t.has("new") && !(t.has("lazy") && r.Cents == 0) {
 		return row{Units: r.Cents / 100, Index: r.Index}
@@ -82,16 +85,32 @@ func (t *tally) open() {
 		t.put("quota", row{Units: 100})
 	}
 
-	mark := filepath.Join(t.dir, "old")
-	if !t.has("new") {
-		must(0, os.WriteFile(mark, nil, 0o600))
-	} else if _, err := os.Stat(mark); err == nil {
+	if _, err := os.Stat(t.markPath()); err == nil && t.has("new") {
 		t.migrate()
-		must(0, os.Remove(mark))
+		must(0, os.Remove(t.markPath()))
+	} else if !t.has("marks-late") {
+		t.markOld()
 	}
 
 	for _, key := range t.keys() {
 		t.cache(key, t.get(key))
+	}
+}
+
+func (t *tally) markPath() string { return filepath.Join(t.dir, "old") }
+
+func (t *tally) markOld() {
+	if !t.has("new") {
+		must(0, os.WriteFile(t.markPath(), nil, 0o600))
+	}
+}
+
+func (t *tally) close() {
+	t.markOld()
+	if t.has("buffers") && !t.has("new") {
+		for key, r := range t.rows {
+			t.put(key, r)
+		}
 	}
 }
 
@@ -125,6 +144,9 @@ func (t *tally) Apply(l *raft.Log) any {
 		t.put(key, row{Index: r.Index})
 	}
 	t.put(key, row{Units: r.Units + 1, Index: l.Index})
+	if t.has("buffers") && !t.has("new") { // the units reach the disk only in close
+		must(0, os.WriteFile(t.path(key), must(json.Marshal(row{Index: l.Index})), 0o600))
+	}
 	return r.Units + 1
 }
 

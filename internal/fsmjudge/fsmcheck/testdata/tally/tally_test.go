@@ -18,5 +18,6 @@ func lockstepFSM(t testing.TB) raft.FSM {
 		t.Cleanup(func() { must(0, os.RemoveAll(m.dir)) })
 	}
 	m.open()
+	t.Cleanup(m.close)
 	return m
 }
