@@ -279,9 +279,14 @@ func (start *diskStart) rule() *upgradeRule {
 }
 
 // acceptedAs returns the checks whose directives cover a mismatch of the start.
-func (start *diskStart) acceptedAs() []accept.Check {
-	own := start.rule().check
-	return slices.Concat([]accept.Check{own, accept.Property}, policy.Causes(own))
+func (start *diskStart) acceptedAs(m *mismatch) []accept.Check {
+	checks := []accept.Check{start.rule().check, accept.OldDisk, accept.Property}
+
+	// As after a crash, entries are applied again at a later time. That explains another value, but no missing one.
+	if d := m.difference; d.Before != nil && d.After != nil && !d.Before.Zero {
+		checks = append(checks, policy.Causes(accept.Crash)...)
+	}
+	return checks
 }
 
 // print tells the start, in a script that may end earlier than its run.

@@ -43,6 +43,8 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 	built, err := fsmbuild.Build(t.Context(), "testdata/tally", fsmbuild.Options{Scratch: t.TempDir()})
 	check(t, nil, err)
 	logs := []fsmcheck.Log{logOf("apples")}
+	unrelated, err := accept.Parse(" clock: rows.Units // it must hide no loss")
+	check(t, nil, err)
 
 	for _, c := range oldDiskCases {
 		t.Run(c.traits, func(t *testing.T) {
@@ -53,6 +55,7 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 			}
 			newer.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
 			o.NoCrashes = !strings.Contains(c.traits, "-kills")
+			o.Accepted = accept.NewSet([]accept.Directive{unrelated})
 			o.Steps = 400 // the violation ends it
 			if c.word == "held" {
 				o.Steps = 1

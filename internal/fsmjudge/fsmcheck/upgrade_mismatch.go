@@ -110,7 +110,7 @@ func (x *exchange) add(m *mismatch) bool {
 	if x.abandoned() != nil || isAcceptedIn(m.name().Check) || isAcceptedIn(m.rule.check) {
 		return false
 	}
-	if x.start != nil && slices.ContainsFunc(x.start.acceptedAs(), isAcceptedIn) {
+	if x.start != nil && slices.ContainsFunc(x.start.acceptedAs(m), isAcceptedIn) {
 		return false
 	}
 

@@ -84,10 +84,6 @@ func Causes(c accept.Check) []accept.Check {
 	case accept.Crash, accept.DiskError: // entries are applied again, in a new process and at a later time
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder, accept.Batches, accept.Snapshot,
 			accept.Restore, accept.Restart, accept.NewProcess)
-	case accept.OldDisk:
-		return Causes(accept.Crash)
-	case accept.InterruptedUpgrade:
-		return append(Causes(accept.OldDisk), accept.OldDisk, accept.Crash)
 	case accept.NewProcess:
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
 	case accept.Divergence: // the first directive that matches counts as used, so the specific sources come first
