@@ -194,6 +194,8 @@ func (l *upgradeLedger) allCaveats() []string {
 	mostWereJudged := s.Lost < s.Judged // successes in the other logs are not counted
 	add(mostWereJudged && lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
 	add(mostWereJudged && lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
+	add(len(l.frontier.suspects) > 0, "the search ended before it had judged "+
+		display.Count(uint64(len(l.frontier.suspects)), "generated log")+" in which the versions may differ")
 	add(s.Given == 0, "all old entries were generated")
 	add(unused > 0, fmt.Sprintf("%d of the recorded logs met no upgrade in time", unused))
 	add(len(l.newer.given) == 0 && !l.newer.canGenerate(), "no entry of the new version followed the upgrade")

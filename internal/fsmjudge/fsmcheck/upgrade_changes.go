@@ -98,7 +98,8 @@ func (p *pair) preview(w *walk, random *rand.Rand) {
 
 	if n := p.untilNewDifference(s, captures, old, newer); n > 0 {
 		f := p.ledger.frontier
-		f.update(func() { f.suspects = append(f.suspects, route{entries: s.UpTo(n).Entries, clock: w.clock}) })
+		found := route{entries: s.UpTo(n).Entries, clock: w.clock}
+		f.update(func() { f.suspects = slices.Insert(f.suspects, 0, found) }) // it matters more than a read of the clock
 	}
 }
 
