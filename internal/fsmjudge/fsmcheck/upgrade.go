@@ -68,8 +68,8 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 	o.Supplements = false
 	o.Recording = nil
 	o.Keep = nil // a corpus is of the new version
-	l := &upgradeLedger{ledger: newLedger(u.Old, u.OldLogs, o, searches), failOnRollback: u.FailOnRollback,
-		newer: newLedger(newer, newLogs, Options{Accepted: o.Accepted, NoCrashes: o.NoCrashes}, searches),
+	l := &upgradeLedger{ledger: newLedger(u.Old, asGiven(u.OldLogs), o, searches), failOnRollback: u.FailOnRollback,
+		newer: newLedger(newer, asGiven(newLogs), Options{Accepted: o.Accepted, NoCrashes: o.NoCrashes}, searches),
 		valid: map[string]bool{}}
 	l.failOnDifferences = u.FailOnDifferences
 	l.disks = diskTrials{kinds: map[string]bool{}, kills: map[killClass]int{}}
@@ -79,6 +79,18 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 	l.hasGrown = true // so no job grows a large state
 	l.skipsTests = u.SkipsTests
 	return l
+}
+
+// asGiven gives places to the logs with generated entries, which would otherwise only be seeds for walks. They come
+// from a module's search, and may be all that a version has.
+func asGiven(logs []Log) []Log {
+	logs = slices.Clone(logs)
+	for i, log := range logs {
+		if log.Places == nil && slices.ContainsFunc(log.Entries, func(e Entry) bool { return e.IsGenerated }) {
+			logs[i].Places = &Places{Snapshot: len(log.Entries)}
+		}
+	}
+	return logs
 }
 
 func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {

@@ -36,8 +36,8 @@ type upgradeCase struct {
 	name, old, new string
 	dropped        []string
 	// oldLogs replaces the usual ones.
-	oldLogs                                      []fsmcheck.Log
-	generates, failOnRollback, failOnDifferences bool
+	oldLogs                                                  []fsmcheck.Log
+	generates, skipsTests, failOnRollback, failOnDifferences bool
 
 	// word is "held" unless it is set. text is a part of the report; without it, there must be no warning.
 	word, text string
@@ -89,6 +89,8 @@ var upgradeCases = []upgradeCase{
 	{name: "an untested effect", new: "ignores-empty", generates: true, text: "--fail-on upgrade-differences makes"},
 	{name: "that effect on request", new: "ignores-empty", generates: true, failOnDifferences: true,
 		word: oneViolation, text: "unusual entry: "},
+	{name: "a refusal with skipped tests", new: "needs-key", generates: true, oldLogs: []fsmcheck.Log{},
+		skipsTests: true, text: "the old version's tests lack", word: "undecided"},
 	{name: "a refusal without tests", new: "needs-key", generates: true, oldLogs: []fsmcheck.Log{},
 		word: oneViolation, text: "refuses an old entry"},
 
@@ -101,6 +103,8 @@ var upgradeCases = []upgradeCase{
 	{name: "no snapshots at all", old: "nil-snapshots", new: "renamed+nil-snapshots", text: "writes no snapshots"},
 	{name: "late snapshots", old: "saves-late", new: "header+needs-header", word: "undecided", text: "restored no"},
 	{name: "no new snapshots", new: "no-snapshots", word: "undecided", text: "restored no data"},
+	{name: "borrowed entries", new: "doubles", text: "the old version's tests lack",
+		oldLogs: []fsmcheck.Log{{Entries: []fsmcheck.Entry{{Data: []byte(putKim), IsGenerated: true}}}}},
 	{name: "no entries", oldLogs: []fsmcheck.Log{}, word: "undecided", text: "the old version has no entries"},
 }
 
@@ -121,7 +125,7 @@ func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmcheck.Program, 
 	}
 
 	u := &fsmcheck.Upgrade{Old: old, OldLogs: oldLogs, FailOnRollback: c.failOnRollback,
-		FailOnDifferences: c.failOnDifferences}
+		FailOnDifferences: c.failOnDifferences, SkipsTests: c.skipsTests}
 	if c.oldLogs != nil {
 		u.OldLogs = c.oldLogs
 	}
