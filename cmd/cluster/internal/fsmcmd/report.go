@@ -186,7 +186,12 @@ func (o *Outcome) failures(list []*fsmcheck.Violation) []*runner.Failure {
 }
 
 func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
-	log := withoutMarks(v.Log) // the entries of a saved violation count as recorded
+	// The entries of a saved violation count as recorded, unless its name depends on them.
+	log := v.Log
+	if !v.IsUpgradeDifference {
+		log = withoutMarks(log)
+	}
+
 	subject, reason, _ := strings.Cut(display.OneLine(v.Headline), " ")
 	f := &runner.Failure{Problem: sequence.Problem(v.Problem), Canister: o.Name, Key: display.OneLine(v.Key),
 		Subject: subject, Reason: reason, Steps: countCommands(v.Log), ShrunkFrom: v.ShrunkFrom, Confirmed: true,
