@@ -177,9 +177,18 @@ func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []f
 	r.Phase("trying the upgrade from " + u.From.Given)
 
 	for _, f := range saved {
-		if _, err := r.replayUpgrade(ctx, f); err != nil {
+		known := len(o.Undecided)
+		result, err := r.replayUpgrade(ctx, f)
+		if err != nil {
 			u.isJudged = false
 			return err
+		}
+
+		// A corpus may be shared with a host or a job that cannot kill.
+		if needsFault(f) && len(result.Violations) == 0 && len(result.Undecided) > 0 {
+			o.Undecided = o.Undecided[:known]
+			r.outcome.CorpusFiles.NotRunnable++
+			o.Caveats = append(o.Caveats, fmt.Sprintf("%s was not repeated (%s)", f.Name, result.Undecided[0]))
 		}
 		if ctx.Err() != nil || len(o.Violations) > 0 && !u.limits.KeepGoing {
 			return nil
