@@ -277,8 +277,7 @@ func (s *Supplement) searchOf(m *merger) *Search {
 func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error {
 	a := m.app
 	r.Phase("compiling " + r.Dir + " natively")
-	o := fsmbuild.Options{Module: s.newModule(a), KeepTests: s.searchesUpgrade(a) && !s.NoUnitTests,
-		Race: r.needsRace(s.files[a.Name])}
+	o := fsmbuild.Options{Module: s.newModule(a), KeepTests: s.searchesUpgrade(a), Race: r.needsRace(s.files[a.Name])}
 	if err := r.build(ctx, o); err != nil {
 		return err
 	}

@@ -202,6 +202,9 @@ func (s *Supplement) endUpgrade(m *merger) {
 	case u.isJudged && lacksTests && len(reasons) > 0:
 		u.isJudged = false
 		u.obstacle = withoutTests
+		if u.outcome.Stats.Succeeded > 0 {
+			u.obstacle += ", and " + reasons[0]
+		}
 		u.cause = errors.New(strings.Join(reasons, "; "))
 	case u.isJudged && cannotRun && len(u.outcome.Undecided) > 0:
 		u.isJudged = false
