@@ -28,6 +28,7 @@ var (
 )
 
 // parsers lists valid texts for the parsers of the standard library. The decoders of commands are in decoder.go.
+// Some texts are not in their canonical form, since code may normalize them or not.
 var parsers = []struct {
 	// owners lists packages or receivers, and names their functions, without the prefix Must.
 	owners, names string
@@ -39,9 +40,9 @@ var parsers = []struct {
 	{"net", "ResolveTCPAddr ResolveUDPAddr", 1, hostPorts[:4]},
 	{"net", "ResolveIPAddr", 1, []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}},
 	{"net/netip", "ParseAddrPort", 0, hostPorts},
-	{"net net/netip", "ParseIP ParseAddr", 0, []string{"192.0.2.1", "192.0.2.2", "198.51.100.7", "2001:db8::1"}},
+	{"net net/netip", "ParseIP ParseAddr", 0, []string{"192.0.2.1", "192.0.2.2", "198.51.100.7", "2001:DB8::01"}},
 	{"net net/netip", "ParseCIDR ParsePrefix", 0,
-		[]string{"192.0.2.0/24", "192.0.2.0/30", "198.51.100.0/28", "2001:db8::/120"}},
+		[]string{"192.0.2.0/24", "192.0.2.0/30", "198.51.100.1/28", "2001:db8::/120"}},
 	{"net", "ParseMAC", 0, []string{"00:00:5e:00:53:01", "00:00:5e:00:53:02", "00:00:5e:00:53:af"}},
 	{"net/url", "Parse ParseRequestURI", 0,
 		[]string{"https://example.com/a", "https://example.org/b?c=1&d=2", "http://127.0.0.1:7001"}},
