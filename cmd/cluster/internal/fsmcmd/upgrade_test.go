@@ -127,9 +127,9 @@ func TestUndecidedUpgradeOfAModule(t *testing.T) {
 
 func TestSavedDifferenceNeedsNoFlag(t *testing.T) {
 	f := new(Outcome).failure(&fsmcheck.Violation{Problem: fsmcheck.Upgrades, IsUpgradeDifference: true,
-		Log: fsmcheck.Log{Entries: []fsmcheck.Entry{{Index: 1, Term: 1, Data: []byte("a")}}}})
+		Log: fsmcheck.Log{Entries: []fsmcheck.Entry{{Index: 1, Term: 1, Data: []byte("a"), IsGenerated: true}}}})
 	saved, err := logfile.ReadFile(testfiles.Write(t, map[string]string{"log.txt": string(f.Text)}) + "/log.txt")
-	if err != nil || saved.FailOn != fsmcheck.UpgradeDifferences || !f.IsUpgradeDifference {
+	if err != nil || saved.FailOn != fsmcheck.UpgradeDifferences || !saved.HasGenerated() || !f.IsUpgradeDifference {
 		t.Errorf("got %v for:\n%s", err, f.Text)
 	}
 }
