@@ -1,28 +1,25 @@
 package fsmcheck_test
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck/judgetest"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-func logOf(commands ...string) fsmcheck.Log {
-	log := fsmcheck.Log{Name: "a test"}
-	for _, c := range commands {
-		log.Entries = append(log.Entries, fsmcheck.Entry{Data: []byte(c)})
-	}
-	return log
-}
+var (
+	logOf        = judgetest.Log
+	check        = judgetest.Check
+	textOf       = judgetest.Text
+	directivesOf = judgetest.Directives
+)
 
 var recorded = []fsmcheck.Log{logOf("add a", "add b", "delete a", "own b"), logOf("add a", "add a", "freeze")}
 
@@ -36,40 +33,10 @@ var mixedTraits = []string{"correct", "loses-field", "live-with-index", "panics"
 func toyRun(t *testing.T, trait string) (*fsmcheck.Program, fsmcheck.Options) {
 	t.Helper()
 	binary, err := os.Executable()
-	dir := filepath.Join(t.TempDir(), trait)
-	if err = cmp.Or(err, os.Mkdir(dir, 0o700)); err != nil {
-		t.Fatal(err)
-	}
-	return &fsmcheck.Program{Binary: binary, Dir: dir, Kinds: toyKinds, PersistMayLock: true},
-		fsmcheck.Options{Seed: 1, Steps: 30, Jobs: 1, Scratch: t.TempDir()}
-}
-
-func check(t *testing.T, result *fsmcheck.Result, err error) *fsmcheck.Result {
-	t.Helper()
-	if errors.Is(err, sandbox.ErrUnavailable) {
-		facility.Skip(t, err, facility.Sandbox)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return result
-}
-
-// textOf returns the verdict's word, and all that a user would read.
-func textOf(r *fsmcheck.Result) (word, text string) {
-	word = "held"
-	if len(r.Violations) > 0 {
-		word = fmt.Sprint(len(r.Violations), " of ", r.Violations[0].Problem)
-	} else if len(r.Undecided) > 0 {
-		word = "undecided"
-	}
-
-	lines := slices.Concat(r.Undecided, r.Caveats, r.Notes)
-	for _, v := range slices.Concat(r.Violations, r.Warnings) {
-		lines = slices.Concat(lines, []string{v.Headline, fmt.Sprint(v.Steps), fmt.Sprint(v.Findings)},
-			v.Differences, v.Advice)
-	}
-	return word, strings.Join(lines, "\n")
+	check(t, nil, err)
+	p, o := judgetest.Run(t, binary, trait)
+	p.Kinds = toyKinds
+	return p, o
 }
 
 // Each defect is one violation even if the search keeps going, and its log repeats it. Its correct neighbours hold.

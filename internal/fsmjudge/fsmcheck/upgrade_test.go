@@ -235,15 +235,3 @@ func TestLostLogsDoNotCountAgainstTheirCommands(t *testing.T) {
 		t.Errorf("got %s with %+v:\n%s", word, result.Stats, text)
 	}
 }
-
-// directivesOf returns the directives of a violation, as the user pastes them.
-func directivesOf(t *testing.T, v *fsmcheck.Violation) (directives []accept.Directive) {
-	for _, f := range v.Findings {
-		d, err := accept.Parse(strings.TrimPrefix(f.Line(), "//lockstep:accept"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		directives = append(directives, d)
-	}
-	return directives
-}

@@ -1,4 +1,4 @@
-package fsmcheck_test
+package judgetest
 
 import (
 	"regexp"
@@ -11,6 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
+
+const oneViolation = "1 of upgrade"
 
 // oldDiskCases has traits of testdata/tally. Those with a dash before them are options. text is a regular expression.
 var oldDiskCases = []struct{ traits, word, text string }{
@@ -41,17 +43,17 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 		facility.Skip(t, err, facility.Sandbox)
 	}
 	built, err := fsmbuild.Build(t.Context(), "testdata/tally", fsmbuild.Options{Scratch: t.TempDir()})
-	check(t, nil, err)
-	logs := []fsmcheck.Log{logOf("apples")}
+	Check(t, nil, err)
+	logs := []fsmcheck.Log{Log("apples")}
 	unrelated, err := accept.Parse(" clock: rows.Units // it must hide no loss")
-	check(t, nil, err)
+	Check(t, nil, err)
 
 	for _, c := range oldDiskCases {
 		t.Run(c.traits, func(t *testing.T) {
-			old, _ := toyRun(t, strings.ReplaceAll(c.traits, "clears-first", ""))
-			newer, o := toyRun(t, "new "+c.traits)
+			old, _ := Run(t, built.Program.Binary, strings.ReplaceAll(c.traits, "clears-first", ""))
+			newer, o := Run(t, built.Program.Binary, "new "+c.traits)
 			for _, p := range []*fsmcheck.Program{old, newer} {
-				p.Binary, p.Blocks, p.Kinds = built.Program.Binary, built.Program.Blocks, nil
+				p.Blocks = built.Program.Blocks
 			}
 			newer.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
 			o.NoCrashes = !strings.Contains(c.traits, "-kills")
@@ -63,7 +65,7 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 
 			u := &fsmcheck.Upgrade{Old: old, OldLogs: logs, FailOnDifferences: !strings.Contains(c.traits, "-lenient")}
 			result, err := u.Search(t.Context(), newer, logs, o)
-			word, text := textOf(check(t, result, err))
+			word, text := Text(Check(t, result, err))
 			isNoisy := u.FailOnDifferences && len(result.Warnings) > 0 || result.Stats.Lost > 0
 			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) || isNoisy {
 				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
@@ -82,7 +84,7 @@ func replayStart(t *testing.T, u *fsmcheck.Upgrade, p *fsmcheck.Program, v *fsmc
 	want := func(verdict string) {
 		t.Helper()
 		result, err := u.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
-		if word, text := textOf(check(t, result, err)); word != verdict || result.Stats.Kills > 1 {
+		if word, text := Text(Check(t, result, err)); word != verdict || result.Stats.Kills > 1 {
 			t.Errorf("got %s after %d kills, want %s:\n%s", word, result.Stats.Kills, verdict, text)
 		}
 	}
@@ -92,7 +94,7 @@ func replayStart(t *testing.T, u *fsmcheck.Upgrade, p *fsmcheck.Program, v *fsmc
 		o.NoCrashes = true
 		want("undecided")
 	} else {
-		o.Accepted = accept.NewSet(directivesOf(t, v))
+		o.Accepted = accept.NewSet(Directives(t, v))
 		want("held")
 	}
 }

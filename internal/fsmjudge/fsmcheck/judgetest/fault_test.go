@@ -1,4 +1,4 @@
-package fsmcheck_test
+package judgetest
 
 import (
 	"regexp"
@@ -54,12 +54,13 @@ func TestFaults(t *testing.T) {
 		facility.Skip(t, err, facility.Sandbox)
 	}
 	built, err := fsmbuild.Build(t.Context(), "testdata/meter", fsmbuild.Options{Scratch: t.TempDir()})
-	check(t, nil, err)
+	Check(t, nil, err)
+	logs := []fsmcheck.Log{Log("add a", "add b", "delete a", "own b")}
 
 	for _, c := range faultCases {
 		t.Run(c.traits, func(t *testing.T) {
-			p, o := toyRun(t, c.traits)
-			p.Binary, p.Blocks, p.Kinds = built.Program.Binary, built.Program.Blocks, nil
+			p, o := Run(t, built.Program.Binary, c.traits)
+			p.Blocks = built.Program.Blocks
 			p.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
 			o.Steps = 400 // the violation ends it
 			if c.word == "held" {
@@ -68,8 +69,8 @@ func TestFaults(t *testing.T) {
 			o.FailOnDiskErrors = strings.Contains(c.traits, "-disk-errors")
 			o.NoCrashes = strings.Contains(c.traits, "-no-crashes")
 
-			result, err := fsmcheck.Search(t.Context(), p, recorded[:1], o)
-			word, text := textOf(check(t, result, err))
+			result, err := fsmcheck.Search(t.Context(), p, logs, o)
+			word, text := Text(Check(t, result, err))
 			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) {
 				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
 			}
@@ -91,7 +92,7 @@ func replayFault(t *testing.T, p *fsmcheck.Program, v *fsmcheck.Violation, o fsm
 	t.Helper()
 	o.NoCrashes = v.Log.Fault == nil
 	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
-	_, text := textOf(check(t, result, err))
+	_, text := Text(Check(t, result, err))
 	if len(result.Violations) != 1 || result.Violations[0].Key != v.Key || v.Log.Fault != nil && result.Stats.Kills > 2 {
 		t.Fatalf("a replay of %s gave, after %d kills:\n%s", v.Key, result.Stats.Kills, text)
 	}
@@ -101,7 +102,7 @@ func replayFault(t *testing.T, p *fsmcheck.Program, v *fsmcheck.Violation, o fsm
 
 	v.Log.Fault.At.Nth += 100 // as after an edit
 	result, err = fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
-	if word, text := textOf(check(t, result, err)); word != "1 of crashes" {
+	if word, text := Text(Check(t, result, err)); word != "1 of crashes" {
 		t.Errorf("a replay with a point that has moved gave %s:\n%s", word, text)
 	}
 }
