@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/judgetest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck/judgetest"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
