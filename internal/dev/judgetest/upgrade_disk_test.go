@@ -32,6 +32,7 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "wipes -skips-restore", word: oneViolation, text: `Snapshot.*a restart without Restore`},
 	{traits: "migrates-blindly -kills", word: oneViolation, text: `killed in that restart, before it can`},
 	{traits: "migrates marks-late -kills", word: oneViolation, text: `the old version is killed, and`},
+	{traits: "migrates buffers -skips-restore -kills", word: oneViolation, text: `is killed.*without Restore`},
 	{traits: "lazy clears-first -kills", word: oneViolation, text: `{2 Apply[^}]*} {0 the process is killed in that call`},
 }
 
@@ -71,7 +72,7 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
 			}
 
-			if c.traits == "migrates-blindly -kills" || newer.SkipsRestoreOnStart {
+			if c.traits == "migrates-blindly -kills" || c.traits == "wipes -skips-restore" {
 				replayStart(t, u, newer, result.Violations[0], o)
 			}
 		})

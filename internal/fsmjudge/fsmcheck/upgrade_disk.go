@@ -102,8 +102,10 @@ func (d *oldDisk) excuse() {
 	}
 
 	// No migration can repair what the old version loses in any crash.
-	if killsOld(start.kill) {
-		recovered := d.startAfter(d.old, nil, stop, start.recovery(d.script, d.script.Cut), session.Shutdown{})
+	if d.has(killedOldDiffers) {
+		recovery := start.recovery(d.script, d.script.Cut)
+		recovery.SkipsRestore = d.old.skipsRestore(d.oldLog())
+		recovered := d.startAfter(d.old, nil, stop, recovery, session.Shutdown{})
 		if recovered.obstacle != "" || d.isExplainedBy(recovered) {
 			start.obstacle = "the old version does not recover from a kill either"
 		}
@@ -113,9 +115,18 @@ func (d *oldDisk) excuse() {
 // isExplainedBy removes the mismatches that another start has too, and reports whether none is left.
 func (d *oldDisk) isExplainedBy(control *diskStart) bool {
 	for _, other := range d.contrast(control) {
-		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool { return m.subject == other.subject })
+		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool {
+			isWorse := m.isLoss() && !other.isLoss() || other.rule.onlyWarns && !m.rule.onlyWarns
+			return m.subject == other.subject && !isWorse
+		})
 	}
 	return len(d.found) == 0
+}
+
+// isLoss reports whether the upgraded node lacks a value that its peers have.
+func (m *mismatch) isLoss() bool {
+	d := m.difference
+	return d.After != nil && (d.Before == nil || d.Before.Zero)
 }
 
 func killsOld(kill *check.Fault) bool { return kill != nil && kill.In == check.InShutdown }
@@ -281,9 +292,12 @@ func (start *diskStart) rule() *upgradeRule {
 // acceptedAs returns the checks whose directives cover a mismatch of the start.
 func (start *diskStart) acceptedAs(m *mismatch) []accept.Check {
 	checks := []accept.Check{start.rule().check, accept.OldDisk, accept.Property}
+	if start.kill != nil {
+		checks = append(checks, accept.Crash)
+	}
 
 	// As after a crash, entries are applied again at a later time. That explains another value, but no missing one.
-	if d := m.difference; d.Before != nil && d.After != nil && !d.Before.Zero {
+	if m.difference.Path != "" && !m.isLoss() {
 		checks = append(checks, policy.Causes(accept.Crash)...)
 	}
 	return checks
