@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -185,7 +186,8 @@ func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []f
 		}
 
 		// A corpus may be shared with a host or a job that cannot kill.
-		if needsFault(f) && len(result.Violations) == 0 && len(result.Undecided) > 0 {
+		cannotKill := u.limits.NoCrashes || sandbox.CanWatch() != nil
+		if needsFault(f) && cannotKill && len(result.Violations) == 0 && len(result.Undecided) > 0 {
 			o.Undecided = o.Undecided[:known]
 			r.outcome.CorpusFiles.NotRunnable++
 			o.Caveats = append(o.Caveats, fmt.Sprintf("%s was not repeated (%s)", f.Name, result.Undecided[0]))
