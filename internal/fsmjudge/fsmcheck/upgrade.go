@@ -119,15 +119,33 @@ func (l *upgradeLedger) result() *Result {
 
 	// A warning may have come before the violation that has the same cause.
 	r.Warnings = slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.areas[0]) != nil })
+	r.Notes = l.notes()
+	return r
+}
+
+// notes returns Result.Notes.
+func (l *upgradeLedger) notes() (notes []string) {
 	if len(l.refusedByOld) > 0 {
-		r.Notes = []string{"the old version refuses or fails at some entries of the new one (" + listOf(l.refusedByOld) +
-			"): propose them only once all nodes are upgraded"}
+		notes = append(notes, "the old version refuses or fails at some entries of the new one ("+listOf(l.refusedByOld)+
+			"): propose them only once all nodes are upgraded")
 	}
-	if l.searches && l.disks.judged > 0 {
-		r.Notes = append(r.Notes, fmt.Sprintf("the new version had %s on the old one's disk, with %s",
+	if !l.searches || len(l.violations) > 0 {
+		return notes
+	}
+
+	if l.disks.judged > 0 {
+		notes = append(notes, fmt.Sprintf("the new version had %s on the old one's disk, with %s",
 			display.Count(uint64(l.disks.judged), "start"), display.Count(uint64(l.stats.Kills), "kill")))
 	}
-	return r
+	if n := l.unreachedChanges(); n > 0 {
+		notes = append(notes, "no old log reached "+display.Count(uint64(n), "statement")+
+			" in or beside changed code: a longer search may")
+	}
+	if n := len(l.frontier.suspects); n > 0 {
+		notes = append(notes, "the upgrade ended before it had judged "+display.Count(uint64(n), "generated log")+
+			" in which the versions seemed to differ, or read the clock or random numbers")
+	}
+	return notes
 }
 
 // vacuity returns the reasons for which a pass would say too little.
@@ -206,8 +224,6 @@ func (l *upgradeLedger) allCaveats() []string {
 	mostWereJudged := s.Lost < s.Judged // successes in the other logs are not counted
 	add(mostWereJudged && lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
 	add(mostWereJudged && lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
-	add(len(l.frontier.suspects) > 0, "the search ended before it had judged "+
-		display.Count(uint64(len(l.frontier.suspects)), "generated log")+" in which the versions may differ")
 	add(s.Given == 0, "all old entries were generated")
 	add(unused > 0, fmt.Sprintf("%d of the recorded logs met no upgrade in time", unused))
 	add(len(l.newer.given) == 0 && !l.newer.canGenerate(), "no entry of the new version followed the upgrade")

@@ -37,6 +37,16 @@ func changedBlocks(p, other *Program) (changed []int) {
 	return changed
 }
 
+// unreachedChanges counts the statements of the changed blocks that no judged log has run. All jobs have ended.
+func (l *ledger) unreachedChanges() (statements int) {
+	for _, n := range l.frontier.changed {
+		if b := l.program.Blocks[n]; l.frontier.goals[n].judged == noChecks && !b.HandlesError {
+			statements += b.Statements
+		}
+	}
+	return statements
+}
+
 func (f *frontier) isChanged(goal int) bool {
 	_, is := slices.BinarySearch(f.changed, goal)
 	return is
