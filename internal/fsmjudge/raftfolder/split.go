@@ -47,20 +47,24 @@ func (c *Cluster) MayHaveCommitted(n *Node) bool {
 	}
 	term := n.Log.from(index)[0].term
 
-	// A leader of the same voters may replace an entry of a majority, as in figure 8 of the Raft paper.
+	// An elected leader may replace an entry of a majority, as in figure 8 of the Raft paper, and then change the
+	// members. Only RecoverCluster changes those of index 1.
+	isRecovery := func(s *Snapshot) bool {
+		return s.ConfigurationIndex == 1 && !slices.Equal(votersOf(s.Configuration), voters)
+	}
 	holders, hasRival := 0, false
 	for _, other := range c.Nodes {
 		if other.Log.has(index, term) {
 			holders++
 		} else if theirs := other.voters(); theirs != nil && !slices.Equal(theirs, voters) {
-			hasRival = true
+			hasRival = hasRival || slices.ContainsFunc(other.Snapshots, isRecovery)
 		}
 	}
 	return hasRival && 2*holders > len(voters)
 }
 
 // voters returns the sorted voters of the configuration with which the node would start.
-func (n *Node) voters() (ids []raft.ServerID) {
+func (n *Node) voters() []raft.ServerID {
 	var latest raft.Configuration
 	var index uint64
 	if s := n.Newest(); s != nil {
@@ -69,8 +73,11 @@ func (n *Node) voters() (ids []raft.ServerID) {
 	if n.Log != nil && n.Log.latestIndex > index {
 		latest = n.Log.latest
 	}
+	return votersOf(latest)
+}
 
-	for _, server := range latest.Servers {
+func votersOf(c raft.Configuration) (ids []raft.ServerID) {
+	for _, server := range c.Servers {
 		if server.Suffrage == raft.Voter {
 			ids = append(ids, server.ID)
 		}
