@@ -81,10 +81,10 @@ func withTimedKeys(table *image.Image) *image.Image {
 }
 
 const timeWords = `Time|Timestamp|Now|At|Unix|Elapsed|Duration|Took|Latency|Seconds|Millis?|Micros?|Nanos?|` +
-	`Ms|Us|Ns|Ts|Secs?|Expires|Expiry|Expiration|Deadline`
+	`Secs?|Expires|Expiry|Expiration|Deadline`
 
 // timeField matches a field whose last word names a time or its unit.
-var timeField = regexp.MustCompile(`([._](?i:` + timeWords + `)|` + timeWords + `|[a-z][MUNT]S)$`)
+var timeField = regexp.MustCompile(`([._](?i:` + timeWords + `|[munt]s)|` + timeWords + `|[a-z0-9][MUNT][sS])$`)
 
 // isTime reports whether a value may be a time or a duration. A time that is not set is an outcome.
 func isTime(field string, value *image.Image) bool {

@@ -50,3 +50,11 @@ func TestOutcomeLeavesOutOnlyTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestAPluralIsNoUnitOfTime(t *testing.T) {
+	for _, field := range []string{"reply.FreeCPUs", "reply.VMs", "reply.Items"} {
+		if timeField.MatchString(field) {
+			t.Errorf("%s counts as a time", field)
+		}
+	}
+}
