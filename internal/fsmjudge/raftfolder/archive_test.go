@@ -54,6 +54,7 @@ func TestArchivesAndBackups(t *testing.T) {
 		{script: "printf Secret >b/state.bin; tar czf x -C b .", want: "x is damaged: the checksum of state.bin"},
 		{script: "echo >>b/meta.json; mv b x", want: "the checksum of meta.json"},
 		{script: "sed -i 1d b/SHA256SUMS; mv b x", want: "the checksum of state.bin"},
+		{script: "mv a/snapshots/* x; cp b/SHA256SUMS x", want: "the checksum of meta.json"},
 		{script: "rm b/SHA256SUMS; mv b x", want: "snapshots 0"},
 
 		{script: "tar cf x b; truncate -s 1536 x", want: "x is damaged: it is truncated"},

@@ -69,13 +69,15 @@ func readSnapshot(ctx context.Context, dir string, isAlone bool) (*Snapshot, err
 		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " is invalid"})
 	}
 
-	s.isBackup = s.CRC == nil && exists(dir, sumsFile)
-	switch {
-	case s.CRC != nil:
-	case s.isBackup && isAlone:
+	if isAlone && exists(dir, sumsFile) {
 		if err := verifySums(ctx, dir); err != nil {
 			return nil, err
 		}
+	}
+
+	s.isBackup = s.CRC == nil && exists(dir, sumsFile)
+	switch {
+	case s.CRC != nil, s.isBackup && isAlone:
 	case !s.isBackup && anyHasCRC(filepath.Dir(dir)):
 		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " has no checksum"})
 	default:
