@@ -37,7 +37,8 @@ func (c *Cluster) linkRecovered(a, b *Node) error {
 
 // MayHaveCommitted reports whether a majority of a node's voters may have committed its superseded entries.
 func (c *Cluster) MayHaveCommitted(n *Node) bool {
-	voters := n.voters()
+	members := n.configuration()
+	voters := votersOf(members)
 	if n.Superseded == 0 || voters == nil {
 		return false
 	}
@@ -47,35 +48,37 @@ func (c *Cluster) MayHaveCommitted(n *Node) bool {
 	}
 	term := n.Log.from(index)[0].term
 
-	// An elected leader may replace an entry of a majority, as in figure 8 of the Raft paper, and then change the
-	// members. Only RecoverCluster changes those of index 1.
-	isRecovery := func(s *Snapshot) bool {
-		return s.ConfigurationIndex == 1 && !slices.Equal(votersOf(s.Configuration), voters)
-	}
-	holders, hasRival := 0, false
+	// A leader of the same voters may replace an entry of a majority, as in figure 8 of the Raft paper.
+	holders, hasRival, isRecovered := 0, false, false
 	for _, other := range c.Nodes {
 		if other.Log.has(index, term) {
 			holders++
-		} else if theirs := other.voters(); theirs != nil && !slices.Equal(theirs, voters) {
-			hasRival = hasRival || slices.ContainsFunc(other.Snapshots, isRecovery)
+		} else if theirs := votersOf(other.configuration()); theirs != nil && !slices.Equal(theirs, voters) {
+			hasRival = true
+			isRecovered = isRecovered || slices.ContainsFunc(other.Snapshots, (*Snapshot).mayBeRecovered)
 		}
+	}
+
+	// A folder does not say whether its node votes. Without a sign of a recovery, only a certain majority counts.
+	if !isRecovered {
+		holders -= len(members.Servers) - len(voters)
 	}
 	return hasRival && 2*holders > len(voters)
 }
 
-// voters returns the sorted voters of the configuration with which the node would start.
-func (n *Node) voters() []raft.ServerID {
-	var latest raft.Configuration
+// configuration returns the one with which the node would start.
+func (n *Node) configuration() (latest raft.Configuration) {
 	var index uint64
 	if s := n.Newest(); s != nil {
 		latest, index = s.Configuration, s.Index
 	}
 	if n.Log != nil && n.Log.latestIndex > index {
-		latest = n.Log.latest
+		return n.Log.latest
 	}
-	return votersOf(latest)
+	return latest
 }
 
+// votersOf returns the sorted IDs of the voters.
 func votersOf(c raft.Configuration) (ids []raft.ServerID) {
 	for _, server := range c.Servers {
 		if server.Suffrage == raft.Voter {
