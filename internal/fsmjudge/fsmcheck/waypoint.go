@@ -49,6 +49,8 @@ type waypoints struct {
 	features map[uint64]int
 	// uses counts the entries that have taken each path, and ends the judged waypoints that end in it.
 	uses, ends map[uint64]int
+	// changedEnds has the changed blocks in which a waypoint has ended.
+	changedEnds []int
 }
 
 // addWaypoint counts the last of the paths of a log, which has it so many times. It returns nil unless that is new.
@@ -78,6 +80,12 @@ func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int
 		f.points = slices.Delete(f.points, n, n+1)
 	}
 	f.points = append(f.points, p)
+
+	for _, goal := range goals {
+		if f.isChanged(goal) && !slices.Contains(f.changedEnds, goal) {
+			f.changedEnds = append(f.changedEnds, goal)
+		}
+	}
 	return p
 }
 
@@ -145,8 +153,8 @@ func (f *frontier) toJudge(longest int, random *rand.Rand) *waypoint {
 func (f *frontier) draw(longest int, random *rand.Rand, weightOf func(*waypoint) float64) (chosen *waypoint) {
 	const favour = 1000
 	favoured := -1
-	if len(f.changed) > 0 && random.IntN(2) == 0 {
-		favoured = f.changed[random.IntN(len(f.changed))]
+	if len(f.changedEnds) > 0 && random.IntN(2) == 0 {
+		favoured = f.changedEnds[random.IntN(len(f.changedEnds))]
 	}
 
 	sum := 0.0
