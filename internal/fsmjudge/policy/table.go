@@ -180,9 +180,11 @@ var table = map[Subject][]rule{
 		{when: facts{UnsetField}, then: Warning},
 		{when: facts{UnusualEntry, NewCommand}, then: Warning}, // tests use the next free number as an invalid one
 		{when: facts{UnusualEntry}, unless: facts{FailOnDifferences}, then: Warning},
-		{when: facts{UnusualEntry, ChangedEffect}, then: Violation},               // the entries of tests leave the same values
 		{when: facts{OnOldDisk}, unless: facts{FailOnDifferences}, then: Warning}, // a separate tool may migrate it
-		{when: facts{ChangedEffect}, then: Undecided},                             // only a snapshot could show whether both values mean the same
+
+		// Only a snapshot could show whether both values mean the same, unless the entries of tests leave equal ones.
+		{when: facts{UnusualEntry, ChangedEffect}, then: Violation},
+		{when: facts{ChangedEffect}, then: Undecided},
 		{when: facts{Advisory}, then: Warning},
 		{then: Violation},
 	},
