@@ -30,7 +30,8 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "forgets uncached", word: oneViolation, text: `the new one gets its folder} {0 a restart[^{]*\]`},
 	{traits: "migrates unseeded", word: oneViolation, text: `"quota"\]: absent from the old disk`},
 	{traits: "wipes -skips-restore", word: oneViolation, text: `Snapshot.*a restart without Restore`},
-	{traits: "migrates-blindly -kills", word: oneViolation, text: `killed in that restart, before it can`},
+	{traits: "migrates-blindly -kills", word: oneViolation,
+		text: `(?s)killed in that restart, before it can.*Units: 0 from`},
 	{traits: "migrates marks-late -kills", word: oneViolation, text: `the old version is killed, and`},
 	{traits: "migrates buffers -skips-restore -kills", word: oneViolation, text: `is killed.*without Restore`},
 	{traits: "lazy clears-first -kills", word: oneViolation, text: `{2 Apply[^}]*} {0 the process is killed in that call`},
@@ -48,6 +49,8 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 	logs := []fsmcheck.Log{Log("apples")}
 	unrelated, err := accept.Parse(" clock: rows.Units // it must hide no loss")
 	Check(t, nil, err)
+	ofCrashes, err := accept.Parse(" crash: rows.Units // nor must this one")
+	Check(t, nil, err)
 
 	for _, c := range oldDiskCases {
 		t.Run(c.traits, func(t *testing.T) {
@@ -58,7 +61,7 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 			}
 			newer.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
 			o.NoCrashes = !strings.Contains(c.traits, "-kills")
-			o.Accepted = accept.NewSet([]accept.Directive{unrelated})
+			o.Accepted = accept.NewSet([]accept.Directive{unrelated, ofCrashes})
 			o.Steps = 400 // the violation ends it
 			if c.word == "held" {
 				o.Steps = 1

@@ -292,12 +292,12 @@ func (start *diskStart) rule() *upgradeRule {
 // acceptedAs returns the checks whose directives cover a mismatch of the start.
 func (start *diskStart) acceptedAs(m *mismatch) []accept.Check {
 	checks := []accept.Check{start.rule().check, accept.OldDisk, accept.Property}
-	if start.kill != nil {
+	if start.kill != nil && !m.isLoss() {
 		checks = append(checks, accept.Crash)
 	}
 
-	// As after a crash, entries are applied again at a later time. That explains another value, but no missing one.
-	if m.difference.Path != "" && !m.isLoss() {
+	// As after a crash, entries are applied again at a later time. That explains no missing or extra value.
+	if m.difference.After != nil && !m.isLoss() {
 		checks = append(checks, policy.Causes(accept.Crash)...)
 	}
 	return checks
