@@ -104,7 +104,7 @@ func (d *oldDisk) excuse() {
 	// No migration can repair what the old version loses in any crash.
 	if d.has(killedOldDiffers) {
 		recovery := start.recovery(d.script, d.script.Cut)
-		recovery.SkipsRestore = d.old.skipsRestore(d.oldLog())
+		recovery.SkipsRestore = d.old.hasKeptState
 		recovered := d.startAfter(d.old, nil, stop, recovery, session.Shutdown{})
 		if recovered.obstacle != "" || d.isExplainedBy(recovered) {
 			start.obstacle = "the old version does not recover from a kill either"

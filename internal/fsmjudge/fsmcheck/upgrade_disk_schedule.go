@@ -70,7 +70,9 @@ func (p *pair) tryOldDisks(x *exchange) {
 	defer l.update(func() { l.faulted.addRunning(-1) })
 	defer p.new.host.Stop() // other runs need a process whose writes do not wait
 
-	p.new.skipsRestore(x.oldLog())
+	for _, v := range p.both() {
+		v.skipsRestore(x.oldLog()) // it sets hasKeptState
+	}
 	p.resume()
 
 	// Restore repairs most damage, and later entries may overwrite it.
