@@ -141,10 +141,6 @@ func (l *upgradeLedger) notes() (notes []string) {
 		notes = append(notes, "no old log reached "+display.Count(uint64(n), "statement")+
 			" in or beside changed code: a longer search may")
 	}
-	if n := len(l.frontier.suspects); n > 0 {
-		notes = append(notes, "the upgrade ended before it had judged "+display.Count(uint64(n), "generated log")+
-			" in which the versions seemed to differ, or read the clock or random numbers")
-	}
 	return notes
 }
 
@@ -224,6 +220,9 @@ func (l *upgradeLedger) allCaveats() []string {
 	mostWereJudged := s.Lost < s.Judged // successes in the other logs are not counted
 	add(mostWereJudged && lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
 	add(mostWereJudged && lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
+	suspects := uint64(len(l.frontier.suspects))
+	add(suspects > 0, "the search ended before it had judged "+display.Count(suspects, "generated log")+
+		" in which the versions seemed to differ, or read the clock or random numbers")
 	add(s.Given == 0, "all old entries were generated")
 	add(unused > 0, fmt.Sprintf("%d of the recorded logs met no upgrade in time", unused))
 	add(len(l.newer.given) == 0 && !l.newer.canGenerate(), "no entry of the new version followed the upgrade")
