@@ -48,6 +48,11 @@ func (c *Cluster) MayHaveCommitted(n *Node) bool {
 	}
 	term := n.Log.from(index)[0].term
 
+	// Later snapshots keep the members that RecoverCluster has put at index 1.
+	showsRecovery := func(s *Snapshot) bool {
+		return s.ConfigurationIndex == 1 && !slices.Equal(votersOf(s.Configuration), voters)
+	}
+
 	// A leader of the same voters may replace an entry of a majority, as in figure 8 of the Raft paper.
 	holders, hasRival, isRecovered := 0, false, false
 	for _, other := range c.Nodes {
@@ -55,7 +60,7 @@ func (c *Cluster) MayHaveCommitted(n *Node) bool {
 			holders++
 		} else if theirs := votersOf(other.configuration()); theirs != nil && !slices.Equal(theirs, voters) {
 			hasRival = true
-			isRecovered = isRecovered || slices.ContainsFunc(other.Snapshots, (*Snapshot).mayBeRecovered)
+			isRecovered = isRecovered || slices.ContainsFunc(other.Snapshots, showsRecovery)
 		}
 	}
 
