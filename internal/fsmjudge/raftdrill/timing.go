@@ -81,7 +81,7 @@ func withTimedKeys(table *image.Image) *image.Image {
 }
 
 const timeWords = `Time|Timestamp|Now|At|Unix|Elapsed|Duration|Took|Latency|Seconds|Millis?|Micros?|Nanos?|` +
-	`Secs?|Expires|Expiry|Expiration|Deadline`
+	`Secs?|Expires|Expiry|Expiration|Deadline|(TTL|RTT|ETA|CPU|DB)[MUN]s`
 
 // timeField matches a field whose last word names a time or its unit.
 var timeField = regexp.MustCompile(`([._](?i:` + timeWords + `|[munt]s)|` + timeWords + `|[a-z0-9][MUNT][sS])$`)

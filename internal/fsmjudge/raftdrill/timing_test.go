@@ -15,7 +15,7 @@ func TestOutcomeLeavesOutOnlyTimes(t *testing.T) {
 		Time, Price            float64
 		Expired                bool
 	}
-	type names struct{ ElapsedMS, DurationUs, Ts, Expires, Deadline int }
+	type names struct{ ElapsedMS, DurationUs, Ts, Expires, Deadline, TTLMs int }
 	ticks := 3 * time.Duration(protocol.ClockTick)
 	rule := &image.Rule{Modules: []string{"github.com/lockstep-raft/lockstep"}}
 
@@ -30,7 +30,7 @@ func TestOutcomeLeavesOutOnlyTimes(t *testing.T) {
 		"Unix time":           {result{CreatedAt: 1}, result{CreatedAt: 2}, true},
 		"JSON":                {[]byte(`{"n":1}`), []byte(`{"n":1,"took_ms":3}`), true},
 		"a map":               {map[string]any{"took_ms": 0}, map[string]any{"took_ms": 1}, true},
-		"other names":         {names{1, 1, 1, 1, 1}, names{2, 2, 2, 2, 2}, true},
+		"other names":         {names{1, 1, 1, 1, 1, 1}, names{2, 2, 2, 2, 2, 2}, true},
 		"bare UnixNano":       {time.Unix(17e8, 1).UnixNano(), time.Unix(18e8, 7777).UnixNano(), true},
 
 		"rows beside a time": {result{}, result{Rows: 1, Time: 0.25}, false},
