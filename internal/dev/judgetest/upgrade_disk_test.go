@@ -25,6 +25,7 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "migrates reapplies", word: "held", text: `on its own disk too`},
 	{traits: "refuses -lenient", word: "held",
 		text: `(?s)run the migration tool.*{1 Apply.*call that code in lockstepFSM.*--fail-on upgrade-differences`},
+	{traits: "refuses -accepted", word: "held", text: `no state was compared after an accepted failure`},
 
 	{traits: "forgets", word: oneViolation, text: `Units: 0 from the old disk, 1 on a new node`},
 	{traits: "forgets uncached", word: oneViolation, text: `the new one gets its folder} {0 a restart[^{]*\]`},
@@ -51,6 +52,8 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 	Check(t, nil, err)
 	ofCrashes, err := accept.Parse(" crash: rows.Units // nor must this one")
 	Check(t, nil, err)
+	ofStart, err := accept.Parse(" old disk: lockstepFSM // a tool migrates it")
+	Check(t, nil, err)
 
 	for _, c := range oldDiskCases {
 		t.Run(c.traits, func(t *testing.T) {
@@ -62,6 +65,9 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 			newer.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
 			o.NoCrashes = !strings.Contains(c.traits, "-kills")
 			o.Accepted = accept.NewSet([]accept.Directive{unrelated, ofCrashes})
+			if strings.Contains(c.traits, "-accepted") {
+				o.Accepted = accept.NewSet([]accept.Directive{ofStart})
+			}
 			o.Steps = 400 // the violation ends it
 			if c.word == "held" {
 				o.Steps = 1

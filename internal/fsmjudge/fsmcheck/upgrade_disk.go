@@ -59,7 +59,10 @@ func (d *oldDisk) judge(kill *check.Fault) *exchange {
 	}
 
 	for _, m := range d.contrast(d.start) {
-		d.add(m)
+		isAccepted := !d.add(m) && d.abandoned() == nil
+		if isAccepted && m.call != nil {
+			d.ledger.caveat("on the old disk, no state was compared after an accepted failure of " + m.subject)
+		}
 	}
 	if len(d.found) > 0 {
 		d.excuse()
