@@ -110,6 +110,13 @@ func TestHelpPutsGoFirst(t *testing.T) {
 	}
 }
 
+func TestFuzzHelpHasItsExamplesOnTheFirstScreen(t *testing.T) {
+	screen, _, _ := strings.Cut(helpOutput(t, "fuzz", "--help"), "\nFlags:")
+	if n := strings.Count(screen, "\n"); n > 24 || !strings.Contains(screen, "\nExamples:\n") {
+		t.Errorf("%d lines precede the flags, want at most 24 with the examples:\n%s", n, screen)
+	}
+}
+
 func TestFuzzHelpGroupsFlags(t *testing.T) {
 	order := regexp.MustCompile(`(?s)\nFlags:.*  --module .*  --upgrade-from .*refused with lockstepFSM.*` +
 		`  --limits .*` + cli.OtherLanguagesTitle + `.*  --did `)
