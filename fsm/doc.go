@@ -50,6 +50,9 @@
 // An HTTP outcall waits in the state until a leader proposes the result that the replicas have agreed on, or until its
 // deadline (outcalls.go). Signing keys are derived from a secret in the bootstrap entry (management_signing.go).
 //
+// Calls run in a later round because the canisters of one round run concurrently. Running a call at once would make one
+// canister wait for another.
+//
 // # Fuzzing
 //
 // An [Explorer] lets a fuzzer run executions one at a time, in any order that the Internet Computer allows, and go back
@@ -103,6 +106,9 @@
 //
 // An empty bucket, group or tree, and an empty list of contexts, calls or items, hashes to 32 zero bytes. Raft's index
 // and term are not in the root: a state carried to another cluster keeps it.
+//
+// The hash of the remembered requests is the sum of their hashes. It finds a divergence, but would not withstand a
+// forger.
 //
 // # Goroutines
 //

@@ -108,6 +108,14 @@
 // before a merge. One change set of more than a sixth of the state can jump past that range. Dropping the older
 // checkpoint first frees nothing, since the newer one shares its files.
 //
+// # Design choices
+//
+//   - A new checkpoint shares files with the last one, so the store reads that one's indexes from disk again. With a
+//     cache, an index that was corrupted meanwhile would pass into the new checkpoint unnoticed.
+//   - An import copies every file, because replicas that share a file by hard link lose it together.
+//   - Missing pages travel on a connection of their own, because InstallSnapshot would carry the whole state through
+//     raft's main goroutine. To raft, the transfer looks like a slow InstallSnapshot.
+//
 // # Manifest
 //
 // Integers are little-endian. C is the end of the servers, M the end of the memories.
