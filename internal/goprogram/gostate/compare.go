@@ -79,6 +79,9 @@ type pathStep struct {
 // insertion is one change. A removed element has its index in a, and all others that in b.
 //
 // If no value differs, the changes are those in sharing.
+//
+// Besides the cached pages, it takes 16 bytes for each entry of a map or list, about 50 for each shared object, and 24
+// for each pointer, slice or map.
 func Compare(a, b *State, path string, o Options) (Changes, error) {
 	parsed, err := parsePath(path)
 	if err != nil {
