@@ -16,6 +16,7 @@ import (
 import "github.com/spf13/cobra"
 
 //go:generate go test -run TestCommandReference -update .
+//go:generate go test ../../internal/fsmjudge/fsmcheck -run TestReference -update
 
 // The root command's help has its list of commands between these two texts.
 const (

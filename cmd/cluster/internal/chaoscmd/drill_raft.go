@@ -48,7 +48,7 @@ backup as Consul and Nomad write it, packed or unpacked, is drilled on its own.
 
 A folder does not hold a node's memory, so a node is compared only up to its newest snapshot. Take
 one on each node just before it stops. If a snapshot has over 256 MiB or 3 million values, only
-restore and replay are judged. See docs/reference/raft-folders.md.
+restore and replay are judged. See docs/reference/raft-fsm.md.
 
 Exit codes: 0 passed; 1 a file is damaged, the machine fails, or states differ; 2 undecided, as for
 the wrong module or a node without a comparable snapshot; 3 usage error, a node is running, the
