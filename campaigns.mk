@@ -84,7 +84,7 @@ fuzz-campaign: ## search the applications with known bugs, and their fixes
 # Gives cluster fuzz and a test of rapid the same CPU time on each package of internal/fuzzer/testdata/services, and prints a
 # table. COMPARE_FLAGS='-cpu 10s -seeds 1' shortens it. It takes up to half an hour.
 COMPARE_PACKAGES ?= ring savepoints warehouse billing
-compare-rapid: ## compare the search with hand-written property tests
+compare-rapid: ## compare the search with property tests in rapid
 	$(GO) build -o dist/compare/cluster ./cmd/cluster
 	$(GO) run -C internal/fuzzer/testdata/services ./compare -cluster "$(CURDIR)/dist/compare/cluster" $(COMPARE_FLAGS) $(COMPARE_PACKAGES)
 
