@@ -46,7 +46,8 @@ func (l *ledger) hasFaultsDue() bool {
 	return 4*l.timeOf(&l.faulted) < time.Since(l.began)
 }
 
-// mayInjectFault reports whether faults have time left. The caller holds the lock.
+// mayInjectFault reports whether faults have time left: they get about a quarter of a timed search.
+// The caller holds the lock.
 func (l *ledger) mayInjectFault() bool {
 	hasTime := l.options.Duration == 0 || 4*l.timeOf(&l.faulted) < max(l.options.Duration, l.givenTime)
 	return hasTime && l.faultHangs < maxFaultHangs

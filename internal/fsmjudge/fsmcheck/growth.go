@@ -119,6 +119,7 @@ func (gr growth) judgeAll(j job) error {
 	gr.job = j
 	gr.abandoned = nil
 	for i, g := range gr.findGrowers(j.seeds) {
+		// With a limit of steps, only the first collection gets the full size.
 		if i == 1 && gr.ledger.options.Steps > 0 {
 			size /= growthStep
 		}

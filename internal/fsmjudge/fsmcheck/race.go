@@ -20,6 +20,7 @@ const (
 	// A search races up to maxRaced logs that add coverage, and others until it has minRaced.
 	minRaced, maxRaced = 6, 32
 	// A pass runs a log once. Four have each order of the calls, on one processor and on several.
+	// A replay makes many more, since the detector does not see a race in every pass.
 	searchPasses, replayPasses = 4, 30
 	// maxOverlaps limits those of a pass. A longer log has several entries in each.
 	maxOverlaps = 48

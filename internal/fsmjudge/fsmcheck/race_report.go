@@ -44,6 +44,7 @@ type access struct {
 	// method is the call that has made it, or "" if it is Lockstep's own. verb is as in "write".
 	method, verb string
 	// frames has the innermost frame and the user's.
+	// Go 1.27 leaves the line of a lookup m[k] out of its stack.
 	frames               []string
 	isGetter, inTestFile bool
 }

@@ -8,6 +8,9 @@
 //	timing.go       replies that differ only in times
 //	writer.go       the last entry that wrote a field which differs
 //
+// Restoring and replaying need little memory besides that of the machine. A comparison holds several decoded states,
+// each with 24 bytes for every replayed command.
+//
 // # Invariants
 //
 //   - Both sides of a comparison take one route (state.go): Restore, the log, Persist, and Restore on a new machine.

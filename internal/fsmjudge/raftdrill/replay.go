@@ -44,6 +44,7 @@ func (m *machine) advance(history raftfolder.History, to uint64) error {
 		takesMembers := m.session.Machine.IsBatching || m.session.Machine.StoresConfiguration
 		for i := range logs {
 			if l := &logs[i]; l.Type == raft.LogCommand || l.Type == raft.LogConfiguration && takesMembers {
+				// ApplyBatch gets one entry at a time too: a log does not record where batches ended.
 				ops = append(ops, session.Apply{Entries: []protocol.Entry{session.EntryOf(l)}})
 			}
 		}

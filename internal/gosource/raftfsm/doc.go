@@ -1,5 +1,5 @@
 // Package raftfsm finds a state machine for hashicorp/raft in the user's source, and writes the adapter that makes it a
-// program. docs/reference/raft-fsm.md has the rules.
+// program. docs/reference/raft-fsm.md says what users may rely on. Each heuristic is described beside its code.
 //
 //	Scan (syntax only) ─▶ go list ─▶ Find ─▶ type (machine.go) ─▶ constructor (constructor.go) ─▶ Adapter
 //	                                           └─▶ state on disk, or cgo? (obstacle.go) ─▶ a test's outline (outline.go)

@@ -18,6 +18,7 @@ type dependence struct {
 }
 
 // dependences returns those of the machine, in the order of the parameters.
+// It misses values that pass through channels, package variables, options or most libraries.
 func (r *replicated) dependences() (found []dependence) {
 	s, constructor := r.source, r.realConstructor()
 	if constructor == nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // Many machines log an error and return nil, or put it into an unexported field of their reply. Only the path of an
-// entry then shows that it was rejected. These rules are guesses, so no violation depends on them.
+// entry then shows that it was rejected. These rules are guesses, so within one version no violation depends on them.
 
 // Rejections returns the statements that run only if apply or one of its branches gives up on an entry, before it has
 // changed the state.

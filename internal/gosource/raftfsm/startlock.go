@@ -20,6 +20,7 @@ type lockCall struct {
 
 // LockedStarts returns a clause for each function that calls raft.NewRaft, directly or not, while it holds a lock that
 // Restore takes. NewRaft calls Restore if a snapshot exists, unless NoSnapshotRestoreOnStart is set.
+// It sees only the searched package and its imports, and follows no call through an interface or a function value.
 func (m *Machine) LockedStarts() (clauses []string) {
 	s := m.source
 	newRaft, _ := m.log.Obj().Pkg().Scope().Lookup("NewRaft").(*types.Func)
