@@ -73,13 +73,18 @@ func comparisonTable() [][]string {
 			continue // failureTable has it
 		}
 
+		// A report names the fault before the headline.
+		finding := c.Headline
+		if c.Has(policy.AfterFault) {
+			finding = "after a " + c.Name + ", " + finding
+		}
+
 		output := resultText(policy.Output, c.Traits...)
 		database := resultText(policy.Memory, append(slices.Clip(c.Traits), policy.Stored)...)
 		if database == output && strings.Contains(output, ";") {
 			database = "as in output"
 		}
-		rows = append(rows, []string{codeSpan(c.Accept), c.Headline, output, database,
-			resultText(policy.Memory, c.Traits...)})
+		rows = append(rows, []string{codeSpan(c.Accept), finding, output, database, resultText(policy.Memory, c.Traits...)})
 	}
 	return rows
 }
@@ -140,7 +145,11 @@ func upgradeTable(t *testing.T) [][]string {
 			x := exchange{pair: &pair{ledger: &upgradeLedger{failOnRollback: condition == policy.FailOnRollback}}}
 			return x.severityOf(&mismatch{rule: r}, condition == policy.FailOnDifferences)
 		})
-		rows = append(rows, []string{codeSpan(r.check), r.headline, result})
+		finding := r.headline
+		if r == effectDiffers {
+			finding += ", and the old one has no snapshots"
+		}
+		rows = append(rows, []string{codeSpan(r.check), finding, result})
 	}
 	return rows
 }

@@ -66,7 +66,7 @@ const (
 	Scalar         Fact = "it is a number, a flag or a time outside of any collection"
 	Grew           Fact = "it is such a number, and greater in the second run"
 	SameInstant    Fact = "both values are the same instant"
-	Saved          Fact = "snapshots hold the field or the variable"
+	Saved          Fact = "snapshots hold the value"
 	DiffersWhenNew Fact = "the two runs differ there before any entry"
 	LaterPosition  Fact = "the second value follows the index, the term or the time of an entry after the cut"
 )
