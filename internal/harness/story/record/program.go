@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gotrap"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
@@ -33,7 +34,7 @@ type program struct {
 	// service is the Candid interface with Go's names, or nil. methods maps the module's names to those.
 	service  *candid.Description
 	methods  map[string]string
-	packages []string // outside the standard library
+	packages gotrap.Packages
 	commands command.Methods
 	style    calltext.Style
 	isFSM    bool
@@ -106,10 +107,10 @@ func (ps *programs) describe(e *entry) story.Step {
 		step.Result = ps.resultText(p, method, e)
 	}
 
-	log, printedFrames := p.splitLog(e.Log)
+	log, printedFrames := p.packages.SplitLog(e.Log)
 	step.Log = limited(log, maxLogLines, "line")
 	if e.Result.Status == fsm.StatusTrapped {
-		text, frames := p.splitTrap(e.Result.Text)
+		text, frames := p.packages.SplitTrap(e.Result.Text)
 		if len(printedFrames) > len(frames) {
 			frames = printedFrames
 		}

@@ -10,26 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 )
 
-func TestAPanicHasOnlyTheUsersFrames(t *testing.T) {
-	const trace = "panic: empty\n\ngoroutine 7 [running]:\nruntime.gopanic({0x1})\n\truntime/panic.go:9 +0x1\n" +
-		"a.org/q.(*Q).Pop.func1()\n\ta.org/q/q.go:17 +0x8\na.org/q/lockstep_main/guest.run(0x1)\n\ta.org/q/run.go:3\n" +
-		"created by a.org/q.(*Q).Pop in goroutine 1\n\ta.org/q/q.go:16 +0x9"
-	want := []string{"at q.go:17 in q.(*Q).Pop.func1", "at q.go:16 in q.(*Q).Pop"}
-	p := &program{packages: []string{"a.org/q"}}
-
-	for _, trap := range []string{"canister trapped: panic: empty, " + strings.Join(want, ", "),
-		"unreachable; standard error: " + trace} {
-		if text, frames := p.splitTrap(trap); text != "panic: empty" || !slices.Equal(frames, want) {
-			t.Errorf("%q: got %q and %q", trap, text, frames)
-		}
-	}
-
-	log, frames := p.splitLog([]string{"own\n", trace, "trapped in canister_update pop: unreachable\nat runtime.abort"})
-	if !slices.Equal(log, []string{"own"}) || !slices.Equal(frames, want) {
-		t.Errorf("got the log %q and the frames %q", log, frames)
-	}
-}
-
 // ofUnknownGo returns a state whose module is a Go package that does not name its version of Go.
 func ofUnknownGo(version uint64) *State {
 	const section = "icp:public lockstep:go"

@@ -1,4 +1,4 @@
-package record
+package gotrap
 
 import (
 	"slices"
@@ -13,10 +13,10 @@ const (
 
 func TestATrapsTextIsVerbatim(t *testing.T) {
 	const explicit, printed = "canister trapped: ", "unreachable; standard error: "
-	p := &program{packages: []string{"a.org/q"}}
+	p := Packages{"a.org/q"}
 	expect := func(trap, wantText string, wantFrames ...string) {
 		t.Helper()
-		if text, frames := p.splitTrap(trap); text != wantText || !slices.Equal(frames, wantFrames) {
+		if text, frames := p.SplitTrap(trap); text != wantText || !slices.Equal(frames, wantFrames) {
 			t.Errorf("%q: got %q and %q", trap, text, frames)
 		}
 	}
@@ -48,9 +48,29 @@ func TestATrapsTextIsVerbatim(t *testing.T) {
 
 func TestALoggedStackStaysInTheLog(t *testing.T) {
 	const own = "panic: recovered\n" + popStack
-	p := &program{packages: []string{"a.org/q"}}
-	log, frames := p.splitLog([]string{own, "trapped in canister_update pop: canister trapped: panic: empty"})
+	p := Packages{"a.org/q"}
+	log, frames := p.SplitLog([]string{own, "trapped in canister_update pop: canister trapped: panic: empty"})
 	if strings.Join(log, "\n") != own || frames != nil {
+		t.Errorf("got the log %q and the frames %q", log, frames)
+	}
+}
+
+func TestAPanicHasOnlyTheUsersFrames(t *testing.T) {
+	const trace = "panic: empty\n\ngoroutine 7 [running]:\nruntime.gopanic({0x1})\n\truntime/panic.go:9 +0x1\n" +
+		"a.org/q.(*Q).Pop.func1()\n\ta.org/q/q.go:17 +0x8\na.org/q/lockstep_main/guest.run(0x1)\n\ta.org/q/run.go:3\n" +
+		"created by a.org/q.(*Q).Pop in goroutine 1\n\ta.org/q/q.go:16 +0x9"
+	want := []string{"at q.go:17 in q.(*Q).Pop.func1", "at q.go:16 in q.(*Q).Pop"}
+	p := Packages{"a.org/q"}
+
+	for _, trap := range []string{"canister trapped: panic: empty, " + strings.Join(want, ", "),
+		"unreachable; standard error: " + trace} {
+		if text, frames := p.SplitTrap(trap); text != "panic: empty" || !slices.Equal(frames, want) {
+			t.Errorf("%q: got %q and %q", trap, text, frames)
+		}
+	}
+
+	log, frames := p.SplitLog([]string{"own\n", trace, "trapped in canister_update pop: unreachable\nat runtime.abort"})
+	if !slices.Equal(log, []string{"own"}) || !slices.Equal(frames, want) {
 		t.Errorf("got the log %q and the frames %q", log, frames)
 	}
 }

@@ -1,4 +1,4 @@
-package record
+package gotrap
 
 import (
 	"path"
@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 )
+
+// Packages has the import paths of a program's packages outside the standard library.
+type Packages []string
 
 // A trap has the program's own text between the words of the engine and those of package guest. That text may resemble
 // either, so this file reads a trap only from its two ends.
@@ -19,8 +22,8 @@ const (
 	exitEnd    = ": the message is undone, and the program goes on"
 )
 
-// splitTrap separates the text of a trap from its frames, without those of the standard library and of package guest.
-func (p *program) splitTrap(trap string) (text string, frames []string) {
+// SplitTrap separates the text of a trap from its frames, without those of the standard library and of package guest.
+func (p Packages) SplitTrap(trap string) (text string, frames []string) {
 	message := explicitTrap.ReplaceAllString(trap, "")
 	isExplicit := message != trap
 	if isExplicit && strings.HasPrefix(message, "panic: ") {
@@ -39,8 +42,8 @@ func (p *program) splitTrap(trap string) (text string, frames []string) {
 	return p.splitCrash(trap)
 }
 
-// splitCrash is splitTrap for a trap of the runtime, which has written to standard error.
-func (p *program) splitCrash(trap string) (text string, frames []string) {
+// splitCrash is SplitTrap for a trap of the runtime, which has written to standard error.
+func (p Packages) splitCrash(trap string) (text string, frames []string) {
 	const separator = "; standard error: "
 	reason, printed, _ := strings.Cut(trap, separator)
 	lines := strings.Split(printed, "\n")
@@ -61,7 +64,7 @@ func (p *program) splitCrash(trap string) (text string, frames []string) {
 var lastFrame = regexp.MustCompile(`, (at [^\s,]+\.go:\d+(?: in ([^\s,]+))?)$`)
 
 // cutFrames removes the frames from the end of a text.
-func (p *program) cutFrames(text string) (rest string, frames []string) {
+func (p Packages) cutFrames(text string) (rest string, frames []string) {
 	match := lastFrame.FindStringSubmatch(text)
 	namesFunctions := match != nil && match[2] != ""
 
@@ -77,8 +80,8 @@ func (p *program) cutFrames(text string) (rest string, frames []string) {
 }
 
 // hasFunction reports whether a name such as leases.(*Locks).Renew belongs to one of the program's packages.
-func (p *program) hasFunction(name string) bool {
+func (p Packages) hasFunction(name string) bool {
 	name = strings.ReplaceAll(name, "%2e", ".")
 	isIn := func(pkg string) bool { return strings.HasPrefix(name, path.Base(pkg)+".") }
-	return isIn("main") || slices.ContainsFunc(p.packages, isIn) // an inlined closure is named after its caller
+	return isIn("main") || slices.ContainsFunc(p, isIn) // an inlined closure is named after its caller
 }
