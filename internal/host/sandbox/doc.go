@@ -1,5 +1,6 @@
 // Package sandbox runs a program so that it cannot change the machine, and reports what it was denied. It needs no
-// privileges and no namespaces, and so works in a container. It needs Landlock (Linux 5.13) and seccomp.
+// privileges and no namespaces, and so works in a container. It needs Landlock (Linux 5.13) and seccomp, with the
+// process's only seccomp listener. Without permission to read /proc/PID/mem, it denies writes in the folder too.
 //
 //	Run ─▶ this binary again (launcher): Landlock, seccomp ─▶ execve ─▶ the program
 //	 ▲                                                                     │

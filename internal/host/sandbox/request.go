@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -85,6 +86,19 @@ func (r *request) memory(address, length uint64) ([]byte, error) {
 	buffer := make([]byte, length)
 	n, err := memory.ReadAt(buffer, int64(address))
 	return buffer[:n], err
+}
+
+// permissionHint returns a suffix for a denied action whose arguments the host did not let us read, or "". Such a host
+// is not ErrUnavailable, since a program that only computes and reads still runs there.
+func (r *request) permissionHint(action string) string {
+	isUnknown := action == unknownSocketUse || strings.HasSuffix(action, " "+unknownPath)
+	if !isUnknown || action == describeCall(r.call) {
+		return ""
+	}
+	if _, err := r.memory(0, 0); !errors.Is(err, os.ErrPermission) {
+		return ""
+	}
+	return " (the sandbox needs permission to read /proc/PID/mem, which this host denies)"
 }
 
 // workingDir is AT_FDCWD as an argument.

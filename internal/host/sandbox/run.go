@@ -123,6 +123,9 @@ func awaitLaunch(control int) (listener int, err error) {
 	switch {
 	case err != nil:
 		return 0, err
+	case len(report) > 0 && syscall.Errno(report[0]) == unix.EBUSY && string(report[1:]) == "seccomp":
+		return 0, fmt.Errorf("%w (seccomp: %w: the sandbox needs the process's only seccomp listener, which WSL2 or "+
+			"a container runtime may have taken)", ErrUnavailable, unix.EBUSY)
 	case len(report) > 0 && report[0] != 0:
 		return 0, fmt.Errorf("%w (%s: %w)", ErrUnavailable, report[1:], syscall.Errno(report[0]))
 	case len(rights) != 1:

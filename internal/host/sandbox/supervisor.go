@@ -63,6 +63,8 @@ func (s *supervisor) answer() error {
 		return nil
 	}
 	if d.denied != "" {
+		d.denied += r.permissionHint(d.denied)
+
 		// The arguments of an interrupted call may have been overwritten, so its denial does not count.
 		if err := checkWaiting(s.listener, r.id); err != nil {
 			return err

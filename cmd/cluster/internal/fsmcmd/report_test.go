@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
@@ -106,6 +107,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 
 	for want, err := range map[string]error{
 		"package fsmtest":     explain(t.Context(), fmt.Errorf("%w (Landlock)", sandbox.ErrUnavailable), ""),
+		"listener is free":    explain(t.Context(), errors.Join(sandbox.ErrUnavailable, syscall.EBUSY), ""),
 		"failed\nSee the log": explain(t.Context(), errors.New("lockstepFSM failed"), "See the log"),
 		"there is no verdict": explain(interrupted, errors.New("signal: killed"), ""),
 	} {

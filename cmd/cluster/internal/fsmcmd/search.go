@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -143,8 +144,12 @@ func explain(ctx context.Context, err error, logNote string) error {
 	case ctx.Err() != nil:
 		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: there is no verdict")}
 	case errors.Is(err, sandbox.ErrUnavailable):
-		return fmt.Errorf("%w, and the machine of lockstepFSM runs only in one. Use Linux 5.13 or newer with Landlock "+
-			"and seccomp, or check the machine in go test with package fsmtest (see docs/raft-fsm.md)", err)
+		host := "Linux 5.13 or newer with Landlock and seccomp"
+		if errors.Is(err, syscall.EBUSY) {
+			host = "a host where that listener is free"
+		}
+		return fmt.Errorf("%w, and the machine of lockstepFSM runs only in one. Use %s, or check the machine in "+
+			"go test with package fsmtest (see docs/raft-fsm.md)", err, host)
 	case logNote != "":
 		return fmt.Errorf("%w\n%s", err, logNote)
 	}

@@ -201,6 +201,7 @@ func (s *Supplement) judge(c *cobra.Command, m *merger) {
 		m.obstacle = "interrupted"
 	case errors.Is(err, sandbox.ErrUnavailable):
 		m.obstacle = "this host has no sandbox"
+		m.cause = err
 	case err != nil && r.built == nil:
 		m.obstacle = "the native build failed"
 		m.cause = err
