@@ -55,6 +55,10 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request) {
 	rep := s.backend.Current()
 	report.Node, report.Leads = s.cfg.ID, rep != nil && rep.IsLeader()
 	s.nameCanisters(report.Lines)
+	if r.URL.Query().Get("view") == "dashboard" {
+		writeJSON(w, http.StatusOK, s.events(report, s.packagesFor(r.Context(), report.Lines)))
+		return
+	}
 	writeJSON(w, http.StatusOK, report)
 }
 

@@ -202,6 +202,9 @@ function showEvents(report) {
     eventLines.set(item, l);
     list.prepend(item);
   }
+  // Line numbers begin again when the replica restarts, so only the newest item with a number is removed.
+  const replaced = new Set(report.replaced);
+  for (const item of [...list.children]) if (replaced.delete(eventLines.get(item).number)) item.remove();
   while (list.childElementCount > eventsKept) list.lastElementChild.remove();
 }
 
@@ -222,7 +225,7 @@ async function moveOn() {
 async function look() {
   let verdict, own;
   try {
-    const [cluster, events] = await Promise.all([ask("/v1/cluster"), ask(`/v1/logs?from=${nextLine}`)]);
+    const [cluster, events] = await Promise.all([ask("/v1/cluster"), ask(`/v1/logs?view=dashboard&from=${nextLine}`)]);
     cluster.replicas.sort((a, b) => a.id.localeCompare(b.id, "en", { numeric: true })); // the same order on every replica
     at("cluster").textContent = cluster.cluster;
     document.title = `${cluster.cluster} · Lockstep`;
