@@ -72,7 +72,8 @@ func TestUnreadableMemoryIsNamed(t *testing.T) {
 			c.Path = program
 			c.Server = server
 			result, err := Run(t.Context(), c)
-			if strings.Contains(result.Denied, "/proc/PID/mem") != isCause || result.Succeeded != (action == "nothing") {
+			isNamed := strings.Contains(result.Denied, "/proc/PID/mem")
+			if isNamed != isCause || result.Unreadable != isCause || result.Succeeded != (action == "nothing") {
 				t.Errorf("%s with Server %t: %+v, %v", action, server, result, err)
 			}
 		}

@@ -22,6 +22,8 @@ type supervisor struct {
 	// movesFiles is set if Landlock lets a file move to another directory.
 	movesFiles bool
 	denials    denials
+	// unreadable is Result.Unreadable.
+	unreadable bool
 
 	// These serve Command.Server.
 	server  bool
@@ -63,13 +65,14 @@ func (s *supervisor) answer() error {
 		return nil
 	}
 	if d.denied != "" {
-		d.denied += r.permissionHint(d.denied)
+		hint := r.permissionHint(d.denied)
 
 		// The arguments of an interrupted call may have been overwritten, so its denial does not count.
 		if err := checkWaiting(s.listener, r.id); err != nil {
 			return err
 		}
-		s.denials.add(Denial{Action: d.denied, IsWrite: d.isWrite})
+		s.unreadable = s.unreadable || hint != ""
+		s.denials.add(Denial{Action: d.denied + hint, IsWrite: d.isWrite})
 	}
 
 	reply := response{id: r.id, value: d.value, errno: -int32(d.errno)}
