@@ -10,7 +10,8 @@ var (
 	trapLine = regexp.MustCompile(`(?s)^(trapped in canister_\S+: (?:growth was refused [^:]*: )?)(.*?)` +
 		`((?:\nat \S+(?: \(\d+ times\))?)+(?:\n\(the innermost \d+ calls\))?)$`)
 	// stackLine matches a line in a stack trace of the runtime.
-	stackLine = regexp.MustCompile(`^(|goroutine \d+ .*:|\S+\(.*\)|created by \S+ in .*|\t\S+:\d+.*|\.\.\..* elided\.+)$`)
+	stackLine = regexp.MustCompile(`^(|goroutine \d+ .*:|(panic|\S+\.\S+)\(.*\)|created by \S+ in .*|` +
+		`\t\S+:\d+.*|\.\.\..* elided\.+)$`)
 )
 
 // Event rewrites the log line of a trap with one source frame per line. It returns "" for other lines, and for a trap
@@ -25,18 +26,8 @@ func (p Packages) Event(line string, before []string) (text string, replaced []i
 	text, frames := p.SplitTrap(trap)
 
 	if strings.Contains(wasmFrames, "\nat runtime.fatal") {
-		start, stacks := findCrash(before)
 		var trace []string
-		// A concurrent query may have logged in between, and the trap may have only a part of a long message or stack.
-		for i := start; i < len(before); i++ {
-			switch {
-			case i >= stacks && stackLine.MatchString(before[i]):
-				trace = append(trace, before[i])
-				replaced = append(replaced, i)
-			case i < stacks && strings.Contains(text+"\n", before[i]+"\n"):
-				replaced = append(replaced, i)
-			}
-		}
+		trace, replaced = printedPanic(before, text)
 		if printed := p.userFrames(trace); len(printed) > len(frames) {
 			frames = printed
 		}
@@ -46,4 +37,31 @@ func (p Packages) Event(line string, before []string) (text string, replaced []i
 		return "", nil
 	}
 	return head + text + "\n" + strings.Join(frames, "\n"), replaced
+}
+
+// printedPanic returns the stack trace of the panic at the end of a log, and the indexes of all its lines.
+func printedPanic(log []string, message string) (trace []string, indexes []int) {
+	// Each trace has one running goroutine. An earlier trace is the program's own, as from debug.PrintStack.
+	first, next := 0, 0
+	for i, line := range log {
+		if goroutineHeader.MatchString(line) && strings.Contains(line, "[running") {
+			first = next
+			next = i + 1
+		}
+	}
+	start, stacks := findCrash(log[first:])
+
+	// A concurrent query may have logged in between, and the trap may have only a part of a long message or stack.
+	for i := first + start; i < len(log); i++ {
+		inStacks := i >= first+stacks
+		isOfMessage := log[i] == "" || strings.Contains("\n"+message+"\n", "\n"+log[i]+"\n")
+		switch {
+		case inStacks && stackLine.MatchString(log[i]):
+			trace = append(trace, log[i])
+			indexes = append(indexes, i)
+		case !inStacks && isOfMessage:
+			indexes = append(indexes, i)
+		}
+	}
+	return trace, indexes
 }

@@ -27,7 +27,7 @@ func (s *Server) audit(w http.ResponseWriter, r *http.Request) {
 }
 
 // logs handles GET /v1/logs?from=NUMBER. With wait=TIME it waits up to that long (at most telemetry.MaxLogWait) if
-// there is no line yet.
+// there is no line yet. With view=dashboard, it returns an eventReport.
 func (s *Server) logs(w http.ResponseWriter, r *http.Request) {
 	from, err := queryNumber(r, "from", numbers{absent: 1, low: 1, high: 1 << 63})
 	var wait time.Duration

@@ -24,7 +24,7 @@ func isTrap(l wire.LogLine) bool { return l.Canister != 0 && strings.HasPrefix(l
 // events makes one event of each Go panic in a report. It changes the report's lines.
 func (s *Server) events(report wire.LogReport, packages map[uint64]gotrap.Packages) eventReport {
 	events := eventReport{LogReport: report}
-	if len(packages) == 0 {
+	if len(packages) == 0 || len(report.Lines) == 0 {
 		return events
 	}
 
