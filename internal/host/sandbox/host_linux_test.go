@@ -73,7 +73,8 @@ func TestUnreadableMemoryIsNamed(t *testing.T) {
 			c.Server = server
 			result, err := Run(t.Context(), c)
 			isNamed := strings.Contains(result.Denied, "/proc/PID/mem")
-			if isNamed != isCause || result.Unreadable != isCause || result.Succeeded != (action == "nothing") {
+			isUnreadable := strings.Contains(result.Unreadable, "/proc/PID/mem")
+			if isNamed != isCause || isUnreadable != isCause || result.Succeeded != (action == "nothing") {
 				t.Errorf("%s with Server %t: %+v, %v", action, server, result, err)
 			}
 		}

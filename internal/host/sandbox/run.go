@@ -83,7 +83,8 @@ func Run(ctx context.Context, c Command) (Result, error) {
 	if exit != nil && ctx.Err() == nil && !errors.As(exit, new(*exec.ExitError)) {
 		return Result{}, exit
 	}
-	return Result{Succeeded: exit == nil, Denied: s.denials.first, Unreadable: s.unreadable, OutOfMemory: outOfMemory}, nil
+	return Result{Succeeded: exit == nil, Denied: s.denials.first, Unreadable: s.unreadable,
+		OutOfMemory: outOfMemory}, nil
 }
 
 // startLauncher starts this binary as the launcher, and returns a socket on which that reports.

@@ -57,8 +57,8 @@ type Result struct {
 	// Denied is the first action that was denied, such as "start a process", or "". After a denial, the program may
 	// have behaved differently than it would outside the sandbox.
 	Denied string
-	// Unreadable is set if an action was denied because the host does not let the sandbox read its arguments.
-	Unreadable bool
+	// Unreadable is the first action that was denied because the sandbox may not read its arguments, or "".
+	Unreadable string
 	// OutOfMemory is set if it was killed for exceeding Command.MaxBytes.
 	OutOfMemory bool
 }

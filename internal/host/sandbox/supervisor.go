@@ -23,7 +23,7 @@ type supervisor struct {
 	movesFiles bool
 	denials    denials
 	// unreadable is Result.Unreadable.
-	unreadable bool
+	unreadable string
 
 	// These serve Command.Server.
 	server  bool
@@ -71,7 +71,9 @@ func (s *supervisor) answer() error {
 		if err := checkWaiting(s.listener, r.id); err != nil {
 			return err
 		}
-		s.unreadable = s.unreadable || hint != ""
+		if s.unreadable == "" && hint != "" {
+			s.unreadable = d.denied + hint
+		}
 		s.denials.add(Denial{Action: d.denied + hint, IsWrite: d.isWrite})
 	}
 

@@ -203,8 +203,8 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 
 		isCut := len(p.Files[tap.CutFile]) > 0
 		o.problem = cmp.Or(o.problem, p.Failure())
-		if p.Unreadable { // the test may pass although its log could not be created
-			o.problem = cmp.Or(o.problem, "may not "+p.Denied)
+		if p.Unreadable != "" { // the test may pass although its log could not be created
+			o.problem = cmp.Or(o.problem, "may not "+p.Unreadable)
 		}
 		if isCut {
 			o.problem = cmp.Or(o.problem, "makes more calls than are kept")
