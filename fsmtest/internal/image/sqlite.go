@@ -107,6 +107,7 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 		defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
 	}
 
+	// Behind a wrapped driver, an exclusive lock may make each read wait for the busy timeout.
 	return w.sqliteFile(conn, isNew && pool.InUse > 0)
 }
 

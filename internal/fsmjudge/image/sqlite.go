@@ -87,7 +87,6 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	timer := time.AfterFunc(wait, cancel) // a deadline would read the machine's clock
-	// Behind a wrapped driver, an exclusive lock may make each read wait for the busy timeout.
 	conn, err := db.Conn(ctx)
 	timer.Stop()
 	switch {
@@ -104,6 +103,7 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 		defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
 	}
 
+	// Behind a wrapped driver, an exclusive lock may make each read wait for the busy timeout.
 	return w.sqliteFile(conn, isNew && pool.InUse > 0)
 }
 
