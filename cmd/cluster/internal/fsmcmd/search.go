@@ -149,7 +149,7 @@ func explain(ctx context.Context, err error, logNote string) error {
 			host = "a host where that listener is free"
 		}
 		return fmt.Errorf("%w, and the machine of lockstepFSM runs only in one. Use %s, or check the machine in "+
-			"go test with package fsmtest (see docs/raft-fsm.md)", err, host)
+			"go test with package fsmtest (see docs/reference/sandbox.md)", err, host)
 	case logNote != "":
 		return fmt.Errorf("%w\n%s", err, logNote)
 	}
