@@ -7,20 +7,25 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 func TestStoredFaultsParse(t *testing.T) {
-	for name, want := range map[string]check.Fault{
-		"version3.txt": {In: check.InApply, At: session.Point{Verb: sandbox.Write, Nth: 3}, Tears: true, Batch: 2,
-			Again: session.Point{Verb: sandbox.Rename, Nth: 1}, RestartsLater: true},
-		"version3-disk-errors.txt": {In: check.InInstall, At: session.Point{Verb: sandbox.Create, Nth: 1},
-			FailsWrite: true},
+	for name, want := range map[string]struct {
+		fault  check.Fault
+		failOn fsmcheck.Problem
+	}{
+		"version3.txt": {fault: check.Fault{In: check.InApply, At: session.Point{Verb: sandbox.Write, Nth: 3},
+			Tears: true, Batch: 2, Again: session.Point{Verb: sandbox.Rename, Nth: 1}, RestartsLater: true}},
+		"version3-disk-errors.txt": {failOn: fsmcheck.DiskErrors,
+			fault: check.Fault{In: check.InInstall, At: session.Point{Verb: sandbox.Create, Nth: 1}, FailsWrite: true}},
+		"version3-upgrade.txt": {failOn: fsmcheck.UpgradeDifferences, fault: check.Fault{In: check.InShutdown}},
 	} {
 		text, _ := os.ReadFile("testdata/" + name)
 		f, err := Parse(name, text)
-		if err != nil || *f.Fault != want || !bytes.Equal(f.Format("", nil), text) {
+		if err != nil || *f.Fault != want.fault || f.FailOn != want.failOn || !bytes.Equal(f.Format("", nil), text) {
 			t.Errorf("%s: got %+v, %v", name, f, err)
 		}
 	}
