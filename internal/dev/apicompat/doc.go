@@ -8,6 +8,6 @@
 //	exactly -seed number                             flags and exit codes of exactly
 //	route POST /v1/sessions                          HTTP routes
 //
-// The directory api has one file per release, with the lines that the release added. No line may be removed or changed.
+// testdata/released/api has one file per release, with the lines that it added. No line may be removed or changed.
 // A name that moves must leave an alias, a forwarding function or a constant in its old place.
 package apicompat

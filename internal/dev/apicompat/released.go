@@ -11,7 +11,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// Released returns the lines of all API lists in root/api that begin with one of the words, such as "pkg" or "route".
+// listDir holds the API lists, relative to the repository's root.
+const listDir = "testdata/released/api"
+
+// Released returns the lines of all API lists below root that begin with one of the words, such as "pkg" or "route".
 func Released(root string, words ...string) ([]string, error) { return read(root, "*", words) }
 
 // Forwarded returns the API lines for the Go names of release 5eaa3a7. Only that release had the import path
@@ -19,9 +22,9 @@ func Released(root string, words ...string) ([]string, error) { return read(root
 func Forwarded(root string) ([]string, error) { return read(root, "5eaa3a7", []string{"pkg"}) }
 
 func read(root, releases string, words []string) ([]string, error) {
-	lists := fsutil.Glob(root, "api", releases+".txt")
+	lists := fsutil.Glob(root, listDir, releases+".txt")
 	if len(lists) == 0 {
-		return nil, fmt.Errorf("no list in %s", filepath.Join(root, "api"))
+		return nil, fmt.Errorf("no list in %s", filepath.Join(root, listDir))
 	}
 	var lines []string
 	for _, list := range lists {
