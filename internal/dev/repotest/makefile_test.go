@@ -20,7 +20,7 @@ func TestBareMakeListsEveryTarget(t *testing.T) {
 	}
 
 	rule := regexp.MustCompile(`(?m)^([a-z][a-z0-9 -]*):($|[^=])`)
-	for _, name := range []string{"Makefile", "campaigns.mk"} {
+	for _, name := range []string{"Makefile", "internal/dev/campaigns.mk"} {
 		text, err := os.ReadFile(name)
 		rules := rule.FindAllStringSubmatch(string(text), -1)
 		if err != nil || rules == nil {
