@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"text/scanner"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 var updateRecords = flag.Bool("update", false, "write down again what the conformance suite waits for and what guests leave behind")
@@ -27,9 +29,7 @@ const conformanceDir = "../testdata/conformance"
 // README describes the format. Rules that need what this package does not have yet are listed in waiting.txt, which may
 // only get shorter.
 func TestConformance(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many or large modules")
-	}
+	longtest.Require(t, "compiles many or large modules")
 	waiting := make(map[string]string)
 	err := filepath.WalkDir(conformanceDir, func(path string, _ fs.DirEntry, err error) error {
 		name, isRule := strings.CutSuffix(path, ".wat")

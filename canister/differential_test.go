@@ -11,19 +11,19 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestLevelsAgree runs random modules at every level of optimisation. Replies, traps, fuel and the state after each message must be equal.
 // LOCKSTEP_PROGRAMS is how many modules are run, LOCKSTEP_SEED the first.
 func TestLevelsAgree(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many or large modules")
-	}
+	longtest.Require(t, "compiles many or large modules")
 	seed, programs := generatedSeeds(100)
 	d := newDuel(t)
 	for range programs {
 		if !d.program(seed) {
-			t.Fatalf("repeat: LOCKSTEP_SEED=%d go test -run TestLevelsAgree ./canister", seed)
+			t.Fatalf("repeat: LOCKSTEP_LONG=1 LOCKSTEP_SEED=%d go test -run TestLevelsAgree ./canister", seed)
 		}
 		seed++
 	}

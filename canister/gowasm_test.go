@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -46,9 +47,7 @@ func goSetup(engine EngineConfig, tracker memstore.Tracker) setup {
 }
 
 func TestGoReactor(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go program")
-	}
+	longtest.Require(t, "builds a Go program")
 	r := install(t, goSetup(allEngines[1], memstore.TrackerCompare), goCanister(t))
 	want(t, r.update("add", "one two two"), Replied, "3")
 	want(t, r.query("list", ""), Replied,
@@ -80,9 +79,7 @@ func TestGoReactor(t *testing.T) {
 // TestGoReplicas gives one list of messages to replicas that differ in
 // everything that may differ: tracker, compiler, and when they were restored.
 func TestGoReplicas(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go program")
-	}
+	longtest.Require(t, "builds a Go program")
 	first := install(t, goSetup(allEngines[0], memstore.TrackerNaive), goCanister(t))
 	replicas := []*rig{first, install(t, goSetup(allEngines[1], memstore.TrackerPrefetch), goCanister(t))}
 	methods := []string{"add", "random", "add", "panic", "parallel", "sleep", "recurse"}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -33,9 +34,7 @@ var (
 // TestGuests runs each guest's scenario on two replicas that differ in tracker, compiler and call path. A third is
 // restored halfway. Replies must match the scenario, and roots the recorded ones.
 func TestGuests(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many or large modules")
-	}
+	longtest.Require(t, "compiles many or large modules")
 	if *givenGuest != "" {
 		t.Run("given", func(t *testing.T) {
 			wasm, err := os.ReadFile(*givenGuest)

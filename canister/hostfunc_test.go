@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // imports declares, under its own name, every host function that exists in all rule sets.
@@ -55,9 +56,7 @@ func le32(v uint32) string {
 // TestHostFunctions has one small module per rule. The environment is that of rig.env for the second message; the
 // argument is "argument".
 func TestHostFunctions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many or large modules")
-	}
+	longtest.Require(t, "compiles many or large modules")
 	for _, c := range []struct {
 		name, body string
 		status     Status

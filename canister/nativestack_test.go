@@ -19,6 +19,7 @@ import (
 	"github.com/bytecodealliance/wasmtime-go/v48"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // deferredSums returns a function $r that adds up the results of many calls, and recurses before it uses the sum. The
@@ -70,9 +71,7 @@ func TestLargeFramesReachTheCountedLimit(t *testing.T) {
 // TestGeneratedFrames runs generated recursions at every level, to a small depth and without end. LOCKSTEP_PROGRAMS is
 // how many modules are run, LOCKSTEP_SEED the only one.
 func TestGeneratedFrames(t *testing.T) {
-	if testing.Short() {
-		t.Skip("fills hundreds of megabytes of stack")
-	}
+	longtest.Require(t, "fills hundreds of megabytes of stack")
 	first, programs := generatedSeeds(8)
 	ownStacks := 0
 	for seed := first; seed < first+uint64(programs); seed++ {
@@ -105,9 +104,7 @@ func TestGeneratedFrames(t *testing.T) {
 
 // TestFrameSizesAreExact compares the size that is read from the code with the depth at which the engine's stack ends.
 func TestFrameSizesAreExact(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles large functions")
-	}
+	longtest.Require(t, "compiles large functions")
 	t.Run("cranelift", func(t *testing.T) { checkFrameSizes(t, cranelift) })
 	t.Run("winch", func(t *testing.T) {
 		needWinch(t)

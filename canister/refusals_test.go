@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestRefusals violates each rule for modules. testdata/refusals has the modules and their expected results. A case is
@@ -21,9 +22,7 @@ import (
 //	wat [times=N] [rules=N]   text of WebAssembly; what stands between {{ and }} is repeated, with its number for a %
 //	bytes           hexadecimal digits and strings in quotes; # begins a comment
 func TestRefusals(t *testing.T) {
-	if testing.Short() {
-		t.Skip("validates very large modules")
-	}
+	longtest.Require(t, "validates very large modules")
 	datadriven.Walk(t, "testdata/refusals", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			times, rules := 1, uint64(1)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -27,7 +28,7 @@ func (r *recorder) Observe(_ *Module, t program.Trace) {
 // Generated modules have the same replies, traps, fuel and states with and without probes.
 func TestProbesChangeNoOutcome(t *testing.T) {
 	programs := sweep.Size[uint64](20, 60)
-	if testing.Short() {
+	if !longtest.Enabled() {
 		programs = 8
 	}
 	d, seen := newDuel(t), &recorder{}

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // manySegments returns a module whose methods each run memory.init count times, and reply with the bytes. The i-th
@@ -54,9 +56,7 @@ func wantSegmentBytes(t *testing.T, out Outcome, count int) {
 
 // TestFunctionWithManySegments: the compiler aborts the process if one function uses this many data segments itself.
 func TestFunctionWithManySegments(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles for seconds")
-	}
+	longtest.Require(t, "compiles for seconds")
 	const count = 33_000
 	s := uncachedSetup(t, EngineConfig{OptLevel: OptNone})
 	wantSegmentBytes(t, install(t, s, manySegments(t, "i32", count, ownSegment)).update("all", ""), count)

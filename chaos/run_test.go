@@ -22,6 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -145,9 +146,7 @@ func (fixedCall) Next() workload.Message {
 
 func runConfig(t *testing.T, mode string) RunConfig {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // storeModel is the specification of testdata/store.
@@ -108,9 +110,7 @@ func checkShrunk(t *testing.T, text string, most int) {
 
 // None of these bugs breaks the order of rounds or the agreement of replicas.
 func TestModelFindsWrongReplies(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go package")
-	}
+	longtest.Require(t, "builds a Go package")
 	for _, c := range []struct {
 		bug, want string
 		steps     int
@@ -223,9 +223,7 @@ var clientBugs = map[string]func(fixed bool) func(*Client){
 }
 
 func TestAssertionsFindClientBugs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go package")
-	}
+	longtest.Require(t, "builds a Go package")
 	for name, test := range clientBugs {
 		t.Run(name, func(t *testing.T) {
 			text := mustFail(t, Options{Programs: store(t, "")}, test(false), `^bugs_test.go:\d+: client \d: `)

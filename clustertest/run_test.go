@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 func number(c *Client, r Reply) int {
@@ -295,9 +297,7 @@ func TestGeneratedPlans(t *testing.T) {
 }
 
 func TestPanicOfAProgram(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go package")
-	}
+	longtest.Require(t, "builds a Go package")
 	test := func(c *Client) {
 		if err := c.Call("Crash").Err(); err == nil || !strings.Contains(err.Error(), "crashed") {
 			c.Errorf("got %v, want the panic", err)

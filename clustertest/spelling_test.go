@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // ownText is the text with which testdata/kv fails.
@@ -25,9 +27,7 @@ func (kvModel) Put(ctx context.Context, _ Call, key string) (kvEntry, error) {
 }
 
 func TestFailuresOfAGoPackage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go package")
-	}
+	longtest.Require(t, "builds a Go package")
 	options := func(layer Layer) Options {
 		return Options{Programs: []Program{{Path: "testdata/kv"}}, Seeds: 1, Duration: minDuration, Layer: layer}
 	}

@@ -3,12 +3,12 @@ package clustertest
 import (
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 func TestAFalsePropertyShowsChangedFields(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go package")
-	}
+	longtest.Require(t, "builds a Go package")
 	withoutShrinking(t)
 	onBothLayers(t, func(t *testing.T, layer Layer) {
 		o := Options{Layer: layer, Programs: []Program{{Name: "leases", Path: "../examples/leases/buggy"}}}

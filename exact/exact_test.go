@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // output runs a subject with a seed. The run must be without doubts, but for the numbers of child processes.
@@ -36,9 +38,9 @@ func output(t *testing.T, name string, seed uint64) string {
 	return out.String()
 }
 
-// repetitions returns n, or 1 with -short. Three jobs run the short tests, and one more runs them in full.
+// repetitions returns n, or 1 in a quick run. Three jobs run the quick tests, and one more runs them in full.
 func repetitions(n uint64) uint64 {
-	if testing.Short() {
+	if !longtest.Enabled() {
 		return 1
 	}
 	return n
@@ -71,7 +73,7 @@ func TestSameSeedSameRun(t *testing.T) {
 					t.Fatalf("seed 1 gave two outputs:\n%s\n%s", first, again)
 				}
 			}
-			if testing.Short() && !c.differs {
+			if !longtest.Enabled() && !c.differs {
 				return
 			}
 			if second := output(t, c.name, 2); c.differs && second == first {

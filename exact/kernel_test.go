@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // kernelCalls are correct programs that wait, signal or read the time through the kernel, each with its output.
@@ -209,9 +210,7 @@ func TestKernelCalls(t *testing.T) {
 // TestComputingChild: a timer of one process limits how long another computes undisturbed.
 func TestComputingChild(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("computes for a second")
-	}
+	longtest.Require(t, "computes for a second")
 	t.Parallel()
 	var out bytes.Buffer
 	command := exec.Command(os.Args[0], "subject", "computing child")

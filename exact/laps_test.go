@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // stress is the shared state of workers that run until they are stopped.
@@ -241,9 +243,7 @@ func repeats(t *testing.T, o Options, args ...string) (r *Run) {
 // in a plain run, and without a stop for each.
 func TestWorkersRepeat(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("each run computes for a second")
-	}
+	longtest.Require(t, "each run computes for a second")
 	t.Parallel()
 	r := repeats(t, Options{}, append([]string{"workers", "2ms"}, slices.Sorted(maps.Keys(workers))...)...)
 	if stops := r.scheduler.turns.Load(); stops > 10_000 {

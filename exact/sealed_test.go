@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // talks sends bursts to a child over TCP and a pipe, pauses it, and prints what the child saw and when.
@@ -148,9 +149,7 @@ func TestSealedRunsRepeat(t *testing.T) {
 // A thread that reaps a child shows as sleeping in /proc, although it runs. If the scheduler takes it for blocked, the
 // run differs or hangs.
 func TestSealedWaitForExitedChild(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts 800 processes")
-	}
+	longtest.Require(t, "starts 800 processes")
 	needTracing(t)
 	first := sealed(t, "reaps")
 	if again := sealed(t, "reaps"); again != first || !strings.HasSuffix(first, "<nil> []\n") {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -168,7 +169,7 @@ const chiefLogs, chiefRounds = 2, 100
 
 func TestOneLogGivesOneSequenceOfRoots(t *testing.T) {
 	logs, rounds, variants := sweep.Size(1, chiefLogs), chiefRounds, 8
-	if testing.Short() {
+	if !longtest.Enabled() {
 		logs, rounds, variants = 1, 30, 3
 	}
 	for seed := range uint64(logs) {

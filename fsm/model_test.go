@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -212,13 +213,13 @@ func TestMemoryModel(t *testing.T) {
 		seeds = 1
 	}
 	steps := 80
-	if testing.Short() {
+	if !longtest.Enabled() {
 		steps = 30
 	}
 	eachTracker(t, func(t *testing.T, cfg Config) {
 		for seed := range seeds {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
-				defer t.Logf("repeat: LOCKSTEP_PROGRAMS=%d go test ./fsm -run '%s$'", seeds, t.Name())
+				defer t.Logf("repeat: LOCKSTEP_LONG=1 LOCKSTEP_PROGRAMS=%d go test ./fsm -run '%s$'", seeds, t.Name())
 				m := &memoryModel{replica: newReplica(t, cfg), module: scriptModule(t)}
 				m.rand = rand.New(rand.NewPCG(seed, 0))
 				for m.memory == nil { // an installation may trap too

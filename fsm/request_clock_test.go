@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 const (
@@ -114,7 +116,7 @@ func TestAgentTime_GoesBackOnlyAfterALongJump(t *testing.T) {
 // are repeated, mostly when the clock is back within their lifetime. The canister's counter shows every run.
 func TestRequest_NeverRunsTwice(t *testing.T) {
 	seeds := uint64(6)
-	if testing.Short() {
+	if !longtest.Enabled() {
 		seeds = 2
 	}
 	for seed := range seeds {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -140,7 +141,7 @@ func (r *replica) checkPagesOwned() {
 // round loses or invents a cycle, and no page is lost or leaked.
 func TestRules4_AreDeterministic(t *testing.T) {
 	logs, rounds := sweep.Size[uint64](1, 2), 120
-	if testing.Short() {
+	if !longtest.Enabled() {
 		logs, rounds = 1, 40
 	}
 	seen := map[string]int{}

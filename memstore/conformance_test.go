@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
@@ -36,14 +37,14 @@ func programs(t testing.TB, normal int) int {
 	if err != nil {
 		n = normal
 	}
-	if testing.Short() {
+	if !longtest.Enabled() {
 		n = min(n, sweep.Size(4, 20))
 	}
 	return n
 }
 
 func repeatHint(seed uint64) string {
-	return fmt.Sprintf("repeat: LOCKSTEP_SEED=%d go test -run TestConformance ./memstore", seed)
+	return fmt.Sprintf("repeat: LOCKSTEP_LONG=1 LOCKSTEP_SEED=%d go test -run TestConformance ./memstore", seed)
 }
 
 func firstSeed(t testing.TB) (uint64, bool) {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestCopyInWorker keeps the prefault worker busy concurrently with messages, growth, rollbacks, moves to other
@@ -21,7 +23,7 @@ func TestCopyInWorker(t *testing.T) {
 		t.Fatal(err)
 	}
 	lifecycles, messages := 6, 120
-	if testing.Short() {
+	if !longtest.Enabled() {
 		lifecycles, messages = 2, 60
 	}
 	var wait sync.WaitGroup

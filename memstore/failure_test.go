@@ -4,14 +4,14 @@ package memstore
 
 import (
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestTooManyMappings writes every second page of a memory, which needs more mappings than the kernel allows. Trackers
 // that protect single pages must fall back to another tracker without losing a write.
 func TestTooManyMappings(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhausts limits of the host")
-	}
+	longtest.Require(t, "exhausts limits of the host")
 	if mostMappings() > 200_000 {
 		t.Skip("vm.max_map_count is large")
 	}

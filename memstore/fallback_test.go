@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // refusing is a tracker that hits a resource limit in some calls, before or after doing its work.
@@ -65,9 +67,7 @@ func (r *refusing) Collect(runs []PageRun) (found []PageRun, err error) {
 // TestLimitsAnywhere injects resource limits at any tracker call, and makes the signal handler run out of mappings
 // during messages. No program may notice.
 func TestLimitsAnywhere(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhausts limits of the host")
-	}
+	longtest.Require(t, "exhausts limits of the host")
 	defer func(f func() int64) { mostMappings = f }(mostMappings)
 	mostMappings = func() int64 { return 24 }
 	for _, name := range Trackers() {
@@ -95,9 +95,7 @@ func TestLimitsAnywhere(t *testing.T) {
 
 // TestRealLimits runs every tracker in a process of its own that has no mapping left, or may open no more files.
 func TestRealLimits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhausts limits of the host")
-	}
+	longtest.Require(t, "exhausts limits of the host")
 	if limit, name, ok := strings.Cut(os.Getenv("LOCKSTEP_LIMIT"), "/"); ok {
 		if err := underLimit(t.TempDir(), Tracker(name), limit); err != nil {
 			t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // inBrowser returns the final DOM of a local page in headless Chromium, if that is installed.
@@ -60,9 +61,7 @@ func TestAPageOpensInABrowser(t *testing.T) {
 // A page that is opened by the parameter canisterId never runs with the origin of /v1. The browser is redirected to the
 // canister's host or, at any other name of the node, confines the page.
 func TestAPageAtTheNodesHostCannotReachTheAPI(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts two browsers")
-	}
+	longtest.Require(t, "starts two browsers")
 	c, client := startCounting(t, 1, 0, func(cfg *Config) { cfg.AllowHosts = []string{"node.localhost"} })
 	c.site(client, "page",
 		`(record { status_code = 201 : nat16; headers = vec { record { "Content-Type"; "text/html" } };

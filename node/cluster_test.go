@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
@@ -62,9 +63,7 @@ const testTimeout = 4 * time.Minute
 // newCluster makes the configuration of n nodes without starting any.
 func newCluster(t *testing.T, n int, change func(*Config)) *cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a TCP cluster")
-	}
+	longtest.Require(t, "starts a TCP cluster")
 	return configureCluster(t, n, change)
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -106,9 +107,7 @@ func buildShared(t *testing.T) (wasm []byte, dir string) {
 
 // Below /v2/json, a client and a Go program share their types. One module serves all cases, since it is slow to build.
 func TestSharedTypes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go package, and starts a TCP cluster")
-	}
+	longtest.Require(t, "builds a Go package, and starts a TCP cluster")
 
 	// All compilers run before the cluster starts, so that none of its timeouts covers them.
 	wasm, dir := buildShared(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // outcallCluster is a cluster of three with the canister relay, and a server that it may reach.
@@ -28,9 +29,7 @@ type outcallCluster struct {
 }
 
 func startOutcalling(t *testing.T) *outcallCluster {
-	if testing.Short() {
-		t.Skip("starts a cluster")
-	}
+	longtest.Require(t, "starts a cluster")
 	held := make(chan struct{})
 	c := &outcallCluster{release: sync.OnceFunc(func() { close(held) })}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

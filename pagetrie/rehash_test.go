@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 func nodesOf(n node, all map[node]bool) {
@@ -138,9 +140,7 @@ func bucketAt(n node, key uint64) (*bucket, bool) {
 // TestRehashing counts what a root costs after every kind of change, on dense, half-empty and scattered keys: exactly
 // the changed nodes and groups, whatever the nodes have cached.
 func TestRehashing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds many large maps")
-	}
+	longtest.Require(t, "builds many large maps")
 	for _, p := range keyPatterns {
 		for _, n := range []int{40, 300, 6000} {
 			for _, k := range []int{1, 10, 200} {

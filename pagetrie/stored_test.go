@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // mapSource serves a stored map from an in-memory map.
@@ -79,9 +81,7 @@ func (s *mapSource) stored(t testing.TB) Map {
 
 // TestStored: a stored map behaves like its source map, whichever operation comes first.
 func TestStored(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds many large maps")
-	}
+	longtest.Require(t, "builds many large maps")
 	forPatterns(t, 25, func(t *testing.T, p keyPattern, r *rand.Rand, size int) {
 		_, _, a, b := related(r, p, size)
 		h := testHasher{}

@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestConcurrent does at once what raft's goroutines do: one writes, others list, open, stream and map, while merges run.
@@ -112,9 +114,7 @@ func TestForgedDigest(t *testing.T) {
 
 // TestForgedTree: tree records that are self-consistent and match the manifest, but not the pages, are found.
 func TestForgedTree(t *testing.T) {
-	if testing.Short() {
-		t.Skip("verifies a checkpoint for every record")
-	}
+	longtest.Require(t, "verifies a checkpoint for every record")
 	mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
 	s := openTestStore(t, Config{FS: mem, Dir: "/store"})
 	m := newModel()

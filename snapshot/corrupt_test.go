@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
@@ -69,9 +70,7 @@ func mustFind(t *testing.T, s *Store, id string, what func() string) {
 
 // TestEveryBit flips bits in every byte of every file of a small checkpoint; the full sweep flips all.
 func TestEveryBit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("verifies a checkpoint for every flipped bit")
-	}
+	longtest.Require(t, "verifies a checkpoint for every flipped bit")
 	t.Parallel()
 	s, mem, id := layeredStore(t, 3)
 	dir := mem.find("/store/" + id)

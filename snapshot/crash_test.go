@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
@@ -191,9 +192,7 @@ func applyWrite(to *inode, o operation, durable bool, mode crashMode, rng *rand.
 // TestCrashAtEveryOperation crashes a store after every file operation, and loses, keeps or tears unsynced data. After
 // reopening, the newest checkpoint is the previous one or the complete new one, and nothing is corrupt.
 func TestCrashAtEveryOperation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("opens a store for every crash point")
-	}
+	longtest.Require(t, "opens a store for every crash point")
 	t.Parallel()
 	s := newScenario()
 	s.open(t)

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -145,9 +146,7 @@ func TestStoredMemory(t *testing.T) {
 // TestStoredDamage flips bytes in everything that is read lazily. Either the corruption is found and the checkpoint is
 // quarantined, or it has no effect.
 func TestStoredDamage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads a checkpoint for every corrupt byte")
-	}
+	longtest.Require(t, "reads a checkpoint for every corrupt byte")
 	t.Parallel()
 	mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
 	s := openTestStore(t, Config{FS: mem, Dir: "/store", Keep: 1, KeepDamaged: -1, VerifyOnOpen: VerifyOnUse})

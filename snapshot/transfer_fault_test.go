@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // smallPair is a transferPair of few pages, with a transfer that was cut and has kept pages.
@@ -234,9 +236,7 @@ func (n *inode) clone(of map[*inode]*inode) *inode {
 // TestEveryBitOfKeptPages flips each byte's bits in turn in the files of an unfinished transfer: what the log then claims to have is
 // what was sent, and nothing else.
 func TestEveryBitOfKeptPages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("opens a page log for every flipped bit")
-	}
+	longtest.Require(t, "opens a page log for every flipped bit")
 	p := smallPair(t, true)
 	mem := p.follower.fs.(*memFS)
 	for name, f := range mem.find("/follower").names {

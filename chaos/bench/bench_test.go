@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 func TestMain(m *testing.M) {
@@ -21,9 +22,7 @@ func TestMain(m *testing.M) {
 
 // Runs the benchmarks on small inputs. It does not check whether the goals are met.
 func TestMeasure(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs the benchmarks")
-	}
+	longtest.Require(t, "runs the benchmarks")
 	pool, remove, err := sim.TempPool()
 	if err != nil {
 		t.Fatal(err)

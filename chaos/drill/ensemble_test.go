@@ -6,12 +6,11 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 func TestEnsembleDrills(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs ten drills")
-	}
+	longtest.Require(t, "runs ten drills")
 	e, err := NewEnsemble(EnsembleConfig{Dir: t.TempDir(), SizeMiB: 1, Seed: 5})
 	if err != nil {
 		t.Fatal(err)

@@ -13,14 +13,13 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // runLong starts the short plan with a very long duration and reports its progress.
 func runLong(t *testing.T, ctx context.Context, interrupt <-chan struct{}, reported func(real.Progress)) (real.Result, *report.Loaded) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	text := strings.Replace(shortPlan, "run=2.6s", "run=1h", 1) + "at 200ms for 50m pause nodes=follower\n"
 	p, err := plan.Parse(strings.NewReader(text), "plan")
 	if err != nil {

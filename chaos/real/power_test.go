@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
@@ -69,9 +70,7 @@ func matching(pattern string) func(powerloss.Sync) bool {
 func runExactly(t *testing.T, source string, o real.ExactOptions,
 	ignore func(powerloss.Sync) bool) (real.ExactResult, string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	args := []string{"test", asDriver}
 	facility.Require(t, real.Traceable(args), facility.Ptrace, facility.Namespaces, facility.PidfdGetfd)
 	p, err := plan.Parse(strings.NewReader(source), "plan")

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 const shortPlan = `lockstep-plan 1
@@ -57,9 +58,7 @@ type runner func(*plan.Plan, real.Options) (real.Result, error)
 
 func runWith(t *testing.T, o real.Options, text string, run runner) (real.Result, *history.Log) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	p, err := plan.Parse(strings.NewReader(text), "plan")
 	if err != nil {
 		t.Fatal(err)

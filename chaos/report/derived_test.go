@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/history/synth"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // roundEvents returns the events of one update that two replicas apply.
@@ -101,9 +102,7 @@ func (w *heapWatcher) Write(p []byte) (int, error) {
 }
 
 func TestTenTimesTheEventsTakeAtMostTwiceTheMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads a long history")
-	}
+	longtest.Require(t, "reads a long history")
 	peak := func(rounds uint64) uint64 {
 		dir, heap := t.TempDir(), new(heapWatcher)
 		r, err := Create(dir, planText, history.RecorderConfig{Header: history.Header{Replicas: 2, Layer: "real"}})

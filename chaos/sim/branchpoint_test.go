@@ -10,13 +10,12 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/exactrun"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // A branched run is byte-identical up to the branch point and differs after it. Each replica's final state is kept.
 func TestTurns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	exactly(t)
 	pool, dir := testPool(t), t.TempDir()
 	run := func(name string, turn Turn) (Outcome, []byte) {

@@ -3,14 +3,14 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // Rounds get the majority's time even if the leader's clock jumps far ahead, before or after its election. If a
 // majority's clocks jump, the time of rounds follows.
 func TestClockOfOneReplica(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	const head = "lockstep-plan 1\nseed 1\ntime run=20s quiet=10s\nworkload name=demo seed=1 clients=4 rate=20\nreplica 1\nreplica 2\nreplica 3\n"
 	for _, c := range []struct {
 		faults string

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/history/synth"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // A crashed simulation returns no result. Its history shows when it crashed and what it had done, even if the last line
@@ -52,9 +53,7 @@ func TestWhatASimulationThatDiedHadRecorded(t *testing.T) {
 
 // A run that takes too long is ended, and the error names the limit and what can be done; the limit grows with the plan.
 func TestASimulationHasALimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	pool := hastyPool(t)
 	o := pool.Run(t.Context(), Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=6h quiet=10s\nworkload name=demo seed=1 clients=1\nreplica 1\n")})
 	if o.Err == nil || o.Result.Verdict.Judgement != check.HarnessError {

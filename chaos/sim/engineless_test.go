@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
@@ -45,9 +46,7 @@ func TestWithoutAnEngine(t *testing.T) {
 
 // A plan generated for real canisters also passes without them.
 func TestSeedsWithoutAnEngine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	for seed := uint64(1); seed <= sweep.Size[uint64](2, 5); seed++ {
 		agree(t, testPool(t).Run(t.Context(), Job{Plant: engineless, Load: enginelessLoad(), Plan: plan.Generate(seed, shape())}))
 	}

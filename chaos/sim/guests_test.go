@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // The workloads of real guests do what they are there for: upgrades, calls between canisters and large messages succeed.
 func TestGuestWorkloads(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles large modules")
-	}
+	longtest.Require(t, "compiles large modules")
 	for name, methods := range map[string][]string{
 		"guests": {"rustmap.put", "rustmap:upgrade", "scriptmap.put", "scriptmap:upgrade", "bank-a.transfer", "kv.put",
 			"grower.grow", "grower:upgrade"},

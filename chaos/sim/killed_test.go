@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // asHarness makes this test program one that runs a simulation of a day, until it is killed.
@@ -37,9 +38,7 @@ func beHarness() {
 
 // Killing the harness also ends its simulation. The next pool removes the folder that is left.
 func TestKilledHarnessLeavesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	harness := exec.Command(os.Args[0], asHarness)
 	reported, err := harness.StdoutPipe()
 	if err != nil {
@@ -109,9 +108,7 @@ func stillRuns(pid string) bool {
 
 // An interrupted simulation has no verdict and is not a failure. Finished simulations are still reported.
 func TestInterruptedSimulations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	pool := testPool(t)

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
@@ -75,9 +76,7 @@ func withChanges(p *plan.Plan) *plan.Plan {
 
 // Members change by the code behind cluster member, amid all other faults. LOCKSTEP_SEEDS=100-200 runs other seeds.
 func TestMembersUnderFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	from, to := seeds(t, 1, sweep.Size[uint64](1, 3))
 	changed := uint64(0)
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {

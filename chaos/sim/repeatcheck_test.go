@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
@@ -31,9 +32,7 @@ func exactly(t *testing.T) {
 // The same plan has the same history and the same result each time, with any tracker and level. LOCKSTEP_SEEDS=100-200 runs other pairs, and
 // longer ones.
 func TestSameSeedSameRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	exactly(t)
 	from, to := seeds(t, 3001, sweep.Size[uint64](3002, 3020))
 	pairs, differ := 0, 0
@@ -55,9 +54,7 @@ func TestSameSeedSameRun(t *testing.T) {
 
 // A run that hit its time limit is not reported as nondeterministic.
 func TestOverdueRunsAreNotCompared(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	exactly(t)
 	pool := hastyPool(t)
 	o := pool.Run(t.Context(), Job{Twice: true, Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=6h quiet=10s\nworkload name=demo seed=1 clients=1\nreplica 1\n")})

@@ -7,14 +7,13 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // runLine runs one line of a workload without faults, and sends every update twice. The run must agree.
 func runLine(t *testing.T, line string) *check.Verdict {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("compiles a module and simulates a run")
-	}
+	longtest.Require(t, "compiles a module and simulates a run")
 	o := testPool(t).Run(t.Context(), Job{Load: &workload.Load{Name: "line", Text: []byte(line)},
 		Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=2s quiet=10s\n"+
 			"workload name=line seed=1 clients=3 rate=40 duplicates=1\nreplica 1\nreplica 2\nreplica 3\n")})

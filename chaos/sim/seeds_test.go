@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
@@ -20,7 +21,7 @@ import (
 func TestSeeds(t *testing.T) {
 	exact := facility.Available(t, sim.Exact(), facility.Ptrace)
 	from, to := sim.SeedRange(t, 1, sweep.Size[uint64](4, 20))
-	if testing.Short() {
+	if !longtest.Enabled() {
 		to = min(to, from)
 	}
 

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -109,9 +110,7 @@ func TestQuietCluster(t *testing.T) {
 
 // A message that uses up its fuel is rolled back, and answered alike, by every tracker at every level of optimisation.
 func TestMessagesRunOutOfFuel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	o := testPool(t).Run(t.Context(), Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=20s quiet=10s\n"+
 		"workload name=fuel seed=1 clients=4 rate=20 queries=0.1 duplicates=0.1\n"+
 		"replica 1 tracker=prefetch opt=speed checkpoint=50\nreplica 2 tracker=cow opt=none checkpoint=60\nreplica 3 tracker=compare\n"+
@@ -124,9 +123,7 @@ func TestMessagesRunOutOfFuel(t *testing.T) {
 
 // A cluster without faults passes, however little its clients send: the harness requests rounds in the quiet period.
 func TestIdleClustersAgree(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	for _, workload := range []string{"clients=4 operations=10 rate=40", "clients=1 operations=1 rate=60", "clients=2 rate=0.01", "clients=2 rate=20 queries=1",
 		"clients=2 rate=20 stale=1"} {
 		agree(t, testPool(t).Run(t.Context(), Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=2s quiet=8s\nworkload name=demo seed=1 "+workload+
@@ -161,9 +158,7 @@ func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 
 // All kept plans that can be simulated run again.
 func TestKeptPlans(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	names, err := filepath.Glob("../../testdata/plan/*.plan")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no kept plans: %v", err)
@@ -207,9 +202,7 @@ func TestPlanFile(t *testing.T) {
 
 // The history that a child writes is one that can be judged again.
 func TestHistoryIsJudgedAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates a whole generated plan")
-	}
+	longtest.Require(t, "simulates a whole generated plan")
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	brief := shape()
 	brief.Time.Run = 5 * time.Second

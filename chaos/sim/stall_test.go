@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // A run is not ended while its virtual time advances, however slowly. It is ended once that time stands still.
@@ -53,9 +54,7 @@ func init() {
 }
 
 func TestStalledRunIsEnded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a timeout")
-	}
+	longtest.Require(t, "waits for a timeout")
 	shared := testPool(t)
 	job := Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=1s quiet=10s\nworkload name=small clients=1\n"+
 		"replica 1\nreplica 2\n")}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/internal/exactrun"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // closerPlan is short and has messages of every kind between replicas.
@@ -15,9 +16,7 @@ const closerPlan = "lockstep-plan 1\nseed 5\ntime run=3s quiet=8s\nworkload name
 
 // Tracing a run does not change it.
 func TestLookingCloserChangesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many or long runs")
-	}
+	longtest.Require(t, "simulates many or long runs")
 	exactly(t)
 	pool, dir := testPool(t), t.TempDir()
 	run := func(name string, j Job) []byte {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -72,9 +73,7 @@ func TestCanistersMatchTheManifest(t *testing.T) {
 }
 
 func TestCanistersBuildAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the canisters")
-	}
+	longtest.Require(t, "compiles the canisters")
 	for _, tool := range []string{"clang", "wasm-ld"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("%s is not installed", tool)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -305,9 +306,7 @@ func TestKeyValueStoreAgainstMap(t *testing.T) {
 }
 
 func TestNotes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go program")
-	}
+	longtest.Require(t, "builds a Go program")
 	file := filepath.Join(t.TempDir(), "notes.wasm")
 	// With these flags the module is the same after each commit, and shares its standard library with the tests of package canister.
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-o", file, "../../testdata/canister/notes")

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/testdata"
@@ -13,9 +14,7 @@ import (
 // Every message of the built-in workloads gets a reply, except those to the canister that traps. The workloads whose
 // canisters call each other have their own tests.
 func TestEmbeddedWorkloadsRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs many messages through real canisters")
-	}
+	longtest.Require(t, "runs many messages through real canisters")
 	const most = 3000 // messages of each workload
 	stride := sweep.Size[uint64](5, 1)
 	canisters := map[string]compiled{}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -107,9 +108,7 @@ func TestFaultyLines(t *testing.T) {
 }
 
 func TestWorkloadLimits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("parses files at the size limits")
-	}
+	longtest.Require(t, "parses files at the size limits")
 	const message = `{"canister":"kv","method":"len"}` + "\n"
 	tests := []struct{ name, text, want string }{
 		{"lines", strings.Repeat(message, MaxLines+1), "test:100001: more than 100000 messages and generators"},

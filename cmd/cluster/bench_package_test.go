@@ -8,14 +8,13 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/bench/rounds"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestBenchPackage runs the benchmark of --package-mb on Winch's code, which compiles several times faster than the
 // code that the command measures.
 func TestBenchPackage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts clusters of processes")
-	}
+	longtest.Require(t, "starts clusters of processes")
 	cluster, err := exec.LookPath("cluster")
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // earlyOutput collects the output that is printed while a report lacks its point of no return.
@@ -33,9 +34,7 @@ func (o *earlyOutput) Write(text []byte) (int, error) {
 
 // The search for the point of no return takes most of a failing run, so the failure must not wait for it.
 func TestFailureIsShownBeforeItsPointOfNoReturn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs some forty simulations")
-	}
+	longtest.Require(t, "runs some forty simulations")
 	facility.Require(t, sim.Exact(), facility.Ptrace)
 
 	for name, c := range map[string]struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 var (
@@ -69,9 +70,7 @@ func disarm(c *cobra.Command) {
 
 // The reference's examples that need a cluster run as they are written.
 func TestExamplesRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	t.Parallel()
 	block := func(page, with string) string {
 		for _, b := range shellExamples(t, "../../docs/"+page) {

@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestFSMGuide runs the recipes of docs/raft-fsm.md that have no sample of output: the caches, and the job for CI.
 func TestFSMGuide(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds Go packages")
-	}
+	longtest.Require(t, "builds Go packages")
 	if !sandboxAvailable(t) {
 		t.Skip("the host has no sandbox")
 	}

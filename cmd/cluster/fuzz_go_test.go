@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
@@ -17,9 +18,7 @@ import (
 const nativeResult = `(fails natively, \d+ of|compiles, but did not run: no sandbox)`
 
 func TestFuzzFindsTheLeaseBug(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles Go modules")
-	}
+	longtest.Require(t, "compiles Go modules")
 	leases := knownApp{args: []string{"--module", "leases=../../examples/leases/VARIANT"}}
 	r := leases.fuzz(t, "buggy", "--seed=1", "--jobs=1", "--steps=20000")
 	// The shortest sequence: a lease expires, another owner acquires the lock, and the first one renews.
@@ -58,9 +57,7 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 }
 
 func TestFuzzDecodesCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	history := knownApp{args: []string{"--module", "history=../../cmd/cluster/testdata/commands"}}
 	r := history.fuzz(t, "", "--seed=1", "--jobs=1", "--steps=1500", "--keep-going")
 	if r.Verdict != runner.Violation || r.Violations[0].Steps != 2 {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -72,9 +73,7 @@ func (a knownApp) checkFix(t *testing.T, v *runner.Failure) {
 
 // A slice of the campaign: a magic value in each language, a timeout, an older release and a lost timer.
 func TestFuzzFindsKnownBugs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many modules")
-	}
+	longtest.Require(t, "compiles many modules")
 	slice := []string{"promo-code", "tombstone-key", "test-device", "paid-twice", "missed-migration", "lost-timer"}
 	for _, a := range knownApps(t) {
 		if !slices.Contains(slice, a.name) {
@@ -149,9 +148,7 @@ func TestOutsideJudgeExample(t *testing.T) {
 			t.Errorf("the manual's %s code is not in %s (%v)", language, name, err)
 		}
 	}
-	if testing.Short() {
-		t.Skip("compiles three modules")
-	}
+	longtest.Require(t, "compiles three modules")
 	blocks := shellExamples(t, page)
 	i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "judge.wasm.gz") })
 	if i < 0 {
@@ -174,9 +171,7 @@ func TestOutsideJudgeExample(t *testing.T) {
 
 // TestRefundExample runs the commands of examples/refund/README.md as they are written.
 func TestRefundExample(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many modules")
-	}
+	longtest.Require(t, "compiles many modules")
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../../examples/refund")); err != nil {
 		t.Fatal(err)

@@ -11,14 +11,13 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 // TestGoPackages runs the scripts in testdata/gopackage, which need the go command and its caches.
 func TestGoPackages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	goEnv := goEnvironment(t)
 	params := scriptParams(t, "gopackage")
 	setup := params.Setup

@@ -15,6 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
@@ -64,9 +65,7 @@ func TestGuides(t *testing.T) {
 			if len(steps) == 0 {
 				return
 			}
-			if testing.Short() {
-				t.Skip("builds Go packages, and starts clusters of processes")
-			}
+			longtest.Require(t, "builds Go packages, and starts clusters of processes")
 			t.Parallel()
 
 			r := newReader(t)

@@ -13,14 +13,13 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestStarters builds what cluster init writes, and uses it on a cluster. Go is always built, C where its compiler is. make starters
 // installs the other compilers and sets LOCKSTEP_STARTERS.
 func TestStarters(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	_, noClang := exec.LookPath("clang")
 	_, noLinker := exec.LookPath("wasm-ld")
 	for _, l := range initcmd.Languages() {

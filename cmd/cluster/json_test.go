@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // withoutFacts are the commands that need no --json, each with its reason.
@@ -35,9 +36,7 @@ func TestEveryCommandHasJSON(t *testing.T) {
 
 // A flag can be taken and then forgotten. With --json, standard output must hold JSON and nothing else.
 func TestJSONIsAllThatIsPrinted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	t.Parallel()
 	dir := t.TempDir()
 	t.Cleanup(func() { endLeftOver(filepath.Join(dir, "lockstep", ctl.LocalName)) })

@@ -20,6 +20,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
@@ -40,9 +41,7 @@ func TestMain(m *testing.M) {
 
 // TestScripts runs the scripts in testdata/script, which test the command line.
 func TestScripts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	testscript.Run(t, scriptParams(t, "script"))
 }
 

@@ -10,14 +10,13 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
 // The examples of the pages on TLS and on monitoring run as they are written, on free ports. The replicas start once, and outlive their authority.
 func TestSecurityExamplesRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	t.Parallel()
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("no curl is installed")

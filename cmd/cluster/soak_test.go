@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -33,9 +34,7 @@ const (
 // With LOCKSTEP_SOAK=DIR, as in make soak, each guest takes a million messages and holds 205 MB of values, and DIR gets
 // a backup of its final state. Otherwise one Motoko guest takes a few thousand, and then makes 80 MB of garbage.
 func TestSoak(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	guests, messages := []string{"motoko-enhanced"}, 2_500
 	backups := os.Getenv("LOCKSTEP_SOAK")
 	if backups != "" {

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -28,9 +29,7 @@ const storedDir = "../../testdata/released"
 // TestStoredDataOpens runs testdata/released/check.txtar over what each release has stored. A release with a
 // check.txtar of its own gets that one.
 func TestStoredDataOpens(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	goEnv := goEnvironment(t)
 	hasSandbox := sandboxAvailable(t)
 	for _, archive := range storedArchives(t) {

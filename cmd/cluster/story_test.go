@@ -12,13 +12,12 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestStory runs the commands of docs/operating/running.md on five machines, which are network namespaces.
 func TestStory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	t.Parallel()
 	const script = "../../packaging/story.sh"
 	for _, name := range []string{script, "../../docs/operating/running.md"} {

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
@@ -39,9 +40,7 @@ func openTerminal(t *testing.T) (user, program *os.File) {
 
 // An import from a pipe that never ends shows its progress. A signal stops it, and leaves no files.
 func TestSlowCommandOnATerminal(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	t.Parallel()
 	source, temporary := t.TempDir(), t.TempDir()
 	if err := syscall.Mkfifo(filepath.Join(source, layout.ClusterFile), 0o600); err != nil {
@@ -77,9 +76,7 @@ func TestSlowCommandOnATerminal(t *testing.T) {
 
 // On a terminal, a chaos run fits 80 by 24. With --verbose or --json it prints the whole plan.
 func TestChaosOnATerminal(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	t.Parallel()
 	for _, tc := range []struct {
 		flags string

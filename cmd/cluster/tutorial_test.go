@@ -6,14 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestTutorial follows docs/tutorial.md, and then the first test of docs/clustertest.md. It writes each Go block to
 // the file that its first line names, applies each diff to the last such file, and runs each shell block.
 func TestTutorial(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds Go packages, and starts clusters of processes")
-	}
+	longtest.Require(t, "builds Go packages, and starts clusters of processes")
 	t.Parallel()
 	r := newReader(t)
 

@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 var controlCode = regexp.MustCompile(`\x1b\[[?0-9]*[a-zA-Z]`)
@@ -31,9 +33,7 @@ func onTerminal(t *testing.T, c *exec.Cmd) string {
 
 // Tables and prose fit a terminal of 100 columns. Replies, paths and commands stay whole, and a pipe gets long lines.
 func TestOutputFitsATerminal(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster of processes")
-	}
+	longtest.Require(t, "starts a cluster of processes")
 	t.Parallel()
 	dir := t.TempDir()
 	command := func(args ...string) *exec.Cmd {

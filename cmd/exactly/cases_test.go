@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // cases is the test binary of testdata/cases.
@@ -22,9 +23,7 @@ type cases string
 // TestCases runs exactly on tests that hang, leak, fail now and then, or are correct but hard to run.
 func TestCases(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	program := filepath.Join(t.TempDir(), "cases.test")
 	goCommand(t, "testdata/cases", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", program)
 	c := cases(program)

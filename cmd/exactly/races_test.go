@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 func goCommand(t *testing.T, folder string, args ...string) {
@@ -58,9 +60,7 @@ func find(t *testing.T, program, race string, from int) int {
 
 func TestRacesBetweenLinesAreFound(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	program := buildRaces(t)
 	for _, race := range []string{"lost-update", "check-then-act", "close-send", "late-add", "load-store", "one-line", "lock-order", "warm"} {
 		command(t, 0, program, race)
@@ -71,9 +71,7 @@ func TestRacesBetweenLinesAreFound(t *testing.T) {
 // TestRacesAreFoundInEveryKindOfBuild: the last two compile the standard library anew, so only make flaky has them.
 func TestRacesAreFoundInEveryKindOfBuild(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	flags := []string{"-race", "-cover", "-gcflags=-N -l", "-trimpath=false"} // the Makefile's GOFLAGS has -trimpath
 	if os.Getenv("LOCKSTEP_FLAKY") != "" {
 		flags = append(flags, "-buildmode=pie", "-trimpath")
@@ -85,9 +83,7 @@ func TestRacesAreFoundInEveryKindOfBuild(t *testing.T) {
 
 func TestACorrectProgramPassesAndRepeats(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	program := buildRaces(t)
 	for seed := range 8 {
 		command(t, 0, "-check", "-orders", "-seed", fmt.Sprint(seed), program, "correct")
@@ -96,17 +92,13 @@ func TestACorrectProgramPassesAndRepeats(t *testing.T) {
 
 func TestWaitsDoNotAddUpToAFalseAlarm(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	command(t, 0, "-seeds", "1-50", buildRaces(t), "pipeline")
 }
 
 func TestAFailureTellsItsDelay(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	program, reported := buildRaces(t), regexp.MustCompile(`held goroutines back for [1-9]\S+`)
 	_, search := command(t, 1, "-seeds", "1-2000", program, "lost-update")
 	_, alone := command(t, 1, "-orders", "-seed", fmt.Sprint(number(t, seedFails, search)), program, "lost-update")
@@ -118,9 +110,7 @@ func TestAFailureTellsItsDelay(t *testing.T) {
 // TestACallForAllThreadsReturns: with -race the C library sends the signals, and otherwise Go's runtime does.
 func TestACallForAllThreadsReturns(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	for _, program := range []string{buildRaces(t), buildRaces(t, "-race")} {
 		command(t, 0, "-check", program, "setgid")
 		command(t, 0, "-seeds", "1-8", program, "setgid")
@@ -131,9 +121,7 @@ func TestACallForAllThreadsReturns(t *testing.T) {
 // tried.
 func TestWhyNamesTheLineOfARace(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	source, err := os.ReadFile("testdata/races/main.go")
 	if err != nil {
 		t.Fatal(err)
@@ -156,9 +144,7 @@ func TestWhyNamesTheLineOfARace(t *testing.T) {
 // TestWhyPassesOverTheRuntime: its goroutines, as the one for finalizers, often come first and explain nothing.
 func TestWhyPassesOverTheRuntime(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	program, seed := filepath.Join(t.TempDir(), "finalizer"), 0
 	goCommand(t, "testdata/finalizer", "build", "-o", program)
 	for range 6 {
@@ -175,9 +161,7 @@ func TestWhyPassesOverTheRuntime(t *testing.T) {
 // program does not notice.
 func TestAnUnknownTableIsNamed(t *testing.T) {
 	needTracing(t)
-	if testing.Short() {
-		t.Skip("builds programs and runs many seeds")
-	}
+	longtest.Require(t, "builds programs and runs many seeds")
 	program := buildRaces(t)
 	data, err := os.ReadFile(program)
 	if err != nil {

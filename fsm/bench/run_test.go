@@ -7,13 +7,12 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/figure"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestOnly: only the named parts are measured. An unknown name is refused with the list of valid ones.
 func TestOnly(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a benchmark")
-	}
+	longtest.Require(t, "runs a benchmark")
 	r, err := Run(context.Background(), Config{Dir: t.TempDir(), Only: []string{"bytes"}})
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/cputime"
 )
@@ -216,9 +217,7 @@ func (t trial) logWork() float64 {
 
 // This is a short iteration of BenchmarkWithout, on bugs that need one part each.
 func TestWithout(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 
 	t.Run("a magic value needs the solver", func(t *testing.T) {
 		e := newExperiment(t, buggyProgram{name: "test-device"}, trialWork/30)

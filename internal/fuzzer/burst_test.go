@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -109,9 +110,7 @@ func replies(calls *value.Call) (list []string) {
 }
 
 func TestBursts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	built, err := gobuild.Build(t.Context(), "testdata/bursts", gobuild.Options{Cache: testcache.Builds()})
 	succeeds(t, err)
 	m, err := workload.ParseModule("app", built.Wasm)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -13,9 +14,7 @@ import (
 // All three holders have staked their tokens and voted. The invariant breaks only if one of them unstakes most of these
 // and transfers them to a fourth user, who stakes them and votes.
 func TestChainsPassAnAmountOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("thousands of steps")
-	}
+	longtest.Require(t, "thousands of steps")
 	app, users := appModule(t, "app", "vote-again/buggy"), sequence.Users(nil)
 	check := func(err error) {
 		if t.Helper(); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -117,11 +118,11 @@ var checkTable = map[sequence.Problem]checkRows{
 func TestEachCheckTellsThreeProgramsApart(t *testing.T) {
 	for problem, rows := range checkTable {
 		t.Run(string(problem), func(t *testing.T) {
-			if problem.NeedsTwins() && testing.Short() {
-				t.Skip("compiles a Go module")
+			if problem.NeedsTwins() {
+				longtest.Require(t, "compiles a Go module")
 			}
-			if (rows.broken.isEndless || rows.empty.isEndless) && testing.Short() {
-				t.Skip("runs calls up to the limit of a sequence")
+			if rows.broken.isEndless || rows.empty.isEndless {
+				longtest.Require(t, "runs calls up to the limit of a sequence")
 			}
 			search := func(row checkRow, want runner.Verdict) *runner.Result {
 				r := row.search(t, problem, rows.steps)

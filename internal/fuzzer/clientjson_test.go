@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -16,9 +17,7 @@ import (
 )
 
 func TestClientJSON(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	built, err := gobuild.Build(t.Context(), "testdata/clients",
 		gobuild.Options{Cache: testcache.Builds(), NoJSON: true})
 	if err != nil {

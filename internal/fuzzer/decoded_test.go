@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -12,9 +13,7 @@ import (
 )
 
 func TestOnlyDecodedBytesAreASuccess(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	built, err := gobuild.Build(t.Context(), "testdata/decoders",
 		gobuild.Options{Cache: testcache.Builds(), NoJSON: true})
 	succeeds(t, err)

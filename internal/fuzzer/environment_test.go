@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -24,9 +25,7 @@ func priceService(*fsm.HTTPRequest) (list []fsm.Responder) {
 // Each bug needs one of the steps of version 2. The violation is confirmed from its saved text, so the step is also
 // printed, parsed and replayed.
 func TestEnvironmentIsSearched(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many modules")
-	}
+	longtest.Require(t, "compiles many modules")
 	for _, tc := range []struct{ app, line, event string }{
 		{"kept-overpayment", "outsider calls app.register cycles 5000000001 (", "with 5,000,000,001 cycles"},
 		{"error-as-price", "run aaaaa-aa.http_request of 1 answer 3", "runs with answer 3"},
@@ -46,9 +45,7 @@ func TestEnvironmentIsSearched(t *testing.T) {
 
 // testdata/version2.txt stands for version 2 of the format, and has every kind of line that it added.
 func TestStoredVersion2Replays(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles many modules")
-	}
+	longtest.Require(t, "compiles many modules")
 	file, err := os.ReadFile("testdata/version2.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -100,9 +97,7 @@ func TestAttachedCyclesAreConserved(t *testing.T) {
 
 // Each wallet traps when setUp lacks its argument.
 func TestCreatedCanistersShareAWarning(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles two Motoko modules")
-	}
+	longtest.Require(t, "compiles two Motoko modules")
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, appModule(t, "app", "child-setup/fixed")), false)
 	w.Bounded, w.Ended = false, nil
 	var warnings []*runner.Counterexample

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -72,9 +73,7 @@ func TestEachFaultIsInjectedAndCanBeSwitchedOff(t *testing.T) {
 }
 
 func TestOrderOfResponses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long searches")
-	}
+	longtest.Require(t, "long searches")
 	peer, app := appModule(t, "a", "stale-price/peer"), appModule(t, "app", "stale-price/buggy")
 	others := sequence.Set[sequence.Fault](sequence.Faults[1:])
 	wantVerdict(t, searched(t, testConfig{Off: others, Steps: 50_000}, peer, app), runner.Violation,

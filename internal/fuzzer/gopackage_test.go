@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -51,9 +52,7 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c runner.CanisterResult
 }
 
 func TestGoPackage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	c, failures := searchedGo(t, "testdata/magic.v2", 6000)
 	all := strings.Join(failures, "\n")
 	for _, want := range []string{`number (20015998343868)`, `command ("drain")`, `command ("evacuate the building")`,

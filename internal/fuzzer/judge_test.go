@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -91,9 +92,7 @@ func TestStoppedCanisterIsJudgedWhenItStarts(t *testing.T) {
 }
 
 func TestWarnings(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long searches")
-	}
+	longtest.Require(t, "long searches")
 	for problem, body := range map[sequence.Problem]string{
 		sequence.ProblemTrap: `(if (i32.gt_u (call $size) (i32.const 2)) (then unreachable))`,
 		sequence.ProblemFuel: `(if (i32.gt_u (call $size) (i32.const 2)) (then ` + endless + `))`,
@@ -219,9 +218,7 @@ func TestViolationOnTheWayToRestIsConfirmed(t *testing.T) {
 }
 
 func TestCallsThatNeverEndAreNotFine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs calls up to the limit of a sequence")
-	}
+	longtest.Require(t, "runs calls up to the limit of a sequence")
 	const retry = `(table funcref (elem $again $again))
 		(func $again (param i32) (local $n i32)
 			(loop $work (br_if $work (i32.lt_u (local.tee $n (i32.add (local.get $n) (i32.const 1))) (i32.const 9000))))

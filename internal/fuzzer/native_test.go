@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -25,9 +26,7 @@ import (
 const vouchersDir = "testdata/vouchers"
 
 func TestNativePhase(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module and its tests")
-	}
+	longtest.Require(t, "compiles a Go module and its tests")
 	_, err := sandbox.Run(t.Context(), sandbox.Command{Path: "/bin/true", Dir: t.TempDir()})
 	facility.Require(t, err, facility.Sandbox)
 

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -69,9 +70,7 @@ func TestSolutions(t *testing.T) {
 
 // An endless loop must leave most of the work to the other methods.
 func TestEndlessLoopCostsABoundedShare(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long searches")
-	}
+	longtest.Require(t, "long searches")
 	app := limited(watModule(t, "app", `(func (export "canister_update spin") `+endless+`)`, increment, alwaysTrue),
 		"Fuel=100000000")
 	w := newTestWorker(t, newTestTarget(t, testConfig{Steps: 20_000}, app), true)
@@ -108,9 +107,7 @@ func newTestWorker(t testing.TB, target testTarget, probes bool) *worker {
 // Every saved state must equal the state that its steps reach on a machine without probes and without saved states, and
 // the next call must use the same fuel there.
 func TestSavedStatesEqualReplays(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long searches")
-	}
+	longtest.Require(t, "long searches")
 	for _, name := range []string{"reused-ids", "self-transfer", "lost-timer"} { // Motoko, Rust and C
 		t.Run(name, func(t *testing.T) {
 			target := newTestTarget(t, testConfig{Steps: 3000}, appModule(t, "app", name+"/fixed"))
@@ -165,9 +162,7 @@ func TestPagesAreCollected(t *testing.T) {
 }
 
 func TestCorpusIsKept(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long searches")
-	}
+	longtest.Require(t, "long searches")
 	dir, app := t.TempDir(), watModule(t, "app", magic, alwaysTrue)
 	first := searched(t, testConfig{Corpus: dir, Steps: 20_000}, app)
 	files, _ := sequence.Files(dir)

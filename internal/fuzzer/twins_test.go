@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -30,9 +31,7 @@ func twinModule(name string) (workload.Module, error) {
 
 // No worker finds that violation: it is added after the search.
 func TestSearchReportsLoneValues(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	m, err := twinModule("machine")
 	if err != nil {
 		t.Fatal(err)
@@ -66,9 +65,7 @@ func TestRowOfASecondSearchDisplacesOnlyItself(t *testing.T) {
 
 // Reflect takes the same edges for a map of any size.
 func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)

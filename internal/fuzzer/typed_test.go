@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -16,9 +17,7 @@ import (
 
 // The bugs of this service lie behind seven and nine calls that pass on random IDs.
 func TestServiceWithIssuedIDs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	built, err := gobuild.Build(t.Context(), "testdata/services/warehouse",
 		gobuild.Options{Cache: testcache.Builds()})
 	if err != nil {
@@ -101,9 +100,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 }
 
 func TestNilMapOfARequest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	built, err := gobuild.Build(t.Context(), "testdata/labels", gobuild.Options{Cache: testcache.Builds()})
 	succeeds(t, err)
 	m, err := workload.ParseModule("app", built.Wasm)

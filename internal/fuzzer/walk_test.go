@@ -8,14 +8,13 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 func TestWalksBuildOnSuccesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long searches")
-	}
+	longtest.Require(t, "long searches")
 	users := sequence.Users(nil)
 	owner := `principal "` + users["owner"] + `"`
 	for _, tc := range []struct{ app, init, property string }{

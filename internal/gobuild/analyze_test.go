@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
@@ -17,8 +18,8 @@ import (
 func TestDiagnostics(t *testing.T) {
 	for _, name := range []string{"refused", "migrations", "unsaved", "warned"} {
 		t.Run(name, func(t *testing.T) {
-			if testing.Short() && name == "warned" {
-				t.Skip("compiles net/http for Wasm")
+			if name == "warned" {
+				longtest.Require(t, "compiles net/http for Wasm")
 			}
 			s, err := load(t.Context(), filepath.Join("testdata", name))
 			if err != nil {

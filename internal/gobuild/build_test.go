@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
@@ -59,18 +60,14 @@ func TestBuildIsReproducibleAndWritesNothing(t *testing.T) {
 }
 
 func TestBuildInWorkspace(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a module")
-	}
+	longtest.Require(t, "links a module")
 	files := maps.Clone(usesLibrary)
 	files["app/go.mod"], files["go.work"] = "module app\ngo 1.24\n", "go 1.24\nuse ./app\nuse ./lib\n"
 	mustBuild(t, testfiles.Write(t, files)+"/app")
 }
 
 func TestBuildWithVendorDirectory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a module")
-	}
+	longtest.Require(t, "links a module")
 	dir := testfiles.Write(t, usesLibrary)
 	if out, err := exec.Command("go", "-C", dir+"/app", "mod", "vendor").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

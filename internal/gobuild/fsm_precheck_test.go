@@ -6,13 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 func TestPrecheck(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads the source of the standard library for each case")
-	}
+	longtest.Require(t, "reads the source of the standard library for each case")
 	type files = map[string]string
 
 	for _, c := range []struct {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
@@ -33,9 +34,7 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`}
 }
 
 func TestRefusalOfFSM(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads the source of the standard library for each case")
-	}
+	longtest.Require(t, "reads the source of the standard library for each case")
 	const (
 		native  = "package a\n" + nativeFunction
 		outline = `func lockstepFSM\(t testing.TB\) raft.FSM {\n +return &fsm{}\n +}$`

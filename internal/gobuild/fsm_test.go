@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
@@ -17,9 +18,7 @@ const machineDir = "../fuzzer/twin/testdata/machine"
 
 // TestFSMLog runs a machine in package main, on a replica's state machine. Each round is a second after the last.
 func TestFSMLog(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	u := startProgram(t, machineDir, canister.OptBaseline)
 	wantEntry := func(indexTermTime string) {
 		t.Helper()
@@ -70,9 +69,7 @@ func describeProgram(t *testing.T, dir string, flags Flags) (text string) {
 }
 
 func TestFSMSelection(t *testing.T) {
-	if testing.Short() {
-		t.Skip("loads many packages")
-	}
+	longtest.Require(t, "loads many packages")
 	raft, err := os.ReadFile(machineDir + "/raft/raft.go")
 	if err != nil {
 		t.Fatal(err)

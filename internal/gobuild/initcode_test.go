@@ -6,14 +6,13 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // A large server has thousands of variables in its own packages and in libraries.
 func TestManyVariablesFitIntoAModule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a module")
-	}
+	longtest.Require(t, "links a module")
 	variables := func(n int) string {
 		var names []string
 		for i := range n {

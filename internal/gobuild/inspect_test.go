@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
@@ -52,9 +53,7 @@ var _ testing.TB
 
 // writeHostModule writes a module with hostMachine, and further files.
 func writeHostModule(t *testing.T, files map[string]string) string {
-	if testing.Short() {
-		t.Skip("compiles tests for the host")
-	}
+	longtest.Require(t, "compiles tests for the host")
 	all := map[string]string{"go.mod": "module m\ngo 1.24", "raft/raft.go": hostRaft, "a.go": hostMachine,
 		"weigh.go": "package a\nfunc weigh(string) int { return 1 }"}
 	maps.Copy(all, files)

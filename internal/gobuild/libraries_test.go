@@ -10,14 +10,13 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
 
 // TestLibraries upgrades testdata/libraries, which is a module of its own. The go command downloads its requirements.
 func TestLibraries(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles Go modules")
-	}
+	longtest.Require(t, "compiles Go modules")
 	u := startProgram(t, "testdata/libraries", canister.OptBaseline)
 	v := versions{upgraded: u, first: u.module, edited: u.buildTagged("edited"), migrated: u.buildTagged("migrated")}
 	if len(u.warnings) > 0 {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 var fill = flag.String("fill", "",
@@ -38,9 +39,7 @@ func (l large) update(method string, n int, want string) fsm.Result {
 }
 
 func TestRuntimeLimits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	l := large{startProgram(t, "testdata/large", canister.OptBaseline)}
 
 	// Older versions of Go have larger frames.

@@ -5,15 +5,14 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // A failure that chaos has found in the replicas' module is replayed in one without JSON. It may need one order of a map.
 func TestJSONMovesNoRandomNumber(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles two Go modules")
-	}
+	longtest.Require(t, "compiles two Go modules")
 	dir := testfiles.Write(t, map[string]string{"go.mod": "module p\n\ngo 1.24\n", "p.go": `package p
 
 import "math/rand/v2"

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
@@ -89,9 +90,7 @@ func loadWith(t *testing.T, dir string, flags ...string) (s *source, err error) 
 }
 
 func TestDependenciesArePatched(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs the go command many times")
-	}
+	longtest.Require(t, "runs the go command many times")
 	serveDiskModule(t)
 	for _, c := range []struct {
 		name, command string
@@ -189,9 +188,7 @@ func TestPatchLosesNoInitialization(t *testing.T) {
 }
 
 func TestPatchedBuildIsReproducibleAndTraps(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a module")
-	}
+	longtest.Require(t, "links a module")
 	serveDiskModule(t)
 	files := map[string]string{"b.go": "package a\nimport \"example.com/disk\"\n" +
 		"func init() {\ndefer func() { recover() }()\ndisk.Save()\n}\n"}

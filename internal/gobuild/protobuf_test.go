@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
@@ -28,9 +29,7 @@ func (u *upgraded) callJSON(method, args string) string {
 }
 
 func TestProtobufMessages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 
 	// The package gets this project's version of protobuf, which the module cache has.
 	files := map[string]string{}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
@@ -102,9 +103,7 @@ func TestToolchainIsOneThatCanBeRead(t *testing.T) {
 
 // An unsupported Go builds a module that runs. No state is loaded into it, and its own only with the user's consent.
 func TestUnsupportedGo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles three Go modules")
-	}
+	longtest.Require(t, "compiles three Go modules")
 	const source = "package counter\ntype T struct{ n int }\nfunc New() *T { return new(T) }\n" +
 		"func (t *T) Add() string { t.n++; return \"abc\"[:t.n] }\n"
 	start := func(source string) *upgraded {

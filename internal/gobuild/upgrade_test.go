@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
 
@@ -181,9 +182,7 @@ func (u *upgraded) upgrade() fsm.Result {
 
 // TestUpgrade has subtests since they share a module, whose compilation takes seconds.
 func TestUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
+	longtest.Require(t, "compiles a Go module")
 	u := newUpgraded(t)
 	u.install(fsm.KindInstall)
 	for _, test := range []struct {
@@ -216,7 +215,7 @@ func (u *upgraded) keepsGeneratedValues() {
 			for same < min(len(before), len(after)) && before[same] == after[same] {
 				same++
 			}
-			u.Fatalf("value %d changed from %.200s\nto %.200s\nrepeat: go test ./internal/gobuild -run "+
+			u.Fatalf("value %d changed from %.200s\nto %.200s\nrepeat: LOCKSTEP_LONG=1 go test ./internal/gobuild -run "+
 				"TestUpgrade/generated -type-seed %d -value-seeds %d", seed, before[same:], after[same:], *typeSeed, seed+1)
 		}
 	}

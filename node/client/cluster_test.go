@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/client"
@@ -76,9 +77,7 @@ func (c *cluster) client(t *testing.T, order ...int) *client.Client {
 
 // The leader stops under two streams, one of them through a follower. Each message of a session still runs once.
 func TestStreamsOutliveTheLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a TCP cluster")
-	}
+	longtest.Require(t, "starts a TCP cluster")
 	c := startCluster(3)
 	t.Cleanup(c.stop)
 	var callers sync.WaitGroup

@@ -14,6 +14,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 )
@@ -145,9 +146,7 @@ func TestDamageIsNamed(t *testing.T) {
 // A file that passes the check can be opened and read at every index. A file that would make bbolt panic fails the
 // check. Such a panic would crash this test, because it happens on bbolt's own goroutine.
 func TestWhatPassesCanBeUsed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("checks many corrupted files")
-	}
+	longtest.Require(t, "checks many corrupted files")
 	path, sound := written(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	refused, pageSize := 0, os.Getpagesize()

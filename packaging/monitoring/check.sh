@@ -14,4 +14,4 @@ if ! command -v prometheus >/dev/null || ! command -v promtool >/dev/null; then
 	PATH=$work/usr/bin:$PATH
 fi
 promtool test rules packaging/monitoring/alerts_test.yml
-go test -vet=off -count=1 -v -run 'TestMonitoring' ./node
+LOCKSTEP_LONG=1 go test -vet=off -count=1 -v -run 'TestMonitoring' ./node

@@ -24,6 +24,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/harness/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/node"
@@ -43,9 +44,7 @@ type testbed struct {
 
 func newTestbed(t *testing.T) *testbed {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a cluster over TCP")
-	}
+	longtest.Require(t, "starts a cluster over TCP")
 	b := &testbed{}
 	c := Config{Cluster: "test", Site: true, Record: func(e history.Event) { b.events = append(b.events, e) }}
 	peers := []node.Peer{reserve(t, 1), reserve(t, 2)}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
@@ -23,9 +24,7 @@ func TestMain(m *testing.M) {
 
 func testPool(t *testing.T) *sim.Pool {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("simulates many runs")
-	}
+	longtest.Require(t, "simulates many runs")
 	p, remove, err := sim.TempPool()
 	if err != nil {
 		t.Fatal(err)

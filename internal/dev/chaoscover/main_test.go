@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 const suicidal = `package main
@@ -28,9 +30,7 @@ func main() {
 `
 
 func TestKilledProcessesKeepTheirCounters(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a program")
-	}
+	longtest.Require(t, "builds a program")
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{"go.mod": "module suicidal\n", "main.go": suicidal} {
 		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {

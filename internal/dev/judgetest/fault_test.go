@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
@@ -47,9 +48,7 @@ var faultCases = []struct {
 
 // Restarts need the hooks of the standard library, so this test builds its machine as a search does.
 func TestFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a test binary")
-	}
+	longtest.Require(t, "links a test binary")
 	if err := sandbox.CanWatch(); err != nil {
 		facility.Skip(t, err, facility.Sandbox)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -39,9 +40,7 @@ var oldDiskCases = []struct{ traits, word, text string }{
 }
 
 func TestStartsOnTheOldDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a test binary")
-	}
+	longtest.Require(t, "links a test binary")
 	if err := sandbox.CanWatch(); err != nil {
 		facility.Skip(t, err, facility.Sandbox)
 	}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // Limits of one trial. A mutant may loop or allocate without end.
@@ -78,7 +80,8 @@ func (l *lane) run(t trial, id string, limit time.Duration) (r result, err error
 	var out bytes.Buffer
 	command := exec.Command(program, t.args...)
 	command.Dir, command.Stdout, command.Stderr, command.WaitDelay = t.dir, &out, &out, 10*time.Second
-	command.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + filepath.Join(l.dir, "home"), "TMPDIR=" + temp}
+	command.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + filepath.Join(l.dir, "home"), "TMPDIR=" + temp,
+		longtest.Setting}
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: l.user}
 	if err := command.Start(); err != nil {
 		return r, err

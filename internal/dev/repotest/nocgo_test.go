@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestTheClusterNeedsNoCgo: the simulated cluster and its dependencies build without cgo (DESIGN.md). It and
 // the cgo-free page store also pass their tests. Nothing is downloaded.
 func TestTheClusterNeedsNoCgo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the cluster once more")
-	}
+	longtest.Require(t, "builds the cluster once more")
 	for _, args := range []string{
 		"test -vet=off -count=1 ./memstore",
 		"test -vet=off -count=1 -run=WithoutAnEngine ./chaos/sim",

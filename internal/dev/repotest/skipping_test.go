@@ -10,14 +10,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // TestJobIsSkippedOnlyAfterTheSameInputsPassed runs .ci/unless-passed in a small module, whose test counts its runs.
 func TestJobIsSkippedOnlyAfterTheSameInputsPassed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a test binary several times")
-	}
+	longtest.Require(t, "links a test binary several times")
 	files := map[string]string{
 		"go.mod": "module m\ngo 1.24\n", "Makefile": "", "README.md": "", "job/testdata/input": "",
 		"lib/lib.go": "package lib\nvar Name = \"a\"\n",

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
@@ -124,9 +125,7 @@ func lockstepFSM(testing.TB) any { return core.Open(false) }`,
 
 // buildIn builds a package of a module, and checks that its files stay as they are.
 func buildIn(t *testing.T, files map[string]string, pkg string) (_ *Built, root string) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	root = testfiles.Write(t, files)
 	t.Cleanup(func() { checkUnchanged(t, root, files) })
 
@@ -240,9 +239,7 @@ func TestWorkspace(t *testing.T) {
 }
 
 func TestAPropertyMustCompile(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles tests")
-	}
+	longtest.Require(t, "compiles tests")
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=vendor -tags=own")
 	files := maps.Clone(vendored)
 	files["a_test.go"] = "package main\nfunc (*fsm) InvariantA() bool { return typo }"

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -37,9 +38,7 @@ func TestApply(*testing.T) { NewFSM(-100).Apply(&raft.Log{Index: 5, Data: []byte
 
 // writeModule writes the module m, and skips a test that cannot run its binaries.
 func writeModule(t *testing.T, files map[string]string) string {
-	if testing.Short() {
-		t.Skip("compiles packages")
-	}
+	longtest.Require(t, "compiles packages")
 	scratch := t.TempDir()
 	_, err := sandbox.Run(t.Context(), sandbox.Command{Path: scratch + "/absent", Dir: scratch, Server: true})
 	if errors.Is(err, sandbox.ErrUnavailable) {

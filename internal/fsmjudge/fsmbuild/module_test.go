@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
@@ -35,9 +36,7 @@ func main() {}` + snapshots("fsm"),
 }
 
 func TestMachineOfAModule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	dir := testfiles.Write(t, withoutFunction)
 	const init = `(opt "a\"", null, opt (-5 : int64), opt vec {"b"; "c"}, opt (0.1 : float32), opt true)`
 	arg, err := candid.Encode(init, nil)

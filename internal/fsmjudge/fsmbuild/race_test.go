@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
@@ -88,9 +89,7 @@ func lockstepFSM(testing.TB) *Hall {
 }
 
 func TestRaces(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	root := testfiles.Write(t, racing)
 	if err := gobuild.CheckRace(t.Context(), root); err != nil {
 		t.Skip(err)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -66,8 +67,8 @@ func TestRaftsContract(t *testing.T) {
 		{"live-reply", "held", "the result of Apply shares memory with the state"},
 	} {
 		t.Run(c.trait, func(t *testing.T) {
-			if testing.Short() && c.trait != "monotonic" {
-				t.Skip("starts many processes")
+			if c.trait != "monotonic" {
+				longtest.Require(t, "starts many processes")
 			}
 			t.Parallel() // a hang takes the whole limit of a call
 			p, o := shelfRun(t, c.trait)
@@ -89,9 +90,7 @@ func TestRaftsContract(t *testing.T) {
 }
 
 func TestAPrintedDirectiveAcceptsOnlyItsFinding(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "loses-field")
 	result, err := fsmcheck.Search(t.Context(), p, recorded, o)
 	own := check(t, result, err).Violations[0].Findings
@@ -113,9 +112,7 @@ func TestAPrintedDirectiveAcceptsOnlyItsFinding(t *testing.T) {
 
 // Snapshot may rely on a rule that only the server keeps.
 func TestAPanicOfSnapshotAfterAGeneratedEntryWarns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	for isGenerated, want := range map[bool]string{true: "held", false: "1 of snapshots"} {
 		p, o := shelfRun(t, "needs-a-name")
 		o.Supplements = false
@@ -132,9 +129,7 @@ func TestAPanicOfSnapshotAfterAGeneratedEntryWarns(t *testing.T) {
 }
 
 func TestAnAcceptedFindingHidesNoOther(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	for trait, accepted := range map[string]accept.Finding{
 		"batch-reversed-with-stamp": accept.In(accept.Repetition, "shelf.Data.Interval"),
 		"changes-and-loses":         accept.In(accept.ChangedEntry, "Data"),

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmgen"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
@@ -37,8 +38,8 @@ func TestGeneratedEntries(t *testing.T) {
 		{trait: "denied-fails", logs: onlyAdds, word: "held", text: "the sandbox denied their actions"},
 	} {
 		t.Run(c.trait, func(t *testing.T) {
-			if testing.Short() && c.trait != "correct" {
-				t.Skip("starts many processes")
+			if c.trait != "correct" {
+				longtest.Require(t, "starts many processes")
 			}
 			p, o := toyRun(t, c.trait)
 			p.NewGenerator = toyGenerator()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 )
 
@@ -173,9 +174,7 @@ func (m *staleToy) Apply(l *raft.Log) any {
 func (m *staleToy) InvariantFresh() bool { return !m.isStale }
 
 func TestALaterHangHidesNoProperty(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "stale")
 	log := logOf("add a", "add a", "add a")
 	log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2, Lagging: 1}
@@ -202,8 +201,8 @@ func TestPropertiesThatWrite(t *testing.T) {
 		{"drains-file-and-fails", "1 of invariant", "InvariantShort failed"},
 	} {
 		t.Run(c.trait, func(t *testing.T) {
-			if testing.Short() && c.trait != "drains" {
-				t.Skip("starts many processes")
+			if c.trait != "drains" {
+				longtest.Require(t, "starts many processes")
 			}
 			p, o := toyRun(t, c.trait)
 			log := logOf("add a", "add a", "add a")
@@ -218,9 +217,7 @@ func TestPropertiesThatWrite(t *testing.T) {
 
 // A module discards the writes of a property, so a failure that needs them is no defect.
 func TestNoPropertyRemembersBesideAModule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "scratch")
 	p.IsAdapted = true
 	log := logOf("add a", "add a", "add a")

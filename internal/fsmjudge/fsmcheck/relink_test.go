@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 )
@@ -59,8 +60,8 @@ func TestShrinkingRelinksIDs(t *testing.T) {
 		{name: "unless all entries are recorded", trait: "desk-struct", last: `{"ID":6}`, want: 7},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if testing.Short() && c.name != "in a struct" {
-				t.Skip("starts many processes")
+			if c.name != "in a struct" {
+				longtest.Require(t, "starts many processes")
 			}
 			p, o := toyRun(t, c.trait)
 			p.Rewrite = command.NewEntries(nil).Rewrite

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -75,9 +76,7 @@ func (c rosterCase) run(t *testing.T) {
 }
 
 func runRosters(t *testing.T, cases []rosterCase) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	for _, c := range cases {
 		t.Run(c.traits, c.run)
 	}
@@ -185,9 +184,7 @@ func TestADenialExcusesOnlyWhatItCanHaveCaused(t *testing.T) {
 }
 
 func TestALayoutMayDifferBetweenProcesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	for traits, want := range map[string]string{
 		"seeded":                passes,
 		"seeded loses-large":    violates,

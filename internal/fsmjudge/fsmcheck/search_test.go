@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/judgetest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -83,8 +84,8 @@ func TestVerdicts(t *testing.T) {
 		{"rejects-most", "undecided", "only 1 of 4 kinds of command succeeded"},
 	} {
 		t.Run(c.trait, func(t *testing.T) {
-			if testing.Short() && c.trait != "correct" && c.trait != "loses-field" {
-				t.Skip("starts many processes")
+			if c.trait != "correct" && c.trait != "loses-field" {
+				longtest.Require(t, "starts many processes")
 			}
 			p, o := toyRun(t, c.trait)
 			o.KeepGoing = true
@@ -130,9 +131,7 @@ func TestAPanicFailsOnRequest(t *testing.T) {
 }
 
 func TestAStepSaysWhichInstanceFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "exits-after-restore")
 	result, err := fsmcheck.Search(t.Context(), p, recorded, o)
 	const want = `Apply("freeze") → 0 in the original, but a failure after Restore`

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -35,9 +36,7 @@ type gateSearch struct {
 // run returns the result, and the sorted lines that it offers.
 func (s gateSearch) run(t *testing.T) (_ *fsmcheck.Result, lines []string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	var directives []accept.Directive
 	for _, line := range s.lines {
 		d, err := accept.Parse(line + " // harmless")

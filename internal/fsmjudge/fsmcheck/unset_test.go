@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/sources"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
@@ -46,9 +47,7 @@ func hookedModules(trait string) []sources.Module {
 }
 
 func TestAFieldThatTheServerSets(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	file, line := placeOfHook()
 	use := metadata.NilUse{Lines: []string{fmt.Sprintf("%s:%d", path.Base(file), line)}}
 	log := logOf("add a")

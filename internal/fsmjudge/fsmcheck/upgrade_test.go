@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -139,8 +140,8 @@ func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmcheck.Program, 
 func TestUpgrades(t *testing.T) {
 	for _, c := range upgradeCases {
 		t.Run(c.name, func(t *testing.T) {
-			if testing.Short() && c.new != "renamed" && c.new != "strict" {
-				t.Skip("starts many processes")
+			if c.new != "renamed" && c.new != "strict" {
+				longtest.Require(t, "starts many processes")
 			}
 			u, newer, o := c.setUp(t)
 			result, err := u.Search(t.Context(), newer, newLogs, o)
@@ -188,9 +189,7 @@ func (c upgradeCase) checkResult(t *testing.T, result *fsmcheck.Result) {
 }
 
 func TestSingleUpgrades(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	for _, c := range []upgradeCase{
 		{name: "a property writes", new: "drains"},
 		{name: "that hides nothing", new: "drains+one-book", word: oneViolation, text: "InvariantOneBook failed"},
@@ -212,9 +211,7 @@ func TestSingleUpgrades(t *testing.T) {
 }
 
 func TestADeclinedSnapshotHidesNoViolation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	c := upgradeCase{old: "saves-books", new: "doubles", word: oneViolation, text: "Data.Total"}
 	u, newer, o := c.setUp(t)
 	declined, saved := logOf(putEmma), logOf(putEmma, putKim)

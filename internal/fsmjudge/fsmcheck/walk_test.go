@@ -6,14 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 )
 
 func safeRun(t *testing.T, traits string) (*fsmcheck.Program, fsmcheck.Options) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "safe "+traits)
 	p.Blocks = slices.Repeat([]fsmcheck.Block{{Statements: 1}}, safeBlocks)
 	p.NewGenerator = toyGenerator()
@@ -93,9 +92,7 @@ func TestASeedRepeatsASearchAndTheCorpusKeepsIt(t *testing.T) {
 }
 
 func TestGenerationComesOnTopOfRecordedLogs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "loses-field")
 	p.NewGenerator = toyGenerator()
 	o.Steps, o.KeepGoing = 8, true
@@ -106,9 +103,7 @@ func TestGenerationComesOnTopOfRecordedLogs(t *testing.T) {
 }
 
 func TestStaleLogs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	staleOf := func(commands ...string) []fsmcheck.Log {
 		log := logOf(commands...)
 		log.IsStale = true
@@ -149,9 +144,7 @@ func TestStaleLogs(t *testing.T) {
 }
 
 func TestOneRepeatedEntry(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts many processes")
-	}
+	longtest.Require(t, "starts many processes")
 	for _, c := range []struct {
 		name, trait string
 		kinds       int

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 type auditLogger struct{ lines int }
@@ -216,7 +218,7 @@ func TestLongLists(t *testing.T) {
 		t.Errorf("found %d differences: %.300s", len(found), kindsOf(found))
 	}
 
-	if testing.Short() {
+	if !longtest.Enabled() {
 		return
 	}
 	defer func() {

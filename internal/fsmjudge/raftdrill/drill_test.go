@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/raftfiles"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
@@ -191,9 +192,7 @@ func verdictOf(r *raftdrill.Result) string {
 }
 
 func TestVerdicts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts hundreds of processes")
-	}
+	longtest.Require(t, "starts hundreds of processes")
 	at := func(indexes ...uint64) []uint64 { return indexes }
 	early, late := node{snapshots: at(20)}, node{snapshots: at(30)}
 	diverged := node{snapshots: at(30), repeats: rareIndex}

@@ -9,15 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 // TestHooks builds testdata/app with the Go in PATH, and runs its tests.
 func TestHooks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the runtime")
-	}
+	longtest.Require(t, "compiles the runtime")
 	t.Setenv(usercache.Variable, filepath.Join(t.TempDir(), "cache"))
 	toolchain, err := Prepare(goEnv(t))
 	if err != nil || toolchain.Uncontrolled != "" {

@@ -25,7 +25,7 @@ func acceptingChecker(t *testing.T, bug string, findings []accept.Finding) *Chec
 
 // Each round accepts the findings of the earlier ones. The next must then show, and at last none.
 func TestAcceptedFindingsHideNoOthers(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	const sources, snapshots = sequence.ProblemNondeterminism, sequence.ProblemSnapshots
 	for _, c := range []struct {
 		name, bug, calls string
@@ -75,7 +75,7 @@ func replayedFindings(t *testing.T, c *Checker, calls string, problem sequence.P
 }
 
 func TestAKnownClockDoesNotHideASecond(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	c := machineChecker(t, "")
 	result := &runner.Result{}
 	for range 3 {
@@ -95,7 +95,7 @@ func TestAKnownClockDoesNotHideASecond(t *testing.T) {
 }
 
 func TestOnlyAFailureThatNeedsGeneratedEntriesSaysSo(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	for given, want := range map[string]string{"Nlong": "[]", "+b": "[1]"} {
 		c := machineChecker(t, "")
 		c.target.AddGiven(&sequence.Sequence{Steps: traceOf(t, c, entries(given)).Steps()})

@@ -105,7 +105,7 @@ func TestAppendedAtIsEqualOnTwins(t *testing.T) {
 }
 
 func TestSearchShrinksAnOverlap(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	c := machineChecker(t, "live")
 	findings := searchSnapshots(t, c, entries("+a +b +c +a +b +c"), entries("+a"))
 	if len(findings) != 1 {

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -40,12 +41,11 @@ func moduleOf(dir string) func() (workload.Module, error) {
 	})
 }
 
-// skipRuleIfShort skips a slow test of a rule or a wording. The short tests run with each version of Go, so they keep
+// requireLongRule marks a test of a rule or a wording as long. The quick tests run with each version of Go, so they keep
 // those that depend on its runtime: the sources, the layout of values, and stored sequences.
-func skipRuleIfShort(t *testing.T) {
-	if t.Helper(); testing.Short() {
-		t.Skip("runs many twins")
-	}
+func requireLongRule(t *testing.T) {
+	t.Helper()
+	longtest.Require(t, "runs many twins")
 }
 
 func must(t testing.TB, err error) {

@@ -38,7 +38,7 @@ func rowsText(t *testing.T, c *Checker) (text string) {
 }
 
 func TestLoneValuesAreRows(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	c := machineChecker(t, "counts")
 	findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b")))
 	must(t, err)
@@ -59,7 +59,7 @@ func TestLoneValuesAreRows(t *testing.T) {
 }
 
 func TestLoneValueThatASnapshotShowsIsAViolationOfItsOwn(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	c := machineChecker(t, "counts")
 	findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b N")))
 	must(t, err)
@@ -81,7 +81,7 @@ func TestOneOfSeveralSuspectsKeepsItsRow(t *testing.T) {
 }
 
 func TestRareFieldGetsAllItsShapes(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	c := machineChecker(t, "")
 	_, err := c.Nondeterminism(traceOf(t, c, entries("Ca")))
 	must(t, err)
@@ -90,7 +90,7 @@ func TestRareFieldGetsAllItsShapes(t *testing.T) {
 }
 
 func TestWhatALineCovers(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	for _, c := range []struct{ name, bug, lines, calls, want string }{
 		{name: "no snapshot", lines: "clock: changed machine.serial", calls: entries("N"), want: "[clock: serial]"},
 		{name: "no getter", bug: "empty", lines: "Restore: lost machine.counts", calls: entries("+a") + `; count ("a")`,

@@ -27,7 +27,7 @@ func verdictOf(c *Checker, failOn sequence.Set[sequence.Problem]) *runner.Result
 
 // Restore never brings back what Remember and Stamp store. Fill has no reply, and that of Hour ignores the state.
 func TestSnapshotsPassOnlyWithEvidence(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	for _, c := range []struct {
 		name, bug, calls, later string
 		property                bool

@@ -3,6 +3,7 @@ package twin
 import (
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -10,9 +11,7 @@ import (
 
 // Each test must fail for the bug, and pass for the calls that differ from it only by being correct.
 func TestNativeTests(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles and runs native tests")
-	}
+	longtest.Require(t, "compiles and runs native tests")
 	for _, c := range []struct {
 		name, bug, calls string
 		problem          sequence.Problem

@@ -52,7 +52,7 @@ func TestNondeterminismIsNotTheSnapshotsFault(t *testing.T) {
 }
 
 func TestSearchedSnapshot(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	t.Run("fields alone are a warning", func(t *testing.T) {
 		c := mixedChecker(t, "")
 		findings := searchSnapshots(t, c, "sum; remember (5); sum", "sum")

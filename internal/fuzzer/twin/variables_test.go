@@ -42,7 +42,7 @@ func TestOtherVariablesStayWarnings(t *testing.T) {
 }
 
 func TestRestoreMustDiscardAVariable(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	wantReplay(t, machineChecker(t, "merges"), sequence.ProblemSnapshots, entries("ua da"),
 		"into an instance that lags leaves Main.users different")
 

@@ -14,7 +14,7 @@ var (
 )
 
 func TestVerdictSaysWhatWasCompared(t *testing.T) {
-	skipRuleIfShort(t)
+	requireLongRule(t)
 	for _, c := range []struct {
 		name, calls string
 		failOn      sequence.Set[sequence.Problem]

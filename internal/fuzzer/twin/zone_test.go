@@ -72,7 +72,7 @@ func TestRestoreInAnotherZone(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.want == "" && c.format != "" {
-				skipRuleIfShort(t)
+				requireLongRule(t)
 			}
 			checker := mixedChecker(t, c.format)
 			wantReplay(t, checker, sequence.ProblemSnapshots, c.calls, c.want)

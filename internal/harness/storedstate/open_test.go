@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -25,9 +26,7 @@ import (
 // stored unpacks what a release has stored.
 func stored(t *testing.T, release string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("runs tar and compiles modules")
-	}
+	longtest.Require(t, "runs tar and compiles modules")
 	dir := t.TempDir()
 	archive := filepath.Join("../../../testdata/released", release, "stored.tar.gz")
 	if out, err := exec.Command("tar", "-xzf", archive, "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {

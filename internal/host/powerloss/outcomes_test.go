@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // outcome is a sequence of calls with all that a power loss may leave of it.
@@ -198,7 +200,7 @@ func (o *outcome) check(t *testing.T) {
 		t.Errorf("Drop left %q and reported %+v, want %q", got, loss, allowed[0])
 	}
 	least, most := uint64(4*len(allowed)), uint64(500)
-	if testing.Short() {
+	if !longtest.Enabled() {
 		least, most = 2, 2
 	}
 	seen := map[string]bool{}
@@ -211,7 +213,7 @@ func (o *outcome) check(t *testing.T) {
 			t.Fatalf("seed %d left %q, want one of %q", seed, got, allowed)
 		}
 	}
-	if !testing.Short() && len(seen) < len(allowed) {
+	if longtest.Enabled() && len(seen) < len(allowed) {
 		t.Errorf("the seeds left only %q, want each of %q", slices.Sorted(maps.Keys(seen)), allowed)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
@@ -15,9 +16,7 @@ import (
 )
 
 func TestTheCodeOfTwinsIsKeptBetweenCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a Go package")
-	}
+	longtest.Require(t, "builds a Go package")
 	t.Setenv(usercache.Variable, filepath.Join(t.TempDir(), "cache"))
 
 	// command calls use with the path at which an engine would keep the twins' code.

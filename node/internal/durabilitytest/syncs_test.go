@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
@@ -101,9 +102,7 @@ func full() bool { return os.Getenv("LOCKSTEP_POWER_LOSS") == "all" }
 const mostProcesses = 600
 
 func TestStoresSurvive(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts many processes")
-	}
+	longtest.Require(t, "it starts many processes")
 	processes := 8
 	if full() {
 		processes = mostProcesses
@@ -130,9 +129,7 @@ var sample = []string{
 }
 
 func TestMissingSyncsAreFound(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts many processes")
-	}
+	longtest.Require(t, "it starts many processes")
 	for _, s := range syncs {
 		if full() || slices.Contains(sample, s.name) {
 			t.Run(s.name, s.remove)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -51,7 +52,7 @@ func postJSON(t *testing.T, s *Server, path, body string) (code int, length int6
 func TestV1WithinMemoryCap(t *testing.T) {
 	const variable, queries, capBytes = "LOCKSTEP_TEST_CAPPED", 16, 160 << 20
 	info, _ := debug.ReadBuildInfo()
-	if testing.Short() || slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+	if !longtest.Enabled() || slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("takes seconds, and the race detector's memory would count")
 	}
 	if os.Getenv(variable) == "" {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
@@ -36,9 +37,7 @@ var shops = map[int]*workload.Module{}
 
 // shop returns version 1 or 2 of testdata/shop.
 func shop(t *testing.T, version int) *workload.Module {
-	if testing.Short() {
-		t.Skip("compiles Go modules")
-	}
+	longtest.Require(t, "compiles Go modules")
 	if shops[version] != nil {
 		return shops[version]
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
@@ -26,9 +27,7 @@ func withReaders(t *testing.T, dir string, isOfTest bool, fields ...string) *run
 }
 
 func TestReadersOfBothEngines(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs the go command")
-	}
+	longtest.Require(t, "runs the go command")
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
 		"go.mod":       {Data: []byte("module example.com/gate\ngo 1.26")},

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/testdata"
@@ -63,9 +64,7 @@ type liveCluster struct {
 const electionTimeout = 2 * time.Second
 
 func startLive(t *testing.T) *liveCluster {
-	if testing.Short() {
-		t.Skip("starts a cluster over TCP")
-	}
+	longtest.Require(t, "starts a cluster over TCP")
 	c := &liveCluster{t: t}
 	var peers []node.Peer
 	for i := range 3 {

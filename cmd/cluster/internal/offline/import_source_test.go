@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -153,9 +154,7 @@ const threeMembers = `{"format":1,"cluster_id":"demo","nodes":[{"id":"n1","raft"
 
 // A drill rehearses a recovery only if --data and import take the same state from a directory, and warn alike.
 func TestImport_TakesTheSameStateAsData(t *testing.T) {
-	if testing.Short() {
-		t.Skip("imports many directories")
-	}
+	longtest.Require(t, "imports many directories")
 	atSite(t, 1, func(s *site) {
 		old, recent := s.storeReplica(), s.storeReplica()
 		for _, c := range []struct {

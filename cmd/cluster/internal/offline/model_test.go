@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestOperatorModel generates an operator's actions, and follows the advice of cluster status. Every acknowledged write
@@ -17,7 +18,7 @@ import (
 // the elections. LOCKSTEP_SEEDS=FIRST-LAST selects the seeds, and LOCKSTEP_VERBOSE=1 prints the replicas' logs.
 func TestOperatorModel(t *testing.T) {
 	seeds := cmp.Or(os.Getenv("LOCKSTEP_SEEDS"), "1-6")
-	if testing.Short() {
+	if !longtest.Enabled() {
 		seeds = "1-1"
 	}
 	var first, last uint64
@@ -26,7 +27,8 @@ func TestOperatorModel(t *testing.T) {
 	}
 	for seed := first; seed <= last; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { atSite(t, seed, (*site).operate) }) {
-			t.Logf("LOCKSTEP_SEEDS=%d-%d go test -run TestOperatorModel ./cmd/cluster/internal/offline", seed, seed)
+			t.Logf("LOCKSTEP_LONG=1 LOCKSTEP_SEEDS=%d-%d go test -run TestOperatorModel ./cmd/cluster/internal/offline",
+				seed, seed)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
@@ -34,9 +35,7 @@ func (t *T) InvariantWhole() bool { return !t.broken }
 `}
 
 func TestNativeTestWithJSONValues(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	encode := func(types, text string) []byte {
 		d, err := candid.Parse(`type J = record { "json.text" : text }; type M = vec record { text; J };
 			service : (` + types + `) -> {}`)

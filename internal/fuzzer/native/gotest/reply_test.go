@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
@@ -52,9 +53,7 @@ func (t *T) InvariantFew() bool { return t.returned < 6 }
 `}
 
 func TestNativeTestPassesOnWhatCallsReturn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	dir := testfiles.Write(t, issuingProgram)
 	scenario := scenarioOf(t, dir, "invariant_few", "take ()", "open ()",
 		`close (record { line = opt "old-line"; keys = vec { blob "old-key1" }; number = 912345678 }, "old-take", "in-a-map")`,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
@@ -106,9 +107,7 @@ func (t *T) InvariantOnLinux() error {
 }
 
 func TestNativeTestFailsOnTheBugOnly(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	dir := testfiles.Write(t, timedProgram)
 	scenario := scenarioOf(t, dir, "invariant_on_linux", `note ("%d")`, `note ("")`, "begin (3)", "end ()")
 	scenario.Calls[1].Times = 2
@@ -194,9 +193,7 @@ const literalCall = `take (record {
 	nested = opt opt "\00\"ü"; none = null }, 2.5, 3.5, vec { 1; 2 })`
 
 func TestLiteralsHaveTheDecodedValues(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	dir := testfiles.Write(t, literalProgram)
 	scenario := scenarioOf(t, dir, "", literalCall)
 
@@ -226,9 +223,7 @@ func TestLiteralsHaveTheDecodedValues(t *testing.T) {
 }
 
 func TestNoTestForAHiddenType(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a package")
-	}
+	longtest.Require(t, "compiles a package")
 	dir := testfiles.Write(t, map[string]string{
 		"go.mod":         "module hidden\ngo 1.24\n",
 		"other/other.go": "package other\ntype inner struct{ A int }\ntype Outer struct{ In inner }\n",
@@ -245,9 +240,7 @@ func TestNoTestForAHiddenType(t *testing.T) {
 // writeJournalTest writes a test for a program that writes to a file outside its package: while it is initialized, and
 // in a method that panics if it cannot. The file must not come to exist.
 func writeJournalTest(t *testing.T) (test *NativeTest, journal string) {
-	if testing.Short() {
-		t.Skip("links test binaries")
-	}
+	longtest.Require(t, "links test binaries")
 	journal = filepath.Join(t.TempDir(), "journal")
 	dir := testfiles.Write(t, map[string]string{
 		"go.mod": "module journal\ngo 1.24\n",

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/logtap"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -63,9 +64,7 @@ func TestCrash(*testing.T) { new(fsm.M).Apply(fsm.Entry(9, "overlaid")); panic("
 }
 
 func TestCommandRecordsEachMachine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles Go tests")
-	}
+	longtest.Require(t, "compiles Go tests")
 	dir, link := testfiles.Write(t, vendored), filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(dir, link); err != nil {
 		t.Fatal(err)

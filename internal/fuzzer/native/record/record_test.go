@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -34,7 +35,9 @@ func (*Store[T]) Get(context.Context, string) (_ int, ok bool) { return 1, true 
 `, "\n", "\r\n"),
 	"store/store_test.go": `package store
 import "os"
-import "testing"
+import (
+	"testing"
+)
 func TestMain(*testing.M) { os.Exit(1) }
 func TestEmbedded(*testing.T) { new(Store[string]).Put("embedded") }
 `,
@@ -108,9 +111,7 @@ func describe(calls []wire.Call) string {
 }
 
 func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles Go tests")
-	}
+	longtest.Require(t, "compiles Go tests")
 	t.Setenv("PASSWORD", "secret")
 
 	var r *Recording

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -35,9 +36,7 @@ func (a *App) Leak() { go time.Sleep(time.Hour) }
 `
 
 func TestAProcessReportsHowItEnded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go test")
-	}
+	longtest.Require(t, "compiles a Go test")
 	dir := testfiles.Write(t, map[string]string{"go.mod": "module app\n\ngo 1.21\n", "app.go": unruly,
 		"app_test.go": "package app\nvar _ = notCompiled"})
 	var binary Binary

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
@@ -35,9 +36,7 @@ func check(t *testing.T, err error) {
 
 // build returns testdata/states with the named edits.
 func build(t *testing.T, edited ...string) *workload.Module {
-	if testing.Short() {
-		t.Skip("compiles a Go module, with libraries from the module proxy")
-	}
+	longtest.Require(t, "compiles a Go module, with libraries from the module proxy")
 	dir := t.TempDir()
 	check(t, os.CopyFS(dir, os.DirFS("testdata/states")))
 

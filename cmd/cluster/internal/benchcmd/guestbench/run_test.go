@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -33,8 +34,8 @@ func newRun(t *testing.T, g *Guest, messages int) *run {
 func TestBuiltInGuests(t *testing.T) {
 	for _, name := range Names() {
 		t.Run(name, func(t *testing.T) {
-			if name == "go" && testing.Short() {
-				t.Skip("compiles a module of 2 MB")
+			if name == "go" {
+				longtest.Require(t, "compiles a module of 2 MB")
 			}
 			const state = 1_200_000 // more than one slice
 			g, err := BuiltIn(name, state)
