@@ -1,5 +1,5 @@
-// Only make sweeps runs this test under the race detector. Otherwise its imports would tie the inputs of race-node to
-// every edit of the builder.
+// Only make sweeps runs this test under the race detector. Otherwise race-node would compile the builder with the
+// detector, for a test that it skips.
 
 //go:build !race || sweeps
 

@@ -10,7 +10,6 @@ PARTS := check-platforms check-packages check-recovery check-members check-plant
 	check-fuzz check-fsmtest check-flaky check-soak check-sweeps
 
 ##@ Everything
-check-all: export RUN_ALL := 1
 check-all: check $(PARTS) ## check, and all parts below; takes hours
 
 ##@ Parts of check-all
