@@ -1,16 +1,16 @@
-# Campaigns and measurements that are too long for `make check`. The Makefile includes this file.
+# Campaigns and measurements that are too long for `make check-full`. The Makefile includes this file.
 # Some need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
 
 GOTEST := $(GO) test -vet=off -p 2 -timeout 30m
 
 installs seeds platforms: export GOGC ?= 400
-installs: export GOFLAGS := $(TEST_GOFLAGS)
+installs oldest-go: export GOFLAGS := $(TEST_GOFLAGS)
 
 PARTS := check-platforms check-packages check-recovery check-members check-plants check-escaped check-pairs check-exact \
 	check-fuzz check-fsmtest check-flaky check-soak check-sweeps
 
 ##@ Everything
-check-all: check $(PARTS) ## check, and all parts below; takes hours
+check-all: check-full $(PARTS) ## check-full, and all parts below; takes hours
 
 ##@ Parts of check-all
 check-platforms: platforms go-versions oldest-go installs ic-clients arm64 starters ## platforms, go-versions, oldest-go, installs, ic-clients, arm64, starters
@@ -29,8 +29,8 @@ check-sweeps: sweeps ## sweeps
 
 ##@ Campaigns and measurements
 
-# Runs the tests of which make check runs a slice (internal/dev/sweep) in full, and the bulky tests under the race detector.
-sweeps: ## the tests of which check runs only a slice, in full
+# Runs the tests of which check-full runs a slice (internal/dev/sweep) in full, and the bulky tests under the race detector.
+sweeps: link ## the tests of which check-full runs only a slice, in full
 	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/goprogram/gostate/... ./node \
 		./canister ./chaos/workload ./memstore ./testdata/conformance/spec
 	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state long-cluster other-go $(CONTAINED_JOBS)
@@ -68,9 +68,9 @@ go-versions: ## build, read and upgrade Go packages with each supported Go
 		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gobuild -from-go $$version || exit 1; \
 	done
 
-# make check compiles few tests with OLDEST_GO.
+# check-full compiles few tests with OLDEST_GO.
 oldest-go: ## the quick tests, compiled with the Go of go.mod
-	GOTOOLCHAIN=$(OLDEST_GO) $(MAKE) --no-print-directory test
+	GOTOOLCHAIN=$(OLDEST_GO) $(MAKE) --no-print-directory test quick-rest quick-fsmtest
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
 go-memory: ## fill the memory of a Go program, and delete again

@@ -8,16 +8,25 @@ import (
 	"testing"
 )
 
-func TestBareMakeListsEveryTarget(t *testing.T) {
+// runMake returns the output of make, which inherits no flags from the make that runs this test.
+func runMake(t *testing.T, args ...string) string {
+	t.Helper()
+	watchRepository(t)
 	if _, err := exec.LookPath("make"); err != nil {
 		t.Skip("needs make")
 	}
-	bare := exec.Command("make")
-	bare.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=")
-	help, err := bare.Output()
+
+	cmd := exec.Command("make", args...)
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=")
+	out, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
+	return string(out)
+}
+
+func TestBareMakeListsEveryTarget(t *testing.T) {
+	help := runMake(t)
 
 	rule := regexp.MustCompile(`(?m)^([a-z][a-z0-9 -]*):($|[^=])`)
 	for _, name := range []string{"Makefile", "internal/dev/campaigns.mk"} {
@@ -28,7 +37,7 @@ func TestBareMakeListsEveryTarget(t *testing.T) {
 		}
 		for _, match := range rules {
 			for target := range strings.FieldsSeq(match[1]) {
-				if !regexp.MustCompile(`(?m)^  ` + target + ` +\w`).Match(help) {
+				if !regexp.MustCompile(`(?m)^  ` + target + ` +\w`).MatchString(help) {
 					t.Errorf("%s: the target %s needs a comment that begins with ##", name, target)
 				}
 			}

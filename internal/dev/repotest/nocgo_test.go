@@ -25,7 +25,7 @@ func TestTheClusterNeedsNoCgo(t *testing.T) {
 			defer cancel()
 			command := exec.CommandContext(ctx, "go", strings.Fields(args)...)
 			command.Env = append(os.Environ(), "GOPROXY=off", "CGO_ENABLED=0",
-				"GOFLAGS=-mod=readonly -trimpath '-ldflags=-s -w'")
+				"GOFLAGS=-mod=readonly -trimpath -gcflags=all=-dwarf=false '-ldflags=-s -w'")
 			if out, err := command.CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", strings.Join(command.Args, " "), err, out)
 			}

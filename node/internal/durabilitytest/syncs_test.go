@@ -122,7 +122,7 @@ func TestStoresSurvive(t *testing.T) {
 	}
 }
 
-// sample is the part of syncs that `make check` covers.
+// sample is the part of syncs that `make check-full` covers.
 var sample = []string{
 	"bolt/meta-page", "wal/append", "checkpoint/page-file", "checkpoint/removal", "start/parents", "start/checkpoints",
 	"import/name", "metadata/joined", "evidence/folder", "quarantine/folder",
