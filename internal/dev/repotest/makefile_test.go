@@ -29,7 +29,7 @@ func TestBareMakeListsEveryTarget(t *testing.T) {
 	help := runMake(t)
 
 	rule := regexp.MustCompile(`(?m)^([a-z][a-z0-9 -]*):($|[^=])`)
-	for _, name := range []string{"Makefile", "internal/dev/campaigns.mk"} {
+	for _, name := range []string{"Makefile", "internal/dev/long.mk", "internal/dev/campaigns.mk"} {
 		text, err := os.ReadFile(name)
 		rules := rule.FindAllStringSubmatch(string(text), -1)
 		if err != nil || rules == nil {
