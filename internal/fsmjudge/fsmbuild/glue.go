@@ -78,6 +78,9 @@ func (o *overlay) addGlue() error {
 
 	o.addFile(o.Package.Dir, fmt.Sprintf(testTemplate, o.Package.Name, o.importPath(hookFolder), o.importPath("image"),
 		machine, o.importPath("machine/sources"), protocol.Test, typeVariable, o.setupFields()))
+
+	// Package sources controls the initialization of test files, so its own must come first.
+	o.addFile(o.Package.Dir, fmt.Sprintf("package %s\n\nimport _ %q\n", o.Package.Name, o.importPath("machine/sources")))
 	return nil
 }
 

@@ -29,9 +29,9 @@ type Config struct {
 	MaxBytes uint64
 	// Files become the descriptors from protocol.RestoreFD on. They must stay open until Stop.
 	Files []*os.File
-	// OtherInit gives package initialization and TestMain an earlier clock and other seeds of package maphash. Their
-	// random numbers and map order differ in any two processes. It also keeps each sync.Pool empty. Calls read the
-	// usual sources.
+	// OtherInit gives package initialization an earlier clock and other seeds of package maphash. Its random numbers
+	// and map order differ in any two processes. It also keeps each sync.Pool empty. Calls, TestMain and the
+	// initialization of test files read the usual sources.
 	OtherInit bool
 	// OnChange is as in sandbox.Command.
 	OnChange func(sandbox.Change) sandbox.Answer
@@ -107,9 +107,14 @@ func Start(ctx context.Context, c Config) (*Process, error) {
 	return p, nil
 }
 
+// fixtureClock is the time that test files read at the start of each process. It is recent, so that the certificates and
+// tokens that they issue are valid.
+var fixtureClock = time.Now()
+
 func (p *Process) command(c Config) sandbox.Command {
 	// With one processor, a goroutine that Apply starts cannot run before Apply blocks or returns.
 	env := []string{protocol.FolderVariable + "=" + c.Folder, "GOMAXPROCS=1", "HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")}
+	env = append(env, fmt.Sprint(protocol.FixtureClockVariable, "=", fixtureClock.UnixNano()))
 	if c.OtherInit {
 		env = append(env, protocol.OtherInitVariable+"=1")
 	}

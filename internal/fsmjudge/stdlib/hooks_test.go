@@ -36,7 +36,8 @@ func TestHooks(t *testing.T) {
 		return string(out)
 	}
 	run(t, toolchain.Env, toolchain.Go, "test", "-c", "-vet=off", "-o=app.test")
-	machine := []string{protocol.FolderVariable + "=" + dir, "GOMAXPROCS=1"}
+	machine := []string{protocol.FolderVariable + "=" + dir, "GOMAXPROCS=1",
+		protocol.FixtureClockVariable + "=1700000000000000000"}
 
 	t.Run("a machine is controlled", func(t *testing.T) {
 		run(t, machine, "./app.test", "-test.timeout=2m", "-test.skip=TestUsual|TestChosenZone|TestPrintOriginals")
@@ -62,6 +63,18 @@ func TestHooks(t *testing.T) {
 		}
 		if second := run(t, other, "./app.test", "-test.run=TestPrintOriginals"); second != first {
 			t.Errorf("one process prints\n%s\nand another\n%s", first, second)
+		}
+	})
+	t.Run("only test files are initialized alike", func(t *testing.T) {
+		values := func(env []string) []string {
+			out := run(t, env, "./app.test", "-test.run=TestPrintInitialization")
+			return strings.Split(strings.TrimSuffix(out, "\nPASS\n"), "\n")
+		}
+		usual, other := values(machine), values(append(slices.Clone(machine), protocol.OtherInitVariable+"=1"))
+		for i := range usual {
+			if isOfTests := i == 0; (usual[i] == other[i]) != isOfTests {
+				t.Errorf("in line %d, one process prints\n%s\nand another\n%s", i+1, usual[i], other[i])
+			}
 		}
 	})
 

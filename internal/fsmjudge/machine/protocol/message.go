@@ -12,6 +12,8 @@ const (
 	FolderVariable = "LOCKSTEP_MACHINE_FOLDER"
 	// OtherInitVariable is the environment variable that is 1 in a process with process.Config.OtherInit.
 	OtherInitVariable = "LOCKSTEP_MACHINE_OTHER_INIT"
+	// FixtureClockVariable has the time at which test files are initialized, in nanoseconds since 1970.
+	FixtureClockVariable = "LOCKSTEP_MACHINE_FIXTURE_CLOCK"
 	// RequestFD and ResponseFD are the descriptors of the two streams in the machine's process.
 	RequestFD, ResponseFD = 3, 4
 	// RestoreFD and PersistFD are the files of requests with IsReal. Each serves one request.

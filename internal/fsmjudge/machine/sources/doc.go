@@ -11,6 +11,8 @@
 //	a database, the network or Raft, then the user's  real                        fixed        no
 //	none of the user's before a folder _lockstep      real                        fixed        no
 //
+// Before Configure, a read with a test file on its stack gets the same value in each process: see fixtures.go.
+//
 // Under the race detector, ShiftClock takes the place of Enter, and controls only the clock.
 //
 // # Invariants

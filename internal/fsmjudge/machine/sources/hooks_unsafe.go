@@ -22,13 +22,15 @@ const (
 //
 //go:linkname hooks runtime.lockstepHooks
 var hooks struct {
-	// entered is the number of entered calls. The runtime calls read only if there is one.
+	// entered is the number of entered calls, or 1 with servesFixtures. The runtime calls read unless it is 0.
 	entered atomic.Uint32
 	// fixesSeeds gives all new hash tables the same seed.
 	fixesSeeds bool
 	// variesInit shifts the real clock, and changes the seeds of package maphash. Configure ends that.
 	variesInit bool
-	read       func(kind int, goroutine uint64, sleep int64) (value uint64, controlled bool)
+	// servesFixtures is set while read is that of fixtures, whose clock keeps the real monotonic reading.
+	servesFixtures bool
+	read           func(kind int, goroutine uint64, sleep int64) (value uint64, controlled bool)
 
 	// The runtime sets the rest. goroutine returns the ID of the caller's goroutine.
 	goroutine func() uint64

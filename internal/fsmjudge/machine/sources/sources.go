@@ -30,6 +30,8 @@ func Configure(modules []Module) {
 	if !Available() {
 		return
 	}
+	hooks.entered.Store(0)
+	hooks.servesFixtures = false
 	hooks.read = read
 	hooks.fixesSeeds = true
 	hooks.variesInit = false

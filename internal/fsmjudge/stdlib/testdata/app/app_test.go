@@ -31,8 +31,6 @@ import (
 
 var (
 	epoch     = time.Date(2020, 1, 2, 3, 4, 5, 6, time.UTC)
-	started   = time.Now()
-	seed      = maphash.MakeSeed()
 	table     = filled(100, 0)
 	isOther   = os.Getenv(protocol.OtherInitVariable) != ""
 	configure = sync.OnceFunc(func() {

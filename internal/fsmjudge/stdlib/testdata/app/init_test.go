@@ -1,0 +1,43 @@
+package app
+
+import (
+	"fmt"
+	"math/rand"
+	"testing"
+	"time"
+)
+
+var (
+	ofVariable                  = readAll()
+	ofInit, ofMain, ofGoroutine []any
+
+	firstTime, secondTime     = time.Now().UnixNano(), time.Now().UnixNano()
+	firstNumber, secondNumber = rand.Int63(), rand.Int63()
+)
+
+func init() { ofInit = readAll() }
+
+func TestMain(m *testing.M) {
+	// These loops must end, and the number of their rounds must not shift the values below.
+	for end := time.Now().Add(5 * time.Millisecond); time.Now().Before(end); rand.Int63() {
+	}
+	for end := time.Now().UnixMilli() + 200; time.Now().UnixMilli() < end; {
+		time.Sleep(100 * time.Millisecond)
+	}
+
+	ofMain = readAll()
+	ofGoroutine = elsewhere(readAll)
+	m.Run()
+}
+
+// TestPrintInitialization prints the values of test files in one line, and then each of the program's.
+func TestPrintInitialization(t *testing.T) {
+	if firstTime >= secondTime || firstNumber == secondNumber {
+		t.Error("two reads have the same value")
+	}
+
+	fmt.Println(ofVariable, ofInit, ofMain, ofGoroutine, firstTime, firstNumber)
+	for _, value := range ofProgram {
+		fmt.Println(value)
+	}
+}
