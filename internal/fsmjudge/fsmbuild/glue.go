@@ -156,9 +156,12 @@ func (o *overlay) setupFields() string {
 		fmt.Fprintf(&modules, "{Path: %q, Dir: %q}, ", m.Path, m.Dir)
 	}
 
+	var scratch []string
+	o.Try("the uses of batches", func() { scratch = o.scratchFields() })
+
 	fields := fmt.Sprintf("Modules: []lockstep_sources.Module{%s},\n"+
-		"Rule: lockstep_image.Rule{Modules: %#v, Package: %q, Local: %#v}", &modules, paths, o.Package.ImportPath,
-		o.Local)
+		"Rule: lockstep_image.Rule{Modules: %#v, Package: %q, Local: %#v, Scratch: %#v}", &modules, paths,
+		o.Package.ImportPath, o.Local, scratch)
 	if names := ignoredProperties(o.Inspection); names != nil {
 		fields += fmt.Sprintf(",\nIgnored: %#v", names)
 	}

@@ -260,3 +260,38 @@ func TestScratchBatchIsNamedAndCanBeLocal(t *testing.T) {
 		t.Errorf("with a directive: got %v and %+v", got, s)
 	}
 }
+
+func TestScratchWritesAreNoRows(t *testing.T) {
+	scratch := &image.Rule{Package: rule.Package, Scratch: []string{rule.Package + ".machine.tx"}}
+	for name, open := range keyValueStores {
+		if name == "BuntDB" { // it writes in place
+			continue
+		}
+		s := open(t)
+		empty, before := scratch.Read(s.machine)
+		s.begin()
+		s.put(key, value)
+		if got, during := scratch.Read(s.machine); got.Sum != empty.Sum || len(during.Skipped) != len(before.Skipped)+1 {
+			t.Errorf("%s: got %v and %+v", name, got, during)
+		}
+
+		s.commit()
+		if got, _ := scratch.Read(s.machine); image.Distinct(empty, got) == nil {
+			t.Errorf("%s: the commit does not show", name)
+		}
+		check(s.db.Close())
+	}
+}
+
+func TestScratchBatchInAWrapper(t *testing.T) {
+	type writer struct{ batch *pebble.Batch }
+	db := openPebble()
+	defer db.Close()
+	m := &machine[*pebble.DB, writer]{db, writer{db.NewBatch()}}
+	check(m.tx.batch.Set(key, value, nil))
+
+	scratch := &image.Rule{Package: rule.Package, Scratch: []string{rule.Package + ".writer.batch"}}
+	if _, s := scratch.Read(m); s.Store || s.Pending != nil {
+		t.Errorf("got %+v", s)
+	}
+}
