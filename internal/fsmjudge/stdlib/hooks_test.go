@@ -67,6 +67,7 @@ func TestHooks(t *testing.T) {
 	})
 	t.Run("only test files are initialized alike", func(t *testing.T) {
 		values := func(env []string) []string {
+			env = append(slices.Clone(env), "GODEBUG=randautoseed=1") // the module's go line is old
 			out := run(t, env, "./app.test", "-test.run=TestPrintInitialization")
 			return strings.Split(strings.TrimSuffix(out, "\nPASS\n"), "\n")
 		}
