@@ -95,7 +95,7 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 		case f.mark != "" || r.fuzz && f.Tag.Get("lockstep") == "-":
 			how.marked = append(how.marked, f)
 		case r.fuzz && isMapperInternal(t, f.StructField):
-		case r.isStateless(f.Type):
+		case r.isStateless(f.Type), r.isScratch(t, f.StructField):
 			if r.leadsToTransaction(f.Type, map[reflect.Type]bool{}) {
 				how.transactions = append(how.transactions, i)
 			}

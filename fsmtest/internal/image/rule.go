@@ -24,6 +24,8 @@ type Rule struct {
 	// Local has what directives mark: "import/path.Type.field", or "import/path.Type" for all values of a type. Type is
 	// empty for a field of a struct without a name.
 	Local []string
+	// Scratch names fields in the same way. Each has a batch or a transaction whose writes the next command discards.
+	Scratch []string
 }
 
 // Read returns the image of a machine, or of the package variable that value points to. That is read even if Local

@@ -105,9 +105,28 @@ func (w *walker) findInStruct(v reflect.Value) {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if w.markOfField(t, f) == "" && f.Tag.Get("lockstep") != "-" && !isMapperInternal(t, f) {
-			w.findTransactions(open(v.Field(i)))
+			w.findInField(v, i)
 		}
 	}
+}
+
+// findInField is findTransactions for a field of the struct v. Writes that are scratch only show in the survey.
+func (w *walker) findInField(v reflect.Value, i int) {
+	f, value := v.Type().Field(i), open(v.Field(i))
+	if w.survey == nil || !w.isScratch(v.Type(), f) {
+		w.findTransactions(value)
+		return
+	}
+
+	if tx := reflect.Indirect(value); tx.IsValid() && mayHaveWrites(w.storeOfTransaction(tx.Type()), tx) {
+		name := w.nameOf(v.Type()) + "." + f.Name
+		w.survey.Skipped = append(w.survey.Skipped, "writes in "+name+" that the next command discards")
+	}
+}
+
+// isScratch reports whether Rule.Scratch names the field f of t.
+func (r *rules) isScratch(t reflect.Type, f reflect.StructField) bool {
+	return slices.Contains(r.Scratch, t.PkgPath()+"."+withoutArguments(t.Name())+"."+f.Name)
 }
 
 // noteTransaction asks for a second walk if the transaction v may have writes.

@@ -319,7 +319,7 @@ func (w *walker) fields(v reflect.Value, how *layout) *Image {
 		w.noteMarked(f.mark, f.Name, open(v.Field(f.Index[0])))
 	}
 	for _, i := range how.transactions {
-		w.findTransactions(open(v.Field(i)))
+		w.findInField(v, i)
 	}
 
 	parts := make([]Part, len(how.fields))

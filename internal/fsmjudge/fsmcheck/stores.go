@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // aliasesOf returns the other areas under which a directive may accept a difference in a store.
@@ -28,6 +29,14 @@ func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
 		l.update(func() { l.known[f.keyIn(f.check.Name)] = true })
 		return true
 	})
+}
+
+// offered returns the name of some differences for a report, which must know whether it would hide a database. The bytes
+// of snapshots are all that shows an unread one. A name with shapes covers no rows.
+func offered(name accept.Finding, s *image.Survey, differences ...image.Difference) accept.Finding {
+	name.HidesDatabase = name.Subject == bytesArea && s.Store ||
+		name.Shapes == 0 && slices.ContainsFunc(differences, image.Difference.NamesDatabase)
+	return name
 }
 
 // mayHaveStaleBatch reports whether rows were read through a batch that is older than a Restore. One of goleveldb keeps

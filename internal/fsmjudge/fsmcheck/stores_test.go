@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 func TestPendingWritesLeaveTheSearchUndecided(t *testing.T) {
@@ -72,6 +73,24 @@ func TestACounterExcusesNoBytesBesideProvisionalRows(t *testing.T) {
 			found:    []*finding{{differences: []image.Difference{{Provisional: rowsDiffer}}}}}
 		if got := c.bytesShowState(); got != rowsDiffer {
 			t.Errorf("rows differ: %v; bytes are compared: %v", rowsDiffer, got)
+		}
+	}
+}
+
+func TestNamesThatHideADatabase(t *testing.T) {
+	for _, c := range []struct {
+		kind           string
+		isUnread, want bool
+	}{
+		{kind: ".db.keys[*]", want: true},
+		{kind: ".db.keys[*].val", want: true},
+		{kind: ".db.keys[*].opts.exat", isUnread: true},
+		{kind: bytesArea, isUnread: true, want: true},
+		{kind: bytesArea},
+	} {
+		d := image.Difference{Kind: c.kind, Resident: c.kind != bytesArea}
+		if got := offered(NameOf(accept.Restore, d), &image.Survey{Store: c.isUnread}, d); got.HidesDatabase != c.want {
+			t.Errorf("%+v: got %t", c, got.HidesDatabase)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func (nr narrator) describe(f *finding) *Violation {
 	}
 
 	for _, one := range all {
-		v.Findings = ordered.Add(v.Findings, one.name())
+		v.Findings = ordered.Add(v.Findings, offered(one.name(), &nr.survey, one.differences...))
 	}
 	if f.failure.Is(session.ChangedResult) {
 		v.Differences = []string{nr.withoutFolder(changeText(f.failure.Response.Changed))}

@@ -22,7 +22,7 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	// Each field gets a line before any gets its second.
 	var subjects, further []string
 	for _, one := range all {
-		v.Findings = ordered.Add(v.Findings, one.name())
+		v.Findings = ordered.Add(v.Findings, offered(one.name(), &p.old.survey, one.difference))
 		v.areas = ordered.Add(v.areas, one.cause, cmp.Or(one.alias, one.cause))
 		if !slices.Contains(subjects, one.subject) {
 			subjects = append(subjects, one.subject)

@@ -33,6 +33,8 @@ type Difference struct {
 	KindKeyed bool
 
 	isOwnField, inCollection bool
+	// atStore is set if the last name in Kind is that of a database, or of a value that leads to one.
+	atStore bool
 	// root is the machine, whose fields begin a path. around has the fields on the path, each once.
 	root      *Image
 	around    []declaration
@@ -41,6 +43,12 @@ type Difference struct {
 
 // IsData reports whether d lies in a database that has none of the excuses of memory.
 func (d Difference) IsData() bool { return d.Stored && !d.Resident }
+
+// NamesDatabase reports whether Kind without its keys names all rows of a database, and not one table or column.
+func (d Difference) NamesDatabase() bool {
+	isRowOfBunt := d.Resident && strings.HasSuffix(strings.TrimSuffix(d.Kind, ".val"), ".keys[*]")
+	return d.atStore || isRowOfBunt
+}
 
 // Sides returns the two values for a report. Long ones are cut around their first difference.
 func (d Difference) Sides() (before, after string) {
@@ -81,8 +89,10 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	d.Before, d.After = before, after
 	if keepName {
 		d.Kind += name
+		d.atStore = before.is(holdsStore) || after.is(holdsStore)
 	} else {
 		d.Kind += "[*]"
+		d.atStore = d.atStore || outer.is(holdsStore)
 	}
 
 	if outer != nil && outer.Form != Record {

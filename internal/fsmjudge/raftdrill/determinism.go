@@ -136,7 +136,7 @@ func (d *drill) reportNondeterminism(f *field, c cause, detail string, facts pol
 
 	const shownLines = 5
 	found := &Finding{Problem: Nondeterminism, Summary: f.name + " " + c.phrase, Field: f.name,
-		Details: append([]string{detail}, d.values(f)...), Accept: f.nameIn(c.check).Line()}
+		Details: append([]string{detail}, d.values(f)...), Accept: f.lineIn(c.check)}
 	if c.lines != nil {
 		found.Details = append(found.Details, "read at "+strings.Join(display.Abridged(c.lines, shownLines), ", "))
 	}

@@ -61,7 +61,7 @@ func (d *drill) addMismatch(s *mismatch, facts policy.Facts) {
 	if i < 0 {
 		i = len(d.divergences)
 		d.divergences = append(d.divergences,
-			&divergence{name: s.name, mitigation: why, accept: s.nameIn(accept.Divergence).Line()})
+			&divergence{name: s.name, mitigation: why, accept: s.lineIn(accept.Divergence)})
 	}
 
 	v := d.divergences[i]

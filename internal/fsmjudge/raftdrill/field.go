@@ -43,6 +43,8 @@ type field struct {
 	// paths has the first maxPaths places, and inList is set if one may lie in a list, where positions move.
 	paths  []string
 	inList bool
+	// isDatabase is set if name stands for a whole database.
+	isDatabase bool
 }
 
 type example struct {
@@ -77,6 +79,7 @@ func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []
 
 		f.kinds[x.Kind] = true
 		f.declared[fsmcheck.MemoryNameOf("", x)] = x
+		f.isDatabase = f.isDatabase || x.NamesDatabase() || isAllTables(key.kind, place)
 		f.places++
 		if x.Before == nil {
 			f.onlyAfter++
@@ -110,6 +113,11 @@ func (d *drill) publicKind(x image.Difference, place image.Place) string {
 	return x.Kind
 }
 
+// isAllTables reports whether publicKind has left nothing but the name of a database.
+func isAllTables(kind string, place image.Place) bool {
+	return place.Table != "" && strings.Trim(strings.TrimPrefix(kind, place.Store), "[*]") == ""
+}
+
 // learnBaseline finds the places in which machines differ before they get any data, such as the time of their start.
 func (d *drill) learnBaseline() error {
 	d.Progress("creating the machine")
@@ -139,6 +147,14 @@ func (d *drill) learnBaseline() error {
 // nameIn returns the name under which a directive accepts the field in a check.
 func (f *field) nameIn(check accept.Check) accept.Finding {
 	return fsmcheck.NameOf(check, image.Difference{Kind: f.kind})
+}
+
+// lineIn returns the directive to offer for the field in a check, or "" if that would hide a whole database.
+func (f *field) lineIn(check accept.Check) string {
+	if f.isDatabase {
+		return ""
+	}
+	return f.nameIn(check).Line()
 }
 
 // accepts reports whether a directive covers a field in a check. It may name a table that the field's name hides.

@@ -38,7 +38,7 @@ func (c comparison) varyZone(replayed, stored *state) error {
 		if c.zonedKinds[f.kind] && !slices.Contains(c.zonedFields, f.name) {
 			c.zonedFields = append(c.zonedFields, f.name)
 			c.Warnings = append(c.Warnings, &Finding{Problem: Nondeterminism, Summary: summary, Field: f.name,
-				Details: c.values(f), Accept: f.nameIn(accept.TimeZone).Line()})
+				Details: c.values(f), Accept: f.lineIn(accept.TimeZone)})
 		}
 	}
 	return nil

@@ -89,6 +89,9 @@ func (r *Result) ClosingLines(f *Failure) (lines []string) {
 	if note := f.GeneratedNote(); note != "" {
 		lines = append(lines, note)
 	}
+	if slices.ContainsFunc(f.Findings, func(g accept.Finding) bool { return g.HidesDatabase }) {
+		lines = append(lines, "No directive is offered for the database, since it would hide all of its rows.")
+	}
 	if len(f.Accept) == 0 {
 		return lines
 	}

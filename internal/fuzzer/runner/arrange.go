@@ -40,7 +40,7 @@ func (r *Result) Arrange() {
 		f.Accept = nil
 		for _, finding := range f.Findings {
 			isAround := func(other accept.Finding) bool { return other.Subject != finding.Subject && other.Covers(finding) }
-			if !slices.ContainsFunc(f.Findings, isAround) {
+			if !finding.HidesDatabase && !slices.ContainsFunc(f.Findings, isAround) {
 				f.Accept = append(f.Accept, finding.Line())
 			}
 		}

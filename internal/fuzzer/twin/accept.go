@@ -170,6 +170,9 @@ func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
 	v.Cause = place
 	v.InGetter = c.isInGetter(d)
 	v.Findings = c.findings(d)
+	for i, f := range v.Findings {
+		v.Findings[i].HidesDatabase = slices.Contains(c.databases, f.Subject)
+	}
 
 	// rowsBeside replaces the suspects with shapes, once all shapes of their fields are known.
 	v.Suspects = d.inFields(d.earlier)

@@ -67,6 +67,8 @@ type Checker struct {
 	carried  []string
 	// lonePaths has the paths of the lone values without keys, by their subjects.
 	lonePaths map[string][]string
+	// databases has the subjects of the findings that stand for a whole database.
+	databases []string
 	// inGetter has the known keys for which isInGetter holds.
 	inGetter map[runner.Key]bool
 	// unsaved has the sequences that have first shown a lone value, for saveAfterLone.
@@ -320,6 +322,12 @@ func (c *Checker) diff(a, b *outcome, rules gostate.TwinOptions) (found gostate.
 		return err
 	})
 	c.compareWork += uint64(found.Steps) * compareStepWork
+
+	for _, f := range found.Fields {
+		if f.IsDatabase {
+			c.databases = addNames(c.databases, inField("", f.Name).Subject)
+		}
+	}
 	return found, err
 }
 

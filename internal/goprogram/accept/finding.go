@@ -121,6 +121,8 @@ type Finding struct {
 	// Shapes is set only for a difference in memory. Subject then is its declaration: "Gate.scans",
 	// "Gate.stats.hits" in a struct without a name, or "Gate.cache/lru.Cache.size" inside a library.
 	Shapes Shapes `json:",omitempty"`
+	// HidesDatabase is set if its directive would cover a whole database. Such a directive works, but is never offered.
+	HidesDatabase bool `json:"-"`
 }
 
 // In returns the finding of a check at a path such as `.leases["a"].Until`. Its subject is "leases.Until".
@@ -187,6 +189,7 @@ func Union(list []Finding, more ...Finding) []Finding {
 			list = append(list, f)
 		} else {
 			list[i].Shapes |= f.Shapes
+			list[i].HidesDatabase = list[i].HidesDatabase || f.HidesDatabase
 		}
 	}
 	return list

@@ -54,6 +54,7 @@ type scope struct {
 	container         *container // for twins, or nil
 	exposure          exposure   // in a reply
 	inDatabase        bool
+	databaseDepth     int // the length of the path to that database
 	// differs, unless it is nil, is set in the place of reporting a change.
 	differs *bool
 }
@@ -235,7 +236,10 @@ func (c *comparison) compare(before, after view) {
 	}
 
 	depth, outer := len(c.path), c.scope
-	c.scope.inDatabase = outer.inDatabase || before.isDatabase
+	if before.isDatabase {
+		c.scope.inDatabase = true
+		c.scope.databaseDepth = depth
+	}
 	if before.encodes && c.scope.exposure == byFields {
 		c.scope.exposure = byMethod
 	}

@@ -73,6 +73,8 @@ type ChangedField struct {
 	Name string
 	// Replaced is set if an element of a list differs from that at its place in the twin, as after a change of order.
 	Replaced bool
+	// IsDatabase is set if Name ends at a database or at its rows, and not at one of their fields.
+	IsDatabase bool
 }
 
 // maxChangedFields bounds TwinChanges.Fields and Guesses. Only a recursive type has that many paths.
@@ -151,7 +153,9 @@ func (c *comparison) noteTwinChange(before, after *view) {
 	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
 		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
 	} else if len(found.Fields) < maxChangedFields {
-		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced})
+		isField := func(p pathStep) bool { return p.name != "" }
+		isDatabase := c.scope.inDatabase && !slices.ContainsFunc(c.path[c.scope.databaseDepth:], isField)
+		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced, IsDatabase: isDatabase})
 	}
 }
 

@@ -102,6 +102,9 @@ func TestOnlyRowsCount(t *testing.T) {
 			if len(found) != 1 || !found[0].Stored || found[0].Provisional != (name == "goleveldb") {
 				t.Fatalf("for a further row: found %+v", found)
 			}
+			if found[0].NamesDatabase() == (name == "bbolt") {
+				t.Errorf("only a bucket names a part of a database: found %+v", found)
+			}
 			if found[0].IsData() == (name == "BuntDB") {
 				t.Errorf("only BuntDB has the excuses of memory: found %+v", found)
 			}

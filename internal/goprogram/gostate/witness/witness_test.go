@@ -70,6 +70,22 @@ func TestModuleWithoutDeclarations(t *testing.T) {
 	}
 }
 
+func TestAMissingRowNamesTheWholeDatabase(t *testing.T) {
+	for kind, want := range map[string]bool{"go-memdb": true, "sync.Map": false} {
+		p := install(t, newEngine(t), unedited(t), kind)
+		before, err := p.memory().Open()
+		check(t, err)
+		p.change(1, 1)
+		after, err := p.memory().Open()
+		check(t, err)
+
+		found, err := gostate.CompareTwins(before, after, gostate.TwinOptions{}, gostate.Options{})
+		if err != nil || len(found.Fields) == 0 || found.Fields[0].IsDatabase != want {
+			t.Errorf("%s: got %+v, error %v", kind, found.Fields, err)
+		}
+	}
+}
+
 // TestDatabaseIsRead compares the rows of a go-memdb with the program's own list.
 func TestDatabaseIsRead(t *testing.T) {
 	p := install(t, newEngine(t), unedited(t), "go-memdb")
