@@ -36,6 +36,18 @@ var faultCases = []struct {
 	{traits: "apart test-removes", word: "held", warnings: 1, text: `removes files.*to remove \w+, at \S*_test.go`},
 	{traits: "apart destroys", word: "held", warnings: 1, text: `A cleanup of lockstepFSM removes files`},
 
+	{traits: "needs-restore -skips-restore", word: "1 of snapshots", hasNoKills: true,
+		text: `OnStart at server.go:1.\n`},
+	{traits: "needs-restore -skips-restore-elsewhere", word: "held", warnings: 1, text: `go:1. This only warns`},
+	{traits: "needs-restore -skips-restore-at-times", word: "held", warnings: 1, text: `is not constant`},
+	{traits: "refuses-restore -skips-restore -no-crashes", word: "held", hasNoKills: true},
+	{traits: "refuses-restore -skips-restore-elsewhere", word: "1 of snapshots", hasNoKills: true,
+		text: `Restore failed`},
+	{traits: "refuses-restore -skips-restore-at-times -no-crashes", word: "held", warnings: 1, hasNoKills: true,
+		text: `is not constant`},
+	{traits: "lazy -skips-restore-elsewhere", word: "held", warnings: 1, text: `(?s)go:1.*Restore would repair`},
+	{traits: "checkpoints -skips-restore-at-times", word: "1 of crashes"},
+
 	{traits: "marks retries -disk-errors", word: "held"},
 	{traits: "journal marks fails-once -disk-errors", word: "held"},
 	{traits: "memory fixture", word: "held", text: `since a test file made the change`},
@@ -60,7 +72,7 @@ func TestFaults(t *testing.T) {
 		t.Run(c.traits, func(t *testing.T) {
 			p, o := Run(t, built.Program.Binary, c.traits)
 			p.Blocks = built.Program.Blocks
-			p.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
+			p.SkipsRestoreOnStart = ServerLine(c.traits, "-skips-restore")
 			o.Steps = 400 // the violation ends it
 			if c.word == "held" {
 				o.Steps = 3
@@ -84,6 +96,16 @@ func TestFaults(t *testing.T) {
 			}
 		})
 	}
+
+	t.Run("both starts fail", func(t *testing.T) {
+		p, o := Run(t, built.Program.Binary, "needs-restore refuses-restore")
+		p.SkipsRestoreOnStart = fsmcheck.ServerLine{At: "server.go:1", Doubt: fsmcheck.NotConstant}
+		o.NoCrashes = true
+		result, err := fsmcheck.Replay(t.Context(), p, logs, o)
+		if word, text := Text(Check(t, result, err)); word != "2 of snapshots" {
+			t.Errorf("got %s, want a violation for each start:\n%s", word, text)
+		}
+	})
 }
 
 // replayFault checks that the first fault of a replay repeats a violation.

@@ -75,3 +75,14 @@ func Directives(t *testing.T, v *fsmcheck.Violation) (directives []accept.Direct
 	}
 	return directives
 }
+
+// ServerLine returns the line that the trait NAME, NAME-elsewhere or NAME-at-times stands for, or the zero line.
+func ServerLine(traits, name string) fsmcheck.ServerLine {
+	doubts := map[string]fsmcheck.Doubt{"-elsewhere": fsmcheck.Elsewhere, "-at-times": fsmcheck.NotConstant}
+	for trait := range strings.FieldsSeq(traits) {
+		if suffix, ok := strings.CutPrefix(trait, name); ok {
+			return fsmcheck.ServerLine{At: "server.go:1", Doubt: doubts[suffix]}
+		}
+	}
+	return fsmcheck.ServerLine{}
+}

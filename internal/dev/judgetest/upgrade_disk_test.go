@@ -27,7 +27,10 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "refuses -lenient", word: "held",
 		text: `(?s)run the migration tool.*{1 Apply.*call that code in lockstepFSM.*--fail-on upgrade-differences`},
 	{traits: "refuses -accepted", word: "held", text: `no state was compared after an accepted failure`},
+	{traits: "wipes -skips-restore-elsewhere -warns", word: "held", text: `server.go:1. This only warns`},
+	{traits: "wipes -skips-restore-at-times -warns", word: "held", text: `server.go:1. This only warns`},
 
+	{traits: "forgets -skips-restore-at-times", word: oneViolation},
 	{traits: "forgets", word: oneViolation, text: `Units: 0 from the old disk, 1 on a new node`},
 	{traits: "forgets uncached", word: oneViolation, text: `the new one gets its folder} {0 a restart[^{]*\]`},
 	{traits: "migrates unseeded", word: oneViolation, text: `"quota"\]: absent from the old disk`},
@@ -61,7 +64,7 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 			for _, p := range []*fsmcheck.Program{old, newer} {
 				p.Blocks = built.Program.Blocks
 			}
-			newer.SkipsRestoreOnStart = strings.Contains(c.traits, "-skips-restore")
+			newer.SkipsRestoreOnStart = ServerLine(c.traits, "-skips-restore")
 			o.NoCrashes = !strings.Contains(c.traits, "-kills")
 			o.Accepted = accept.NewSet([]accept.Directive{unrelated, ofCrashes})
 			if strings.Contains(c.traits, "-accepted") {
@@ -75,7 +78,8 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 			u := &fsmcheck.Upgrade{Old: old, OldLogs: logs, FailOnDifferences: !strings.Contains(c.traits, "-lenient")}
 			result, err := u.Search(t.Context(), newer, logs, o)
 			word, text := Text(Check(t, result, err))
-			isNoisy := u.FailOnDifferences && len(result.Warnings) > 0 || result.Stats.Lost > 0
+			mayWarn := !u.FailOnDifferences || strings.Contains(c.traits, "-warns")
+			isNoisy := !mayWarn && len(result.Warnings) > 0 || result.Stats.Lost > 0
 			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) || isNoisy {
 				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
 			}

@@ -13,7 +13,7 @@ import (
 var emptySnapshots = slices.Concat(
 	emptySnapshot(func(Context) bool { return true }, session.Open{}, session.Restore{}),
 	emptySnapshot(isOccasional),
-	emptySnapshot(func(c Context) bool { return isOccasional(c) && restartWithRestore.When(c) },
+	emptySnapshot(func(c Context) bool { return isOccasional(c) && c.HasFolder && !c.SkipsRestore },
 		session.Restart{Restores: true}),
 )
 

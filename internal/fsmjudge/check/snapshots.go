@@ -111,7 +111,7 @@ var restart = &Check{
 
 var restartWithRestore = &Check{
 	Name: "restart with a snapshot", Accept: accept.Restart, Stage: Snapshots,
-	When: func(c Context) bool { return c.HasFolder && !c.SkipsRestore },
+	When: func(c Context) bool { return c.HasFolder && (!c.SkipsRestore || c.TriesBothStarts) },
 	Base: Restored, Other: afterSnapshot(session.Restart{Restores: true}), Overwrites: true,
 	Traits:      []policy.Fact{policy.TestsRestore},
 	ExplainedBy: []string{Restore.Name, overwrite.Name},
@@ -124,12 +124,36 @@ var restartWithRestore = &Check{
 // RestartWithoutRestore needs a script that leaves data on the disk, which only a run can show.
 var RestartWithoutRestore = &Check{
 	Name: "restart without Restore", Accept: accept.Restart, Stage: Snapshots,
-	When: func(c Context) bool { return c.SkipsRestore },
+	When: func(c Context) bool { return c.SkipsRestore || c.TriesBothStarts },
 	Base: Uninterrupted, Other: afterSnapshot(session.Restart{}), Reapplies: true,
 	ExplainedBy: []string{restart.Name},
 	Headline:    restart.Headline, Sides: restart.Sides,
 	Advice: "With NoSnapshotRestoreOnStart, raft applies the entries after the newest snapshot again at " +
 		"each start. The disk must hold all earlier ones, and Apply must skip the later ones that it holds.",
+}
+
+// SkipsRestore reports whether the check's starts follow NoSnapshotRestoreOnStart.
+func (c *Check) SkipsRestore() bool {
+	return c.Name == RestartWithoutRestore.Name || c.Plan != nil && c.Plan.SkipsRestore
+}
+
+// OtherStart returns the same check for the opposite value of NoSnapshotRestoreOnStart, or nil if it has none.
+func (c *Check) OtherStart() (other *Check) {
+	switch {
+	case c.Plan != nil:
+		p := *c.Plan
+		p.SkipsRestore = !p.SkipsRestore
+		return p.Check()
+	case c.Name == restartWithRestore.Name:
+		other = RestartWithoutRestore
+	case c.Name == RestartWithoutRestore.Name:
+		other = restartWithRestore
+	}
+
+	if other != nil && c.Other == nil {
+		return propertiesAfter(other)
+	}
+	return other
 }
 
 // propertiesAfter returns the check that judges the properties in the other run of c. They may read local fields, which

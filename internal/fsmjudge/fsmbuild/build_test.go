@@ -204,7 +204,7 @@ func TestVendoredCommand(t *testing.T) {
 	b, _ := buildIn(t, vendored, ".")
 	check(t, b.Warnings, "start only without a part of their setup")
 	check(t, b.Caveats, "[package variables were not compared (hits)]")
-	check(t, b.Program.SkipsRestoreOnStart, "true")
+	check(t, b.Program.SkipsRestoreOnStart.Counts(), "true")
 	check(t, b.Program.Kinds, "[set delete or 2 more]")
 	check(t, b.Program.Blocks, "[{4 false} {1 false} {1 false} {1 false}]")
 	check(t, b.Program.Describe([]byte(`{"Key":"a","Op":"set"}`)), `command{Op: "set", Key: "a"}`)
@@ -224,7 +224,7 @@ func TestVendoredCommand(t *testing.T) {
 func TestWorkspace(t *testing.T) {
 	t.Setenv("GOWORK", "")
 	b, root := buildIn(t, workspace, "app/cmd")
-	check(t, fmt.Sprint(b.Warnings, b.Program.Kinds, b.Program.SkipsRestoreOnStart), "[] [put get] false")
+	check(t, fmt.Sprint(b.Warnings, b.Program.Kinds, b.Program.SkipsRestoreOnStart.At != ""), "[] [put get] false")
 	check(t, serve(t, b, "0"), "core.small [] [0] true")
 
 	setCache(t)

@@ -7,6 +7,9 @@
 //
 // Probes report the kinds of command, and the blocks of code below Apply (blocks.go). Only a search has the latter.
 //
+// Lines that configure or call raft (server.go, option.go) count only for the machine that their Raft gets (owner.go,
+// flow.go).
+//
 // For the machine of a module, or a discovered one, the module's adapter takes the place of the user's test files. They
 // are then recorded in a second binary, if at all. The same holds for an old version that borrows the lockstepFSM of
 // the new one (old.go).

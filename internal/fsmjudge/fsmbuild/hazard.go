@@ -12,7 +12,7 @@ import (
 func (b *Built) findHazards(in *gobuild.Inspection) {
 	b.Program.RemovesFolders = slices.ContainsFunc(in.Appliers, (*raftfsm.Machine).RemovesFolders)
 
-	if !b.Program.SkipsRestoreOnStart {
+	if !b.Program.SkipsRestoreOnStart.Counts() {
 		for _, m := range in.Appliers {
 			b.Caveats = ordered.Add(b.Caveats, m.LockedStarts()...)
 		}

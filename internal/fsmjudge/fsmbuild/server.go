@@ -1,81 +1,178 @@
 package fsmbuild
 
 import (
+	"bytes"
+	"cmp"
+	"fmt"
 	"go/ast"
-	"go/constant"
 	"go/types"
+	"maps"
+	"path/filepath"
 	"slices"
+	"sync"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
-// skipOption is a field of raft.Config.
-const skipOption = "NoSnapshotRestoreOnStart"
+// server finds the lines that configure and call raft, and decides whether they are about the machine.
+type server struct {
+	*flow
+	// toOwn has the distances to the machine's packages.
+	toOwn map[string]int
+	// related has the packages of the build, those that import the machine, and their imports.
+	related []string
+	// nearest returns the result of nearestPackages.
+	nearest func() []string
+}
 
-// factNames select the code that is worth type-checking.
-var factNames = []string{skipOption, "Barrier", "Restore"}
+// mention is an identifier in a package.
+type mention struct {
+	name *ast.Ident
+	in   *treePackage
+	// path has the nodes around it, from its parent to its file.
+	path []ast.Node
+}
+
+func (m mention) declaration() ast.Node { return m.path[len(m.path)-2] }
 
 // findServerFacts finds out how the user's modules configure and call raft.
 func (b *Built) findServerFacts(in *gobuild.Inspection) {
-	t := newTree(in)
-	server := t.serverPackages()
-	for path, p := range t.packages {
-		isServer := slices.Contains(server, path)
-		mayCall := t.toRaft[path] > 0 && !p.isAside
-		if !p.mentionsFact || !isServer && !mayCall {
+	own := []string{in.Package.ImportPath}
+	for _, m := range in.Machines() {
+		own = append(own, m.Type.Obj().Pkg().Path())
+	}
+
+	s := &server{flow: newFlow(newTree(in))}
+	s.toOwn = s.distances(own)
+	s.related = s.packagesApartFrom(nil)
+	s.nearest = sync.OnceValue(s.nearestPackages)
+
+	b.Program.SkipsRestoreOnStart = s.findSkipOption()
+	b.Program.CallsBarrier = s.findCall("Barrier")
+	b.Program.CallsRestore = s.findCall("Restore")
+}
+
+// findCall returns the weightiest line that uses a method of raft.Raft, directly or through an interface.
+func (s *server) findCall(name string) (best fsmcheck.ServerLine) {
+	method := s.raftMethod(name)
+	if method == nil {
+		return best
+	}
+
+	for _, m := range s.mentionsOf(name) {
+		isRelated := slices.Contains(s.related, m.in.path)
+		selector, _ := m.path[0].(*ast.SelectorExpr)
+		if isOutweighed := best.Counts() || best.At != "" && !isRelated; isOutweighed || selector == nil {
 			continue
 		}
 
-		t.check(p)
-		for _, file := range p.syntax {
-			for n := range ast.Preorder(file) {
-				switch {
-				case isServer && t.setsSkipOption(n):
-					b.Program.SkipsRestoreOnStart = true
-				case t.isRaftMethod(n, "Barrier"):
-					b.Program.CallsBarrier = true
-				case t.isRaftMethod(n, "Restore"):
-					b.Program.CallsRestore = true
+		// Types are costly, and each machine has a Restore too. Elsewhere, only a likely call is worth them.
+		mayBeMethod := isRelated
+		if call, ok := m.path[1].(*ast.CallExpr); ok && call.Fun == selector {
+			mayBeMethod = len(call.Args) >= method.Signature().Params().Len()
+		}
+		if !mayBeMethod {
+			continue
+		}
+
+		// Both signatures have types of raft's, so no interface has them by chance.
+		s.addPackage(m.in)
+		fn, _ := s.info.Uses[m.name].(*types.Func)
+		if fn == method || fn != nil && gotypes.IsAbstract(fn) && types.Identical(fn.Type(), method.Type()) {
+			best = weightier(best, s.lineOf(m, s.doubtOf(m, func() owner { return s.ownerOfRaft(selector.X, m.in) })))
+		}
+	}
+	return best
+}
+
+// raftMethod returns a method of raft.Raft, or nil.
+func (s *server) raftMethod(name string) *types.Func {
+	raft, err := s.in.Source.Importer.Import(s.in.Raft)
+	if err != nil || raft.Scope().Lookup("Raft") == nil {
+		return nil
+	}
+	return gotypes.Method(raft.Scope().Lookup("Raft").Type(), name)
+}
+
+// mentionsOf returns the identifiers with a name in the packages that may use raft. Those with few imports come first,
+// since their types cost the least.
+func (s *server) mentionsOf(name string) (all []mention) {
+	byCost := func(a, b *treePackage) int { return cmp.Or(len(a.imports)-len(b.imports), cmp.Compare(a.path, b.path)) }
+	for _, p := range slices.SortedFunc(maps.Values(s.packages), byCost) {
+		mayUseRaft := s.toRaft[p.path] > 0 && !p.isAside || slices.Contains(s.related, p.path)
+		for _, file := range p.files {
+			if !mayUseRaft || !bytes.Contains(file.text, []byte(name)) {
+				continue
+			}
+			for n := range ast.Preorder(s.parseFile(file)) {
+				if id, ok := n.(*ast.Ident); ok && id.Name == name {
+					all = append(all, mention{name: id, in: p, path: s.pathTo(id)})
 				}
 			}
 		}
 	}
+	return all
 }
 
-// serverPackages returns the packages that may configure the machine's raft: those of the build, those that import the
-// machine, and their imports. It leaves out those that are nearer to another machine.
-func (t *tree) serverPackages() []string {
-	own := []string{t.in.Package.ImportPath}
-	for _, m := range t.in.Machines() {
-		own = append(own, m.Type.Obj().Pkg().Path())
+// doubtOf returns "" if a line is about the machine. If the source does not show its owner, its package decides.
+func (s *server) doubtOf(m mention, findOwner func() owner) fsmcheck.Doubt {
+	if !slices.Contains(s.related, m.in.path) {
+		return fsmcheck.Elsewhere
 	}
-	toOwn := t.distances(own)
+	if o := findOwner(); o&ownMachine != 0 || o != otherMachine && slices.Contains(s.nearest(), m.in.path) {
+		return ""
+	}
+	return fsmcheck.OtherMachine
+}
 
+// lineOf names the file with its folder, since each service may have a server.go.
+func (s *server) lineOf(m mention, doubt fsmcheck.Doubt) fsmcheck.ServerLine {
+	at := s.in.Source.Fset.PositionFor(m.name.Pos(), false)
+	if name, err := filepath.Rel(s.in.Package.Module.Dir, at.Filename); err == nil {
+		at.Filename = filepath.ToSlash(name)
+	}
+	return fsmcheck.ServerLine{At: fmt.Sprintf("%s:%d", at.Filename, at.Line), Doubt: doubt}
+}
+
+// weightier returns the line that says more about the machine's server. a may be zero.
+func weightier(a, b fsmcheck.ServerLine) fsmcheck.ServerLine {
+	order := []fsmcheck.Doubt{fsmcheck.Elsewhere, fsmcheck.OtherMachine, fsmcheck.NotConstant, ""}
+	if a.At == "" || slices.Index(order, b.Doubt) > slices.Index(order, a.Doubt) {
+		return b
+	}
+	return a
+}
+
+// nearestPackages returns the related packages, without those that are nearer to another machine.
+func (s *server) nearestPackages() []string {
 	// A machine in a package that imports this one directly may be a wrapper.
 	const direct = 2
 	var others []string
-	for _, path := range t.importers[t.in.Raft] {
-		declares, starts := machinesIn(t.parse(t.packages[path]))
-		if toOwn[path] == 0 && (declares || starts) || toOwn[path] > direct && declares {
+	for _, path := range s.importers[s.in.Raft] {
+		declares, starts := machinesIn(s.parse(s.packages[path]))
+		if s.toOwn[path] == 0 && (declares || starts) || s.toOwn[path] > direct && declares {
 			others = append(others, path)
 		}
 	}
-	toOther := t.distances(others)
+	return s.packagesApartFrom(s.distances(others))
+}
 
+// packagesApartFrom returns the related packages, without those that are nearer by other distances.
+func (s *server) packagesApartFrom(toOther map[string]int) []string {
 	var roots []string
-	for _, p := range t.in.Source.Users {
+	for _, p := range s.in.Source.Users {
 		roots = append(roots, p.ImportPath)
 	}
-	for path, distance := range toOwn {
+	for path, distance := range s.toOwn {
 		if toOther[path] == 0 || distance <= toOther[path] {
 			roots = append(roots, path)
 		}
 	}
 	return ordered.Closure(func(path string) []string {
-		if p := t.packages[path]; p != nil {
+		if p := s.packages[path]; p != nil {
 			return slices.DeleteFunc(slices.Clone(p.imports), func(path string) bool { return toOther[path] > 0 })
 		}
 		return nil
@@ -97,48 +194,4 @@ func machinesIn(files []*ast.File) (declares, starts bool) {
 		}
 	}
 	return declares, starts && !takesMachine
-}
-
-// setsSkipOption reports whether n gives the option any value but the constant false. A field of that name counts
-// unless the user declares it, since a library that wraps raft is likely to pass it on.
-func (t *tree) setsSkipOption(n ast.Node) bool {
-	targets, values := gosource.Sides(n)
-	pair, isPair := n.(*ast.KeyValueExpr)
-	if isPair {
-		targets, values = []ast.Expr{pair.Key}, []ast.Expr{pair.Value}
-	}
-
-	for i, target := range targets {
-		_, isSelector := target.(*ast.SelectorExpr)
-		id := gosource.NameOf(target)
-		if !isSelector && !isPair || id == nil || id.Name != skipOption {
-			continue
-		}
-		if field := t.info.Uses[id]; field != nil && t.packages[field.Pkg().Path()] != nil {
-			continue
-		}
-
-		value := values[min(i, len(values)-1)]
-		if t.info.Types[value].Value != constant.MakeBool(false) && types.ExprString(value) != "false" {
-			return true
-		}
-	}
-	return false
-}
-
-// isRaftMethod reports whether n refers to a method of raft.Raft, directly or through an interface.
-func (t *tree) isRaftMethod(n ast.Node, name string) bool {
-	id, _ := n.(*ast.Ident)
-	fn, _ := t.info.Uses[id].(*types.Func)
-	if fn == nil || fn.Name() != name {
-		return false
-	}
-	raft, err := t.Import(t.in.Raft)
-	if err != nil || raft.Scope().Lookup("Raft") == nil {
-		return false
-	}
-
-	// Both signatures have types of raft's, so no interface has them by chance.
-	method := gotypes.Method(raft.Scope().Lookup("Raft").Type(), name)
-	return fn == method || method != nil && gotypes.IsAbstract(fn) && types.Identical(fn.Type(), method.Type())
 }

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/fstest"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
@@ -20,7 +22,9 @@ type Future interface{ Error() error }
 type ReadCloserWrapper interface{ WrappedReadCloser() io.ReadCloser }
 func (*Raft) Barrier(int) Future { return nil }
 func (*Raft) Restore(*Log, io.Reader, int) {}
-func NewRaft(c *Config, r *Raft) { c.NoSnapshotRestoreOnStart = true; r.Barrier(0) }`,
+func GetConfiguration(*Config, FSM) {}
+func RecoverCluster(*Config, FSM) {}
+func NewRaft(c *Config, m FSM) (r *Raft, err error) { c.NoSnapshotRestoreOnStart = true; r.Barrier(0); return }`,
 		"raft/bench/a.go": `package bench; import "m/raft"; var _ = new(raft.Raft).Barrier(0)`,
 		"app/app.go": `package app; import ("io"; "m/raft")` + code + `
 type FSM struct{}
@@ -41,9 +45,30 @@ func TestServerFacts(t *testing.T) {
 		sets    = raft + `func f(c *raft.Config) { c.NoSnapshotRestoreOnStart = true };`
 		machine = `type M int; func (M) Apply(*raft.Log) any`
 		barrier = raft + `func g(r *raft.Raft) { r.Barrier(0) }`
+
+		skip    = `c.NoSnapshotRestoreOnStart = true;`
+		restore = `.Restore(nil, nil, 0);`
+		// two begins a package that has the machines own and other.
+		two = app + raft + machine + `; var own, other = new(app.FSM), M(0);`
+		// node is a package that services share.
+		node = raft + `type Node struct{ R *raft.Raft }
+func Config() *raft.Config { return &raft.Config{} }
+func Start(c *raft.Config, m raft.FSM) (*raft.Raft, error) { return raft.NewRaft(c, m) }
+func New(m raft.FSM) *Node { return &Node{Must(Start(Config(), m))} }
+func Must[T any](v T, err error) T { return v }
+type Metered struct{ raft.FSM }
+func Wrap(m raft.FSM) *Metered { return &Metered{m} };`
 	)
 	type files = map[string]string
-	in := inspectApp(t, snapshots("FSM"))
+	in := inspectApp(t, snapshots("FSM")+`func Start(c *raft.Config) (*raft.Raft, error) {
+return raft.NewRaft(c, &FSM{}) }`)
+
+	// main returns a program that starts both machines, and then runs some code.
+	main := func(code string, declarations ...string) files {
+		return files{"b/b": node, "a/a": b + two + `func main(fast bool) { c := b.Config()
+mine, _ := b.Start(b.Config(), own); theirs, _ := b.Start(b.Config(), other);` + code + `};` +
+			strings.Join(declarations, ";")}
+	}
 
 	for _, c := range []struct {
 		name, want string
@@ -55,21 +80,65 @@ func TestServerFacts(t *testing.T) {
 		{"a wrapper", "skips", files{"a/a": app + sets + machine}},
 		{"a generic node", "skips", files{"a/a": app + b, "b/b": sets + `func g(m raft.FSM) { raft.NewRaft(m) }`}},
 		{"a library's option", "skips", files{"a/a": app + `var _ = lib.Config{NoSnapshotRestoreOnStart: true}`}},
-		{"an unrelated package", "", files{"a/a": app, "b/b": sets}},
-		{"a second server", "", files{"a/a": app, "b/b": sets + machine, "c/c": a + b}},
-		{"a nearer machine", "", files{"a/a": app, "b/b": raft + machine, "c/c": a + b + sets}},
-		{"a library's machine", "", files{"a/a": app + b, "b/b": sets + `func g() { raft.NewRaft(lib.New()) }`}},
+		{"an unrelated package", "skips elsewhere", files{"a/a": app, "b/b": sets}},
+		{"a second server", "skips for another", files{"a/a": app, "b/b": sets + machine, "c/c": a + b}},
+		{"a nearer machine", "skips for another", files{"a/a": app, "b/b": raft + machine, "c/c": a + b + sets}},
+		{"a library's machine", "skips for another", files{"a/a": app + b, "b/b": sets + `func g() { raft.NewRaft(lib.New()) }`}},
 		{"false", "", files{"a/a": app + raft + `const no = false; var _ = raft.Config{NoSnapshotRestoreOnStart: no}`}},
 		{"another field", "", files{"a/a": app + `type C struct{ NoSnapshotRestoreOnStart bool }
 var _ = C{NoSnapshotRestoreOnStart: true}`}},
 		{"text and tests", "", files{"a/a": app + "/*" + sets + "*/ var _ = `" + barrier + "`", "a/a_test": barrier}},
-		{"a barrier", "barrier", files{"a/a": barrier}},
-		{"an interface", "barrier", files{"a/a": raft + `func f(r interface{ Barrier(int) raft.Future }) {
+		{"a barrier", "barrier", files{"a/a": app + barrier}},
+		{"an unrelated barrier", "barrier elsewhere", files{"a/a": barrier}},
+		{"an interface", "barrier", files{"a/a": app + raft + `func f(r interface{ Barrier(int) raft.Future }) {
 r.Barrier(0) }`}},
-		{"an embedded raft", "restore", files{"a/a": raft + `type Node struct{ lib.Base; *raft.Raft }`,
+		{"an embedded raft", "restore", files{"a/a": app + raft + `type Node struct{ lib.Base; *raft.Raft }`,
 			"b/b": a + `import "absent/lib"; func f(n a.Node) { lib.Go(func() { n.Restore(nil, lib.R, 0) }) }`}},
 		{"other methods", "", files{"a/a": app + `func f(m *app.FSM, g interface{ Barrier(int) error }) {
 m.Restore(nil); g.Barrier(0); lib.Barrier(0) }`}},
+
+		{"its config", "skips", main(skip + `b.Start(c, own)`)},
+		{"the other's config", "skips for another", main(skip + `b.Start(c, other)`)},
+		{"a shared config", "skips", main(skip + `b.Start(c, other); app.Start(c)`)},
+		{"no machine", "skips for another", main(skip + `raft.NewRaft(c, nil)`)},
+		{"a tool", "skips for another", main(skip + `raft.GetConfiguration(c, own)`)},
+		{"a tool's copy", "skips for another", main(`app.Start(c); g(c)`,
+			`func g(p *raft.Config) { c := *p;`+skip+`raft.RecoverCluster(&c, own) }`)},
+		{"a tool that changes the original", "skips", main(`g(c); app.Start(c)`,
+			`func g(c *raft.Config) {`+skip+`raft.RecoverCluster(c, own) }`)},
+		{"a tool and a library", "skips", main(skip + `raft.RecoverCluster(c, own); lib.Start(c)`)},
+		{"a tool's helper", "skips for another", files{"a/a": app + raft + b + `func f() {
+raft.GetConfiguration(b.C(), nil) }`, "b/b": raft + `func C() (c *raft.Config) {` + skip + `return }`}},
+		{"a helper beside a machine", "skips", files{"a/a": app + b + `func f() { app.Start(b.C()) }`,
+			"b/b": raft + `func C() *raft.Config { return &raft.Config{NoSnapshotRestoreOnStart: true} };` + machine}},
+		{"wrapped", "skips", main(skip + `b.Start(c, b.Wrap(own)); b.Wrap(other)`)},
+		{"the other, wrapped", "skips for another", main(skip + `b.Start(c, b.Wrap(other)); b.Wrap(own)`)},
+		{"embedded", "skips", main(skip+`b.Start(c, W{})`, `type W struct{ *app.FSM }`)},
+
+		{"a variable", "skips at times", main(`c.NoSnapshotRestoreOnStart = fast; app.Start(c)`)},
+		{"a flag", "skips at times", main(`flag.BoolVar(&c.NoSnapshotRestoreOnStart); app.Start(c)`)},
+		{"an imported constant", "skips", files{"b/b": `const Yes = true`,
+			"a/a": app + raft + b + `var _ = raft.Config{NoSnapshotRestoreOnStart: b.Yes}`}},
+		{"a branch", "skips at times", main(`if fast {` + skip + `}; app.Start(c)`)},
+		{"a branch with the start", "skips", main(`switch { case fast:` + skip + `app.Start(c) }`)},
+		{"a helper in a branch", "skips at times", main(`if fast { g(c) }; app.Start(c)`,
+			`func g(c *raft.Config) {`+skip+`}`)},
+		{"an early return", "skips at times", main(`app.Start(g(c, fast))`,
+			`func g(c *raft.Config, fast bool) *raft.Config { if !fast { return c };`+skip+`return c }`)},
+		{"cleared", "skips at times", main(skip + `if !fast { c.NoSnapshotRestoreOnStart = false }; app.Start(c)`)},
+		{"cleared before", "skips", main(`c.NoSnapshotRestoreOnStart = false;` + skip + `app.Start(c)`)},
+
+		{"its backup", "restore", main(`theirs` + restore + `mine` + restore)},
+		{"the other's backup", "restore for another", main(`theirs` + restore)},
+		{"a method value", "restore", main(`lib.Handle(mine.Restore)`)},
+		{"its field", "restore", main(`s := S{r: mine}; s.r`+restore, `type S struct{ r *raft.Raft }`)},
+		{"the other's field", "restore for another", main(`s := S{theirs}; s`+restore, `type S struct{ *raft.Raft }`)},
+		{"the other's interface", "barrier for another", main(`g(theirs)`,
+			`func g(r interface{ Barrier(int) raft.Future }) { r.Barrier(0) }`)},
+		{"its shared node", "restore", main(`b.New(other); b.New(own).R` + restore)},
+		{"the other's shared node", "restore for another", files{"b/b": node,
+			"a/a": b + raft + `func f() { b.New(M(0)).R` + restore + `};` + machine,
+			"c/c": app + a + b + `var _ = b.New(new(app.FSM))`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			texts := fstest.MapFS{}
@@ -84,12 +153,18 @@ m.Restore(nil); g.Barrier(0); lib.Barrier(0) }`}},
 			var built Built
 			built.findServerFacts(in)
 			p := built.Program
-			facts := map[string]bool{"skips": p.SkipsRestoreOnStart, "barrier": p.CallsBarrier,
-				"restore": p.CallsRestore}
-			for name, got := range facts {
-				if got != (name == c.want) {
-					t.Errorf("%s is %t", name, got)
+			doubts := map[fsmcheck.Doubt]string{fsmcheck.Elsewhere: " elsewhere",
+				fsmcheck.OtherMachine: " for another", fsmcheck.NotConstant: " at times"}
+			got := ""
+			for name, line := range map[string]fsmcheck.ServerLine{"skips": p.SkipsRestoreOnStart,
+				"barrier": p.CallsBarrier, "restore": p.CallsRestore} {
+				if line.At != "" {
+					got += name + doubts[line.Doubt]
 				}
+			}
+			check(t, got, c.want)
+			if c.name == "another file" {
+				check(t, p.SkipsRestoreOnStart.At, "x/a/b.go:1")
 			}
 		})
 	}

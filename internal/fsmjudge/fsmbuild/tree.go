@@ -29,25 +29,37 @@ type tree struct {
 	toRaft map[string]int
 	// info describes the packages that check has seen.
 	info *types.Info
+	// parsed has the files that parseFile has seen.
+	parsed []*ast.File
 }
 
 // treePackage is a package of a tree.
 type treePackage struct {
-	path           string
-	files, imports []string
+	path    string
+	files   []*treeFile
+	imports []string
 	// isAside is set in a nested module, below raft's own package, and for a file with the build tag ignore.
 	isAside bool
-	// mentionsFact is set if the text of a file has one of factNames.
-	mentionsFact bool
+	// declarations caches the result of importPackage.
+	declarations *types.Package
+}
 
-	// These cache the results of parse and check.
-	syntax  []*ast.File
-	checked *types.Package
+// treeFile is a file of a treePackage.
+type treeFile struct {
+	name string
+	text []byte
+	// syntax caches the result of parseFile.
+	syntax *ast.File
+}
+
+func (p *treePackage) hasText(text string) bool {
+	return slices.ContainsFunc(p.files, func(f *treeFile) bool { return bytes.Contains(f.text, []byte(text)) })
 }
 
 func newTree(in *gobuild.Inspection) *tree {
 	t := &tree{in: in, packages: map[string]*treePackage{}, importers: map[string][]string{},
-		info: &types.Info{Uses: map[*ast.Ident]types.Object{}, Types: map[ast.Expr]types.TypeAndValue{}}}
+		info: &types.Info{Uses: map[*ast.Ident]types.Object{}, Defs: map[*ast.Ident]types.Object{},
+			Types: map[ast.Expr]types.TypeAndValue{}}}
 	modules := modulesOf(in)
 	for _, m := range modules {
 		t.addModule(m, modules)
@@ -107,10 +119,7 @@ func (t *tree) addFile(name, importPath string, isNested bool) {
 		p.isAside = isNested || isIgnored || strings.HasPrefix(importPath, t.in.Raft+"/")
 		t.packages[importPath] = p
 	}
-	p.files = append(p.files, name)
-	for _, word := range factNames {
-		p.mentionsFact = p.mentionsFact || bytes.Contains(text, []byte(word))
-	}
+	p.files = append(p.files, &treeFile{name: name, text: text})
 	for _, spec := range file.Imports {
 		if imported := strings.Trim(spec.Path.Value, "\"`"); !slices.Contains(p.imports, imported) {
 			p.imports = append(p.imports, imported)
@@ -135,19 +144,33 @@ func (t *tree) distances(targets []string) map[string]int {
 	return found
 }
 
-// parse returns the syntax of a package, without the bodies of the functions that can show no fact.
-func (t *tree) parse(p *treePackage) []*ast.File {
-	for _, name := range p.files[len(p.syntax):] {
-		text, _ := t.in.Compiler.ReadFile(name)                                                // addFile has read it
-		file, _ := parser.ParseFile(t.in.Source.Fset, name, text, parser.SkipObjectResolution) // a part will do
-		for _, decl := range file.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && !mentions(fn, factNames...) && !mentions(fn, "NewRaft") {
-				fn.Body = nil
-			}
-		}
-		p.syntax = append(p.syntax, file)
+func (t *tree) parse(p *treePackage) (syntax []*ast.File) {
+	for _, file := range p.files {
+		syntax = append(syntax, t.parseFile(file))
 	}
-	return p.syntax
+	return syntax
+}
+
+func (t *tree) parseFile(f *treeFile) *ast.File {
+	if f.syntax == nil {
+		f.syntax, _ = parser.ParseFile(t.in.Source.Fset, f.name, f.text, parser.SkipObjectResolution) // a part will do
+		t.parsed = append(t.parsed, f.syntax)
+	}
+	return f.syntax
+}
+
+// pathTo returns the nodes around one, from its parent to its file.
+func (t *tree) pathTo(target ast.Node) (path []ast.Node) {
+	for _, file := range t.parsed {
+		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
+			if n == target {
+				path = slices.Clone(stack)
+			}
+			return file.FileStart <= target.Pos() && target.Pos() < file.FileEnd && path == nil
+		})
+	}
+	slices.Reverse(path)
+	return path
 }
 
 // mentions reports whether code has an identifier with one of the names.
@@ -160,22 +183,39 @@ func mentions(code ast.Node, names ...string) bool {
 	return false
 }
 
-// check type-checks a package once. Errors are expected, since libraries outside the build are missing. They only
-// leave holes in t.info.
-func (t *tree) check(p *treePackage) *types.Package {
-	if p.checked == nil {
-		p.checked = types.NewPackage(p.path, "")
-		config := &types.Config{Importer: t, FakeImportC: true, Error: func(error) {}}
-		_ = types.NewChecker(config, t.in.Source.Fset, p.checked, t.info).Files(t.parse(p))
-	}
-	return p.checked
+// check type-checks a package. Errors are expected, since libraries outside the build are missing. They only leave
+// holes in t.info.
+func (t *tree) check(p *treePackage) {
+	config := &types.Config{Importer: importer(t.importPackage), FakeImportC: true, Error: func(error) {}}
+	_, _ = config.Check(p.path, t.in.Source.Fset, t.parse(p), t.info)
 }
 
-// Import implements types.Importer. Outside the build, it finds only the packages that can have raft's types.
-func (t *tree) Import(path string) (*types.Package, error) {
+// importer implements types.Importer.
+type importer func(path string) (*types.Package, error)
+
+func (i importer) Import(path string) (*types.Package, error) { return i(path) }
+
+// importPackage returns a package of the build, or else the declarations of one in the tree.
+func (t *tree) importPackage(path string) (*types.Package, error) {
 	pkg, err := t.in.Source.Importer.Import(path)
-	if p := t.packages[path]; err != nil && p != nil && t.toRaft[path] > 0 {
-		return t.check(p), nil
+	p := t.packages[path]
+	if err == nil || p == nil {
+		return pkg, err
 	}
-	return pkg, err
+
+	if p.declarations == nil {
+		p.declarations = types.NewPackage(path, "")
+		config := &types.Config{Importer: importer(t.importIndirect), FakeImportC: true, IgnoreFuncBodies: true,
+			Error: func(error) {}}
+		_ = types.NewChecker(config, t.in.Source.Fset, p.declarations, nil).Files(t.parse(p)) // as in check
+	}
+	return p.declarations, nil
+}
+
+// importIndirect is like importPackage, but outside the build it finds only the packages that can have raft's types.
+func (t *tree) importIndirect(path string) (*types.Package, error) {
+	if t.toRaft[path] == 0 {
+		return t.in.Source.Importer.Import(path)
+	}
+	return t.importPackage(path)
 }

@@ -246,10 +246,10 @@ func (rn *runner) isRefusalOfEmpty(f *session.Failure) bool {
 	return f.Text == rn.refusal.Text && !f.Is(session.NilSnapshot)
 }
 
-// skipsRestore returns check.Context.SkipsRestore. A server may set NoSnapshotRestoreOnStart only when it trusts its
+// keepsState updates and returns hasKeptState. A server may set NoSnapshotRestoreOnStart only when it trusts its
 // disk, and start empty otherwise. That errs towards a pass if it always does both, so the verdict says so.
-func (rn *runner) skipsRestore(s script) bool {
-	if rn.facts.HasFolder && rn.program.SkipsRestoreOnStart && !rn.hasKeptState {
+func (rn *runner) keepsState(s script) bool {
+	if rn.facts.HasFolder && rn.program.SkipsRestoreOnStart.At != "" && !rn.hasKeptState {
 		rn.hasKeptState = rn.restartsWithData(s)
 	}
 	return rn.hasKeptState

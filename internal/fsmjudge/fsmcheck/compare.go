@@ -84,6 +84,8 @@ type comparison struct {
 	unordered []string
 	// moved is the run of isLaterPosition, or nil.
 	moved *result
+	// isDoubtful has the result of hasDoubtfulStart, or is nil.
+	isDoubtful *bool
 }
 
 type evidence = map[policy.Fact]func() bool
@@ -94,8 +96,8 @@ func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly
 	facts[policy.FailOnPanics] = c.ledger.options.FailOnPanics
 	facts[policy.FailOnDiskErrors] = c.ledger.options.FailOnDiskErrors
 	facts[policy.PersistMayLock] = c.program.PersistMayLock
-	facts[policy.CallsBarrier] = c.program.CallsBarrier
-	facts[policy.CallsRestore] = c.program.CallsRestore
+	facts[policy.CallsBarrier] = c.program.CallsBarrier.Counts()
+	facts[policy.CallsRestore] = c.program.CallsRestore.Counts()
 	facts[policy.TakesConfigurations] = c.facts.TakesConfigurations()
 	for _, trait := range c.check.Traits {
 		facts[trait] = true
@@ -104,7 +106,9 @@ func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly
 }
 
 func (c *comparison) ceiling() policy.Severity {
-	return c.classify(policy.Ceiling, policy.Facts{}, nil)
+	return c.classify(policy.Ceiling, policy.Facts{}, evidence{
+		policy.DoubtfulStart: func() bool { return c.check.Plan == nil && c.hasDoubtfulStart() }, // else see blameFault
+	})
 }
 
 func (c *comparison) newFinding(area string) *finding {

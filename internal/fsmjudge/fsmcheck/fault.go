@@ -61,7 +61,7 @@ func (l *ledger) faultCaveats() (caveats []string) {
 	if tried, all := l.faults.Coverage(); tried < all && len(l.violations) == 0 {
 		caveats = append(caveats, fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all))
 	}
-	if l.hasKeptState && l.stats.Kills > 0 {
+	if l.hasKeptState && l.program.SkipsRestoreOnStart.IsOwn() && l.stats.Kills > 0 {
 		caveats = append(caveats, "your server is assumed to repeat a Restore that a crash interrupts, "+
 			"despite NoSnapshotRestoreOnStart")
 	}
@@ -190,13 +190,13 @@ func (in injector) planOf(t faultpool.Trial) check.Plan {
 	if !in.facts.IsBatching { // a saved fault may be older than the machine
 		t.Batch = 0
 	}
-	return check.Plan{Fault: t.Fault, SkipsRestore: in.hasKeptState, HasProperties: in.hasProperties()}
+	return check.Plan{Fault: t.Fault, SkipsRestore: in.skipsRestore(), HasProperties: in.hasProperties()}
 }
 
 // list enters the points of a log into the pool. s has the places for its snapshot.
 func (in injector) list(log *faultpool.Log, s script) {
 	in.with(log, func() {
-		if in.skipsRestore(s) {
+		if in.keepsState(s) {
 			in.pool.NoteStoredState()
 		}
 		in.listEntries(log, 0)
@@ -252,10 +252,24 @@ func (in injector) try(t faultpool.Trial) (isJudged bool) {
 		return false
 	}
 
+	isJudged, hasOtherStart := in.tryCheck(t, c)
+	if hasOtherStart && in.triesBothStarts() {
+		isOtherJudged, _ := in.tryCheck(t, c.OtherStart())
+		isJudged = isJudged || isOtherJudged
+	}
+	if in.ledger.knows(defectKey{check: check.DiskError.Name}) {
+		in.pool.EndFailingWrites()
+	}
+	return isJudged
+}
+
+// tryCheck is try for one value of NoSnapshotRestoreOnStart. It also reports whether that value mattered.
+func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOtherStart bool) {
 	in.with(t.Log, func() {
 		base, other := in.runsOf(c, t.Script, nil)
 		found := in.compare(c, t.Script, base, other)
 		isJudged = !in.isAbandoned() && other.unjudged == "" && len(other.Interruptions) > 0
+		hasOtherStart = dependsOnSkipOption(c, other)
 		in.count(other)
 		in.reportAll(found)
 
@@ -265,10 +279,7 @@ func (in injector) try(t faultpool.Trial) (isJudged bool) {
 			in.pool.AddRecovery(t, seen[1].Points)
 		}
 	})
-	if in.ledger.knows(defectKey{check: check.DiskError.Name}) {
-		in.pool.EndFailingWrites()
-	}
-	return isJudged
+	return isJudged, hasOtherStart
 }
 
 // count enters the faults of a run into the ledger, if it was judged.

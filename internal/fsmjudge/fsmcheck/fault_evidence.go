@@ -45,6 +45,7 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 			policy.OpensStore:     func() bool { return c.other.hasInterruption(opensStore) },
 			policy.Inconclusive:   f.isInconclusive,
 			policy.RestoreRepairs: repairs,
+			policy.DoubtfulStart:  c.hasDoubtfulStart,
 			policy.CleanupRemovesFiles: func() bool {
 				removal = c.removalInCleanup()
 				return removal != ""
@@ -73,6 +74,7 @@ var faultExcuses = map[policy.Fact]string{
 	policy.Inconclusive: "This only warns, since the machine may be waiting, or unreadable only to Lockstep.",
 	policy.RestoreRepairs: "Restore would repair this, so your server must not set NoSnapshotRestoreOnStart at " +
 		"such a start.",
+	policy.DoubtfulStart: "Your server may never make such a start.",
 	policy.CleanupRemovesFiles: "A cleanup of lockstepFSM removes files, which may stand for the start of your " +
 		"server. To make this a violation, let it only close the machine.",
 }
@@ -154,12 +156,7 @@ func (c *comparison) runControls() control { return c.runInstead(c.check.Plan.Co
 
 // restoreRepairs is policy.RestoreRepairs.
 func (c *comparison) restoreRepairs() bool {
-	p := *c.check.Plan
-	if !p.SkipsRestore || !c.other.Interruptions[0].HasSnapshot || p.In == check.InInstall {
-		return false
-	}
-	p.SkipsRestore = false
-	return !c.runInstead(p.Check().Other).isBroken
+	return c.check.SkipsRestore() && dependsOnSkipOption(c.check, c.other) && !c.otherStartFails()
 }
 
 // removalInCleanup returns a sentence that names the evidence for policy.CleanupRemovesFiles, or "". A store also

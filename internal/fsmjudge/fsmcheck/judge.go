@@ -225,7 +225,7 @@ func (j *judge) inCurrentProcess(s script, r *check.Run, earlier *result) *resul
 
 func (j *judge) context(s script, plain *result) check.Context {
 	return check.Context{Machine: j.facts, HasOwnClock: hasOwnClock(&j.survey),
-		AfterModule: j.ledger.options.Supplements, CallsRestore: j.program.CallsRestore,
+		AfterModule: j.ledger.options.Supplements, CallsRestore: j.program.CallsRestore.Counts(),
 		RemovesFolders: j.program.RemovesFolders,
 		Kind:           j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
 		IsEarly:    j.logs <= check.FirstLogs || !j.ledger.searches || j.sample.hasNewGoal,
@@ -245,7 +245,10 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 		switch {
 		case c == check.Restore:
 			runs[c.Other] = j.examineRestore(x, s, runs[c.Base])
-			x.SkipsRestore = x.Kind == 0 && j.skipsRestore(s)
+			if x.Kind == 0 && j.keepsState(s) {
+				x.SkipsRestore = j.skipsRestore()
+				x.TriesBothStarts = j.triesBothStarts()
+			}
 		case c.IfStuck != "":
 			j.examineOptional(c, s, runs[c.Base])
 		default:

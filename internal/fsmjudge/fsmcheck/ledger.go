@@ -227,8 +227,9 @@ func (l *ledger) accountsFor(f *finding) bool {
 		return true
 	}
 
-	// The warning of an optional check adds nothing to a worse finding that explains it.
-	if f.check.IfStuck != "" && f.severity == policy.Warning {
+	// The warning of an optional check or of a doubtful start adds nothing to a worse finding that explains it.
+	isOptional := f.check.IfStuck != "" || l.program.SkipsRestoreOnStart.Doubt != "" && f.check.OtherStart() != nil
+	if isOptional && f.severity == policy.Warning {
 		worse := *f
 		for worse.severity++; worse.severity <= policy.Violation; worse.severity++ {
 			if l.accountsFor(&worse) {

@@ -57,10 +57,10 @@ type Program struct {
 	PersistMayLock bool
 	// RemovesFolders is set if an entry may call RemoveAll.
 	RemovesFolders bool
-	// SkipsRestoreOnStart is set if the user's code sets raft's NoSnapshotRestoreOnStart.
-	SkipsRestoreOnStart bool
-	// CallsBarrier and CallsRestore are set if the user's modules call those methods of raft.Raft, outside of tests.
-	CallsBarrier, CallsRestore bool
+	// SkipsRestoreOnStart sets raft's NoSnapshotRestoreOnStart.
+	SkipsRestoreOnStart ServerLine
+	// CallsBarrier and CallsRestore call those methods of raft.Raft.
+	CallsBarrier, CallsRestore ServerLine
 	// OwnSink and OwnReader are "", or the "file.go:LINE" of a type assertion that the judge's sink or reader does not
 	// satisfy. The machine may then need its own SnapshotStore.
 	OwnSink, OwnReader string

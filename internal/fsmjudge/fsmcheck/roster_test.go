@@ -41,8 +41,8 @@ func rosterLog(first uint64) *fsmcheck.Log {
 func (c rosterCase) arguments(t *testing.T) (*fsmcheck.Program, fsmcheck.Options) {
 	p, o := toyRun(t, "roster "+c.traits)
 	p.Kinds = nil
-	p.CallsBarrier = strings.Contains(c.traits, "CallsBarrier")
-	p.CallsRestore = strings.Contains(c.traits, "CallsRestore")
+	p.CallsBarrier = serverLine(c.traits, "CallsBarrier")
+	p.CallsRestore = serverLine(c.traits, "CallsRestore")
 	if strings.Contains(c.traits, "OwnSink") {
 		p.OwnSink = "sink.go:1"
 	}
@@ -96,6 +96,7 @@ func TestASnapshotBeforeTheFirstCommand(t *testing.T) {
 		{traits: "rejects-empty configured", log: configured, want: violates, text: advice},
 		{traits: "rejects-empty snapshot-refuses-empty CallsBarrier", want: passes},
 		{traits: "rejects-empty persist-refuses-empty CallsBarrier", want: passes},
+		{traits: "rejects-empty CallsBarrier-elsewhere", want: warns, text: "Raft.Barrier at server.go:1. This only"},
 		{traits: "rejects-empty CallsBarrier", accepted: "Restore", want: passes},
 
 		{traits: "seeds-empty CallsBarrier", want: violates, text: "before the first command leads to another"},
@@ -111,6 +112,8 @@ func TestABackupInALaterState(t *testing.T) {
 	runRosters(t, []rosterCase{
 		{traits: "merges", want: warns, text: headline},
 		{traits: "merges CallsRestore", want: violates, text: headline},
+		{traits: "merges CallsRestore", want: violates, text: "calls Raft.Restore at server.go:1."},
+		{traits: "merges CallsRestore-elsewhere", want: warns, text: "server.go:1. This only warns"},
 		{traits: "merges CallsRestore", accepted: "Data.Names", want: passes},
 		{traits: "merges CallsRestore", log: &oneLater, want: violates, text: headline},
 		{traits: "keeps-index needs-rising-indexes CallsRestore", want: passes},

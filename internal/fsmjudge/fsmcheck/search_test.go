@@ -20,6 +20,7 @@ var (
 	check        = judgetest.Check
 	textOf       = judgetest.Text
 	directivesOf = judgetest.Directives
+	serverLine   = judgetest.ServerLine
 )
 
 var recorded = []fsmcheck.Log{logOf("add a", "add b", "delete a", "own b"), logOf("add a", "add a", "freeze")}

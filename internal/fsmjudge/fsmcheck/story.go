@@ -27,7 +27,7 @@ type narrator struct{ *runner }
 func (nr narrator) describe(f *finding) *Violation {
 	v := &Violation{Problem: f.problem(), Key: f.key().String(), Headline: nr.headline(f), Line: f.check.Site.Line,
 		Steps: nr.steps(f), Advice: nr.advice(f), Log: logOf(f.script, nr.job.clock), ShrunkFrom: f.shrunkFrom}
-	v.Advice = append(v.Advice, f.denials().advice(f.failure)...)
+	v.Advice = slices.Concat(nr.serverAdvice(f), v.Advice, f.denials().advice(f.failure))
 	v.Log.Name = nr.job.name
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.ledger.options.FailOnPanics
 	if p := f.check.Plan; p != nil {
@@ -310,6 +310,11 @@ func (nr narrator) advice(f *finding) (advice []string) {
 
 	// The directive would hide a violation's cause, and any other shape of a row.
 	if f.severity >= policy.Deferred || f.other == nil || f.where == inSnapshot {
+		return advice
+	}
+
+	// Data that only a doubtful start loses are still state, which other checks must compare.
+	if nr.triesBothStarts() && f.check.OtherStart() != nil {
 		return advice
 	}
 

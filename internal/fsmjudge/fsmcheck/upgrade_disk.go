@@ -24,6 +24,8 @@ type oldDisk struct {
 	*exchange
 	// peers has their runs, by the number of entries in their snapshots. A run is nil if there is no such snapshot.
 	peers map[int]*result
+	// skipsRestore is NoSnapshotRestoreOnStart in the new version.
+	skipsRestore bool
 }
 
 // diskStart is the first start of the new version on a folder.
@@ -34,6 +36,8 @@ type diskStart struct {
 	// snapshot is the one in raft's store, or nil.
 	snapshot     []byte
 	skipsRestore bool
+	// isDoubtful is policy.DoubtfulStart.
+	isDoubtful bool
 
 	// run is nil if the machine has not started.
 	run *result
@@ -45,9 +49,32 @@ type diskStart struct {
 const noOldFiles = "the old machine left no files in t.TempDir"
 
 func (p *pair) newOldDisk(s script, how settings) *oldDisk {
-	d := &oldDisk{exchange: p.newExchange(s, how), peers: map[int]*result{}}
+	d := &oldDisk{exchange: p.newExchange(s, how), peers: map[int]*result{}, skipsRestore: p.new.skipsRestore()}
 	d.original = d.runFrom(d.old, nil, 0, s.Cut)
 	return d
+}
+
+// oldDisks returns one for each way in which the new version may start after a script.
+func (p *pair) oldDisks(s script) []*oldDisk {
+	disks := []*oldDisk{p.newOldDisk(s, settings{})}
+	if p.new.triesBothStarts() && s.UpTo(s.Lag).Commands() > 0 {
+		disks = append(disks, disks[0].withOtherStart())
+	}
+	return disks
+}
+
+func (d *oldDisk) withOtherStart() *oldDisk {
+	other := d.newOldDisk(d.script, d.settings)
+	other.skipsRestore = !d.skipsRestore
+	return other
+}
+
+// otherStartFails reports whether the last start also fails with the opposite value of NoSnapshotRestoreOnStart.
+func (d *oldDisk) otherStartFails() bool {
+	other := d.withOtherStart()
+	other.start = other.startAfter(d.old, d.start.kill, stopFor(d.start.kill))
+	counts := func(m *mismatch) bool { return !m.rule.onlyWarns && other.add(m) }
+	return other.start.obstacle == "" && slices.ContainsFunc(other.contrast(other.start), counts)
 }
 
 // judge returns the exchange with the mismatches of one start. kill may be nil.
@@ -58,7 +85,11 @@ func (d *oldDisk) judge(kill *check.Fault) *exchange {
 		return d.exchange
 	}
 
-	for _, m := range d.contrast(d.start) {
+	found := d.contrast(d.start)
+	if len(found) > 0 && d.start.snapshot != nil {
+		d.start.isDoubtful = d.new.doubtsStart(d.skipsRestore, d.otherStartFails)
+	}
+	for _, m := range found {
 		isAccepted := !d.add(m) && d.abandoned() == nil
 		if isAccepted && m.call != nil {
 			d.ledger.caveat("on the old disk, no state was compared after an accepted failure of " + m.subject)
@@ -107,7 +138,7 @@ func (d *oldDisk) excuse() {
 	// No migration can repair what the old version loses in any crash.
 	if d.has(killedOldDiffers) {
 		recovery := start.recovery(d.script, d.script.Cut)
-		recovery.SkipsRestore = d.old.hasKeptState
+		recovery.SkipsRestore = d.old.skipsRestore()
 		recovered := d.startAfter(d.old, nil, stop, recovery, session.Shutdown{})
 		if recovered.obstacle != "" || d.isExplainedBy(recovered) {
 			start.obstacle = "the old version does not recover from a kill either"
@@ -144,7 +175,7 @@ func stopFor(kill *check.Fault) session.Op {
 
 // startAfter lets a version write the folder and stop, and then runs the new version on it.
 func (d *oldDisk) startAfter(writer *version, kill *check.Fault, stop ...session.Op) *diskStart {
-	start := &diskStart{kill: kill, skipsRestore: d.new.hasKeptState}
+	start := &diskStart{kill: kill, skipsRestore: d.skipsRestore}
 	start.snapshot, start.obstacle = d.writeFolder(writer, stop)
 	if a := d.abandoned(); a != nil {
 		start.obstacle = a.reason

@@ -11,7 +11,7 @@ import (
 // diskCause is that of all differences after a start. One forgotten migration shows in many tables and replies.
 const diskCause = "the old folder"
 
-const skippedRestoreHint = "This start has no Restore, since your code sets NoSnapshotRestoreOnStart."
+const skippedRestoreHint = "This start has no Restore."
 
 // contrast returns the mismatches that a start has with all of its peers: its failure, or else those in its last
 // snapshot and then those in its replies.

@@ -71,7 +71,7 @@ func (p *pair) tryOldDisks(x *exchange) {
 	defer p.new.host.Stop() // other runs need a process whose writes do not wait
 
 	for _, v := range p.both() {
-		v.skipsRestore(x.oldLog()) // it sets hasKeptState
+		v.keepsState(x.oldLog()) // it sets hasKeptState
 	}
 	p.resume()
 
@@ -91,8 +91,10 @@ func (p *pair) tryOldDisks(x *exchange) {
 
 	var kills []diskKill
 	for _, s := range scripts {
-		if d := p.newOldDisk(s, settings{}); d.try(nil) {
-			kills = append(kills, d.listKills()...)
+		for _, d := range p.oldDisks(s) {
+			if d.try(nil) {
+				kills = append(kills, d.listKills()...)
+			}
 		}
 	}
 	p.tryKills(x.script, kills)
@@ -213,9 +215,15 @@ func (p *pair) tryKills(s script, kills []diskKill) {
 		return
 	}
 	if saved != nil {
-		d := p.newOldDisk(s, settings{})
-		if !d.try(saved) && d.start != nil && d.start.obstacle != "" {
-			l.undecided("the saved crash could not be judged: " + d.start.obstacle)
+		disks := p.oldDisks(s)
+		unjudged := 0
+		for _, d := range disks {
+			if !d.try(saved) && d.start != nil && d.start.obstacle != "" {
+				unjudged++
+			}
+		}
+		if unjudged == len(disks) {
+			l.undecided("the saved crash could not be judged: " + disks[0].start.obstacle)
 		}
 	}
 

@@ -70,7 +70,9 @@ func (p *pair) exchangeFor(m *mismatch, s script, how settings) *exchange {
 	case s.UpTo(s.Cut).Commands() == 0: // a replay needs an old command
 		return p.newExchange(s, how)
 	default:
-		return p.newOldDisk(s, how).judge(start.kill)
+		d := p.newOldDisk(s, how)
+		d.skipsRestore = start.skipsRestore
+		return d.judge(start.kill)
 	}
 }
 

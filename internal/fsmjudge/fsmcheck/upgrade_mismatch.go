@@ -131,6 +131,7 @@ func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severi
 		policy.ChangedEffect:     m.rule == effectDiffers,
 		policy.InRollback:        m.rule.stage == inRollback,
 		policy.OnOldDisk:         m.rule.stage == onOldDisk,
+		policy.DoubtfulStart:     x.start != nil && x.start.isDoubtful,
 		policy.FailOnRollback:    x.ledger.failOnRollback,
 		policy.FailOnDifferences: failOnDifferences,
 		policy.Provisional:       m.difference.Provisional,

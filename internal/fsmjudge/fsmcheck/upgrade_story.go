@@ -46,6 +46,9 @@ func (m *mismatch) advice() []string {
 	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
 		advice = append(advice, m.hint)
 	}
+	if x := m.exchange; x.start != nil && x.start.snapshot != nil && (x.start.skipsRestore || x.new.skipsRestore()) {
+		advice = append(advice, x.new.program.SkipsRestoreOnStart.advice(setsSkipOption, x.start.isDoubtful)...)
+	}
 	advice = append(advice, m.exchange.denials.advice(m.call)...)
 
 	switch {

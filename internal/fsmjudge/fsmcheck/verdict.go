@@ -161,7 +161,7 @@ func (l *ledger) searchCaveats() []string {
 	if len(l.program.Kinds) == 0 {
 		caveats = append(caveats, l.minor("the kinds of command could not be counted"))
 	}
-	if l.facts.HasFolder && l.program.SkipsRestoreOnStart && !l.hasKeptState {
+	if l.facts.HasFolder && l.program.SkipsRestoreOnStart.IsOwn() && !l.hasKeptState {
 		caveats = append(caveats, "the machine seems to start empty on its own disk, so NoSnapshotRestoreOnStart was not tried")
 	}
 

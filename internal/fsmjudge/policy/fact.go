@@ -32,8 +32,9 @@ const (
 	FailOnRollback      Fact = "--fail-on rollback is set"
 	FailOnDifferences   Fact = "--fail-on upgrade-differences is set"
 	PersistMayLock      Fact = "Persist may take a lock"
-	CallsBarrier        Fact = "the module calls Raft.Barrier"
-	CallsRestore        Fact = "the module calls Raft.Restore"
+	CallsBarrier        Fact = "your server calls Raft.Barrier"
+	CallsRestore        Fact = "your server calls Raft.Restore"
+	DoubtfulStart       Fact = "it needs a start, with or without Restore, that the server may never make"
 	TakesConfigurations Fact = "the machine has ApplyBatch or StoreConfiguration"
 )
 

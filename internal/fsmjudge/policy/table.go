@@ -131,6 +131,7 @@ var table = map[Subject][]rule{
 		{when: facts{AfterFailedWrite}, unless: facts{FailOnDiskErrors}, then: Warning}, // the server may stop the node
 		{when: facts{NeedsBarrier}, unless: facts{CallsBarrier, TakesConfigurations}, then: Warning},
 		{when: facts{NeedsRaftRestore}, unless: facts{CallsRestore}, then: Warning},
+		{when: facts{DoubtfulStart}, then: Warning},
 		{when: facts{Advisory}, then: Warning},
 		{then: Violation},
 	},
@@ -168,6 +169,7 @@ var table = map[Subject][]rule{
 		{when: facts{AfterKill, OpensStore}, then: Warning}, // Apply may open one for each tenant
 		{when: facts{Inconclusive}, then: Warning},
 		{when: facts{AfterKill, IsViolation, RestoreRepairs}, then: Warning}, // the server may decide at each start
+		{when: facts{IsViolation, DoubtfulStart}, then: Warning},
 		{when: facts{AfterKill, IsViolation, CleanupRemovesFiles}, then: Warning},
 		{then: Violation},
 	},
@@ -178,6 +180,7 @@ var table = map[Subject][]rule{
 		{when: facts{InRollback, FailOnRollback, UnsetField}, then: Undecided},
 		{when: facts{InRollback, FailOnRollback}, then: Violation},
 		{when: facts{UnsetField}, then: Warning},
+		{when: facts{DoubtfulStart}, then: Warning},
 		{when: facts{UnusualEntry, NewCommand}, then: Warning}, // tests use the next free number as an invalid one
 		{when: facts{UnusualEntry}, unless: facts{FailOnDifferences}, then: Warning},
 		{when: facts{OnOldDisk}, unless: facts{FailOnDifferences}, then: Warning}, // a separate tool may migrate it

@@ -16,8 +16,8 @@ import (
 
 // restartNodes restores each snapshot, and replays each node's own log as raft would after a restart.
 func (d *drill) restartNodes() error {
-	if d.program.SkipsRestoreOnStart {
-		d.caveat("your code sets NoSnapshotRestoreOnStart, but each replay began with Restore")
+	if line := d.program.SkipsRestoreOnStart; line.IsOwn() {
+		d.caveat("your code sets NoSnapshotRestoreOnStart, but each replay began with Restore (%s)", line.At)
 	}
 
 	for _, n := range d.cluster.Nodes {

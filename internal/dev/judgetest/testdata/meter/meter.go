@@ -50,6 +50,13 @@ func (m *meter) open() {
 
 	m.load("state", &m.state)
 	m.load("index", &m.Index)
+	if m.has("needs-restore") {
+		m.state = state{Last: m.Last}
+	}
+	if m.has("refuses-restore") && m.Last != nil {
+		must(os.WriteFile(m.path("restarted"), nil, 0o600))
+	}
+
 	journal, _ := os.ReadFile(m.path("journal"))
 	whole := journal[:bytes.LastIndexByte(journal, '\n')+1]
 	for line := range bytes.Lines(whole) {
@@ -155,6 +162,10 @@ func (m *meter) Restore(r io.ReadCloser) error {
 	var s state
 	if err := json.NewDecoder(r).Decode(&s); err != nil {
 		return err
+	}
+
+	if _, err := os.Stat(m.path("restarted")); err == nil {
+		return errors.New("the folder is in use")
 	}
 
 	// The ordinal of the harmful change grows with the state.
