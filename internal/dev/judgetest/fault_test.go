@@ -45,7 +45,8 @@ var faultCases = []struct {
 		text: `Restore failed`},
 	{traits: "refuses-restore -skips-restore-at-times -no-crashes", word: "held", warnings: 1, hasNoKills: true,
 		text: `is not constant`},
-	{traits: "lazy -skips-restore-elsewhere", word: "held", warnings: 1, text: `(?s)go:1.*Restore would repair`},
+	{traits: "lazy -skips-restore-elsewhere", word: "held"},
+	{traits: "lazy -skips-restore-at-times", word: "held", warnings: 1, text: `(?s)go:1.*Restore would repair`},
 	{traits: "checkpoints -skips-restore-at-times", word: "1 of crashes"},
 
 	{traits: "marks retries -disk-errors", word: "held"},

@@ -253,7 +253,9 @@ func (in injector) try(t faultpool.Trial) (isJudged bool) {
 	}
 
 	isJudged, hasOtherStart := in.tryCheck(t, c)
-	if hasOtherStart && in.triesBothStarts() {
+
+	// Another program's line must not use up the budget of faults, so it only adds clean restarts.
+	if hasOtherStart && in.triesBothStarts() && in.skipsRestore() {
 		isOtherJudged, _ := in.tryCheck(t, c.OtherStart())
 		isJudged = isJudged || isOtherJudged
 	}
