@@ -80,7 +80,8 @@ func (o *overlay) addGlue() error {
 		machine, o.importPath("machine/sources"), protocol.Test, typeVariable, o.setupFields()))
 
 	// Package sources controls the initialization of test files, so its own must come first.
-	o.addFile(o.Package.Dir, fmt.Sprintf("package %s\n\nimport _ %q\n", o.Package.Name, o.importPath("machine/sources")))
+	importer := fmt.Sprintf("package %s\n\nimport _ %q\n", o.Package.Name, o.importPath("machine/sources"))
+	o.addFile(o.Package.Dir, importer)
 	return nil
 }
 

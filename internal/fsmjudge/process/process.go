@@ -107,8 +107,8 @@ func Start(ctx context.Context, c Config) (*Process, error) {
 	return p, nil
 }
 
-// fixtureClock is the time that test files read at the start of each process. It is recent, so that the certificates and
-// tokens that they issue are valid.
+// fixtureClock is the time that test files read at the start of each process. It is recent, so that the certificates
+// and tokens that they issue are valid.
 var fixtureClock = time.Now()
 
 func (p *Process) command(c Config) sandbox.Command {

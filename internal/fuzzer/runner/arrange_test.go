@@ -37,7 +37,8 @@ func TestArrange(t *testing.T) {
 		{name: "two replayed files", want: "a* b*", failures: []*Failure{
 			{Subject: "a", Findings: in("a"), File: "1"}, {Subject: "b", Findings: in("a"), File: "2"}}},
 		{name: "a whole database", want: "a*", failures: []*Failure{{Subject: "a",
-			Findings: accept.Union(in("a", "db"), accept.Finding{Check: accept.Clock, Subject: "db", HidesDatabase: true})}}},
+			Findings: accept.Union(in("a", "db"),
+				accept.Finding{Check: accept.Clock, Subject: "db", HidesDatabase: true})}}},
 		{name: "no machine", want: "a b", failures: []*Failure{{Subject: "a"}, {Subject: "b"}}},
 	} {
 		r := &Result{Violations: c.failures}

@@ -274,7 +274,8 @@ func TestScratchWritesAreNoRows(t *testing.T) {
 		empty, before := scratch.Read(s.machine)
 		s.begin()
 		s.put(key, value)
-		if got, during := scratch.Read(s.machine); got.Sum != empty.Sum || len(during.Skipped) != len(before.Skipped)+1 {
+		got, during := scratch.Read(s.machine)
+		if got.Sum != empty.Sum || len(during.Skipped) != len(before.Skipped)+1 {
 			t.Errorf("%s: got %v and %+v", name, got, during)
 		}
 

@@ -70,8 +70,8 @@ func (f *fixtures) read(kind int, goroutine uint64, sleep int64) (uint64, bool) 
 	return 0, true // the original map order or seed
 }
 
-// fixtureSequence returns a hash of the functions on the stack, and reports whether they compute a fixture. The hash has
-// no lines, so that the two versions of an upgrade agree.
+// fixtureSequence returns a hash of the functions on the stack, and reports whether they compute a fixture. The hash
+// has no lines, so that the two versions of an upgrade agree.
 func fixtureSequence() (id uint64, isFixture bool) {
 	const maxFrames = 256
 	pcs := make([]uintptr, maxFrames)
