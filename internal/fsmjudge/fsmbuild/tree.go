@@ -162,11 +162,14 @@ func (t *tree) parseFile(f *treeFile) *ast.File {
 // pathTo returns the nodes around one, from its parent to its file.
 func (t *tree) pathTo(target ast.Node) (path []ast.Node) {
 	for _, file := range t.parsed {
+		if target.Pos() < file.FileStart || file.FileEnd <= target.Pos() {
+			continue
+		}
 		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
 			if n == target {
 				path = slices.Clone(stack)
 			}
-			return file.FileStart <= target.Pos() && target.Pos() < file.FileEnd && path == nil
+			return path == nil
 		})
 	}
 	slices.Reverse(path)
