@@ -33,14 +33,13 @@ func conform(dir string, name Tracker, c choices, sabotage func(*Memory) Mechani
 
 // programs is how many seeds a test runs; LOCKSTEP_PROGRAMS raises it for long runs.
 func programs(t testing.TB, normal int) int {
-	n, err := strconv.Atoi(os.Getenv("LOCKSTEP_PROGRAMS"))
-	if err != nil {
-		n = normal
+	if n, err := strconv.Atoi(os.Getenv("LOCKSTEP_PROGRAMS")); err == nil {
+		return n
 	}
 	if !longtest.Enabled() {
-		n = min(n, sweep.Size(4, 20))
+		return min(normal, sweep.Size(4, 20))
 	}
-	return n
+	return normal
 }
 
 func repeatHint(seed uint64) string {

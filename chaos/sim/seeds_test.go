@@ -20,10 +20,11 @@ import (
 // others.
 func TestSeeds(t *testing.T) {
 	exact := facility.Available(t, sim.Exact(), facility.Ptrace)
-	from, to := sim.SeedRange(t, 1, sweep.Size[uint64](4, 20))
-	if !longtest.Enabled() {
-		to = min(to, from)
+	last := uint64(1)
+	if longtest.Enabled() {
+		last = sweep.Size[uint64](4, 20)
 	}
+	from, to := sim.SeedRange(t, 1, last)
 
 	// It only generates the plans. A cache of its own keeps it away from the user's.
 	app := &application.App{Spec: application.Spec{Cache: t.TempDir()}}

@@ -17,10 +17,11 @@ import (
 // must be there, or be newer than the restored backup, or have its loss reported. The seed decides the actions, but not
 // the elections. LOCKSTEP_SEEDS=FIRST-LAST selects the seeds, and LOCKSTEP_VERBOSE=1 prints the replicas' logs.
 func TestOperatorModel(t *testing.T) {
-	seeds := cmp.Or(os.Getenv("LOCKSTEP_SEEDS"), "1-6")
-	if !longtest.Enabled() {
-		seeds = "1-1"
+	seeds := "1-1"
+	if longtest.Enabled() {
+		seeds = "1-6"
 	}
+	seeds = cmp.Or(os.Getenv("LOCKSTEP_SEEDS"), seeds)
 	var first, last uint64
 	if _, err := fmt.Sscanf(seeds, "%d-%d", &first, &last); err != nil || first > last {
 		t.Fatalf("invalid LOCKSTEP_SEEDS %q: want FIRST-LAST", seeds)
