@@ -12,17 +12,18 @@ import (
 )
 
 // flow follows values through the variables, fields, parameters and results of a tree. It ignores the order of
-// statements, and takes a field for one variable. It type-checks only the packages that a value may reach.
+// statements, and treats a field as one variable for all instances of its struct. It type-checks only the packages
+// that a value may reach.
 type flow struct {
 	*tree
-	// variables is keyed by the declaration, since a package has other objects where it is imported.
+	// variables is keyed by position, since checking and importing a package give two objects for one variable.
 	variables map[token.Position]*variable
-	// from and to have the moves by their two ends.
+	// from and to index the moves by their source and by their target.
 	from, to map[holder][]move
 	isAdded  map[*treePackage]bool
 }
 
-// variable is also a field, a parameter or a result.
+// variable is a variable, field, parameter or result that the user's code declares.
 type variable struct {
 	*types.Var
 	// usedAs is the name by which other code reaches it: its own, or that of its function. A local variable has none.
@@ -39,7 +40,7 @@ type holder struct {
 	variable *variable
 }
 
-// move is an assignment in the widest sense, or the reading of a variable.
+// move is an edge of the flow graph: a value is assigned, passed, returned or read from a variable.
 type move struct {
 	from, to holder
 	// call is set for an argument or a result.
@@ -49,7 +50,7 @@ type move struct {
 // value is a holder on a path through the moves.
 type value struct {
 	holder
-	// calls has the last ones that the path has entered. They tell apart two services that share a function.
+	// calls is the top of the path's call stack, innermost first. It keeps apart two callers of one function.
 	calls [3]*ast.CallExpr
 }
 
@@ -75,14 +76,15 @@ func (f *flow) targets(v value) (all []value) {
 	return all
 }
 
-// step returns v after one of some moves, or nil if that leaves a function by another call than v has entered it.
+// step moves v to next, through call unless that is nil. moves has all the moves that v could take. A path must leave
+// a function through the call by which it entered, so step returns nil for the function's other calls.
 func (v value) step(next holder, call *ast.CallExpr, moves []move) []value {
 	isEntered := func(m move) bool { return m.call != nil && m.call == v.calls[0] }
 	switch {
 	case call == nil:
-	case v.variable == nil:
+	case v.variable == nil: // enters the function
 		v.calls = [...]*ast.CallExpr{call, v.calls[0], v.calls[1]}
-	case call == v.calls[0]:
+	case call == v.calls[0]: // leaves it
 		v.calls = [...]*ast.CallExpr{v.calls[1], v.calls[2], nil}
 	case slices.ContainsFunc(moves, isEntered):
 		return nil

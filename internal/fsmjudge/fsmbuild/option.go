@@ -1,6 +1,7 @@
 package fsmbuild
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
@@ -8,24 +9,25 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // skipOption is a field of raft.Config.
 const skipOption = "NoSnapshotRestoreOnStart"
 
-// setting gives skipOption a value.
+// setting is a line that gives skipOption a value.
 type setting struct {
 	mention
 	// config is the operand of the assignment's selector, or the literal.
 	config ast.Expr
 	// value is "true", "false", or the text of an expression that is not constant.
 	value string
-	// uses has the result of usesOfConfig, unless the line is elsewhere.
-	uses  []value
-	doubt fsmcheck.Doubt
+	// aliases has the result of aliasesOf, and uses all that those flow to. Both are nil in an unrelated package.
+	aliases, uses []value
+	doubt         fsmcheck.Doubt
 }
 
-// findSkipOption returns the weightiest line that gives the option any value but the constant false.
+// findSkipOption returns the least doubtful line that gives the option any value but the constant false.
 func (s *server) findSkipOption() (best fsmcheck.ServerLine) {
 	var all []setting
 	for _, m := range s.mentionsOf(skipOption) {
@@ -38,7 +40,7 @@ func (s *server) findSkipOption() (best fsmcheck.ServerLine) {
 		if one.value == "false" {
 			continue
 		}
-		varies := one.value != "true" || slices.ContainsFunc(all, one.isOverriddenBy) || s.isConditional(one)
+		varies := one.value != "true" || slices.ContainsFunc(all, one.isOverriddenBy) || s.isConditional(one, all)
 		if one.doubt == "" && varies {
 			one.doubt = fsmcheck.NotConstant
 		}
@@ -79,7 +81,8 @@ func (s *server) settingAt(m mention) (_ setting, ok bool) {
 		one.value = constant.String()
 	}
 	one.doubt = s.doubtOf(m, func() owner {
-		one.uses = s.usesOfConfig(one.config)
+		one.aliases = s.aliasesOf(one.config)
+		one.uses = ordered.Closure(s.targets, one.aliases...)
 		return s.ownerOfConfig(one.uses)
 	})
 	return one, true
@@ -95,46 +98,96 @@ func (one setting) isOverriddenBy(other setting) bool {
 
 // isConditional reports whether the configuration may be used without the setting: a branch or an early return avoids
 // its line, or branches avoid all calls of its function.
-func (s *server) isConditional(one setting) bool {
-	if s.isInBranch(one.name, one.uses) || one.followsReturn() {
+func (s *server) isConditional(one setting, all []setting) bool {
+	isAvoidable := func(n ast.Node) bool {
+		branch := s.branchAround(n, all)
+		return branch != nil && s.startsOutside(branch, one)
+	}
+	switch {
+	case isAvoidable(one.name):
+		return true
+	case !s.startsOutside(one.declaration(), one):
+		return false
+	case s.followsReturn(one):
 		return true
 	}
 
-	calls := 0
-	for _, m := range s.to[s.named(one.config)] {
-		if m.call == nil || !s.isInBranch(m.call, one.uses) {
-			return false
-		}
-		calls++
-	}
-	return calls > 0
+	moves := s.to[s.named(one.config)]
+	isCertain := func(m move) bool { return m.call == nil || !isAvoidable(m.call) }
+	return moves != nil && !slices.ContainsFunc(moves, isCertain)
 }
 
-// isInBranch reports whether n is in a branch that does not itself go on to pass the configuration to a call.
-func (s *server) isInBranch(n ast.Node, uses []value) bool {
+// startsOutside reports whether the configuration may reach NewRaft without being passed on by the given code. A call
+// of a library counts as a start only if no NewRaft with the own machine is visible.
+func (s *server) startsOutside(code ast.Node, one setting) bool {
+	isPassedOn := func(v value) bool {
+		return v.expr != nil && gosource.Has(code, v.expr.Pos()) &&
+			slices.ContainsFunc(s.from[v.holder], func(m move) bool { return m.call != nil || m.to == holder{} })
+	}
+	outside := ordered.Closure(func(v value) []value { return slices.DeleteFunc(s.targets(v), isPassedOn) },
+		slices.DeleteFunc(slices.Clone(one.aliases), isPassedOn)...)
+
+	owners := s.ownerOfConfig(one.uses)
+	start := cmp.Or(owners&ownMachine, owners&unknownMachine)
+	return s.ownerOfConfig(outside)&start == start
+}
+
+// branchAround returns the innermost branch around n whose if or switch may leave the option unset, or nil.
+func (s *server) branchAround(n ast.Node, all []setting) ast.Node {
 	path := s.pathTo(n)
 	for i, branch := range path[:len(path)-1] {
 		_, isCase := branch.(*ast.CaseClause)
-		_, isBlock := branch.(*ast.BlockStmt)
-		_, isOfIf := path[i+1].(*ast.IfStmt)
-		if isCase || isBlock && isOfIf {
-			passes := func(m move) bool { return m.call != nil && m.call.End() > n.End() && m.call.End() <= branch.End() }
-			return !slices.ContainsFunc(uses, func(v value) bool { return slices.ContainsFunc(s.from[v.holder], passes) })
+		parent, _ := path[i+1].(*ast.IfStmt)
+		isArm := parent != nil && (branch == parent.Body || branch == parent.Else)
+		if isArm && !alwaysSets(parent, all) || isCase && !alwaysSets(path[i+2], all) {
+			return branch
 		}
+	}
+	return nil
+}
+
+// alwaysSets reports whether each branch of a statement sets the option for the own machine. statement may be nil.
+func alwaysSets(statement ast.Node, all []setting) bool {
+	sets := func(n ast.Stmt) bool { return alwaysSets(n, all) }
+	switch n := statement.(type) {
+	case *ast.BlockStmt:
+		return slices.ContainsFunc(n.List, sets)
+	case *ast.IfStmt:
+		return sets(n.Body) && sets(n.Else)
+	case *ast.SwitchStmt:
+		isDefault := func(c ast.Stmt) bool { return c.(*ast.CaseClause).List == nil }
+		omits := func(c ast.Stmt) bool { return !slices.ContainsFunc(c.(*ast.CaseClause).Body, sets) }
+		return slices.ContainsFunc(n.Body.List, isDefault) && !slices.ContainsFunc(n.Body.List, omits)
+	case *ast.AssignStmt, *ast.ReturnStmt:
+		return slices.ContainsFunc(all, func(one setting) bool {
+			return one.value == "true" && one.doubt == "" && gosource.Has(n, one.name.Pos())
+		})
 	}
 	return false
 }
 
-// followsReturn reports whether the function may return the configuration, without an error, before the setting.
-func (one setting) followsReturn() bool {
+// followsReturn reports whether the function may succeed before the setting, and leave the configuration to its caller.
+func (s *server) followsReturn(one setting) (found bool) {
 	config := types.ExprString(one.config)
-	for n := range ast.Preorder(one.declaration()) {
-		if early, ok := n.(*ast.ReturnStmt); ok && early.End() < one.name.Pos() && early.Results != nil {
-			first, last := types.ExprString(early.Results[0]), types.ExprString(early.Results[len(early.Results)-1])
-			if first == config && (last == config || last == "nil") {
-				return true
+	v := s.named(one.config).variable
+	callerHasIt := v != nil && v.usedAs != "" // it is not a local variable
+
+	ast.Inspect(one.declaration(), func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return gosource.Has(n, one.name.Pos())
+		case *ast.IfStmt: // no start follows these failures
+			condition := types.ExprString(n.Cond)
+			return n.Else != nil || condition != "err != nil" && condition != config+" == nil"
+		case *ast.ReturnStmt:
+			first, last := "nil", "nil"
+			if n.Results != nil {
+				first, last = types.ExprString(n.Results[0]), types.ExprString(n.Results[len(n.Results)-1])
 			}
+			succeeds := last == config || last == "nil"
+			found = found || succeeds && n.End() < one.name.Pos() && (callerHasIt || first == config)
 		}
-	}
-	return false
+		return true
+	})
+	return found
 }

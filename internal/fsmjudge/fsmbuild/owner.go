@@ -16,15 +16,17 @@ import (
 type owner int
 
 const (
-	// otherMachine includes none at all.
+	// otherMachine is a machine that is not under test, or no machine, as in a tool that starts no node.
 	otherMachine owner = 1 << iota
+	// unknownMachine means that the value could not be followed, as through a map or a library.
 	unknownMachine
+	// ownMachine is the machine under test, or a wrapper of it.
 	ownMachine
 
 	noEvidence owner = 0
 )
 
-// trace follows a value backwards, on each path until judge has evidence.
+// trace follows a value backwards, on each path until judge returns an owner. It returns the union of those.
 func (f *flow) trace(start value, judge func(value) owner) (found owner) {
 	ordered.Closure(func(v value) []value {
 		if f.info.Types[v.expr].IsNil() {
@@ -44,46 +46,81 @@ func (f *flow) trace(start value, judge func(value) owner) (found owner) {
 	return found
 }
 
-// ownerOfRaft follows the receiver of a method in a package to its calls of NewRaft.
-func (f *flow) ownerOfRaft(receiver ast.Expr, in *treePackage) owner {
+// ownerOfRaft follows the receiver of the method at m back to the calls of NewRaft that may have created it.
+func (s *server) ownerOfRaft(receiver ast.Expr, m mention) owner {
 	start := holder{expr: receiver}
-	for _, field := range gotypes.Fields(gotypes.WithoutPointer(f.typeOf(receiver))) {
-		if field.Embedded() && f.isRaftType(field.Type(), "Raft") {
-			start = f.holderOf(field)
+	for _, field := range gotypes.Fields(gotypes.WithoutPointer(s.typeOf(receiver))) {
+		if field.Embedded() && s.isRaftType(field.Type(), "Raft") {
+			start = s.holderOf(field)
 		}
 	}
 
-	startsHere := false
-	found := f.trace(value{holder: start}, func(v value) owner {
-		if call, _ := v.expr.(*ast.CallExpr); f.raftFunction(call) == "NewRaft" {
-			startsHere = startsHere || slices.ContainsFunc(f.parse(in), func(file *ast.File) bool {
-				return gosource.Has(file, call.Pos())
-			})
-			return f.ownerOfStart(call, v)
+	var viaField, viaImportedField bool
+	found := s.trace(value{holder: start}, func(v value) owner {
+		if v.variable != nil && v.variable.IsField() {
+			viaField = true
+			viaImportedField = viaImportedField || v.variable.Pkg().Path() != m.in.path
+		}
+		if call, _ := v.expr.(*ast.CallExpr); s.raftFunction(call) == "NewRaft" {
+			return s.ownerOfStart(call, v)
 		}
 		return noEvidence
 	})
 
-	// The field of a shared node has the Rafts of all services, but each service reads only its own.
-	if isShared := found&ownMachine != 0 && found&otherMachine != 0; isShared && !startsHere {
-		return unknownMachine
+	// If services share a node type, its field seems to hold all their Rafts. The service that reads it decides.
+	isShared := viaField && found&ownMachine != 0 && found&otherMachine != 0
+	if isShared && (viaImportedField && s.isOtherService(m.in) || s.isOnlyCalledByOthers(m)) {
+		return otherMachine
 	}
 	return found
 }
 
-// usesOfConfig returns the values that see a change of a configuration. A function's result is taken to be a new one.
-func (f *flow) usesOfConfig(config ast.Expr) []value {
-	aliases := ordered.Closure(func(v value) []value {
-		_, isCall := v.expr.(*ast.CallExpr)
-		if isCopy := v.variable != nil && gotypes.IsStruct(v.variable.Type()); isCall || isCopy {
+// isOtherService reports whether a package neither imports the own machine nor is among the packages nearest to it.
+func (s *server) isOtherService(p *treePackage) bool {
+	return s.toOwn[p.path] == 0 && !slices.Contains(s.nearest(), p.path)
+}
+
+// isOnlyCalledByOthers reports whether the method around m has callers, and all of them are in other services.
+func (s *server) isOnlyCalledByOthers(m mention) (isCalled bool) {
+	method, _ := m.declaration().(*ast.FuncDecl)
+	if method == nil || method.Recv == nil || s.isOtherService(m.in) {
+		return false
+	}
+
+	for _, use := range s.mentionsOf(method.Name.Name) {
+		if _, isSelected := use.path[0].(*ast.SelectorExpr); !isSelected || use.name == m.name {
+			continue
+		}
+		s.addPackage(use.in)
+		fn, _ := s.info.Uses[use.name].(*types.Func)
+		isDirect := fn != nil && fn.Pkg() != nil && fn.Pkg().Path() == m.in.path
+		if mayCall := isDirect || fn == nil || gotypes.IsAbstract(fn); mayCall && !s.isOtherService(use.in) {
+			return false
+		}
+		isCalled = isCalled || isDirect
+	}
+	return isCalled
+}
+
+// aliasesOf follows a configuration backwards, and returns the values that point to the same one.
+func (f *flow) aliasesOf(config ast.Expr) []value {
+	isInCallee := func(v value) bool { return v.calls[0] != nil }
+	all := ordered.Closure(func(v value) []value {
+		switch {
+		case v.variable == nil:
+		case isInCallee(v) && (v.variable.IsField() || gotypes.IsPackageVariable(v.variable.Var)):
+			return []value{{holder: v.holder}} // a getter returns the same one to all callers
+		case gotypes.IsStruct(v.variable.Type()): // a copy
 			return nil
 		}
 		return f.sources(v)
 	}, value{holder: holder{expr: config}})
-	return ordered.Closure(f.targets, aliases...)
+
+	// The function that has returned the configuration cannot see a later change.
+	return slices.DeleteFunc(all, isInCallee)
 }
 
-// ownerOfConfig looks for the functions of raft among the uses of a configuration.
+// ownerOfConfig returns the machines with which the uses of a configuration pass it to raft.
 func (f *flow) ownerOfConfig(uses []value) (found owner) {
 	for _, v := range uses {
 		if v.variable != nil && f.from[v.holder] == nil { // as the parameter of an interface's method
@@ -104,17 +141,18 @@ func (f *flow) ownerOfConfig(uses []value) (found owner) {
 	return found
 }
 
-// ownerOfStart follows the machine of a call of NewRaft, which the path of v has reached.
+// ownerOfStart returns the machines that a call of NewRaft may get, with the call stack of v.
 func (f *flow) ownerOfStart(call *ast.CallExpr, v value) owner {
 	const machineArg = 1
 	if len(call.Args) <= machineArg {
 		return unknownMachine
 	}
 	v.holder = holder{expr: call.Args[machineArg]}
-	return cmp.Or(f.trace(v, f.judgeMachine), otherMachine) // or it is nil
+	return cmp.Or(f.trace(v, f.judgeMachine), otherMachine) // only nil leaves no evidence
 }
 
-// judgeMachine has evidence once a value has the concrete type of a machine.
+// judgeMachine identifies a machine by its concrete type. For an interface or a wrapper of any machine, it returns
+// noEvidence, so that trace goes on.
 func (f *flow) judgeMachine(v value) owner {
 	t := f.typeOf(v.expr)
 	if results, ok := t.(*types.Tuple); ok && v.result < results.Len() {
@@ -136,7 +174,8 @@ func (f *flow) judgeMachine(v value) owner {
 	return otherMachine
 }
 
-// partsOf returns a type and all within it. A machine that keeps its Raft is no wrapper, so that has no parts.
+// partsOf returns a type and the types within it. It stops at raft.Raft, whose FSM would make every machine that
+// keeps its Raft look like a wrapper.
 func (t *tree) partsOf(whole types.Type) []types.Type {
 	return ordered.Closure(func(part types.Type) []types.Type {
 		if t.isRaftType(part, "Raft") {

@@ -13,14 +13,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
-// server finds the lines that configure and call raft, and decides whether they are about the machine.
+// server finds the lines that configure and call raft, and decides whether they are about the machine under test,
+// which is called the own machine. A module may also have other services and tools that use raft.
 type server struct {
 	*flow
-	// toOwn has the distances to the machine's packages.
+	// toOwn has each package's distance in imports to the own machine, or 0 if it does not import it at all.
 	toOwn map[string]int
 	// related has the packages of the build, those that import the machine, and their imports.
 	related []string
@@ -50,12 +52,12 @@ func (b *Built) findServerFacts(in *gobuild.Inspection) {
 	s.related = s.packagesApartFrom(nil)
 	s.nearest = sync.OnceValue(s.nearestPackages)
 
-	b.Program.SkipsRestoreOnStart = s.findSkipOption()
-	b.Program.CallsBarrier = s.findCall("Barrier")
-	b.Program.CallsRestore = s.findCall("Restore")
+	in.Try(skipOption, func() { b.Program.SkipsRestoreOnStart = s.findSkipOption() })
+	in.Try("calls of Raft.Barrier", func() { b.Program.CallsBarrier = s.findCall("Barrier") })
+	in.Try("calls of Raft.Restore", func() { b.Program.CallsRestore = s.findCall("Restore") })
 }
 
-// findCall returns the weightiest line that uses a method of raft.Raft, directly or through an interface.
+// findCall returns the least doubtful line that uses a method of raft.Raft, directly or through an interface.
 func (s *server) findCall(name string) (best fsmcheck.ServerLine) {
 	method := s.raftMethod(name)
 	if method == nil {
@@ -69,7 +71,8 @@ func (s *server) findCall(name string) (best fsmcheck.ServerLine) {
 			continue
 		}
 
-		// Types are costly, and each machine has a Restore too. Elsewhere, only a likely call is worth them.
+		// Type checks are slow, and each machine has a Restore too, so count the arguments first. A method value has
+		// none, and is checked only in a related package.
 		mayBeMethod := isRelated
 		if call, ok := m.path[1].(*ast.CallExpr); ok && call.Fun == selector {
 			mayBeMethod = len(call.Args) >= method.Signature().Params().Len()
@@ -82,7 +85,7 @@ func (s *server) findCall(name string) (best fsmcheck.ServerLine) {
 		s.addPackage(m.in)
 		fn, _ := s.info.Uses[m.name].(*types.Func)
 		if fn == method || fn != nil && gotypes.IsAbstract(fn) && types.Identical(fn.Type(), method.Type()) {
-			best = weightier(best, s.lineOf(m, s.doubtOf(m, func() owner { return s.ownerOfRaft(selector.X, m.in) })))
+			best = weightier(best, s.lineOf(m, s.doubtOf(m, func() owner { return s.ownerOfRaft(selector.X, m) })))
 		}
 	}
 	return best
@@ -160,7 +163,8 @@ func (s *server) nearestPackages() []string {
 	return s.packagesApartFrom(s.distances(others))
 }
 
-// packagesApartFrom returns the related packages, without those that are nearer by other distances.
+// packagesApartFrom returns the related packages, without those that are nearer to another machine. toOther is
+// like toOwn for the other machines, and may be nil.
 func (s *server) packagesApartFrom(toOther map[string]int) []string {
 	var roots []string
 	for _, p := range s.in.Source.Users {
@@ -180,18 +184,25 @@ func (s *server) packagesApartFrom(toOther map[string]int) []string {
 }
 
 // machinesIn reports whether a package declares a machine, and whether it starts raft with one that it was not given.
+// In a package that takes or stores any raft.FSM, a type with Apply is assumed to be a wrapper.
 func machinesIn(files []*ast.File) (declares, starts bool) {
-	takesMachine := false
+	var takesMachine, wraps bool
+	var results *ast.FieldList
 	for _, file := range files {
 		starts = starts || mentions(file, "NewRaft")
 		for n := range ast.Preorder(file) {
 			switch n := n.(type) {
 			case *ast.FuncDecl:
 				declares = declares || n.Recv != nil && n.Name.Name == "Apply" && mentions(n.Type.Params, "Log")
+				results = n.Type.Results
 			case *ast.Field:
-				takesMachine = takesMachine || mentions(n.Type, "FSM", "BatchingFSM")
+				isResult := results != nil && gosource.Has(results, n.Pos())
+				if _, isImported := n.Type.(*ast.SelectorExpr); mentions(n.Type, "FSM", "BatchingFSM") {
+					takesMachine = true
+					wraps = wraps || isImported && !isResult
+				}
 			}
 		}
 	}
-	return declares, starts && !takesMachine
+	return declares && !wraps, starts && !takesMachine
 }

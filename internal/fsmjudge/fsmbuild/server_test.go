@@ -2,6 +2,7 @@ package fsmbuild
 
 import (
 	"errors"
+	"go/types"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,6 +59,11 @@ func New(m raft.FSM) *Node { return &Node{Must(Start(Config(), m))} }
 func Must[T any](v T, err error) T { return v }
 type Metered struct{ raft.FSM }
 func Wrap(m raft.FSM) *Metered { return &Metered{m} };`
+		loads  = `func (n *Node) Load() { n.R` + restore + `};`
+		getter = `type S struct{ c *raft.Config }; var s S; func (s S) Config() *raft.Config { return s.c }
+func (s S) Copy() *raft.Config { c := *s.c; return &c }`
+		// hidden keeps a Raft where the analysis cannot follow it.
+		hidden = `var all map[int]*raft.Raft; func g() { all[0]` + restore + `};`
 	)
 	type files = map[string]string
 	in := inspectApp(t, snapshots("FSM")+`func Start(c *raft.Config) (*raft.Raft, error) {
@@ -69,6 +75,23 @@ return raft.NewRaft(c, &FSM{}) }`)
 mine, _ := b.Start(b.Config(), own); theirs, _ := b.Start(b.Config(), other);` + code + `};` +
 			strings.Join(declarations, ";")}
 	}
+
+	// tuned returns a program that calls g before it starts the machine.
+	tuned := func(g string) files { return main(`g(c, fast); app.Start(c)`, `func g(c *raft.Config, fast bool)`+g) }
+
+	// services returns two services, each of which runs some code with its own node n.
+	services := func(own, other string) files {
+		return files{"b/b": node + loads, "a/a": b + raft + `func f() { n := b.New(M(0));` + other + `};` + machine,
+			"c/c": app + b + `func f() { n := b.New(new(app.FSM));` + own + `}`}
+	}
+
+	imports := in.Source.Importer
+	in.Source.Importer = importer(func(path string) (*types.Package, error) {
+		if path == "panics" {
+			panic(path)
+		}
+		return imports.Import(path)
+	})
 
 	for _, c := range []struct {
 		name, want string
@@ -114,6 +137,11 @@ raft.GetConfiguration(b.C(), nil) }`, "b/b": raft + `func C() (c *raft.Config) {
 		{"wrapped", "skips", main(skip + `b.Start(c, b.Wrap(own)); b.Wrap(other)`)},
 		{"the other, wrapped", "skips for another", main(skip + `b.Start(c, b.Wrap(other)); b.Wrap(own)`)},
 		{"embedded", "skips", main(skip+`b.Start(c, W{})`, `type W struct{ *app.FSM }`)},
+		{"a getter", "skips", main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.c)`, getter)},
+		{"a getter, twice", "skips",
+			main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.Config())`, getter)},
+		{"a getter's copy", "skips for another",
+			main(`c = s.Copy();`+skip+`raft.RecoverCluster(c, own); app.Start(s.c)`, getter)},
 
 		{"a variable", "skips at times", main(`c.NoSnapshotRestoreOnStart = fast; app.Start(c)`)},
 		{"a flag", "skips at times", main(`flag.BoolVar(&c.NoSnapshotRestoreOnStart); app.Start(c)`)},
@@ -125,6 +153,22 @@ raft.GetConfiguration(b.C(), nil) }`, "b/b": raft + `func C() (c *raft.Config) {
 			`func g(c *raft.Config) {`+skip+`}`)},
 		{"an early return", "skips at times", main(`app.Start(g(c, fast))`,
 			`func g(c *raft.Config, fast bool) *raft.Config { if !fast { return c };`+skip+`return c }`)},
+		{"a bare return", "skips at times", tuned(`{ if !fast { return };` + skip + `}`)},
+		{"a return of nil", "skips at times", tuned(`error { if !fast { return nil };` + skip + `return nil }`)},
+		{"a return of an error", "skips", tuned(`(err error) { if err != nil { return };` + skip + `return }`)},
+		{"a return without a config", "skips", tuned(`{ if c == nil { return };` + skip + `}`)},
+		{"a closure's return", "skips", tuned(`{ lib.Go(func() { return });` + skip + `}`)},
+		{"a return without a start", "skips", main(`if fast { g(c) }`,
+			`func g(c *raft.Config) { if lib.Done { return };`+skip+`app.Start(c) }`)},
+		{"a branch that logs", "skips at times", main(`if fast {` + skip + `log.Print(c) }; app.Start(c)`)},
+		{"a branch before a library", "skips at times", main(`if fast {` + skip + `log.Print(c) }; lib.Start(c)`)},
+		{"a log after the branch", "skips", main(`if fast {` + skip + `app.Start(c) }; log.Print(c)`)},
+		{"both arms", "skips", tuned(`{ if fast {` + skip + `} else {` + skip + `} }`)},
+		{"two of three", "skips at times", tuned(`{ if fast {} else if lib.X {` + skip + `} else {` + skip + `} }`)},
+		{"all cases", "skips", tuned(`{ switch { case fast:` + skip + `default:` + skip + `} }`)},
+		{"no default", "skips at times", tuned(`{ switch { case fast:` + skip + `case lib.X:` + skip + `} }`)},
+		{"cleared by the constructor", "skips", main(`c = g();`+skip+`app.Start(c)`,
+			`func g() *raft.Config { c := b.Config(); c.NoSnapshotRestoreOnStart = false; return c }`)},
 		{"cleared", "skips at times", main(skip + `if !fast { c.NoSnapshotRestoreOnStart = false }; app.Start(c)`)},
 		{"cleared before", "skips", main(`c.NoSnapshotRestoreOnStart = false;` + skip + `app.Start(c)`)},
 
@@ -139,6 +183,20 @@ raft.GetConfiguration(b.C(), nil) }`, "b/b": raft + `func C() (c *raft.Config) {
 		{"the other's shared node", "restore for another", files{"b/b": node,
 			"a/a": b + raft + `func f() { b.New(M(0)).R` + restore + `};` + machine,
 			"c/c": app + a + b + `var _ = b.New(new(app.FSM))`}},
+		{"a method that only the other calls", "restore for another", services(``, `n.Load()`)},
+		{"a method that both call", "restore", services(`n.Load()`, `n.Load()`)},
+		{"a method behind an interface", "restore", services(`interface{ Load() }(n).Load()`, `n.Load()`)},
+		{"a method for a library", "restore", services(`lib.Serve(n)`, ``)},
+		{"a hidden Raft beside a wrapper", "restore", files{"a/a": app + b,
+			"b/b": node + hidden + `func (Metered) Apply(*raft.Log) any`}},
+		{"a hidden Raft beside a machine", "restore for another", files{"a/a": app + b,
+			"b/b": raft + hidden + `func New() raft.FSM;` + machine}},
+		{"a helper for both", "restore", files{"b/b": raft + machine,
+			"a/a": app + raft + `func R() *raft.Raft { r, _ := app.Start(nil); return r }`,
+			"d/d": raft + `func Load(r *raft.Raft) { r` + restore + `}`,
+			"c/c": a + b + raft + `import "m/x/d"
+func f() { r, _ := raft.NewRaft(nil, b.M(0)); d.Load(r); d.Load(a.R()) }`}},
+		{"a panic about the option", "barrier", files{"a/a": app + barrier, "b/b": `import "panics";` + sets}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			texts := fstest.MapFS{}
@@ -162,7 +220,9 @@ raft.GetConfiguration(b.C(), nil) }`, "b/b": raft + `func C() (c *raft.Config) {
 					got += name + doubts[line.Doubt]
 				}
 			}
-			check(t, got, c.want)
+			if got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
 			if c.name == "another file" {
 				check(t, p.SkipsRestoreOnStart.At, "x/a/b.go:1")
 			}

@@ -57,9 +57,9 @@ type Program struct {
 	PersistMayLock bool
 	// RemovesFolders is set if an entry may call RemoveAll.
 	RemovesFolders bool
-	// SkipsRestoreOnStart sets raft's NoSnapshotRestoreOnStart.
+	// SkipsRestoreOnStart is the line that sets raft's NoSnapshotRestoreOnStart.
 	SkipsRestoreOnStart ServerLine
-	// CallsBarrier and CallsRestore call those methods of raft.Raft.
+	// CallsBarrier and CallsRestore are the lines that call those methods of raft.Raft.
 	CallsBarrier, CallsRestore ServerLine
 	// OwnSink and OwnReader are "", or the "file.go:LINE" of a type assertion that the judge's sink or reader does not
 	// satisfy. The machine may then need its own SnapshotStore.
