@@ -45,7 +45,7 @@ var faultCases = []struct {
 		text: `Restore failed`},
 	{traits: "refuses-restore -skips-restore-at-times -no-crashes", word: "held", warnings: 1, hasNoKills: true,
 		text: `is not constant`},
-	{traits: "lazy -skips-restore-elsewhere", word: "held"},
+	{traits: "lazy -skips-restore-elsewhere", word: "held", text: `no crash was tried with NoSnap.*server.go:1`},
 	{traits: "lazy -skips-restore-at-times", word: "held", warnings: 1, text: `(?s)go:1.*Restore would repair`},
 	{traits: "checkpoints -skips-restore-at-times", word: "1 of crashes"},
 

@@ -61,9 +61,15 @@ func (l *ledger) faultCaveats() (caveats []string) {
 	if tried, all := l.faults.Coverage(); tried < all && len(l.violations) == 0 {
 		caveats = append(caveats, fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all))
 	}
-	if l.hasKeptState && l.program.SkipsRestoreOnStart.IsOwn() && l.stats.Kills > 0 {
+
+	switch line := l.program.SkipsRestoreOnStart; {
+	case !l.hasKeptState || l.stats.Kills == 0:
+	case line.IsOwn():
 		caveats = append(caveats, "your server is assumed to repeat a Restore that a crash interrupts, "+
 			"despite NoSnapshotRestoreOnStart")
+	default:
+		caveats = append(caveats, "no crash was tried with NoSnapshotRestoreOnStart, since "+line.At+
+			" seems to set it for another program")
 	}
 	return caveats
 }
