@@ -49,9 +49,17 @@ func (b *batch) isInGuard(e ast.Expr) bool {
 	if s == nil || !gosource.Has(s.Cond, e.Pos()) {
 		return false
 	}
-	_, isNilCheck := b.Parent(e).(*ast.BinaryExpr)
+
+	// A command that returns because the batch exists has seen the earlier one, and discards nothing.
+	if nilCheck, ok := b.Parent(e).(*ast.BinaryExpr); ok {
+		ifSet := s.Else
+		if nilCheck.Op == token.NEQ {
+			ifSet = s.Body
+		}
+		return ifSet == nil || gosource.First(ifSet, isJump) == nil || gosource.First(ifSet, b.isDiscardedAt) != nil
+	}
 	_, asksIfEmpty := b.emptyWhen(s.Cond)
-	return isNilCheck || asksIfEmpty && b.discards(s)
+	return asksIfEmpty && b.discards(s)
 }
 
 // emptyWhen returns the value of a condition for which the batch has no writes. ok is false if there is none.

@@ -13,7 +13,7 @@ import (
 
 // A refused command may leave writes in a batch that the machine reuses. They are no state if the next command discards
 // them unread. No image shows that, so the source decides: a batch is scratch if a discard precedes each of its uses.
-// In doubt its writes are state. Two values of one struct are not told apart.
+// In doubt its writes are state.
 
 // scratchFields returns image.Rule.Scratch.
 func (o *overlay) scratchFields() []string {
@@ -36,12 +36,48 @@ func scratchFields(code *gosource.Code, commands []ast.Node) (names []string) {
 				continue
 			}
 			uses := &batchUses{Code: code, commands: commands, aliases: map[*types.Var]bool{}}
-			if uses.isScratch(f) && uses.commandDiscards {
+			if uses.isScratch(f) && uses.commandDiscards && !isHeldTwice(code, o.Type()) {
 				names = append(names, o.Pkg().Path()+"."+o.Name()+"."+f.Name())
 			}
 		}
 	}
 	return names
+}
+
+// isHeldTwice reports whether a machine may hold several values of a struct. The analysis does not tell them apart, so
+// the reset of one would excuse the writes of another.
+func isHeldTwice(code *gosource.Code, owner types.Type) bool {
+	counts := map[types.Type]int{}
+	var count func(t types.Type) int
+	count = func(t types.Type) (n int) {
+		named, isNamed := t.(*types.Named)
+		if isNamed && named.Origin() == owner {
+			return 1
+		}
+		if known, ok := counts[t]; ok || isNamed && !code.Owns(named.Obj().Pkg()) {
+			return known
+		}
+		counts[t] = 0 // a pointer back adds none
+
+		for _, part := range gotypes.Parts(t) {
+			n += count(part)
+		}
+		if i, ok := t.Underlying().(*types.Interface); ok && !i.Empty() {
+			for _, o := range code.Implementers(i) {
+				n = max(n, count(o.Type()))
+			}
+		} else if !gotypes.IsStruct(t) && !gotypes.IsPointer(t) { // a collection
+			n *= 2
+		}
+		counts[t] = min(n, 2)
+		return counts[t]
+	}
+
+	return !hasMethods(owner, "Apply", "Restore") && slices.ContainsFunc(code.Declared(), func(o types.Object) bool {
+		_, isType := o.(*types.TypeName)
+		clear(counts)
+		return isType && hasMethods(o.Type(), "Apply", "Restore") && count(o.Type()) > 1
+	})
 }
 
 func isTransaction(t types.Type) bool {
@@ -172,14 +208,26 @@ func (b *batch) callersDiscard(decl *ast.FuncDecl) bool {
 
 // isCalledByRaft reports whether t seems to be a machine or its snapshot.
 func isCalledByRaft(t *types.Named) bool {
-	has := func(name string) bool { return gotypes.Method(t, name) != nil }
-	return has("Apply") && has("Restore") || has("Persist") && has("Release")
+	return hasMethods(t, "Apply", "Restore") || hasMethods(t, "Persist", "Release")
+}
+
+func hasMethods(t types.Type, a, b string) bool {
+	return gotypes.Method(t, a) != nil && gotypes.Method(t, b) != nil
+}
+
+// takesCallback reports whether fn is a library's, and has a function as a parameter. fn may be nil.
+func (b *batch) takesCallback(fn *types.Func) bool {
+	isFunction := func(v *types.Var) bool { return gotypes.Is[*types.Signature](v.Type()) }
+	return fn != nil && !b.Owns(fn.Pkg()) && slices.ContainsFunc(gotypes.Params(fn), isFunction)
 }
 
 // runsAfterDiscard is followsDiscard for the calls of a function that is named or written at e.
 func (b *batch) runsAfterDiscard(e ast.Expr) bool {
-	if call, ok := b.Parent(e).(*ast.CallExpr); ok && (call.Fun == e || b.FuncDecl(b.Callee(call)) == nil) {
-		return b.followsDiscard(call) // a library is taken to call back at once
+	if call, ok := b.Parent(e).(*ast.CallExpr); ok && call.Fun == e {
+		return b.followsDiscard(call)
+	} else if ok && b.takesCallback(b.Callee(call)) {
+		callsLater := slices.Contains([]string{"AfterFunc", "Go", "TryGo"}, b.Callee(call).Name())
+		return !callsLater && b.followsDiscard(call)
 	}
 	if b.entered[e] {
 		return true

@@ -18,6 +18,7 @@ func isScratchIn(t *testing.T, fieldType, apply, more string) bool {
 		{"other", "Batch", "example.com/other"},
 	} {
 		libraries[l[2]] = "package " + l[0] + "; type " + l[1] + ` struct{ methods }; func Each(func()) {}
+			func AfterFunc(func()) {}; func Keep(any) {}
 			type methods interface{ Reset(); Discard(); Abort(); Rollback() error; Set(); Empty() bool; Count() int }`
 		imports += `import "` + l[2] + `";`
 		more += "\nvar _ = " + l[0] + ".Each"
@@ -69,6 +70,16 @@ func TestScratchBatches(t *testing.T) {
 		"Snapshot":   {reset + use, reset + "m.Snapshot() }; func (m *M) Snapshot() {" + use, ""},
 		"no caller":  {reset + use, reset + "}; func Flush(m *M) {" + use, ""},
 		"no command": {reset, "", "func (m *M) open() {" + reset + use + "}"},
+		"appended": {"fs = append(fs, m.put);" + reset + "fs[0]()", "fs[0]();" + reset + "fs = append(fs, m.put)",
+			put + "var fs []func()"},
+		"timer": {reset + "other.Each(m.put)", reset + "other.AfterFunc(m.put)", put},
+		"kept":  {reset + "other.Each(m.put)", reset + "other.Keep(m.put)", put},
+		"queued": {reset + "q.Add(m.put); f()", "f();" + reset + "q.Add(m.put)",
+			put + "var q interface{ Add(func()) }; var f func()"},
+		"busy": {"if m.b != nil {" + reset + "return }; m.b = m.c;" + use,
+			"if m.b != nil { return }; m.b = m.c;" + use, ""},
+		"busy in else": {"if m.b == nil { return };" + reset + use,
+			"if m.b == nil {} else { return };" + reset + use, ""},
 		"early return": {"m.f();" + use, "m.g();" + use,
 			"func (m *M) f() {" + reset + "}; func (m *M) g() { if m.ok { return }; m.f() }"},
 	} {
@@ -76,6 +87,22 @@ func TestScratchBatches(t *testing.T) {
 			if got := isScratchIn(t, "*pebble.Batch", apply, c.more); got != want {
 				t.Errorf("%s: got %t for %s", name, got, apply)
 			}
+		}
+	}
+}
+
+func TestOneValuesResetDoesNotExcuseAnother(t *testing.T) {
+	libraries := map[string]string{"database/sql": "package sql; type Tx struct{}; func (*Tx) Rollback() {}"}
+	for fields, want := range map[string]bool{
+		"a W": true, "a *Outer": true, "a I": true,
+		"a, b W": false, "a, b *Outer": false, "a, b I": false, "a []W": false, "a map[int]*Outer": false,
+	} {
+		code := sourcetest.Load(t, "p", `package p; import "database/sql"
+			type W struct{ tx *sql.Tx }; func (w *W) reset() { w.tx.Rollback() }
+			type I interface{ reset() }; type Outer struct{ w W; m *M }; type Server struct{ m *M; w *W }
+			type M struct{`+fields+"}; func (*M) Apply() {}; func (*M) Restore() {}", libraries)
+		if got := scratchFields(code, []ast.Node{code.Files[0]}); slices.Contains(got, "p.W.tx") != want {
+			t.Errorf("%s: got %q", fields, got)
 		}
 	}
 }
