@@ -35,6 +35,9 @@ type ledger struct {
 	searches bool
 	// needsIsolation is set once a job has found that machines cannot share a process.
 	needsIsolation atomic.Bool
+	// probeOnce sets variesFixtures, which is as in process.Config.
+	probeOnce      sync.Once
+	variesFixtures bool
 
 	frontier *frontier
 	faults   *faultpool.Pool

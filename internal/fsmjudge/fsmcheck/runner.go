@@ -100,10 +100,17 @@ func count[T session.Op](ops check.Ops) (n int) {
 }
 
 func (l *ledger) newRunner(ctx context.Context, dir string) *runner {
+	c := process.Config{Binary: l.program.Binary, WorkDir: l.program.Dir,
+		Dir: dir, Folder: filepath.Join(dir, "machine"), Output: l.output}
+	l.probeOnce.Do(func() {
+		var caveats []string
+		l.variesFixtures, caveats = session.ProbeFixtures(ctx, c, startLimit)
+		l.update(func() { l.caveats = append(l.caveats, caveats...) })
+	})
+	c.VariesFixtures = l.variesFixtures
+
 	return &runner{ctx: ctx, program: l.program, ledger: l, job: job{clock: l.began.Round(0)},
-		resaved: map[string]*result{},
-		host: session.Host{Config: process.Config{Binary: l.program.Binary, WorkDir: l.program.Dir,
-			Dir: dir, Folder: filepath.Join(dir, "machine"), Output: l.output}}}
+		resaved: map[string]*result{}, host: session.Host{Config: c}}
 }
 
 func (rn *runner) close() {

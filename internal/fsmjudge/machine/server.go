@@ -195,6 +195,8 @@ var nilDereference = sync.OnceValue(func() (p any) {
 
 func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 	switch r.Op {
+	case protocol.Ready:
+		out.Fixtures = sources.Fixtures()
 	case protocol.New:
 		if r.MaxBytes > 0 {
 			debug.SetGCPercent(largeGCPercent)

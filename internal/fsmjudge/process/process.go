@@ -33,6 +33,8 @@ type Config struct {
 	// and map order differ in any two processes. It also keeps each sync.Pool empty. Calls, TestMain and the
 	// initialization of test files read the usual sources.
 	OtherInit bool
+	// VariesFixtures treats TestMain and the initialization of test files like that of other files.
+	VariesFixtures bool
 	// OnChange is as in sandbox.Command.
 	OnChange func(sandbox.Change) sandbox.Answer
 }
@@ -114,7 +116,9 @@ var fixtureClock = time.Now()
 func (p *Process) command(c Config) sandbox.Command {
 	// With one processor, a goroutine that Apply starts cannot run before Apply blocks or returns.
 	env := []string{protocol.FolderVariable + "=" + c.Folder, "GOMAXPROCS=1", "HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")}
-	env = append(env, fmt.Sprint(protocol.FixtureClockVariable, "=", fixtureClock.UnixNano()))
+	if !c.VariesFixtures {
+		env = append(env, fmt.Sprint(protocol.FixtureClockVariable, "=", fixtureClock.UnixNano()))
+	}
 	if c.OtherInit {
 		env = append(env, protocol.OtherInitVariable+"=1")
 	}

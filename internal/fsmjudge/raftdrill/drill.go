@@ -46,6 +46,8 @@ type drill struct {
 	// maxBytes and callTime limit a machine.
 	maxBytes int64
 	callTime time.Duration
+	// variesFixtures is as in process.Config.
+	variesFixtures bool
 
 	// empty is the state of a new machine, and noisy the places in which two new machines or two restores differ.
 	empty *state
@@ -115,8 +117,8 @@ func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Clu
 }
 
 func (d *drill) judge() error {
-	for _, step := range []func() error{d.setLimits, d.learnBaseline, d.restartNodes, d.judgeDeterminism,
-		d.compareWithinNodes, d.compareNodes, d.compareRestarts} {
+	for _, step := range []func() error{d.setLimits, d.probeFixtures, d.learnBaseline, d.restartNodes,
+		d.judgeDeterminism, d.compareWithinNodes, d.compareNodes, d.compareRestarts} {
 		if err := step(); errors.Is(err, errTooLarge) {
 			d.undecided("a new machine cannot be read: %s", d.tooLarge)
 			return nil

@@ -53,7 +53,7 @@ func (d *drill) withMachine(input *os.File, seed uint64, use func(*machine) erro
 	// Without Output, what the machine prints is not stored.
 	host := &session.Host{Config: process.Config{Binary: d.program.Binary, WorkDir: d.program.Dir,
 		Dir: d.machineDir(), Folder: d.machineFolder(), MaxBytes: uint64(d.maxBytes),
-		Files: []*os.File{cmp.Or(input, m.output), m.output}}}
+		Files: []*os.File{cmp.Or(input, m.output), m.output}, VariesFixtures: d.variesFixtures}}
 	defer host.Stop()
 
 	// A timer may yet release a lock, but only the server reads a full channel.
@@ -71,6 +71,14 @@ func (d *drill) withMachine(input *os.File, seed uint64, use func(*machine) erro
 	}
 	m.session.OnDenied = d.noteDenial
 	return use(m)
+}
+
+func (d *drill) probeFixtures() error {
+	c := process.Config{Binary: d.program.Binary, WorkDir: d.program.Dir, Dir: d.machineDir()}
+	var caveats []string
+	d.variesFixtures, caveats = session.ProbeFixtures(d.ctx, c, d.callTime)
+	d.Caveats = append(d.Caveats, caveats...)
+	return nil
 }
 
 // startError describes a failure of session.Open. The constructor has seen no data, so its text is not private.

@@ -65,6 +65,9 @@ func TestHooks(t *testing.T) {
 			t.Errorf("one process prints\n%s\nand another\n%s", first, second)
 		}
 	})
+	t.Run("TestMain can wait for the clock on timers", func(t *testing.T) {
+		run(t, append(slices.Clone(machine), "WAIT_ON_TIMERS=1"), "./app.test", "-test.run=^$")
+	})
 	t.Run("only test files are initialized alike", func(t *testing.T) {
 		values := func(env []string) []string {
 			env = append(slices.Clone(env), "GODEBUG=randautoseed=1") // the module's go line is old

@@ -190,6 +190,16 @@ type Response struct {
 	Written  []byte
 	SinkCall SinkMethod
 	Data     []byte
+	// Fixtures answers Ready.
+	Fixtures Fixtures
+}
+
+// Fixtures describes the reads that got equal values in all processes while test files were initialized.
+type Fixtures struct {
+	// MayCollide is set if one was of the clock or of random numbers.
+	MayCollide bool
+	// ProgramLines has those in the user's other files, as "store/a.go:12".
+	ProgramLines []string
 }
 
 // ChangedResult is a result of a method that a later entry has changed at a path.

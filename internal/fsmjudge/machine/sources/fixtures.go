@@ -3,6 +3,7 @@ package sources
 import (
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +18,9 @@ import (
 // fixtureTick separates two reads of the clock, which may serve as IDs or seeds.
 const fixtureTick = 10 * time.Microsecond
 
+// pollingReads is the number of reads after which a chain of functions may be waiting for the clock.
+const pollingReads = 10
+
 // fixtures serves the reads of test files until Configure.
 type fixtures struct {
 	// start is the first time on their clock.
@@ -24,9 +28,20 @@ type fixtures struct {
 
 	mu sync.Mutex
 	// sequences has one for each chain of functions, so that a library that polls or retries shifts no other values.
-	sequences map[uint64]*clock
+	sequences map[uint64]*sequence
 	// slept has the sum of each goroutine's sleeps.
 	slept map[uint64]time.Duration
+}
+
+var served = fixtures{sequences: map[uint64]*sequence{}, slept: map[uint64]time.Duration{}}
+
+// sequence counts the reads of one chain of functions. kind and frames describe the first.
+type sequence struct {
+	clock
+	kind   int
+	frames []runtime.Frame
+	// pollsSince is the real time of the last read up to pollingReads.
+	pollsSince time.Time
 }
 
 // init runs before the tested package is initialized, since the build makes that import this one.
@@ -36,15 +51,18 @@ func init() {
 		return
 	}
 
-	f := &fixtures{start: time.Unix(0, start), sequences: map[uint64]*clock{}, slept: map[uint64]time.Duration{}}
-	hooks.read = f.read
+	served.start = time.Unix(0, start)
+	hooks.read = served.read
 	hooks.servesFixtures = true
 	hooks.entered.Store(1)
 }
 
 // read is the runtime's hook. It returns the value of a source, or false unless the read is for a fixture.
 func (f *fixtures) read(kind int, goroutine uint64, sleep int64) (uint64, bool) {
-	id, isFixture := fixtureSequence()
+	const maxFrames = 256
+	pcs := make([]uintptr, maxFrames)
+	frames := framesOf(pcs[:runtime.Callers(2, pcs)])
+	id, isFixture := fixtureSequence(frames)
 	if !isFixture {
 		return 0, false
 	}
@@ -53,7 +71,7 @@ func (f *fixtures) read(kind int, goroutine uint64, sleep int64) (uint64, bool) 
 	defer f.mu.Unlock()
 	s := f.sequences[id]
 	if s == nil {
-		s = &clock{sleptBefore: f.slept[goroutine]}
+		s = &sequence{clock: clock{sleptBefore: f.slept[goroutine]}, kind: kind, frames: frames}
 		f.sequences[id] = s
 	}
 	s.reads++
@@ -61,26 +79,55 @@ func (f *fixtures) read(kind int, goroutine uint64, sleep int64) (uint64, bool) 
 	switch kind {
 	case readSleep:
 		f.slept[goroutine] += time.Duration(max(sleep, 0))
-	case readClock: // a loop that waits for it must end
-		elapsed := time.Duration(s.reads)*fixtureTick + max(f.slept[goroutine]-s.sleptBefore, 0)
-		return uint64(f.start.Add(elapsed).UnixNano()), true
+	case readClock:
+		// A loop that waits for the clock must end, even on timers. Whole seconds leave a quick loop's values equal.
+		if s.reads <= pollingReads {
+			s.pollsSince = time.Now()
+		}
+		waited := max(f.slept[goroutine]-s.sleptBefore, time.Since(s.pollsSince).Truncate(time.Second))
+		offset := time.Duration(id % uint64(fixtureTick)) // separates the chains
+		return uint64(f.start.Add(time.Duration(s.reads)*fixtureTick + offset + waited).UnixNano()), true
 	case readRandom, readUnvaried:
 		return mix(id, uint64(s.reads)), true
 	}
 	return 0, true // the original map order or seed
 }
 
-// fixtureSequence returns a hash of the functions on the stack, and reports whether they compute a fixture. The hash
-// has no lines, so that the two versions of an upgrade agree.
-func fixtureSequence() (id uint64, isFixture bool) {
-	const maxFrames = 256
-	pcs := make([]uintptr, maxFrames)
-	for _, f := range framesOf(pcs[:runtime.Callers(2, pcs)]) {
-		if f.Function == "testing.(*M).Run" || f.Function == "testing.tRunner" {
+// fixtureSequence returns a hash of the functions on a stack, and reports whether they compute a fixture. The hash has
+// no lines, so that the two versions of an upgrade agree.
+func fixtureSequence(frames []runtime.Frame) (id uint64, isFixture bool) {
+	callsOnce := false
+	for _, f := range frames {
+		switch f.Function {
+		case "testing.(*M).Run", "testing.tRunner":
+			return 0, false
+		case "os.CreateTemp", "os.MkdirTemp": // a name would be equal in new processes, but taken after a kill
 			return 0, false
 		}
 		isFixture = isFixture || strings.HasSuffix(f.File, "_test.go")
 		id = mix(id, hashOf(f.Function))
+
+		// The program's lazy initialization is its own, even if a test file is the first to need it.
+		isOnce := f.File == standardDir+"sync/once.go" || f.File == standardDir+"sync/oncefunc.go"
+		if callsOnce && !isOnce && !isFixture {
+			return 0, false
+		}
+		callsOnce = isOnce
 	}
 	return id, isFixture
+}
+
+// Fixtures describes the reads that were served as fixtures. Configure must precede it.
+func Fixtures() (all protocol.Fixtures) {
+	served.mu.Lock()
+	defer served.mu.Unlock()
+	for _, s := range served.sequences {
+		all.MayCollide = all.MayCollide || s.kind == readClock || s.kind == readRandom
+		line := newReader(s.kind, s.frames).site.Line
+		if line != "" && !strings.Contains(line, "_test.go:") && !slices.Contains(all.ProgramLines, line) {
+			all.ProgramLines = append(all.ProgramLines, line)
+		}
+	}
+	slices.Sort(all.ProgramLines)
+	return all
 }

@@ -10,6 +10,7 @@ import (
 	"hash/maphash"
 	"math/rand"
 	randv2 "math/rand/v2"
+	"sync"
 	"time"
 )
 
@@ -17,7 +18,10 @@ var (
 	started   = time.Now()
 	seed      = maphash.MakeSeed()
 	ofProgram = readAll()
+	lazy      = sync.OnceValue(randv2.Uint64)
 )
+
+func salt() uint64 { return lazy() }
 
 // readAll returns a value from each source.
 func readAll() []any {

@@ -3,6 +3,8 @@ package app
 import (
 	"fmt"
 	"math/rand"
+	"os"
+	"sync"
 	"testing"
 	"time"
 )
@@ -13,6 +15,11 @@ var (
 
 	firstTime, secondTime     = time.Now().UnixNano(), time.Now().UnixNano()
 	firstNumber, secondNumber = rand.Int63(), rand.Int63()
+
+	ofOnce         = sync.OnceValue(readAll)()
+	ofProgramsOnce = salt()
+	timeOfHelper   = now().UnixNano()
+	tempDir        string
 )
 
 func init() { ofInit = readAll() }
@@ -25,6 +32,16 @@ func TestMain(m *testing.M) {
 		time.Sleep(100 * time.Millisecond)
 	}
 
+	if os.Getenv("WAIT_ON_TIMERS") != "" {
+		for end, rounds := time.Now().Unix()+1, 0; time.Now().Unix() < end; rounds++ {
+			if <-time.After(10 * time.Millisecond); rounds > 200 {
+				panic("the clock stands still")
+			}
+		}
+	}
+	tempDir, _ = os.MkdirTemp("", "")
+	os.Remove(tempDir)
+
 	ofMain = readAll()
 	ofGoroutine = elsewhere(readAll)
 	m.Run()
@@ -32,11 +49,13 @@ func TestMain(m *testing.M) {
 
 // TestPrintInitialization prints the values of test files in one line, and then each of the program's.
 func TestPrintInitialization(t *testing.T) {
-	if firstTime >= secondTime || firstNumber == secondNumber {
+	if firstTime >= secondTime || firstTime == timeOfHelper || firstNumber == secondNumber {
 		t.Error("two reads have the same value")
 	}
 
-	fmt.Println(ofVariable, ofInit, ofMain, ofGoroutine, firstTime, firstNumber)
+	fmt.Println(ofVariable, ofInit, ofMain, ofGoroutine, ofOnce, firstTime, firstNumber)
+	fmt.Println(ofProgramsOnce)
+	fmt.Println(tempDir)
 	for _, value := range ofProgram {
 		fmt.Println(value)
 	}
