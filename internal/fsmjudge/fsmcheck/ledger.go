@@ -35,8 +35,7 @@ type ledger struct {
 	searches bool
 	// needsIsolation is set once a job has found that machines cannot share a process.
 	needsIsolation atomic.Bool
-	// probeOnce sets variesFixtures, which is as in process.Config.
-	probeOnce      sync.Once
+	// variesFixtures is as in process.Config.
 	variesFixtures bool
 
 	frontier *frontier

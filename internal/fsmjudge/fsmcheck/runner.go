@@ -99,18 +99,24 @@ func count[T session.Op](ops check.Ops) (n int) {
 	return n
 }
 
-func (l *ledger) newRunner(ctx context.Context, dir string) *runner {
-	c := process.Config{Binary: l.program.Binary, WorkDir: l.program.Dir,
-		Dir: dir, Folder: filepath.Join(dir, "machine"), Output: l.output}
-	l.probeOnce.Do(func() {
-		var caveats []string
-		l.variesFixtures, caveats = session.ProbeFixtures(ctx, c, startLimit)
-		l.update(func() { l.caveats = append(l.caveats, caveats...) })
-	})
-	c.VariesFixtures = l.variesFixtures
+func (l *ledger) processConfig(dir string) process.Config {
+	return process.Config{Binary: l.program.Binary, WorkDir: l.program.Dir,
+		Dir: dir, Folder: filepath.Join(dir, "machine"), Output: l.output, VariesFixtures: l.variesFixtures}
+}
 
+// probeFixtures decides how test files are initialized. It must precede all jobs.
+func (l *ledger) probeFixtures(ctx context.Context, scratch string) {
+	varies, caveats := session.ProbeFixtures(ctx, l.processConfig(filepath.Join(scratch, "job0")), startLimit)
+	l.variesFixtures = varies
+	l.caveats = append(l.caveats, caveats...)
+
+	// The probe may run a slow TestMain several times, which must not use up Options.Duration.
+	l.began = time.Now()
+}
+
+func (l *ledger) newRunner(ctx context.Context, dir string) *runner {
 	return &runner{ctx: ctx, program: l.program, ledger: l, job: job{clock: l.began.Round(0)},
-		resaved: map[string]*result{}, host: session.Host{Config: c}}
+		resaved: map[string]*result{}, host: session.Host{Config: l.processConfig(dir)}}
 }
 
 func (rn *runner) close() {

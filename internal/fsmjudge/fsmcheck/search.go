@@ -29,6 +29,8 @@ func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, er
 }
 
 func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
+	l.probeFixtures(ctx, l.options.Scratch)
+
 	if err := l.runJobs(ctx, slices.Concat(l.given, l.frontier.seeds), func(ctx context.Context, name string) error {
 		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[stuckCheck]bool{}}
 		defer j.close()

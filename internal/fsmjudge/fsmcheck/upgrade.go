@@ -94,6 +94,10 @@ func asGiven(logs []Log) []Log {
 }
 
 func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {
+	// The old version is last, since its ledger keeps the time.
+	l.newer.probeFixtures(ctx, l.options.Scratch)
+	l.probeFixtures(ctx, l.options.Scratch)
+
 	if err := l.runJobs(ctx, slices.Concat(l.given, l.newer.given), func(ctx context.Context, job string) error {
 		// The last element of the folder selects the constructor's random numbers, which both versions share.
 		versionOf := func(name string, own *ledger) *version {
