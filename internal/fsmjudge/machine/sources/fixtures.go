@@ -18,8 +18,11 @@ import (
 // fixtureTick separates two reads of the clock, which may serve as IDs or seeds.
 const fixtureTick = 10 * time.Microsecond
 
-// pollingReads is the number of reads after which a chain of functions may be waiting for the clock.
-const pollingReads = 10
+// After pollingReads, a chain of functions may be waiting for the clock, so each further read adds pollingTick.
+const (
+	pollingReads = 10
+	pollingTick  = 10 * time.Millisecond
+)
 
 // fixtures serves the reads of test files until Configure.
 type fixtures struct {
@@ -40,8 +43,6 @@ type sequence struct {
 	clock
 	kind   int
 	frames []runtime.Frame
-	// pollsSince is the real time of the last read up to pollingReads.
-	pollsSince time.Time
 }
 
 // init runs before the tested package is initialized, since the build makes that import this one.
@@ -80,11 +81,8 @@ func (f *fixtures) read(kind int, goroutine uint64, sleep int64) (uint64, bool) 
 	case readSleep:
 		f.slept[goroutine] += time.Duration(max(sleep, 0))
 	case readClock:
-		// A loop that waits for the clock must end, even on timers. Whole seconds leave a quick loop's values equal.
-		if s.reads <= pollingReads {
-			s.pollsSince = time.Now()
-		}
-		waited := max(f.slept[goroutine]-s.sleptBefore, time.Since(s.pollsSince).Truncate(time.Second))
+		// A loop that waits for the clock must end, even on timers. Real time would differ between processes.
+		waited := max(f.slept[goroutine]-s.sleptBefore, time.Duration(s.reads-pollingReads)*pollingTick, 0)
 		offset := time.Duration(id % uint64(fixtureTick)) // separates the chains
 		return uint64(f.start.Add(time.Duration(s.reads)*fixtureTick + offset + waited).UnixNano()), true
 	case readRandom, readUnvaried:
