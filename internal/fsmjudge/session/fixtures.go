@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
@@ -22,21 +23,26 @@ func ProbeFixtures(ctx context.Context, c process.Config, startTime time.Duratio
 	h := p.host("a", false)
 	fixtures, isReady := p.start(h, true)
 	h.Stop()
-	if isReady && !fixtures.MayCollide && len(fixtures.ProgramLines) == 0 {
-		return false, nil
+
+	// A start that fails either way is the caller's to report.
+	collides := func(starts func(varies bool) bool) bool { return !starts(false) && starts(true) }
+	if !isReady {
+		varies = p.startsAfterKill(true)
+	} else if fixtures.MayCollide {
+		varies = collides(p.startsConcurrently) || collides(p.startsAfterKill)
 	}
 
-	for _, starts := range []func(varies bool) bool{p.startsConcurrently, p.startsAfterKill} {
-		if !starts(false) && starts(true) {
-			return true, []string{"test files were initialized differently in each process, " +
-				"since a start failed with equal random numbers and clocks"}
+	const maxLines = 5
+	if varies {
+		caveats = []string{"test files were initialized differently in each process, " +
+			"since equal random numbers and clocks made a start fail or retry"}
+	} else if lines := fixtures.ProgramLines; len(lines) > 0 {
+		if more := len(lines) - maxLines; more > 0 {
+			lines = append(lines[:maxLines], fmt.Sprintf("and %d more", more))
 		}
+		caveats = []string{"these lines were not varied while test files were initialized: " + strings.Join(lines, ", ")}
 	}
-	if len(fixtures.ProgramLines) > 0 {
-		caveats = []string{"these lines were not varied while test files were initialized: " +
-			strings.Join(fixtures.ProgramLines, ", ")}
-	}
-	return false, caveats
+	return varies, caveats
 }
 
 type fixtureProbe struct {
@@ -55,16 +61,24 @@ func (p fixtureProbe) host(name string, varies bool) *Host {
 
 // start starts a process, and reports whether it gets past TestMain.
 func (p fixtureProbe) start(h *Host, wipe bool) (protocol.Fixtures, bool) {
-	if h.prepare(p.ctx, Environment{}, wipe) == nil {
-		if out, err := h.process.Call(protocol.Request{Op: protocol.Ready}, p.limit); err == nil {
-			return out.Fixtures, true
-		}
+	if h.prepare(p.ctx, Environment{}, wipe) != nil {
+		return protocol.Fixtures{}, false
 	}
-	return protocol.Fixtures{}, false
+	return p.fixturesOf(h)
+}
+
+// fixturesOf asks a running process for its fixtures, and reports whether it has answered.
+func (p fixtureProbe) fixturesOf(h *Host) (protocol.Fixtures, bool) {
+	out, err := h.process.Call(protocol.Request{Op: protocol.Ready}, p.limit)
+	if err != nil {
+		return protocol.Fixtures{}, false
+	}
+	return out.Fixtures, true
 }
 
 // startsConcurrently reports whether two processes can each have a machine, as those of two jobs do.
 func (p fixtureProbe) startsConcurrently(varies bool) bool {
+	var randomReads []int64
 	for seed, name := range []string{"a", "b"} {
 		h := p.host(name, varies)
 		defer h.Stop()
@@ -72,8 +86,16 @@ func (p fixtureProbe) startsConcurrently(varies bool) bool {
 		if New(p.ctx, h, o).Do(Open{}) != nil {
 			return false
 		}
+
+		fixtures, isReady := p.fixturesOf(h)
+		if !isReady {
+			return false
+		}
+		randomReads = append(randomReads, fixtures.RandomReads)
 	}
-	return true
+
+	// If the second process had to try another port, further ones may run out of tries.
+	return randomReads[0] == randomReads[1]
 }
 
 // startsAfterKill reports whether a process starts among the files that the TestMain of a killed one has left.

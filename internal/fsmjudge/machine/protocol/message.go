@@ -46,7 +46,7 @@ const (
 	Getters
 	// Diagnose asks why other requests have no response yet.
 	Diagnose
-	// Ready does nothing. Its response shows that package initialization and TestMain are over.
+	// Ready asks for Response.Fixtures. Its response shows that package initialization and TestMain are over.
 	Ready
 	// Locate asks where the machine waits for a system call that the sandbox holds.
 	Locate
@@ -198,6 +198,8 @@ type Response struct {
 type Fixtures struct {
 	// MayCollide is set if one was of the clock or of random numbers.
 	MayCollide bool
+	// RandomReads counts the reads of random numbers.
+	RandomReads int64
 	// ProgramLines has those in the user's other files, as "store/a.go:12".
 	ProgramLines []string
 }

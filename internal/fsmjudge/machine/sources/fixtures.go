@@ -121,6 +121,10 @@ func Fixtures() (all protocol.Fixtures) {
 	defer served.mu.Unlock()
 	for _, s := range served.sequences {
 		all.MayCollide = all.MayCollide || s.kind == readClock || s.kind == readRandom
+		if s.kind == readRandom {
+			all.RandomReads += s.reads
+		}
+
 		line := newReader(s.kind, s.frames).site.Line
 		if line != "" && !strings.Contains(line, "_test.go:") && !slices.Contains(all.ProgramLines, line) {
 			all.ProgramLines = append(all.ProgramLines, line)
