@@ -55,6 +55,10 @@ func (b *batch) isInGuard(e ast.Expr) bool {
 		ifSet := s.Else
 		if nilCheck.Op == token.NEQ {
 			ifSet = s.Body
+		} else if s.Else == nil && gosource.First(s.Body, b.isDiscardedAt) != nil {
+			// If the command that creates the batch ends in this branch, the code after it has seen an earlier one.
+			_, ends := s.Body.List[len(s.Body.List)-1].(*ast.ReturnStmt)
+			return !ends
 		}
 		return ifSet == nil || gosource.First(ifSet, isJump) == nil || gosource.First(ifSet, b.isDiscardedAt) != nil
 	}

@@ -80,6 +80,8 @@ func TestScratchBatches(t *testing.T) {
 			"if m.b != nil { return }; m.b = m.c;" + use, ""},
 		"busy in else": {"if m.b == nil { return };" + reset + use,
 			"if m.b == nil {} else { return };" + reset + use, ""},
+		"busy after the branch": {"if m.b == nil { m.b = m.c };" + reset + use,
+			"if m.b == nil { m.b = m.c;" + use + "return }", ""},
 		"early return": {"m.f();" + use, "m.g();" + use,
 			"func (m *M) f() {" + reset + "}; func (m *M) g() { if m.ok { return }; m.f() }"},
 	} {
