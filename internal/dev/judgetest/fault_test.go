@@ -100,6 +100,7 @@ func TestFaults(t *testing.T) {
 
 	t.Run("both starts fail", func(t *testing.T) {
 		p, o := Run(t, built.Program.Binary, "needs-restore refuses-restore")
+		p.Blocks = built.Program.Blocks
 		p.SkipsRestoreOnStart = fsmcheck.ServerLine{At: "server.go:1", Doubt: fsmcheck.NotConstant}
 		o.NoCrashes = true
 		result, err := fsmcheck.Replay(t.Context(), p, logs, o)
