@@ -168,10 +168,53 @@ func (f *flow) judgeMachine(v value) owner {
 		return ownMachine
 	case f.mayHoldMachine(t): // the literal of a wrapper leads on to its machine
 		return noEvidence
-	case f.in.IsGuess, !slices.ContainsFunc(f.in.Machines(), isInServer):
+	case f.in.IsGuess, !slices.ContainsFunc(f.in.Machines(), isInServer), f.forwardsEntries(t):
 		return unknownMachine
 	}
 	return otherMachine
+}
+
+// forwardsEntries reports whether the method Apply of a type passes an entry to code that may be the own machine. Such
+// a wrapper keeps its machine where its type does not show it, as in an atomic.Value or a package variable.
+func (f *flow) forwardsEntries(wrapper types.Type) bool {
+	apply := gotypes.Method(wrapper, "Apply")
+	if apply == nil || apply.Pkg() == nil || f.packages[apply.Pkg().Path()] == nil {
+		return false
+	}
+	p := f.packages[apply.Pkg().Path()]
+	f.addPackage(p)
+
+	// Checking and importing a package give two objects for one method.
+	isApply := func(d ast.Decl) bool {
+		method, _ := d.(*ast.FuncDecl)
+		return method != nil && method.Recv != nil && isNamedAs(f.info.Defs[method.Name], apply)
+	}
+	for _, file := range f.parse(p) {
+		if i := slices.IndexFunc(file.Decls, isApply); i >= 0 {
+			return slices.ContainsFunc(slices.Collect(ast.Preorder(file.Decls[i])), f.mayCallOwnMachine)
+		}
+	}
+	return false
+}
+
+func isNamedAs(o types.Object, method *types.Func) bool {
+	fn, _ := o.(*types.Func)
+	return fn != nil && fn.FullName() == method.Origin().FullName()
+}
+
+// mayCallOwnMachine reports whether a node is a call that gives an entry to the own machine, an interface or a function
+// value.
+func (f *flow) mayCallOwnMachine(n ast.Node) bool {
+	call, _ := n.(*ast.CallExpr)
+	if call == nil || !f.takesEntries(f.typeOf(call.Fun)) {
+		return false
+	}
+	fn, _ := f.info.Uses[gosource.NameOf(call.Fun)].(*types.Func)
+	if fn == nil || gotypes.IsAbstract(fn) {
+		return true
+	}
+	receiver := fn.Signature().Recv()
+	return receiver != nil && f.isOwnMachine(gotypes.WithoutPointer(receiver.Type()))
 }
 
 // partsOf returns a type and the types within it. It stops at raft.Raft, whose FSM would make every machine that

@@ -137,6 +137,12 @@ raft.GetConfiguration(b.C(), nil) }`, "b/b": raft + `func C() (c *raft.Config) {
 		{"wrapped", "skips", main(skip + `b.Start(c, b.Wrap(own)); b.Wrap(other)`)},
 		{"the other, wrapped", "skips for another", main(skip + `b.Start(c, b.Wrap(other)); b.Wrap(own)`)},
 		{"embedded", "skips", main(skip+`b.Start(c, W{})`, `type W struct{ *app.FSM }`)},
+		{"wrapped in an any", "skips", main(skip+`b.Start(c, W{own})`, `type W struct{ m any }
+func (w W) Apply(l *raft.Log) any { return w.m.(raft.FSM).Apply(l) }`)},
+		{"an adapter of a variable", "skips", main(skip+`b.Start(c, W{})`, `type W struct{}
+func (W) Apply(l *raft.Log) any { return own.Apply(l) }`)},
+		{"another machine with an any", "skips for another", main(skip+`b.Start(c, W{})`, `type W struct{ m any }
+func (w W) Apply(l *raft.Log) any { return w.apply(l) }; func (w W) apply(*raft.Log) any`)},
 		{"a getter", "skips", main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.c)`, getter)},
 		{"a getter, twice", "skips",
 			main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.Config())`, getter)},
