@@ -35,8 +35,8 @@ type ledger struct {
 	searches bool
 	// needsIsolation is set once a job has found that machines cannot share a process.
 	needsIsolation atomic.Bool
-	// variesFixtures is as in process.Config.
-	variesFixtures bool
+	// fixtures is set by probeFixtures.
+	fixtures session.Fixtures
 
 	frontier *frontier
 	faults   *faultpool.Pool

@@ -101,13 +101,13 @@ func count[T session.Op](ops check.Ops) (n int) {
 
 func (l *ledger) processConfig(dir string) process.Config {
 	return process.Config{Binary: l.program.Binary, WorkDir: l.program.Dir,
-		Dir: dir, Folder: filepath.Join(dir, "machine"), Output: l.output, VariesFixtures: l.variesFixtures}
+		Dir: dir, Folder: filepath.Join(dir, "machine"), Output: l.output, VariesFixtures: l.fixtures.Varies}
 }
 
 // probeFixtures decides how test files are initialized. It must precede all jobs.
 func (l *ledger) probeFixtures(ctx context.Context, scratch string) {
-	varies, caveats := session.ProbeFixtures(ctx, l.processConfig(filepath.Join(scratch, "job0")), startLimit)
-	l.variesFixtures = varies
+	fixtures, caveats := session.ProbeFixtures(ctx, l.processConfig(filepath.Join(scratch, "job0")), startLimit)
+	l.fixtures = fixtures
 	l.caveats = append(l.caveats, caveats...)
 
 	// The probe may run a slow TestMain several times, which must not use up Options.Duration.

@@ -102,9 +102,28 @@ func (p *pair) learnNoise(m *mismatch) {
 	}
 	p.resume()
 
+	// If each version's test files have generated another key, whatever follows from it differs between the versions.
+	if p.old.ledger.fixtures.MayDiffer(p.new.ledger.fixtures) {
+		found = append(found, base.variesIn(p.exchangeWithOtherFixtures(m))...)
+		p.resume()
+	}
+
 	for _, place := range found {
 		p.noise[place] = true
 	}
+}
+
+// exchangeWithOtherFixtures runs the script of m in processes whose test files get other random numbers and clocks.
+func (p *pair) exchangeWithOtherFixtures(m *mismatch) *exchange {
+	for _, v := range p.both() {
+		v.host.Stop()
+		v.host.VariesFixtures = true
+		defer func() {
+			v.host.Stop()
+			v.host.VariesFixtures = v.ledger.fixtures.Varies
+		}()
+	}
+	return p.exchangeFor(m, m.script, settings{})
 }
 
 // variesIn returns the places in which another run of the same script differs.

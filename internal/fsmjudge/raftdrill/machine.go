@@ -75,8 +75,8 @@ func (d *drill) withMachine(input *os.File, seed uint64, use func(*machine) erro
 
 func (d *drill) probeFixtures() error {
 	c := process.Config{Binary: d.program.Binary, WorkDir: d.program.Dir, Dir: d.machineDir()}
-	var caveats []string
-	d.variesFixtures, caveats = session.ProbeFixtures(d.ctx, c, d.callTime)
+	fixtures, caveats := session.ProbeFixtures(d.ctx, c, d.callTime)
+	d.variesFixtures = fixtures.Varies
 	d.Caveats = append(d.Caveats, caveats...)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,11 +12,27 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 )
 
-// ProbeFixtures returns Config.VariesFixtures for a binary, and the caveats that follow. It removes c.Dir.
+// Fixtures says how the test files of a binary are initialized.
+type Fixtures struct {
+	// Varies is the value for Config.VariesFixtures, and Chains is as in protocol.Fixtures.
+	Varies bool
+	Chains []uint64
+}
+
+// MayDiffer reports whether a fixture may have another value in the other binary, as after its package or function was
+// renamed. One that was only added or removed changes no other.
+func (f Fixtures) MayDiffer(other Fixtures) bool {
+	hasOwn := func(a, b Fixtures) bool {
+		return slices.ContainsFunc(a.Chains, func(chain uint64) bool { return !slices.Contains(b.Chains, chain) })
+	}
+	return hasOwn(f, other) && hasOwn(other, f)
+}
+
+// ProbeFixtures returns the Fixtures of a binary, and the caveats that follow. It removes c.Dir.
 //
 // Equal fixtures collide if they choose a port or a file's name. That must be known before the first comparison: after
 // a change of the setting, fields would differ that were equal in all new machines.
-func ProbeFixtures(ctx context.Context, c process.Config, startTime time.Duration) (varies bool, caveats []string) {
+func ProbeFixtures(ctx context.Context, c process.Config, startTime time.Duration) (_ Fixtures, caveats []string) {
 	c.Output = nil
 	p := fixtureProbe{ctx: ctx, config: c, limit: process.Limit{Time: startTime}}
 	defer func() { _ = RemoveAll(c.Dir) }() // the next Host reports what remains
@@ -26,6 +43,7 @@ func ProbeFixtures(ctx context.Context, c process.Config, startTime time.Duratio
 
 	// A start that fails either way is the caller's to report.
 	collides := func(starts func(varies bool) bool) bool { return !starts(false) && starts(true) }
+	var varies bool
 	if !isReady {
 		varies = p.startsAfterKill(true)
 	} else if fixtures.MayCollide {
@@ -42,7 +60,7 @@ func ProbeFixtures(ctx context.Context, c process.Config, startTime time.Duratio
 		}
 		caveats = []string{"these lines were not varied while test files were initialized: " + strings.Join(lines, ", ")}
 	}
-	return varies, caveats
+	return Fixtures{Varies: varies, Chains: fixtures.Chains}, caveats
 }
 
 type fixtureProbe struct {

@@ -200,6 +200,8 @@ type Fixtures struct {
 	MayCollide bool
 	// RandomReads counts the reads of random numbers.
 	RandomReads int64
+	// Chains has a hash for each chain of functions that has read. It is equal in binaries in which that got the same values.
+	Chains []uint64
 	// ProgramLines has those in the user's other files, as "store/a.go:12".
 	ProgramLines []string
 }

@@ -92,7 +92,7 @@ func (f *fixtures) read(kind int, goroutine uint64, sleep int64) (uint64, bool) 
 }
 
 // fixtureSequence returns a hash of the functions on a stack, and reports whether they compute a fixture. The hash has
-// no lines, so that the two versions of an upgrade agree.
+// no lines, so that the two versions of an upgrade mostly agree.
 func fixtureSequence(frames []runtime.Frame) (id uint64, isFixture bool) {
 	callsOnce := false
 	for _, f := range frames {
@@ -119,7 +119,8 @@ func fixtureSequence(frames []runtime.Frame) (id uint64, isFixture bool) {
 func Fixtures() (all protocol.Fixtures) {
 	served.mu.Lock()
 	defer served.mu.Unlock()
-	for _, s := range served.sequences {
+	for id, s := range served.sequences {
+		all.Chains = append(all.Chains, mix(id, uint64(s.reads)))
 		all.MayCollide = all.MayCollide || s.kind == readClock || s.kind == readRandom
 		if s.kind == readRandom {
 			all.RandomReads += s.reads
