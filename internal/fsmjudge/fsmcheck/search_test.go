@@ -110,6 +110,18 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestAnUntriedSkipOptionIsNamed(t *testing.T) {
+	for doubt, isNamed := range map[fsmcheck.Doubt]bool{"": true, fsmcheck.OtherMachine: false} {
+		p, o := toyRun(t, "correct")
+		p.SkipsRestoreOnStart = fsmcheck.ServerLine{At: "server.go:12", Doubt: doubt}
+		result, err := fsmcheck.Replay(t.Context(), p, recorded[:1], o)
+		word, text := textOf(check(t, result, err))
+		if word != "held" || strings.Contains(text, "was not tried: with server.go:12") != isNamed {
+			t.Errorf("with the doubt %q, got %s:\n%s", doubt, word, text)
+		}
+	}
+}
+
 func TestAFailedConstructorIsAnError(t *testing.T) {
 	p, o := toyRun(t, "never-starts")
 	_, err := fsmcheck.Search(t.Context(), p, recorded, o)

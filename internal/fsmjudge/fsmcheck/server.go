@@ -45,6 +45,17 @@ func (l ServerLine) advice(action string, onlyWarns bool) []string {
 	return []string{text}
 }
 
+// untriedCaveat returns the caveat for a machine that starts empty, although its server sets NoSnapshotRestoreOnStart.
+// That is no finding, since a server may load a snapshot itself.
+func (l ServerLine) untriedCaveat(hasFolder bool) string {
+	cause := "the machine is in memory"
+	if hasFolder {
+		cause = "the machine seems to start empty on its own disk"
+	}
+	return fmt.Sprintf("%s, so NoSnapshotRestoreOnStart was not tried: with %s, a restart loses the snapshot's state "+
+		"unless your server restores it", cause, l.At)
+}
+
 // skipsRestore returns check.Context.SkipsRestore. Like triesBothStarts, it is false before keepsState.
 func (rn *runner) skipsRestore() bool {
 	return rn.hasKeptState && rn.program.SkipsRestoreOnStart.IsOwn()

@@ -161,11 +161,12 @@ func (l *ledger) searchCaveats() []string {
 	if len(l.program.Kinds) == 0 {
 		caveats = append(caveats, l.minor("the kinds of command could not be counted"))
 	}
-	if l.facts.HasFolder && l.program.SkipsRestoreOnStart.IsOwn() && !l.hasKeptState {
-		caveats = append(caveats, "the machine seems to start empty on its own disk, so NoSnapshotRestoreOnStart was not tried")
-	}
 
 	isOnDisk := l.survey.Database || l.survey.Store || l.survey.Files
+	startsEmpty := l.facts.HasFolder && !l.hasKeptState || !l.facts.HasFolder && !isOnDisk
+	if option := l.program.SkipsRestoreOnStart; option.IsOwn() && startsEmpty {
+		caveats = append(caveats, option.untriedCaveat(l.facts.HasFolder))
+	}
 	if isOnDisk && l.program.Uncontrolled != "" {
 		caveats = append(caveats, "no restart was tried with this version of Go")
 	} else if isOnDisk && !l.facts.HasFolder {
