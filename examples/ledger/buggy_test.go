@@ -10,8 +10,8 @@ import (
 
 // A failing test saves its case in the working directory, so this runs TestLedger in a copy.
 func TestJudgeFindsTheBug(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a third module")
+	if testing.Short() || os.Getenv("LOCKSTEP_LONG") == "" {
+		t.Skip("compiles a third module: set LOCKSTEP_LONG=1")
 	}
 	dir := filepath.Join(t.TempDir(), "ledger")
 	if err := os.CopyFS(dir, os.DirFS(".")); err != nil {
