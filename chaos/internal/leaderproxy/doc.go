@@ -3,9 +3,17 @@
 //
 //	command ──► proxy ──► the leader, once there is one that is neither down nor suspended
 //
+// That hides the faults from the client. A direct proxy only records and counts. It has a front for each replica, which
+// refuses connections while its replica does, and loses some replies.
+//
+//	command ──► front 1 ──► replica 1
+//	        └─► front 2 ──► replica 2
+//
 // # Invariants
 //
-//   - A request is sent again only if it certainly did not run, or if it cannot take effect twice (repeatable).
+//   - A request is sent again only if it certainly did not run, or if it cannot take effect twice (repeatable). A direct
+//     proxy sends none again.
+//   - A direct proxy shows its client only what a replica or a network could.
 //   - Once an attempt may have run, the client is never told that its request was refused.
 //   - A request counts as a call only if the replica reports that a canister's method ran.
 //   - Every attempt has its own connection. So a refused connection proves that nothing was sent, and net/http never
@@ -14,5 +22,5 @@
 // # Goroutines
 //
 // One goroutine accepts connections. Each repeatable attempt starts another, which cancels the attempt when the leader
-// changes. Close ends them all.
+// changes. Each front of a direct proxy has one that probes its replica. Close ends them all.
 package leaderproxy

@@ -46,6 +46,8 @@ type exchange struct {
 	refusedStream bool
 	// awaited is the exchange's share of Traffic.Unanswered. Proxy.mu guards it.
 	awaited int
+	// callKey is set only by a direct proxy.
+	callKey callKey
 }
 
 // run sends the request to the cluster and returns the response for the client. It retries after a failure, unless that

@@ -27,8 +27,11 @@ type Traffic struct {
 	// Requests counts all requests, and Calls the requests and stream lines that ran a canister's method.
 	Requests, Calls uint64
 	// Repeated counts the requests that needed several attempts. Refused and Unknown count those that the proxy gave up
-	// on, by outcome.
+	// on, by outcome. For a direct proxy, they count the client's retries in sessions, and its attempts without an answer.
 	Repeated, Refused, Unknown uint64
+	// Lost counts the replies that a direct proxy has dropped after their update had run, and Outages the periods in
+	// which one of its addresses refused connections.
+	Lost, Outages uint64
 	// Unanswered counts the calls without a replica's answer: those that the proxy or the client gave up on, and those
 	// still in flight. A request for a session or an interface, or a change such as an install, counts like a call,
 	// since its client cannot call without it.
@@ -40,34 +43,42 @@ type Traffic struct {
 // Period is a span of time.
 type Period struct{ From, To time.Time }
 
-// Proxy is the reverse proxy: it serves one address, and forwards requests to the cluster's replicas.
+// Proxy is the reverse proxy: it forwards requests to the cluster's replicas.
 type Proxy struct {
-	cluster   Cluster
-	server    *http.Server
+	cluster   Cluster // nil in a direct proxy
 	transport *http.Transport
-	reverse   *httputil.ReverseProxy
 	serving   sync.WaitGroup
+	// stop makes the goroutines of serving end.
+	stop func()
 
 	mu      sync.Mutex
 	traffic Traffic
+	// unanswered has the start of each call that the client of a direct proxy may still retry.
+	unanswered map[callKey]time.Time
+}
+
+func newProxy(stop func()) *Proxy {
+	return &Proxy{transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}, stop: stop}
 }
 
 // Serve serves l in the background until Close. Requests pass through the middleware wrap first.
 func Serve(l net.Listener, cluster Cluster, wrap func(http.Handler) http.Handler) *Proxy {
 	quiet := log.New(io.Discard, "", 0) // broken connections are expected
-	p := &Proxy{cluster: cluster, transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
-	p.reverse = &httputil.ReverseProxy{
+	server := &http.Server{ErrorLog: quiet, ReadHeaderTimeout: time.Minute}
+	p := newProxy(func() { _ = server.Close() }) // nothing is buffered
+	p.cluster = cluster
+
+	server.Handler = wrap(p.handler(&httputil.ReverseProxy{
 		Rewrite:   func(*httputil.ProxyRequest) {}, // Host stays, and each attempt sets its address
 		Transport: relay{p}, FlushInterval: -1, ErrorLog: quiet, ErrorHandler: p.giveUp,
-	}
-	p.server = &http.Server{Handler: wrap(http.HandlerFunc(p.handle)), ErrorLog: quiet, ReadHeaderTimeout: time.Minute}
-	p.serving.Go(func() { _ = p.server.Serve(l) }) // it ends when l is closed
+	}))
+	p.serving.Go(func() { _ = server.Serve(l) }) // it ends when l is closed
 	return p
 }
 
-// Close closes the listener and all connections.
+// Close closes the listeners and all connections.
 func (p *Proxy) Close() {
-	_ = p.server.Close() // nothing is buffered
+	p.stop()
 	p.serving.Wait()
 }
 
@@ -77,6 +88,7 @@ func (p *Proxy) Traffic() Traffic {
 	defer p.mu.Unlock()
 	t := p.traffic
 	t.InCall = slices.Clone(t.InCall)
+	t.Unanswered += uint64(len(p.unanswered))
 	return t
 }
 
@@ -89,7 +101,12 @@ func (p *Proxy) count(change func(*Traffic)) {
 // exchangeKey is the context key of a request's *exchange.
 type exchangeKey struct{}
 
-func (p *Proxy) handle(w http.ResponseWriter, r *http.Request) {
+// handler returns a handler that gives each request its exchange, and passes it to reverse.
+func (p *Proxy) handler(reverse *httputil.ReverseProxy) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.handle(reverse, w, r) })
+}
+
+func (p *Proxy) handle(reverse *httputil.ReverseProxy, w http.ResponseWriter, r *http.Request) {
 	x := &exchange{Proxy: p, class: classify(r)}
 	r = r.WithContext(context.WithValue(r.Context(), exchangeKey{}, x))
 	if x.stream {
@@ -103,7 +120,7 @@ func (p *Proxy) handle(w http.ResponseWriter, r *http.Request) {
 	if x.call {
 		x.await(1)
 	}
-	p.reverse.ServeHTTP(w, r)
+	reverse.ServeHTTP(w, r)
 }
 
 // relay is the transport of the reverse proxy.
@@ -140,6 +157,10 @@ func (p *Proxy) giveUp(w http.ResponseWriter, r *http.Request, err error) {
 	default:
 		p.count(func(t *Traffic) { t.Refused++ })
 	}
+	writeFailure(w, code, answer)
+}
+
+func writeFailure(w http.ResponseWriter, code int, answer failure) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(answer) // the client may have disconnected

@@ -9,8 +9,9 @@ import (
 
 // Headers of the client protocol.
 const (
-	headerSession = "Lockstep-Session"
-	headerTimeout = "Lockstep-Timeout"
+	headerSession  = "Lockstep-Session"
+	headerSequence = "Lockstep-Sequence"
+	headerTimeout  = "Lockstep-Timeout"
 	// headerCalled is how a replica reports that a request ran a canister's method.
 	headerCalled = "Lockstep-Called"
 	// headerQueryOnly asks a canister's web site not to run http_request_update. A response with it says that the
@@ -28,6 +29,8 @@ type class struct {
 	stream bool
 	// call is set if the request is meant for a canister's method, or prepares such requests, as an install does.
 	call bool
+	// update is set for a call of an update method through the HTTP API.
+	update bool
 }
 
 // repeatable reports whether the request may be sent again after an unknown outcome.
@@ -58,7 +61,8 @@ func classify(r *http.Request) class {
 		stale := query && r.URL.Query().Get("consistency") == "stale"
 		call := len(parts) > 4 && (parts[3] == "update" || parts[3] == "query") ||
 			len(parts) == 4 && parts[3] == "interface" // cluster call reads it first, and gives up without it
-		return class{local: stale, readOnly: query, once: inSession, call: call || !get}
+		update := call && !get && parts[3] == "update"
+		return class{local: stale, readOnly: query, once: inSession, call: call || !get, update: update}
 	case path == "/v1/modules": // a second compilation does no harm
 		return class{readOnly: true}
 	case path == "/v1/limits":
