@@ -98,6 +98,29 @@ func (c *once) observe(e *history.Event) *Violation {
 	return nil
 }
 
+// observeCommand implements commandChecker. It compares only the rounds of acknowledgements: a command may use one
+// number for two calls, and sees replies in JSON.
+func (c *once) observeCommand(e *history.Event) *Violation {
+	if e.Kind == history.Invoked && e.Class == history.Update && e.Session != 0 && e.Sequence != 0 {
+		c.calls[e.Op] = message{e.Session, e.Sequence}
+	}
+	m, known := c.calls[e.Op]
+	if e.Kind != history.Returned || !known {
+		return nil
+	}
+
+	delete(c.calls, e.Op)
+	if e.Outcome != history.OK || e.Ran == 0 {
+		return nil
+	}
+	acknowledgement := *e
+	acknowledgement.Digest = 0
+	f := c.fate(m)
+	v := c.acknowledged(&acknowledgement, m, &f)
+	c.messages.put(m.key(), f)
+	return v
+}
+
 // fate returns a copy of a message's state, or a new state. The caller stores it in c.messages.
 func (c *once) fate(m message) messageState {
 	f, ok := c.messages.get(m.key())

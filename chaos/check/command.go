@@ -1,6 +1,12 @@
 package check
 
-import "github.com/lockstep-raft/lockstep/chaos/history"
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
 
 // Command is the name of the checker that judges the user's command. Only a run with a command has it.
 const Command = "command"
@@ -14,11 +20,36 @@ var commandEntry = entry{name: Command, doc: commandDoc}
 
 // command is the checker of the user's test command. It keeps the CommandEnded event, and reports a failure only at the
 // end of the run, so that the quiet period takes place and any violation by the cluster is reported first.
-type command struct{ ended history.Event }
+type command struct {
+	ended history.Event
+	// lost has the latest notes on lost replies, and others those on other troubles. The refusals of one election would
+	// displace the lost reply that explains a failure.
+	lost, others []history.Event
+}
+
+// The beginnings of the notes on what a direct command has met (see package leaderproxy).
+const (
+	commandNote   = "command: "
+	lostReplyNote = commandNote + "lost reply"
+)
+
+// shownNotes is the number of notes of each kind in the evidence of a failed command.
+const shownNotes = 5
+
+func isCommandNote(e *history.Event) bool {
+	return e.Kind == history.Note && strings.HasPrefix(e.Text, commandNote)
+}
 
 func (c *command) observe(e *history.Event) *Violation {
-	if e.Kind == history.CommandEnded {
+	switch {
+	case e.Kind == history.CommandEnded:
 		c.ended = *e
+	case isCommandNote(e):
+		notes := &c.others
+		if strings.HasPrefix(e.Text, lostReplyNote) {
+			notes = &c.lost
+		}
+		*notes = append((*notes)[max(0, len(*notes)+1-shownNotes):], *e)
 	}
 	return nil
 }
@@ -30,6 +61,9 @@ func (c *command) finish() Finding {
 		f.State = Held
 	case history.Refused:
 		f.State, f.Violation = Broken, broken(&c.ended, "%s", c.ended.Text)
+		notes := slices.Concat(c.lost, c.others)
+		slices.SortStableFunc(notes, func(a, b history.Event) int { return cmp.Compare(a.At, b.At) })
+		f.Violation.Evidence = append(notes, f.Violation.Evidence...)
 	case 0:
 		f.Reason = "the history does not say how the command ended"
 	}

@@ -68,6 +68,16 @@ func (c *linear) observe(e *history.Event) *Violation {
 	return nil
 }
 
+// observeCommand implements commandChecker. A message in a session may repeat an earlier one, so its round has no
+// lower bound.
+func (c *linear) observeCommand(e *history.Event) *Violation {
+	if e.Kind == history.Invoked && e.Session != 0 {
+		c.calls[e.Op] = begun{class: e.Class}
+		return nil
+	}
+	return c.observe(e)
+}
+
 func (c *linear) invoked(e *history.Event) {
 	b := begun{floor: c.now, class: e.Class, session: e.Session, sequence: e.Sequence}
 	if e.Class == history.Update && e.Session != 0 {
@@ -85,7 +95,7 @@ func (c *linear) invoked(e *history.Event) {
 
 func (c *linear) returned(e *history.Event, b begun) *Violation {
 	c.checked++
-	if e.Round > c.far.Round {
+	if e.Round > c.far.Round && !e.Command { // a run waits only until its own clients' rounds are reported
 		c.far = *e
 	}
 	if b.class == history.Query {

@@ -49,6 +49,10 @@ func (r *recent) add(e *history.Event) {
 		if m := history.MarkName(e.Text); m == history.MarkStaleRead || m == history.MarkOutOfFuel { // of single calls
 			return
 		}
+	case history.Note:
+		if isCommandNote(e) { // likewise
+			return
+		}
 	}
 	r.n++
 	switch k := (numberedEvent{r.n, *e}); e.Kind {

@@ -54,6 +54,8 @@ type Suite struct {
 	first    *Violation
 	// commandCounts counts the calls of a user's command, and counts those of the run's own clients.
 	commandCounts callCounts
+	// judgesCommand is set if the header has history.JudgedCommand.
+	judgesCommand bool
 	// bare is the current event without its caller and data. No checker needs them, and many keep events.
 	bare history.Event
 	// ended is set once the Ended event was observed. The history is then complete, so an event that is missing from it
@@ -80,7 +82,7 @@ func New(c Config) *Suite {
 		c.Bounds = DefaultBounds()
 	}
 	s := &Suite{cfg: c, truth: newFirstReports(c.Header.Replicas, c.Window), logs: newLogModel(c.Header.Replicas),
-		calls: newCallLog(c.Window)}
+		calls: newCallLog(c.Window), judgesCommand: slices.Contains(c.Header.Parameters, history.JudgedCommand)}
 	s.pace = progressTracker{nodes: make([]replicaProgress, c.Header.Replicas), excused: c.Header.Excused,
 		slow: map[string]int{}}
 	for _, e := range registry {
@@ -114,10 +116,12 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 	if e.Command {
 		s.commandCounts.learn(e)
 	}
-	if e.Command || e.Kind == history.Executed && e.Op != 0 && e.Session == 0 {
+	if e.Command && !s.judgesCommand || e.Kind == history.Executed && e.Op != 0 && e.Session == 0 {
 		return nil // recorded only for warnings, reports and for the user's own checker
 	}
-	s.counts.learn(e) // it needs the reply
+	if !e.Command {
+		s.counts.learn(e) // it needs the reply
+	}
 	defer s.reported.learn(e)
 	if e.Kind != history.Modeled && (e.Data != history.Value{} || e.Caller != "") {
 		s.bare = *e
@@ -133,7 +137,7 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 		if r.found != nil {
 			continue
 		}
-		if v := r.observe(e); v != nil && !s.followsMissing(r.name) {
+		if v := r.judge(e); v != nil && !s.followsMissing(r.name) {
 			v.Checker, v.Before = r.name, s.before.events()
 			s.reported.complete(v)
 			r.found = v
@@ -142,11 +146,30 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 			}
 		}
 	}
-	s.learn(e)
+	if !e.Command {
+		s.learn(e)
+	}
 	if s.first == nil {
 		s.first = found
 	}
 	return found
+}
+
+// commandChecker is a checker that judges the calls of a user's command too. Its rules must hold for any client, however
+// that uses its sessions, and even if some of its calls are not recorded.
+type commandChecker interface {
+	observeCommand(e *history.Event) *Violation
+}
+
+// judge passes an event to the checker, unless it is a call of a command that the checker does not judge.
+func (r *running) judge(e *history.Event) *Violation {
+	if !e.Command {
+		return r.observe(e)
+	}
+	if c, ok := r.checker.(commandChecker); ok {
+		return c.observeCommand(e)
+	}
+	return nil
 }
 
 // followsMissing reports whether the checker judges the user's program, and that has reached a function that the build

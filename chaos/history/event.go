@@ -17,7 +17,7 @@ type Event struct {
 	Class   Class
 	Outcome Outcome
 	// Command marks the Invoked and Returned events of a call by the user's command (Header.Command). The checks skip
-	// them, since they cannot rely on a foreign client's use of sessions.
+	// them without JudgedCommand, and never rely on a foreign client's use of sessions.
 	Command bool
 	// Node is the replica that the event happened on or was reported by, from 1; 0 means none. Peer is another replica,
 	// such as the sender of a checkpoint or the candidate of a vote.
