@@ -18,8 +18,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
 	"github.com/lockstep-raft/lockstep/chaos/internal/commandcalls"
 	"github.com/lockstep-raft/lockstep/chaos/internal/leaderproxy"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 // Command is a user's program, such as a test suite, that uses the cluster while faults are injected. The plan repeats
@@ -30,6 +32,9 @@ type Command struct {
 	Title string
 	// Listen is the host:port that the command gets in LOCKSTEP_URL and LOCKSTEP_NODES; "" is a free port on loopback.
 	Listen string
+	// Direct gives the command an address for each replica, and no proxy that waits and retries for it. Some replies
+	// are lost after their update has run. Listen must be "".
+	Direct bool
 	// Stdin is the command's standard input, and may be nil. Stdout and Stderr, if not nil, receive a copy of its
 	// output, which is also saved in CommandLog.
 	Stdin          *os.File
@@ -39,7 +44,7 @@ type Command struct {
 	Alone bool
 	// NoProperties turns off the final check of the properties of the canisters that the command has installed.
 	NoProperties bool
-	// Started, if not nil, is called with the cluster's URL just before the command starts.
+	// Started, if not nil, is called with the value of LOCKSTEP_URL just before the command starts.
 	Started func(url string)
 	// Signal, if not nil, returns the signal to send to the command when Options.Interrupt is closed. The default is
 	// SIGTERM.
@@ -59,11 +64,14 @@ const (
 // commandRun is the state of a run's command.
 type commandRun struct {
 	*Command
-	listener net.Listener
-	proxy    *leaderproxy.Proxy
-	log      *os.File
-	group    *child.Group
-	began    time.Time
+	// addresses are those that the command gets: that of listener, or with Direct those of ports.
+	addresses []string
+	listener  net.Listener
+	ports     []*node.Reservation
+	proxy     *leaderproxy.Proxy
+	log       *os.File
+	group     *child.Group
+	began     time.Time
 	// spans are the times of the faults that had an effect. run.mu guards them.
 	spans []span
 	// The fields from here on are set when the command has ended. stopped is the reason why the run stopped the
@@ -79,15 +87,32 @@ func (r *run) listen() (err error) {
 	if r.Command == nil {
 		return nil
 	}
-	r.command = &commandRun{Command: r.Command}
-	if r.command.listener, err = net.Listen("tcp", cmp.Or(r.Command.Listen, "127.0.0.1:0")); err != nil {
-		return fmt.Errorf("open the command's address: %w", err)
+	c := &commandRun{Command: r.Command}
+	r.command = c
+
+	if !c.Direct {
+		if c.listener, err = net.Listen("tcp", cmp.Or(c.Listen, "127.0.0.1:0")); err != nil {
+			return fmt.Errorf("open the command's address: %w", err)
+		}
+		c.addresses = []string{c.listener.Addr().String()}
+		return nil
+	}
+
+	for range r.plan.Replicas {
+		port, err := node.Reserve()
+		if err != nil {
+			return fmt.Errorf("reserve the command's addresses: %w", err)
+		}
+		c.ports = append(c.ports, port)
+		c.addresses = append(c.addresses, port.Addr)
 	}
 	return nil
 }
 
-// startCommand starts the proxy that forwards the command's requests to the leader (package leaderproxy), and then the
-// command.
+// url returns the value of LOCKSTEP_URL.
+func (c *commandRun) url() string { return "http://" + strings.Join(c.addresses, ",http://") }
+
+// startCommand starts the proxy for the command's requests (package leaderproxy), and then the command.
 func (r *run) startCommand() (err error) {
 	c := r.command
 	if c == nil {
@@ -97,25 +122,56 @@ func (r *run) startCommand() (err error) {
 	if c.log, err = os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err != nil {
 		return err
 	}
-	calls := &commandcalls.Recorder{NewOp: func() uint64 { return r.ops.Add(1) }, Record: r.record}
-	c.proxy = leaderproxy.Serve(c.listener, reachable{r}, calls.Wrap)
-	address := c.listener.Addr().String()
+	if err := r.startProxy(); err != nil {
+		return fmt.Errorf("open the command's addresses: %w", err)
+	}
+
 	if c.Started != nil {
-		c.Started("http://" + address)
+		c.Started(c.url())
 	}
 	c.began = time.Now()
-	c.group, err = child.StartGroup(child.GroupConfig{Args: c.Args, Env: commandEnv(address), Stdin: c.Stdin,
+	c.group, err = child.StartGroup(child.GroupConfig{Args: c.Args, Env: c.environment(), Stdin: c.Stdin,
 		Stdout: tee{c.log, c.Stdout}, Stderr: tee{c.log, c.Stderr}})
 	return err
 }
 
-// commandEnv returns this process's environment with the cluster's address, and without another cluster's credentials.
-func commandEnv(address string) []string {
+// startProxy starts the command's proxy.
+func (r *run) startProxy() (err error) {
+	c := r.command
+	calls := &commandcalls.Recorder{NewOp: func() uint64 { return r.ops.Add(1) }, Record: r.record}
+	if !c.Direct {
+		c.proxy = leaderproxy.Serve(c.listener, reachable{r}, calls.Wrap)
+		return nil
+	}
+
+	direct := leaderproxy.Direct{Fronts: c.addresses, Seed: r.plan.Seed, Note: func(replica int, text string) {
+		r.record(history.Event{Kind: history.Note, Node: uint8(replica), Text: commandNote + text})
+	}}
+	for _, m := range r.members {
+		direct.Replicas = append(direct.Replicas, m.http.Addr)
+	}
+	c.proxy, err = leaderproxy.ServeDirect(direct, calls.Wrap)
+	return err
+}
+
+// commandNote begins a note that package check shows as evidence if the command fails.
+const commandNote = "command: "
+
+// judgesCalls reports whether the checks are to judge the command's calls. A restore waits only for the run's own
+// calls, and those of the command could be answered from either side of it.
+func (c *Command) judgesCalls(p *plan.Plan) bool {
+	return c.Direct && !slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.Restore })
+}
+
+// environment returns this process's environment with the cluster's addresses, and without another cluster's
+// credentials.
+func (c *commandRun) environment() []string {
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
 		return name == "LOCKSTEP_CA" || name == "LOCKSTEP_TOKEN" || name == "LOCKSTEP_TOKEN_FILE"
 	})
-	return append(env, "LOCKSTEP_URL=http://"+address, "LOCKSTEP_NODES="+address) // the last value counts
+	// The last value of a variable counts.
+	return append(env, "LOCKSTEP_URL="+c.url(), "LOCKSTEP_NODES="+strings.Join(c.addresses, ","))
 }
 
 // tee writes to all its writers that are not nil. It ignores their errors: a full disk or a closed terminal must not
@@ -178,13 +234,18 @@ func (r *run) repeat(ctx context.Context) {
 
 // close releases the command's resources. It is called after the run, even if the command never started.
 func (c *commandRun) close() {
-	if c == nil || c.listener == nil {
+	if c == nil {
 		return
 	}
 	if c.proxy != nil {
 		c.proxy.Close()
 	}
-	c.listener.Close()
+	if c.listener != nil {
+		c.listener.Close()
+	}
+	for _, port := range c.ports {
+		_ = port.Close() // nothing was written to it
+	}
 	if c.log != nil {
 		c.log.Close()
 	}

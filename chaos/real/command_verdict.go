@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/leaderproxy"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // CommandResult describes how Options.Command ended.
@@ -28,6 +29,11 @@ type CommandResult struct {
 	Repeated uint64 `json:"repeated"`
 	Refused  uint64 `json:"refused"`
 	Unknown  uint64 `json:"unknown"`
+	// Direct is Command.Direct. Repeated then counts the command's retries in sessions. Lost counts the replies that were lost
+	// after their update had run, and Outages the periods in which one of its addresses refused connections.
+	Direct  bool   `json:"direct,omitempty"`
+	Lost    uint64 `json:"lost,omitempty"`
+	Outages uint64 `json:"outages,omitempty"`
 	// Faults counts the faults that had an effect and were active while one of its calls was in flight.
 	Faults int `json:"faults"`
 
@@ -70,11 +76,11 @@ func (r *run) judgeCommand() *CommandResult {
 	t := c.traffic
 	result := &CommandResult{ExitCode: c.state.ExitCode(), Took: c.elapsed, Requests: t.Requests, Calls: t.Calls,
 		Repeated: t.Repeated, Refused: t.Refused, Unknown: t.Unknown, Faults: overlapping(c.spans, t),
-		unanswered: t.Unanswered}
+		Direct: c.Direct, Lost: t.Lost, Outages: t.Outages, unanswered: t.Unanswered}
 	if status := c.state.Sys().(syscall.WaitStatus); status.Signaled() {
 		result.Signal = unix.SignalName(status.Signal())
 	}
-	outcome, text := result.judge(c.stopped, "http://"+c.listener.Addr().String())
+	outcome, text := result.judge(c.stopped, c.url())
 	r.record(history.Event{Kind: history.CommandEnded, Outcome: outcome, Count: t.Calls, Text: text})
 	return result
 }
@@ -96,6 +102,8 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 	case tested:
 		text += fmt.Sprintf(", with %s answered and %s during them", plural(c.Calls, "call"),
 			plural(uint64(c.Faults), "fault"))
+	case c.Requests == 0 && c.Direct:
+		text += ", and sent nothing: it must split $LOCKSTEP_URL at its commas, and use those addresses"
 	case c.Requests == 0:
 		text += fmt.Sprintf(", and sent nothing to %s: it must use $LOCKSTEP_URL, or --listen must name its address",
 			url)
@@ -106,7 +114,9 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 	default:
 		text += fmt.Sprintf(", and no fault struck during its %s", plural(c.Calls, "call"))
 	}
-	if c.Refused+c.Unknown > 0 {
+	if c.Direct && c.Requests > 0 {
+		text += c.troubles()
+	} else if c.Refused+c.Unknown > 0 {
 		text += fmt.Sprintf("; of its requests, %d ended with an unknown outcome and %d were refused", c.Unknown,
 			c.Refused)
 	}
@@ -117,6 +127,21 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 		return history.OK, text
 	}
 	return history.Unknown, text
+}
+
+// troubles returns the clauses that say what a direct command has met, each with a leading semicolon.
+func (c *CommandResult) troubles() string {
+	text := fmt.Sprintf("; it met %s, %s, %s and %s of an address, and made %s in a session",
+		display.Count(c.Lost, "lost reply"), plural(c.Unknown, "other unknown outcome"), plural(c.Refused, "refusal"),
+		plural(c.Outages, "outage"), display.Count(c.Repeated, "retry"))
+	switch {
+	case c.ExitCode != 0:
+	case c.Lost == 0:
+		text += "; without a lost reply, its retries were not tested"
+	case c.Repeated == 0:
+		text += ", so it cannot know whether those updates ran once"
+	}
+	return text
 }
 
 func plural(n uint64, noun string) string {

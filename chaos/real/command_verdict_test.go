@@ -27,6 +27,11 @@ func TestACommandPassesOnlyUnderFaults(t *testing.T) {
 		{CommandResult{ExitCode: 1, Requests: 30, Calls: 1, Faults: 232, unanswered: 29}, "", history.Refused, "code 1"},
 		{CommandResult{Requests: 3}, "", history.Unknown, "no canister answered"},
 		{CommandResult{}, "", history.Unknown, "sent nothing"},
+		{CommandResult{Direct: true}, "", history.Unknown, "must split $LOCKSTEP_URL"},
+		{CommandResult{Direct: true, Requests: 2, Calls: 2, Faults: 1}, "", history.OK, "its retries were not tested"},
+		{CommandResult{Direct: true, Requests: 9, Calls: 2, Faults: 1, Lost: 2, Refused: 1, Outages: 4, Repeated: 3}, "",
+			history.OK, "met 2 lost replies, 0 other unknown outcomes, 1 refusal and 4 outages of an address, and made 3 retries"},
+		{CommandResult{Direct: true, Requests: 3, Calls: 2, Faults: 1, Lost: 1}, "", history.OK, "cannot know whether"},
 		{CommandResult{ExitCode: 7}, "", history.Refused, "code 7"},
 		{CommandResult{ExitCode: -1, Signal: "SIGSEGV", Calls: 1, Faults: 1, Unknown: 4}, "", history.Refused,
 			"SIGSEGV after 0s, with 1 call answered and 1 fault during them; of its requests, 4 ended with an unknown"},
@@ -51,5 +56,14 @@ func TestOnlyFaultsDuringTheCallsCount(t *testing.T) {
 		if len(c.spans) != want {
 			t.Errorf("a background delay among %d faults counts %d times", len(faults), len(c.spans))
 		}
+	}
+}
+
+func TestOnlyDirectCallsWithoutARestoreAreJudged(t *testing.T) {
+	kills := &plan.Plan{Faults: []plan.Fault{{Kind: plan.Kill}}}
+	restores := &plan.Plan{Faults: []plan.Fault{{Kind: plan.Kill}, {Kind: plan.Restore}}}
+	direct := &Command{Direct: true}
+	if !direct.judgesCalls(kills) || direct.judgesCalls(restores) || new(Command).judgesCalls(kills) {
+		t.Error("the calls are judged in the wrong runs")
 	}
 }

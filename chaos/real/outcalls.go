@@ -16,7 +16,7 @@ func (r *run) prepareOutcalls() error {
 		own = append(own, m.raft.Addr, m.http.Addr)
 	}
 	if r.command != nil {
-		own = append(own, r.command.listener.Addr().String())
+		own = append(own, r.command.addresses...)
 	}
 	for _, host := range r.AllowOutcalls {
 		for _, address := range own {

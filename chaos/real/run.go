@@ -113,6 +113,9 @@ func runScheduled(ctx context.Context, p *plan.Plan, o Options, inject schedule)
 	if o.Command != nil && p.Cluster.TLS {
 		return Result{}, errors.New("a command's address has no TLS: remove tls=on from the plan")
 	}
+	if o.Command != nil && o.Command.Direct && o.Command.Listen != "" {
+		return Result{}, errors.New("a direct command has an address for each replica: leave Listen empty")
+	}
 	r := &run{Options: o, plan: p, cluster: "chaos-" + randomID(), stopTimeout: defaultStopTimeout,
 		violated: make(chan struct{}), effectCounts: map[uint32]uint64{}, abort: ctx.Done()}
 	result, err := r.execute(ctx, inject)
@@ -168,6 +171,9 @@ func (r *run) prepare() error {
 		GoMethods: loadinfo.GoMethods(r.Load)}
 	if r.Command != nil {
 		header.Command = cmp.Or(r.Command.Title, strings.Join(r.Command.Args, " "))
+		if r.Command.judgesCalls(r.plan) {
+			header.Parameters = append(header.Parameters, history.JudgedCommand)
+		}
 	}
 	r.suite = check.New(check.Config{Header: header, Faults: len(r.plan.Faults), Replays: r.replays()})
 	r.tracker = newTracker(len(r.plan.Replicas), budget.Excused)

@@ -114,6 +114,10 @@ that is a violation. If it passes without calling a program, before any fault to
 most of its calls unanswered, the run is undecided. The run's own clients call your programs only if
 you give --call, --query or --workload.
 
+That proxy hides the faults from a client. With --direct, both variables list an address for each
+replica, separated by commas. The command then meets refused connections, timeouts, unknown
+outcomes, stale replicas, and replies that are lost after their update has run.
+
 A single run prints a one-screen summary, and in a pipe also the evidence for violations. With
 --verbose, it prints the whole plan, the outcomes of calls and that evidence.
 
@@ -135,7 +139,7 @@ everything could be checked), 3 usage error or the run could not be executed.`,
   cluster chaos --seed 42 --until 12.5s --out ./moment
   cluster chaos --rejudge ./report
   cluster chaos --real --module ./locks
-  cluster chaos --real -- go test ./e2e
+  cluster chaos --direct --module ./locks -- go test ./e2e
   cluster chaos --seeds 1-20 --data monday.backup --call 'bank.Deposit ["alice", 10]'`,
 		Annotations: map[string]string{
 			cli.OtherLanguagesLong: otherLanguagesProperties + "\n" + OtherLanguagesInit + `
@@ -227,6 +231,8 @@ is the default of --listen.`,
 			"(repeatable; default: none)")
 	f.StringVar(&o.command.listen, "listen", "",
 		"loopback `address`, [HOST:]PORT, at which the COMMAND after -- reaches the cluster")
+	f.BoolVar(&o.command.direct, "direct", false,
+		"give the COMMAND after -- an address for each replica, and no proxy that retries for it; lose some replies")
 
 	f.BoolVar(&o.planted, "planted", false, "run each built-in bug, and report which check finds it")
 	f.StringVar(&o.plant, "plant", "", "inject this built-in bug into a simulation")

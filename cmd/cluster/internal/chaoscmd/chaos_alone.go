@@ -17,7 +17,7 @@ var chaosFlags = []string{
 	"order", "show", "until", "until-round", "then-seed", "then-calm", "certain", "planted", "plant", "shrink",
 	"rejudge", "json", "junit", "verbose", "module", "did", "init", "caller", "limits", "call", "query", "workload",
 	"tracker", "module-cache", "no-properties", "data", "allow-outcall", "outcalls", "listen", "lie", "corpus",
-	"upgrade-from", "upgrade-arg", "fail-on", "no-unit-tests",
+	"upgrade-from", "upgrade-arg", "fail-on", "no-unit-tests", "direct",
 }
 
 // given returns the names of the flags that the user set.

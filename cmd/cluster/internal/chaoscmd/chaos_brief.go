@@ -83,6 +83,7 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 	if !r.story.HasSteps() && !t.briefCalls(r) {
 		t.briefWhere(v)
 	}
+	t.commandTroubles(v)
 }
 
 // failedMethodsAdvice returns the remedy if a run has agreed although most of its methods never succeeded, or "". One

@@ -16,15 +16,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
 // commandOptions describe the user's own command, such as a test suite, that `cluster chaos -- COMMAND` runs against
-// the cluster. args are the words after "--", and listen is --listen.
+// the cluster. args are the words after "--", and listen and direct are those flags.
 type commandOptions struct {
 	args   []string
 	listen string
+	direct bool
 	// template holds the settings that are the same for every run of the command, or is nil.
 	template *real.Command
 }
@@ -48,8 +51,12 @@ func (o *chaosOptions) checkCommand(given []string) error {
 	switch {
 	case k.args == nil && slices.Contains(given, "listen"):
 		return errors.New("--listen is for a command after --")
+	case k.args == nil && k.direct:
+		return errors.New("--direct is for a command after --")
 	case k.args == nil:
 		return nil
+	case k.direct && k.listen != "":
+		return errors.New("--direct gives the command an address for each replica: it does not go with --listen")
 	case slices.Contains(given, "sim") || o.planted || o.rejudge != "":
 		return errors.New("a command needs real replicas: it does not go with --sim, --planted or --rejudge")
 	case k.listen == "":
@@ -93,7 +100,7 @@ func (o *chaosOptions) openCommand(c *cobra.Command, out *chaosOutput) (done fun
 		return nil, fmt.Errorf("the command cannot run: %w", err)
 	}
 	t := real.Command{Args: k.args, Title: k.title(), NoProperties: o.own.NoProperties,
-		Alone: !o.own.HasMessages()}
+		Alone: !o.own.HasMessages(), Direct: k.direct}
 	if t.Listen, err = o.commandAddress(out); err != nil {
 		return nil, err
 	}
@@ -117,7 +124,7 @@ func (o *chaosOptions) openCommand(c *cobra.Command, out *chaosOutput) (done fun
 // "" if any free port will do, and an error if the address is taken.
 func (o *chaosOptions) commandAddress(out *chaosOutput) (string, error) {
 	text, source := o.command.listen, "--listen"
-	if text == "" && o.jobs <= 1 {
+	if text == "" && o.jobs <= 1 && !o.command.direct {
 		text, source = projectAddress(projectFile, out.say), projectFile
 	}
 	if text == "" {
@@ -167,12 +174,14 @@ func (k *commandOptions) title() string {
 	return strings.Join(words, " ")
 }
 
-// flags returns --listen, "--" and the user's command as text, to end a command line that repeats the run. It returns
-// "" if there is no command.
+// flags returns --listen or --direct, "--" and the user's command as text, to end a command line that repeats the run.
+// It returns "" if there is no command.
 func (k *commandOptions) flags() string {
 	switch {
 	case k.args == nil:
 		return ""
+	case k.direct:
+		return " --direct -- " + k.title()
 	case k.listen != "":
 		return " --listen " + cli.QuoteArg(k.listen) + " -- " + k.title()
 	}
@@ -186,4 +195,26 @@ func (t *chaosOutput) commandStarted(title, url string) {
 		return
 	}
 	t.say(fmt.Sprintf("command  %s\naddress  %s ($LOCKSTEP_URL)\n", title, url))
+}
+
+// proxyNotice comes with each verdict on a command that had the default proxy.
+const proxyNotice = "A proxy waited and retried for the command, which hides faults from it. To test a client, add --direct."
+
+// notice returns what the verdicts do not say about the command, or "".
+func (k *commandOptions) notice() string {
+	if k.direct {
+		return ""
+	}
+	return proxyNotice
+}
+
+// commandTroubles prints the lost replies and refusals that a direct command met before it failed. The caller must hold
+// mu.
+func (t *chaosOutput) commandTroubles(v *check.Verdict) {
+	for _, f := range v.Findings {
+		if f.Checker == check.Command && f.Violation != nil {
+			isEnd := func(e history.Event) bool { return e.Kind == history.CommandEnded }
+			t.events("before it failed", slices.DeleteFunc(slices.Clone(f.Violation.Evidence), isEnd))
+		}
+	}
 }

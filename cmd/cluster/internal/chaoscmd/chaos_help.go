@@ -14,7 +14,7 @@ Examples:
   cluster chaos --module ./locks --seeds 1-100      a hundred plans
   cluster chaos --real --seed 42 --duration 1m      real processes, with kill -9 and SIGSTOP
   cluster chaos --plan failing.plan --shrink        reduce a plan that fails
-  cluster chaos --real -- go test ./e2e             your own client, which gets $LOCKSTEP_URL
+  cluster chaos --direct -- go test ./e2e           your own client, with the URLs in $LOCKSTEP_URL
 
 What runs:
       --module [NAME=]PATH  your Go package, .wasm or .wat file (default: built-in programs)

@@ -349,6 +349,7 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	for _, line := range r.story.Lines() {
 		fmt.Fprintln(t.w, "    "+line)
 	}
+	t.commandTroubles(&r.Verdict)
 	if page := r.page(); page != "" {
 		fmt.Fprintf(t.w, "    report   %s\n", page)
 		if r.Command != nil {

@@ -158,7 +158,7 @@ func (o *chaosCommand) openApp(ctx context.Context, out *chaosOutput) error {
 		out.say(stateText(s))
 	}
 	if out.introduce(o.app); o.command.args != nil {
-		out.notJudged = withFSMNotice("", o.app.Modules) // the user's command tests the application
+		out.notJudged = withFSMNotice(o.command.notice(), o.app.Modules) // the user's command tests the application
 	}
 	sayCompiling := out.say
 	if out.brief {
