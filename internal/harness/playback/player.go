@@ -50,6 +50,8 @@ type Player struct {
 	directed *track
 	served   map[string]int
 	skipped  time.Duration
+	// Only the precedents of unitTests change.
+	unitTests
 }
 
 // NewPlayer returns the player of a script from Script.Encode. With a nil clock, it leaves out the waits. modules
@@ -63,6 +65,7 @@ func NewPlayer(script []byte, seed uint64, clock Clock, modules []workload.Modul
 		return !slices.ContainsFunc(s, func(step Step) bool { return step.Method != "" })
 	})
 	p.script.decodeCommands(modules)
+	p.unitTests = newUnitTests(p.script)
 	p.width = 1 + p.random.IntN(maxWidth)
 	p.recipes, p.served = p.script.recipes(), map[string]int{}
 	p.methods = slices.Sorted(maps.Keys(p.recipes))
@@ -109,7 +112,8 @@ func (p *Player) chooseSequence() Sequence {
 	// Most calls of a search fail, and a run has time for only a few hundred. But a failed call may matter too, most of
 	// all the last one, which reached new code. Leaving out some successful calls leads to states that the search did
 	// not save.
-	sequence := p.script[p.random.IntN(len(p.script))]
+	candidates := p.candidates()
+	sequence := candidates[p.random.IntN(len(candidates))]
 	dropFailed := []float64{0, 0.5, 0.9, 0.9}[p.random.IntN(4)]
 	dropOthers := []float64{0, 0, 0.1, 0.3}[p.random.IntN(4)]
 	var steps Sequence
@@ -197,6 +201,7 @@ func (p *Player) take() (t *track, m workload.Message, delay time.Duration) {
 	}
 
 	t = p.pick()
+	p.skipRefused(t)
 	delay = p.endWait(t)
 	step := t.steps[0]
 	if step.Method == "" {
@@ -205,6 +210,7 @@ func (p *Player) take() (t *track, m workload.Message, delay time.Duration) {
 	}
 
 	t.busy = true
+	p.chooseRenewed(t)
 	return t, workload.Message{Canister: step.Canister, Method: step.Method, Query: step.Query, Caller: step.Caller,
 		Arg: step.message(t.argument(p.now().Add(delay), p.random), t.issued)}, delay
 }
@@ -220,9 +226,12 @@ func (p *Player) release(t *track, r fsm.Result) {
 	case callresult.Of(r.Status.String(), r.Reply, nil) == callresult.Succeeded:
 		t.learn(r.Reply)
 		p.served[t.steps[0].title()]++
+		p.noteSuccess(t, r.Reply)
 	case t.mayRetry():
 		t.retries++
 		return
+	default:
+		p.adopt(t)
 	}
 	p.advance(t)
 }
@@ -242,12 +251,23 @@ func (p *Player) Client(generated func() workload.Message) *Client {
 // Next returns the next message. In a simulation it may sleep for a moment, while the clock moves.
 func (c *Client) Next() workload.Message {
 	c.Answered(fsm.Result{})
+
+	// A method without tests keeps all the calls that it would get without a corpus.
+	generated := c.generated
+	if c.player.hasOnlyTests() {
+		m := c.generated()
+		if !c.player.isTested(m) {
+			return m
+		}
+		generated = func() workload.Message { return m }
+	}
+
 	t, m, delay := c.player.take()
 	if delay > 0 {
 		time.Sleep(delay)
 	}
 	if c.track = t; t == nil {
-		return c.generated()
+		return generated()
 	}
 	return m
 }

@@ -41,7 +41,10 @@ func play(t *testing.T, s Sequence, clock Clock, serve func(method, arg string) 
 		t.Fatal(err)
 	}
 
-	generated := func() workload.Message { return workload.Message{} }
+	// Generated messages are not served. They call a method of s, since another one would keep its whole share.
+	generated := func() workload.Message {
+		return workload.Message{Canister: "app", Method: s[0].Method, Caller: []byte("generated")}
+	}
 	clients := []*Client{p.Client(generated), p.Client(generated), p.Client(generated)}
 	calls, shares := map[string]float64{}, map[string]float64{}
 	for range 500 {
@@ -51,7 +54,7 @@ func play(t *testing.T, s Sequence, clock Clock, serve func(method, arg string) 
 		}
 		for i := len(sent) - 1; i >= 0; i-- {
 			r := fsm.Result{Status: fsm.StatusRejected}
-			if m := sent[i]; m.Method != "" {
+			if m := sent[i]; m.Caller == nil {
 				calls[m.Method]++
 				r.Reply = []byte(serve(m.Method, string(m.Arg)))
 				if len(r.Reply) > 0 {

@@ -58,9 +58,13 @@ func (s Script) WithShortRecipes(rehearse func(Sequence) (Sequence, error)) (Scr
 			if err != nil {
 				return nil, err
 			}
-			if short != nil {
-				all = append(all, short)
+			if short == nil {
+				continue
 			}
+			if s[r.sequence].isTest() {
+				short.MarkAsTest()
+			}
+			all = append(all, short)
 		}
 	}
 	return all, nil

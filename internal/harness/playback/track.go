@@ -23,6 +23,8 @@ type track struct {
 	// steps are those that are left. retries counts the failures of the first one.
 	steps   Sequence
 	retries int
+	// renewed is the scalar that gets a new value in the call in flight, or zero.
+	renewed scalar
 	// busy is set while a client has the first step.
 	busy bool
 	// lead is by how much the cluster's clock was ahead of the rehearsal's at the previous step.
@@ -59,8 +61,10 @@ func (t *track) argument(now time.Time, random *rand.Rand) []byte {
 		if texts := slices.DeleteFunc(slices.Clone(novel), isNumber); t.retries == 1 && len(texts) > 0 {
 			novel = texts // a number is more often an amount
 		}
-		s := novel[random.IntN(len(novel))]
-		t.sent[s] = fresh(s, random)
+		t.renewed = novel[random.IntN(len(novel))]
+	}
+	if t.renewed != (scalar{}) {
+		t.sent[t.renewed] = fresh(t.renewed, random)
 	}
 
 	return rewrite(step.Arg, func(_ string, s scalar) scalar {
