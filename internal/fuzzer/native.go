@@ -141,7 +141,10 @@ func (n *nativePhase) sourceOf(ctx context.Context, a *runner.App) *proposal.Sou
 		return n.sources[i]
 	}
 
-	source := proposal.Open(ctx, n.target, a, n.testsOf(a))
+	source := n.options.Recorded.sourceFor(n.target, a)
+	if source == nil {
+		source = proposal.Open(ctx, n.target, a, n.testsOf(a))
+	}
 	if source != nil {
 		n.sources = append(n.sources, source)
 	}

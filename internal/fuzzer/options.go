@@ -28,6 +28,8 @@ type Options struct {
 	BriefTwins bool
 	// Packages has the directories of the Go packages whose unit tests the search may run, by their canisters' names.
 	Packages map[string]string
+	// Recorded, if not nil, has tests of Packages that the search need not record again.
+	Recorded *RecordedTests
 	// Without lists the techniques that are switched off, to measure their benefit.
 	Without sequence.Set[Technique]
 }

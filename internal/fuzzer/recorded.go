@@ -128,7 +128,8 @@ func (s *search) countLogs() int {
 // corpusMode returns the mode of the files that the search adds to the corpus folder. Those of a raft.FSM may descend
 // from the recording of an earlier search.
 func (s *search) corpusMode() fs.FileMode {
-	if slices.ContainsFunc(s.target.Apps, func(a *runner.App) bool { return a.FSM != nil }) {
+	hasTests := slices.ContainsFunc(s.files, func(f *corpusFile) bool { return f.saved != nil && f.saved.OfTest })
+	if hasTests || slices.ContainsFunc(s.target.Apps, func(a *runner.App) bool { return a.FSM != nil }) {
 		return privateMode
 	}
 	return 0o666

@@ -63,6 +63,18 @@ func (s *Source) NewJob(index, count int, start int64) *Job {
 	return j
 }
 
+// AlignedTests returns the recorded tests on the clock of a module that starts at the given time. If the native replay
+// fails, or takes longer than d, they lack their waits.
+func (s *Source) AlignedTests(ctx context.Context, start int64, d time.Duration) [][]wire.Call {
+	// A false property or a panic would end the replay, and leave the remaining tests as they are.
+	j := s.NewJob(0, 1, start)
+	j.request.Invariants, j.request.AtRest = nil, nil
+	j.request.StopAtPanic = false
+
+	j.Search(ctx, 1, 0, d)
+	return j.tests
+}
+
 // KeepEnums keeps the job from values outside of an enum that has an unmarshaler. If the module skips such calls, their
 // finds would not replay, and the job would give up a property that has a real bug too.
 func (j *Job) KeepEnums() { j.request.KeepsEnums = true }

@@ -128,6 +128,14 @@ func (s *Source) isCalled(method string) bool {
 // IsReady reports whether the source has anything to propose.
 func (s *Source) IsReady() bool { return s.off == nil && s.binary != "" }
 
+// SharedWith returns the source for another target of the same Config. It is valid until s is closed.
+func (s *Source) SharedWith(t *runner.Target) *Source {
+	shared := *s
+	shared.target, shared.App = t, t.App(s.App.Name)
+	shared.scratch = "" // its Close removes nothing
+	return &shared
+}
+
 // Close removes the source's files.
 func (s *Source) Close() error { return os.RemoveAll(s.scratch) }
 

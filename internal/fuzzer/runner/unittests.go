@@ -89,6 +89,9 @@ func (r *Result) UnitTestNotes() (notes []wording.Text) {
 	return notes
 }
 
+// ProblemText returns the first of u.Problems in one line, or "".
+func (u *UnitTests) ProblemText() string { return clauses(u.Problems) }
+
 const recordAdvice = "To record entries outside the sandbox, add --corpus DIR -- go test ./... to cluster fuzz."
 
 func (u *UnitTests) learned() wording.Text {

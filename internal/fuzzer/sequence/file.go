@@ -46,7 +46,8 @@ func (c *Codec) ReadFile(path string) (*Sequence, error) {
 
 	s, err := c.Parse(path, text)
 	if err == nil {
-		s.Generated = filepath.Base(path) == GeneratedName(text)
+		s.OfTest = IsTest(path, text)
+		s.Generated = filepath.Base(path) == GeneratedName(text) || s.OfTest
 		s.Recorded = filepath.Base(path) == RecordedPrefix+GeneratedName(text)
 	}
 	return s, err
@@ -60,6 +61,12 @@ func GeneratedName(text []byte) string {
 	sum := sha256.Sum256(text)
 	return fmt.Sprintf("%x.txt", sum[:8])
 }
+
+// TestName is like GeneratedName for the calls of a unit test.
+func TestName(text []byte) string { return "test-" + GeneratedName(text) }
+
+// IsTest reports whether a file has the calls of a unit test, as they were saved.
+func IsTest(path string, text []byte) bool { return filepath.Base(path) == TestName(text) }
 
 // jsonCall matches a call whose argument begins with a bracket. Only a # at the start of a line begins a comment: the
 // value of a reference may have one too.

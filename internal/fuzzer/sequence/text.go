@@ -44,6 +44,8 @@ type Sequence struct {
 	Generated bool
 	// Recorded is the same for a log that was recorded from a command.
 	Recorded bool
+	// OfTest is the same for the calls of a unit test. Generated is then set too, since the user has not chosen them.
+	OfTest bool
 }
 
 // versionOf returns the oldest version of the format that can express steps. Version 2 added cycles, the choice of an

@@ -34,6 +34,8 @@ type corpusFile struct {
 	steps []sequence.Step
 }
 
+func (f corpusFile) isTest() bool { return sequence.IsTest(f.name, f.text) }
+
 // maxCorpusBytes bounds the files of a corpus together.
 const maxCorpusBytes = 256 << 20
 
@@ -164,6 +166,23 @@ func (a *App) CorpusIn(report string) string {
 	return fmt.Sprintf("%s-%.4x", dir, hash.Sum(nil))
 }
 
+// TestsIn returns the corpus that a report's folder has under the usual name, if that has calls of unit tests, or "".
+func TestsIn(report string) string {
+	dir := filepath.Join(report, corpusFolder)
+	paths, _ := sequence.Files(dir) // most reports have no corpus
+	for _, path := range paths {
+		if text, err := os.ReadFile(path); err == nil && sequence.IsTest(path, text) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// PlaysTests reports whether the open corpus has calls of unit tests.
+func (a *App) PlaysTests() bool {
+	return a.corpus != nil && slices.ContainsFunc(a.corpus.files, corpusFile.isTest)
+}
+
 // isIn reports whether dir has exactly the files of c.
 func (c *corpus) isIn(dir string) bool {
 	paths, _ := sequence.Files(dir)
@@ -181,7 +200,7 @@ func (a *App) SaveCorpus(report string) error {
 	}
 
 	mode := fs.FileMode(0o644)
-	if slices.ContainsFunc(a.Modules, IsFSM) { // recorded entries may hold secrets
+	if slices.ContainsFunc(a.Modules, IsFSM) || a.PlaysTests() { // recorded calls may hold secrets
 		mode = 0o600
 	}
 	err := os.MkdirAll(dir, 0o755)

@@ -41,6 +41,9 @@ func rehearse(ctx context.Context, target *runner.Target, files []corpusFile) (s
 		if err = errors.Join(err, context.Cause(ctx)); err != nil {
 			return nil, err
 		}
+		if f.isTest() {
+			played.MarkAsTest()
+		}
 		script = append(script, played)
 	}
 	return script.WithShortRecipes(func(calls playback.Sequence) (playback.Sequence, error) {

@@ -15,7 +15,7 @@ type Spec struct {
 	Modules, Interfaces, Inits, Limits, Calls, Queries []string
 	Caller, Workload, Data, Tracker                    string
 	NoProperties                                       bool
-	// NoUnitTests keeps a search from running the tests of Go packages. It changes no replay and no seed of chaos.
+	// NoUnitTests keeps a search and chaos from running the tests of Go packages. It changes no replay.
 	NoUnitTests bool
 	// PreferFSM is set by SelectFSM. Its flag is --fail-on snapshots.
 	PreferFSM bool
