@@ -50,6 +50,8 @@ type chaosOptions struct {
 
 	// origin describes the run that --plan comes from. It is nil if that is unknown.
 	origin *report.Origin
+	// planCorpus has the calls of unit tests that this run has played, or is "".
+	planCorpus string
 }
 
 func NewChaosCommand() *cobra.Command {
@@ -91,9 +93,10 @@ has the same syntax as in "cluster call". Without ARG, arguments are generated, 
 their types are unknown.
 
 --corpus makes the clients play the call sequences that "cluster fuzz --corpus" has saved. A
-simulation skips their waits by moving the clock. With --seeds or --budget, and no calls of yours, a
-short search first makes such a corpus for a Go package. If it finds a violation, no seed runs.
-After the seeds, the search goes on for about half the time that they took.
+simulation skips their waits by moving the clock. Without calls of yours or --plan, they play the
+calls of a Go package's unit tests, which run in a sandbox. With --seeds or --budget, a short search
+first adds to those calls. If it finds a violation, no seed runs. After the seeds, the search goes
+on for about half the time that they took.
 
 Some generated plans upgrade your program during the faults, if it is a Go package or has upgrade
 hooks. With --upgrade-from, all do.
@@ -225,6 +228,7 @@ is the default of --listen.`,
 		"programs, NAME=PATH (repeatable)")
 	cli.SetUsage(c, "upgrade-arg", "argument for upgrades, as ARG, or as NAME=ARG if there are several programs "+
 		"(repeatable; default: the install argument)")
+	cli.SetUsage(c, "no-unit-tests", "do not run a Go package's unit tests to learn valid calls")
 	o.outcalls.Register(c)
 	cli.SetUsage(c, "allow-outcall",
 		"with --real: let programs send HTTP requests (outcalls) to this `HOST:PORT`; not with --exact or --data "+

@@ -103,8 +103,8 @@ func failedMethodsAdvice(v *check.Verdict) string {
 	if v.Judgement != check.Agreed || 2*failed <= called {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d methods never succeeded, so this run says little about your program. Name valid "+
-		"calls with --call, or use --seeds, which first searches for them", failed, called)
+	return fmt.Sprintf("%d of %d methods never succeeded, so this run says little about your program. Call them "+
+		"in a unit test, name valid calls with --call, or use --seeds, which first searches for them", failed, called)
 }
 
 // briefSummary returns the result of a batch for a terminal: the verdict, with each sentence on a line of its own.

@@ -25,7 +25,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// The search of a campaign has one job, and this seed and number of steps, so that all shards get the same corpus.
+// The search of a campaign has one job, and this seed and number of steps, so that all shards get the same corpus,
+// unless their unit tests make other calls.
 const (
 	campaignSearchSeed  = 1
 	campaignSearchSteps = 20_000
@@ -37,19 +38,25 @@ const searchFolder = "search"
 // noSeedRan ends the output of a campaign whose search has found a violation.
 const noSeedRan = "No seed ran: the search for calls found this violation first, without faults of a cluster."
 
-// searchesFirst reports whether the command is a campaign on a Go package that must choose its own calls.
-func (o *chaosCommand) searchesFirst() bool {
+// errNoSeedRan ends a command that is interrupted while it prepares its calls.
+var errNoSeedRan = &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: no seed ran")}
+
+// searchesFirst reports whether the command is a campaign that begins with a search.
+func (o *chaosCommand) searchesFirst() bool { return o.seeds != "" && o.choosesCalls() }
+
+// choosesCalls reports whether the command must choose its own calls for a Go package.
+func (o *chaosCommand) choosesCalls() bool {
 	isGo := func(m workload.Module) bool { return m.IsGoPackage() }
 	chooses := !o.own.HasMessages() && o.command.args == nil && o.own.Data == ""
-	return o.seeds != "" && chooses && slices.ContainsFunc(o.app.Modules, isGo)
+	return chooses && slices.ContainsFunc(o.app.Modules, isGo)
 }
 
-// prepareCorpus makes the corpus of a campaign, if it needs one, and keeps any corpus where the commands that repeat a
-// seed can name it. The caller must call done with the campaign's result.
+// prepareCorpus makes the command's corpus, if it needs one, and keeps any corpus of a campaign where the commands that
+// repeat a seed can name it. The caller must call done with the command's result.
 func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *batch) (done func(error), err error) {
 	done = func(error) {}
 	if o.seeds == "" {
-		return done, nil
+		return o.prepareTests(ctx, b)
 	}
 	if err := o.checkSeedDirs(b.seeds.First, b.seeds.Last); err != nil { // before the search takes its time
 		return done, err
@@ -80,8 +87,8 @@ func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *b
 	return done, o.app.SaveCorpus(o.out)
 }
 
-// makeCorpus searches, and opens the corpus that the search writes to dir. It reports a violation, and then returns the
-// command's exit.
+// makeCorpus writes the calls of the unit tests to dir, adds those of a search that starts from them, and opens that
+// corpus. It reports a violation, and then returns the command's exit.
 func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batch, dir string) error {
 	cfg, err := o.searchConfig(ctx, dir)
 	if err != nil {
@@ -90,6 +97,12 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	output := newFuzzOutput(c, &fuzzOptions{own: o.own, outcalls: o.outcalls, modules: o.app.Modules}, cfg)
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
+
+	// The tests are only seeds here. The search after the seeds gives them all its checks.
+	if _, err = o.saveTests(ctx, b, dir); err != nil {
+		return err
+	}
+	cfg.CorpusJudged = true
 
 	phases := &searchPhases{slow: b.out.slow, searching: "searching for calls that succeed"}
 	result, err := o.search(ctx, cfg.Config, cfg.Options, phases)
@@ -111,7 +124,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	}
 	switch {
 	case ctx.Err() != nil:
-		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: no seed ran")}
+		return errNoSeedRan
 	case errors.Is(err, application.ErrEmptyCorpus):
 		b.out.say("the search found no calls, so the clients generate theirs")
 		return nil
@@ -121,7 +134,8 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 
 	b.out.say("the clients play the calls of a search of " + display.Count(result.Steps, "step"))
 	isUpdate := func(m runner.NamedCounts) bool { return !m.Query }
-	if slices.ContainsFunc(result.NeverSucceeded(), isUpdate) && o.hasTests(ctx, cfg) {
+	hasFSM := slices.ContainsFunc(o.app.Modules, application.IsFSM) // its tests are not played
+	if hasFSM && slices.ContainsFunc(result.NeverSucceeded(), isUpdate) && o.hasTests(ctx, cfg) {
 		b.out.say("some updates never succeeded: for calls from your unit tests, make a --corpus with cluster fuzz")
 	}
 	return nil

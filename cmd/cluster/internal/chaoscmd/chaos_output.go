@@ -35,6 +35,8 @@ type chaosOutput struct {
 	slow func(step string) (done func())
 	// notJudged is the notice that says why no property of the application is checked, or "" if some are.
 	notJudged string
+	// unplayed has a sentence for each package whose unit tests the clients do not play, for the merge of shards.
+	unplayed []string
 	// terms are those of the user's Go packages, and own is set if the user has given programs. Only the brief output
 	// has them.
 	terms goterms.Terms

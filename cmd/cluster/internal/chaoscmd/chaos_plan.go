@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// readPlan returns the plan of --plan, or nil. It sets o.origin.
+// readPlan returns the plan of --plan, or nil. It sets o.origin and o.planCorpus.
 func (o *chaosOptions) readPlan(c *cobra.Command) (*plan.Plan, error) {
 	if o.planFile == "" {
 		return nil, nil
@@ -39,6 +39,7 @@ func (o *chaosOptions) readPlan(c *cobra.Command) (*plan.Plan, error) {
 		return nil, fmt.Errorf("--plan: %s: %w", o.planFile, err)
 	}
 	o.origin = originOf(o.planFile, string(text))
+	o.planCorpus = corpusOfPlan(o.planFile, string(text), o.origin)
 	return p, nil
 }
 
@@ -115,6 +116,9 @@ func (o *chaosOptions) bugs() string {
 	}
 	if o.own.NoProperties && o.command.args != nil && o.own.Args() == nil {
 		text += " --no-properties"
+	}
+	if o.own.NoUnitTests && len(o.own.Modules) > 0 && !o.own.HasMessages() {
+		text += " --no-unit-tests"
 	}
 	return text + commandLine(o.own.Args()...) + o.outcalls.Text()
 }

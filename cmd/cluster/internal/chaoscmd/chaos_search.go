@@ -18,7 +18,7 @@ import (
 
 // A seed makes few calls of the user's program, and its faults change only their order and times. So a campaign spends
 // about a third of its time on the search. The first steps make the corpus (chaos_corpus.go). The others follow the
-// seeds, and do not change what any seed runs. Only those learn from unit tests, whose calls may differ between shards.
+// seeds, and do not change what any seed runs. Only those include the native search, which a seed does not repeat.
 
 // searchStepsPerSeed is the number of steps that take about half the CPU time of a seed, for a typical Go package.
 const searchStepsPerSeed = 4_000
@@ -89,7 +89,8 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 
 	// No other shard, and no campaign on other seeds, has the same first seed.
 	options := fuzzer.Options{Seed: campaignSearchSeed + b.shard.First(b.seeds), Steps: steps,
-		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true, Packages: packages}
+		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true, Packages: packages,
+		Recorded: o.tests}
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 

@@ -112,13 +112,23 @@ func (t *chaosOutput) attempt(a plan.Attempt) {
 		len(a.Plan.Faults), a.Plan.Time.Run, a.Plan.Time.Quiet, a.Plan.Workload.Clients, messages))
 }
 
-// keepPlan saves the shrunk plan under an unused file name.
-func (o *chaosOptions) keepPlan(p *plan.Plan) (string, error) {
+// keepPlan saves the shrunk plan under an unused file name, and beside it any calls of unit tests that it needs.
+func (o *chaosCommand) keepPlan(p *plan.Plan) (string, error) {
 	if o.out != "" {
 		if err := os.MkdirAll(o.out, 0o755); err != nil {
 			return "", err
 		}
 	}
+
+	text := p.String() + failedWith + buildid.String() + "\n"
+	if dir := cmp.Or(o.out, "."); o.app != nil && o.app.PlaysTests() {
+		o.own.Corpus = o.app.CorpusIn(dir)
+		text += playedFrom + filepath.Base(o.own.Corpus) + "\n"
+		if err := o.app.SaveCorpus(dir); err != nil {
+			return "", err
+		}
+	}
+
 	for n := 1; ; n++ {
 		name := fmt.Sprintf("shrunk-%d.plan", p.Seed)
 		if n > 1 {
@@ -132,7 +142,7 @@ func (o *chaosOptions) keepPlan(p *plan.Plan) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		_, err = f.WriteString(p.String() + failedWith + buildid.String() + "\n")
+		_, err = f.WriteString(text)
 		return path, errors.Join(err, f.Close())
 	}
 }

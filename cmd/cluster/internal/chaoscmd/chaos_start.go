@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -24,6 +25,8 @@ type chaosCommand struct {
 	layer     chaosrun.Layer
 	runner    chaosrun.Runner
 	diagnoses *diagnoses
+	// tests is nil unless the unit tests were recorded.
+	tests *fuzzer.RecordedTests
 	// interrupt is closed when the user interrupts the command. It may be nil.
 	interrupt <-chan struct{}
 }
@@ -100,9 +103,14 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	if err := o.openApp(ctx, out); err != nil {
 		return err
 	}
-	removeCorpus, err := o.prepareCorpus(ctx, c, b)
-	defer func() { removeCorpus(err) }()
+
+	// The command's own corpus is no part of a shard's identity: a test with a random argument gives each another one.
 	o.shard.identifyProgram(o.app, o.outcalls.Answers)
+	removeCorpus, err := o.prepareCorpus(ctx, c, b)
+	defer func() {
+		removeCorpus(err)
+		_ = o.tests.Close() // leftovers only waste space
+	}()
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,157 @@
+package chaoscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// mayNotRepeat follows the line that announces the calls of unit tests.
+const mayNotRepeat = `tests can make other calls next time, so repeat a run with its line "again", not only its seed`
+
+// saveTests records the unit tests, and writes their calls to the corpus in dir. It reports whether there are any.
+func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (saved bool, _ error) {
+	cfg := new(fuzzConfig)
+	var err error
+	if cfg.Config, err = o.app.RunnerConfig(); err != nil || !o.hasTests(ctx, cfg) {
+		return false, err
+	}
+	target, err := runner.NewTarget(cfg.Config)
+	if err != nil {
+		return false, err
+	}
+
+	// The recording counts against --budget, which is mostly for the seeds.
+	done := b.out.slow(fuzzer.PhaseRecording)
+	o.tests = fuzzer.RecordTests(ctx, target, fuzzer.Options{Packages: o.own.TestedPackages(), Duration: o.budget / 3})
+	all, err := o.tests.Save(ctx, dir)
+	done()
+	if ctx.Err() != nil {
+		return false, errNoSeedRan
+	}
+
+	for _, tests := range all {
+		b.out.sayTests(tests)
+		saved = saved || tests.Saved > 0
+	}
+	if saved {
+		b.out.sayRow("", mayNotRepeat)
+	}
+	return saved, err
+}
+
+// sayTests reports what the clients get of a package's unit tests. If that is nothing, a shard's summary says so too.
+func (t *chaosOutput) sayTests(u fuzzer.SavedTests) {
+	problems := u.ProblemText()
+	if u.Saved > 0 {
+		text := fmt.Sprintf("%s: the clients play %s from %s", u.Canister, display.Count(uint64(u.Saved), "call"),
+			display.Count(uint64(u.Tests), "unit test"))
+		if problems != "" {
+			text += ". Some may be missing: " + problems
+		}
+		t.sayRow("tests", text)
+		return
+	}
+
+	reason := cmp.Or(problems, "they make no call of the state")
+	switch {
+	case u.Off != "":
+		reason = display.OneLine(display.Shortened(u.Off))
+	case u.Calls > 0 && len(u.OtherArgs) > 0:
+		reason = "none of their updates succeeds, and they give New other arguments: pass those with --init"
+	case u.Calls > 0:
+		reason = "none of their updates succeeds in the state after New"
+	}
+	t.unplayed = append(t.unplayed, fmt.Sprintf("The unit tests of %s were not played: %s.", u.Canister, reason))
+	t.sayRow("tests", fmt.Sprintf("%s: the clients play no unit tests: %s", u.Canister, reason))
+}
+
+// sayRow is like say for prose with a label.
+func (t *chaosOutput) sayRow(label, text string) {
+	if !t.json {
+		text = cli.Hang(t.w, briefLabel(label), text)
+	}
+	t.say(text)
+}
+
+// prepareTests is prepareCorpus for a single seed, whose clients play the unit tests without a search.
+func (o *chaosCommand) prepareTests(ctx context.Context, b *batch) (done func(error), err error) {
+	done = func(error) {}
+	if !o.choosesCalls() {
+		return done, nil
+	}
+	if o.planFile != "" {
+		return done, o.openTestsOfPlan(ctx, b.out)
+	}
+
+	dir, err := os.MkdirTemp("", "lockstep-corpus-")
+	if err != nil {
+		return done, err
+	}
+	done = func(error) { _ = os.RemoveAll(dir) } // the report has a copy
+	ctx, cancel := o.untilInterrupt(ctx)
+	defer cancel()
+
+	saved, err := o.saveTests(ctx, b, dir)
+	if saved && err == nil {
+		err = o.app.OpenCorpus(ctx, dir)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return done, errNoSeedRan
+	case errors.Is(err, application.ErrEmptyCorpus):
+		return done, nil
+	}
+	return done, err
+}
+
+// openTestsOfPlan opens the calls of unit tests that the run of --plan has played, if any. A plan repeats a failure only
+// with the calls that it had then, so no tests are recorded for it.
+func (o *chaosCommand) openTestsOfPlan(ctx context.Context, out *chaosOutput) error {
+	switch {
+	case o.own.NoUnitTests:
+		return nil
+	case o.planCorpus != "":
+		out.sayRow("tests", "the clients play the calls of the plan's run, from "+display.OneLine(o.planCorpus))
+		if err := o.app.OpenCorpus(ctx, o.planCorpus); err != nil {
+			return fmt.Errorf("the plan needs its calls, unless you give --no-unit-tests: %w", err)
+		}
+		return nil
+	}
+
+	cfg := new(fuzzConfig)
+	var err error
+	if cfg.Config, err = o.app.RunnerConfig(); err == nil && o.hasTests(ctx, cfg) {
+		out.sayRow("tests", "this plan gets generated calls: if it comes from a report with a corpus, add --corpus")
+	}
+	return err
+}
+
+// playedFrom begins the comment in which a shrunk plan names the corpus beside it.
+const playedFrom = "# with the calls of "
+
+// corpusOfPlan returns the corpus with calls of unit tests that belongs to the plan with the given path and text, or "".
+func corpusOfPlan(path, text string, origin *report.Origin) string {
+	for line := range strings.Lines(text) {
+		if name, ok := strings.CutPrefix(line, playedFrom); ok {
+			return filepath.Join(filepath.Dir(path), strings.TrimSpace(name))
+		}
+	}
+
+	// The folder of a shrunk plan is no report, and its corpus may be another plan's.
+	if origin == nil || strings.Contains(text, failedWith) {
+		return ""
+	}
+	return application.TestsIn(filepath.Dir(path))
+}
