@@ -35,7 +35,7 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 	}
 	r := &drillreport.Report{Subject: o.subject(), Seed: o.seed, Started: time.Now(), Flags: o.flagsToRepeat(c),
 		NotJudged: withFSMNotice(notJudged(&o.own, app.Modules, app.Canisters), app.Modules),
-		Stories:   map[string]*story.Story{}, Terms: cli.Terms(c)}
+		Stories:   map[string]*story.Story{}, Terms: cli.Terms(c), Several: len(chosen) > 1}
 	diagnoses := newDiagnoses(o.own.Modules, cli.SlowSteps(c))
 	for i, d := range chosen {
 		if r.Interrupted {

@@ -28,6 +28,8 @@ type Report struct {
 	Interrupted bool           `json:"interrupted,omitempty"`
 	// NotJudged says why no property of the user's canisters is checked, if that is so.
 	NotJudged string `json:"-"`
+	// Several is set if the command runs more than one drill. The text then has their warnings once, in the summary.
+	Several bool `json:"-"`
 	// Flags are the flags that repeat a drill, as text for a shell, with a leading space.
 	Flags string `json:"-"`
 	// Terms word the text, the page and the JUnit cases for a user with Go packages.

@@ -15,7 +15,8 @@ import (
 type row struct {
 	Label, Text string
 	// Verbatim marks a path, a command or a story, which is never wrapped.
-	Verbatim bool
+	Verbatim  bool
+	isWarning bool
 }
 
 // warningPrefix starts those of a drill's facts that are warnings.
@@ -46,7 +47,7 @@ func (r *Report) rows(d *drill.Result) (rows []row) {
 	add("program", r.Terms.Render(replies(d)))
 	add("judged", Properties(d.Properties, r.NotJudged))
 	for _, warning := range warnings(d) {
-		add("program", render(warning))
+		rows = append(rows, row{Label: "program", Text: render(warning), isWarning: true})
 	}
 	if strings.HasPrefix(d.Reason, check.Properties+": ") { // its line breaks are the program's
 		add("reason", textfile.Escape(render(d.Reason), ""))

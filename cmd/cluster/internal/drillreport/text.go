@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 )
 
 // PrintDrill prints the account of one drill, and an empty line.
@@ -14,6 +15,9 @@ func (r *Report) PrintDrill(w io.Writer, d *drill.Result) {
 	fmt.Fprintf(w, "%-9s  %-16s  %6.1fs\n", d.Verdict, d.Name, d.Elapsed.Seconds())
 	previous := ""
 	for _, row := range r.rows(d) {
+		if r.Several && row.isWarning {
+			continue
+		}
 		label := fmt.Sprintf("  %-9s  ", row.Label)
 		if row.Label == previous {
 			label = strings.Repeat(" ", len(label))
@@ -35,9 +39,29 @@ func PrintProse(w io.Writer, label, text string) {
 	}
 }
 
-// PrintSummary prints a table of the drills if there are several, the path of the page unless it is "", and the
-// verdict.
+// printWarnings prints the warnings of all drills, each once.
+func (r *Report) printWarnings(w io.Writer) {
+	var all repeated.Warnings
+	for i := range r.Results {
+		for _, row := range r.rows(&r.Results[i]) {
+			if row.isWarning {
+				all.Add(r.Results[i].Name, strings.TrimPrefix(row.Text, warningPrefix))
+			}
+		}
+	}
+
+	if lines := all.Lines("drill"); lines != nil {
+		PrintProse(w, "program  ", strings.Join(lines, "\n"))
+		fmt.Fprintln(w)
+	}
+}
+
+// PrintSummary prints the warnings and a table of the drills if there are several, the path of the page unless it is "",
+// and the verdict.
 func (r *Report) PrintSummary(w io.Writer, page string) error {
+	if r.Several {
+		r.printWarnings(w)
+	}
 	if len(r.Results) > 1 {
 		t := cli.NewTable(w)
 		fmt.Fprint(t, "DRILL\tVERDICT\tRECOVERY\tWHOLE DRILL\n")

@@ -1,0 +1,82 @@
+// Package repeated joins the warnings that several runs repeat, so that a command prints each of them once.
+package repeated
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// Limits on the different warnings that are kept, and on the runs that are named for each.
+const maxWarnings, maxNamed = 20, 3
+
+// Warnings collects the warnings of runs. The zero value is empty.
+type Warnings struct {
+	all []*warning
+	// dropped counts the occurrences of further warnings.
+	dropped int
+}
+
+type warning struct {
+	key string
+	// text is that of the first run, since counts and examples vary.
+	text string
+	// named has the first runs, and last the latest.
+	named []string
+	last  string
+	runs  int
+}
+
+var (
+	// count matches a number that is no part of a name, with the noun whose plural depends on it.
+	count = regexp.MustCompile(`\b\d[\d,.]*( (call|time)s?\b)?`)
+	// example matches the end of a warning about a method's failures, which quotes one of them.
+	example = regexp.MustCompile(`(?s), (most often|the last one) .*`)
+)
+
+// Add adds a warning of the named run. Those of one run must be added together.
+func (w *Warnings) Add(run, text string) {
+	key := count.ReplaceAllString(example.ReplaceAllString(text, ""), "#")
+	for _, known := range w.all {
+		if known.key == key {
+			known.add(run)
+			return
+		}
+	}
+
+	if len(w.all) == maxWarnings {
+		w.dropped++
+		return
+	}
+	w.all = append(w.all, &warning{key: key, text: text, named: []string{run}, last: run, runs: 1})
+}
+
+func (w *warning) add(run string) {
+	if run == w.last {
+		return
+	}
+	w.last = run
+	w.runs++
+	if len(w.named) < maxNamed {
+		w.named = append(w.named, run)
+	}
+}
+
+// Lines returns a line for each warning, such as "WARNING: … (seeds 1, 2, 5 and 7 more)". noun is that for a run.
+func (w *Warnings) Lines(noun string) (lines []string) {
+	for _, known := range w.all {
+		runs := noun + " " + known.named[0]
+		if known.runs > 1 {
+			runs = noun + "s " + strings.Join(known.named, ", ")
+		}
+		if more := known.runs - len(known.named); more > 0 {
+			runs += fmt.Sprintf(" and %d more", more)
+		}
+		lines = append(lines, fmt.Sprintf("WARNING: %s (%s).", strings.TrimSuffix(known.text, "."), runs))
+	}
+
+	if w.dropped > 0 {
+		lines = append(lines, fmt.Sprintf("WARNING: --json has %d more.", w.dropped))
+	}
+	return lines
+}

@@ -1,0 +1,44 @@
+package repeated
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+func TestWarningsDifferInMoreThanCounts(t *testing.T) {
+	var w Warnings
+	for i, texts := range [][]string{
+		{`app.Put1 never succeeded: 1 call, most often error: no key "a"`, "an upgrade has changed its state: a"},
+		{`app.Put1 never succeeded: 35 calls, most often error: no key "b"`, "an upgrade has changed its state: b"},
+		{`app.Put1 never succeeded: 2 calls, most often panic`, `app.Put2 never succeeded: 2 calls, most often panic`},
+		{`app.Put1 never succeeded: 2 calls, most often panic`},
+		{"app.Get replied 1 time, then only failed from round 9 on: 5 calls, the last one x"},
+		{"app.Get replied 7 times, then only failed from round 1,200 on: 6 calls, the last one y"},
+	} {
+		for _, text := range texts {
+			w.Add(fmt.Sprint(i+1), text)
+		}
+	}
+
+	want := []string{
+		`WARNING: app.Put1 never succeeded: 1 call, most often error: no key "a" (seeds 1, 2, 3 and 1 more).`,
+		"WARNING: an upgrade has changed its state: a (seed 1).",
+		"WARNING: an upgrade has changed its state: b (seed 2).",
+		"WARNING: app.Put2 never succeeded: 2 calls, most often panic (seed 3).",
+		"WARNING: app.Get replied 1 time, then only failed from round 9 on: 5 calls, the last one x (seeds 5, 6).",
+	}
+	if got := w.Lines("seed"); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestFurtherWarningsAreCounted(t *testing.T) {
+	var w Warnings
+	for i := range maxWarnings + 2 {
+		w.Add("1", fmt.Sprint("method", i, "x failed"))
+	}
+	if got := w.Lines("seed"); len(got) != maxWarnings+1 || got[maxWarnings] != "WARNING: --json has 2 more." {
+		t.Errorf("got %q", got)
+	}
+}
