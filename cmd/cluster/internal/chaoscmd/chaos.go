@@ -210,7 +210,8 @@ is the default of --listen.`,
 	o.turn.register(c)
 	f.BoolVar(&o.certain, "certain", true,
 		"after a simulation fails, run it about 20 more times to find the moment from which the failure was "+
-			"inevitable. Ignored with --seeds, --shrink or --until. Use --certain=false to skip this search")
+			"inevitable. Ignored with --seeds, --shrink or --until. Use --certain=false to skip this search. On a "+
+			"terminal, a failure that needs no faults gets it only with --certain, --verbose or --json")
 	f.BoolVar(&o.shrink, "shrink", false,
 		"search for a smaller version of a failing plan that still fails the same check, and save it")
 	f.StringVar(&o.rejudge, "rejudge", "",

@@ -31,6 +31,7 @@ func (o *chaosOptions) output(c *cobra.Command) *chaosOutput {
 	out.step = func(step string) { cli.SetStep(c, step) }
 	out.slow = cli.SlowSteps(c)
 	out.brief = !o.verbose && !o.asJSON
+	out.wantsCertain = c.Flags().Changed("certain")
 	return out
 }
 

@@ -126,7 +126,7 @@ func (o *chaosCommand) runIn(ctx context.Context, out *chaosOutput, p *plan.Plan
 // time, so only the output that depends on it waits for it.
 func (o *chaosCommand) showRun(ctx context.Context, out *chaosOutput, r *chaosRun) {
 	switch {
-	case !o.certain:
+	case !o.certain, out.omitsCertain(r) && out.screen.Terminal:
 		out.verdict(*r)
 	case out.json: // the verdict is one object
 		r.FindCertain(ctx)

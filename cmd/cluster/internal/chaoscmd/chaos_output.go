@@ -33,6 +33,8 @@ type chaosOutput struct {
 	step func(string)
 	// slow is cli.SlowStep for the command.
 	slow func(step string) (done func())
+	// wantsCertain is set if the user has given --certain.
+	wantsCertain bool
 	// notJudged is the notice that says why no property of the application is checked, or "" if some are.
 	notJudged string
 	// unplayed has a sentence for each package whose unit tests the clients do not play, for the merge of shards.
@@ -163,7 +165,9 @@ func (t *chaosOutput) findings(r *chaosRun) {
 
 // omitsCertain reports whether the text leaves out a run's point of no return. If the calls fail without a cluster
 // too, the cluster's events explain nothing.
-func (t *chaosOutput) omitsCertain(r *chaosRun) bool { return t.brief && r.story.NeedsNoFaults() }
+func (t *chaosOutput) omitsCertain(r *chaosRun) bool {
+	return t.brief && !t.wantsCertain && r.story.NeedsNoFaults()
+}
 
 // nextSteps prints the rest of a run's result as text: the point of no return, the report, and commands to run.
 func (t *chaosOutput) nextSteps(r *chaosRun) {
