@@ -70,13 +70,18 @@ func (f *finder) search(dir string, depth int) {
 	}
 }
 
-// read adds the shard in dir, and makes its paths relative to the working directory.
+// read adds the shard in dir.
 func (f *finder) read(dir string) {
 	s, err := readSummary(dir)
 	if err != nil {
 		f.doubt("%s cannot be read: %v", cli.QuoteArg(filepath.Join(dir, summaryFile)), err)
 		return
 	}
+	f.add(dir, s)
+}
+
+// add adds a shard, and makes its paths relative to the working directory.
+func (f *finder) add(dir string, s *Summary) {
 	for _, c := range s.Causes {
 		for i := range c.Examples {
 			e := &c.Examples[i]

@@ -51,6 +51,17 @@ func Merge(paths []string) *Result {
 	for _, path := range paths {
 		f.searchArgument(path)
 	}
+	return f.merge()
+}
+
+// MergeOne is like Merge for a campaign of one shard, whose reports are in dir. It changes the paths in s.
+func MergeOne(dir string, s *Summary) *Result {
+	f := finder{doubts: []string{}}
+	f.add(dir, s)
+	return f.merge()
+}
+
+func (f *finder) merge() *Result {
 	slices.SortStableFunc(f.folders, func(a, b Folder) int { return cmp.Compare(a.Shard.Index, b.Shard.Index) })
 	r := &Result{Doubts: f.doubts, folders: f.folders, Missing: []history.MarkName{}, Idle: []string{},
 		Tally: Tally{Marks: map[history.MarkName]uint64{}, Struck: map[string]uint64{}, Causes: []*Cause{}}}
@@ -228,6 +239,9 @@ func (r *Result) conclude() {
 	}
 	if r.Runs[check.Agreed] == 0 && r.Total() == r.Untested && r.Untested > 0 {
 		r.doubt("every run tested too little")
+	}
+	if why := r.Shortfall(); why != "" && r.first.NeedsUpdates && r.Runs[check.Violated] == 0 {
+		r.doubt("%s", why)
 	}
 	if r.Judgement = paths.Judge(b, len(r.Doubts) > 0); len(r.Doubts) > maxListed {
 		r.Doubts = append(r.Doubts[:maxListed], fmt.Sprintf("and %d more", len(r.Doubts)-maxListed))

@@ -204,6 +204,7 @@ func TestStoredShardsMerge(t *testing.T) {
 	expect(t, Merge([]string{"testdata/v1/agreed"}), check.Agreed, "2 of 2 shards, 4 runs: 4 agreed")
 	expect(t, Merge([]string{"testdata/v1/violation"}), check.Violated, "properties: app.invariant_small, in 1 run")
 	expect(t, Merge([]string{"testdata/v1/fuzz"}), check.Violated, "--replay testdata/v1/fuzz/small.txt")
+	expect(t, Merge([]string{"testdata/v1/updates"}), check.Undecided, "the update boom never succeeded")
 }
 
 func FuzzSummary(f *testing.F) {

@@ -68,6 +68,8 @@ type Summary struct {
 	Next uint64 `json:"next,omitempty"`
 	// Notice has sentences about what was not checked, such as the user's properties, or is "".
 	Notice string `json:"notice,omitempty"`
+	// NeedsUpdates is set by chaos --fail-on never-succeeded, which the merge judges.
+	NeedsUpdates bool `json:"needs_updates,omitempty"`
 	// Blocks and NotGenerated are those of a native search, as in package runner.
 	Blocks       []runner.Block `json:"blocks,omitempty"`
 	NotGenerated string         `json:"not_generated,omitempty"`
@@ -144,7 +146,7 @@ func parseSummary(text []byte) (*Summary, error) {
 // Recorder keeps the Summary of a running shard on disk.
 type Recorder struct {
 	Summary
-	dir   string
+	dir   string // "" if the summary stays in memory
 	saved time.Time
 }
 
@@ -174,9 +176,15 @@ func Begin(dir string, shard Shard, id Identity) (*Recorder, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Recorder{dir: dir,
-		Summary: Summary{Version: formatVersion, Shard: shard, Identity: id, Started: time.Now(), State: Running}}
+	r := BeginInMemory(shard, id)
+	r.dir = dir
 	return r, r.Save()
+}
+
+// BeginInMemory returns a Recorder that writes no file.
+func BeginInMemory(shard Shard, id Identity) *Recorder {
+	s := Summary{Version: formatVersion, Shard: shard, Identity: id, Started: time.Now(), State: Running}
+	return &Recorder{Summary: s}
 }
 
 // MarkRefused records that a shard for dir did not start. It does nothing unless dir has an earlier shard's summary.
@@ -199,6 +207,9 @@ func (r *Recorder) Progress(urgent bool) {
 // Save replaces the summary on disk atomically.
 func (r *Recorder) Save() error {
 	r.saved, r.Took = time.Now(), time.Since(r.Started)
+	if r.dir == "" {
+		return nil
+	}
 	text, err := json.MarshalIndent(&r.Summary, "", "  ")
 	if err != nil {
 		return err

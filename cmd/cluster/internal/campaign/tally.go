@@ -23,6 +23,7 @@ type Tally struct {
 	Causes   []*Cause                    `json:"causes"`
 	// Successes counts the calls of the user's methods in a chaos campaign.
 	Successes check.Successes `json:"successes,omitempty"`
+	Reach
 }
 
 // Cause is a group of runs that failed, or were undecided, for the same reason.
@@ -103,6 +104,7 @@ func (t *Tally) add(other *Tally) {
 	t.Untested, t.Steps = t.Untested+other.Untested, t.Steps+other.Steps
 	t.Rounds, t.Calls = t.Rounds+other.Rounds, t.Calls+other.Calls
 	t.Successes = t.Successes.Plus(other.Successes)
+	t.Reach = t.Reach.Plus(other.Reach)
 	for m, n := range other.Marks {
 		t.Marks[m] += n
 	}

@@ -102,6 +102,9 @@ func (r *Result) Print(w io.Writer) error {
 	} else if len(r.Missing) > 0 {
 		row("never", "reached: "+join(r.Missing))
 	}
+	if names := r.NeverSucceeded(); names != "" && r.Judgement != check.Violated {
+		row("never", "succeeded: "+names)
+	}
 	if r.Statements != nil && r.Judgement != check.Violated {
 		lines := runner.CoverageLines(r.Statements, r.Unreached)
 		row("coverage", lines[0])

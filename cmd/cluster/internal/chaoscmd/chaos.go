@@ -76,7 +76,8 @@ gives the same run, so --shrink needs to run each smaller plan only once.
 
 --runs repeats one plan until a run fails or is undecided. In a simulation or with --exact, each
 repetition adds 1 to --order, so that events interleave differently. --seeds runs many plans.
-Without --out, it keeps only the reports of failed or undecided runs.
+Without --out, it keeps only the reports of failed or undecided runs. With --out, it also writes
+campaign.html, as "cluster chaos merge" does for shards.
 
 --budget runs seeds until the time is over, and lets the last runs finish. If that leaves seeds of
 FIRST-LAST out, the result is undecided. --shard splits the seeds between machines: give each its
@@ -182,8 +183,9 @@ is the default of --listen.`,
 	f.StringVar(&o.shard.text, "shard", "",
 		"with `I/N`, run only the seeds I, I+N, I+2N, ... of --seeds or --budget; I counts from 1 to N")
 	f.StringSliceVar(&o.failOn, "fail-on", nil,
-		"with --seeds or --budget: add these `checks` of cluster fuzz to the search: nondeterminism, snapshots. "+
-			"The search of a raft.FSM always has both")
+		"further `checks` of cluster fuzz. never-succeeded: the result is undecided unless every update succeeds "+
+			"in some run. With --seeds or --budget, nondeterminism and snapshots are added to the search; that of "+
+			"a raft.FSM always has both")
 	f.StringVar(&o.planFile, "plan", "", "file with a plan to run (- for standard input)")
 	f.DurationVar(&o.time, "duration", 0,
 		"how long a generated plan injects faults (default: random in a simulation, 5s with --real, 30s for each "+
@@ -265,11 +267,11 @@ func (o *chaosOptions) check(given []string) (seeds campaign.Range, err error) {
 		bad("--sim and --real: choose one")
 	}
 	errs = append(errs, o.checkExact(), o.checkAlone(given), o.checkCommand(given), o.checkOutcalls(),
-		o.checkUpgrades(), o.own.ValidateOutside(o.out))
+		o.checkUpgrades(), o.checkNeedsUpdates(), o.own.ValidateOutside(o.out))
 	if _, err := o.twinProblems(); err != nil {
 		errs = append(errs, err)
 	}
-	if len(o.failOn) > 0 && o.seeds == "" && !o.mayOnlySelectFSM() {
+	if len(o.searchChecks()) > 0 && o.seeds == "" && !o.mayOnlySelectFSM() {
 		errs = append(errs, errNoSearch)
 	}
 	if err := o.own.Validate(); err != nil {

@@ -18,9 +18,11 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // batch is a series of runs, one per seed.
@@ -44,6 +46,9 @@ type batch struct {
 	sum   check.Batch
 	total chaosTotals
 	found chaosFound
+	reach campaign.Reach
+	// warnings are those of the runs that agreed. The other runs have theirs in their verdicts.
+	warnings repeated.Warnings
 }
 
 // next returns the lowest seed that has not run to its end, or 0 if all have. Higher ones may have: runs overlap.
@@ -84,7 +89,8 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 	}
 	paths := campaign.PathsOf(o.layer.Name, len(o.app.Modules) > 0 || o.command.args != nil)
 	if s := b.shard.summary; s != nil {
-		s.Paths, s.Notice = paths, b.out.notJudged
+		s.Paths, s.NeedsUpdates = paths, o.needsUpdates()
+		s.Notice = strings.TrimSpace(b.out.notJudged + " " + strings.Join(b.out.unplayed, " "))
 	}
 	b.unstarted = b.shard.First(b.seeds)
 	jobs := func(yield func(chaosrun.Job) bool) {
@@ -118,6 +124,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 		}
 	})
 	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began))}
+	b.out.warnings(&b.warnings)
 
 	searched, searchErr := o.searchFurther(ctx, b)
 	switch {
@@ -147,15 +154,21 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 	b.out.step(b.done() + " done")
 	b.sum.Add(r.Verdict)
 	b.total.add(&r)
+	r.reach = o.reachOf(&r.Verdict)
+	b.reach = b.reach.Plus(r.reach)
+	if r.Verdict.Judgement == check.Agreed {
+		for _, warning := range r.Verdict.Warnings {
+			b.warnings.Add(strconv.FormatUint(seed, 10), b.out.terms.Render(wording.Of(&r.Verdict, warning)))
+		}
+	}
 	b.found.add(seed, &r, o.plant == plant.BareRaft)
 	if (o.budget > 0 || b.shard.text != "") && r.Dir != "" && r.cause() == "" { // a campaign would fill the disk
 		err, r.Dir = os.RemoveAll(r.Dir), ""
 	}
 	b.recordRun(&r)
 	o.junit.Add(o.junit.runCase(&r, fmt.Sprintf("seed %d", seed)))
-	warns := len(r.Verdict.Warnings) > 0 && b.total.warned <= maxWarnedSeeds
-	if !b.long() || warns || r.Verdict.Judgement != check.Agreed || r.Differs != "" || r.Traced && r.Inexact != "" ||
-		b.out.json {
+	isNotable := r.Verdict.Judgement != check.Agreed || r.Differs != "" || r.Traced && r.Inexact != ""
+	if !b.long() || isNotable || b.out.json {
 		b.out.line(seed, r)
 	}
 	return err
@@ -166,15 +179,19 @@ type batchEnd struct {
 	judgement check.Judgement
 	// interruption says why seeds that were asked for have not run, and note how a batch without that fault ended.
 	interruption, note string
+	// shortfall says why the batch misses --fail-on never-succeeded, or is "".
+	shortfall string
 	// next is the command that goes on with the seeds that are left, or "".
 	next    string
 	figures string
 }
 
 func (e *batchEnd) sentence(b *batch, wanted []history.MarkName) string {
-	text := e.interruption + e.note
-	if text != "" {
-		text = strings.ToUpper(text[:1]) + text[1:] + ". "
+	text := ""
+	for _, clause := range []string{e.interruption + e.note, e.shortfall} {
+		if clause != "" {
+			text += strings.ToUpper(clause[:1]) + clause[1:] + ". "
+		}
 	}
 	return text + b.sum.Sentence(wanted)
 }
@@ -199,7 +216,8 @@ func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, end batchEn
 	if b.next() != 0 {
 		end.next = withFlag(b.command, "--seeds "+b.seeds.From(b.next()).String())
 	}
-	end.judgement = paths.Judge(&b.sum, end.interruption != "" || b.found.differ > 0)
+	end.shortfall = o.shortfall(b)
+	end.judgement = paths.Judge(&b.sum, end.interruption != "" || end.shortfall != "" || b.found.differ > 0)
 	b.out.summary(b, paths.Reachable, &end)
 	if s := b.shard.summary; s != nil {
 		s.State, s.Next = state, b.next()

@@ -68,6 +68,7 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 		}
 		cli.Printf(t.w, "%s", t.terms.Render(trapWarnings(v.Calls, v.Sentence)))
 	}
+	t.neverSucceeded(r.reach, v.Judgement)
 
 	sentence := t.sentence(r.sentence())
 	if t.screen.Terminal {

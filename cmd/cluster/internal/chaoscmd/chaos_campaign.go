@@ -90,6 +90,7 @@ func (b *batch) recordRun(r *chaosRun) {
 		return
 	}
 	s.SetBatch(&b.sum)
+	s.Reach = b.reach
 	s.Next = b.next()
 	isNew := false
 	if cause := r.cause(); cause != "" {

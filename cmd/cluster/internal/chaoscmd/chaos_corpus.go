@@ -62,7 +62,7 @@ func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *b
 		return done, err
 	}
 
-	if len(o.failOn) > 0 && !o.searchesFirst() && !(o.mayOnlySelectFSM() && o.own.PreferFSM) {
+	if len(o.searchChecks()) > 0 && !o.searchesFirst() && !(o.mayOnlySelectFSM() && o.own.PreferFSM) {
 		return done, cli.UsageError(c, errNoSearch)
 	}
 	if o.searchesFirst() {

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
@@ -33,6 +34,8 @@ type chaosRun struct {
 	untilRound uint64
 	// story is that of a Go program's false property, or nil.
 	story *story.Story
+	// reach is that of the run, or of all runs so far of one plan.
+	reach campaign.Reach
 }
 
 // page returns the path of the report's HTML page, or "" if there is none.
@@ -48,6 +51,7 @@ func (r *chaosRun) page() string {
 // prints the last run in full. The runs are judged together, like a batch.
 func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Plan) error {
 	var runs check.Batch
+	var reach campaign.Reach
 	for n := 1; ; n++ {
 		dir, err := o.reportDir(n)
 		if err != nil {
@@ -69,6 +73,11 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			}
 		}
 		runs.Add(r.Verdict)
+		reach = reach.Plus(o.reachOf(&r.Verdict))
+		r.reach = reach
+		if n >= o.runs {
+			o.requireUpdates(&r)
+		}
 		result := o.junit.runCase(&r, o.caseName(p, n))
 		held := r.Verdict.Judgement == check.Agreed || r.Verdict.Untested
 		if n < o.runs && r.Err == nil && held && ctx.Err() == nil && !o.interrupted() {
@@ -91,6 +100,9 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		}
 		o.showRun(ctx, out, &r)
 		judgement := runs.Judgement([]history.MarkName{})
+		if judgement == check.Agreed && o.needsUpdates() && reach.Shortfall() != "" {
+			judgement = check.Undecided
+		}
 		if judgement != r.Verdict.Judgement {
 			out.say(runs.Sentence([]history.MarkName{}))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 	"github.com/lockstep-raft/lockstep/internal/harness/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -199,6 +200,7 @@ func (t *chaosOutput) nextSteps(r *chaosRun) {
 
 // fullVerdict prints the verdict, then the evidence for a violation or else the outcomes of the calls.
 func (t *chaosOutput) fullVerdict(r *chaosRun) {
+	t.neverSucceeded(r.reach, r.Verdict.Judgement)
 	_ = cli.Paint(t.w, "\n"+display.OneLine(r.Verdict.Sentence)+"\n")
 	if figures := r.figures(false); figures != "" {
 		cli.Println(t.w, figures)
@@ -283,6 +285,7 @@ func (r *chaosRun) fields() map[string]any {
 	m := map[string]any{"judgement": r.Verdict.Judgement, "sentence": r.Verdict.Sentence, "verdict": r.Verdict,
 		"took_ns": r.Took,
 		"figures": r.figures(false), "struck": r.Struck, "verified": r.Verified}
+	addReach(m, r.reach)
 	if page := r.page(); page != "" {
 		m["report"] = page
 	}
@@ -343,9 +346,6 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 		}
 	}
 	if r.Verdict.Judgement == check.Agreed {
-		if warnings := r.Verdict.WarningText(); warnings != "" {
-			t.row("   ", t.terms.Render(wording.Of(&r.Verdict, warnings)))
-		}
 		return
 	}
 	for _, d := range r.Causes {
@@ -368,6 +368,19 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	fmt.Fprintf(t.w, "    again    %s\n", r.Rerun)
 }
 
+// warnings prints the warnings of a batch's runs that agreed, each once. JSON has them in the line of each run.
+func (t *chaosOutput) warnings(all *repeated.Warnings) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.json {
+		return
+	}
+	t.screen.Settle()
+	for _, line := range all.Lines("seed") {
+		t.row("", line)
+	}
+}
+
 // summary prints the result of a batch. wanted are the rare paths that it could have reached.
 func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd) {
 	t.sayNotJudged()
@@ -379,6 +392,13 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 		if sum.Successes != nil {
 			m["successes"] = sum.Successes
 		}
+		addReach(m, b.reach)
+		if end.shortfall != "" {
+			m["sentence"] = end.sentence(b, wanted)
+		}
+		if page := b.shard.page; page != "" {
+			m["report"] = page
+		}
 		if end.next != "" {
 			m["next"], m["next_seed"] = end.next, b.next()
 		}
@@ -388,6 +408,10 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fmt.Fprintln(t.w)
+	if page := b.shard.page; page != "" {
+		fmt.Fprintf(t.w, "report   %s\n", page)
+	}
+	t.neverSucceeded(b.reach, end.judgement)
 	if t.brief && t.screen.Terminal {
 		_ = cli.Paint(t.w, t.briefSummary(b, wanted, end))
 	} else {

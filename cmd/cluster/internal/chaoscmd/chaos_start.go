@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -43,6 +44,9 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 		}
 		b := &batch{out: o.output(c), seeds: seeds, shard: &o.shard, command: givenCommand(c, "seeds"),
 			began: time.Now()}
+		if o.seeds != "" && o.out != "" && o.shard.text == "" {
+			o.shard.page = filepath.Join(o.out, campaign.PageFile)
+		}
 		return o.shard.record(o.out, campaign.Identity{Command: campaignCommand(c), Seeds: &seeds},
 			func() error { return (&chaosCommand{chaosOptions: o}).execute(c, b) })
 	})

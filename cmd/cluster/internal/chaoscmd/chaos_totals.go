@@ -57,22 +57,17 @@ func (t *chaosOutput) pace(p *pace, sum *check.Batch, total *chaosTotals) {
 		done, planned, bad, rate, left.Round(time.Second), total.speed())})
 }
 
-// chaosTotals sums the times, faults and warnings of a batch's runs. Their verdicts are counted in check.Batch.
+// chaosTotals sums the times and faults of a batch's runs. Their verdicts are counted in check.Batch.
 type chaosTotals struct {
 	simulated, cpu   time.Duration
 	struck, verified int
-	warned           int // runs with warnings
 }
-
-// maxWarnedSeeds is how many runs with warnings a long batch lists. It normally omits runs that agreed.
-const maxWarnedSeeds = 3
 
 func (t *chaosTotals) add(r *chaosRun) {
 	if t.cpu += r.CPU; r.Sim != nil {
 		t.simulated += r.Sim.Simulated
 	}
 	t.struck, t.verified = t.struck+r.Struck, t.verified+r.Verified
-	t.warned += min(len(r.Verdict.Warnings), 1)
 }
 
 func (t *chaosTotals) sentence(layer string, elapsed time.Duration) string {

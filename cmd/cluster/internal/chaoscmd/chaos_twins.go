@@ -17,10 +17,10 @@ import (
 
 // twinProblems returns the checks that --fail-on adds to a campaign's search.
 func (o *chaosOptions) twinProblems() (sequence.Set[sequence.Problem], error) {
-	problems, err := sequence.ParseFailOn(o.failOn)
+	problems, err := sequence.ParseFailOn(o.searchChecks())
 	if err != nil || slices.ContainsFunc(problems, func(p sequence.Problem) bool { return !p.NeedsTwins() }) {
-		return nil, fmt.Errorf("invalid --fail-on: want %s or %s", sequence.ProblemNondeterminism,
-			sequence.ProblemSnapshots)
+		return nil, fmt.Errorf("invalid --fail-on: want %s or %s, or %s", sequence.ProblemNondeterminism,
+			sequence.ProblemSnapshots, sequence.ProblemNeverSucceeded)
 	}
 	return problems, nil
 }
@@ -56,7 +56,7 @@ func (o *chaosCommand) noteSearched(out *chaosOutput) {
 // mayOnlySelectFSM reports whether --fail-on can have a meaning without a search: the command that repeats a seed of a
 // campaign must select the same raft.FSM.
 func (o *chaosOptions) mayOnlySelectFSM() bool {
-	return len(o.own.Modules) > 0 && slices.Equal(o.failOn, []string{string(sequence.ProblemSnapshots)})
+	return len(o.own.Modules) > 0 && slices.Equal(o.searchChecks(), []string{string(sequence.ProblemSnapshots)})
 }
 
 // selectFSM applies --fail-on snapshots to the choice of programs. It fails if the flag has no effect on a single run.
@@ -65,7 +65,7 @@ func (o *chaosOptions) selectFSM(ctx context.Context, c *cobra.Command) error {
 	if problems.Has(sequence.ProblemSnapshots) || sequence.FailsOnSnapshots(o.own.Corpus) {
 		o.own.SelectFSM(ctx, cli.SlowSteps(c))
 	}
-	if len(o.failOn) > 0 && o.seeds == "" && !o.own.PreferFSM {
+	if len(o.searchChecks()) > 0 && o.seeds == "" && !o.own.PreferFSM {
 		return errNoSearch
 	}
 	return nil

@@ -23,8 +23,10 @@ import (
 type shardFlag struct {
 	text string
 	campaign.Shard
-	// summary is nil unless the shard has a folder.
+	// summary is nil unless the campaign has a folder.
 	summary *campaign.Recorder
+	// page is the path of the page of a campaign that is not split into shards, or "".
+	page string
 	// inputs has the hashes of the files that the application has read.
 	inputs []string
 }
@@ -37,17 +39,23 @@ func (s *shardFlag) parse(given bool) error {
 	return s.UnmarshalText([]byte(s.text))
 }
 
-// record keeps the shard's summary in dir while run runs, and returns run's result. run sets the summary's State.
+// record keeps the shard's summary in dir while run runs, and returns run's result. run sets the summary's State. With
+// s.page, it finally writes that page instead.
 func (s *shardFlag) record(dir string, id campaign.Identity, run func() error) (err error) {
-	if s.text == "" || dir == "" {
+	if s.text == "" && s.page == "" || dir == "" {
 		return undecidedIfMissing(run())
 	}
 	if id.Build, err = identifyBuild(); err != nil {
 		return err
 	}
-	if s.summary, err = campaign.Begin(dir, s.Shard, id); err != nil {
+
+	// A summary on disk would keep a later campaign, with other seeds, from using the same folder.
+	if s.page != "" {
+		s.summary = campaign.BeginInMemory(s.Shard, id)
+	} else if s.summary, err = campaign.Begin(dir, s.Shard, id); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
+
 	err = undecidedIfMissing(run())
 	exit := exitOf(err)
 	switch {
@@ -56,7 +64,12 @@ func (s *shardFlag) record(dir string, id campaign.Identity, run func() error) (
 	case s.summary.State == campaign.Running:
 		s.summary.State = campaign.Interrupted
 	}
-	if failed := s.summary.Save(); failed != nil {
+
+	failed := s.summary.Save()
+	if hasBegun := s.summary.Total() > 0 || s.summary.Reachable != nil; s.page != "" && hasBegun {
+		failed = campaign.MergeOne(dir, &s.summary.Summary).WritePage(dir)
+	}
+	if failed != nil {
 		return exitAlso(exit, fmt.Errorf("--out: %w", failed))
 	}
 	return err

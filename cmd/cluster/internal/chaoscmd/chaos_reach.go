@@ -1,0 +1,129 @@
+package chaoscmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
+
+func isNeverSucceeded(word string) bool {
+	return strings.EqualFold(strings.TrimSpace(word), string(sequence.ProblemNeverSucceeded))
+}
+
+// needsUpdates reports whether --fail-on asks for a success of every update.
+func (o *chaosOptions) needsUpdates() bool { return slices.ContainsFunc(o.failOn, isNeverSucceeded) }
+
+// searchChecks returns the other words of --fail-on, which are for the search of a campaign.
+func (o *chaosOptions) searchChecks() []string {
+	return slices.DeleteFunc(slices.Clone(o.failOn), isNeverSucceeded)
+}
+
+// checkNeedsUpdates returns an error if --fail-on never-succeeded would have nothing to judge.
+func (o *chaosOptions) checkNeedsUpdates() error {
+	switch {
+	case !o.needsUpdates():
+	case len(o.own.Modules) == 0 && o.own.Data == "":
+		return errors.New("--fail-on never-succeeded is for --module or --data")
+	case o.command.args != nil && !o.own.HasMessages():
+		return errors.New("--fail-on never-succeeded judges the run's own clients, not a command: give them calls")
+	case o.shrink:
+		return errors.New("--fail-on never-succeeded does not go with --shrink: it is no violation")
+	}
+	return nil
+}
+
+// reachOf splits the successes of a run into updates and queries.
+func (o *chaosCommand) reachOf(v *check.Verdict) (r campaign.Reach) {
+	for _, s := range v.Successes.Plus(o.expectedUpdates()) {
+		for _, m := range o.app.Modules {
+			switch method, isOwn := strings.CutPrefix(s.Method, m.Name+"."); {
+			case !isOwn:
+			case slices.Contains(m.Queries, method):
+				r.Queries = append(r.Queries, s)
+			case slices.Contains(m.Updates, method):
+				r.Updates = append(r.Updates, s)
+			}
+		}
+	}
+	return r
+}
+
+// expectedUpdates returns the updates that the clients are to call, without counts: a short run may miss one. A verdict
+// lists the generated ones of a Go package itself.
+func (o *chaosCommand) expectedUpdates() (all check.Successes) {
+	isAlone := o.command.args != nil && !o.own.HasMessages()
+	if o.own.Workload != "" || isAlone {
+		return nil
+	}
+
+	for _, m := range o.app.Modules {
+		for _, method := range m.Updates {
+			isGiven := func(c workload.Call) bool { return c.Canister == m.Name && c.Method == method }
+			isDeclared := m.Interface == nil || m.Interface.Methods[method] != nil
+			isGenerated := len(o.app.Calls) == 0 && !m.IsGoPackage() && isDeclared
+			if !isGenerated && !slices.ContainsFunc(o.app.Calls, isGiven) {
+				continue
+			}
+
+			s := check.Success{Method: m.Name + "." + method, Name: cmp.Or(m.GoMethods[method], method)}
+			if len(o.app.Modules) > 1 {
+				s.Name = m.Name + "." + s.Name
+			}
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// requireUpdates makes the last run of a plan undecided if it has agreed, but the runs together miss
+// --fail-on never-succeeded.
+func (o *chaosCommand) requireUpdates(r *chaosRun) {
+	why := r.reach.Shortfall()
+	if why == "" || !o.needsUpdates() || r.Verdict.Judgement != check.Agreed {
+		return
+	}
+
+	r.Verdict.Judgement = check.Undecided
+	r.Verdict.Sentence = fmt.Sprintf("UNDECIDED: %s. The checks held.%s%s", why, r.Verdict.Successes.Sentence(),
+		r.Verdict.WarningText())
+	r.Rerun = withFlag(r.Rerun, "--fail-on "+string(sequence.ProblemNeverSucceeded))
+}
+
+// shortfall returns the reason why a batch misses --fail-on never-succeeded, or "". One of several shards leaves that
+// to the merge.
+func (o *chaosCommand) shortfall(b *batch) string {
+	why := b.reach.Shortfall()
+	if !o.needsUpdates() || b.whole == 0 || b.sum.Runs[check.Violated] > 0 {
+		return ""
+	}
+	if why != "" && b.shard.Count > 1 && o.out != "" {
+		b.out.say("in this shard, " + why + ": cluster chaos merge judges that over all shards")
+		return ""
+	}
+	return why
+}
+
+// neverSucceeded prints the updates that never succeeded, unless a violation matters more. The caller must hold mu.
+func (t *chaosOutput) neverSucceeded(r campaign.Reach, j check.Judgement) {
+	if names := r.NeverSucceeded(); names != "" && (j == check.Agreed || j == check.Undecided) {
+		fmt.Fprintln(t.w, cli.Hang(t.w, briefLabel("never"), "succeeded: "+names))
+	}
+}
+
+// addReach adds the counts of updates and queries to the fields of a JSON object.
+func addReach(fields map[string]any, r campaign.Reach) {
+	if r.Updates != nil {
+		fields["updates"] = r.Updates
+	}
+	if r.Queries != nil {
+		fields["queries"] = r.Queries
+	}
+}
