@@ -115,7 +115,7 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 		text += fmt.Sprintf(", and no fault struck during its %s", plural(c.Calls, "call"))
 	}
 	if c.Direct && c.Requests > 0 {
-		text += c.troubles()
+		text += "; it met " + c.Troubles()
 	} else if c.Refused+c.Unknown > 0 {
 		text += fmt.Sprintf("; of its requests, %d ended with an unknown outcome and %d were refused", c.Unknown,
 			c.Refused)
@@ -129,9 +129,9 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 	return history.Unknown, text
 }
 
-// troubles returns the clauses that say what a direct command has met, each with a leading semicolon.
-func (c *CommandResult) troubles() string {
-	text := fmt.Sprintf("; it met %s, %s, %s and %s of an address, and made %s in a session",
+// Troubles describes what a direct command has met, and what that has left untested. It continues "it met ".
+func (c *CommandResult) Troubles() string {
+	text := fmt.Sprintf("%s, %s, %s and %s of an address, and made %s in a session",
 		display.Count(c.Lost, "lost reply"), plural(c.Unknown, "other unknown outcome"), plural(c.Refused, "refusal"),
 		plural(c.Outages, "outage"), display.Count(c.Repeated, "retry"))
 	switch {

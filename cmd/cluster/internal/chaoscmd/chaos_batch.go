@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -47,6 +48,8 @@ type batch struct {
 	total chaosTotals
 	found chaosFound
 	reach campaign.Reach
+	// direct is the sum over the runs of a direct command.
+	direct real.CommandResult
 	// warnings are those of the runs that agreed. The other runs have theirs in their verdicts.
 	warnings repeated.Warnings
 }
@@ -125,6 +128,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 	})
 	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began))}
 	b.out.warnings(&b.warnings)
+	b.sayDirect()
 
 	searched, searchErr := o.searchFurther(ctx, b)
 	switch {
@@ -154,14 +158,12 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 	b.out.step(b.done() + " done")
 	b.sum.Add(r.Verdict)
 	b.total.add(&r)
+	b.found.add(seed, &r, o.plant == plant.BareRaft)
+	b.addWarnings(&r)
+	b.addCommand(r.Command)
 	r.reach = o.reachOf(&r.Verdict)
 	b.reach = b.reach.Plus(r.reach)
-	if r.Verdict.Judgement == check.Agreed {
-		for _, warning := range r.Verdict.Warnings {
-			b.warnings.Add(strconv.FormatUint(seed, 10), b.out.terms.Render(wording.Of(&r.Verdict, warning)))
-		}
-	}
-	b.found.add(seed, &r, o.plant == plant.BareRaft)
+
 	if (o.budget > 0 || b.shard.text != "") && r.Dir != "" && r.cause() == "" { // a campaign would fill the disk
 		err, r.Dir = os.RemoveAll(r.Dir), ""
 	}
@@ -172,6 +174,15 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 		b.out.line(seed, r)
 	}
 	return err
+}
+
+func (b *batch) addWarnings(r *chaosRun) {
+	if r.Verdict.Judgement != check.Agreed {
+		return
+	}
+	for _, warning := range r.Verdict.Warnings {
+		b.warnings.Add(strconv.FormatUint(r.Plan.Seed, 10), b.out.terms.Render(wording.Of(&r.Verdict, warning)))
+	}
 }
 
 // batchEnd is the result of a batch.

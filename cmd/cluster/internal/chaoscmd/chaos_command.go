@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -216,5 +217,32 @@ func (t *chaosOutput) commandTroubles(v *check.Verdict) {
 			isEnd := func(e history.Event) bool { return e.Kind == history.CommandEnded }
 			t.events("before it failed", slices.DeleteFunc(slices.Clone(f.Violation.Evidence), isEnd))
 		}
+	}
+}
+
+// addCommand counts what the direct command of a run has met. c may be nil.
+func (b *batch) addCommand(c *real.CommandResult) {
+	if c == nil || !c.Direct {
+		return
+	}
+	sum := &b.direct
+	sum.Direct = true
+	sum.ExitCode = cmp.Or(sum.ExitCode, c.ExitCode)
+	sum.Lost += c.Lost
+	sum.Unknown += c.Unknown
+	sum.Refused += c.Refused
+	sum.Outages += c.Outages
+	sum.Repeated += c.Repeated
+}
+
+// sayDirect reports what a direct command has met in all runs. The merge of shards repeats that.
+func (b *batch) sayDirect() {
+	if !b.direct.Direct {
+		return
+	}
+	text := "met " + b.direct.Troubles()
+	b.out.sayRow("command", "in all runs, it "+text)
+	if s := b.shard.summary; s != nil {
+		s.Notice = strings.TrimSpace(fmt.Sprintf("%s In shard %s, the command %s.", s.Notice, s.Shard, text))
 	}
 }
