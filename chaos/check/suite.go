@@ -155,8 +155,8 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 	return found
 }
 
-// commandChecker is a checker that judges the calls of a user's command too. Its rules must hold for any client, however
-// that uses its sessions, and even if some of its calls are not recorded.
+// commandChecker is a checker that judges the calls of a user's command too. Its rules must hold for any use of
+// sessions, and even if some of its calls are not recorded.
 type commandChecker interface {
 	observeCommand(e *history.Event) *Violation
 }

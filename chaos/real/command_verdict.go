@@ -29,8 +29,8 @@ type CommandResult struct {
 	Repeated uint64 `json:"repeated"`
 	Refused  uint64 `json:"refused"`
 	Unknown  uint64 `json:"unknown"`
-	// Direct is Command.Direct. Repeated then counts the command's retries in sessions. Lost counts the replies that were lost
-	// after their update had run, and Outages the periods in which one of its addresses refused connections.
+	// Direct is Command.Direct. Repeated then counts the command's retries in sessions. Lost counts the replies that
+	// were lost after their update had run, and Outages the periods in which one of its addresses refused connections.
 	Direct  bool   `json:"direct,omitempty"`
 	Lost    uint64 `json:"lost,omitempty"`
 	Outages uint64 `json:"outages,omitempty"`
@@ -111,6 +111,8 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 		text += fmt.Sprintf(", and no canister answered any of its %s", plural(c.Requests, "request"))
 	case c.unanswered > c.Calls:
 		text += fmt.Sprintf(", but most of its calls went unanswered: %d of %d", c.unanswered, c.unanswered+c.Calls)
+	case c.Direct && c.ExitCode != 0: // a fault may have kept it from calling
+		text += fmt.Sprintf(", with %s answered", plural(c.Calls, "call"))
 	default:
 		text += fmt.Sprintf(", and no fault struck during its %s", plural(c.Calls, "call"))
 	}

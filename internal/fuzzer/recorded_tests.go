@@ -30,7 +30,8 @@ func RecordTests(ctx context.Context, t *runner.Target, o Options) *RecordedTest
 		if a.FSM != nil || !proposal.MayHaveTests(a.Canister, o.Packages[a.Name]) {
 			continue
 		}
-		if source := proposal.Open(ctx, t, a, proposal.Tests{Dir: o.Packages[a.Name], Duration: o.Duration}); source != nil {
+		tests := proposal.Tests{Dir: o.Packages[a.Name], Duration: o.Duration}
+		if source := proposal.Open(ctx, t, a, tests); source != nil {
 			r.sources = append(r.sources, source)
 		}
 	}
@@ -67,6 +68,8 @@ type SavedTests struct {
 	// Saved counts the calls in the files.
 	Saved int
 }
+
+const testComment = "Calls of a unit test, which may hold secrets."
 
 // alignTime bounds the native replay that moves the tests to the module's clock.
 const alignTime = 10 * time.Second
@@ -110,7 +113,7 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 		if err != nil {
 			return 0, err
 		}
-		text := r.target.Format(&sequence.Sequence{Steps: steps}, []string{"Calls of a unit test, which may hold secrets."})
+		text := r.target.Format(&sequence.Sequence{Steps: steps}, []string{testComment})
 		name := sequence.TestName(text)
 		if steps == nil || written[name] {
 			continue

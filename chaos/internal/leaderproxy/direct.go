@@ -14,7 +14,7 @@ import (
 
 // Direct describes a proxy that hides no fault from its client.
 type Direct struct {
-	// Replicas has the replicas' client addresses, and Fronts the one that stands for each. The caller must reserve
+	// Replicas has the replicas' client addresses, and Fronts the proxy's address for each. The caller must reserve
 	// those, since a front does not always listen.
 	Replicas, Fronts []string
 	// Seed decides how many replies are lost, and how.

@@ -88,12 +88,12 @@ func (f *front) begin(x *exchange, r *http.Request) {
 	})
 }
 
-// isIdentified reports whether a retry of the request can be told from a new call. Without a session, a client that
-// ignores its failures sends the same requests as one that retries.
+// isIdentified reports whether a retry of the request can be told from a new call. Without a session, ignoring a failure
+// and retrying after it look the same.
 func (x *exchange) isIdentified() bool { return x.call && x.once }
 
-// leaveUnanswered counts an attempt without an answer in a field of Traffic, and reports whether it was the first of its
-// call. However often a client retries in a session, the call is unanswered only once, and only until a retry succeeds.
+// leaveUnanswered counts an attempt without an answer in a field of Traffic, and reports whether it was its call's first.
+// However often a client retries in a session, the call is unanswered only once, and only until a retry succeeds.
 func (f *front) leaveUnanswered(x *exchange, field *uint64) (isFirst bool) {
 	if !x.isIdentified() {
 		f.count(func(*Traffic) { *field++ })
@@ -110,8 +110,8 @@ func (f *front) leaveUnanswered(x *exchange, field *uint64) (isFirst bool) {
 	return isFirst
 }
 
-// replaceAddresses puts the fronts' addresses into a replica's response, and returns its new body. A client that follows
-// a hint at the leader would otherwise bypass the proxy.
+// replaceAddresses puts the fronts' addresses into a replica's response, and returns its new body. A client that
+// follows a hint at the leader would otherwise bypass the proxy.
 func (f *front) replaceAddresses(response *http.Response) ([]byte, error) {
 	body, err := io.ReadAll(response.Body)
 	if err = errors.Join(err, response.Body.Close()); err != nil {

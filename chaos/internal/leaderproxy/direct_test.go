@@ -132,7 +132,7 @@ func TestOneRetryGetsALostReply(t *testing.T) {
 	}
 }
 
-// A client that retries quickly must not seem to have left most calls unanswered, and one that gives up must.
+// Quick retries must not count as many unanswered calls, but a call that is given up must count.
 func TestACallIsUnansweredOnce(t *testing.T) {
 	var behavior atomic.Value
 	d := serveDirect(t, replica(t, func(w http.ResponseWriter, r *http.Request) {

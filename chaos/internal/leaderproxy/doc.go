@@ -11,8 +11,8 @@
 //
 // # Invariants
 //
-//   - A request is sent again only if it certainly did not run, or if it cannot take effect twice (repeatable). A direct
-//     proxy sends none again.
+//   - A request is sent again only if it certainly did not run, or if it cannot take effect twice (repeatable).
+//     A direct proxy sends none again.
 //   - A direct proxy shows its client only what a replica or a network could.
 //   - Once an attempt may have run, the client is never told that its request was refused.
 //   - A request counts as a call only if the replica reports that a canister's method ran.
@@ -22,5 +22,5 @@
 // # Goroutines
 //
 // One goroutine accepts connections. Each repeatable attempt starts another, which cancels the attempt when the leader
-// changes. Each front of a direct proxy has one that probes its replica. Close ends them all.
+// changes. Each front of a direct proxy probes its replica in a goroutine. Close ends them all.
 package leaderproxy

@@ -27,7 +27,7 @@ type Traffic struct {
 	// Requests counts all requests, and Calls the requests and stream lines that ran a canister's method.
 	Requests, Calls uint64
 	// Repeated counts the requests that needed several attempts. Refused and Unknown count those that the proxy gave up
-	// on, by outcome. For a direct proxy, they count the client's retries in sessions, and its attempts without an answer.
+	// on, by outcome. For a direct proxy, they count the client's retries in sessions, and its failed attempts.
 	Repeated, Refused, Unknown uint64
 	// Lost counts the replies that a direct proxy has dropped after their update had run, and Outages the periods in
 	// which one of its addresses refused connections.

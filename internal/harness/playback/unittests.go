@@ -80,7 +80,7 @@ func (u *unitTests) isTested(m workload.Message) bool {
 	return u.tested[methodKey{m.Canister, m.Method}]
 }
 
-// candidates returns the sequences of which a new track plays one. Hundreds of tests must not crowd out those of a search.
+// candidates returns the sequences of which a new track plays one. Many tests must not crowd out those of a search.
 func (p *Player) candidates() Script {
 	switch {
 	case len(p.tests) == 0 || len(p.others) == 0:

@@ -22,7 +22,7 @@ func TestUpdatesAreJudgedOverAllShards(t *testing.T) {
 	}
 
 	expect(t, merge(true, [2]uint64{1, 0}, [2]uint64{0, 1}), check.Agreed, "AGREED")
-	expect(t, merge(true, [2]uint64{0, 0}, [2]uint64{0, 1}), check.Undecided, "UNDECIDED: the update Hold never succeeded.")
+	expect(t, merge(true, [2]uint64{0, 0}, [2]uint64{0, 1}), check.Undecided, "UNDECIDED: the update Hold never")
 	expect(t, merge(false, [2]uint64{0, 0}, [2]uint64{0, 0}), check.Agreed, "never      succeeded: Hold, Open\n")
 }
 

@@ -199,7 +199,8 @@ func (t *chaosOutput) commandStarted(title, url string) {
 }
 
 // proxyNotice comes with each verdict on a command that had the default proxy.
-const proxyNotice = "A proxy waited and retried for the command, which hides faults from it. To test a client, add --direct."
+const proxyNotice = "A proxy waited and retried for the command, which hides faults from it. " +
+	"To test a client, add --direct."
 
 // notice returns what the verdicts do not say about the command, or "".
 func (k *commandOptions) notice() string {

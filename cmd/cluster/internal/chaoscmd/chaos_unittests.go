@@ -116,8 +116,8 @@ func (o *chaosCommand) prepareTests(ctx context.Context, b *batch) (done func(er
 	return done, err
 }
 
-// openTestsOfPlan opens the calls of unit tests that the run of --plan has played, if any. A plan repeats a failure only
-// with the calls that it had then, so no tests are recorded for it.
+// openTestsOfPlan opens the calls of unit tests that the run of --plan has played, if any. A plan repeats a failure
+// only with the calls that it had then, so no tests are recorded for it.
 func (o *chaosCommand) openTestsOfPlan(ctx context.Context, out *chaosOutput) error {
 	switch {
 	case o.own.NoUnitTests:
@@ -141,7 +141,7 @@ func (o *chaosCommand) openTestsOfPlan(ctx context.Context, out *chaosOutput) er
 // playedFrom begins the comment in which a shrunk plan names the corpus beside it.
 const playedFrom = "# with the calls of "
 
-// corpusOfPlan returns the corpus with calls of unit tests that belongs to the plan with the given path and text, or "".
+// corpusOfPlan returns the corpus with calls of unit tests for the plan with the given path and text, or "".
 func corpusOfPlan(path, text string, origin *report.Origin) string {
 	for line := range strings.Lines(text) {
 		if name, ok := strings.CutPrefix(line, playedFrom); ok {

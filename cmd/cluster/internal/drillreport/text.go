@@ -56,8 +56,8 @@ func (r *Report) printWarnings(w io.Writer) {
 	}
 }
 
-// PrintSummary prints the warnings and a table of the drills if there are several, the path of the page unless it is "",
-// and the verdict.
+// PrintSummary prints the warnings and a table of the drills if there are several, the path of the page unless it
+// is "", and the verdict.
 func (r *Report) PrintSummary(w io.Writer, page string) error {
 	if r.Several {
 		r.printWarnings(w)

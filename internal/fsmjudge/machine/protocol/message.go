@@ -200,7 +200,7 @@ type Fixtures struct {
 	MayCollide bool
 	// RandomReads counts the reads of random numbers.
 	RandomReads int64
-	// Chains has a hash for each chain of functions that has read. It is equal in binaries in which that got the same values.
+	// Chains has a hash for each chain of functions that has read. Equal hashes mean equal values.
 	Chains []uint64
 	// ProgramLines has those in the user's other files, as "store/a.go:12".
 	ProgramLines []string
