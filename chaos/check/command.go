@@ -22,15 +22,16 @@ var commandEntry = entry{name: Command, doc: commandDoc}
 // end of the run, so that the quiet period takes place and any violation by the cluster is reported first.
 type command struct {
 	ended history.Event
-	// lost has the latest notes on lost replies, and others those on other troubles. The refusals of one election would
-	// displace the lost reply that explains a failure.
-	lost, others []history.Event
+	// These have the latest notes on lost replies, on other unknown outcomes, and on the rest. In one list, the refusals
+	// of an election would displace the attempt that has run twice.
+	lost, unknown, others []history.Event
 }
 
 // The beginnings of the notes on what a direct command has met (see package leaderproxy).
 const (
 	commandNote   = "command: "
 	lostReplyNote = commandNote + "lost reply"
+	unknownNote   = commandNote + "unknown outcome"
 )
 
 // shownNotes is the number of notes of each kind in the evidence of a failed command.
@@ -48,6 +49,8 @@ func (c *command) observe(e *history.Event) *Violation {
 		notes := &c.others
 		if strings.HasPrefix(e.Text, lostReplyNote) {
 			notes = &c.lost
+		} else if strings.HasPrefix(e.Text, unknownNote) {
+			notes = &c.unknown
 		}
 		*notes = append((*notes)[max(0, len(*notes)+1-shownNotes):], *e)
 	}
@@ -61,7 +64,7 @@ func (c *command) finish() Finding {
 		f.State = Held
 	case history.Refused:
 		f.State, f.Violation = Broken, broken(&c.ended, "%s", c.ended.Text)
-		notes := slices.Concat(c.lost, c.others)
+		notes := slices.Concat(c.lost, c.unknown, c.others)
 		slices.SortStableFunc(notes, func(a, b history.Event) int { return cmp.Compare(a.At, b.At) })
 		f.Violation.Evidence = append(notes, f.Violation.Evidence...)
 	case 0:

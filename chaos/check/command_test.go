@@ -94,6 +94,7 @@ func TestCallsOfADirectCommandAreJudged(t *testing.T) {
 func TestRefusalsDoNotDisplaceALostReply(t *testing.T) {
 	l := newCommandLog()
 	l.add(history.Event{Kind: history.Note, Node: 1, Text: lostReplyNote + " to app.Add"})
+	l.add(history.Event{Kind: history.Note, Node: 1, Text: unknownNote + " of app.Add"})
 	for i := range 100 {
 		l.add(history.Event{Kind: history.Note, Node: 1, Text: fmt.Sprint(commandNote, "refusal ", i)})
 	}
@@ -104,8 +105,8 @@ func TestRefusalsDoNotDisplaceALostReply(t *testing.T) {
 	for _, e := range findings[len(findings)-1].Violation.Evidence {
 		got = append(got, e.Text)
 	}
-	want := []string{"command: lost reply to app.Add", "command: refusal 95", "command: refusal 96",
-		"command: refusal 97", "command: refusal 98", "command: refusal 99", "failed"}
+	want := []string{"command: lost reply to app.Add", "command: unknown outcome of app.Add", "command: refusal 95",
+		"command: refusal 96", "command: refusal 97", "command: refusal 98", "command: refusal 99", "failed"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the evidence is %q", got)
 	}

@@ -109,10 +109,10 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 			url)
 	case c.Calls == 0:
 		text += fmt.Sprintf(", and no canister answered any of its %s", plural(c.Requests, "request"))
+	case c.Direct && c.ExitCode != 0: // its troubles explain more than the next cases
+		text += fmt.Sprintf(", with %s answered", plural(c.Calls, "call"))
 	case c.unanswered > c.Calls:
 		text += fmt.Sprintf(", but most of its calls went unanswered: %d of %d", c.unanswered, c.unanswered+c.Calls)
-	case c.Direct && c.ExitCode != 0: // a fault may have kept it from calling
-		text += fmt.Sprintf(", with %s answered", plural(c.Calls, "call"))
 	default:
 		text += fmt.Sprintf(", and no fault struck during its %s", plural(c.Calls, "call"))
 	}
