@@ -62,17 +62,23 @@ func (w *warning) add(run string) {
 	}
 }
 
-// Lines returns a line for each warning, such as "WARNING: … (seeds 1, 2, 5 and 7 more)". noun is that for a run.
+// Lines returns a line for each warning, such as "WARNING: in seed 1, … (also in seeds 2, 5 and 7 more)". Its counts
+// are those of the first run, so that is named first. noun is that for a run.
 func (w *Warnings) Lines(noun string) (lines []string) {
 	for _, known := range w.all {
-		runs := noun + " " + known.named[0]
-		if known.runs > 1 {
-			runs = noun + "s " + strings.Join(known.named, ", ")
-		}
+		line := fmt.Sprintf("WARNING: in %s %s, %s", noun, known.named[0], strings.TrimSuffix(known.text, "."))
+		others := strings.Join(known.named[1:], ", ")
 		if more := known.runs - len(known.named); more > 0 {
-			runs += fmt.Sprintf(" and %d more", more)
+			others += fmt.Sprintf(" and %d more", more)
 		}
-		lines = append(lines, fmt.Sprintf("WARNING: %s (%s).", strings.TrimSuffix(known.text, "."), runs))
+
+		switch {
+		case known.runs == 2:
+			line += fmt.Sprintf(" (also in %s %s)", noun, others)
+		case known.runs > 2:
+			line += fmt.Sprintf(" (also in %ss %s)", noun, others)
+		}
+		lines = append(lines, line+".")
 	}
 
 	if w.dropped > 0 {

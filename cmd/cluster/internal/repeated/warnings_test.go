@@ -22,11 +22,13 @@ func TestWarningsDifferInMoreThanCounts(t *testing.T) {
 	}
 
 	want := []string{
-		`WARNING: app.Put1 never succeeded: 1 call, most often error: no key "a" (seeds 1, 2, 3 and 1 more).`,
-		"WARNING: an upgrade has changed its state: a (seed 1).",
-		"WARNING: an upgrade has changed its state: b (seed 2).",
-		"WARNING: app.Put2 never succeeded: 2 calls, most often panic (seed 3).",
-		"WARNING: app.Get replied 1 time, then only failed from round 9 on: 5 calls, the last one x (seeds 5, 6).",
+		`WARNING: in seed 1, app.Put1 never succeeded: 1 call, most often error: no key "a" ` +
+			"(also in seeds 2, 3 and 1 more).",
+		"WARNING: in seed 1, an upgrade has changed its state: a.",
+		"WARNING: in seed 2, an upgrade has changed its state: b.",
+		"WARNING: in seed 3, app.Put2 never succeeded: 2 calls, most often panic.",
+		"WARNING: in seed 5, app.Get replied 1 time, then only failed from round 9 on: 5 calls, the last one x " +
+			"(also in seed 6).",
 	}
 	if got := w.Lines("seed"); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
