@@ -270,8 +270,7 @@ func (o *chaosOptions) check(given []string) (seeds campaign.Range, err error) {
 		o.checkUpgrades(), o.checkNeedsUpdates(), o.own.ValidateOutside(o.out))
 	if _, err := o.twinProblems(); err != nil {
 		errs = append(errs, err)
-	}
-	if len(o.searchChecks()) > 0 && o.seeds == "" && !o.mayOnlySelectFSM() {
+	} else if len(o.searchChecks()) > 0 && o.seeds == "" && !o.mayOnlySelectFSM() {
 		errs = append(errs, errNoSearch)
 	}
 	if err := o.own.Validate(); err != nil {

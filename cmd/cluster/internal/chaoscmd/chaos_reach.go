@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 func isNeverSucceeded(word string) bool {
@@ -91,9 +92,10 @@ func (o *chaosCommand) requireUpdates(r *chaosRun) {
 		return
 	}
 
-	r.Verdict.Judgement = check.Undecided
-	r.Verdict.Sentence = fmt.Sprintf("UNDECIDED: %s. The checks held.%s%s", why, r.Verdict.Successes.Sentence(),
-		r.Verdict.WarningText())
+	v := &r.Verdict
+	v.Judgement = check.Undecided
+	v.Sentence = wording.Record(v, wording.Format("UNDECIDED: %s. The checks held.%s%s", why, v.Successes.Sentence(),
+		wording.Of(v, v.WarningText())))
 	r.Rerun = withFlag(r.Rerun, "--fail-on "+string(sequence.ProblemNeverSucceeded))
 }
 
