@@ -163,7 +163,8 @@ func (l *ledger) searchCaveats() []string {
 	}
 
 	isOnDisk := l.survey.Database || l.survey.Store || l.survey.Files
-	startsEmpty := l.facts.HasFolder && !l.hasKeptState || !l.facts.HasFolder && !isOnDisk
+	isInMemory := l.facts.Type != "" && !l.facts.HasFolder && !isOnDisk
+	startsEmpty := isInMemory || l.facts.HasFolder && !l.hasKeptState
 	if option := l.program.SkipsRestoreOnStart; option.IsOwn() && startsEmpty {
 		caveats = append(caveats, option.untriedCaveat(l.facts.HasFolder))
 	}

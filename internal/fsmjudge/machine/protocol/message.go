@@ -198,10 +198,10 @@ type Response struct {
 type Fixtures struct {
 	// MayCollide is set if one was of the clock or of random numbers.
 	MayCollide bool
+	// Chains has a hash for each chain of functions that has made such reads. Equal hashes mean equal values.
+	Chains []uint64
 	// RandomReads counts the reads of random numbers.
 	RandomReads int64
-	// Chains has a hash for each chain of functions that has read. Equal hashes mean equal values.
-	Chains []uint64
 	// ProgramLines has those in the user's other files, as "store/a.go:12".
 	ProgramLines []string
 }

@@ -120,8 +120,10 @@ func Fixtures() (all protocol.Fixtures) {
 	served.mu.Lock()
 	defer served.mu.Unlock()
 	for id, s := range served.sequences {
-		all.Chains = append(all.Chains, mix(id, uint64(s.reads)))
-		all.MayCollide = all.MayCollide || s.kind == readClock || s.kind == readRandom
+		if s.kind == readClock || s.kind == readRandom {
+			all.MayCollide = true
+			all.Chains = append(all.Chains, mix(id, uint64(s.reads)))
+		}
 		if s.kind == readRandom {
 			all.RandomReads += s.reads
 		}
