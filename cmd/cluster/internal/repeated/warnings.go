@@ -29,7 +29,7 @@ type warning struct {
 
 var (
 	// count matches a number that is no part of a name, with the noun whose plural depends on it.
-	count = regexp.MustCompile(`\b\d[\d,.]*( (call|time)s?\b)?`)
+	count = regexp.MustCompile(`(^|[ (])\d[\d,.]*( (call|time)s?\b)?`)
 	// example matches the end of a warning about a method's failures, which quotes one of them.
 	example = regexp.MustCompile(`(?s), (most often|the last one) .*`)
 )

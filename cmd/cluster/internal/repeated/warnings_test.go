@@ -44,3 +44,12 @@ func TestFurtherWarningsAreCounted(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestANumberInANameIsNoCount(t *testing.T) {
+	var w Warnings
+	w.Add("1", "kv-1.put never succeeded: 3 calls")
+	w.Add("1", "kv-2.put never succeeded: 3 calls")
+	if got := w.Lines("seed"); len(got) != 2 {
+		t.Errorf("got %q", got)
+	}
+}
