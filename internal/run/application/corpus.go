@@ -10,7 +10,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -166,9 +168,22 @@ func (a *App) CorpusIn(report string) string {
 	return fmt.Sprintf("%s-%.4x", dir, hash.Sum(nil))
 }
 
-// TestsIn returns the corpus that a report's folder has under the usual name, if that has calls of unit tests, or "".
-func TestsIn(report string) string {
+// hashedCorpus matches the other names of CorpusIn, at the end of a path in a command line.
+var hashedCorpus = regexp.MustCompile(`/(` + corpusFolder + `-[0-9a-f]{8})'?( |$)`)
+
+// TestsIn returns the corpus that the run of a report has played, if that has calls of unit tests, or "". rerun is the
+// command that repeats the run: it names the corpus, if the usual name was taken.
+func TestsIn(report, rerun string) string {
 	dir := filepath.Join(report, corpusFolder)
+	if named := hashedCorpus.FindStringSubmatch(rerun); named != nil {
+		if _, err := os.Stat(filepath.Join(report, named[1])); err == nil { // a campaign's is outside of its reports
+			dir = filepath.Join(report, named[1])
+		}
+	}
+	if !strings.Contains(rerun, " --corpus ") {
+		return ""
+	}
+
 	paths, _ := sequence.Files(dir) // most reports have no corpus
 	for _, path := range paths {
 		if text, err := os.ReadFile(path); err == nil && sequence.IsTest(path, text) {

@@ -143,6 +143,14 @@ const playedFrom = "# with the calls of "
 
 // corpusOfPlan returns the corpus with calls of unit tests for the plan with the given path and text, or "".
 func corpusOfPlan(path, text string, origin *report.Origin) string {
+	if path == "-" {
+		path = "/dev/stdin" // the shell may have opened a file
+	}
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil { // a pipe has no folder
+		return ""
+	}
+
 	for line := range strings.Lines(text) {
 		if name, ok := strings.CutPrefix(line, playedFrom); ok {
 			return filepath.Join(filepath.Dir(path), strings.TrimSpace(name))
@@ -153,5 +161,5 @@ func corpusOfPlan(path, text string, origin *report.Origin) string {
 	if origin == nil || strings.Contains(text, failedWith) {
 		return ""
 	}
-	return application.TestsIn(filepath.Dir(path))
+	return application.TestsIn(filepath.Dir(path), rerunOf(filepath.Dir(path)))
 }
