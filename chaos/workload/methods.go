@@ -116,6 +116,22 @@ func (w *Workload) OnlyQueries() bool {
 	return true
 }
 
+// Methods returns a message without an argument for each method that the workload can call.
+func (w *Workload) Methods() (all []Message) {
+	seen := map[[2]string]bool{}
+	for _, b := range w.blocks {
+		for _, p := range b.parts {
+			for _, m := range calledBy(p.source) {
+				if key := [2]string{m.Canister, w.exported(m)}; !seen[key] {
+					seen[key] = true
+					all = append(all, Message{Canister: key[0], Method: key[1], Query: m.Query})
+				}
+			}
+		}
+	}
+	return all
+}
+
 func kindOf(m Message) string {
 	if m.Query {
 		return "query method"

@@ -166,6 +166,27 @@ func (a *App) parseWorkload() (*workload.Workload, error) {
 	return workload.Parse(bytes.NewReader(a.text), a.Spec.Workload)
 }
 
+// GivenCalls returns a message for each method that Spec.Calls, Spec.Queries or Spec.Workload name. The result is nil
+// only if none of them is set.
+func (a *App) GivenCalls() (given []workload.Message, _ error) {
+	for _, c := range a.Calls {
+		given = append(given, c.Message)
+	}
+	if a.Spec.Workload == "" {
+		return given, nil
+	}
+
+	load, err := a.loadMessages(1)
+	if err != nil {
+		return nil, err
+	}
+	w, _, err := load.Open("")
+	if err != nil {
+		return nil, err
+	}
+	return append([]workload.Message{}, w.Methods()...), nil
+}
+
 // Load returns the clients' workload for a seed, or nil to use a plan's built-in one. If Load succeeds for one seed, it
 // succeeds for all.
 func (a *App) Load(seed uint64) (*workload.Load, error) {

@@ -43,7 +43,7 @@ func (o *chaosOptions) checkNeedsUpdates() error {
 
 // reachOf splits the successes of a run into updates and queries.
 func (o *chaosCommand) reachOf(v *check.Verdict) (r campaign.Reach) {
-	for _, s := range v.Successes.Plus(o.expectedUpdates()) {
+	for _, s := range v.Successes.Plus(o.expected) {
 		for _, m := range o.app.Modules {
 			switch method, isOwn := strings.CutPrefix(s.Method, m.Name+"."); {
 			case !isOwn:
@@ -57,20 +57,20 @@ func (o *chaosCommand) reachOf(v *check.Verdict) (r campaign.Reach) {
 	return r
 }
 
-// expectedUpdates returns the updates that the clients are to call, without counts: a short run may miss one. A verdict
-// lists the generated ones of a Go package itself.
-func (o *chaosCommand) expectedUpdates() (all check.Successes) {
-	isAlone := o.command.args != nil && !o.own.HasMessages()
-	if o.own.Workload != "" || isAlone {
-		return nil
+// expectedUpdates returns the updates that the clients are to call, without counts: a short run may miss one.
+func (o *chaosCommand) expectedUpdates() (all check.Successes, _ error) {
+	if isAlone := o.command.args != nil && !o.own.HasMessages(); isAlone {
+		return nil, nil
+	}
+	given, err := o.app.GivenCalls()
+	if err != nil {
+		return nil, err
 	}
 
 	for _, m := range o.app.Modules {
 		for _, method := range m.Updates {
-			isGiven := func(c workload.Call) bool { return c.Canister == m.Name && c.Method == method }
-			isDeclared := m.Interface == nil || m.Interface.Methods[method] != nil
-			isGenerated := len(o.app.Calls) == 0 && !m.IsGoPackage() && isDeclared
-			if !isGenerated && !slices.ContainsFunc(o.app.Calls, isGiven) {
+			isGiven := func(c workload.Message) bool { return c.Canister == m.Name && c.Method == method }
+			if !slices.ContainsFunc(given, isGiven) && (given != nil || !isGenerated(&m, method)) {
 				continue
 			}
 
@@ -81,7 +81,13 @@ func (o *chaosCommand) expectedUpdates() (all check.Successes) {
 			all = append(all, s)
 		}
 	}
-	return all
+	return all, nil
+}
+
+// isGenerated reports whether workload.Probe calls a method.
+func isGenerated(m *workload.Module, method string) bool {
+	isDeclared := m.Interface == nil || m.Interface.Methods[method] != nil
+	return isDeclared && !slices.Contains(m.SnapshotPair, method) && !slices.Contains(m.NeedGoValues, method)
 }
 
 // requireUpdates makes the last run of a plan undecided if it has agreed, but the runs together miss

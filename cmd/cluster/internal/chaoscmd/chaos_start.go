@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -26,6 +27,8 @@ type chaosCommand struct {
 	layer     chaosrun.Layer
 	runner    chaosrun.Runner
 	diagnoses *diagnoses
+	// expected is the result of expectedUpdates.
+	expected check.Successes
 	// tests is nil unless the unit tests were recorded.
 	tests *fuzzer.RecordedTests
 	// interrupt is closed when the user interrupts the command. It may be nil.
@@ -105,6 +108,9 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	defer o.app.Close()
 	o.shard.watch(o.app)
 	if err := o.openApp(ctx, out); err != nil {
+		return err
+	}
+	if o.expected, err = o.expectedUpdates(); err != nil {
 		return err
 	}
 
