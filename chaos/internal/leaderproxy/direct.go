@@ -40,7 +40,7 @@ type front struct {
 func ServeDirect(d Direct, wrap func(http.Handler) http.Handler) (*Proxy, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := newProxy(cancel)
-	p.unanswered = map[callKey]time.Time{}
+	p.open = map[callKey]openCall{}
 	losses := newLosses(d.Seed)
 
 	for i := range d.Replicas {

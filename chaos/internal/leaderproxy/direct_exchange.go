@@ -66,46 +66,46 @@ func (f *front) RoundTrip(r *http.Request) (*http.Response, error) {
 		f.noteFailure(x, r, response.StatusCode, body)
 	} else {
 		f.countCalls(x, response)
-		f.count(func(*Traffic) { delete(f.unanswered, x.callKey) })
+		f.count(func(*Traffic) { delete(f.open, x.callKey) })
 	}
 	return response, nil
 }
 
-// begin notes the start of an attempt. A retry continues the call that has got no answer.
-func (f *front) begin(x *exchange, r *http.Request) {
-	x.began = time.Now()
-	if !x.isIdentified() {
-		return
-	}
+// openCall describes the failed attempts with one callKey. An answer to a further attempt settles them all.
+//
+// An update outside a session has none: a further attempt is another update, and does not answer the first.
+type openCall struct {
+	began time.Time
+	// unanswered is its share of Traffic.Unanswered. That is 1 in a session. Otherwise each attempt may have been a
+	// call that the client has given up.
+	unanswered uint64
+}
 
-	x.callKey = x.key(r)
+// begin notes the start of an attempt. A retry in a session continues its call.
+func (f *front) begin(x *exchange, r *http.Request) {
+	x.began, x.callKey = time.Now(), x.key(r)
 	f.count(func(t *Traffic) {
-		if first, isRetry := f.unanswered[x.callKey]; isRetry {
+		if open, isRetry := f.open[x.callKey]; isRetry && x.once {
 			t.Repeated++
-			x.began = first
+			x.began = open.began
 			x.mayHaveRun = true
 		}
 	})
 }
 
-// isIdentified reports whether a retry of the request can be told from a new call. Without a session, ignoring a failure
-// and retrying after it look the same.
-func (x *exchange) isIdentified() bool { return x.call && x.once }
-
-// leaveUnanswered counts an attempt without an answer in a field of Traffic, and reports whether it was its call's first.
-// However often a client retries in a session, the call is unanswered only once, and only until a retry succeeds.
+// leaveUnanswered counts an attempt without an answer in a field of Traffic, and reports whether it was the first.
 func (f *front) leaveUnanswered(x *exchange, field *uint64) (isFirst bool) {
-	if !x.isIdentified() {
-		f.count(func(*Traffic) { *field++ })
+	f.count(func(*Traffic) { *field++ })
+	if !x.call || !x.repeatable() {
 		return true
 	}
 
 	x.await(-1)
 	f.count(func(*Traffic) {
-		*field++
-		_, isRetry := f.unanswered[x.callKey]
-		isFirst = !isRetry
-		f.unanswered[x.callKey] = x.began
+		open := f.open[x.callKey]
+		if isFirst = open.unanswered == 0; isFirst || !x.once {
+			f.open[x.callKey] = openCall{began: x.began, unanswered: open.unanswered + 1}
+		}
 	})
 	return isFirst
 }

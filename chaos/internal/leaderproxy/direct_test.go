@@ -167,13 +167,24 @@ func TestACallIsUnansweredOnce(t *testing.T) {
 	}
 }
 
-func TestFailuresWithoutASessionAllCount(t *testing.T) {
-	d := serveDirect(t, replica(t, behaviors["refuse"]))
-	for range 3 {
-		send(t, "http://"+d.addresses[0], "POST "+addPath)
-	}
-	if got := d.Traffic(); got.Unanswered != 3 || got.Repeated != 0 {
-		t.Errorf("the traffic is %+v", got)
+// A correct client retries the opening of a session, or a query, throughout an election.
+func TestFailuresWithoutASession(t *testing.T) {
+	for path, afterAnswer := range map[string]uint64{addPath: 3, "/v2/json/sessions": 0, "/v2/json/app/query/Get": 0} {
+		var attempts atomic.Int64
+		d := serveDirect(t, replica(t, func(w http.ResponseWriter, r *http.Request) {
+			behaviors[[]string{"refuse", "refuse", "refuse", "ok"}[attempts.Add(1)-1]](w, r)
+		}))
+		for range 3 {
+			send(t, "http://"+d.addresses[0], "POST "+path)
+		}
+		if got := d.Traffic(); got.Unanswered != 3 || got.Repeated != 0 {
+			t.Errorf("%s: after three refusals, the traffic is %+v", path, got)
+		}
+
+		send(t, "http://"+d.addresses[0], "POST "+path)
+		if got := d.Traffic().Unanswered; got != afterAnswer {
+			t.Errorf("%s: after an answer, %d calls are unanswered", path, got)
+		}
 	}
 }
 

@@ -53,8 +53,8 @@ type Proxy struct {
 
 	mu      sync.Mutex
 	traffic Traffic
-	// unanswered has the start of each call that the client of a direct proxy may still retry.
-	unanswered map[callKey]time.Time
+	// open has the calls that the client of a direct proxy may still retry.
+	open map[callKey]openCall
 }
 
 func newProxy(stop func()) *Proxy {
@@ -88,7 +88,9 @@ func (p *Proxy) Traffic() Traffic {
 	defer p.mu.Unlock()
 	t := p.traffic
 	t.InCall = slices.Clone(t.InCall)
-	t.Unanswered += uint64(len(p.unanswered))
+	for _, call := range p.open {
+		t.Unanswered += call.unanswered
+	}
 	return t
 }
 
