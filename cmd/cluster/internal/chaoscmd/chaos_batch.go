@@ -126,7 +126,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 			b.out.pace(&pace, &b.sum, &b.total)
 		}
 	})
-	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began))}
+	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began)), page: b.shard.page}
 	b.out.warnings(&b.warnings)
 	b.sayDirect()
 
@@ -195,6 +195,8 @@ type batchEnd struct {
 	// next is the command that goes on with the seeds that are left, or "".
 	next    string
 	figures string
+	// page is the path of the campaign's page, or "".
+	page string
 }
 
 func (e *batchEnd) sentence(b *batch, wanted []history.MarkName) string {

@@ -396,8 +396,8 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 		if end.shortfall != "" {
 			m["sentence"] = end.sentence(b, wanted)
 		}
-		if page := b.shard.page; page != "" {
-			m["report"] = page
+		if end.page != "" {
+			m["report"] = end.page
 		}
 		if end.next != "" {
 			m["next"], m["next_seed"] = end.next, b.next()
@@ -408,8 +408,8 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fmt.Fprintln(t.w)
-	if page := b.shard.page; page != "" {
-		fmt.Fprintf(t.w, "report   %s\n", page)
+	if end.page != "" {
+		fmt.Fprintf(t.w, "report   %s\n", end.page)
 	}
 	t.neverSucceeded(b.reach, end.judgement)
 	if t.brief && t.screen.Terminal {

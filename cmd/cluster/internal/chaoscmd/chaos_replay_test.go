@@ -82,7 +82,7 @@ func TestARecordedFailureIsSoughtInMoreOrders(t *testing.T) {
 func TestAShrunkPlanRecordsItsFailure(t *testing.T) {
 	o := chaosOptions{out: t.TempDir()}
 	p := plan.Generate(5, plan.Shape{})
-	path, err := o.keepPlan(p)
+	path, err := (&chaosCommand{chaosOptions: &o}).keepPlan(p)
 	if err != nil {
 		t.Fatal(err)
 	}
