@@ -104,19 +104,32 @@ func PreUpgrade() {
 		if internals != nil {
 			now.Origin = *internals.monotonicOrigin()
 		}
-		data, err := state.Save(installed.baseline, now)
+		parts, err := state.Save(installed.baseline, now)
 		if err != nil {
 			trapUpgrade("the state cannot be saved: ", err)
 		}
-
-		pages := (headerSize + uint64(len(data)) + pageSize - 1) / pageSize
-		if have := stablePages(); pages > have && stableGrow(pages-have) < 0 {
-			trap("the state cannot be saved: it does not fit into stable memory: raise StableBytes")
-		}
-		header := binary.LittleEndian.AppendUint64(nil, canisterVersion())
-		stableWrite(0, binary.LittleEndian.AppendUint64(header, uint64(len(data))))
-		stableWrite(headerSize, data)
+		putSaved(parts)
 	})
+}
+
+// putSaved writes the header and the parts of a saved state to stable memory.
+func putSaved(parts [][]byte) {
+	var size uint64
+	for _, part := range parts {
+		size += uint64(len(part))
+	}
+	pages := (headerSize + size + pageSize - 1) / pageSize
+	if have := stablePages(); pages > have && stableGrow(pages-have) < 0 {
+		trap("the state cannot be saved: it does not fit into stable memory: raise StableBytes")
+	}
+
+	header := binary.LittleEndian.AppendUint64(nil, canisterVersion())
+	stableWrite(0, binary.LittleEndian.AppendUint64(header, size))
+	at := uint64(headerSize)
+	for _, part := range parts {
+		stableWrite(at, part)
+		at += uint64(len(part))
+	}
 }
 
 // PostUpgrade calls New, and loads the saved state into its result.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"reflect"
+	"slices"
 )
 
 // A container with functions is a preset while it is unchanged, and the next version takes it from its own New. But a
@@ -42,7 +43,7 @@ func saveApart(start *Baseline, byFields []string, values []reflect.Value) (data
 	}
 	w.out = appendLosses(appendNumber(w.out, 0), nil)
 	w.writeTies()
-	return append(w.out, roots...)
+	return slices.Concat(append(w.take(), roots)...)
 }
 
 // canSaveApart reports whether the preset n holds data, and shares none with the saved state.

@@ -24,7 +24,7 @@ func saveAfter(t *testing.T, c Config, old any, run func()) []byte {
 	start := starting(c, func() any { return old })()
 	start.Settle()
 	run()
-	data, err := Save(start, Moment{})
+	data, err := saveWhole(start, Moment{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -273,7 +273,7 @@ func TestFormerHazardNeedsTheSameSource(t *testing.T) {
 	config := Config{Packages: own.Packages, Build: "first", Source: "first", FormerHazards: []string{"z.hash"}}
 	start := starting(config, create)()
 	start.Settle()
-	data, err := Save(start, Moment{Losses: []Loss{{Name: "z.hash", Text: "z hashes"}}})
+	data, err := saveWhole(start, Moment{Losses: []Loss{{Name: "z.hash", Text: "z hashes"}}})
 	expectError(t, err, "")
 	expectError(t, Load(data, starting(config, create)), "")
 

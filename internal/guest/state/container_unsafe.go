@@ -139,11 +139,12 @@ func (w *writer) channel(found foundMap) {
 	w.field = found.field
 	contents := w.contentsOf(found.shape)
 
+	w.reserve(0)
 	w.out = appendNumber(w.out, min(c.length, 1))
 	start := w.beginText()
 	w.out = appendNumber(appendBool(appendNumber(w.out, c.capacity), c.closed != 0), c.length)
 	for i := 0; i < c.length && contents.size > 0; i++ {
-		w.reserve()
+		w.reserve(0)
 		w.element(contents, unsafe.Add(c.buffer, uintptr((c.first+i)%c.capacity)*contents.size))
 	}
 	w.endText(start)

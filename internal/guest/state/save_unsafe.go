@@ -16,8 +16,9 @@ type Moment struct {
 	Losses []Loss
 }
 
-// Save returns the saved form of all that the state reaches, and of the program's differences from start.
-func Save(start *Baseline, now Moment) (data []byte, err error) {
+// Save returns the saved form of all that the state reaches, and of the program's differences from start. The form is
+// the concatenation of the parts. Some of them are memory of the state, which must not change while they are in use.
+func Save(start *Baseline, now Moment) (parts [][]byte, err error) {
 	defer catch(&err)
 	start.graph.strengthen()
 
@@ -33,17 +34,17 @@ func Save(start *Baseline, now Moment) (data []byte, err error) {
 	for {
 		w := newWriter(start, byFields)
 		if w.write(start, now); len(w.lossy) == 0 {
-			return w.out, nil
+			return w.take(), nil
 		}
 		byFields = append(byFields, w.lossy...)
 	}
 }
 
-// writer appends values to out, and numbers the spans, maps and presets that they refer to.
+// writer appends values to its output, and numbers the spans, maps and presets that they refer to.
 type writer struct {
+	output
 	plan     *plan
 	graph    *graph
-	out      []byte
 	nesting  int    // of the interfaces being written
 	field    *field // of the user's, being written
 	spans    spanSet
@@ -87,7 +88,7 @@ func writerFor(start *Baseline, p *plan) *writer {
 		ties: ties{build: p.Build, initializer: p.Initializer, references: map[int][][]string{}, byFields: p.byFields}}
 }
 
-// write sets w.out to the saved state, unless it adds to w.lossy.
+// write sets the output to the saved state, unless it adds to w.lossy.
 func (w *writer) write(start *Baseline, now Moment) {
 	root := w.refer(w.plan.shapes[0].elem, reflect.ValueOf(start.root).UnsafePointer(), 1)
 	blocks := w.writeObjects(Header{Argument: start.argument, Clock: now.Clock, Origin: now.Origin})
@@ -112,22 +113,26 @@ func (w *writer) write(start *Baseline, now Moment) {
 	w.out = appendNumber(w.out, root)
 }
 
-// writeObjects sets w.out to the parts of the format up to the maps, for all that the numbered spans reach. It returns
-// the blocks.
+// writeObjects sets the output to the sections of the format up to the maps, for all that the numbered spans reach. It
+// returns the blocks.
 func (w *writer) writeObjects(h Header) []span {
 	w.walkOn()
-	maps := w.out // walkOn has written them, but the format has them after the blocks
+	maps := w.take() // walkOn has written them, but the format has them after the blocks
 	blocks, blockOf := merge(w.spans.list)
 
-	w.out = h.append(make([]byte, 0, len(maps)+32*len(blockOf)+4096))
-	w.out = appendShapes(w.out, w.plan.shapes)
+	w.appendCopy(h.append(nil))
+	w.appendShared(appendShapes(nil, w.plan.shapes))
 	shapes := len(w.plan.shapes)
 	w.out = appendNumber(w.out, len(blockOf))
 	for i, b := range blockOf {
+		w.reserve(0)
 		w.out = appendNumber(appendNumber(w.out, int(b)), int(w.spans.list[i].start()-blocks[b].start()))
 	}
 	w.blocks(blocks)
-	w.out = append(appendNumber(w.out, len(w.maps)), maps...)
+	w.out = appendNumber(w.out, len(w.maps))
+	for _, part := range maps {
+		w.appendShared(part)
+	}
 
 	// The tables are written already, so what was found after the walk is missing from them.
 	if len(w.spans.list) != len(blockOf) || len(w.plan.shapes) != shapes || len(w.maps) != w.walkedMaps {
@@ -161,7 +166,11 @@ func (w *writer) writeTies() {
 
 	w.out = w.ties.append(w.out, len(w.plan.shapes))
 	if w.ties.hasMarkers() {
-		w.out[len(magic)] = version
+		first := w.out
+		if len(w.parts) > 0 {
+			first = w.parts[0]
+		}
+		first[len(magic)] = version
 	}
 }
 
@@ -296,10 +305,15 @@ func (w *writer) blocks(blocks []span) {
 		b := &blocks[i]
 		static = static && w.plan.isStatic(b.at)
 		stored := b.stored()
+		w.reserve(0)
 		w.out = appendNumber(appendBool(appendNumber(appendNumber(w.out, b.unit.index), b.count), static), stored)
 		w.field = b.field
 		start := w.beginText()
-		w.values(b.unit, b.at, stored)
+		if b.unit.class.isScalar() {
+			w.appendShared(unsafe.Slice((*byte)(b.at), uintptr(stored)*b.unit.size))
+		} else {
+			w.values(b.unit, b.at, stored)
+		}
 		w.endText(start)
 	}
 }
@@ -310,12 +324,13 @@ func (w *writer) entries(found foundMap) {
 	key, value := reflect.New(s.key.typ).Elem(), reflect.New(s.elem.typ).Elem()
 	keyAt, valueAt := key.Addr().UnsafePointer(), value.Addr().UnsafePointer()
 
+	w.reserve(0)
 	w.out = appendNumber(w.out, m.Len())
 	start := w.beginText()
 	for entry := m.MapRange(); entry.Next(); {
 		key.SetIterKey(entry)
 		value.SetIterValue(entry)
-		w.reserve()
+		w.reserve(0)
 		w.field = found.field
 		w.element(s.key, keyAt)
 		w.element(s.elem, valueAt)
@@ -323,34 +338,13 @@ func (w *writer) entries(found foundMap) {
 	w.endText(start)
 }
 
-// reserve doubles a nearly full buffer. Append would grow it by a quarter, and copy five times as much.
-func (w *writer) reserve() {
-	if cap(w.out)-len(w.out) < 1024 {
-		w.out = slices.Grow(w.out, 2*len(w.out)+1024)
-	}
-}
-
-// beginText leaves a byte for the length of a text, and returns the position of the text.
-func (w *writer) beginText() int {
-	w.out = append(w.out, 0)
-	return len(w.out)
-}
-
-func (w *writer) endText(start int) {
-	if n := len(w.out) - start; n < 0x80 {
-		w.out[start-1] = byte(n)
-	} else {
-		w.out = slices.Replace(w.out, start-1, start, appendNumber(nil, n)...)
-	}
-}
-
 func (w *writer) values(s *shape, p unsafe.Pointer, n int) {
 	if s.class.isScalar() || s.size == 0 {
-		w.out = append(w.out, unsafe.Slice((*byte)(p), uintptr(n)*s.size)...)
+		w.appendCopy(unsafe.Slice((*byte)(p), uintptr(n)*s.size)) // p may be the variable for a map's entries
 		return
 	}
 	for i := range uintptr(n) {
-		w.reserve()
+		w.reserve(0)
 		w.value(s, unsafe.Add(p, i*s.size))
 	}
 }
@@ -364,7 +358,9 @@ func (w *writer) value(s *shape, p unsafe.Pointer) {
 	case asBool, asInt, asUint, asFloat, asComplex:
 		w.out = append(w.out, unsafe.Slice((*byte)(p), s.size)...)
 	case asString:
-		w.out = appendText(w.out, *(*string)(p))
+		text := *(*string)(p)
+		w.out = appendNumber(w.out, len(text))
+		w.appendShared(unsafe.Slice(unsafe.StringData(text), len(text)))
 	case asArray:
 		w.values(s.elem, p, s.length)
 	case asStruct:
@@ -449,7 +445,8 @@ func (w *writer) marshal(s *shape, p unsafe.Pointer) {
 	if err != nil {
 		fail("%s: %v: %w", w.field.label, s, MarshalerError{err})
 	}
-	w.out = append(appendNumber(w.out, len(data)), data...)
+	w.out = appendNumber(w.out, len(data))
+	w.appendCopy(data)
 
 	switch {
 	case s.verified && !roundTrips(s, v, data):

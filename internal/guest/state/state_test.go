@@ -28,7 +28,7 @@ func save(t testing.TB, root any) []byte {
 	start := starting(own, reflect.New(reflect.TypeOf(root).Elem()).Interface)()
 	start.Settle()
 	start.root = root // as if the methods had built all of it
-	data, err := Save(start, Moment{})
+	data, err := saveWhole(start, Moment{})
 	if err != nil {
 		t.Fatal(err)
 	}
