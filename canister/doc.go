@@ -70,8 +70,8 @@
 //
 // Stable memory is a second memory that survives upgrades. Its pages are in the
 // memstore.Store too. Executions reach it only through host functions, so it
-// needs no tracker. Dirty pages, at most 512 MiB, stay in the heap. They are compared with the committed pages when the
-// execution ends. Time and fuel grow with the pages touched.
+// needs no tracker. Dirty pages stay in the heap: at most 512 MiB, or 2 GiB in an upgrade. They are compared with the
+// committed pages when the execution ends. Time and fuel grow with the pages touched.
 //
 // # Invariants
 //

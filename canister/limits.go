@@ -14,7 +14,7 @@ type Limits struct {
 	// MemoryBytes bounds linear memory: a multiple of 64 KiB, at most 4 GiB.
 	MemoryBytes uint64
 	// StableBytes bounds stable memory: a multiple of 64 KiB, at most 64 GiB; 0 for none. Whatever the limit, one
-	// execution can write at most 512 MiB of it.
+	// execution can write at most 512 MiB of it, and an upgrade 2 GiB.
 	StableBytes uint64
 	// Fuel is the fuel limit of one update or query, and InstallFuel that of one installation or upgrade. A unit of
 	// fuel is about one instruction. Both must be at least 1.

@@ -13,6 +13,10 @@ const copyingRules Rules = 2
 // Computer.
 const alignedRules Rules = 5
 
+// largeUpgradeRules is the first rule set under which an upgrade may write maxUpgradeWrites pages of stable memory. The
+// cluster's rule set decides: the canister's own changes only by an upgrade.
+const largeUpgradeRules Rules = 8
+
 const (
 	bulkUnits  = 32 // fuel per 128 bytes of a bulk memory instruction
 	copyWeight = 4  // fuel per 16 bytes that a host function copies

@@ -14,6 +14,9 @@ import (
 // heap until the execution ends.
 const maxStableWrites = 512 << 20 / memstore.PageSize
 
+// maxUpgradeWrites takes its place for the hooks of an upgrade together, from largeUpgradeRules on: 2 GiB.
+const maxUpgradeWrites = 2 << 30 / memstore.PageSize
+
 // stableMemory is an execution's view of stable memory: a committed version, overlaid with the pages that the execution
 // has written. Its cost is proportional to the pages touched.
 type stableMemory struct {
@@ -23,6 +26,7 @@ type stableMemory struct {
 	pages   uint64           // current size, in 64 KiB pages
 	written map[memstore.PageIndex]*stablePage
 	refused bool // the last Grow of this execution failed
+	large   bool // maxUpgradeWrites applies
 }
 
 type stablePage [memstore.PageSize]byte
@@ -40,7 +44,7 @@ func (s *stableMemory) begin(v memstore.Version) {
 
 // takeOver moves the version and pending writes of from into s.
 func (s *stableMemory) takeOver(from *stableMemory) {
-	s.base, s.pages, s.written = from.base, from.pages, from.written
+	s.base, s.pages, s.written, s.large = from.base, from.pages, from.written, from.large
 	from.begin(from.base)
 }
 
@@ -90,8 +94,11 @@ func (s *stableMemory) Write(offset uint64, src []byte) error {
 		i := memstore.ByteOffset(offset).Page()
 		p := s.written[i]
 		if p == nil {
-			if len(s.written) == maxStableWrites {
+			switch n := len(s.written); {
+			case n == maxStableWrites && !s.large:
 				return systemapi.Trap("more than 512 MiB of stable memory written in one execution")
+			case n == maxUpgradeWrites:
+				return systemapi.Trap("more than 2 GiB of stable memory written in one upgrade")
 			}
 			p = new(stablePage)
 			copy(p[:], s.before(i))

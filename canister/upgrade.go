@@ -71,6 +71,7 @@ func (u *upgrade) run(env Env, arg []byte, o UpgradeOptions) (Outcome, error) {
 	if err := from.begin(u.before); err != nil {
 		return Outcome{}, err
 	}
+	from.stable.large = Rules(env.ClusterRules) >= largeUpgradeRules
 	s := &setUp{fuel: u.Limits.InstallFuel, env: env}
 	if !o.SkipPreUpgrade {
 		out, err := s.run(from, []phase{{program.PreUpgradeExport, systemapi.InPreUpgrade, nil}})

@@ -85,9 +85,11 @@ const (
 	//	new results                        roundWork.keep
 	//	results that are kept already      roundWork.shortenKeptTexts
 	Rules7 Rules = 7
+	// Rules8 lets the hooks of an upgrade write 2 GiB of stable memory: canister/stable.go.
+	Rules8 Rules = 8
 
 	// NewestRules is the newest rule set that this program implements.
-	NewestRules = Rules7
+	NewestRules = Rules8
 )
 
 // The first rule set with each change. Code compares with these names, so that a condition says which change it is

@@ -18,6 +18,7 @@ func TestTrap(t *testing.T) {
 		{"out of bounds table access: an element segment lies outside its table", "IC0502", "trapped: table out of"},
 		{"the stable memory of 65537 pages is too large for the 32-bit functions", "IC0502", "trapped: 32 bit stable"},
 		{"18446744073709551616 cycles do not fit into 64 bits: use", "IC0502", "trapped: cycles amount exceeds"},
+		{"more than 2 GiB of stable memory written in one upgrade", "IC0524", "exceeded memory access limits: "},
 		{"more than 512 MiB of stable memory written in one execution", "IC0524", "exceeded memory access limits: "},
 		{`there is no environment variable "canister trapped: "`, "IC0504", "violated contract: there is no"},
 	} {

@@ -76,7 +76,8 @@ func (c Call) wordTrap(text string) (errorCode, string) {
 		return trapped, trap + name + stderr
 	case reason == "indirect call type mismatch":
 		return contractViolation, violation + "function invocation does not match its signature" + stderr
-	case strings.HasPrefix(text, "more than 512 MiB of stable memory written"):
+	case strings.HasPrefix(text, "more than 512 MiB of stable memory written"),
+		strings.HasPrefix(text, "more than 2 GiB of stable memory written"):
 		return memoryAccessLimit, "Canister exceeded memory access limits: " + text
 	}
 	for _, t := range hostTraps {
