@@ -40,6 +40,7 @@ type Canister struct {
 	shared  *sharing
 	// keepsCode is set if the switch to optimized code has failed (tier.go).
 	keepsCode bool
+	closed    bool
 }
 
 // Install creates a canister. It initialises a fresh memory from the data segments, then runs the start function,
@@ -49,6 +50,9 @@ func Install(c Config, m *Module, env Env, arg []byte) (*Canister, Outcome, erro
 	if err := c.check(m); err != nil {
 		return nil, Outcome{}, err
 	}
+	c.Engine.hold(m)
+	defer c.Engine.release(m)
+
 	in, err := newInstance(instanceConfig{Config: c, module: m})
 	if err == errTrapAtInstantiation {
 		return nil, failed(Trapped, string(errTrapAtInstantiation), 0), nil
@@ -63,6 +67,7 @@ func Install(c Config, m *Module, env Env, arg []byte) (*Canister, Outcome, erro
 		}
 		return nil, out, nil
 	}
+	c.Engine.startWarmup(m)
 	return newCanister(c, in, state), out, nil
 }
 
@@ -139,11 +144,13 @@ func Restore(c Config, m *Module, s State) (*Canister, error) {
 	if err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
 	}
+	defer c.Engine.startWarmup(m) // once the canister holds the module
 	return newCanister(c, in, s), nil
 }
 
 func newCanister(c Config, in *instance, s State) *Canister {
 	can := &Canister{config: c, module: in.module, live: in, shared: new(sharing)}
+	c.Engine.hold(in.module)
 	can.state.Store(&s)
 	can.queries = newQueryPool(&c.Engine.queryBudget)
 	return can
@@ -210,6 +217,7 @@ func (c *Canister) execute(env Env, in Input) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
+	c.config.Engine.countFuel(c.module, out.Fuel)
 
 	switch {
 	case !keep:
@@ -273,5 +281,17 @@ func (c *Canister) Close() error {
 		c.live = nil
 	}
 	c.broken = errors.New("the canister is closed")
+
+	if !c.closed {
+		c.closed = true
+		c.config.Engine.release(c.module)
+		c.scheduleCleanup()
+	}
 	return err
+}
+
+// scheduleCleanup tells the engine that an instance of the canister has ended.
+func (c *Canister) scheduleCleanup() {
+	s := c.State()
+	c.config.Engine.scheduleCleanup(uint64(len(c.module.Program.Binary)) + (s.Memory.Size + s.Stable.Size).Bytes())
 }

@@ -12,6 +12,8 @@ import (
 
 // compilation is a running or finished compilation of one module, shared by all callers.
 type compilation struct {
+	key    cacheKey
+	hash   ModuleHash
 	once   sync.Once
 	module *Module
 	err    error
@@ -21,6 +23,14 @@ type compilation struct {
 // errors are host failures. Concurrent calls for one program share one compilation, even across processes that share a
 // cache.
 func (e *Engine) Compile(p *Program) (*Module, error) {
+	m, err := e.compileOnce(p)
+	if err == nil {
+		e.awaitUser(m)
+	}
+	return m, err
+}
+
+func (e *Engine) compileOnce(p *Program) (*Module, error) {
 	if m := e.moduleOf(p); m != nil {
 		return m, nil
 	}
@@ -35,7 +45,7 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 	defer e.leave()
 	c := e.modules[key]
 	if c == nil {
-		c = &compilation{}
+		c = &compilation{key: key, hash: p.Hash}
 		e.modules[key] = c
 	}
 	e.mu.Unlock()
@@ -49,6 +59,10 @@ func (e *Engine) Compile(p *Program) (*Module, error) {
 			return
 		}
 		e.programs[p] = c.module
+		c.module.compilation = c
+		if !e.config.Replica || e.config.Warmup > 0 {
+			e.startWarmupLocked(c.module)
+		}
 	})
 	return c.module, c.err
 }
@@ -89,7 +103,9 @@ func (e *Engine) newModule(p *Program) (m *Module, err error) {
 		// Any failure leaves the decision to Cranelift, so Winch can neither refuse a module nor stop a replica. An
 		// invalid module or a broken cache fails there again.
 		if m.first, err = e.load(e.baseline, src); err == nil {
-			e.scheduleOptimization(m, src)
+			if e.config.OptLevel == OptTiered {
+				m.source = &src
+			}
 			return m, nil
 		}
 	}

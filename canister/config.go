@@ -54,6 +54,12 @@ type EngineConfig struct {
 	// Warmup, if it is positive, makes every module of OptTiered start on Winch's code and keep it for at least this
 	// long, whatever its size and the cache's contents. Chaos runs use it to place the switch among their faults.
 	Warmup time.Duration
+	// Replica suits the engine to a process that lives through many upgrades. It frees the modules that no canister
+	// uses. At OptTiered without a Warmup, a module that Upgrade installs keeps Winch's code until it is hot
+	// (Module.IsHot), and the warm-up of another begins with Install or Restore.
+	Replica bool
+	// UnusedCacheBytes bounds the files in CacheDir of modules that are not in use, if Replica is set. 0 means no bound.
+	UnusedCacheBytes uint64
 	// QueryBytes bounds the copies of linear memories on which queries run, in total over the engine's canisters. Each
 	// canister's first copy is exempt, and so are those that a slow or composite query makes necessary. A copy is freed
 	// after a minute without use. 0 means no bound, and that copies stay until their canister is closed.

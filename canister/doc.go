@@ -96,8 +96,9 @@
 //
 // # Goroutines
 //
-// With EngineConfig.QueryBytes, a timer of each canister closes its idle query instances (query_pool.go). Compiling
-// uses the engine's own threads.
+// With EngineConfig.QueryBytes, a timer of each canister closes its idle query instances (query_pool.go). With
+// EngineConfig.Replica, timers free what unused modules leave behind (unused.go). Compiling uses the engine's own
+// threads.
 //
 // # Sources
 //

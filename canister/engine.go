@@ -33,11 +33,12 @@ type Engine struct {
 	// baseline has Winch. It is nil unless the level uses Winch, and Winch supports this CPU.
 	baseline *backend
 
-	// mu guards modules and programs. modules is nil once the engine is closed. busy counts the running work that Close
-	// waits for; see enter.
+	// mu guards modules, programs and cleanup. modules is nil once the engine is closed. busy counts the running work
+	// that Close waits for; see enter.
 	mu       sync.Mutex
 	modules  map[cacheKey]*compilation
 	programs map[*Program]*Module
+	cleanup  cleanup
 	busy     sync.WaitGroup
 	// background is held during a background compilation, so that those use one core together.
 	background sync.Mutex
@@ -56,6 +57,10 @@ func NewEngine(c EngineConfig) (*Engine, error) {
 	}
 	if err := checkNativeStack(); err != nil {
 		return nil, err
+	}
+
+	if c.Replica {
+		limitSpareCHeap()
 	}
 
 	e := &Engine{config: c, modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
@@ -94,6 +99,7 @@ func (e *Engine) Close() {
 	e.mu.Lock()
 	modules := e.modules
 	e.modules = nil
+	stopTimer(&e.cleanup.timer)
 	e.mu.Unlock()
 	e.busy.Wait()
 
@@ -124,10 +130,17 @@ type Module struct {
 	// Probes describes the module's probes; nil if it has none.
 	Probes *program.Probes
 
-	// first is the native code that Compile produced. With OptTiered, optimized may replace it once warmup has fired.
+	compilation *compilation
+	usage       usage
+
+	// first is the native code that Compile produced. With OptTiered, optimized may replace it (tier.go).
 	first     *nativeCode
 	optimized atomic.Pointer[nativeCode]
-	warmup    *time.Timer
+	// source is the input of that compilation, or nil if first is the final code.
+	source     *source
+	optimizing sync.Once
+	warmup     *time.Timer   // guarded by Engine.mu
+	usedFuel   atomic.Uint64 // counted until the module is hot
 	// instantiating is held for reading while an instance is made, so that its code is not freed meanwhile.
 	instantiating sync.RWMutex
 
@@ -154,9 +167,8 @@ func (m *Module) replaceCode(optimized *nativeCode) {
 }
 
 func (m *Module) close() {
-	if m.warmup != nil {
-		m.warmup.Stop()
-	}
+	stopTimer(&m.warmup)
+	stopTimer(&m.usage.expiry)
 	m.first.close()
 	if optimized := m.optimized.Load(); optimized != nil {
 		optimized.close()

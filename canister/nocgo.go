@@ -30,6 +30,9 @@ func (*Engine) Compile(*Program) (*Module, error) { return nil, errNoEngine }
 // Validate returns an error: it needs cgo.
 func (*Engine) Validate(*Program) error { return errNoEngine }
 
+// Optimize does nothing.
+func (*Engine) Optimize(*Module) {}
+
 // Compiled returns 0.
 func (*Engine) Compiled() uint64 { return 0 }
 
@@ -47,6 +50,9 @@ type Module struct {
 	Program *Program
 	Probes  *program.Probes
 }
+
+// IsHot returns false.
+func (*Module) IsHot() bool { return false }
 
 // Canister is a running program. None can be created without cgo.
 type Canister struct{}

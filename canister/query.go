@@ -59,6 +59,7 @@ func (c *Canister) onState(id uint64, s State, run func(*instance) (Outcome, err
 		return Outcome{}, fmt.Errorf("query of canister %d: %w", id, errors.Join(err, in.close()))
 	}
 	reusable = in
+	c.config.Engine.countFuel(c.module, out.Fuel)
 	return out, nil
 }
 

@@ -3,6 +3,7 @@
 package canister
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,12 +24,18 @@ import (
 //
 // A canister's State is all that persists, so a new instance behaves exactly like the old one. Winch's code is freed
 // with its last instance.
+//
+// On a replica, the warm-up of a module that an upgrade installs is counted in fuel. Most edits are replaced by the
+// next one before they have done any work.
 const (
 	// smallModule is the size in bytes below which Cranelift takes so little time that OptTiered skips Winch.
 	smallModule = 64 << 10
 	// defaultWarmup delays a background compilation. It would take a core from a cluster that is just starting, and most
 	// tests and drills end before they gain from it.
 	defaultWarmup = 5 * time.Second
+	// hotFuelPerByte is the fuel, for each byte of a module, after which it is hot. Winch's code has by then run for
+	// about half as long as Cranelift will.
+	hotFuelPerByte = 1000
 	// lockRetry is the pause while another process that shares the cache compiles the same module.
 	lockRetry = 500 * time.Millisecond
 )
@@ -49,20 +56,50 @@ func (e *Engine) startsOnBaseline(p *Program) bool {
 	return err != nil
 }
 
-// scheduleOptimization starts the warm-up of a module that has Winch's code, if the level is OptTiered.
-func (e *Engine) scheduleOptimization(m *Module, src source) {
-	if e.config.OptLevel != OptTiered {
+// startWarmup starts the warm-up of a module, unless it has begun or the module has its final code.
+func (e *Engine) startWarmup(m *Module) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.startWarmupLocked(m)
+}
+
+func (e *Engine) startWarmupLocked(m *Module) {
+	if m.source != nil && m.warmup == nil && e.modules != nil {
+		m.warmup = time.AfterFunc(cmp.Or(max(e.config.Warmup, 0), defaultWarmup), func() { e.optimizeOnce(m) })
+	}
+}
+
+// IsHot reports whether the module's updates and queries have used enough fuel to pay for Cranelift's work. Only an
+// engine with EngineConfig.Replica counts that fuel.
+func (m *Module) IsHot() bool { return m.usedFuel.Load() >= m.hotFuel() }
+
+func (m *Module) hotFuel() uint64 { return hotFuelPerByte * uint64(len(m.Program.Binary)) }
+
+// countFuel adds the fuel of an update or query, and optimizes the module in the background once it is hot.
+func (e *Engine) countFuel(m *Module, fuel uint64) {
+	if !e.config.Replica || m.IsHot() {
 		return
 	}
-	warmup := defaultWarmup
-	if e.config.Warmup > 0 {
-		warmup = e.config.Warmup
+	used := m.usedFuel.Add(fuel)
+	if becameHot := used >= m.hotFuel() && used-fuel < m.hotFuel(); becameHot && m.source != nil {
+		go e.Optimize(m)
 	}
-	m.warmup = time.AfterFunc(warmup, func() {
-		err := e.optimize(m, src)
+}
+
+// Optimize ends the warm-up of a module of OptTiered, and waits until it has its final code or the compilation has
+// failed. It does nothing for other modules, or with EngineConfig.Warmup.
+func (e *Engine) Optimize(m *Module) {
+	if m.source != nil && e.config.Warmup <= 0 {
+		e.optimizeOnce(m)
+	}
+}
+
+func (e *Engine) optimizeOnce(m *Module) {
+	m.optimizing.Do(func() {
+		err := e.optimize(m, *m.source)
 		for errors.Is(err, fsutil.ErrLocked) {
 			time.Sleep(lockRetry)
-			err = e.optimize(m, src)
+			err = e.optimize(m, *m.source)
 		}
 		if err != nil && err != errClosed {
 			e.log(slog.LevelWarn, "module keeps its baseline code", m.Program, "err", err)
@@ -70,7 +107,7 @@ func (e *Engine) scheduleOptimization(m *Module, src source) {
 	})
 }
 
-// errClosed ends the background compilation of an engine that has been closed.
+// errClosed ends the background compilation of an engine that has been closed, or has forgotten the module.
 var errClosed = errors.New("the engine is closed")
 
 // whileOpen calls do, and keeps the engine open meanwhile. It returns errClosed if it is too late for that.
@@ -89,6 +126,9 @@ func (e *Engine) whileOpen(do func() error) error {
 func (e *Engine) optimize(m *Module, src source) error {
 	e.background.Lock()
 	defer e.background.Unlock()
+	if e.isForgotten(m) {
+		return errClosed
+	}
 
 	config := e.config.backend(cranelift)
 	config.serial = true // the other cores keep running rounds
@@ -102,6 +142,7 @@ func (e *Engine) optimize(m *Module, src source) error {
 		return err
 	}
 	defer releaseCompilerMemory(m.Program)
+	e.scheduleCleanup(uint64(len(m.Program.Binary)))
 
 	code := &nativeCode{compiled: compiled, backend: own, ownsBackend: true}
 	err = e.whileOpen(func() error {

@@ -32,6 +32,10 @@ func Upgrade(c Config, old *Canister, m *Module, env Env, arg []byte, o UpgradeO
 	if old.broken != nil {
 		return nil, Outcome{}, old.broken
 	}
+	c.Engine.hold(m)
+	defer c.Engine.release(m)
+	defer old.scheduleCleanup() // the hooks have kept the written pages of stable memory in the heap
+
 	u := upgrade{Config: c, old: old, module: m, before: old.State()}
 	out, err := u.run(env, arg, o)
 	switch {

@@ -6,8 +6,12 @@ import "errors"
 // pages that later rounds have overwritten but that cannot be freed yet.
 const windowPages = 4096
 
+// windowModuleBytes limits the modules that only the retained states use, beyond the newest of them. With its machine
+// code, a module takes several times its size.
+const windowModuleBytes = 4 << 20
+
 // window retains the states of recent rounds, so that replicas a few rounds apart can be compared (StateView). It
-// releases the oldest states when there are too many states or pages.
+// releases the oldest states when there are too many states, pages or modules.
 type window struct {
 	kept []*published // oldest first; the window holds a reference to each
 }
@@ -21,7 +25,7 @@ func (w *window) add(m *Machine, p *published) error {
 	p.users++
 	w.kept = append(w.kept, p)
 	err = errors.Join(err, w.shrink(m, max(m.cfg.StatesKept, 0)+1))
-	for len(w.kept) > 1 && p.world.pages.Stats().Waiting > windowPages {
+	for len(w.kept) > 1 && (p.world.pages.Stats().Waiting > windowPages || p.world.keepsOldModules()) {
 		err = errors.Join(err, w.shrink(m, len(w.kept)-1))
 	}
 	return err
@@ -47,4 +51,15 @@ func (w *window) find(round RoundNumber) *published {
 		}
 	}
 	return nil
+}
+
+// keepsOldModules reports whether the retired instances exceed windowModuleBytes. Machine.mu must be held.
+func (w *sharedWorld) keepsOldModules() bool {
+	bytes := 0
+	for i, r := range w.retired {
+		if r.live != nil && i < len(w.retired)-1 {
+			bytes += len(r.live.Module().Program.Binary)
+		}
+	}
+	return bytes > windowModuleBytes
 }

@@ -7,12 +7,14 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/tcpnet"
@@ -56,12 +58,26 @@ func (m *machineWithEngine) Close() error {
 	return err
 }
 
+// unusedCacheBytes returns the bound on the code of unused modules in the replica's cache. A directory that the user
+// has chosen may serve other clusters, and gets none. The one that a local cluster's replicas share is Lockstep's own.
+func unusedCacheBytes(cfg *Config) uint64 {
+	cluster := filepath.Dir(filepath.Clean(cfg.DataDir))
+	isShared := filepath.Clean(cfg.ModuleCache) == filepath.Join(cluster, layout.ModulesDir)
+	if cfg.ModuleCache == "" || isShared && layout.Has(cluster, layout.ClusterFile) {
+		return 256 << 20
+	}
+	return 0
+}
+
 func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 	engine, err := canister.NewEngine(configured(&env.cfg.Wrap, canister.EngineConfig{
 		CacheDir:   cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)),
 		OptLevel:   env.cfg.OptLevel,
 		QueryBytes: queryBytes(debug.SetMemoryLimit(-1), hostlimit.Memory),
 		Logger:     env.logger,
+
+		Replica:          true,
+		UnusedCacheBytes: unusedCacheBytes(&env.cfg),
 	}))
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
