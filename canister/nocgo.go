@@ -93,3 +93,5 @@ func (*Burst) Call(Env, uint64, []byte) (Outcome, error) { return Outcome{}, err
 func (*Burst) End(Observer) error                        { return errNoEngine }
 
 func (*Canister) Audit(memstore.PageIndex, memstore.PageCount) error { return errNoEngine }
+
+func (*Canister) CopyTo(*memstore.Store, State) (*Canister, error) { return nil, errNoEngine }

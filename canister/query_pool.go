@@ -169,6 +169,13 @@ func (q *queryPool) suspend(call func()) {
 	call()
 }
 
+// hasInstance reports whether a query has used the pool since its last instance was closed.
+func (q *queryPool) hasInstance() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.busy+len(q.idle) > 0
+}
+
 // add changes one of the pool's counters.
 func (q *queryPool) add(counter *int, n int) {
 	q.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// Reset sets the canister to s, which may be any state of the same module and is usually an earlier one. Call
+// Reset sets the canister to s, which may be any state of the same module. For an earlier one, call
 // memstore.Store.Branch beforehand, so that the Store keeps the pages of old states. The cost is proportional to the
 // number of pages that differ.
 func (c *Canister) Reset(s State) error {
