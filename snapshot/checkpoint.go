@@ -24,6 +24,8 @@ type Checkpoint struct {
 	users     atomic.Int32          // references added by Hold and not yet closed
 	corrupted atomic.Bool           // corruption was found in it
 	blame     func(err error) error // set by a store: quarantines the checkpoint if err reports corruption
+	store     *Store                // the store that has opened it, or nil
+	replaced  replacedFiles         // guarded by store.mu
 }
 
 // MemoryFile is one memory of an open checkpoint. It consists of layers, each a page file: a base, and overlays with

@@ -12,7 +12,7 @@
 // # Files
 //
 //	format            limits, version, manifest, manifest_decode, pageindex, pagefile, blocks, tree
-//	a folder, opened  checkpoint, survey, layers, stored, fault, fs, refer
+//	a folder, opened  checkpoint, survey, layers, stored, mapped, fault, fs, refer
 //	the store         store, sink, retain, import
 //	writing           state, incremental, merge, copy, unsynced, batch, background, close
 //	verifying         verify, scrub, diff, inspect

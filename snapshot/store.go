@@ -368,6 +368,7 @@ func (s *Store) openPublished(id string) (*Checkpoint, error) {
 		return nil, err
 	}
 
+	c.store = s
 	// With VerifyOnUse, corruption may be found long after this call.
 	c.blame = func(err error) error { return s.blameSharers(c, s.blame(c.ID, err)) }
 	return c, nil
