@@ -126,13 +126,17 @@ func (w *roundWork) auditOutgoing(c *canisterRecord) error {
 // It also verifies every page that is mapped from a checkpoint file, in any kind of memory. Corruption stops the
 // machine with an error that matches snapshot.IsDamage.
 func (m *Machine) Audit(ctx context.Context) (AuditResult, error) {
-	result := AuditResult{Round: m.Latest().Round}
 	if err := m.scrubNow(ctx); err != nil {
 		return AuditResult{}, err
 	}
+	return m.auditInstances(ctx, auditStepPages)
+}
 
+// auditInstances compares all live memories, in steps of the given number of pages.
+func (m *Machine) auditInstances(ctx context.Context, step memstore.PageCount) (AuditResult, error) {
+	result := AuditResult{Round: m.Latest().Round}
 	for at := (auditCursor{}); ; {
-		pages, found, err := m.auditStep(ctx, &at)
+		pages, found, err := m.auditStep(ctx, &at, step)
 		if err != nil {
 			return AuditResult{}, err
 		}
@@ -146,23 +150,36 @@ func (m *Machine) Audit(ctx context.Context) (AuditResult, error) {
 }
 
 // auditStep makes one step of a full audit between two rounds.
-func (m *Machine) auditStep(ctx context.Context, at *auditCursor) (memstore.PageCount, bool, error) {
-	select {
-	case m.instances <- struct{}{}:
-		defer func() { <-m.instances }()
-	case <-m.ended:
-	case <-ctx.Done():
-	}
-	if err := ctx.Err(); err != nil {
+func (m *Machine) auditStep(
+	ctx context.Context, at *auditCursor, limit memstore.PageCount,
+) (memstore.PageCount, bool, error) {
+	if err := m.awaitInstances(ctx); err != nil {
 		return 0, false, fmt.Errorf("memory audit: %w", err)
 	}
-	p, err := m.acquire() // fails if the machine has stopped, which is when m.ended is closed
+	defer func() { <-m.instances }()
+
+	p, err := m.acquire()
 	if err != nil {
 		return 0, false, err
 	}
-	pages, found, err := at.step(&p.state, auditStepPages)
+	pages, found, err := at.step(&p.state, limit)
 	if err = errors.Join(err, m.release(p)); err != nil {
 		return 0, false, m.stop(err)
 	}
 	return pages, found, nil
+}
+
+// awaitInstances takes m.instances, unless it returns an error: ctx has ended, or the machine has stopped.
+func (m *Machine) awaitInstances(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	select {
+	case m.instances <- struct{}{}:
+		return nil
+	case <-m.ended:
+		return m.Stopped()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

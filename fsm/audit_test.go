@@ -61,6 +61,7 @@ func TestAuditFindsALostWrite(t *testing.T) {
 	const rotation = 2 * scriptPages / auditRoundPages
 	ways := map[string]func(*replica) error{
 		"full":    func(r *replica) error { _, err := r.Audit(t.Context()); return err },
+		"mapping": func(r *replica) error { r.checkpoint(); return r.tryMap(0) },
 		"idle":    rounds(rotation, Message{Kind: KindOpenSession}),
 		"busy":    rounds(rotation, update("b", "run", "")),
 		"upgrade": rounds(1, Message{Kind: KindUpgrade, Canister: "b", Module: scriptModule(t)}),

@@ -44,7 +44,8 @@ type Config struct {
 	// verified, each of its pages is verified on first use, which adds the cost of finding the pages that each message
 	// touched. Without ProveRestored, that cost remains for as long as the files are in use.
 	//
-	// The machine then keeps verifying the mapped pages at a low rate, since a disk can change them later.
+	// The machine then keeps verifying the mapped pages at a low rate, since a disk can change them later. That
+	// includes those of MapCheckpoint.
 	ProveRestored bool
 	// Observer receives the coverage of each execution if the Engine compiles with probes; nil ignores it.
 	Observer canister.Observer
@@ -56,7 +57,7 @@ type Config struct {
 type Machine struct {
 	cfg Config
 
-	// The following fields are used only by raft's FSM goroutine.
+	// The following fields are used by raft's FSM goroutine, and by MapCheckpoint. Both hold instances.
 	state    State
 	order    *sessionOrder
 	names    map[string]CanisterID
@@ -66,8 +67,8 @@ type Machine struct {
 	// work is the running round, and zero between rounds. It is too large to allocate for each.
 	work roundWork
 
-	// instances is a semaphore of capacity 1 for the canisters' Wasm instances. A round or a step of Audit holds it
-	// while it runs. It also guards rotation.
+	// instances is a semaphore of capacity 1 for the canisters' Wasm instances. A round, a restore or a step of Audit
+	// holds it while it runs. It also guards rotation.
 	instances chan struct{}
 	rotation  rotation
 
@@ -123,13 +124,13 @@ func New(cfg Config) (*Machine, error) {
 }
 
 // world is a State together with the resources that back it: the page store, the Wasm instances and the mapped
-// checkpoint. New and Restore each build a complete world before the machine switches to it.
+// checkpoint. New, Restore and MapCheckpoint each build a complete world before the machine switches to it.
 type world struct {
 	state State
 	pages *memstore.Store
 	live  map[*canister.Canister]struct{}
 	names map[string]CanisterID
-	// checkpoint is the checkpoint that the world was restored from and still reads from, or nil.
+	// checkpoint is the checkpoint whose files the world maps, or nil.
 	checkpoint   *snapshot.Checkpoint
 	files        []restoredFile
 	verification *verification
@@ -153,12 +154,13 @@ func (w *world) close() error {
 	for live := range w.live {
 		errs = append(errs, live.Close())
 	}
-	errs = append(errs, w.pages.Close())
-	if w.checkpoint != nil {
-		w.verification.cancel()
-		errs = append(errs, w.checkpoint.Close())
+	if w.checkpoint == nil {
+		return errors.Join(append(errs, w.pages.Close())...)
 	}
-	return errors.Join(errs...)
+
+	// A scrub that the closed store ends early must see why.
+	w.verification.cancel()
+	return errors.Join(append(errs, w.pages.Close(), w.checkpoint.Close())...)
 }
 
 // enter makes w the machine's state at a log index. The previous world is freed when its last user releases it.
@@ -176,6 +178,7 @@ func (m *Machine) enter(w world, index uint64, root pagetrie.Hash) {
 
 	shared := &sharedWorld{world: w}
 	shared.wrote(&w.state)
+	shared.mapped = shared.since()
 	m.publish(&published{state: w.state, root: root, world: shared}, index)
 	m.verifyRestored(&w)
 }

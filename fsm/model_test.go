@@ -179,6 +179,12 @@ func (m *memoryModel) step() (err error) {
 		if got, err = m.Query(Query{Canister: "m", Method: "try", Arg: s.arg}); err == nil {
 			m.want(got.Result, s)
 		}
+	case 12, 13:
+		m.checkpoint()
+		m.updates()
+		err = m.tryMap(0)
+	case 14:
+		_, err = m.MapCheckpoint(m.t.Context(), nil, 0)
 	default:
 		m.updates()
 	}

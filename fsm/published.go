@@ -30,6 +30,10 @@ type sharedWorld struct {
 	alive []*published
 	// newest holds the memories of the last checkpoint written or restored, by name; see wrote.
 	newest atomic.Pointer[map[string]namedMemory]
+	// mapped holds the memories as they are in the files of the world's checkpoint. It is immutable.
+	mapped map[string]namedMemory
+	// measured holds the memories at the last call of Machine.Footprint.
+	measured map[string]namedMemory
 	// retired lists the Wasm instances and memories that are waiting to be freed, oldest first.
 	retired []retired
 }
@@ -124,38 +128,45 @@ func (m *Machine) acquire() (*published, error) {
 
 func (m *Machine) release(p *published) error {
 	m.mu.Lock()
-	last, err := m.leaveLocked(p)
+	free := p.leaveLocked()
 	m.mu.Unlock()
-	if last {
-		// Release the pin without holding m.mu: it may free the pages of many rounds, which would delay publishing the
-		// next round.
-		p.pin.Release()
-	}
-	return err
+
+	// This may free the pages of many rounds, or a whole world. Under m.mu, that would delay the next round.
+	return free.run()
 }
 
 // releaseLocked is like release, but m.mu must be held. It may free pages while holding the lock, so it is only for the
 // machine's own references, which it drops at the end of a round and in Close.
-func (m *Machine) releaseLocked(p *published) error {
-	last, err := m.leaveLocked(p)
-	if last {
-		p.pin.Release()
-	}
-	return err
+func (m *Machine) releaseLocked(p *published) error { return p.leaveLocked().run() }
+
+// freeing is what is left to do after a reference to a published state has been dropped. It needs no lock.
+type freeing struct {
+	pin   *memstore.Pin // to release, or nil
+	world *sharedWorld  // to close, or nil
+	err   error
 }
 
-// leaveLocked drops a reference to a published state and reports whether it was the last. If so, the caller must
-// release p.pin, which keeps the state's pages from being freed.
-func (m *Machine) leaveLocked(p *published) (last bool, err error) {
+func (f freeing) run() error {
+	if f.world != nil {
+		f.err = f.world.close()
+	}
+	if f.pin != nil {
+		f.pin.Release()
+	}
+	return f.err
+}
+
+// leaveLocked drops a reference to a published state. Machine.mu must be held.
+func (p *published) leaveLocked() freeing {
 	p.users--
 	if p.users > 0 {
-		return false, nil
+		return freeing{}
 	}
 
 	w := p.world
 	w.alive = slices.DeleteFunc(w.alive, func(other *published) bool { return other == p })
 	if len(w.alive) > 0 {
-		return true, w.sweep()
+		return freeing{pin: p.pin, err: w.sweep()}
 	}
-	return true, w.close()
+	return freeing{pin: p.pin, world: w}
 }

@@ -14,6 +14,9 @@ import (
 // RestoreCheckpoint replaces the machine's state with that of the checkpoint. It fails, leaving the state unchanged, if
 // the restored state's root differs from the one that the checkpoint records.
 func (m *Machine) RestoreCheckpoint(c *snapshot.Checkpoint) error {
+	m.instances <- struct{}{}
+	defer func() { <-m.instances }()
+
 	w, index, err := m.load(c)
 	if err != nil {
 		return fmt.Errorf("restore checkpoint of round %d: %w", c.Round, err)

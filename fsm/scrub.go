@@ -36,6 +36,18 @@ func (m *Machine) scrubPeriodically(ctx context.Context, pages *memstore.Store) 
 	return nil
 }
 
+// scrubMapped starts the scrub of a world whose files MapCheckpoint has verified, if Config.ProveRestored is set.
+func (m *Machine) scrubMapped(w *world) {
+	if !m.cfg.ProveRestored || w.checkpoint == nil {
+		return
+	}
+	go func() {
+		if err := m.scrubPeriodically(w.verification.ctx, w.pages); err != nil && !w.verification.ended() {
+			_ = m.stop(fmt.Errorf("verify mapped state: %w", err))
+		}
+	}()
+}
+
 // scrubNow verifies all mapped pages without pauses, concurrently with rounds. A failure stops the machine.
 func (m *Machine) scrubNow(ctx context.Context) error {
 	// Holding the state would keep every page that the rounds replace meanwhile.
@@ -48,15 +60,24 @@ func (m *Machine) scrubNow(ctx context.Context) error {
 		return m.stop(err)
 	}
 
+	if w.checkpoint == nil {
+		return nil
+	}
 	for _, err := range w.pages.Scrub() {
-		switch {
-		case w.verification.ended(): // the files are closed, and no longer back the state
-			return m.Stopped()
-		case err != nil:
+		if w.verification.ended() {
+			break
+		}
+		if err != nil {
 			return m.stop(fmt.Errorf("memory audit: %w", err))
-		case ctx.Err() != nil:
+		}
+		if ctx.Err() != nil {
 			return fmt.Errorf("memory audit: %w", ctx.Err())
 		}
+	}
+
+	// The world was closed meanwhile. Its successor may map the same files.
+	if w.verification.ended() {
+		return m.scrubNow(ctx)
 	}
 	return m.Stopped()
 }

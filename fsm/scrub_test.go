@@ -93,23 +93,36 @@ func TestCheckpointThatChangesInPlace(t *testing.T) {
 		{"download", uploaded, manage("read_canister_snapshot_data", inSnapshot+"record { offset = 0; size = 9 } } })")},
 		{"upload", uploaded, manage(uploadData, inSnapshot+`record { offset = 0 } }; chunk = blob "x" })`)},
 		{"checkpoint", stableName(1), (*replica).persistElsewhere},
+		{"copy to memory", stableName(1), func(r *replica) error {
+			_, err := r.MapCheckpoint(t.Context(), nil, 0)
+			return err
+		}},
 		{"comparison", memoryName(1), func(r *replica) error { return readAll(t, r) }},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			first := puppetsUnder(t, Rules5, "a")
-			first.createEmpty()
-			first.one(run("a", count+fill(20)+store(1)))
-			wantStatus(t, first.as(nil, "upload_chunk", id(2)+"; chunk = "+blob(chunk)), StatusReplied)
-			which := first.beginUpload(metadata(8, 0, memstore.WasmPageSize))
-			wantStatus(t, first.upload(which, "stable_memory", 0, bytes.Repeat(chunk, 9)), StatusReplied)
-
-			r := restoredAndVerified(t, first, Config{})
-			if err := audit(r); err != nil {
-				t.Fatal(err)
+		for _, how := range []string{"restored", "mapped"} {
+			if how == "mapped" && tc.memory == uploaded { // the pages of a snapshot alone stay in memory
+				continue
 			}
-			r.flipInPlace(tc.memory, 0)
-			mustStop(t, r, tc.name, tc.find(r))
-		})
+			t.Run(tc.name+"/"+how, func(t *testing.T) {
+				r := puppetsUnder(t, Rules5, "a")
+				r.createEmpty()
+				r.one(run("a", count+fill(20)+store(1)))
+				wantStatus(t, r.as(nil, "upload_chunk", id(2)+"; chunk = "+blob(chunk)), StatusReplied)
+				which := r.beginUpload(metadata(8, 0, memstore.WasmPageSize))
+				wantStatus(t, r.upload(which, "stable_memory", 0, bytes.Repeat(chunk, 9)), StatusReplied)
+
+				if how == "mapped" {
+					r.mapped(0).rotation = rotation{} // as after a restore
+				} else {
+					r = restoredAndVerified(t, r, Config{})
+				}
+				if err := audit(r); err != nil {
+					t.Fatal(err)
+				}
+				r.flipInPlace(tc.memory, 0)
+				mustStop(t, r, tc.name, tc.find(r))
+			})
+		}
 	}
 }
 

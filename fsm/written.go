@@ -34,11 +34,15 @@ func (w *world) memories(s *State) []namedMemory {
 // Only the tries are retained, not their pages. That is safe because page handles are never reused: the handle of a
 // freed page can only compare as different.
 func (w *sharedWorld) wrote(s *State) {
-	names := map[string]namedMemory{}
-	for _, m := range w.memories(s) {
+	w.newest.Store(new(byName(w.memories(s))))
+}
+
+func byName(memories []namedMemory) map[string]namedMemory {
+	names := make(map[string]namedMemory, len(memories))
+	for _, m := range memories {
 		names[m.name] = m
 	}
-	w.newest.Store(&names)
+	return names
 }
 
 // since returns the memories of the last checkpoint, as recorded by wrote, keyed by name. It returns nil if there are

@@ -1,0 +1,70 @@
+package fsm
+
+import (
+	"errors"
+
+	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/pagetrie"
+)
+
+// Footprint says what MapCheckpoint would gain. It is not replicated. All fields are in bytes, and count only pages
+// that are not zero.
+type Footprint struct {
+	// Large is the size of the memories that MapCheckpoint would map. If it is 0, so are the other fields.
+	Large uint64
+	// Private is their part that is not mapped from files, and Unsaved their part that the last checkpoint lacks.
+	Private, Unsaved uint64
+	// Changed counts the pages of all memories that differ from those at the previous call.
+	Changed uint64
+	// Replaced is the size of the mapped files that newer checkpoints have replaced. They still take disk space.
+	Replaced uint64
+}
+
+// Footprint measures the newest state. above is as in MapCheckpoint. The cost is proportional to the pages that have
+// changed. Only one goroutine may call it at a time.
+func (m *Machine) Footprint(above uint64) (f Footprint, err error) {
+	p, err := m.acquire()
+	if err != nil {
+		return f, err
+	}
+	defer func() {
+		m.stopIfUnreadable(err)
+		err = errors.Join(err, m.release(p))
+	}()
+	defer pagetrie.CatchUnreadable(&err)
+
+	w := p.world
+	memories, saved, before := w.memories(&p.state), w.since(), w.measured
+	for _, memory := range memories {
+		if v := memory.version; v.Size.Bytes() > above {
+			f.Large += memstore.PageCount(v.Pages.Len()).Bytes()
+			f.Private += newPages(w.mapped[memory.name].version, v).Bytes()
+			f.Unsaved += newPages(saved[memory.name].version, v).Bytes()
+		}
+	}
+	if w.measured = nil; f.Large == 0 {
+		return f, nil
+	}
+
+	w.measured = byName(memories)
+	for _, memory := range memories {
+		f.Changed += newPages(before[memory.name].version, memory.version).Bytes()
+	}
+	if w.checkpoint != nil {
+		f.Replaced = w.checkpoint.ReplacedBytes()
+	}
+	return f, nil
+}
+
+// newPages counts the pages of v that base lacks, or has under another handle. The pages of base may have been freed.
+func newPages(base, v memstore.Version) (n memstore.PageCount) {
+	if base.Pages.Len() == 0 {
+		return memstore.PageCount(v.Pages.Len())
+	}
+	for c := range pagetrie.Diff(base.Pages, v.Pages) {
+		if c.HasNew {
+			n++
+		}
+	}
+	return n
+}

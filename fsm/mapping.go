@@ -1,0 +1,210 @@
+package fsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// A page that a round has written exists three times: in the page store, in the live memory and in the copy for
+// queries. A page of a restored state exists once, in the kernel's cache of its file. MapCheckpoint makes a running
+// state a restored one:
+//
+//	verify and map the files ──▶ copy what they lack (worldCopy) ──▶ audit the old instances
+//	                                   ▲                                       │
+//	                                   └── too many changes meanwhile ◀── hold up rounds ──▶ copy the rest, and switch
+//
+// The new world has a page store of its own, so no handle changes its meaning, and closing the old world frees
+// everything. Its files get the scrub, quarantine and repair of a restored checkpoint's.
+const (
+	// switchPages is the most pages that are copied while rounds wait.
+	switchPages = 1024
+	// switchAttempts bounds the attempts to catch up with the rounds.
+	switchAttempts = 10
+	// mappingAuditPages is the number of pages that are audited between two rounds.
+	mappingAuditPages = 4 * memstore.AuditSlice
+	// mappedCopyIn bounds copy-in, which would make a mapped memory private again after a thousand writes.
+	mappedCopyIn = 8 << 20
+)
+
+// errOvertaken ends a mapping whose state has changed too much.
+var errOvertaken = errors.New("the state has changed too much meanwhile")
+
+// MapCheckpoint maps the memories of more than above bytes from c, and frees their copies. c must be the last
+// checkpoint that the machine has written or restored. It may be older than the state: the pages that differ, and all
+// other memories, stay in memory. If c is nil, nothing is mapped afterwards. The caller must have c to itself, and
+// closes it.
+//
+// It runs concurrently with rounds, and returns how long it has held them up for the switch. No root changes, but View
+// has no older states afterwards. After an error, the state is as before. Corruption of c quarantines it, and does not
+// stop the machine.
+func (m *Machine) MapCheckpoint(ctx context.Context, c *snapshot.Checkpoint, above uint64) (time.Duration, error) {
+	next, err := m.beginMapping(ctx, c, above)
+	if err != nil {
+		return 0, fmt.Errorf("map checkpoint: %w", err)
+	}
+
+	paused, err := m.completeMapping(ctx, next)
+	if !next.entered {
+		err = errors.Join(err, next.close())
+	}
+	if err != nil {
+		m.stopIfUnreadable(err)
+		return 0, fmt.Errorf("map checkpoint: %w", err)
+	}
+	return paused, nil
+}
+
+// beginMapping returns a world that has only the large memories of c, with their files verified.
+func (m *Machine) beginMapping(ctx context.Context, c *snapshot.Checkpoint, above uint64) (*worldCopy, error) {
+	p, err := m.acquire()
+	if err != nil {
+		return nil, err
+	}
+	next := &worldCopy{from: p.world, saved: p.world.since(), canisters: map[CanisterID]recordCopy{}}
+	var names []string
+	for _, memory := range p.world.memories(&p.state) {
+		if _, isSaved := next.saved[memory.name]; c != nil && isSaved && memory.version.Size.Bytes() > above {
+			names = append(names, memory.name)
+		}
+	}
+	if err := m.release(p); err != nil {
+		return nil, m.stop(err)
+	}
+
+	config := m.cfg.Store
+	if limit := &config.CopyIn.MemoryBytes; len(names) > 0 && (*limit == 0 || *limit > mappedCopyIn) {
+		*limit = mappedCopyIn
+	}
+	pages, err := memstore.OpenStore(config)
+	if err != nil {
+		return nil, err
+	}
+	next.sharedWorld = &sharedWorld{world: newWorld(State{}, pages), mapped: map[string]namedMemory{}}
+
+	if len(names) > 0 {
+		if err := next.mapFiles(ctx, c, names); err != nil {
+			return nil, errors.Join(err, next.close())
+		}
+	}
+	return next, nil
+}
+
+// mapFiles maps the named memories of c. A file may be much older than c, so it is verified before the state depends
+// on it.
+func (w *worldCopy) mapFiles(ctx context.Context, c *snapshot.Checkpoint, names []string) (err error) {
+	defer pagetrie.CatchUnreadable(&err)
+	c.Hold()
+	w.checkpoint = c
+	w.verification = newVerification()
+	if err := c.Retain(names); err != nil {
+		return err
+	}
+
+	for _, name := range names {
+		file := c.Memory(name)
+		if file == nil || file.Root != w.saved[name].root {
+			return fmt.Errorf("%s is not the last checkpoint of this state", c.ID)
+		}
+		v, err := w.mapMemory(file)
+		if err != nil {
+			return err
+		}
+		w.mapped[name] = namedMemory{name: name, version: v, root: file.Root}
+	}
+
+	defer context.AfterFunc(ctx, w.verification.cancel)()
+	return errors.Join(w.verifyFiles(), ctx.Err())
+}
+
+// completeMapping copies the state into next, and makes that the machine's world.
+func (m *Machine) completeMapping(ctx context.Context, next *worldCopy) (paused time.Duration, err error) {
+	if err := m.catchUp(ctx, next); err != nil {
+		return 0, err
+	}
+
+	// Once an instance is gone, a write that its tracker has missed can no longer be detected.
+	if _, err := m.auditInstances(ctx, mappingAuditPages); err != nil {
+		return 0, err
+	}
+
+	for range switchAttempts {
+		if err := m.catchUp(ctx, next); err != nil {
+			return 0, err
+		}
+		if paused, err = m.trySwitch(ctx, next); next.entered || err != nil {
+			return paused, err
+		}
+	}
+	return 0, errOvertaken
+}
+
+// catchUp copies the newest state into next.
+func (m *Machine) catchUp(ctx context.Context, next *worldCopy) error {
+	p, err := m.acquire()
+	if err != nil {
+		return err
+	}
+	return errors.Join(next.update(ctx, p), m.release(p))
+}
+
+// trySwitch makes next the machine's world between two rounds, unless it lacks more than switchPages.
+func (m *Machine) trySwitch(ctx context.Context, next *worldCopy) (paused time.Duration, err error) {
+	if err := m.awaitInstances(ctx); err != nil {
+		return 0, err
+	}
+	start := time.Now()
+	held, err := m.switchTo(ctx, next)
+	paused = time.Since(start)
+	<-m.instances
+
+	// The last of these closes the old world, for which no round should wait.
+	for _, p := range held {
+		if releaseErr := m.release(p); releaseErr != nil {
+			err = errors.Join(err, m.stop(releaseErr))
+		}
+	}
+	return paused, err
+}
+
+// switchTo is the part of trySwitch that needs m.instances. It returns the states that the caller must release.
+func (m *Machine) switchTo(ctx context.Context, next *worldCopy) (held []*published, err error) {
+	defer pagetrie.CatchUnreadable(&err)
+	p, err := m.acquire()
+	if err != nil {
+		return nil, err
+	}
+	held = []*published{p}
+	if p.world == next.from && !next.isWithin(switchPages, &p.state) {
+		return held, nil
+	}
+	if err := next.update(ctx, p); err != nil {
+		return held, err
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stopped != nil {
+		return held, m.stopped
+	}
+	held = append(append(m.window.kept, m.current), p)
+
+	// The roots, the applied index and the indexes of sessions and requests hold no pages, and stay.
+	next.entered = true
+	next.newest.Store(&next.mapped)
+	m.state, m.pages = next.state, next.pages
+	m.current = &published{state: next.state, root: p.root, index: p.index, world: next.sharedWorld, users: 1,
+		pin: next.pages.Pin()}
+	next.alive = []*published{m.current}
+	m.window = window{}
+	m.scrubMapped(&next.world)
+	return held, m.window.add(m, m.current)
+}
+
+// Checkpoint returns the checkpoint from whose files the state maps pages, or nil. It stays open until Release.
+func (v *StateView) Checkpoint() *snapshot.Checkpoint { return v.p.world.checkpoint }
