@@ -35,12 +35,16 @@ type checkpointer struct {
 	stop func(error)
 	// failed is called after a failed checkpoint, to check whether the data directory still exists.
 	failed func()
+	// mapper is nil if the replica never maps its state.
+	mapper *mapper
 
 	// asked receives requests for an immediate checkpoint. Each request is a channel, which is closed after the
 	// attempt.
 	asked chan chan struct{}
-	quit  chan struct{}
-	loop  sync.WaitGroup
+	// ctx ends when the checkpointer is closed.
+	ctx  context.Context
+	quit context.CancelFunc
+	loop sync.WaitGroup
 
 	// mu guards the fields below.
 	mu      sync.Mutex
@@ -51,6 +55,7 @@ type checkpointer struct {
 }
 
 func newCheckpointer(every uint64, r *replica) *checkpointer {
+	ctx, quit := context.WithCancel(context.Background())
 	return &checkpointer{
 		every:   every,
 		machine: r.machine,
@@ -64,7 +69,9 @@ func newCheckpointer(every uint64, r *replica) *checkpointer {
 		stop:    r.fence.Stop,
 		failed:  r.watcher.CheckNow,
 		asked:   make(chan chan struct{}),
-		quit:    make(chan struct{}),
+		mapper:  newMapper(r),
+		ctx:     ctx,
+		quit:    quit,
 	}
 }
 
@@ -72,7 +79,7 @@ func (c *checkpointer) start() { c.loop.Go(c.run) }
 
 // close stops the checkpointer. It aborts any checkpoint or merge of checkpoint files in progress, and waits for that.
 func (c *checkpointer) close(ctx context.Context) error {
-	close(c.quit)
+	c.quit()
 	var closing error
 	c.loop.Go(func() { closing = c.store.Close() })
 	if err := ctxwait.Group(ctx, &c.loop, "the running checkpoint to abort"); err != nil {
@@ -82,21 +89,22 @@ func (c *checkpointer) close(ctx context.Context) error {
 }
 
 // quitting reports whether the replica is closing. An aborted checkpoint then does not count as a failure.
-func (c *checkpointer) quitting() bool {
-	select {
-	case <-c.quit:
-		return true
-	default:
-		return false
-	}
-}
+func (c *checkpointer) quitting() bool { return c.ctx.Err() != nil }
 
 // run takes a checkpoint whenever one is due or asked for. last is the round from which the interval counts.
 func (c *checkpointer) run() {
+	var looks <-chan time.Time
+	if c.mapper != nil {
+		looks = time.Tick(c.mapper.policy.interval)
+	}
+
 	last := c.machine.restored.Load()
 	for !c.quitting() {
 		replace := false
 		select {
+		case <-looks:
+			last = max(last, c.mapIfDue())
+			continue
 		case tried := <-c.asked:
 			if saved, ok := c.take(); ok {
 				last = max(last, saved)
@@ -106,7 +114,7 @@ func (c *checkpointer) run() {
 		case <-c.machine.applied:
 		case <-c.corrupt:
 			replace = true
-		case <-c.quit:
+		case <-c.ctx.Done():
 			return
 		}
 
@@ -135,7 +143,7 @@ func (c *checkpointer) now(ctx context.Context) error {
 	tried := make(chan struct{})
 	select {
 	case c.asked <- tried:
-	case <-c.quit:
+	case <-c.ctx.Done():
 		return wire.Refused(wire.ErrStopping)
 	case <-ctx.Done():
 		return wire.Refused(fmt.Errorf("wait for the running checkpoint: %w", context.Cause(ctx)))

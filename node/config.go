@@ -1,12 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -73,6 +75,15 @@ type Config struct {
 	TrailingLogs uint64
 	// trailingUnset records that TrailingLogs was 0.
 	trailingUnset bool
+
+	// MapState says whether a quiet state is mapped from its checkpoint, which frees its copies in memory: "on", "off"
+	// or "auto"; "" is "auto". That maps only memories over 128 MiB, in a cluster of three or more voters, and needs
+	// DataDir. A restored state is always mapped.
+	MapState string
+	// MapBytes, if not 0, is the size above which a memory is mapped.
+	MapBytes uint64
+	// MapQuiet is the least time for which the state must be quiet; 0 means 6 s. 3 ms to 1 h.
+	MapQuiet time.Duration
 
 	// RoundMessages bounds the messages of one round; 0 means 4096. 1 to fsm.MaxRoundMessages.
 	RoundMessages int
@@ -281,6 +292,10 @@ func (c *Config) validateReplica(errs *problems) {
 	if c.TrailingLogs > 1<<32 {
 		errs.add("TrailingLogs is %d, must be 1 to %d", c.TrailingLogs, uint64(1)<<32)
 	}
+	if !slices.Contains([]string{"", "auto", "on", "off"}, c.MapState) {
+		errs.add("MapState (--map-state) is %q, must be auto, on or off", c.MapState)
+	}
+	errs.duration("MapQuiet", cmp.Or(c.MapQuiet, defaultMapQuiet), 3*time.Millisecond, time.Hour)
 	errs.duration("ElectionTimeout", c.ElectionTimeout, 20*time.Millisecond, time.Minute)
 	errs.duration("RequestTimeout", c.RequestTimeout, time.Millisecond, time.Hour)
 	errs.duration("StopGrace", c.StopGrace, 0, 30*time.Second)

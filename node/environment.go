@@ -41,7 +41,8 @@ type Parts struct {
 	// Audit is the Audit method of the underlying *fsm.Machine, or nil.
 	Audit func(context.Context) (fsm.AuditResult, error)
 	// Outcalls is the underlying *fsm.Machine. If it is nil, this replica sends no HTTP outcalls, and they time out.
-	// The replica also asks it for modules that were uploaded in chunks, to compile them before their round.
+	// The replica also asks it for modules that were uploaded in chunks, to compile them before their round, and
+	// has it map its state (Config.MapState).
 	Outcalls *fsm.Machine
 	// Marker records durably whether the replica is still joining: it started with empty stores and has not caught up.
 	Marker raftguard.Marker

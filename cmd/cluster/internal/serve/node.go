@@ -40,6 +40,8 @@ type NodeOptions struct {
 	checkpointMiB         int64
 	checkpointByBytes     bool
 	trailingLogs          uint64
+	mapState              mapStateFlag
+	mapQuiet              time.Duration
 	workers               int
 	logStore              string
 	logLevel              string
@@ -133,6 +135,9 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 	f.Uint64Var(&o.trailingLogs, "trailing-logs", 0,
 		"Raft log entries to keep when the log is compacted; a follower that lags further is sent a checkpoint "+
 			"(0: 10240, or fewer if they are large)")
+	o.mapState.register(f)
+	f.DurationVar(&o.mapQuiet, "map-quiet", 0, "map the state after it has been quiet for this long")
+	_ = f.MarkHidden("map-quiet") // internal to cluster drill
 	f.StringVar(&o.logStore, "log-store", "bolt",
 		"storage for a new Raft log: bolt (raft-boltdb) or wal (Lockstep's own); an existing log keeps its format")
 	f.StringVar(&o.optLevel, "opt-level", "",
@@ -180,6 +185,8 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 		CheckpointBytes:   o.checkpointMiB << 20,
 		CheckpointByBytes: o.checkpointByBytes,
 		TrailingLogs:      o.trailingLogs,
+		MapState:          string(o.mapState),
+		MapQuiet:          o.mapQuiet,
 		StopGrace:         time.Second,
 		Logger:            slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: level})),
 	}.WithDefaults()

@@ -30,6 +30,7 @@ type upOptions struct {
 	faults   bool
 	asJSON   bool
 	logLevel string
+	mapState mapStateFlag
 	origins  []string
 	outcalls cli.Outcalls
 	modules  upModules
@@ -99,6 +100,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 	f.BoolVar(&o.faults, "faults", false,
 		"accept \"cluster fault\"; the replicas then reach each other through proxies, which is slower")
 	allowOriginFlag(f, &o.origins)
+	o.mapState.register(f)
 	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
 	o.outcalls.Register(c)
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
@@ -107,7 +109,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 
 // nodeFlags returns the flags that the replicas get.
 func (o *upOptions) nodeFlags() []string {
-	flags := []string{"--log-level", o.logLevel}
+	flags := []string{"--log-level", o.logLevel, "--map-state", string(o.mapState)}
 	for _, origin := range o.origins {
 		flags = append(flags, "--allow-origin", origin)
 	}

@@ -1,0 +1,90 @@
+package node
+
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+const (
+	defaultMapQuiet = 6 * time.Second
+	// looksPerQuiet is the number of the policy's intervals in Config.MapQuiet.
+	looksPerQuiet = 3
+	// maxLooks bounds the quiet time that a mapping waits for: five minutes by default.
+	maxLooks = 150
+	// quietBytes is the most that a quiet state changes in an interval.
+	quietBytes = 1 << 20
+
+	// A mapping verifies all files, so it waits until this share of the large memories is private.
+	privateShare = 8
+	// The newest checkpoint will do, unless it lacks more than this share of the private pages.
+	unsavedShare = 4
+	// Replaced files are released once they exceed this share of the large memories.
+	replacedShare = 32
+)
+
+type mapAction int
+
+const (
+	mapNothing mapAction = iota
+	mapNewest            // map the newest checkpoint
+	mapNewCheckpoint
+	unmap // copy the mapped pages to memory
+)
+
+// mapPolicy decides when a replica maps its state. It counts time in looks, one for each interval.
+type mapPolicy struct {
+	interval time.Duration
+	// quiet counts the quiet looks since the last burst or mapping, and wait is how many a mapping needs. Each mapping
+	// doubles that, since the next burst may undo it. A long rest resets it.
+	quiet, wait int
+	// skip counts down the looks after a failure. mustSave is set until the next new checkpoint.
+	skip     int
+	mustSave bool
+}
+
+func newMapPolicy(quiet time.Duration) mapPolicy {
+	return mapPolicy{interval: quiet / looksPerQuiet, wait: looksPerQuiet}
+}
+
+// next returns what to do after a look at the state.
+func (p *mapPolicy) next(f fsm.Footprint) mapAction {
+	p.quiet++
+	if f.Changed > quietBytes {
+		p.quiet = 0
+	}
+	if p.quiet >= 4*p.wait {
+		p.wait = looksPerQuiet
+	}
+	if p.skip > 0 {
+		p.skip--
+		return mapNothing
+	}
+
+	switch {
+	case p.quiet >= p.wait && f.Private > f.Large/privateShare:
+		p.quiet = 0
+		p.wait = min(2*p.wait, maxLooks)
+		if p.mustSave || f.Unsaved > f.Private/unsavedShare {
+			p.mustSave = false
+			return mapNewCheckpoint
+		}
+		return mapNewest
+
+	case f.Replaced <= f.Large/replacedShare:
+		return mapNothing
+
+	// A load that rewrites most pages would replace the next files too, and fault on every page again.
+	case p.quiet == 0 && f.Private >= f.Large/2:
+		return unmap
+	}
+	return mapNewest
+}
+
+// failed postpones the next attempt.
+func (p *mapPolicy) failed() {
+	p.quiet = 0
+	p.skip = p.wait
+	p.wait = min(2*p.wait, maxLooks)
+	p.mustSave = true
+}
