@@ -214,6 +214,10 @@ func (r *harness) start(replicas ...int) error {
 			argv = append(argv, "--checkpoint-every", strconv.Itoa(checkpointEvery),
 				"--trailing-logs", strconv.FormatUint(trailing, 10))
 		}
+		// The drill's own small state is mapped in every short pause, so that the disasters meet mapped pages too.
+		if i != archive && !r.defaults && r.cfg.Load == nil && r.cfg.Data == "" {
+			argv = append(argv, "--map-state", "on", "--map-quiet", "150ms")
+		}
 		if r.cfg.ModuleCache != "" {
 			argv = append(argv, "--module-cache", r.cfg.ModuleCache)
 		}

@@ -34,8 +34,6 @@ type Gate struct {
 	// calls has one unit taken by each running call, and all by Strike. Unlike with a sync.RWMutex, virtual time
 	// passes while a goroutine waits for it.
 	calls *semaphore.Weighted
-	// restored is the checkpoint that the machine maps and keeps open, or nil. Restore writes it, and Strike reads it.
-	restored *snapshot.Checkpoint
 }
 
 const (
@@ -71,10 +69,20 @@ func (g *Gate) Strike(ctx context.Context, f Fault) (struck bool, err error) {
 	defer g.calls.Release(allCalls)
 
 	mayTransform := len(g.auditor.Outcalls(1)) > 0 // that runs the program without passing the gate
-	if g.restored == nil || g.auditor.Stopped() != nil || mayTransform {
+	if g.auditor.Stopped() != nil || mayTransform {
 		return false, nil
 	}
-	bit, before, err := g.choose(f)
+
+	// The view keeps the files open, even if the machine maps another checkpoint meanwhile.
+	view, err := g.View(context.Background(), fsm.NewestRound)
+	if err != nil {
+		return false, err
+	}
+	defer view.Release() // no round runs, so it frees no page
+	if view.Checkpoint() == nil {
+		return false, nil
+	}
+	bit, before, err := g.choose(view.Checkpoint(), f)
 	if before == nil {
 		return false, err
 	}
@@ -99,10 +107,10 @@ func (g *Gate) Strike(ctx context.Context, f Fault) (struck bool, err error) {
 
 // choose returns a bit of a page that has the same bytes in the file and in the state, and those bytes. They are nil if
 // it has found none.
-func (g *Gate) choose(f Fault) (Bit, []byte, error) {
+func (g *Gate) choose(mapped *snapshot.Checkpoint, f Fault) (Bit, []byte, error) {
 	stored := make([]byte, snapshot.PageSize)
 	for range chooseTries {
-		bit, found := Choose(g.restored, f.Eligible, f.Random)
+		bit, found := Choose(mapped, f.Eligible, f.Random)
 		if !found {
 			break
 		}
@@ -146,15 +154,7 @@ func (g *Gate) leave() { g.calls.Release(1) }
 func (g *Gate) Restore(from io.ReadCloser) error {
 	g.enter()
 	defer g.leave()
-
-	if err := g.Machine.Restore(from); err != nil {
-		return err
-	}
-	g.restored = nil
-	if reader, err := snapshot.ReaderBehind(from); err == nil { // else the fault has no effect
-		g.restored = reader.Checkpoint()
-	}
-	return nil
+	return g.Machine.Restore(from)
 }
 
 // Apply implements raft.FSM.

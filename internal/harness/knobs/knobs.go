@@ -103,12 +103,12 @@ func With[C any](o plan.Options, config C) C {
 // chooses its own number, or in one case of four keeps the default. builtin says whether the plan's own workload runs.
 func Generate(random *rand.Rand, p *plan.Plan, layer plan.Layer, builtin bool) {
 	for _, k := range table {
-		// Few replicas have a given tracker, so its knobs are on in every plan. Their choices have a source of their
-		// own, so that the trackers do not affect the rest of the plan.
 		random := random
-		if k.trackers != nil {
-			random = rand.New(rand.NewPCG(p.Seed, 0x747261636b6572))
+		if k.stream != 0 {
+			random = rand.New(rand.NewPCG(p.Seed, k.stream))
 		}
+
+		// Few replicas have a given tracker, so its knobs are on in every plan.
 		on := k.trackers != nil || random.IntN(2) != 0
 		if !on || !k.appliesTo(layer) || k.builtinOnly && !builtin {
 			continue

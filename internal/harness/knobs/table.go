@@ -2,6 +2,7 @@ package knobs
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -25,6 +26,8 @@ type knob struct {
 	builtinOnly bool
 	// trackers, if not nil, lists the only trackers that the knob affects.
 	trackers []string
+	// stream, if not 0, selects a source of random numbers for the knob, so that it does not affect the rest of a plan.
+	stream uint64
 }
 
 // table lists the knobs. Each comment names the paths that the knob lets a short run reach.
@@ -67,8 +70,14 @@ var table = []knob{
 		set: of(func(c *fsm.Config, n int) { c.Store.CopyIn.MemoryBytes = uint64(n) })},
 	// Prefaulting, sampled faults, hot pages and dense chunks in small memories, also in a simulation.
 	{name: "tracker-pages", least: 4, most: 512, values: []int{4, 8, 32}, builtinOnly: true,
-		trackers: []string{"adaptive", "protect"},
-		set:      of(func(c *fsm.Config, n int) { c.Store.TrackerPages = n })},
+		trackers: []string{"adaptive", "protect"}, stream: 0x747261636b6572,
+		set: of(func(c *fsm.Config, n int) { c.Store.TrackerPages = n })},
+	// States that are mapped from their checkpoints between rounds.
+	{name: "map-quiet", least: 3, most: 60_000, values: []int{30, 90, 300}, builtinOnly: true, stream: 0x6d6170,
+		set: of(func(c *node.Config, n int) { c.MapState, c.MapQuiet = "on", time.Duration(n)*time.Millisecond })},
+	// Small memories that are copied meanwhile.
+	{name: "map-bytes", least: 1, most: 1 << 30, values: []int{64 << 10, 256 << 10}, builtinOnly: true, stream: 0x6d6171,
+		set: of(func(c *node.Config, n int) { c.MapBytes = uint64(n) })},
 }
 
 // none stands for zero in a field whose zero value selects the default.
