@@ -16,6 +16,8 @@ type Code struct {
 	Module []byte
 	// Limits lists changes to the canister's limits, such as "MemoryBytes=65536 StackUnits=1000". It may be empty.
 	Limits string
+	// Optimize makes Machine.Compile wait for the module's final code (canister.Engine.Optimize).
+	Optimize bool
 }
 
 // CodeOf returns the code that must be compiled to apply a client's message, or false if there is none. A message needs

@@ -18,10 +18,24 @@ func (m *Machine) Compile(c Code) (hash canister.ModuleHash, refusal string, err
 		return hash, "", nil
 	}
 	module, refusal, err := m.compile(c.Module, cluster, config)
-	if module != nil {
-		hash = module.Program.Hash
+	if module == nil {
+		return hash, refusal, err
 	}
-	return hash, refusal, err
+	if c.Optimize {
+		m.cfg.Engine.Optimize(module)
+	}
+	return module.Program.Hash, "", nil
+}
+
+// largeMemory is the size of a linear memory from which an upgrade takes seconds.
+const largeMemory = 64 << 20
+
+// IsLargeAndHot reports whether an upgrade of the named canister should be compiled with Code.Optimize. All rounds wait
+// while it loads a large state, which takes Winch's code much longer. And the successor of a hot module would soon be
+// optimized anyway.
+func (m *Machine) IsLargeAndHot(name string) bool {
+	_, c := m.compiledFor(name)
+	return c != nil && c.State.Memory.Size.Bytes() >= largeMemory && c.live.Module().IsHot()
 }
 
 // configOf returns what is needed to compile c: the cluster's limits, and the limits and rules of the canister. If

@@ -2,10 +2,13 @@ package node
 
 import (
 	"io"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
@@ -15,7 +18,9 @@ import (
 type fsmWrapper struct {
 	Machine
 	// chunks is the state machine without its wrappers, or nil if it does not install modules from chunks.
-	chunks  chunked
+	chunks chunked
+	// core is Parts.Outcalls.
+	core    *fsm.Machine
 	metrics *telemetry.Metrics
 	clocks  *propose.Clocks
 	machineHooks
@@ -30,6 +35,8 @@ type fsmWrapper struct {
 	running atomic.Uint64
 	timer   roundTimer
 	queries queryTimer
+	// optimizing has the *fsm.Code of each call of Compile that waits for optimized code, as its keys.
+	optimizing sync.Map
 }
 
 var (
@@ -52,7 +59,7 @@ func newFSMWrapper(p *Parts, metrics *telemetry.Metrics, clocks *propose.Clocks,
 		chunks = p.Outcalls
 	}
 	return &fsmWrapper{
-		Machine: p.Machine, chunks: chunks, metrics: metrics, clocks: clocks, machineHooks: hooks,
+		Machine: p.Machine, chunks: chunks, core: p.Outcalls, metrics: metrics, clocks: clocks, machineHooks: hooks,
 		applied: make(chan struct{}, 1),
 	}
 }
@@ -96,7 +103,26 @@ func (c *fsmWrapper) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	if c.chunks != nil && !needed {
 		return c.chunks.Chunked(msg)
 	}
+	code.Optimize = msg.Kind == fsm.KindUpgrade && c.core != nil && c.core.IsLargeAndHot(msg.Canister)
 	return code, needed
+}
+
+// Compile implements Machine.
+func (c *fsmWrapper) Compile(code fsm.Code) (hash canister.ModuleHash, refusal string, err error) {
+	if code.Optimize {
+		c.optimizing.Store(&code, nil)
+		defer c.optimizing.Delete(&code)
+	}
+	return c.Machine.Compile(code)
+}
+
+// optimizingFor returns the sorted names of the canisters whose next module is being optimized.
+func (c *fsmWrapper) optimizingFor() (names []string) {
+	for code := range c.optimizing.Range {
+		names = append(names, code.(*fsm.Code).Canister)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // StoreConfiguration implements raft.ConfigurationStore. It updates the membership first, so that a caller of WaitIndex

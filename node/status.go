@@ -69,6 +69,7 @@ func (n *Node) Status() StatusReport {
 		status := m.Status()
 		describeMachine(&s, status)
 		s.Busy, s.SlowQueries = m.timer.busy(status.Running), m.queries.slow()
+		s.Optimizing = m.optimizingFor()
 	}
 	if r != nil {
 		describeReplica(&s, r)

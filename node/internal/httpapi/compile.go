@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,10 +28,39 @@ func (s *Server) precompile(ctx context.Context, rep Replica, msg *fsm.Message) 
 			return wire.BadRequest("module: %w", err)
 		}
 	}
-	if code, needed := rep.Machine().CodeOf(msg); needed {
-		return s.compileEverywhere(ctx, rep, code)
+	code, needed := rep.Machine().CodeOf(msg)
+	if !needed {
+		return nil
 	}
+
+	// An invalid module is refused before any peer is asked.
+	if refusal := rep.Machine().Refusal(code); refusal != "" {
+		return wire.BadRequest("module: %s", refusal)
+	}
+	first := code
+	first.Optimize = false
+	if err := s.compileEverywhere(ctx, rep, first); err != nil || !code.Optimize {
+		return err
+	}
+	s.optimizeEverywhere(ctx, rep, code)
 	return nil
+}
+
+// optimizeEverywhere waits for optimized code, which shortens the round of a large upgrade. It leaves half of the
+// request's time for that round, which works with any code.
+func (s *Server) optimizeEverywhere(ctx context.Context, rep Replica, code fsm.Code) {
+	left := s.cfg.RequestTimeout
+	if deadline, set := ctx.Deadline(); set {
+		left = time.Until(deadline)
+	}
+	ctx, cancel := context.WithTimeout(ctx, left/2)
+	defer cancel()
+
+	logger := s.cfg.Logger.With("canister", code.Canister)
+	logger.Info("optimizing the module before its upgrade")
+	if err := s.compileEverywhere(ctx, rep, code); err != nil {
+		logger.Warn("the upgrade does not wait any longer for optimized code", "why", cmp.Or(ctx.Err(), err))
+	}
 }
 
 // modulesAnswer is the body of an answer of /v1/modules.
@@ -40,7 +70,7 @@ type modulesAnswer struct {
 
 // compile handles POST /v1/modules, which compiles a Wasm binary into this node's cache. ?canister=NAME selects that
 // canister's limits, and &limits=CHANGES modifies them. With limits and no body, it compiles the canister's current
-// module.
+// module. With &optimize=true it waits for the final code.
 func (s *Server) compile(w http.ResponseWriter, r *http.Request) {
 	rep, err := s.backend.Serving()
 	if err != nil {
@@ -54,7 +84,8 @@ func (s *Server) compile(w http.ResponseWriter, r *http.Request) {
 	}
 	defer release()
 	values := r.URL.Query()
-	code := fsm.Code{Canister: values.Get("canister"), Limits: values.Get("limits")}
+	code := fsm.Code{Canister: values.Get("canister"), Limits: values.Get("limits"),
+		Optimize: values.Get("optimize") == "true"}
 	if code.Limits == "" || len(body) > 0 {
 		code.Module = body
 	}
@@ -99,12 +130,9 @@ func compile(ctx context.Context, rep Replica, code fsm.Code) (hash string, err 
 // If the majority took longer, they get as much time again.
 const stragglerTimeout = 2 * time.Second
 
-// compileEverywhere compiles code on this node, which must succeed, and on the peers as a best effort. An invalid
-// module is refused before any peer is asked. It also fails if ctx ends while it waits for the peers.
+// compileEverywhere compiles code on this node, which must succeed, and on the peers as a best effort. It also
+// fails if ctx ends while it waits for the peers.
 func (s *Server) compileEverywhere(ctx context.Context, rep Replica, code fsm.Code) error {
-	if refusal := rep.Machine().Refusal(code); refusal != "" {
-		return wire.BadRequest("module: %s", refusal)
-	}
 	start, peers := time.Now(), s.backend.Peers()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -143,6 +171,9 @@ func (s *Server) compileEverywhere(ctx context.Context, rep Replica, code fsm.Co
 // askToCompile asks a peer to compile the code, waits for it, and reports whether it succeeded.
 func (s *Server) askToCompile(ctx context.Context, peer wire.Peer, code fsm.Code) bool {
 	values := url.Values{"canister": {code.Canister}, "limits": {code.Limits}}
+	if code.Optimize {
+		values.Set("optimize", "true")
+	}
 	request, err := requestTo(ctx, peer, http.MethodPost, "/v1/modules?"+values.Encode(), code.Module)
 	if err == nil {
 		var response *http.Response

@@ -50,6 +50,8 @@ type StatusReport struct {
 	Busy *BusyReport `json:"busy,omitempty"`
 	// SlowQueries are the methods of queries that have been running for half a second. They hold up no round.
 	SlowQueries []string `json:"slow_queries,omitempty"`
+	// Optimizing names the canisters whose upgrade waits for the optimizing compiler. That holds up no round.
+	Optimizing []string `json:"optimizing,omitempty"`
 	// RootsBegan is the first round for which this replica can list roots, if it started from a checkpoint: the round
 	// of that checkpoint. Otherwise it is 0.
 	RootsBegan uint64 `json:"roots_began,omitempty"`

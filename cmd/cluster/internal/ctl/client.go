@@ -36,6 +36,8 @@ type ClientOptions struct {
 	Credentials
 	// sessionTimeout, if not 0, limits the part of timeout that opening a session may take.
 	sessionTimeout time.Duration
+	// observe, if not nil, gets the replicas' status while WithClient waits.
+	observe func(*node.StatusReport)
 }
 
 const defaultTimeout = 30 * time.Second
@@ -164,11 +166,11 @@ func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *n
 	ctx, cancel := o.Within(c)
 	defer cancel()
 	cli.SetStep(c, fmt.Sprintf("waiting for the cluster, up to %v (--timeout)", o.timeout))
-	stopWatching := watchBusy(ctx, client, addresses)
+	stopWatching := watchBusy(ctx, client, addresses, o.observe)
 	err = do(ctx, client)
 	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(ctx.Err(), context.DeadlineExceeded)
 	if busy := stopWatching(); err != nil && timedOut && busy != nil {
-		err = withBusyAdvice(err, busy)
+		err = withBusyAdvice(c, err, busy)
 	}
 	if err != nil && timedOut {
 		err = withAdvice(err, faultLines(activeFaults(c.Context(), addresses))...)

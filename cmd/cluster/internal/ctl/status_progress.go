@@ -90,6 +90,10 @@ func (s clusterStatus) changes() (lines []string) {
 			lines = append(lines, r.ID+" is running slow queries: "+cli.Escape(strings.Join(x.SlowQueries, ", "),
 				"")+".")
 		}
+		if len(x.Optimizing) > 0 {
+			lines = append(lines, r.ID+" is optimizing the next version of "+
+				cli.Escape(strings.Join(x.Optimizing, ", "), "")+".")
+		}
 		if x.Busy != nil {
 			lines = append(lines, fmt.Sprintf("%s is busy: round %d has run for %.1f s, and is in %s.",
 				r.ID, x.Round+1, x.Busy.Seconds, cli.Escape(strings.Join(x.Busy.Methods, ", "), "")))
