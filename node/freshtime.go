@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // maxQueryAge is how old the time may be that a linearizable query of a Go package sees. The state's time advances only
@@ -42,7 +41,7 @@ func (r *replica) awaitRound(ctx context.Context, round fsm.RoundNumber) error {
 		case r.machine.Latest().Round >= round:
 			return nil
 		case !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil:
-			return wire.Refused(err)
+			return r.refuseRead(err)
 		}
 		if err := r.waitLinearizable(ctx); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -86,9 +87,20 @@ func (r *replica) waitReadIndex(ctx context.Context, read *propose.ReadIndex) er
 		return err
 	}
 	if err := r.machine.WaitIndex(ctx, index); err != nil {
-		return wire.Refused(err)
+		return r.refuseRead(err)
 	}
 	return nil
+}
+
+// refuseRead returns the error for a read whose wait for a round has failed. It names an upgrade that holds up rounds.
+func (r *replica) refuseRead(err error) error {
+	for _, running := range r.machine.Status().Running {
+		if name, found := strings.CutSuffix(running, ":"+fsm.KindUpgrade.String()); found {
+			err = fmt.Errorf("the upgrade of %s holds up all rounds; only a query with consistency=stale is answered "+
+				"meanwhile: %w", name, err)
+		}
+	}
+	return wire.Refused(err)
 }
 
 // read runs one query on the current state.

@@ -238,6 +238,14 @@ func (c *Client) Interface(ctx context.Context, name string) (string, error) {
 	return out.Candid, err
 }
 
+// InterfaceStale is like Interface, but reads the local state of the node at addr, as QueryStale does.
+func (c *Client) InterfaceStale(ctx context.Context, addr, name string) (string, error) {
+	var out wire.InterfaceAnswer
+	path := "/v1/canisters/" + url.PathEscape(name) + "/interface?consistency=" + wire.ConsistencyStale
+	err := c.try(ctx, addr, call{method: http.MethodGet, path: path}, &out)
+	return out.Candid, err
+}
+
 // Status returns the status of the node at addr.
 func (c *Client) Status(ctx context.Context, addr string) (StatusReport, error) {
 	var out StatusReport

@@ -79,13 +79,20 @@ func (s *Server) limits(w http.ResponseWriter, r *http.Request) {
 	s.readLinearizable(w, r, "limits", func(m Machine) any { return m.Limits().Named() })
 }
 
-// canisterInterface handles GET /v1/canisters/{canister}/interface.
+// canisterInterface handles GET /v1/canisters/{canister}/interface. Like a query, it takes ?consistency=stale.
 func (s *Server) canisterInterface(w http.ResponseWriter, r *http.Request) {
-	s.readLinearizable(w, r, "interface", func(m Machine) any {
+	answer := func(m Machine) any {
 		name, _ := canisterName(m, r.PathValue("canister"))
 		did, _ := m.Interface(name)
 		return wire.InterfaceAnswer{Candid: did}
-	})
+	}
+
+	rep, err := s.backend.Serving()
+	if err == nil && r.URL.Query().Get("consistency") == wire.ConsistencyStale {
+		writeJSON(w, http.StatusOK, answer(rep.Machine()))
+		return
+	}
+	s.readLinearizable(w, r, "interface", answer)
 }
 
 // readLinearizable serves a linearizable read. A follower forwards the request. The leader waits until all acknowledged

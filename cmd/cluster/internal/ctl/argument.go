@@ -35,6 +35,8 @@ type argOptions struct {
 	goPackage                 bool          // the canister is a Go package, which also takes JSON
 	names                     gonames.Names // of that package
 	contents                  []byte        // of file
+	// staleAddress is the replica of a stale query, or "".
+	staleAddress string
 }
 
 func (o *argOptions) register(c *cobra.Command) {
@@ -212,6 +214,17 @@ func (o *argOptions) readFile(c *cobra.Command, rest []string) (err error) {
 	return nil
 }
 
+// readInterface reads a canister's interface with the consistency of the call. A stale query must not wait for rounds.
+func (o *argOptions) readInterface(ctx context.Context, client *node.Client, name string) (string, error) {
+	if o.staleAddress != "" {
+		// A replica that lags behind the installation, or is not running yet, cannot tell.
+		if did, err := client.InterfaceStale(ctx, o.staleAddress, name); err == nil && did != "" {
+			return did, nil
+		}
+	}
+	return client.Interface(ctx, name)
+}
+
 // fileIsRaw reports whether --file is set, and is to be sent as it is. A Go package rejects all bytes but binary
 // Candid, so any other file for it is read like ARG.
 func (o *argOptions) fileIsRaw(ctx context.Context, client *node.Client, canister string) bool {
@@ -221,7 +234,7 @@ func (o *argOptions) fileIsRaw(ctx context.Context, client *node.Client, caniste
 	if candidjson.IsEncoded(o.contents) {
 		return true
 	}
-	did, err := client.Interface(ctx, canister)
+	did, err := o.readInterface(ctx, client, canister)
 	return err != nil || !metadata.IsInterface(did) // the call itself will report the error
 }
 
@@ -271,7 +284,7 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 	if o.did != "" {
 		return application.ReadInterface(cli.Files(c), o.did)
 	}
-	did, err := client.Interface(ctx, name)
+	did, err := o.readInterface(ctx, client, name)
 	if err != nil && ctx.Err() != nil {
 		// No time is left for the call itself.
 		return nil, &cli.ExitError{Code: cli.ExitFault,

@@ -128,14 +128,17 @@ replica that responds.
 		RunE: func(c *cobra.Command, args []string) error {
 			args = splitTitle(args)
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+				if stale {
+					addresses, _ := o.Addresses(c) // already validated when the client was created
+					a.staleAddress = FirstReachable(ctx, client, addresses)
+				}
 				m, err := a.method(ctx, c, client, args)
 				if err != nil {
 					return err
 				}
 				var r node.Response
 				if stale {
-					addresses, _ := o.Addresses(c) // already validated when the client was created
-					r, err = client.QueryStale(ctx, FirstReachable(ctx, client, addresses),
+					r, err = client.QueryStale(ctx, a.staleAddress,
 						fsm.Query{Canister: args[0], Method: args[1], Arg: m.arg})
 				} else {
 					r, err = client.Query(ctx, args[0], args[1], m.arg)
