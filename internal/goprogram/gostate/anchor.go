@@ -30,6 +30,8 @@ type State struct {
 	staticEnd uint64 // the variables of packages end here, and the heap follows
 	functions map[uint64]string
 	spans     []heapSpan // nil until they are needed
+	// spanList is the address of the runtime's list of all spans, and spanCount its length. They are set with spans.
+	spanList, spanCount uint64
 
 	// These belong to the running operation.
 	options  Options

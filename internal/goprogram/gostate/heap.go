@@ -15,10 +15,12 @@ type heapSpan struct{ start, end, objectSize uint64 }
 const (
 	spanStart, spanPages, spanObjects = 24, 32, 50
 	spanDivisor, spanState            = 92, 99
+	spanAllocated, spanClass          = 96, 98
 	spanObjectSize                    = 104
 )
 
 const (
+	spanInUse    = 1 // a runtime.mSpanState
 	heapPageSize = 8192
 	// spanListCapacity is the least capacity of the runtime's list of all spans.
 	spanListCapacity = 8192
@@ -55,6 +57,7 @@ func (s *State) findSpans() []heapSpan {
 			continue
 		}
 
+		s.spanList, s.spanCount = list, length
 		for i := range length {
 			span := s.word(list + i*wordSize)
 			if span < to || span > s.size()-spanObjectSize-wordSize { // it is another slice
@@ -73,9 +76,8 @@ func (s *State) findSpans() []heapSpan {
 // readSpan reads a span that is in use for small objects. Its fields must agree with each other, so that another layout
 // gives no span rather than a wrong one.
 func (s *State) readSpan(at uint64) (h heapSpan, ok bool) {
-	const inUse = 1
 	h.start, h.objectSize = s.word(at+spanStart), s.word(at+spanObjectSize)
-	if s.uint(at+spanState, 1) != inUse || h.objectSize == 0 || h.objectSize > math.MaxUint16 {
+	if s.uint(at+spanState, 1) != spanInUse || h.objectSize == 0 || h.objectSize > math.MaxUint16 {
 		return h, false
 	}
 
