@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -168,6 +169,14 @@ func (v *StateView) Canister(id CanisterID) (CanisterContents, bool) {
 	}
 	table := record.table(v.p.world.pages)
 	return table.contents(), true
+}
+
+// CanisterLimits returns the limits of a canister, which are zero if the ID is unknown.
+func (v *StateView) CanisterLimits(id CanisterID) canister.Limits {
+	if record := v.p.state.canister(id); record != nil {
+		return record.Limits
+	}
+	return canister.Limits{}
 }
 
 // Memory returns the size and page map of a canister's linear memory, stable memory or module, by the name that

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/statesync"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/upgradesize"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -42,6 +43,7 @@ type replica struct {
 	outcalls     *outcalls.Service
 	checkpointer *checkpointer
 	watcher      *datadir.Watcher
+	upgradeSizes upgradesize.Monitor
 
 	// fence cuts the replica off from its peers and its state machine when it stops, and records the reason.
 	fence *raftguard.Fence
@@ -203,6 +205,9 @@ func (r *replica) startRaft() error {
 	r.reader.Start()
 	r.checkpointer.start()
 	r.outcalls.Start()
+	if r.cfg.DataDir != "" { // no operator reads the warnings of a simulation
+		r.upgradeSizes.Start(r.machine, r.logger)
+	}
 	return nil
 }
 
@@ -265,6 +270,7 @@ func (r *replica) close(reason error) error {
 		errs = append(errs, r.outcalls.Close(ctx))
 		errs = append(errs, r.batcher.Close(ctx, reason), r.reader.Close(ctx, reason), r.members.StopReconciler(ctx))
 		r.watcher.Close()
+		r.upgradeSizes.Close()
 		errs = append(errs, r.checkpointer.close(ctx))
 		err := r.guards.Shutdown(ctx)
 		if unfinished, ok := errors.AsType[*UnfinishedError](context.Cause(ctx)); ok {

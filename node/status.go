@@ -112,6 +112,9 @@ func describeReplica(s *StatusReport, r *replica) {
 	}
 	s.ClockWarning, s.TimeAhead = warning, ahead.Seconds()
 	s.Checkpoints = r.checkpointer.status()
+	for i, c := range s.Canisters {
+		s.Canisters[i].UpgradeWarning = r.upgradeSizes.Warning(fsm.CanisterID(c.ID))
+	}
 	s.Joining, _ = r.guards.Joining()
 	r.members.Describe(s)
 	if s.Joining {

@@ -171,6 +171,8 @@ type CanisterReport struct {
 	// Timer is when the global timer is due, in nanoseconds since 1970. Heartbeat reports whether the module has one.
 	Timer     uint64 `json:"timer,omitempty"`
 	Heartbeat bool   `json:"heartbeat,omitempty"`
+	// UpgradeWarning is set if an upgrade of this Go package may need half of a limit or more. It is an estimate.
+	UpgradeWarning string `json:"upgrade_warning,omitempty"`
 }
 
 // PeerReport is one peer in a StatusReport.

@@ -245,7 +245,7 @@ func (s clusterStatus) troubles() []string {
 		lines = append(lines, "No replica that answers is the leader: updates wait.")
 	}
 	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.accessTroubles(),
-		s.transfers())
+		s.transfers(), s.upgradeWarnings())
 }
 
 // led reports whether any replica is the leader.
@@ -258,6 +258,20 @@ func (s clusterStatus) clockTroubles() (lines []string) {
 	for _, r := range s {
 		if r.Status != nil && r.Status.ClockWarning != "" {
 			lines = append(lines, r.ID+": "+r.Status.ClockWarning+".")
+		}
+	}
+	return lines
+}
+
+// upgradeWarnings names the programs that may soon be too large for an upgrade, each once.
+func (s clusterStatus) upgradeWarnings() (lines []string) {
+	seen := map[uint64]bool{}
+	for _, r := range s {
+		for _, c := range cmp.Or(r.Status, &node.StatusReport{}).Canisters {
+			if c.UpgradeWarning != "" && !seen[c.ID] {
+				seen[c.ID] = true
+				lines = append(lines, "warning: "+c.Name+": "+c.UpgradeWarning+".")
+			}
 		}
 	}
 	return lines

@@ -1,0 +1,34 @@
+package upgradesize
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+)
+
+func TestWarnings(t *testing.T) {
+	const mib = 1 << 20
+	for name, tc := range map[string]struct {
+		change func(*program)
+		want   string
+	}{
+		"below half": {func(p *program) { p.heap = gostate.Census{Bytes: 700 * mib, PointerObjects: 1e6} }, ""},
+		"fuel": {func(p *program) { p.heap.PointerObjects = 2e6 }, "about 30.0 of its 40.0 billion units of InstallFuel: " +
+			"raise that with cluster limits --program shop InstallFuel=160000000000"},
+		"size": {func(p *program) { p.heap.Bytes = 800 * mib },
+			"its heap has 800 MiB, and an upgrade can keep about 1536 MiB: delete data"},
+		"less memory": {func(p *program) { p.heap.Bytes, p.limits.MemoryBytes = 200*mib, 1024*mib },
+			"about 384 MiB: raise its MemoryBytes"},
+		"older module": {func(p *program) { p.heap.Bytes, p.rules = 300*mib, fsm.Rules7 }, "about 600 MiB: upgrade it now"},
+		"older cluster": {func(p *program) { p.heap.Bytes, p.rules, p.clusterRules = 256*mib, fsm.Rules7, fsm.Rules7 },
+			"about 512 MiB: run this release on all replicas"},
+	} {
+		p := program{name: "shop", limits: fsm.NewestLimits().Canister, rules: fsm.Rules8, clusterRules: fsm.Rules8}
+		tc.change(&p)
+		if got := p.warnings(); len(got) != min(len(tc.want), 1) || !strings.Contains(strings.Join(got, ""), tc.want) {
+			t.Errorf("%s: %q, want %q", name, got, tc.want)
+		}
+	}
+}
