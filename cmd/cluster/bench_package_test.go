@@ -46,9 +46,14 @@ func TestBenchPackage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, system := range systems {
-		row := regexp.MustCompile(`\| 1 +\| (writes|reads) +\| 4 +\| ` + system + `( +\| [\d.]+){5}( +\| [1-9]\d*){2}`)
-		if len(row.FindAllString(table.String(), -1)) != 2 {
-			t.Errorf("want two rows for %s:\n%s", system, &table)
+		row := regexp.MustCompile(`\| 1 +\| (writes|reads|mixed) +\| 4 +\| ` + system +
+			`( +\| [\d.]+){5}( +\| [1-9]\d*){2}`)
+		rest := regexp.MustCompile(`\| at rest +\| 0 +\| ` + system + `( +\|){5}( +\| [1-9]\d*){2}`)
+		if len(row.FindAllString(table.String(), -1)) != 3 || !rest.MatchString(table.String()) {
+			t.Errorf("want three rows of calls and one at rest for %s:\n%s", system, &table)
 		}
+	}
+	if !regexp.MustCompile(`\| upgrade +\| 1 +\| Lockstep( +\|){5}( +\| [1-9]\d*){3}`).MatchString(table.String()) {
+		t.Errorf("want the pause of an upgrade:\n%s", &table)
 	}
 }

@@ -22,10 +22,11 @@
 //
 // With Config.PackageMB, Lockstep runs an ordinary Go package, and the same package as a native raft.FSM replaces bare
 // raft. Clients call both through /v2/json, with random keys of a filled map. The figures are those of all slices
-// together. docs/internals/benchmarks.md describes the method.
+// together. Further rows have reads mixed with writes, the memory at rest, and the pause of an upgrade.
+// docs/internals/benchmarks.md describes the method.
 //
 // # Goroutines
 //
-// There is one per client during a slice, two for the gRPC connection, and one per etcd process. ServeBare starts one
-// that proposes rounds. No process or directory outlives Run.
+// There is one per client during a slice, one for an upgrade, two for the gRPC connection, and one per etcd process.
+// ServeBare starts one that proposes rounds. No process or directory outlives Run.
 package rounds

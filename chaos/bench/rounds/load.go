@@ -23,6 +23,11 @@ type operation = string
 const (
 	writes operation = "writes"
 	reads  operation = "reads"
+	// mixed alternates between both.
+	mixed operation = "mixed"
+	// These two name rows of the Go package, and are no load.
+	atRest    operation = "at rest"
+	upgrading operation = "upgrade"
 )
 
 // load describes the requests of one measurement: the operation, the number of concurrent clients and the duration. A
@@ -93,8 +98,12 @@ func (w *way) client(ctx context.Context, l load, number int, start time.Time) (
 			continue
 		}
 
+		op := l.op
+		if op == mixed {
+			op = []operation{writes, reads}[(number+i)%2]
+		}
 		before := time.Now()
-		if err := w.call(ctx, l.op, key); err != nil {
+		if err := w.call(ctx, op, key); err != nil {
 			return nil, fmt.Errorf("%s, %s: %w", w.name, l.op, err)
 		}
 		took = append(took, time.Since(before))

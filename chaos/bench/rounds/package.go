@@ -54,8 +54,16 @@ func (b *bench) measureSize(ctx context.Context, module []byte) error {
 		return err
 	}
 
-	if err := b.compareAll(ctx); err != nil {
+	if err := b.compareAll(ctx, writes, reads, mixed); err != nil {
 		return err
+	}
+	if err := b.measureRest(ctx); err != nil {
+		return err
+	}
+	if b.stateMB <= maxUpgradeMB {
+		if err := b.measureUpgrade(ctx, b.ways[0], module); err != nil {
+			return err
+		}
 	}
 	return b.sweep(ctx, reads)
 }

@@ -3,6 +3,7 @@ package rounds
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,11 +39,12 @@ type Row struct {
 	Clients   int     `json:"clients"`
 	Way       string  `json:"way"`
 	Rate      float64 `json:"per_second"`
-	// Processor is the CPU time of all three replicas per call. Median and Tail are the median and 99th percentile of
-	// latency. All are in microseconds.
+	// Processor is the CPU time of all three replicas per call. Median, Tail and Longest are the median, 99th
+	// percentile and maximum of latency. All are in microseconds.
 	Processor float64 `json:"processor_us"`
 	Median    float64 `json:"median_us"`
 	Tail      float64 `json:"p99_us"`
+	Longest   float64 `json:"max_us"`
 	// Batch is the mean number of messages per round. It is 0 for reads and for etcd.
 	Batch float64 `json:"messages_per_round,omitempty"`
 
@@ -55,7 +57,7 @@ type Row struct {
 }
 
 func (r *Row) figures() []*float64 {
-	return []*float64{&r.Rate, &r.Processor, &r.Median, &r.Tail, &r.Batch}
+	return []*float64{&r.Rate, &r.Processor, &r.Median, &r.Tail, &r.Longest, &r.Batch}
 }
 
 // medianRow returns a row with the median of each figure.
@@ -161,15 +163,21 @@ func (r Result) WriteText(w io.Writer) error {
 // writePackageTable writes the rows of the Go package as a Markdown table.
 func (r Result) writePackageTable(t *tabwriter.Writer) {
 	line := func(cells ...string) { fmt.Fprintf(t, "| %s\t|\n", strings.Join(cells, "\t| ")) }
-	number := func(x float64, decimals int) string { return strconv.FormatFloat(x, 'f', decimals, 64) }
+	number := func(x float64, decimals int) string {
+		if x == 0 || math.IsNaN(x) || math.IsInf(x, 0) { // the row has no such figure
+			return ""
+		}
+		return strconv.FormatFloat(x, 'f', decimals, 64)
+	}
 
-	line("MB", "calls", "clients", "system", "a second", "median ms", "p99 ms", "CPU µs", "× native", "MiB", "anonymous")
-	line("--:", "---", "--:", "---", "--:", "--:", "--:", "--:", "--:", "--:", "--:")
+	line("MB", "calls", "clients", "system", "a second", "median ms", "p99 ms", "CPU µs", "× native", "MiB", "anonymous",
+		"max ms")
+	line("--:", "---", "--:", "---", "--:", "--:", "--:", "--:", "--:", "--:", "--:", "--:")
 	for _, row := range r.Rows {
 		native, _ := r.counterpart(row, nativeFSM)
 		line(strconv.Itoa(row.StateMB), row.Operation, strconv.Itoa(row.Clients), row.Way,
 			number(row.Rate, 0), number(row.Median/1000, 2), number(row.Tail/1000, 2),
 			number(row.Processor, 0), number(row.Processor/native.Processor, 2),
-			number(row.Resident, 0), number(row.Anonymous, 0))
+			number(row.Resident, 0), number(row.Anonymous, 0), number(row.Longest/1000, 0))
 	}
 }

@@ -35,7 +35,7 @@ func TestRowCountsEverySlice(t *testing.T) {
 	slow := sample{latencies: []time.Duration{96 * ms}, elapsed: 96 * ms, cpuTime: 48 * ms}
 
 	got := new(way).row(load{}, quick, slow, quick)
-	if want := (Row{Rate: 50, Processor: 10_000, Median: 1000, Tail: 96_000}); got != want {
+	if want := (Row{Rate: 50, Processor: 10_000, Median: 1000, Tail: 96_000, Longest: 96_000}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -129,15 +129,15 @@ func (b *bench) measure(ctx context.Context) error {
 	if err := b.sweep(ctx, writes); err != nil {
 		return err
 	}
-	if err := b.compareAll(ctx); err != nil {
+	if err := b.compareAll(ctx, writes, reads); err != nil {
 		return err
 	}
 	return b.sweep(ctx, reads)
 }
 
-// compareAll measures writes and then reads, with each number of clients.
-func (b *bench) compareAll(ctx context.Context) error {
-	for _, op := range []operation{writes, reads} {
+// compareAll measures the operations in order, with each number of clients.
+func (b *bench) compareAll(ctx context.Context, operations ...operation) error {
+	for _, op := range operations {
 		for _, clients := range b.Clients {
 			l := load{op: op, clients: clients, length: b.Slice, random: b.stateMB > 0}
 			if err := b.compare(ctx, l); err != nil {

@@ -36,6 +36,7 @@ func (w *way) row(l load, samples ...sample) Row {
 		Processor: micros(all.cpuTime) / float64(calls),
 		Median:    micros(all.latencies[calls/2]),
 		Tail:      micros(all.latencies[calls*99/100]),
+		Longest:   micros(all.latencies[calls-1]),
 	}
 	if l.op == writes && all.entries > 0 {
 		row.Batch = float64(calls) / float64(all.entries)
