@@ -114,8 +114,9 @@
 //
 // Apply, Snapshot and Restore run on raft's FSM goroutine. A round starts at most Config.Workers goroutines and waits
 // for them. Compile, queries, Inspect, Await, HasWork, Status, Roots and a checkpoint's Persist run concurrently, on
-// their callers' goroutines. After Restore one goroutine verifies the restored files (verify.go); it ends soon after
-// the machine is closed.
+// their callers' goroutines. So does MapCheckpoint, which switches the machine to another page store between two
+// rounds (mapping.go). After it and after Restore, one goroutine verifies the mapped files (verify.go); it ends soon
+// after the machine is closed.
 //
 // # Sources
 //

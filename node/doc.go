@@ -34,6 +34,7 @@
 //	internal/propose      batching, round time and read index
 //	internal/outcalls     HTTP outcalls of canisters, and agreement on their responses
 //	internal/statesync    incremental checkpoint transfer
+//	internal/upgradesize  warnings before a Go package is too large for an upgrade
 //	internal/membership   cluster identity, bootstrap and membership changes
 //	internal/raftconfig   the Raft configuration, and the rules for changing it
 //	internal/datadir      the data directory
@@ -70,8 +71,8 @@
 //
 // # Goroutines
 //
-// A node runs one supervisor, and a replica one checkpointer. The other packages document their own. Stop ends them
-// all, unless the disk hangs or it returns an [*UnfinishedError].
+// A node runs one supervisor, and a replica one checkpointer, which also maps a quiet state (mapping.go). The other
+// packages document their own. Stop ends them all, unless the disk hangs or it returns an [*UnfinishedError].
 //
 // # Sources
 //
