@@ -64,8 +64,11 @@ func TestRules8_UpgradesWriteMoreStableMemory(t *testing.T) {
 				wantStatus(t, r.one(msg), StatusReplied)
 				msg = update("c", "write", "")
 			}
-			got := r.one(msg)
-			if (got.Status == StatusTrapped) != (tc.trap != "") || !strings.HasSuffix(got.Text, tc.trap) {
+			got, want := r.one(msg), StatusReplied
+			if tc.trap != "" {
+				want = StatusTrapped
+			}
+			if got.Status != want || !strings.HasSuffix(got.Text, tc.trap) {
 				t.Errorf("%s %q, want the trap %q", got.Status, got.Text, tc.trap)
 			}
 		})
