@@ -81,18 +81,22 @@ func (e *Engine) countFuel(m *Module, fuel uint64) {
 		return
 	}
 	used := m.usedFuel.Add(fuel)
-	if becameHot := used >= m.hotFuel() && used-fuel < m.hotFuel(); becameHot && m.source != nil {
-		go e.Optimize(m)
+	if becameHot := used >= m.hotFuel() && used-fuel < m.hotFuel(); becameHot && e.optimizesOnDemand(m) {
+		go e.optimizeOnce(m)
 	}
 }
 
 // Optimize ends the warm-up of a module of OptTiered, and waits until it has its final code or the compilation has
 // failed. It does nothing for other modules, or with EngineConfig.Warmup.
 func (e *Engine) Optimize(m *Module) {
-	if m.source != nil && e.config.Warmup <= 0 {
+	if e.optimizesOnDemand(m) {
+		e.hold(m) // the compiler may take longer than unusedTimeout
+		defer e.handOver(m)
 		e.optimizeOnce(m)
 	}
 }
+
+func (e *Engine) optimizesOnDemand(m *Module) bool { return m.source != nil && e.config.Warmup <= 0 }
 
 func (e *Engine) optimizeOnce(m *Module) {
 	m.optimizing.Do(func() {

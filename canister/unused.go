@@ -79,6 +79,17 @@ func (e *Engine) release(m *Module) {
 	e.forgetIfUnusedLocked(m)
 }
 
+// handOver is like release, but keeps the module for a user that is still to come.
+func (e *Engine) handOver(m *Module) {
+	if !e.config.Replica {
+		return
+	}
+	e.mu.Lock()
+	m.usage.users--
+	e.mu.Unlock()
+	e.awaitUser(m)
+}
+
 func (e *Engine) forgetIfUnusedLocked(m *Module) {
 	c := m.compilation
 	if m.usage.users > 0 || e.modules == nil {

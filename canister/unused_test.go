@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -74,8 +75,14 @@ func TestReplicaOptimizesAnUpgradeOnlyWhenItIsHot(t *testing.T) {
 			t.Error("a hot module is not optimized")
 		}
 
-		m := compile(t, r.config, edition(t, 2, ""))
-		if r.config.Engine.Optimize(m); m.optimized.Load() == nil {
+		// Another process compiles the next module for a long time.
+		e, m := r.config.Engine, compile(t, r.config, edition(t, 2, ""))
+		lock, err := fsutil.TryLock(e.cacheFile(e.optimizing, m.Program).lockPath(), 0o644)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(2*unusedTimeout, func() { lock.Close() })
+		if e.Optimize(m); m.optimized.Load() == nil || e.isForgotten(m) {
 			t.Error("Optimize has returned without the code")
 		}
 	})
