@@ -19,7 +19,7 @@ type fsmWrapper struct {
 	Machine
 	// chunks is the state machine without its wrappers, or nil if it does not install modules from chunks.
 	chunks chunked
-	// core is Parts.Outcalls.
+	// core is the *fsm.Machine without its wrappers, or nil.
 	core    *fsm.Machine
 	metrics *telemetry.Metrics
 	clocks  *propose.Clocks
@@ -101,9 +101,12 @@ type chunked interface {
 func (c *fsmWrapper) CodeOf(msg *fsm.Message) (fsm.Code, bool) {
 	code, needed := fsm.CodeOf(msg, c.Limits())
 	if c.chunks != nil && !needed {
-		return c.chunks.Chunked(msg)
+		code, needed = c.chunks.Chunked(msg)
 	}
-	code.Optimize = msg.Kind == fsm.KindUpgrade && c.core != nil && c.core.IsLargeAndHot(msg.Canister)
+
+	// An update with a module is a call of the management canister, which seldom reinstalls a large canister.
+	mayUpgrade := code.Module != nil && (msg.Kind == fsm.KindUpgrade || msg.Kind == fsm.KindUpdate)
+	code.Optimize = mayUpgrade && c.core != nil && c.core.IsLargeAndHot(code.Canister)
 	return code, needed
 }
 
