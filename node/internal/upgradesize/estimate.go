@@ -1,6 +1,7 @@
 package upgradesize
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -20,9 +21,9 @@ const (
 const (
 	// maxBytes fits into a module's 4 GiB twice, with the tables of saving and loading.
 	maxBytes = 1536 << 20
-	// Modules of releases before rule set 8 save into one growing buffer, and leave its earlier sizes behind.
+	// Modules of releases up to 0.9.0 save into one growing buffer, and leave its earlier sizes behind.
 	maxOldModuleBytes = 600 << 20
-	// maxOldRulesBytes is the cap on writes to stable memory before that rule set.
+	// maxOldRulesBytes is the cap on writes to stable memory before rule set 8.
 	maxOldRulesBytes = 512 << 20
 )
 
@@ -31,9 +32,14 @@ type program struct {
 	name   string
 	heap   gostate.Census
 	limits canister.Limits
-	// rules are those of the module's installation.
-	rules, clusterRules fsm.Rules
+	// isOld is set for a module that does not save its state in parts.
+	isOld        bool
+	clusterRules fsm.Rules
 }
+
+// savesInParts reports whether a Go package's module has the function of package guest that writes the parts. Go keeps
+// the names of all functions for its stack traces.
+func savesInParts(module []byte) bool { return bytes.Contains(module, []byte("/guest.putSaved")) }
 
 func (p *program) fuel() uint64 {
 	h := &p.heap
@@ -43,7 +49,7 @@ func (p *program) fuel() uint64 {
 
 func (p *program) maxBytes() uint64 {
 	ceiling := min(maxBytes*(p.limits.MemoryBytes>>16)>>16, p.limits.StableBytes)
-	if p.rules < fsm.Rules8 {
+	if p.isOld {
 		ceiling = min(ceiling, maxOldModuleBytes)
 	}
 	if p.clusterRules < fsm.Rules8 {
@@ -66,7 +72,7 @@ func (p *program) warnings() (texts []string) {
 		case p.clusterRules < fsm.Rules8:
 			advice = "run this release on all replicas, and then upgrade the program"
 		case ceiling == maxOldModuleBytes:
-			advice = "upgrade it now, since a module of this release can keep more"
+			advice = "build it with this release and upgrade it now, so that it can keep more"
 		case ceiling < maxBytes:
 			advice = "raise its MemoryBytes and StableBytes with cluster limits"
 		}

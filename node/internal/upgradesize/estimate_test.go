@@ -21,11 +21,11 @@ func TestWarnings(t *testing.T) {
 			"its heap has 800 MiB, and an upgrade can keep about 1536 MiB: delete data"},
 		"less memory": {func(p *program) { p.heap.Bytes, p.limits.MemoryBytes = 200*mib, 1024*mib },
 			"about 384 MiB: raise its MemoryBytes"},
-		"older module": {func(p *program) { p.heap.Bytes, p.rules = 300*mib, fsm.Rules7 }, "about 600 MiB: upgrade it now"},
-		"older cluster": {func(p *program) { p.heap.Bytes, p.rules, p.clusterRules = 256*mib, fsm.Rules7, fsm.Rules7 },
+		"older module": {func(p *program) { p.heap.Bytes, p.isOld = 300*mib, true }, "about 600 MiB: build it"},
+		"older cluster": {func(p *program) { p.heap.Bytes, p.clusterRules = 256*mib, fsm.Rules7 },
 			"about 512 MiB: run this release on all replicas"},
 	} {
-		p := program{name: "shop", limits: fsm.NewestLimits().Canister, rules: fsm.Rules8, clusterRules: fsm.Rules8}
+		p := program{name: "shop", limits: fsm.NewestLimits().Canister, clusterRules: fsm.Rules8}
 		tc.change(&p)
 		if got := p.warnings(); len(got) != min(len(tc.want), 1) || !strings.Contains(strings.Join(got, ""), tc.want) {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)

@@ -46,7 +46,7 @@ func (m *Monitor) Start(machine Machine, logger *slog.Logger) {
 	w := &watcher{machine: machine, logger: logger, counts: map[fsm.CanisterID]*count{}}
 	m.running.Go(func() {
 		for ctxwait.Sleep(ctx, interval) {
-			m.warnings.Store(new(w.look(ctx)))
+			m.warnings.Store(new(w.poll(ctx)))
 		}
 	})
 }
@@ -77,6 +77,7 @@ type watcher struct {
 // count is the last count of a canister's heap.
 type count struct {
 	layout *gostate.Program // nil if the module is no Go package, or cannot be read
+	isOld  bool
 	heap   gostate.Census
 	status fsm.CanisterStatus // at that time
 	time   time.Time
@@ -88,8 +89,8 @@ func (c *count) isOutdated(now fsm.CanisterStatus) bool {
 	return hasGrown || now.Version != c.status.Version && time.Since(c.time) >= recountAfter
 }
 
-// look returns the warnings for the newest state.
-func (w *watcher) look(ctx context.Context) map[fsm.CanisterID]string {
+// poll returns the warnings for the newest state.
+func (w *watcher) poll(ctx context.Context) map[fsm.CanisterID]string {
 	status := w.machine.Status()
 	large := slices.DeleteFunc(status.Canisters, func(c fsm.CanisterStatus) bool { return c.MemoryBytes < leastBytes })
 	before := w.counts
@@ -112,7 +113,7 @@ func (w *watcher) look(ctx context.Context) map[fsm.CanisterID]string {
 		counted := recount(before[c.ID], view, c)
 		w.counts[c.ID] = counted
 
-		p := program{name: c.Name, heap: counted.heap, limits: view.CanisterLimits(c.ID), rules: contents.Rules,
+		p := program{name: c.Name, heap: counted.heap, limits: view.CanisterLimits(c.ID), isOld: counted.isOld,
 			clusterRules: status.Rules}
 		if texts := p.warnings(); len(texts) > 0 && counted.heap.Bytes > 0 {
 			warnings[c.ID] = strings.Join(texts, "; ")
@@ -135,8 +136,9 @@ func recount(last *count, view *fsm.StateView, c fsm.CanisterStatus) *count {
 
 	source := statesource.Named(statesource.FromView(view), c.Name)
 	if !isKnown {
-		last = new(count)
-		last.layout, _ = source.Program()
+		module, _ := source.Module() // a corrupt one has stopped the machine
+		last = &count{isOld: !savesInParts(module)}
+		last.layout, _ = gostate.ReadProgram(module)
 	}
 	last.heap, last.status, last.time = gostate.Census{}, c, time.Now()
 	if last.layout != nil {

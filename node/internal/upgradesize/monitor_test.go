@@ -103,7 +103,7 @@ func TestWarningFollowsStateAndLimits(t *testing.T) {
 	w := &watcher{machine: s.machine, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	want := func(when, text string) {
 		t.Helper()
-		if got := w.look(t.Context())[1]; (got == "") != (text == "") || !strings.Contains(got, text) {
+		if got := w.poll(t.Context())[1]; (got == "") != (text == "") || !strings.Contains(got, text) {
 			t.Errorf("%s: warning %q, want %q", when, got, text)
 		}
 	}
@@ -114,13 +114,16 @@ func TestWarningFollowsStateAndLimits(t *testing.T) {
 	want("below half", "")
 	s.fill("files", 40)
 	want("above half", "an upgrade can keep about 128 MiB")
-	want("at the next look", "an upgrade can keep about 128 MiB")
+	want("at the next poll", "an upgrade can keep about 128 MiB")
 	if n := strings.Count(log.String(), "level=WARN"); n != 1 {
 		t.Errorf("%d warnings in the log, want one: %s", n, &log)
 	}
 
 	limit("StableBytes=1073741824")
 	want("with a higher limit", "")
+	if w.counts[1].isOld {
+		t.Error("a module of this release counts as an old one")
+	}
 	limit("InstallFuel=10000000")
 	want("with little fuel", "cluster limits --program app InstallFuel=")
 }
