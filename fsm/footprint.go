@@ -10,7 +10,8 @@ import (
 // Footprint says what MapCheckpoint would gain. It is not replicated. All fields are in bytes, and count only pages
 // that are not zero.
 type Footprint struct {
-	// Large is the size of the memories that MapCheckpoint would map. If it is 0, so are the other fields.
+	// Large is the size of the memories that MapCheckpoint would map. If it is 0, so are the other fields,
+	// except Replaced after a mapping.
 	Large uint64
 	// Private is their part that is not mapped from files, and Unsaved their part that the last checkpoint lacks.
 	Private, Unsaved uint64
@@ -42,16 +43,17 @@ func (m *Machine) Footprint(above uint64) (f Footprint, err error) {
 			f.Unsaved += newPages(saved[memory.name].version, v).Bytes()
 		}
 	}
-	if w.measured = nil; f.Large == 0 {
+	if w.checkpoint != nil && (f.Large > 0 || w.isCopy) {
+		f.Replaced = w.checkpoint.ReplacedBytes()
+	}
+	if f.Large == 0 {
+		w.measured = nil
 		return f, nil
 	}
 
 	w.measured = byName(memories)
 	for _, memory := range memories {
 		f.Changed += newPages(before[memory.name].version, memory.version).Bytes()
-	}
-	if w.checkpoint != nil {
-		f.Replaced = w.checkpoint.ReplacedBytes()
 	}
 	return f, nil
 }

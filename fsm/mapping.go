@@ -1,11 +1,13 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -22,18 +24,20 @@ import (
 // The new world has a page store of its own, so no handle changes its meaning, and closing the old world frees
 // everything. Its files get the scrub, quarantine and repair of a restored checkpoint's.
 const (
-	// switchPages is the most pages that are copied while rounds wait.
-	switchPages = 1024
-	// switchAttempts bounds the attempts to catch up with the rounds.
+	// switchPages is the most pages that are copied while rounds wait. It doubles with each attempt to catch up, since
+	// a single round may write more. The pause is then in proportion to that round.
+	switchPages    = 1024
 	switchAttempts = 10
+	// readersTimeout bounds the wait for the old world's readers, and readersPoll is the time between two checks.
+	readersTimeout, readersPoll = time.Second, 2 * time.Millisecond
 	// mappingAuditPages is the number of pages that are audited between two rounds.
 	mappingAuditPages = 4 * memstore.AuditSlice
 	// mappedCopyIn bounds copy-in, which would make a mapped memory private again after a thousand writes.
 	mappedCopyIn = 8 << 20
 )
 
-// errOvertaken ends a mapping whose state has changed too much.
-var errOvertaken = errors.New("the state has changed too much meanwhile")
+// errOvertaken ends a mapping that cannot follow a change.
+var errOvertaken = errors.New("a program, its snapshots or the whole state were replaced meanwhile")
 
 // MapCheckpoint maps the memories of more than above bytes from c, and frees their copies. c must be the last
 // checkpoint that the machine has written or restored. It may be older than the state: the pages that differ, and all
@@ -50,7 +54,7 @@ func (m *Machine) MapCheckpoint(ctx context.Context, c *snapshot.Checkpoint, abo
 	}
 
 	paused, err := m.completeMapping(ctx, next)
-	if !next.entered {
+	if !next.switched {
 		err = errors.Join(err, next.close())
 	}
 	if err != nil {
@@ -78,14 +82,12 @@ func (m *Machine) beginMapping(ctx context.Context, c *snapshot.Checkpoint, abov
 	}
 
 	config := m.cfg.Store
-	if limit := &config.CopyIn.MemoryBytes; len(names) > 0 && (*limit == 0 || *limit > mappedCopyIn) {
-		*limit = mappedCopyIn
-	}
+	config.CopyIn.MappedBytes = cmp.Or(config.CopyIn.MappedBytes, mappedCopyIn)
 	pages, err := memstore.OpenStore(config)
 	if err != nil {
 		return nil, err
 	}
-	next.sharedWorld = &sharedWorld{world: newWorld(State{}, pages), mapped: map[string]namedMemory{}}
+	next.sharedWorld = &sharedWorld{world: newWorld(State{}, pages), mapped: map[string]namedMemory{}, isCopy: true}
 
 	if len(names) > 0 {
 		if err := next.mapFiles(ctx, c, names); err != nil {
@@ -133,15 +135,15 @@ func (m *Machine) completeMapping(ctx context.Context, next *worldCopy) (paused 
 		return 0, err
 	}
 
-	for range switchAttempts {
+	for attempt := range switchAttempts {
 		if err := m.catchUp(ctx, next); err != nil {
 			return 0, err
 		}
-		if paused, err = m.trySwitch(ctx, next); next.entered || err != nil {
+		if paused, err = m.trySwitch(ctx, next, switchPages<<attempt); next.switched || err != nil {
 			return paused, err
 		}
 	}
-	return 0, errOvertaken
+	return 0, errors.New("the rounds write pages faster than they can be copied")
 }
 
 // catchUp copies the newest state into next.
@@ -153,18 +155,23 @@ func (m *Machine) catchUp(ctx context.Context, next *worldCopy) error {
 	return errors.Join(next.update(ctx, p), m.release(p))
 }
 
-// trySwitch makes next the machine's world between two rounds, unless it lacks more than switchPages.
-func (m *Machine) trySwitch(ctx context.Context, next *worldCopy) (paused time.Duration, err error) {
+// trySwitch makes next the machine's world between two rounds, unless it lacks more than the given pages.
+func (m *Machine) trySwitch(
+	ctx context.Context, next *worldCopy, pages memstore.PageCount,
+) (paused time.Duration, err error) {
 	if err := m.awaitInstances(ctx); err != nil {
 		return 0, err
 	}
 	start := time.Now()
-	held, err := m.switchTo(ctx, next)
+	held, err := m.switchTo(ctx, next, pages)
 	paused = time.Since(start)
 	<-m.instances
 
-	// The last of these closes the old world, for which no round should wait.
-	for _, p := range held {
+	// The last release closes the old world, for which neither a round nor a query should wait.
+	for i, p := range held {
+		if next.switched && i == len(held)-1 {
+			m.awaitReaders(ctx, p)
+		}
 		if releaseErr := m.release(p); releaseErr != nil {
 			err = errors.Join(err, m.stop(releaseErr))
 		}
@@ -172,15 +179,29 @@ func (m *Machine) trySwitch(ctx context.Context, next *worldCopy) (paused time.D
 	return paused, err
 }
 
+// awaitReaders waits, for at most readersTimeout, until the caller's reference to p is the last one to its world.
+func (m *Machine) awaitReaders(ctx context.Context, p *published) {
+	for range readersTimeout / readersPoll {
+		m.mu.RLock()
+		isLast := p.users == 1 && len(p.world.alive) == 1
+		m.mu.RUnlock()
+		if isLast || !ctxwait.Sleep(ctx, readersPoll) {
+			return
+		}
+	}
+}
+
 // switchTo is the part of trySwitch that needs m.instances. It returns the states that the caller must release.
-func (m *Machine) switchTo(ctx context.Context, next *worldCopy) (held []*published, err error) {
+func (m *Machine) switchTo(
+	ctx context.Context, next *worldCopy, pages memstore.PageCount,
+) (held []*published, err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	p, err := m.acquire()
 	if err != nil {
 		return nil, err
 	}
 	held = []*published{p}
-	if p.world == next.from && !next.isWithin(switchPages, &p.state) {
+	if p.world == next.from && !next.isWithin(pages, &p.state) {
 		return held, nil
 	}
 	if err := next.update(ctx, p); err != nil {
@@ -195,7 +216,7 @@ func (m *Machine) switchTo(ctx context.Context, next *worldCopy) (held []*publis
 	held = append(append(m.window.kept, m.current), p)
 
 	// The roots, the applied index and the indexes of sessions and requests hold no pages, and stay.
-	next.entered = true
+	next.switched = true
 	next.newest.Store(&next.mapped)
 	m.state, m.pages = next.state, next.pages
 	m.current = &published{state: next.state, root: p.root, index: p.index, world: next.sharedWorld, users: 1,

@@ -17,7 +17,7 @@ type worldCopy struct {
 	// saved has the memories of the last checkpoint with the handles of from. Those in mapped have the same contents.
 	saved     map[string]namedMemory
 	canisters map[CanisterID]recordCopy
-	entered   bool // the machine owns the world
+	switched  bool // the machine owns the world
 }
 
 // recordCopy is a canister in both worlds. The pages of original may have been freed.

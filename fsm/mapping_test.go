@@ -100,7 +100,7 @@ func TestRootsDoNotDependOnMappings(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var background sync.WaitGroup
 	var checkpointing sync.Mutex // as on a node, no checkpoint is written during a mapping
-	mappings := make(chan struct{}, 1000)
+	mappings := make(chan struct{}, 1)
 	mapping.checkpoint()
 	background.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
@@ -112,7 +112,9 @@ func TestRootsDoNotDependOnMappings(t *testing.T) {
 				err = mapping.tryMap(uint64(i % 2 * memstore.WasmPageSize))
 			}
 			checkpointing.Unlock()
-			if err != nil && !errors.Is(err, errOvertaken) {
+			if errors.Is(err, errOvertaken) {
+				continue // the rounds wait for one that succeeds
+			} else if err != nil {
 				t.Error(err)
 			}
 			select {
@@ -187,10 +189,10 @@ func TestMappingFollowsRounds(t *testing.T) {
 
 	for _, pages := range []int{switchPages + 100, 8} {
 		wantStatus(t, r.one(update("memory", "fill", fmt.Sprintf("area=2048 pages=%d seed=%[1]d", pages+2))), StatusReplied)
-		if _, err := r.trySwitch(t.Context(), next); err != nil || next.entered != (pages < switchPages) {
-			t.Fatalf("after a round of %d pages: switched: %v, error %v", pages, next.entered, err)
+		if _, err := r.trySwitch(t.Context(), next, switchPages); err != nil || next.switched != (pages < switchPages) {
+			t.Fatalf("after a round of %d pages: switched: %v, error %v", pages, next.switched, err)
 		}
-		if !next.entered && r.catchUp(t.Context(), next) != nil {
+		if !next.switched && r.catchUp(t.Context(), next) != nil {
 			t.Fatal("the copy does not catch up")
 		}
 	}
@@ -204,7 +206,7 @@ func TestMappingFollowsRounds(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantStatus(t, r.one(Message{Kind: KindLimits, Canister: "memory", Arg: []byte("Fuel=1000000")}), StatusReplied)
-	if _, err := r.trySwitch(t.Context(), next); !errors.Is(err, errOvertaken) || r.Stopped() != nil {
+	if _, err := r.trySwitch(t.Context(), next, switchPages); !errors.Is(err, errOvertaken) || r.Stopped() != nil {
 		t.Errorf("after a new instance: %v; the machine says %v", err, r.Stopped())
 	}
 }
@@ -266,4 +268,57 @@ func TestMappingReleasesReplacedFiles(t *testing.T) {
 			t.Errorf("mapped again: %v: %+v, and the removed files %q", again, f, r.removedFiles())
 		}
 	}
+}
+
+func TestFilesOfADiscardedMemoryCountAsReplaced(t *testing.T) {
+	r := filledReplica(t).mapped(1 << 20)
+	wantStatus(t, r.one(Message{Kind: KindReinstall, Canister: "memory", Module: module(t, "memory")}), StatusReplied)
+	r.checkpoint()
+	must(r.checkpoints.Merge())
+	if f := r.footprint(1 << 20); f.Large != 0 || f.Replaced < 8<<20 {
+		t.Errorf("%+v, want only replaced files", f)
+	}
+}
+
+// Copy-in would undo a mapping. Memories that are restored, or not mapped, keep it.
+func TestCopyInIsBoundedOnlyAfterAMapping(t *testing.T) {
+	if memstore.Fastest() != memstore.TrackerAdaptive {
+		t.Skip("only the tracker adaptive has copy-in")
+	}
+	for how, bounded := range map[string]bool{"mapped": true, "restored": false, "too small": false} {
+		tracker := &recordingTracker{Tracking: memstore.TrackerAdaptive}
+		cfg := Config{Engine: newEngine(t, canister.OptSpeed, sharedCache), Tracker: tracker}
+		cfg.Store.CopyIn.Manual = true
+		r := newReplica(t, cfg)
+		wantStatus(t, r.one(install(t, "memory")), StatusReplied)
+		wantStatus(t, r.one(update("memory", "fill", "area=8192 pages=4096")), StatusReplied)
+
+		switch how {
+		case "mapped":
+			r.mapped(0)
+		case "restored":
+			r = restoredAndVerified(t, r, cfg)
+		default:
+			r.mapped(1 << 30)
+		}
+		for seed := range 200 {
+			r.one(update("memory", "random", fmt.Sprint("area=8192 pages=4 seed=", seed+2)))
+		}
+		r.pages.CopyIn(time.Minute)
+
+		if got := tracker.newest.Stats().BroughtIn * memstore.PageSize; got == 0 || (got <= mappedCopyIn) != bounded {
+			t.Errorf("%s: %d bytes were copied in", how, got)
+		}
+	}
+}
+
+// recordingTracker remembers the newest memory.
+type recordingTracker struct {
+	memstore.Tracking
+	newest *memstore.Memory
+}
+
+func (r *recordingTracker) Track(m *memstore.Memory, c memstore.MemoryConfig) (memstore.Mechanism, error) {
+	r.newest = m
+	return r.Tracking.Track(m, c)
 }

@@ -32,6 +32,8 @@ type sharedWorld struct {
 	newest atomic.Pointer[map[string]namedMemory]
 	// mapped holds the memories as they are in the files of the world's checkpoint. It is immutable.
 	mapped map[string]namedMemory
+	// isCopy is set if MapCheckpoint has made the world.
+	isCopy bool
 	// measured holds the memories at the last call of Machine.Footprint.
 	measured map[string]namedMemory
 	// retired lists the Wasm instances and memories that are waiting to be freed, oldest first.

@@ -207,7 +207,11 @@ func (t *adaptive) earn(changed []PageIndex) {
 	if n := len(b.recent); n > copyInRecent {
 		b.recent = append(b.recent[:0], b.recent[n-copyInRecent:]...)
 	}
-	b.earned = min(b.earned, int(config.MemoryBytes/PageSize)-b.held)
+	limit := config.MemoryBytes
+	if config.MappedBytes > 0 && m.extents > 0 {
+		limit = min(limit, config.MappedBytes)
+	}
+	b.earned = min(b.earned, int(limit/PageSize)-b.held)
 	if !m.queued && t.mayCopyIn() {
 		m.queued = true
 		m.store.wantCopyIn(m)

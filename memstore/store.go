@@ -47,6 +47,8 @@ type CopyInConfig struct {
 	LeastBytes uint64
 	// MemoryBytes bounds the bytes copied in for one memory. 0 means 512 MiB.
 	MemoryBytes uint64
+	// MappedBytes, if not 0, is a further such bound for a memory that maps checkpoint files.
+	MappedBytes uint64
 	// Manual disables the background worker. The caller then calls Store.CopyIn when the host is idle.
 	Manual bool
 }

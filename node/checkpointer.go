@@ -93,16 +93,16 @@ func (c *checkpointer) quitting() bool { return c.ctx.Err() != nil }
 
 // run takes a checkpoint whenever one is due or asked for. last is the round from which the interval counts.
 func (c *checkpointer) run() {
-	var looks <-chan time.Time
+	var polls <-chan time.Time
 	if c.mapper != nil {
-		looks = time.Tick(c.mapper.policy.interval)
+		polls = time.Tick(c.mapper.policy.interval)
 	}
 
 	last := c.machine.restored.Load()
 	for !c.quitting() {
 		replace := false
 		select {
-		case <-looks:
+		case <-polls:
 			last = max(last, c.mapIfDue())
 			continue
 		case tried := <-c.asked:

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -31,31 +33,32 @@ type mapper struct {
 	policy  mapPolicy
 }
 
-// newMapper returns nil if the replica never maps its state. Only the knobs of a simulation turn that on.
+// newMapper returns nil if the replica never maps its state. One without a data directory, as in a simulation, maps
+// only with "on".
 func newMapper(r *replica) *mapper {
 	isOff := r.cfg.MapState == "off" || r.cfg.MapState != "on" && r.cfg.DataDir == ""
 	if isOff || r.parts.Outcalls == nil {
 		return nil
 	}
 	return &mapper{cfg: &r.cfg, machine: r.parts.Outcalls, peers: r.peers,
-		policy: newMapPolicy(cmp.Or(r.cfg.MapQuiet, defaultMapQuiet))}
+		policy: newMapPolicy(cmp.Or(r.cfg.MapQuiet, defaultMapQuiet), hostlimit.Memory())}
 }
 
-// above returns the size above which a memory is mapped, and false if the cluster is too small.
-func (m *mapper) above() (bytes uint64, ok bool) {
-	if m.cfg.MapState == "on" {
-		return m.cfg.MapBytes, true
+// above returns the size above which a memory is mapped. In a cluster that is too small, no memory reaches it.
+func (m *mapper) above() uint64 {
+	switch {
+	case m.cfg.MapState == "on":
+		return m.cfg.MapBytes
+	case len(m.peers.Roster().Voters()) < mapVoters:
+		return math.MaxUint64
 	}
-	return cmp.Or(m.cfg.MapBytes, defaultMapBytes), len(m.peers.Roster().Voters()) >= mapVoters
+	return cmp.Or(m.cfg.MapBytes, defaultMapBytes)
 }
 
 // mapIfDue is called at the policy's interval. It returns the round of the checkpoint that it has taken, or 0.
 func (c *checkpointer) mapIfDue() (round uint64) {
 	m := c.mapper
-	above, ok := m.above()
-	if !ok {
-		return 0
-	}
+	above := m.above()
 	footprint, err := m.machine.Footprint(above)
 	if err != nil { // the machine has stopped
 		return 0

@@ -8,10 +8,10 @@ import (
 
 const (
 	defaultMapQuiet = 6 * time.Second
-	// looksPerQuiet is the number of the policy's intervals in Config.MapQuiet.
-	looksPerQuiet = 3
-	// maxLooks bounds the quiet time that a mapping waits for: five minutes by default.
-	maxLooks = 150
+	// pollsPerQuiet is the number of the policy's intervals in Config.MapQuiet.
+	pollsPerQuiet = 3
+	// maxPolls bounds the quiet time that a mapping waits for: five minutes by default.
+	maxPolls = 150
 	// quietBytes is the most that a quiet state changes in an interval.
 	quietBytes = 1 << 20
 
@@ -21,6 +21,9 @@ const (
 	unsavedShare = 4
 	// Replaced files are released once they exceed this share of the large memories.
 	replacedShare = 32
+	// Unmapping needs six copies of the state for a moment, and three replicas may share a host. So it is for states up
+	// to this share of the host's memory.
+	unmapShare = 18
 )
 
 type mapAction int
@@ -32,39 +35,45 @@ const (
 	unmap // copy the mapped pages to memory
 )
 
-// mapPolicy decides when a replica maps its state. It counts time in looks, one for each interval.
+// mapPolicy decides when a replica maps its state. It counts time in polls, one for each interval.
 type mapPolicy struct {
 	interval time.Duration
-	// quiet counts the quiet looks since the last burst or mapping, and wait is how many a mapping needs. Each mapping
+	// hostMemory is the memory of the host or the cgroup in bytes, or 0 if it is unknown.
+	hostMemory uint64
+	// quiet counts the quiet polls since the last burst or mapping, and wait is how many a mapping needs. Each mapping
 	// doubles that, since the next burst may undo it. A long rest resets it.
 	quiet, wait int
-	// skip counts down the looks after a failure. mustSave is set until the next new checkpoint.
+	// skip counts down the polls after a failure. mustSave is set until the next new checkpoint.
 	skip     int
 	mustSave bool
 }
 
-func newMapPolicy(quiet time.Duration) mapPolicy {
-	return mapPolicy{interval: quiet / looksPerQuiet, wait: looksPerQuiet}
+func newMapPolicy(quiet time.Duration, hostMemory int64) mapPolicy {
+	return mapPolicy{interval: quiet / pollsPerQuiet, hostMemory: uint64(max(hostMemory, 0)), wait: pollsPerQuiet}
 }
 
-// next returns what to do after a look at the state.
+// next returns what to do after a poll of the state.
 func (p *mapPolicy) next(f fsm.Footprint) mapAction {
 	p.quiet++
 	if f.Changed > quietBytes {
 		p.quiet = 0
 	}
 	if p.quiet >= 4*p.wait {
-		p.wait = looksPerQuiet
+		p.wait = pollsPerQuiet
 	}
 	if p.skip > 0 {
 		p.skip--
 		return mapNothing
 	}
 
+	// A load that rewrites most pages would replace the next files too, and fault on every page again.
+	rewritesMost := p.quiet == 0 && f.Private >= f.Large/2
+	fitsTwice := p.hostMemory == 0 || f.Large <= p.hostMemory/unmapShare
+
 	switch {
 	case p.quiet >= p.wait && f.Private > f.Large/privateShare:
 		p.quiet = 0
-		p.wait = min(2*p.wait, maxLooks)
+		p.wait = min(2*p.wait, maxPolls)
 		if p.mustSave || f.Unsaved > f.Private/unsavedShare {
 			p.mustSave = false
 			return mapNewCheckpoint
@@ -74,8 +83,7 @@ func (p *mapPolicy) next(f fsm.Footprint) mapAction {
 	case f.Replaced <= f.Large/replacedShare:
 		return mapNothing
 
-	// A load that rewrites most pages would replace the next files too, and fault on every page again.
-	case p.quiet == 0 && f.Private >= f.Large/2:
+	case f.Large == 0, rewritesMost && fitsTwice:
 		return unmap
 	}
 	return mapNewest
@@ -85,6 +93,6 @@ func (p *mapPolicy) next(f fsm.Footprint) mapAction {
 func (p *mapPolicy) failed() {
 	p.quiet = 0
 	p.skip = p.wait
-	p.wait = min(2*p.wait, maxLooks)
+	p.wait = min(2*p.wait, maxPolls)
 	p.mustSave = true
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,13 +29,12 @@ func TestWhichReplicasMap(t *testing.T) {
 	for _, tc := range []struct {
 		state  string
 		voters int
-		bytes  uint64
-		want   bool
+		above  uint64
 	}{
-		{"", 3, defaultMapBytes, true},
-		{"auto", 2, defaultMapBytes, false},
-		{"on", 1, 0, true},
-		{"off", 3, 0, false},
+		{"", 3, defaultMapBytes},
+		{"auto", 2, math.MaxUint64},
+		{"on", 1, 0},
+		{"off", 3, math.MaxUint64},
 	} {
 		cfg := Config{ID: "a", DataDir: "data", MapState: tc.state}
 		for i := range tc.voters {
@@ -42,14 +42,25 @@ func TestWhichReplicasMap(t *testing.T) {
 		}
 		r := &replica{resources: &resources{cfg: cfg, peers: cfg.initialPeers()}, parts: &Parts{Outcalls: new(fsm.Machine)}}
 
-		var bytes uint64
-		var maps bool
+		above := uint64(math.MaxUint64)
 		if m := newMapper(r); m != nil {
-			bytes, maps = m.above()
+			above = m.above()
 		}
-		if bytes != tc.bytes || maps != tc.want {
-			t.Errorf("%q with %d voters: maps above %d bytes: %v", tc.state, tc.voters, bytes, maps)
+		if above != tc.above {
+			t.Errorf("%q with %d voters: maps above %d bytes, want %d", tc.state, tc.voters, above, tc.above)
 		}
+	}
+}
+
+// A checkpoint that is not due must not fill the disk, on which the log may be too.
+func TestNoCheckpointForAMappingWithoutRoom(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, layout.CheckpointsDir), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	c := &checkpointer{mapper: &mapper{cfg: &Config{DataDir: dir}}}
+	if _, err := c.takeForMapping(fsm.Footprint{Large: 1 << 60}); err == nil || !strings.Contains(err.Error(), "free") {
+		t.Errorf("got %v, want a lack of space", err)
 	}
 }
 
