@@ -21,8 +21,9 @@ const (
 const (
 	// maxBytes fits into a module's 4 GiB twice, with the tables of saving and loading.
 	maxBytes = 1536 << 20
-	// Modules of releases up to 0.9.0 save into one growing buffer, and leave its earlier sizes behind.
-	maxOldModuleBytes = 600 << 20
+	// Modules of releases up to 0.9.0 save into one growing buffer, and leave its earlier sizes behind. That fills the
+	// memory at 7 to 9 times the state.
+	maxOldModuleBytes = 450 << 20
 	// maxOldRulesBytes is the cap on writes to stable memory before rule set 8.
 	maxOldRulesBytes = 512 << 20
 )
@@ -70,7 +71,7 @@ func (p *program) warnings() (texts []string) {
 		advice := "delete data, or split the program, before it gets there"
 		switch {
 		case p.clusterRules < fsm.Rules8:
-			advice = "run this release on all replicas, and then upgrade the program"
+			advice = "run this release on all replicas, and then upgrade the program with it"
 		case ceiling == maxOldModuleBytes:
 			advice = "build it with this release and upgrade it now, so that it can keep more"
 		case ceiling < maxBytes:

@@ -21,7 +21,7 @@ func TestWarnings(t *testing.T) {
 			"its heap has 800 MiB, and an upgrade can keep about 1536 MiB: delete data"},
 		"less memory": {func(p *program) { p.heap.Bytes, p.limits.MemoryBytes = 200*mib, 1024*mib },
 			"about 384 MiB: raise its MemoryBytes"},
-		"older module": {func(p *program) { p.heap.Bytes, p.isOld = 300*mib, true }, "about 600 MiB: build it"},
+		"older module": {func(p *program) { p.heap.Bytes, p.isOld = 300*mib, true }, "about 450 MiB: build it"},
 		"older cluster": {func(p *program) { p.heap.Bytes, p.clusterRules = 256*mib, fsm.Rules7 },
 			"about 512 MiB: run this release on all replicas"},
 	} {
