@@ -32,3 +32,21 @@ at 5.5s for 800ms corrupt-page nodes=3
 		t.Errorf("%d of 2 pages were changed", struck)
 	}
 }
+
+// No replica restarts before the fault, so its page is in a file that the running state was mapped from.
+func TestReplicasRepairPagesOfAQuietState(t *testing.T) {
+	o := testPool(t).Run(t.Context(), Job{Plan: parse(t, `lockstep-plan 1
+seed 5
+time run=4s quiet=20s window=1s
+cluster election=300ms
+replica 1 tracker=adaptive knobs=map-quiet:30
+replica 2 tracker=protect knobs=map-quiet:90,map-bytes:65536,merge-percent:5 checkpoint=20
+replica 3 tracker=cow
+workload name=demo seed=5 clients=4 rate=40 queries=0.2 stale=0.1
+at 2s for 800ms corrupt-page nodes=2
+`)})
+	agree(t, o)
+	if faults := o.Result.Verdict.Faults; len(faults) != 1 || faults[0].Struck != 1 {
+		t.Errorf("faults %+v, want one that has changed a page", faults)
+	}
+}
