@@ -21,6 +21,13 @@ func (o *ClientOptions) limitAdvice(end outcome, text string) wording.Text {
 		return wording.Words("\nUp to release 0.2.0, ArgBytes also bounds this command: upgrade all members, then " +
 			"repeat it")
 	}
+
+	// The hooks of an upgrade share the limit, and the text has only what was left for the last one. Ten times that may
+	// be less than the limit.
+	if end.kind == fsm.KindUpgrade && hint.Limit == "InstallFuel" {
+		hint.Value = max(hint.Value, fsm.NewestLimits().Canister.InstallFuel)
+	}
+
 	command := "cluster limits"
 	if len(o.nodes) > 0 {
 		command += " --node " + cli.QuoteArg(strings.Join(o.nodes, ","))
