@@ -38,6 +38,8 @@ type ClientOptions struct {
 	sessionTimeout time.Duration
 	// observe, if not nil, gets the replicas' status while WithClient waits.
 	observe func(*node.StatusReport)
+	// endCompiling ends the first step of a command that sends a module. It may be called repeatedly.
+	endCompiling func()
 }
 
 const defaultTimeout = 30 * time.Second

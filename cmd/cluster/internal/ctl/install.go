@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -196,7 +197,8 @@ func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) e
 	if !c.Flags().Changed("timeout") {
 		o.sessionTimeout = defaultTimeout
 	}
-	defer app.Compiling(m)()
+	o.endCompiling = sync.OnceFunc(app.Compiling(m))
+	defer o.endCompiling()
 	switch {
 	case msg.Kind != fsm.KindUpgrade:
 		return o.change(c, m.Name, msg)

@@ -20,6 +20,8 @@ func isUpgrade(running string) bool { return strings.HasSuffix(running, upgradeS
 type upgradeSteps struct {
 	command *cobra.Command
 	name    string
+	// endCompiling ends the step before them.
+	endCompiling func()
 
 	mu    sync.Mutex
 	shown int // the number of the last step that was shown
@@ -39,6 +41,7 @@ func (u *upgradeSteps) show(number int, step string) {
 	defer u.mu.Unlock()
 	if number > u.shown {
 		u.shown = number
+		u.endCompiling()
 		cli.ShowStep(u.command, step)
 	}
 }

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -20,14 +21,16 @@ func TestUpgradeShowsEachStepOnce(t *testing.T) {
 	busy := func(method string) node.StatusReport {
 		return node.StatusReport{Busy: &node.BusyReport{Methods: []string{method}}}
 	}
-	steps := &upgradeSteps{command: c, name: "shop"}
+	endCompiling := sync.OnceFunc(func() { out.WriteString("compiled\n") })
+	steps := &upgradeSteps{command: c, name: "shop", endCompiling: endCompiling}
 	for _, s := range []node.StatusReport{
 		{}, busy("other:upgrade"), busy("shop.upgrade"), optimizing, optimizing, busy("shop:upgrade"), optimizing,
 	} {
 		steps.observe(&s)
 	}
 
-	const want = "optimizing the new code of shop, to shorten the pause; calls go on meanwhile …\n" +
+	const want = "compiled\n" +
+		"optimizing the new code of shop, to shorten the pause; calls go on meanwhile …\n" +
 		"moving the state of shop to its new code; calls wait meanwhile …\n"
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", &out, want)

@@ -29,8 +29,9 @@ const (
 func (o *ClientOptions) upgrade(c *cobra.Command, name string, m fsm.Message) error {
 	before, inspectErr := o.inspectCanister(c, name, node.NewestRound, true)
 	log := o.markUpgradeLog(c, m.Module)
-	o.observe = (&upgradeSteps{command: c, name: name}).observe
+	o.observe = (&upgradeSteps{command: c, name: name, endCompiling: o.endCompiling}).observe
 	round, err := o.commitChange(c, name, m)
+	o.endCompiling()
 	if err != nil {
 		return err
 	}
