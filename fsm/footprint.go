@@ -10,14 +10,16 @@ import (
 // Footprint says what MapCheckpoint would gain. It is not replicated. All fields are in bytes, and count only pages
 // that are not zero.
 type Footprint struct {
-	// Large is the size of the memories that MapCheckpoint would map. If it is 0, so are the other fields,
-	// except Replaced after a mapping.
+	// Large is the size of the memories that MapCheckpoint would map.
 	Large uint64
 	// Private is their part that is not mapped from files, and Unsaved their part that the last checkpoint lacks.
 	Private, Unsaved uint64
-	// Changed counts the pages of all memories that differ from those at the previous call.
+	// Changed counts the pages of all memories that differ from those at the previous call. It is 0 if Large is.
 	Changed uint64
-	// Replaced is the size of the mapped files that newer checkpoints have replaced. They still take disk space.
+	// Mapped is today's size of the memories that were mapped from a checkpoint, whether they count as large or not.
+	Mapped uint64
+	// Replaced is the size of the mapped files that newer checkpoints have replaced. They still take disk space. The
+	// files of a restored state count only if Large is not 0.
 	Replaced uint64
 }
 
@@ -37,8 +39,13 @@ func (m *Machine) Footprint(above uint64) (f Footprint, err error) {
 	w := p.world
 	memories, saved, before := w.memories(&p.state), w.since(), w.measured
 	for _, memory := range memories {
-		if v := memory.version; v.Size.Bytes() > above {
-			f.Large += memstore.PageCount(v.Pages.Len()).Bytes()
+		v := memory.version
+		size := memstore.PageCount(v.Pages.Len()).Bytes()
+		if _, isMapped := w.mapped[memory.name]; isMapped {
+			f.Mapped += size
+		}
+		if v.Size.Bytes() > above {
+			f.Large += size
 			f.Private += newPages(w.mapped[memory.name].version, v).Bytes()
 			f.Unsaved += newPages(saved[memory.name].version, v).Bytes()
 		}

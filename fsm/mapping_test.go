@@ -258,6 +258,9 @@ func TestMappingReleasesReplacedFiles(t *testing.T) {
 		if f := r.footprint(1 << 20); f.Replaced < f.Large || len(r.removedFiles()) == 0 {
 			t.Fatalf("after a merge: %+v, and the removed files %q", f, r.removedFiles())
 		}
+		if f := r.footprint(1 << 40); f.Large != 0 || f.Mapped < 8<<20 || f.Replaced < f.Mapped {
+			t.Errorf("if no memory counts as large: %+v", f)
+		}
 
 		if again {
 			r.mapped(1 << 20)
@@ -275,7 +278,7 @@ func TestFilesOfADiscardedMemoryCountAsReplaced(t *testing.T) {
 	wantStatus(t, r.one(Message{Kind: KindReinstall, Canister: "memory", Module: module(t, "memory")}), StatusReplied)
 	r.checkpoint()
 	must(r.checkpoints.Merge())
-	if f := r.footprint(1 << 20); f.Large != 0 || f.Replaced < 8<<20 {
+	if f := r.footprint(1 << 20); f.Large != 0 || f.Mapped > 1<<20 || f.Replaced < 8<<20 {
 		t.Errorf("%+v, want only replaced files", f)
 	}
 }

@@ -44,22 +44,27 @@ func newMapper(r *replica) *mapper {
 		policy: newMapPolicy(cmp.Or(r.cfg.MapQuiet, defaultMapQuiet), hostlimit.Memory())}
 }
 
-// above returns the size above which a memory is mapped. In a cluster that is too small, no memory reaches it.
-func (m *mapper) above() uint64 {
-	switch {
-	case m.cfg.MapState == "on":
+// threshold returns the size above which a mapping takes a memory.
+func (m *mapper) threshold() uint64 {
+	if m.cfg.MapState == "on" {
 		return m.cfg.MapBytes
-	case len(m.peers.Roster().Voters()) < mapVoters:
-		return math.MaxUint64
 	}
 	return cmp.Or(m.cfg.MapBytes, defaultMapBytes)
+}
+
+// above returns the size above which a memory calls for a mapping. In a cluster that is too small, no memory reaches
+// it, and only the release of replaced files can cause one.
+func (m *mapper) above() uint64 {
+	if m.cfg.MapState != "on" && len(m.peers.Roster().Voters()) < mapVoters {
+		return math.MaxUint64
+	}
+	return m.threshold()
 }
 
 // mapIfDue is called at the policy's interval. It returns the round of the checkpoint that it has taken, or 0.
 func (c *checkpointer) mapIfDue() (round uint64) {
 	m := c.mapper
-	above := m.above()
-	footprint, err := m.machine.Footprint(above)
+	footprint, err := m.machine.Footprint(m.above())
 	if err != nil { // the machine has stopped
 		return 0
 	}
@@ -69,7 +74,7 @@ func (c *checkpointer) mapIfDue() (round uint64) {
 		round, err = c.takeForMapping(footprint)
 	}
 	if err == nil && action != mapNothing {
-		err = c.mapState(action, above)
+		err = c.mapState(action)
 	}
 
 	if err != nil && !c.quitting() {
@@ -95,7 +100,7 @@ func (c *checkpointer) takeForMapping(f fsm.Footprint) (round uint64, _ error) {
 	return round, nil
 }
 
-func (c *checkpointer) mapState(action mapAction, above uint64) (err error) {
+func (c *checkpointer) mapState(action mapAction) (err error) {
 	start := time.Now()
 	message := "state copied to memory, to release the files that checkpoints have replaced"
 	var checkpoint *snapshot.Checkpoint
@@ -107,7 +112,7 @@ func (c *checkpointer) mapState(action mapAction, above uint64) (err error) {
 		defer checkpoint.Close() // its files were only read, so the error does not matter
 	}
 
-	paused, err := c.mapper.machine.MapCheckpoint(c.ctx, checkpoint, above)
+	paused, err := c.mapper.machine.MapCheckpoint(c.ctx, checkpoint, c.mapper.threshold())
 	if err == nil {
 		c.logger.Info(message, "round", uint64(c.machine.Latest().Round),
 			"took", time.Since(start).Round(time.Millisecond), "pause", paused.Round(time.Microsecond))

@@ -68,7 +68,9 @@ func (p *mapPolicy) next(f fsm.Footprint) mapAction {
 
 	// A load that rewrites most pages would replace the next files too, and fault on every page again.
 	rewritesMost := p.quiet == 0 && f.Private >= f.Large/2
-	fitsTwice := p.hostMemory == 0 || f.Large <= p.hostMemory/unmapShare
+	// In a cluster that has lost voters, a mapped memory of any size no longer counts as large.
+	size := max(f.Large, f.Mapped)
+	hasRoomToUnmap := p.hostMemory == 0 || size <= p.hostMemory/unmapShare
 
 	switch {
 	case p.quiet >= p.wait && f.Private > f.Large/privateShare:
@@ -80,10 +82,10 @@ func (p *mapPolicy) next(f fsm.Footprint) mapAction {
 		}
 		return mapNewest
 
-	case f.Replaced <= f.Large/replacedShare:
+	case f.Replaced <= size/replacedShare:
 		return mapNothing
 
-	case f.Large == 0, rewritesMost && fitsTwice:
+	case hasRoomToUnmap && (f.Large == 0 || rewritesMost):
 		return unmap
 	}
 	return mapNewest

@@ -21,6 +21,9 @@ func TestMapPolicy(t *testing.T) {
 		'h': {Large: large, Replaced: large, Private: large / 4, Changed: large / 10},
 		'G': {Large: 2 * large, Replaced: large, Private: large, Changed: large / 10},
 		'd': {Replaced: large},
+		'v': {Mapped: large, Replaced: large}, // too few voters
+		'V': {Mapped: 2 * large, Replaced: large},
+		'w': {Mapped: large, Replaced: large / replacedShare},
 		'R': {Large: large, Replaced: large, Private: large, Changed: large / 10},
 	}
 	for name, tc := range map[string]struct{ polls, want string }{
@@ -37,6 +40,8 @@ func TestMapPolicy(t *testing.T) {
 		"merge under a wide load":     {"R", "u"},
 		"the same with little memory": {"G", "m"},
 		"deleted program":             {"d", "u"},
+		"too few voters":              {"wv", ".u"},
+		"and little memory":           {"V", "m"},
 		"failure":                     {"BsssFssssssssssss", "...m...........c"},
 		"failure under load":          {"RFRRRRFRRRRRRR", "u...u......u"},
 	} {
