@@ -24,9 +24,10 @@ import (
 // The new world has a page store of its own, so no handle changes its meaning, and closing the old world frees
 // everything. Its files get the scrub, quarantine and repair of a restored checkpoint's.
 const (
-	// switchPages is the most pages that are copied while rounds wait. It doubles with each attempt to catch up, since
-	// a single round may write more. The pause is then in proportion to that round.
+	// switchPages is the most pages that are copied while rounds wait. Since a single round may write more, it doubles
+	// with each attempt to catch up, up to maxSwitchPages (64 MiB).
 	switchPages    = 1024
+	maxSwitchPages = 16 * switchPages
 	switchAttempts = 10
 	// readersTimeout bounds the wait for the old world's readers, and readersPoll is the time between two checks.
 	readersTimeout, readersPoll = time.Second, 2 * time.Millisecond
@@ -139,7 +140,8 @@ func (m *Machine) completeMapping(ctx context.Context, next *worldCopy) (paused 
 		if err := m.catchUp(ctx, next); err != nil {
 			return 0, err
 		}
-		if paused, err = m.trySwitch(ctx, next, switchPages<<attempt); next.switched || err != nil {
+		paused, err = m.trySwitch(ctx, next, min(memstore.PageCount(switchPages)<<attempt, maxSwitchPages))
+		if next.switched || err != nil {
 			return paused, err
 		}
 	}
