@@ -3,6 +3,7 @@ package upgradesize
 import (
 	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -40,7 +41,10 @@ type program struct {
 
 // savesInParts reports whether a Go package's module has the function of package guest that writes the parts. Go keeps
 // the names of all functions for its stack traces.
-func savesInParts(module []byte) bool { return bytes.Contains(module, []byte("/guest.putSaved")) }
+func savesInParts(module []byte) bool {
+	binary, _ := canister.ReadModule(module, math.MaxInt32) // it may be gzipped; its installation has checked it
+	return bytes.Contains(binary, []byte("/guest.putSaved"))
+}
 
 func (p *program) fuel() uint64 {
 	h := &p.heap

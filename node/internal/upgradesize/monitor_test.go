@@ -5,6 +5,7 @@ package upgradesize
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
 	"fmt"
 	"log/slog"
 	"os"
@@ -123,6 +124,12 @@ func TestWarningFollowsStateAndLimits(t *testing.T) {
 	want("with a higher limit", "")
 	if w.counts[1].isOld {
 		t.Error("a module of this release counts as an old one")
+	}
+	var packed bytes.Buffer
+	zipper := gzip.NewWriter(&packed)
+	must(zipper.Write(s.module))
+	if err := zipper.Close(); err != nil || !savesInParts(packed.Bytes()) {
+		t.Errorf("the gzipped module counts as an old one (%v)", err)
 	}
 	limit("InstallFuel=10000000")
 	want("with little fuel", "cluster limits --program app InstallFuel=")
