@@ -9,7 +9,7 @@ import (
 )
 
 // The old module has used 38 of the default 40 billion units.
-func TestAdviceAfterAnUpgradeNeverLowersItsFuel(t *testing.T) {
+func TestAdviceAfterAnUpgradeStartsFromTheDefaultFuel(t *testing.T) {
 	advice := new(ClientOptions).limitAdvice(outcome{kind: fsm.KindUpgrade, canister: "shop"},
 		"the limit of 2000000000 units of fuel is used up")
 	if got := fmt.Sprint(advice); !strings.Contains(got, "InstallFuel=400000000000") {
