@@ -81,6 +81,16 @@ func recording(kinds *[]history.Kind) Fault {
 	}
 }
 
+func removeMappedFiles(t *testing.T, g *Gate) {
+	view, err := g.View(t.Context(), fsm.NewestRound)
+	if err == nil {
+		err = errors.Join(os.RemoveAll(view.Checkpoint().Dir), view.Release())
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 func TestStrike(t *testing.T) {
 	found, missed := []history.Kind{history.Damaged}, []history.Kind{history.Damaged, history.Inspected}
 	for name, tc := range map[string]struct {
@@ -88,7 +98,7 @@ func TestStrike(t *testing.T) {
 		want    []history.Kind
 	}{
 		"the audit finds it": {func(*Gate, *fakeAuditor, *Fault) {}, found},
-		"a removed file":     {func(g *Gate, _ *fakeAuditor, _ *Fault) { os.RemoveAll(g.restored.Dir) }, found},
+		"a removed file":     {func(g *Gate, _ *fakeAuditor, _ *Fault) { removeMappedFiles(t, g) }, found},
 		"a blind audit":      {func(_ *Gate, a *fakeAuditor, _ *Fault) { a.audit = func() error { return nil } }, missed},
 		"a pending outcall":  {func(_ *Gate, a *fakeAuditor, _ *Fault) { a.outcalls = []fsm.Outcall{{}} }, nil},
 		"a closed machine":   {func(g *Gate, _ *fakeAuditor, _ *Fault) { g.Close() }, nil},
