@@ -88,8 +88,10 @@ func (c *checkpointer) mapIfDue() (round uint64) {
 func (c *checkpointer) takeForMapping(f fsm.Footprint) (round uint64, _ error) {
 	if dir := c.mapper.cfg.DataDir; dir != "" {
 		need := f.Unsaved + f.Large + spareDiskBytes
-		if free, _, known := datadir.DiskSpace(filepath.Join(dir, datadir.CheckpointsDir)); known && free < float64(need) {
-			return 0, fmt.Errorf("its checkpoint may need %d MiB, and the disk has %.0f MiB free", need>>20, free/(1<<20))
+		free, _, known := datadir.DiskSpace(filepath.Join(dir, datadir.CheckpointsDir))
+		if known && free < float64(need) {
+			return 0, fmt.Errorf("its checkpoint may need %d MiB, and the disk has %.0f MiB free",
+				need>>20, free/(1<<20))
 		}
 	}
 

@@ -22,7 +22,7 @@ const (
 	// A heap is counted again when its memory has grown by a sixteenth, or after recountAfter if it has run a message.
 	growthShare  = 16
 	recountAfter = time.Minute
-	// repeatAfter is the least time between two warnings for one module in the log. The garbage in a heap comes and goes.
+	// repeatAfter is the least time between two warnings for one module in the log, since garbage comes and goes.
 	repeatAfter = time.Hour
 )
 
@@ -119,7 +119,8 @@ func (w *watcher) poll(ctx context.Context) map[fsm.CanisterID]string {
 			warnings[c.ID] = strings.Join(texts, "; ")
 			if counted.logged.IsZero() || time.Since(counted.logged) >= repeatAfter {
 				counted.logged = time.Now()
-				w.logger.Warn("the program is getting too large for an upgrade", "canister", c.Name, "why", warnings[c.ID])
+				w.logger.Warn("the program is getting too large for an upgrade",
+					"canister", c.Name, "why", warnings[c.ID])
 			}
 		}
 	}
