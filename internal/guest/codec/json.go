@@ -3,6 +3,7 @@ package codec
 import (
 	"bytes"
 	"encoding/binary"
+	"strings"
 )
 
 // A call in JSON is an ordinary message to the method's export. Its argument is the JSON array of the arguments, which
@@ -22,39 +23,83 @@ func WantsTypedReply(arg []byte) bool {
 	return IsJSON(arg) && bytes.HasSuffix(arg, []byte(TypedReplySuffix))
 }
 
+// SentinelsSuffix ends the argument of a call in JSON that wants JSONReply.Sentinels. It is white space too, so the
+// module of an earlier release ignores it. The names must be asked for, since the replicas of those releases cannot
+// parse a reply with them.
+const SentinelsSuffix = "\r\t\r "
+
+// WantsSentinels reports whether arg is that of a call in JSON with SentinelsSuffix.
+func WantsSentinels(arg []byte) bool {
+	return IsJSON(arg) && bytes.HasSuffix(arg, []byte(SentinelsSuffix))
+}
+
 // MarshalTrap begins the text of the trap for a result that json.Marshal refuses.
 const MarshalTrap = "the result cannot be written as JSON, so the method's changes are undone: "
 
-// jsonHeader declares one value of the type variant { Err : text; JSON : blob }.
-const jsonHeader = "DIDL\x02\x6b\x02\xc5\xfe\xd2\x01\x71\xa8\x94\xa4\x89\x03\x01\x6d\x7b\x01\x00"
+const (
+	// jsonTypes defines the type variant { Err : text; JSON : blob }.
+	jsonTypes = "DIDL\x02\x6b\x02\xc5\xfe\xd2\x01\x71\xa8\x94\xa4\x89\x03\x01\x6d\x7b"
+	// jsonHeader declares one value of that type.
+	jsonHeader = jsonTypes + "\x01\x00"
+	// sentinelsHeader declares a text after it, which has names with spaces between them.
+	sentinelsHeader = jsonTypes + "\x02\x00\x71"
+)
 
 // JSONReply is the reply to a call in JSON.
 type JSONReply struct {
 	// Text is the result in JSON or, if Failed is set, the method's error in UTF-8.
 	Text   []byte
 	Failed bool
+	// Sentinels names the program's exported errors that match the method's error, each as PACKAGE.NAME.
+	Sentinels []string
 }
 
 // Append appends the reply's message to b.
 func (r JSONReply) Append(b []byte) []byte {
-	index := byte(1)
+	header, index := jsonHeader, byte(1)
 	if r.Failed {
 		index = 0
 	}
-	b = append(append(b, jsonHeader...), index)
-	return append(binary.AppendUvarint(b, uint64(len(r.Text))), r.Text...)
+	if len(r.Sentinels) > 0 {
+		header = sentinelsHeader
+	}
+
+	b = append(append(b, header...), index)
+	b = append(binary.AppendUvarint(b, uint64(len(r.Text))), r.Text...)
+	if len(r.Sentinels) > 0 {
+		b = AppendText(b, strings.Join(r.Sentinels, " "))
+	}
+	return b
 }
 
 // ParseJSONReply is the inverse of Append. ok is false for any other message. The text aliases the message.
 func ParseJSONReply(message []byte) (r JSONReply, ok bool) {
-	const at = len(jsonHeader)
-	if len(message) <= at || string(message[:at]) != jsonHeader || message[at] > 1 {
-		return r, false
+	rest, hasSentinels := bytes.CutPrefix(message, []byte(sentinelsHeader))
+	if !hasSentinels {
+		rest, ok = bytes.CutPrefix(message, []byte(jsonHeader))
+	}
+	if !ok && !hasSentinels || len(rest) == 0 || rest[0] > 1 {
+		return JSONReply{}, false
 	}
 
-	size, n := binary.Uvarint(message[at+1:])
-	if n <= 0 || size != uint64(len(message)-at-1-n) {
-		return r, false
+	r.Failed = rest[0] == 0
+	r.Text, rest, ok = cutBlob(rest[1:])
+	if ok && hasSentinels {
+		var names []byte
+		names, rest, ok = cutBlob(rest)
+		r.Sentinels = strings.Fields(string(names))
 	}
-	return JSONReply{Text: message[at+1+n:], Failed: message[at] == 0}, true
+	if !ok || len(rest) > 0 {
+		return JSONReply{}, false
+	}
+	return r, true
+}
+
+// cutBlob splits b after its first value, which is a text or a blob.
+func cutBlob(b []byte) (blob, rest []byte, ok bool) {
+	size, n := binary.Uvarint(b)
+	if n <= 0 || size > uint64(len(b)-n) {
+		return nil, nil, false
+	}
+	return b[n:][:size], b[n:][size:], true
 }
