@@ -140,6 +140,32 @@ func TestCalls(t *testing.T) {
 	r.checkEcho()
 	r.checkParsedArguments()
 	r.checkJSON()
+	r.checkSentinels()
+}
+
+// checkSentinels checks that a reply names the sentinels that errors.Is finds, and only on request.
+func (r *replica) checkSentinels() {
+	for _, step := range []struct{ method, kind, want string }{
+		{"fail_with", "wrapped", "calls.ErrBusy calls.ErrWorse"},
+		{"fail_with", "text", ""},
+		{"fail_with", "joined", "calls.ErrEnd calls.ErrFull"},
+		{"fail_with", "touchy", "calls.ErrEnd"},
+		{"result_with", "wrapped", "calls.ErrBusy calls.ErrWorse"},
+	} {
+		call := func(suffix string) []byte {
+			arg := []byte(`["` + step.kind + `"]` + suffix)
+			return r.apply(fsm.Message{Kind: fsm.KindUpdate, Canister: "calls", Method: step.method, Arg: arg}).Reply
+		}
+		reply, _ := codec.ParseJSONReply(call(codec.SentinelsSuffix))
+		if got := strings.Join(reply.Sentinels, " "); got != step.want || !reply.Failed {
+			r.Errorf("%s %s: got %+v, want an error with %q", step.method, step.kind, reply, step.want)
+		}
+
+		reply.Sentinels = nil
+		if got := call(""); !slices.Equal(got, reply.Append(nil)) {
+			r.Errorf("%s %s: got %q without asking for sentinels", step.method, step.kind, got)
+		}
+	}
 }
 
 // checkJSON checks that calls in JSON, which share their variables and a buffer, leave nothing to each other.

@@ -15,6 +15,8 @@ func TestJSONReplyIsCandid(t *testing.T) {
 	for want, reply := range map[string]codec.JSONReply{
 		`(variant { JSON = blob "[1]" })`: {Text: []byte("[1]")},
 		`(variant { Err = "busy" })`:      {Text: []byte("busy"), Failed: true},
+		`(variant { Err = "busy" }, "a.B a.C")`: {Text: []byte("busy"), Failed: true,
+			Sentinels: []string{"a.B", "a.C"}},
 	} {
 		message := reply.Append(nil)
 		got, err := candid.Decode(message, map[uint32]string{candid.Hash("JSON"): "JSON", candid.Hash("Err"): "Err"})

@@ -106,7 +106,7 @@ func (m *Method) serveJSON(arg []byte) {
 			m.answerTyped(m.json.results)
 		} else {
 			hasJSONClients = true
-			m.answerJSON()
+			m.answerJSON(codec.WantsSentinels(arg))
 		}
 	}
 
@@ -117,7 +117,7 @@ func (m *Method) serveJSON(arg []byte) {
 }
 
 // answerJSON replies with the method's results.
-func (m *Method) answerJSON() {
+func (m *Method) answerJSON(withSentinels bool) {
 	// The header has the length of the text. So the text is written first, behind room for any header, and then moves.
 	const room = 40
 	data := buffer[:room]
@@ -130,8 +130,13 @@ func (m *Method) answerJSON() {
 		trap(codec.MarshalTrap + errorText(err))
 	}
 
-	reply(codec.JSONReply{Text: data[room:], Failed: failure != nil}.Append(data[:0]))
-	clearBuffer(len(data))
+	answer := codec.JSONReply{Text: data[room:], Failed: failure != nil}
+	if answer.Failed && withSentinels {
+		answer.Sentinels = sentinelsOf(failure)
+	}
+	message := answer.Append(data[:0])
+	reply(message)
+	clearBuffer(max(len(data), len(message)))
 }
 
 func (m *Method) paramTypes() []reflect.Type {

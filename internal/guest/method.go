@@ -2,7 +2,6 @@ package guest
 
 import (
 	"context"
-	"errors"
 	"reflect"
 	"runtime"
 	"strings"
@@ -113,13 +112,21 @@ func (m *Method) failure(out []reflect.Value) error {
 	return nil
 }
 
-// evaluated returns an error with the text of err, or nil if Error panics. A result of type any may have that method
+// evaluated returns a wrapper of err with its text, or nil if Error panics. A result of type any may have that method
 // without being a failure: a struct that embeds an error, which is nil after a success. Raft never calls it.
 // This errs towards a failure: a successful result whose Error returns is reported as an error.
 func evaluated(err error) error {
 	defer func() { _ = recover() }()
-	return errors.New(err.Error())
+	return evaluatedError{err.Error(), err}
 }
+
+type evaluatedError struct {
+	text string
+	err  error
+}
+
+func (e evaluatedError) Error() string { return e.text }
+func (e evaluatedError) Unwrap() error { return e.err }
 
 // MarshalJSON is json.Marshal. The generated main package sets it if a method returns an empty interface.
 var MarshalJSON func(any) ([]byte, error)

@@ -43,6 +43,7 @@ func jsonResult(class history.Class, prefix string, body []byte) history.Event {
 		Outcome string          `json:"outcome"`
 		Result  json.RawMessage `json:"result"`
 		Error   string          `json:"error"`
+		ErrorIs []string        `json:"error_is"`
 	}
 	switch {
 	case json.Unmarshal(body, &answer) != nil:
@@ -70,7 +71,7 @@ func jsonResult(class history.Class, prefix string, body []byte) history.Event {
 	if prefix == jsonV2 && (answer.Outcome == "ok" || answer.Outcome == "error") {
 		reply := codec.JSONReply{Text: answer.Result}
 		if answer.Outcome == "error" {
-			reply = codec.JSONReply{Text: []byte(answer.Error), Failed: true}
+			reply = codec.JSONReply{Text: []byte(answer.Error), Failed: true, Sentinels: answer.ErrorIs}
 		}
 		e.Digest = sender.Digest(answer.Status, reply.Append(nil), "")
 	}

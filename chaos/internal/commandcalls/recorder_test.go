@@ -169,6 +169,8 @@ func TestV2RevealsTheReply(t *testing.T) {
 	for body, reply := range map[string]codec.JSONReply{
 		`{"outcome":"ok","result":{"a":"\u003c"},"status":"replied"}`: {Text: []byte(`{"a":"\u003c"}`)},
 		`{"outcome":"error","error":"\u003c","status":"replied"}`:     {Text: []byte("<"), Failed: true},
+		`{"outcome":"error","error":"","error_is":["a.B","a.C"],"status":"replied"}`: {Failed: true,
+			Sentinels: []string{"a.B", "a.C"}},
 	} {
 		want := sender.Digest(fsm.StatusReplied, reply.Append(nil), "")
 		if got := jsonResult(history.Update, jsonV2, []byte(body)).Digest; got != want {

@@ -18,8 +18,8 @@ const invalidCall = "(invalid-json-call)"
 
 // A version of the JSON interface has one function of each type. Both take a call whose argument is the request's body.
 type (
-	submitJSON func(ctx context.Context, rep Replica, msg fsm.Message) (jsonAnswer, error)
-	readJSON   func(ctx context.Context, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error)
+	submitJSON func(r *http.Request, rep Replica, msg fsm.Message) (jsonAnswer, error)
+	readJSON   func(r *http.Request, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error)
 )
 
 // updateJSON returns the handler of POST /VERSION/json/{canister}/update/{method}.
@@ -32,7 +32,7 @@ func (s *Server) updateJSON(submit submitJSON) http.HandlerFunc {
 		}
 		defer in.release()
 
-		answer, err := submit(r.Context(), in.replica, msg)
+		answer, err := submit(r, in.replica, msg)
 		in.answerJSON(answer, err)
 	}
 }
@@ -59,7 +59,7 @@ func (s *Server) queryJSON(read readJSON) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Del(wire.HeaderCaller)
 		s.acceptQuery(w, r, func(rep Replica, q fsm.Query, consistency string) {
-			answer, err := read(r.Context(), rep, q, consistency)
+			answer, err := read(r, rep, q, consistency)
 			s.endJSON(w, queryName, answer, err)
 		})
 	}

@@ -33,6 +33,7 @@ type jsonAnswer struct {
 	Outcome string          `json:"outcome,omitempty"`
 	Result  json.RawMessage `json:"result,omitempty"`
 	Error   *string         `json:"error,omitempty"` // a Go error's text may be empty
+	ErrorIs []string        `json:"error_is,omitempty"`
 	Session uint64          `json:"session,omitempty"`
 	// The other fields are those of wire.Response.
 	Status fsm.Status `json:"status"`

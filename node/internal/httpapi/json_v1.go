@@ -46,14 +46,16 @@ func (s *Server) convert(ctx context.Context, size int, conversion func()) error
 }
 
 // submitV1 is the submitJSON of /v1/json.
-func (s *Server) submitV1(ctx context.Context, rep Replica, msg fsm.Message) (jsonAnswer, error) {
+func (s *Server) submitV1(request *http.Request, rep Replica, msg fsm.Message) (jsonAnswer, error) {
+	ctx := request.Context()
+
 	// A new leader may not have applied an acknowledged upgrade yet.
 	if err := rep.WaitLinearizable(ctx); err != nil {
 		return jsonAnswer{}, wire.Refused(err)
 	}
 
-	request := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg}
-	call, invalid, err := s.newCallV1(ctx, rep.Machine(), request)
+	q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg}
+	call, invalid, err := s.newCallV1(ctx, rep.Machine(), q)
 	if err != nil {
 		return jsonAnswer{}, err
 	}
@@ -73,7 +75,8 @@ func (s *Server) submitV1(ctx context.Context, rep Replica, msg fsm.Message) (js
 }
 
 // readV1 is the readJSON of /v1/json.
-func (s *Server) readV1(ctx context.Context, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
+func (s *Server) readV1(request *http.Request, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
+	ctx := request.Context()
 	call, invalid, err := s.newCallV1(ctx, rep.Machine(), q)
 	switch {
 	case err != nil:

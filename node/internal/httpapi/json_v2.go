@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -18,16 +17,17 @@ import (
 // passes the text on, so nothing that it does depends on the version of the program that will run the call.
 
 // submitV2 is the submitJSON of /v2/json.
-func (s *Server) submitV2(ctx context.Context, rep Replica, msg fsm.Message) (jsonAnswer, error) {
+func (s *Server) submitV2(request *http.Request, rep Replica, msg fsm.Message) (jsonAnswer, error) {
+	ctx := request.Context()
 	q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg}
-	call, invalid := s.newCallV2(rep.Machine(), q)
+	call, invalid := s.newCallV2(request, rep.Machine(), q)
 
 	// Only a refusal needs the newest state. A new leader may not have applied an acknowledged upgrade yet.
 	if invalid != nil {
 		if err := rep.WaitLinearizable(ctx); err != nil {
 			return jsonAnswer{}, wire.Refused(err)
 		}
-		call, invalid = s.newCallV2(rep.Machine(), q)
+		call, invalid = s.newCallV2(request, rep.Machine(), q)
 	}
 
 	a, err := submitCall(ctx, rep, msg, call, invalid)
@@ -40,8 +40,9 @@ func (s *Server) submitV2(ctx context.Context, rep Replica, msg fsm.Message) (js
 }
 
 // readV2 is the readJSON of /v2/json.
-func (s *Server) readV2(ctx context.Context, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
-	call, err := s.newCallV2(rep.Machine(), q)
+func (s *Server) readV2(request *http.Request, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
+	ctx := request.Context()
+	call, err := s.newCallV2(request, rep.Machine(), q)
 	if err != nil {
 		return jsonAnswer{}, err
 	}
@@ -55,7 +56,7 @@ func (s *Server) readV2(ctx context.Context, rep Replica, q fsm.Query, consisten
 }
 
 // newCallV2 checks the call that q describes against the local state. The error is a *wire.StatusError.
-func (s *Server) newCallV2(m Machine, q fsm.Query) (goCall, error) {
+func (s *Server) newCallV2(request *http.Request, m Machine, q fsm.Query) (goCall, error) {
 	p, err := s.programs.lookup(m, q.Canister)
 	if err != nil {
 		return goCall{}, err
@@ -84,6 +85,14 @@ func (s *Server) newCallV2(m Machine, q fsm.Query) (goCall, error) {
 	}
 	if !codec.IsJSON(call.arg) {
 		call.arg = slices.Concat([]byte("["), call.arg, []byte("]"))
+	}
+
+	switch option := request.URL.Query().Get("errors"); option {
+	case "":
+	case "names":
+		call.arg = slices.Concat(call.arg, []byte(codec.SentinelsSuffix))
+	default:
+		return goCall{}, wire.BadRequest("errors is %.100q, must be names", option)
 	}
 
 	switch limit := m.Limits().ArgBytes; {
@@ -121,6 +130,7 @@ func answerV2(r goResult) jsonAnswer {
 		j.lose("the program was replaced by one that does not answer in JSON")
 	case reply.Failed:
 		j.fail(http.StatusUnprocessableEntity, outcomeError, string(reply.Text))
+		j.ErrorIs = reply.Sentinels
 	default:
 		j.Result = reply.Text
 	}

@@ -1,0 +1,79 @@
+package gobuild
+
+import (
+	"fmt"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+)
+
+// sentinel is an exported variable or constant of the user's that is an error.
+type sentinel struct {
+	types.Object
+	// label is its name in replies.
+	label string
+}
+
+// sentinels returns those that the main package can name. A raft.FSM has none: its clients are those of its own Raft.
+//
+// A label is PACKAGE.NAME, so that it survives a move of the package. If that is taken, it has the import path instead.
+func (s *source) sentinels() (all []sentinel) {
+	if s.fsm != nil {
+		return nil
+	}
+
+	errorType := types.Universe.Lookup("error").Type().Underlying().(*types.Interface)
+	taken := map[string]bool{}
+	for _, p := range slices.Backward(s.Users) { // the root is the last
+		if !s.CanImport(p.ImportPath) {
+			continue
+		}
+		for _, o := range gotypes.Objects[types.Object](p.Types) {
+			_, isType := o.(*types.TypeName)
+			if isType || !o.Exported() || !types.Implements(o.Type(), errorType) {
+				continue
+			}
+
+			label := p.Name + "." + o.Name()
+			if taken[label] {
+				label = p.ImportPath + "." + o.Name()
+			}
+			taken[label] = true
+			all = append(all, sentinel{o, label})
+		}
+	}
+	return all
+}
+
+// addSentinels adds the file that lists the sentinels. A module without calls in JSON gets it too: the references make
+// the linker keep code whose maps draw random numbers, and both modules must draw the same ones.
+func (s *source) addSentinels(files overlay, guestPath string) {
+	var paths []string
+	var imports, calls strings.Builder
+	for _, e := range s.sentinels() {
+		path := e.Pkg().Path()
+		if !slices.Contains(paths, path) {
+			fmt.Fprintf(&imports, "\tp%d %q\n", len(paths), path)
+			paths = append(paths, path)
+		}
+		fmt.Fprintf(&calls, "\tguest.AddSentinel(%q, p%d.%s)\n", e.label, slices.Index(paths, path), e.Name())
+	}
+
+	if len(paths) > 0 {
+		files[filepath.Join(s.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate, languageVersion,
+			guestPath, &imports, splitInit(calls.String()))
+	}
+}
+
+const sentinelsTemplate = `%spackage main
+
+import (
+	%q
+%s)
+
+func init() {
+%s}
+`
