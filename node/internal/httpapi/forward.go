@@ -29,7 +29,7 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 	}
 	request.Header.Set(wire.HeaderForwarded, s.cfg.ID)
 	for _, h := range [...]string{
-		wire.HeaderSession, wire.HeaderSequence, wire.HeaderCaller, wire.HeaderArg, headerPage,
+		wire.HeaderSession, wire.HeaderSequence, wire.HeaderIdentity, wire.HeaderCaller, wire.HeaderArg, headerPage,
 	} {
 		if v := r.Header.Get(h); v != "" {
 			request.Header.Set(h, v)

@@ -91,6 +91,7 @@ func (s *Server) openSessionJSON(w http.ResponseWriter, r *http.Request) {
 	defer in.release()
 
 	a, session, err := submitOpenSession(r.Context(), in.replica, msg)
+	markIdentity(w, in.replica)
 	answer := newJSONAnswer(a)
 	if answer.Session = session; session == 0 {
 		answer.fail(http.StatusConflict, outcomeRefused, a.Text)

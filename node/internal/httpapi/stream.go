@@ -81,6 +81,9 @@ func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 	} else if !rep.IsLeader() {
 		s.forwardStream(ctx, w, r)
 		return
+	} else if err := checkIdentity(r, rep); err != nil {
+		s.failCall(w, err)
+		return
 	}
 	client := newDuplex(ctx, w, r)
 	defer client.close()

@@ -68,6 +68,7 @@ func (s *Server) streamTo(
 	}
 	request.Header.Set(wire.HeaderForwarded, s.cfg.ID)
 	request.Header.Set(wire.HeaderCaller, r.Header.Get(wire.HeaderCaller))
+	request.Header.Set(wire.HeaderIdentity, r.Header.Get(wire.HeaderIdentity))
 	request.Header.Set(wire.HeaderTimeout, r.Header.Get(wire.HeaderTimeout))
 	return wire.OpenStream(s.peerClient, request)
 }

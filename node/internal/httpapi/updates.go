@@ -37,6 +37,7 @@ func (s *Server) openSession(w http.ResponseWriter, r *http.Request) {
 	}
 	defer in.release()
 	a, session, err := submitOpenSession(r.Context(), in.replica, msg)
+	markIdentity(w, in.replica)
 	response := newResponse(s.cfg.ID, a)
 	response.Session = session
 	in.answer(response, err)
@@ -88,6 +89,11 @@ func (s *Server) accept(
 	if !rep.IsLeader() {
 		defer release()
 		s.forwardRequest(w, r, name, body)
+		return msg, nil
+	}
+	if err := checkIdentity(r, rep); err != nil {
+		release()
+		s.end(w, name, nil, err)
 		return msg, nil
 	}
 	return msg, &accepted{

@@ -18,6 +18,8 @@ const (
 	HeaderTimeout = "Lockstep-Timeout"
 	// HeaderCalled is a response header that holds a CallMark.
 	HeaderCalled = "Lockstep-Called"
+	// HeaderIdentity is the cluster identity. A new session's response has it, and a request may demand it.
+	HeaderIdentity = "Lockstep-Identity"
 
 	ConsistencyStale        = "stale"
 	ConsistencyLinearizable = "linearizable"

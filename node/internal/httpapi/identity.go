@@ -1,0 +1,45 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Every new cluster numbers its sessions from 1. A client that outlives its cluster could thus share a session with a
+// client of the next one at that address, and get its stored result. The header wire.HeaderIdentity prevents that.
+
+// markIdentity tells a client in which cluster it has opened a session.
+func markIdentity(w http.ResponseWriter, rep Replica) {
+	if identity := rep.Machine().Status().Cluster; identity != (fsm.ClusterIdentity{}) {
+		w.Header().Set(wire.HeaderIdentity, identity.String())
+	}
+}
+
+// checkIdentity returns an error with the status 412 if the request is for another cluster.
+func checkIdentity(r *http.Request, rep Replica) error {
+	wanted := r.Header.Get(wire.HeaderIdentity)
+	if wanted == "" {
+		return nil
+	}
+
+	// Until its bootstrap entry, a restored cluster has the identity of the backup.
+	if err := rep.AwaitBootstrap(r.Context()); err != nil {
+		return err
+	}
+	if rep.Machine().Status().Cluster.String() == wanted {
+		return nil
+	}
+
+	// Only a refusal needs the newest state. A restarted leader may not have applied that entry again yet.
+	if err := rep.WaitLinearizable(r.Context()); err != nil {
+		return wire.Refused(err)
+	}
+	if own := rep.Machine().Status().Cluster.String(); own != wanted {
+		return &wire.StatusError{Code: http.StatusPreconditionFailed, Err: fmt.Errorf("the request is for the cluster "+
+			"%.40q (header %s), and this one is %s: open a new session", wanted, wire.HeaderIdentity, own)}
+	}
+	return nil
+}
