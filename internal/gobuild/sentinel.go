@@ -7,20 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
-// sentinel is an exported variable or constant of the user's that is an error.
-type sentinel struct {
-	types.Object
-	// label is its name in replies.
-	label string
-}
-
-// sentinels returns those that the main package can name. A raft.FSM has none: its clients are those of its own Raft.
+// sentinels returns the user's exported errors that the main package can name. A raft.FSM has none: its clients are
+// those of its own Raft.
 //
 // A label is PACKAGE.NAME, so that it survives a move of the package. If that is taken, it has the import path instead.
-func (s *source) sentinels() (all []sentinel) {
+func (s *source) sentinels() (all []goclient.Sentinel) {
 	if s.fsm != nil {
 		return nil
 	}
@@ -42,7 +37,7 @@ func (s *source) sentinels() (all []sentinel) {
 				label = p.ImportPath + "." + o.Name()
 			}
 			taken[label] = true
-			all = append(all, sentinel{o, label})
+			all = append(all, goclient.Sentinel{Object: o, Label: label})
 		}
 	}
 	return all
@@ -59,7 +54,7 @@ func (s *source) addSentinels(files overlay, guestPath string) {
 			fmt.Fprintf(&imports, "\tp%d %q\n", len(paths), path)
 			paths = append(paths, path)
 		}
-		fmt.Fprintf(&calls, "\tguest.AddSentinel(%q, p%d.%s)\n", e.label, slices.Index(paths, path), e.Name())
+		fmt.Fprintf(&calls, "\tguest.AddSentinel(%q, p%d.%s)\n", e.Label, slices.Index(paths, path), e.Name())
 	}
 
 	if len(paths) > 0 {

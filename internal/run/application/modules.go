@@ -56,6 +56,17 @@ func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, err
 	return m, nil
 }
 
+// WriteClient writes the typed client of the Go package in dir into the directory out, and returns its path.
+func (a *App) WriteClient(ctx context.Context, dir, out string) (string, error) {
+	done := announceBuild(ctx, dir, a.slow)
+	path, warnings, err := gobuild.Client{Dir: out, Program: ModuleName(dir)}.Write(ctx, dir)
+	done()
+	for _, warning := range warnings {
+		a.Warn(warning)
+	}
+	return path, err
+}
+
 // ParseModule is workload.ParseModule with advice for a plain WASI program and for a large Go package. The refusal
 // itself cannot say more, since its text is replicated.
 func ParseModule(name string, file *gobuild.Module) (workload.Module, error) {

@@ -1,9 +1,11 @@
 package initcmd
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,8 +18,7 @@ import (
 
 // NewBuildCommand returns `cluster build`.
 func NewBuildCommand() *cobra.Command {
-	var out string
-	var asJSON bool
+	var o buildOptions
 	c := &cobra.Command{
 		Use:     "build DIR",
 		Short:   "Build an ordinary Go package as a WebAssembly module",
@@ -31,49 +32,87 @@ machine without Go. The build needs ` + goversion.Range() + `, and changes nothi
   //lockstep:query               above a method, makes it a query
   func (t *T) InvariantX() error a property, which run, fuzz and chaos check
 
+--client writes a typed Go client for the package, as the file client.go in another directory. It
+replaces no file but an earlier client. The module is then written only with --out.
+
 A package with a state machine for hashicorp/raft needs none of these: see docs/raft-fsm.md.
 docs/go-programs.md has the rest. Exit codes: 0 written, 3 nothing was written.`,
-		Example: "  cluster build ./locks\n  cluster build ./locks --out locks-v1.wasm",
-		Args:    cli.Arguments(1, 1),
-		RunE:    func(c *cobra.Command, args []string) error { return build(c, args[0], out, asJSON) },
+		Example: `  cluster build ./locks
+  cluster build ./locks --out locks-v1.wasm
+  cluster build ./locks --client ./locks/client`,
+		Args: cli.Arguments(1, 1),
+		RunE: func(c *cobra.Command, args []string) error { return o.build(c, args[0]) },
 	}
-	c.Flags().StringVarP(&out, "out", "o", "",
+	c.Flags().StringVarP(&o.out, "out", "o", "",
 		"`file` to write (default: DIR's name with .wasm, in the current directory)")
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.Flags().StringVar(&o.client, "client", "", "`directory` in which to write a typed Go client")
+	c.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
 	return c
+}
+
+type buildOptions struct {
+	out, client string
+	asJSON      bool
 }
 
 // built is the result of `cluster build`.
 type built struct {
-	File   string `json:"file"`
-	Bytes  uint64 `json:"bytes"`
-	Module string `json:"module"` // SHA-256
+	File   string `json:"file,omitempty"`
+	Bytes  uint64 `json:"bytes,omitempty"`
+	Module string `json:"module,omitempty"` // SHA-256
+	Client string `json:"client,omitempty"`
 }
 
-func build(c *cobra.Command, dir, out string, asJSON bool) error {
+func (o *buildOptions) build(c *cobra.Command, dir string) error {
 	if _, err := os.Stat(dir); err != nil {
 		return err
 	} else if !gobuild.IsPackage(dir) {
 		return cli.UsageError(c, fmt.Errorf("%s is a file: name the directory of a Go package", dir))
 	}
-	m, err := cli.NewApp(c, application.Spec{}).ReadModule(c.Context(), dir)
-	if err != nil {
-		return err
+	if c.Flags().Changed("client") && (o.client == "" || strings.HasSuffix(o.client, ".go")) {
+		return cli.UsageError(c, fmt.Errorf("--client %q: want a directory, such as ./client", o.client))
 	}
-	wasm := m.Wasm
-	if _, err := workload.ParseModule("module", wasm); err != nil {
-		return fmt.Errorf("the module of %s cannot be installed: %w", dir, m.WithSizeAdvice(err))
+
+	// The module is built first and written last, so that a refusal of either leaves nothing behind.
+	app := cli.NewApp(c, application.Spec{})
+	var b built
+	var wasm []byte
+	if o.client == "" || o.out != "" {
+		m, err := app.ReadModule(c.Context(), dir)
+		if err != nil {
+			return err
+		}
+		if _, err := workload.ParseModule("module", m.Wasm); err != nil {
+			return fmt.Errorf("the module of %s cannot be installed: %w", dir, m.WithSizeAdvice(err))
+		}
+		wasm = m.Wasm
 	}
-	if out == "" {
-		out = application.ModuleName(dir) + ".wasm"
+
+	if o.client != "" {
+		var err error
+		if b.Client, err = app.WriteClient(c.Context(), dir, o.client); err != nil {
+			return err
+		}
 	}
-	if err := os.WriteFile(out, wasm, 0o666); err != nil {
-		return err
+	if wasm != nil {
+		b.File = cmp.Or(o.out, application.ModuleName(dir)+".wasm")
+		b.Bytes, b.Module = uint64(len(wasm)), fmt.Sprintf("%x", sha256.Sum256(wasm))
+		if err := os.WriteFile(b.File, wasm, 0o666); err != nil {
+			return err
+		}
 	}
-	b := built{File: out, Bytes: uint64(len(wasm)), Module: fmt.Sprintf("%x", sha256.Sum256(wasm))}
-	if asJSON {
+	return o.print(c, b)
+}
+
+func (o *buildOptions) print(c *cobra.Command, b built) (err error) {
+	if o.asJSON {
 		return cli.PrintJSON(c, b)
 	}
-	_, err = cli.Printf(c.OutOrStdout(), "wrote %s (%s), module %s\n", b.File, cli.BytesText(b.Bytes), b.Module)
+	if b.File != "" {
+		_, err = cli.Printf(c.OutOrStdout(), "wrote %s (%s), module %s\n", b.File, cli.BytesText(b.Bytes), b.Module)
+	}
+	if b.Client != "" && err == nil {
+		_, err = cli.Printf(c.OutOrStdout(), "wrote %s\n", b.Client)
+	}
 	return err
 }

@@ -1,0 +1,101 @@
+package gobuild
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+)
+
+// Client says where to generate a typed client.
+type Client struct {
+	// Dir is the directory of its package.
+	Dir string
+	// Program is the name of the installation that it calls by default.
+	Program string
+}
+
+// Write writes the client of the package in dir, and returns its path. The warnings name the types that it lacks.
+func (c Client) Write(ctx context.Context, dir string) (path string, warnings []string, err error) {
+	_, err = withGoCache(ctx, func(ctx context.Context) error {
+		return withSettings(ctx, dir, Flags{}, func(ctx context.Context) error {
+			s, err := loadProgram(ctx, dir, false)
+			if err != nil {
+				return explainFailure(ctx, dir, err)
+			}
+			p, err := s.clientProgram(c)
+			if err == nil {
+				path, err = goclient.Write(p, c.Dir)
+			}
+			warnings = s.warnings
+			return err
+		})
+	})
+	if err != nil {
+		return "", nil, fmt.Errorf("generate the client of %s: %w", dir, err)
+	}
+	return path, warnings, nil
+}
+
+// clientProgram returns the program as its client sees it. Properties are for tests, so it leaves them out.
+func (s *source) clientProgram(c Client) (goclient.Program, error) {
+	if s.fsm != nil {
+		return goclient.Program{}, errors.New("it is a raft.FSM, whose clients are those of its own server")
+	}
+	clientDir := realPath(c.Dir)
+	for _, p := range s.Users {
+		if realPath(p.Dir) == clientDir {
+			return goclient.Program{}, fmt.Errorf("%s is a part of the program, which cannot use the network: "+
+				"give the client a directory of its own, such as ./client", c.Dir)
+		}
+	}
+	p, _, err := s.analyze()
+	if err != nil {
+		return goclient.Program{}, err
+	}
+
+	client := goclient.Program{Name: c.Program, Sentinels: s.sentinels(), Warn: s.warn,
+		CanImport: func(path string) bool { return s.isVisibleFrom(clientDir, path) }}
+	for _, m := range p.methods {
+		if m.kind == property {
+			continue
+		}
+		method := goclient.Method{Func: m.fn, IsQuery: m.kind == query}
+		if decl := s.FuncDecl(m.fn); decl != nil {
+			method.Doc = decl.Doc.Text()
+		}
+		client.Methods = append(client.Methods, method)
+	}
+	return client, nil
+}
+
+// isVisibleFrom reports whether a package in dir may import the one with the given path. An internal package is visible
+// below the parent of its directory "internal".
+func (s *source) isVisibleFrom(dir, path string) bool {
+	at := strings.LastIndex("/"+path+"/", "/internal/")
+	if at < 0 {
+		return true
+	}
+	i := slices.IndexFunc(s.Users, func(p *gosource.Checked) bool { return p.ImportPath == path })
+	if i < 0 {
+		return false
+	}
+
+	up := strings.Repeat("/..", 1+strings.Count(path[at:], "/"))
+	relative, err := filepath.Rel(filepath.Join(realPath(s.Users[i].Dir), up), dir)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+// realPath returns an absolute path without symbolic links. Its last elements need not exist.
+func realPath(path string) string {
+	path, _ = filepath.Abs(path) // without a working directory, go list fails too
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		return real
+	}
+	return filepath.Join(realPath(filepath.Dir(path)), filepath.Base(path))
+}

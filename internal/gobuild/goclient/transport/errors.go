@@ -1,0 +1,44 @@
+package transport
+
+import (
+	"errors"
+	"reflect"
+)
+
+// Each error of a call is a *MethodError, or wraps one of these. If the context has ended, it also wraps its error.
+var (
+	// ErrRefused means that the method did not run, and never will for this call.
+	ErrRefused = errors.New("the call did not run")
+	// ErrUnknown means that the update may have run, or may still run. Calling it again could run it twice.
+	ErrUnknown = errors.New("the call may have run")
+	// ErrPanic means that the method panicked or ran out of fuel. Its changes are undone.
+	ErrPanic = errors.New("the method panicked")
+	// ErrResultLost means that the method has returned and its changes stay, but its result is not available.
+	ErrResultLost = errors.New("the result is lost")
+)
+
+// MethodError is an error that the method has returned. The method's changes stay.
+type MethodError struct {
+	text  string
+	names []string // keys of sentinels
+}
+
+// Error returns the text of the method's error.
+func (e *MethodError) Error() string { return e.text }
+
+// Is reports whether target is an exported error of the program, and errors.Is has found it in the method's error.
+func (e *MethodError) Is(target error) bool {
+	for _, name := range e.names {
+		if sentinel := sentinels[name]; sentinel != nil && sameError(sentinel, target) {
+			return true
+		}
+	}
+	return false
+}
+
+func sameError(a, b error) bool {
+	if reflect.ValueOf(a).Comparable() {
+		return a == b
+	}
+	return reflect.DeepEqual(a, b) // such as a struct with a slice, for which == would panic
+}
