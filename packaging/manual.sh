@@ -3,7 +3,8 @@
 set -eu
 out=$(realpath -m "${1:?usage: manual.sh FOLDER}")
 cd "$(dirname "$0")/.."
-for file in *.md docs/*.* docs/*/*.* examples/*/*.* examples/leases/*/*.go cmd/exactly/*.md fsmtest/*.md raftguard/*.md forward/README.md \
+for file in *.md docs/*.* docs/*/*.* examples/*/*.* examples/leases/*/*.go examples/leases/*/*/*.go \
+	cmd/exactly/*.md fsmtest/*.md raftguard/*.md forward/README.md \
 	packaging/monitoring/alerts.yml packaging/monitoring/grafana.json packaging/monitoring/prometheus.yml; do
 	install -Dm644 "$file" "$out/$file"
 done
@@ -17,6 +18,7 @@ for example in $(find examples -name '*.go' ! -name '*_test.go' | cut -d/ -f2 | 
 
 	folder=$out/examples/$example
 	printf 'module example.com/%s\n\ngo %s\n' "$example" "$go_version" >"$folder/go.mod"
+	find "$folder" -name '*.go' -exec sed -i "s|\"$(go list -m)/examples/|\"example.com/|" {} +
 	if [ -n "$modules" ]; then
 		printf '\nrequire (\n%s\n)\n' "$(echo "$modules" | sort -u | awk '{ print "\t" $1, $2 }')" >>"$folder/go.mod"
 		install -m644 go.sum "$folder"

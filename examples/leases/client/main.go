@@ -1,5 +1,5 @@
-// Client uses the lease service over HTTP, with only the standard library. It takes and releases a lock again and
-// again, and fails if a call took effect twice or was lost. It must be the service's only client.
+// Client uses the lease service through its generated client. It takes and releases a lock again and again, and fails
+// if a call took effect twice or was lost. It must be the service's only client.
 //
 // Usage:
 //
@@ -12,30 +12,23 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"os"
-	"strings"
 	"time"
-)
 
-// Lease has the fields of the service's Lease. A client may also import that type: both sides use encoding/json.
-type Lease struct {
-	Owner string
-	Token uint64
-	Until time.Time
-}
+	leases "github.com/lockstep-raft/lockstep/examples/leases/fixed"
+	"github.com/lockstep-raft/lockstep/examples/leases/fixed/client"
+)
 
 func main() {
 	program := flag.String("program", "leases", "the name under which the service is installed")
 	duration := flag.Duration("for", 5*time.Second, "how long to run")
 	flag.Parse()
 	log.SetFlags(0)
-	urls := os.Getenv("LOCKSTEP_URL")
-	if urls == "" {
-		log.Fatal("set LOCKSTEP_URL to the URLs of the replicas, separated by commas")
+	c, err := client.New(client.Config{Program: *program})
+	if err != nil {
+		log.Fatal(err)
 	}
-	c := &Client{URLs: strings.Split(urls, ","), Program: *program, Token: os.Getenv("LOCKSTEP_TOKEN")}
 
-	var last Lease
+	var last leases.Lease
 	grants := 0
 	for start := time.Now(); grants == 0 || time.Since(start) < *duration; grants++ {
 		lease, err := useLock(c)
@@ -52,29 +45,26 @@ func main() {
 }
 
 // useLock acquires, renews and releases the lock.
-func useLock(c *Client) (Lease, error) {
+func useLock(c *client.Client) (leases.Lease, error) {
 	const lock, owner = "L", "alice"
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 
-	var lease Lease
-	if err := c.Update(ctx, &lease, "Acquire", lock, owner); err != nil {
+	lease, err := c.Acquire(ctx, lock, owner)
+	if err != nil {
 		return lease, fmt.Errorf("acquire: %w", err)
 	}
 
-	// The lease may expire at any time, for example during an election. Renew then returns an error.
-	err := c.Update(ctx, nil, "Renew", lock, owner)
-	var failure *CallError
-	expired := errors.As(err, &failure) && failure.Outcome == "error"
-	if err != nil && !expired {
+	// The lease may expire at any time, for example during an election.
+	if _, err := c.Renew(ctx, lock, owner); err != nil && !errors.Is(err, leases.ErrLost) {
 		return lease, fmt.Errorf("renew: %w", err)
 	}
 
-	if err := c.Update(ctx, nil, "Release", lock, owner); err != nil {
+	if err := c.Release(ctx, lock, owner); err != nil {
 		return lease, fmt.Errorf("release: %w", err)
 	}
-	var holder string
-	if err := c.Query(ctx, &holder, "Holder", lock); err != nil {
+	holder, err := c.Holder(ctx, lock)
+	if err != nil {
 		return lease, fmt.Errorf("read the holder: %w", err)
 	}
 	if holder != "" {

@@ -8,6 +8,14 @@ import (
 	"time"
 )
 
+//go:generate cluster build . --client ./client
+
+// ErrBusy means that the lock has a live lease.
+var ErrBusy = errors.New("busy")
+
+// ErrLost means that the owner has no live lease.
+var ErrLost = errors.New("lost")
+
 // TTL is how long a lease lasts unless it is renewed.
 const TTL = time.Second
 
@@ -30,7 +38,7 @@ func New() *Locks { return &Locks{leases: map[string][]*Lease{}} }
 // Acquire grants a lock that is free.
 func (l *Locks) Acquire(lock, owner string) (Lease, error) {
 	if slices.ContainsFunc(l.leases[lock], isLive) {
-		return Lease{}, errors.New("busy")
+		return Lease{}, ErrBusy
 	}
 	l.tokens++
 	lease := &Lease{Owner: owner, Token: l.tokens, Until: time.Now().Add(TTL)}
@@ -42,7 +50,7 @@ func (l *Locks) Acquire(lock, owner string) (Lease, error) {
 func (l *Locks) Renew(lock, owner string) (Lease, error) {
 	i := slices.IndexFunc(l.leases[lock], ownedBy(owner))
 	if i < 0 || !isLive(l.leases[lock][i]) {
-		return Lease{}, errors.New("lost")
+		return Lease{}, ErrLost
 	}
 	l.leases[lock][i].Until = time.Now().Add(TTL)
 	return *l.leases[lock][i], nil
