@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"net/http"
@@ -9,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -85,30 +83,6 @@ func (p *goProgram) newCall(method string) (goCall, error) {
 			gonames.OfInterface(p.did).Join(p.sorted()))
 	}
 	return call, nil
-}
-
-// arguments returns the JSON of the call's arguments, given the request's body. isEntry is set if that was the entry of
-// a raft.FSM, which is now in base64.
-func (c goCall) arguments(body []byte) (text []byte, isEntry bool, _ error) {
-	text = trimBody(body)
-	if c.method != metadata.ApplyExport {
-		return text, false, nil
-	}
-
-	given := string(text)
-	if quoted := candidjson.QuoteEntry(c.program.Description, c.method, given); quoted != given {
-		return []byte(quoted), true, nil
-	}
-	return text, false, candidjson.CheckEntry(c.program.Description, c.method, given)
-}
-
-// trimBody returns the JSON in a request's body. An empty body has no arguments.
-func trimBody(body []byte) []byte {
-	text := bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
-	if len(text) == 0 {
-		return []byte("[]")
-	}
-	return text
 }
 
 func argumentsTooLarge(limit uint64) error {

@@ -118,7 +118,7 @@ func (s *Server) newCallV1(ctx context.Context, m Machine, q fsm.Query) (call go
 		return goCall{}, wire.BadRequest("invalid JSON: it is not UTF-8"), nil
 	}
 
-	text, _, invalid := call.arguments(q.Arg)
+	text, _, invalid := candidjson.ReadBody(p.Description, call.method, q.Arg)
 	if invalid != nil {
 		return goCall{}, wire.BadRequest("%s: %w", q.Method, invalid), nil
 	}

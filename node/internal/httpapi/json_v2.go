@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -70,21 +69,8 @@ func (s *Server) newCallV2(request *http.Request, m Machine, q fsm.Query) (goCal
 	}
 
 	var isEntry bool
-	call.arg, isEntry, err = call.arguments(q.Arg)
-	if err == nil && candidjson.IsTooDeep(call.arg) {
-		err = candidjson.ErrTooDeep
-	}
-	if err != nil {
+	if call.arg, isEntry, err = candidjson.ForModule(p.Description, call.method, q.Arg); err != nil {
 		return goCall{}, wire.BadRequest("%s: %w", q.Method, err)
-	}
-
-	// The text is checked before it gets brackets, with which 1,2 would be valid.
-	if !json.Valid(call.arg) {
-		return goCall{}, wire.BadRequest(`%s: invalid JSON: %w; want an array of the arguments, such as [5, "text"]`,
-			q.Method, json.Unmarshal(call.arg, new(json.RawMessage)))
-	}
-	if !codec.IsJSON(call.arg) {
-		call.arg = slices.Concat([]byte("["), call.arg, []byte("]"))
 	}
 
 	switch option := request.URL.Query().Get("errors"); option {
