@@ -30,6 +30,7 @@ import (
 // argOptions are the flags that say how an argument is written.
 type argOptions struct {
 	text, hex, base64, candid bool
+	plain                     bool
 	file, did                 string
 	query                     bool          // the argument is for a query
 	goPackage                 bool          // the canister is a Go package, which also takes JSON
@@ -41,6 +42,8 @@ type argOptions struct {
 
 func (o *argOptions) register(c *cobra.Command) {
 	f := c.Flags()
+	f.BoolVar(&o.plain, "plain", false,
+		"take and print a Go package's values as encoding/json does; exit with 1 if the method returns an error")
 	f.BoolVar(&o.text, "text", false, "send ARG as plain text, and do not decode the reply as Candid")
 	f.BoolVar(&o.hex, "hex", false, "read ARG as hexadecimal; print the reply as text or hex, not as Candid")
 	f.BoolVar(&o.base64, "base64", false, "read ARG as base64; print the reply as text or hex, not as Candid")
@@ -49,6 +52,9 @@ func (o *argOptions) register(c *cobra.Command) {
 	f.StringVar(&o.did, "did", "", "Candid interface (.did) to use instead of the module's own")
 	for _, other := range []string{"candid", "file", "did"} {
 		c.MarkFlagsMutuallyExclusive("text", "hex", "base64", other)
+	}
+	for _, other := range []string{"text", "hex", "base64", "candid", "did"} {
+		c.MarkFlagsMutuallyExclusive("plain", other)
 	}
 }
 
@@ -59,6 +65,8 @@ type method struct {
 	show func(reply []byte) string
 	// hint is appended to the error if the canister traps or rejects with a text that blames the argument.
 	hint string
+	// isPlain is set if the reply is a codec.JSONReply.
+	isPlain bool
 }
 
 // hintUnknown is the hint for a call without an argument to a canister that has no Candid interface.
@@ -85,6 +93,9 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	}
 	if err := o.readFile(c, args[2:]); err != nil {
 		return method{}, err
+	}
+	if o.plain {
+		return o.plainMethod(ctx, c, client, args)
 	}
 	if o.text || o.hex || o.base64 || o.fileIsRaw(ctx, client, args[0]) {
 		o.resolveGoName(ctx, c, client, args)

@@ -229,6 +229,8 @@ type outcome struct {
 	show func([]byte) string
 	// hint is appended to the error if the canister traps or rejects with a text that blames the argument.
 	hint string
+	// isPlain is set for a call with --plain.
+	isPlain bool
 }
 
 // finish prints the result of a call and returns an error with the exit code: 0 if it succeeded, with or without a
@@ -246,6 +248,11 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 		}{r, end.show(r.Reply)}
 		if err := cli.PrintJSON(c, shown); err != nil {
 			return err
+		}
+	}
+	if end.isPlain {
+		if failure := plainFailure(end); failure != nil {
+			return failure
 		}
 	}
 	switch r.Status {
