@@ -25,6 +25,9 @@ type ClusterConfig struct {
 	Extra []string
 	// Nodes is the number of replicas, 1 to MaxNodes. 0 means the number in Dir, or DefaultNodes for a new cluster.
 	Nodes int
+	// Port is the client port of the first replica, on 127.0.0.1. The others get the next ones, and it is an error if
+	// one is taken. 0 means any free ports, or those that the cluster in Dir had.
+	Port int
 	// Dir is the cluster's directory; an existing cluster is resumed. "" means a temporary directory.
 	Dir string
 	// Keep leaves a temporary folder in place.
@@ -83,7 +86,7 @@ func start(c ClusterConfig, newRecorder func(int) (Recorder, error), flagsOf fun
 		err = folder.Keep()
 	}
 	if err == nil {
-		err = prepareFolder(folder, c.Nodes)
+		err = prepareFolder(folder, c.Nodes, c.Port)
 	}
 	if err == nil {
 		err = os.MkdirAll(filepath.Join(folder.Path, layout.LogsDir), 0o755)
@@ -126,8 +129,8 @@ func start(c ClusterConfig, newRecorder func(int) (Recorder, error), flagsOf fun
 func (c *Cluster) ModuleCache() string { return filepath.Join(c.folder.Path, layout.ModulesDir) }
 
 // prepareFolder writes the manifest of a new cluster, or checks the size of an existing one, and reserves the ports.
-// An existing cluster gets new ports if one of its own is taken.
-func prepareFolder(f *Folder, nodes int) error {
+// An existing cluster gets new ports if one of its own is taken. port is ClusterConfig.Port.
+func prepareFolder(f *Folder, nodes, port int) error {
 	if nodes < 0 || nodes > MaxNodes {
 		return fmt.Errorf("%d nodes: a cluster has 1 to %d", nodes, MaxNodes)
 	}
@@ -138,6 +141,9 @@ func prepareFolder(f *Folder, nodes int) error {
 		return fmt.Errorf("%w %s: its cluster has %d nodes, %d were asked for: "+
 			"omit the number, or name another folder",
 			ErrFolder, f.name, have, nodes)
+	}
+	if port != 0 {
+		return setClientPorts(f, *m, port)
 	}
 	if f.Manifest != nil {
 		if ports, err := m.reserveOwnPorts(); err == nil {

@@ -2,6 +2,9 @@ package localcluster
 
 import (
 	"errors"
+	"fmt"
+	"math"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/host/portreserve"
 )
@@ -65,5 +68,41 @@ func SetManifestWithPorts(f *Folder, m Manifest) error {
 		return err
 	}
 	f.ports = append(f.ports, ports...)
+	return f.SetManifest(m)
+}
+
+// setClientPorts is like SetManifestWithPorts, but gives the members the client ports from first on. They keep their
+// Raft ports if those are free.
+func setClientPorts(f *Folder, m Manifest, first int) error {
+	last := first + len(m.Nodes) - 1
+	if first < 1 || last > math.MaxUint16 {
+		return fmt.Errorf("the replicas would have the ports %d to %d: want 1 to %d", first, last, math.MaxUint16)
+	}
+
+	// The client ports come first, so that no Raft port takes one of them.
+	m.Nodes = slices.Clone(m.Nodes)
+	for i := range m.Nodes {
+		r, err := portreserve.At(fmt.Sprintf("127.0.0.1:%d", first+i))
+		if err != nil {
+			return fmt.Errorf("the replicas need the ports %d to %d: %w", first, last, err)
+		}
+		f.ports = append(f.ports, r)
+		m.Nodes[i].HTTP = r.Addr
+	}
+
+	for i := range m.Nodes {
+		var r *portreserve.Reservation
+		if address := m.Nodes[i].Raft; address != "" {
+			r, _ = portreserve.At(address) // another port will do
+		}
+		if r == nil {
+			var err error
+			if r, err = portreserve.Any(); err != nil {
+				return err
+			}
+		}
+		f.ports = append(f.ports, r)
+		m.Nodes[i].Raft = r.Addr
+	}
 	return f.SetManifest(m)
 }

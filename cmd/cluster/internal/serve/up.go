@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"os/exec"
 	"strconv"
@@ -26,6 +27,7 @@ import (
 type upOptions struct {
 	data     string
 	nodes    int
+	port     int
 	detach   bool
 	faults   bool
 	asJSON   bool
@@ -72,6 +74,9 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 				return cli.UsageError(c, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes,
 					chaos.MaxNodes))
 			}
+			if c.Flags().Changed("port") && (o.port < 1 || o.port > math.MaxUint16) {
+				return cli.UsageError(c, fmt.Errorf("--port %d: want 1 to %d", o.port, math.MaxUint16))
+			}
 			if err := o.outcalls.Open(c); err != nil {
 				return cli.UsageError(c, err)
 			}
@@ -96,6 +101,8 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 		"data directory of the cluster; created if missing (default: a temporary one, removed on exit)")
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
+	f.IntVar(&o.port, "port", 0,
+		"client port of the first replica, on 127.0.0.1; the others get the next ones (default: any free ports)")
 	f.BoolVar(&o.detach, "detach", false, "return when the cluster is ready, and leave it running")
 	f.BoolVar(&o.faults, "faults", false,
 		"accept \"cluster fault\"; the replicas then reach each other through proxies, which is slower")
@@ -137,7 +144,7 @@ func (o *upOptions) run(c *cobra.Command) error {
 		return err
 	}
 	cluster, stopCluster, err := startLive(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"},
-		Extra:        o.nodeFlags(),
+		Extra: o.nodeFlags(), Port: o.port,
 		ShareModules: true, Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))},
 		o.faults)
 	if err != nil {
@@ -230,9 +237,10 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 		}{known, temporary, icpNetworkOf(known), o.modules.installed})
 	}
 	w := c.OutOrStdout()
-	var pids []string
+	var pids, urls []string
 	for i, address := range known.Nodes {
 		fmt.Fprintf(w, "n%-3d http://%s\n", i+1, address)
+		urls = append(urls, "http://"+address)
 		pids = append(pids, fmt.Sprintf("n%d=%d", i+1, known.PIDs[i]))
 	}
 	cli.Printf(w, "pids %s\n", strings.Join(pids, " "))
@@ -253,6 +261,7 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	}
 	cli.Printf(w, "\nThe cluster is ready. Look at it in a browser: %s\n"+
 		"Try cluster status, and %s; cluster down ends it.\n", known.Dashboard, next)
+	cli.Printf(w, "Generated clients find it with:\nexport LOCKSTEP_URL=%s\n", strings.Join(urls, ","))
 	if known.Faults {
 		fmt.Fprintln(w, "Break it: cluster fault kill nodes=leader --for 5s")
 	}
@@ -285,6 +294,9 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 	}
 	if o.nodes != 0 {
 		args = append(args, "--nodes", strconv.Itoa(o.nodes))
+	}
+	if o.port != 0 {
+		args = append(args, "--port", strconv.Itoa(o.port))
 	}
 	command := exec.Command(program, args...)
 	command.Stdout, command.Stderr, command.SysProcAttr = log, log, &syscall.SysProcAttr{Setsid: true}
