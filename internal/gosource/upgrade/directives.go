@@ -47,6 +47,7 @@ func (d *Directives) describe(f *Findings) {
 	f.Config.Dropped = slices.Clone(d.dropped) // the analysis appends the ignored variables
 	f.Config.DroppedIn = d.droppedIn
 	f.Config.Version = d.stateVersion()
+	f.Retention.Version = f.Config.Version
 	f.Config.VersionSource = d.version.source
 	f.Config.VersionSharedWith = d.version.sharedWith
 }

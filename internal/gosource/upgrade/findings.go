@@ -3,6 +3,7 @@ package upgrade
 import (
 	"go/types"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -17,6 +18,8 @@ type Findings struct {
 	Migrations []Migration
 	// HasInterfaces is set if the state may hold an interface. An upgrade then needs a list of the user's types.
 	HasInterfaces bool
+	// Retention is for readers outside the module, which compare it with another version's.
+	Retention metadata.Retention
 
 	// Variables has the user's package variables that are in use.
 	Variables []Variable

@@ -41,6 +41,7 @@ func (a *Analysis) checkFields(d *digester) {
 	if why := c.obstacle(usedType{Type: a.State, fromNew: true}, new([]usedType)); why != "" {
 		a.warn(a.New.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
 			"UnmarshalBinary now: %s", why)
+		insertSorted(&a.found.Retention.Unsavable, "the state")
 	}
 	for i := 0; i < len(c.structs); i++ {
 		c.checkStruct(c.structs[i])
@@ -48,11 +49,7 @@ func (a *Analysis) checkFields(d *digester) {
 }
 
 func (c *stateChecker) checkStruct(t usedType) {
-	name := "its struct"
-	if n, ok := t.Type.(*types.Named); ok {
-		name = n.Obj().Name()
-	}
-
+	name := structName(t.Type)
 	fields, skips := savedFields(t)
 	advice := "give " + name + " MarshalBinary and UnmarshalBinary now"
 	if embedded, declared := embeddedMarshaler(t.Type); embedded != nil {
@@ -82,6 +79,7 @@ func (c *stateChecker) checkStruct(t usedType) {
 				"line after the upgrade", label)
 		} else {
 			c.warn(f.Pos(), "the data of the field %s will survive no upgrade unless you %s: %s", f.Name(), advice, why)
+			insertSorted(&c.found.Retention.Unsavable, label)
 		}
 	}
 }
@@ -92,6 +90,7 @@ func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
 	if !addUsedType(seen, t) || isSavedSpecially(t.Type) {
 		return ""
 	}
+	c.noteRetention(t.Type)
 	if hasMarshaler(t.Type) {
 		c.checkTextHook(t.Type)
 		return ""

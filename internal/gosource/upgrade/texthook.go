@@ -32,6 +32,7 @@ func (c *stateChecker) checkTextHook(t types.Type) {
 				c.warn(f.Pos(), "an upgrade fails while the field %s holds data, since it saves %s by MarshalText, and "+
 					"UnmarshalText omits the field: add MarshalBinary and UnmarshalBinary, or write //lockstep:drop %s",
 					f.Name(), named.Obj().Name(), hook)
+				insertSorted(&c.found.Retention.Unsavable, named.Obj().Name()+"."+f.Name())
 			}
 		}
 	}
