@@ -43,6 +43,18 @@ func Inputs(ctx context.Context, dir string, f Flags) (paths []string, err error
 	return slices.Sorted(maps.Keys(in)), err
 }
 
+// EditableInputs is like Inputs, without the files in the module cache, which never change.
+func EditableInputs(ctx context.Context, dir string) ([]string, error) {
+	paths, err := Inputs(ctx, dir, Flags{})
+	var env struct{ GOMODCACHE string }
+	if readGoJSON(ctx, dir, &env, "env", "-json", "GOMODCACHE") != nil || env.GOMODCACHE == "" {
+		return paths, err
+	}
+
+	prefix := filepath.Clean(env.GOMODCACHE) + string(filepath.Separator)
+	return slices.DeleteFunc(paths, func(path string) bool { return strings.HasPrefix(path, prefix) }), err
+}
+
 // inputs is a set of absolute paths.
 type inputs map[string]bool
 

@@ -28,7 +28,7 @@ func (a *App) OpenInstall(ctx context.Context) (err error) {
 type Installation struct {
 	Name      string `json:"name"`
 	Principal string `json:"principal"`
-	// Kept is set if the cluster already had the canister, with this module. It was left as it was.
+	// Kept is set if the cluster already had the canister. It was left as it was.
 	Kept bool `json:"kept"`
 }
 
@@ -46,10 +46,12 @@ type Target struct {
 	Address string
 	// Cache is the directory of compiled modules that the replicas share.
 	Cache string
+	// Upgradable names the canisters that may have another module, since the caller will upgrade them.
+	Upgradable []string
 }
 
-// Install installs the modules that the cluster lacks. It never replaces a canister: if one has another module, it
-// installs nothing and returns an *OtherModuleError.
+// Install installs the modules that the cluster lacks. It never replaces a canister: if one has another module and is not
+// upgradable, it installs nothing and returns an *OtherModuleError.
 func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 	// Once the session is open, the leader has applied every earlier installation.
 	session, err := t.Client.OpenSession(ctx)
@@ -60,7 +62,7 @@ func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the cluster's canisters: %w", err)
 	}
-	all, missing, principals, err := a.planInstall(there, next)
+	all, missing, principals, err := a.planInstall(there, next, t.Upgradable)
 	if err == nil {
 		err = a.giveArguments(missing, principals)
 	}
@@ -86,8 +88,8 @@ func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 
 // planInstall compares a.Modules with the cluster's canisters. It returns the modules to install, and the principals
 // that all canisters will have if IDs are assigned from next on.
-func (a *App) planInstall(there []node.CanisterReport, next uint64) (all []Installation, missing []workload.Module,
-	principals map[string]string, err error) {
+func (a *App) planInstall(there []node.CanisterReport, next uint64, upgradable []string) (all []Installation,
+	missing []workload.Module, principals map[string]string, err error) {
 	principals = map[string]string{}
 	hashes, used := map[string]string{}, map[uint64]bool{}
 	for _, c := range there {
@@ -95,7 +97,7 @@ func (a *App) planInstall(there []node.CanisterReport, next uint64) (all []Insta
 	}
 	for _, m := range a.Modules {
 		hash, kept := hashes[m.Name]
-		if kept && hash != m.Hash.String() {
+		if kept && hash != m.Hash.String() && !slices.Contains(upgradable, m.Name) {
 			return nil, nil, nil, &OtherModuleError{m.Name}
 		}
 		if !kept {

@@ -136,6 +136,19 @@ func (a *App) readModule(ctx context.Context, flag, text string) (workload.Modul
 	return m, nil
 }
 
+// BuildModule builds the Go package in dir, as the program name.
+func (a *App) BuildModule(ctx context.Context, name, dir string) (workload.Module, error) {
+	file, err := a.ReadModule(ctx, dir)
+	if err != nil {
+		return workload.Module{}, err
+	}
+	m, err := ParseModule(name, file)
+	if err != nil {
+		return m, fmt.Errorf("%s cannot be installed as %s: %w", dir, name, err)
+	}
+	return m, nil
+}
+
 // caller returns the principal of Spec.Caller, or nil if there is none.
 func (a *App) caller() (principal []byte, err error) {
 	if a.Spec.Caller == "" {

@@ -102,6 +102,14 @@ func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string)
 	if err == nil {
 		return ExitOK
 	}
+	return printError(ctx, s.Err, err)
+}
+
+// PrintError prints an error after which the command goes on, as Execute prints the one that ends it.
+func PrintError(c *cobra.Command, err error) { printError(c.Context(), c.ErrOrStderr(), err) }
+
+// printError prints err, and returns its exit code.
+func printError(ctx context.Context, w io.Writer, err error) int {
 	var exit *ExitError
 	if !errors.As(err, &exit) {
 		exit = &ExitError{Code: ExitFault, Err: err}
@@ -117,7 +125,7 @@ func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string)
 		if exit.Reply {
 			reply = strings.Index(text, "\n")
 		}
-		_ = paint(s.Err, text[:reply]+Fit(s.Err, text[reply:])) // there is nowhere else to report to
+		_ = paint(w, text[:reply]+Fit(w, text[reply:])) // there is nowhere else to report to
 	}
 	return exit.Code
 }

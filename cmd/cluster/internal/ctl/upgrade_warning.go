@@ -28,6 +28,18 @@ const (
 // that from the states before and after the upgrade; it affects neither the outcome nor the exit code.
 func (o *ClientOptions) upgrade(c *cobra.Command, name string, m fsm.Message) error {
 	before, inspectErr := o.inspectCanister(c, name, node.NewestRound, true)
+	return o.upgradeInspected(c, name, m, inspection{before, inspectErr})
+}
+
+// inspection is the result of inspectCanister.
+type inspection struct {
+	canister *inspectedCanister
+	err      error
+}
+
+// upgradeInspected is upgrade for a caller that has inspected the canister and its module.
+func (o *ClientOptions) upgradeInspected(c *cobra.Command, name string, m fsm.Message, i inspection) error {
+	before, inspectErr := i.canister, i.err
 	log := o.markUpgradeLog(c, m.Module)
 	o.observe = (&upgradeSteps{command: c, name: name, endCompiling: o.endCompiling}).observe
 	round, err := o.commitChange(c, name, m)

@@ -62,10 +62,14 @@ With --data, the cluster's directory is kept and the next start resumes from it.
 each user can run only one "cluster up" at a time.
 
 --module never replaces a program that --data already has. If its module is the same, it keeps its
-state. Otherwise the command fails and changes nothing: use "cluster upgrade".
+state. Otherwise the command fails and changes nothing: use "cluster upgrade", or --watch.
+
+--watch upgrades a Go package at the start and after each saved edit. After a failed build or a
+refused upgrade, the old code goes on. An edit that could lose data waits for "cluster upgrade".
 
 Exit codes: 0 stopped on request or running in the background, 3 it could not start.`,
-		Example: `  cluster up --module ./locks --data ./mine --detach
+		Example: `  cluster up --module ./locks --port 8000 --watch
+  cluster up --module ./locks --data ./mine --detach
   cluster status
   cluster down`,
 		Args: cli.Arguments(0, 0),
@@ -76,6 +80,9 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 			}
 			if c.Flags().Changed("port") && (o.port < 1 || o.port > math.MaxUint16) {
 				return cli.UsageError(c, fmt.Errorf("--port %d: want 1 to %d", o.port, math.MaxUint16))
+			}
+			if o.detach && o.modules.watch {
+				return cli.UsageError(c, errors.New("--watch reports each edit, so it cannot run with --detach"))
 			}
 			if err := o.outcalls.Open(c); err != nil {
 				return cli.UsageError(c, err)
@@ -169,10 +176,12 @@ func (o *upOptions) run(c *cobra.Command) error {
 		err = o.print(c, known)
 	}
 	if err == nil {
-		select {
-		case <-stop:
-		case <-ctx.Done():
+		running, cancel := untilStopped(ctx, stop)
+		if o.modules.watch {
+			o.watch(running, c, known)
 		}
+		<-running.Done()
+		cancel()
 	}
 	if errors.Is(err, chaos.ErrInterrupted) {
 		err = nil
@@ -182,21 +191,27 @@ func (o *upOptions) run(c *cobra.Command) error {
 	return errors.Join(err, stopCluster(ending))
 }
 
+// untilStopped returns a context that also ends when stop is closed, with the cause chaos.ErrInterrupted.
+func untilStopped(ctx context.Context, stop <-chan struct{}) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-stop:
+			cancel(chaos.ErrInterrupted)
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
 // awaitLeader waits until all replicas answer, the members among them follow one leader, and that leader has applied
 // the log. The leader may be a replica that was added by hand. It returns the address of the first member.
 func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string,
 	err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, errNoLeader)
 	defer cancel()
-	ctx, interrupt := context.WithCancelCause(ctx)
-	defer interrupt(nil)
-	go func() {
-		select {
-		case <-stop:
-			interrupt(chaos.ErrInterrupted)
-		case <-ctx.Done():
-		}
-	}()
+	ctx, release := untilStopped(ctx, stop)
+	defer release()
 	client, err := node.NewClient(node.ClientConfig{Addresses: nodes, Timeout: time.Second})
 	if err != nil {
 		return "", err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ type upModules struct {
 	spec      application.Spec
 	app       *application.App // nil without --module
 	installed []application.Installation
+	watch     bool
 }
 
 func (m *upModules) register(c *cobra.Command) {
@@ -40,11 +42,14 @@ func (m *upModules) register(c *cobra.Command) {
 		"install argument of the --module, as in cluster run: ARG, or NAME=ARG if there are several modules "+
 			"(repeatable; alias: --arg)")
 	cli.Alias(c, "arg", "init")
+	c.Flags().BoolVar(&m.watch, "watch", false, "upgrade the Go packages of --module after each edit, with their state")
 }
 
 // open builds and validates the modules.
 func (m *upModules) open(c *cobra.Command) error {
 	switch {
+	case m.watch && len(m.watched()) == 0:
+		return cli.UsageError(c, errors.New("--watch needs a --module that is the directory of a Go package"))
 	case len(m.spec.Modules) > 0:
 		cli.SetStep(c, "checking the modules")
 		m.app = cli.NewApp(c, m.spec)
@@ -53,6 +58,14 @@ func (m *upModules) open(c *cobra.Command) error {
 		return cli.UsageError(c, errors.New("--init is for --module"))
 	}
 	return nil
+}
+
+// watched returns the directories that --watch follows, by the names of their programs.
+func (m *upModules) watched() map[string]string {
+	if !m.watch {
+		return nil
+	}
+	return application.PackageDirs(m.spec.Modules)
 }
 
 // install installs the modules that the cluster lacks. It returns chaos.ErrInterrupted if stop is closed first.
@@ -65,18 +78,11 @@ func (m *upModules) install(ctx context.Context, stop <-chan struct{}, known ctl
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := untilStopped(ctx, stop)
 	defer cancel()
-	go func() {
-		select {
-		case <-stop:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 	member := strings.Trim(strings.TrimPrefix(known.Dashboard, "http://"), "/")
-	m.installed, err = m.app.Install(ctx,
-		application.Target{Client: client, Address: member, Cache: filepath.Join(known.Data, layout.ModulesDir)})
+	m.installed, err = m.app.Install(ctx, application.Target{Client: client, Address: member,
+		Cache: filepath.Join(known.Data, layout.ModulesDir), Upgradable: slices.Collect(maps.Keys(m.watched()))})
 	if other, ok := errors.AsType[*application.OtherModuleError](err); ok {
 		return m.adviseUpgrade(other)
 	}

@@ -1,0 +1,127 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
+)
+
+// pollEvery is the shortest time between two looks at the files. Polling also works in a container's mounted folders,
+// which may report no events.
+const pollEvery = 100 * time.Millisecond
+
+// watcher upgrades the Go packages of `cluster up --watch` after each edit, one at a time.
+type watcher struct {
+	ctl.Reloader
+	out io.Writer
+}
+
+// watched is one Go package.
+type watched struct {
+	name, dir string
+	built     filestamp.Set // of its inputs before the last build; nil before the first
+	seen      filestamp.Set // the same at the last poll
+	isBehind  bool          // the user was told that the last edit is not running
+}
+
+// watch runs until ctx ends. It begins with a build of each package, since --data may have an older version.
+func (o *upOptions) watch(ctx context.Context, c *cobra.Command, known ctl.LocalCluster) {
+	w := watcher{Reloader: ctl.Reloader{Command: c, App: o.modules.app, Nodes: known.Nodes}, out: c.OutOrStdout()}
+	if o.asJSON {
+		w.out = c.ErrOrStderr()
+	}
+
+	var packages []*watched
+	dirs := o.modules.watched()
+	for _, name := range slices.Sorted(maps.Keys(dirs)) {
+		packages = append(packages, &watched{name: name, dir: dirs[name]})
+		cli.Printf(w.out, "Watching %s: a saved edit upgrades %s.\n", dirs[name], name)
+	}
+
+	for pause := time.Duration(0); ctxwait.Sleep(ctx, pause); {
+		pause = pollEvery
+		for _, p := range packages {
+			began := time.Now()
+			isDue := p.poll()
+			pause += 20 * time.Since(began) // a large vendor directory must not keep a processor busy
+			if isDue {
+				w.update(ctx, p)
+			}
+		}
+	}
+}
+
+// poll reports whether the package needs a build. That waits until an editor has saved all files.
+func (p *watched) poll() bool {
+	last := p.seen
+	p.seen = p.built.Again()
+	return p.built == nil || !maps.Equal(p.seen, p.built) && maps.Equal(p.seen, last)
+}
+
+// update builds the package, upgrades the program if its code has changed, and prints the result.
+func (w *watcher) update(ctx context.Context, p *watched) {
+	began := time.Now()
+	defer cli.SetStep(w.Command, "")
+
+	// A broken go.mod or import hides inputs, so the earlier ones stay. The build reports the error.
+	paths, _ := gobuild.EditableInputs(ctx, p.dir)
+	p.built = filestamp.Of(slices.AppendSeq(append(paths, p.dir), maps.Keys(p.built)))
+
+	m, err := w.App.BuildModule(ctx, p.name, p.dir)
+	if !maps.Equal(p.built.Again(), p.built) {
+		return // the build may have seen half of the next edit
+	}
+	changed := false
+	if err == nil {
+		changed, err = w.Reload(ctx, &m)
+	}
+
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		w.report(p, err)
+	case changed:
+		cli.Printf(w.out, "%s is upgraded, in %.1f s\n", p.name, time.Since(began).Seconds())
+	case p.isBehind:
+		cli.Printf(w.out, "%s is running this code\n", p.name)
+	}
+	p.isBehind = err != nil
+}
+
+// report explains why an edit is not running.
+func (w *watcher) report(p *watched, err error) {
+	stderr := w.Command.ErrOrStderr()
+	held, isHeld := errors.AsType[*ctl.HeldError](err)
+	if !isHeld {
+		cli.PrintError(w.Command, err)
+		if exit, ok := errors.AsType[*cli.ExitError](err); ok && exit.Code == cli.ExitUndecided {
+			cli.Printf(stderr, "%s may still be upgraded. Save a file to try again.\n", p.name)
+		} else {
+			cli.Printf(stderr, "%s keeps its code and its state.\n", p.name)
+		}
+		return
+	}
+
+	dir, _ := filepath.Abs(p.dir) // without a working directory, the build has failed
+	command := "cluster upgrade " + p.name + " " + cli.QuoteArg(dir)
+	if os.Getenv(ctl.NodesVariable) != "" {
+		command += " --node http://" + w.Nodes[0]
+	}
+	cli.Printf(stderr, "%s is not upgraded, since this edit could lose data:\n  %s\n"+
+		"When the edit is complete, rehearse it and install it:\n  %[3]s --dry-run\n  %[3]s\n",
+		p.name, strings.Join(held.Reasons, "\n  "), command)
+}

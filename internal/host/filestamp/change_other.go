@@ -1,0 +1,7 @@
+//go:build !linux
+
+package filestamp
+
+import "io/fs"
+
+func changeOf(fs.FileInfo) string { return "" }
