@@ -14,4 +14,6 @@
 //
 // A single result of the type variant { Ok; Err } is a Go function's results and its error. A method without an
 // interface takes and returns one string or []byte.
+//
+// A Go package also takes calls in JSON. Their values pass through encoding/json, as in the module.
 package values

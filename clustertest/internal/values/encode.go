@@ -25,8 +25,10 @@ type encoder struct {
 	oneNaN bool
 	// results is set for the results of a model, whose JSON values are written as a program writes them.
 	results bool
-	out     []byte
-	depth   int
+	// check, if set, sees each value first. The output is then incomplete.
+	check *typeCheck
+	out   []byte
+	depth int
 }
 
 func (e *encoder) value(v reflect.Value, t *candid.Type) error {
@@ -36,6 +38,11 @@ func (e *encoder) value(v reflect.Value, t *candid.Type) error {
 	defer func() { e.depth-- }()
 	if t = t.Resolved(); v.Kind() == reflect.Interface {
 		v = v.Elem()
+	}
+	if e.check != nil {
+		if own, err := e.check.visit(v, t); own || err != nil {
+			return err
+		}
 	}
 
 	if clientjson.IsValue(t) {

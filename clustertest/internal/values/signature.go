@@ -2,6 +2,7 @@ package values
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -21,6 +22,8 @@ type Signature struct {
 	// ok and failure are the cases of a result of the type variant { Ok; Err }, or nil.
 	ok, failure *candid.Field
 	returnsJSON bool // the results contain a JSON value
+	// goTypes is nil unless the method takes calls in JSON.
+	goTypes func() *GoTypes
 }
 
 // NewSignature returns the Signature of a method. m is nil if the method has no interface.
@@ -73,6 +76,9 @@ func (s *Signature) DecodeArgs(arg []byte, dst []reflect.Value) error {
 	if len(dst) != len(s.method.Args) {
 		return fmt.Errorf("%d arguments, the program takes %d", len(dst), len(s.method.Args))
 	}
+	if s.IsJSON(arg) {
+		return s.decodeJSONArgs(arg, dst)
+	}
 	raws, err := candid.Args(arg)
 	if err != nil {
 		return err
@@ -90,6 +96,11 @@ func (s *Signature) decoder(message []byte) decoder {
 // written as JSON.
 func (s *Signature) Failure(reply []byte) (text string, failed bool, err error) {
 	if s.method == nil {
+		return "", false, nil
+	}
+	if r, ok := s.JSONReply(reply); ok && r.Failed {
+		return string(r.Text), true, nil
+	} else if ok {
 		return "", false, nil
 	}
 	raws, err := candid.Args(reply)
@@ -162,6 +173,9 @@ func (s *Signature) DecodeResults(reply []byte, dst []reflect.Value) error {
 	if err != nil {
 		return err
 	}
+	if r, ok := s.JSONReply(reply); ok {
+		return s.decodeJSONResults(r.Text, dst, types)
+	}
 	raws, err := s.results(reply, len(types), tuple)
 	if err != nil {
 		return err
@@ -205,6 +219,9 @@ func (s *Signature) EncodeReply(results []reflect.Value) []byte {
 // one, and times are equal if they are the same instant. All NaNs are equal. It is an error if the results cannot
 // express all of the reply.
 func (s *Signature) Matches(reply []byte, results []reflect.Value) (bool, error) {
+	if r, ok := s.JSONReply(reply); ok {
+		return s.matchesJSON(r.Text, results)
+	}
 	want, err := s.encodeResults(results)
 	if err != nil || s.method == nil {
 		return bytes.Equal(reply, want), err
@@ -232,6 +249,9 @@ func (s *Signature) FormatArgs(arg []byte) string {
 	if s.method == nil && len(arg) == 0 {
 		return ""
 	}
+	if list := []json.RawMessage(nil); s.IsJSON(arg) && json.Unmarshal(arg, &list) == nil {
+		return joinJSON(list)
+	}
 	raws, err := candid.Args(arg)
 	if s.method == nil || err != nil {
 		return strconv.Quote(string(arg))
@@ -245,6 +265,9 @@ func (s *Signature) FormatReply(reply []byte) string {
 		return strconv.Quote(string(reply))
 	}
 	types, tuple, _ := s.resultTypes(-1) // any number of results will do
+	if r, ok := s.JSONReply(reply); ok {
+		return formatJSON(r.Text, len(types))
+	}
 	raws, err := s.results(reply, len(types), tuple)
 	if err != nil {
 		return strconv.Quote(string(reply))

@@ -1,0 +1,250 @@
+package values
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/jsoncall"
+	"github.com/lockstep-raft/lockstep/internal/guest/protocall"
+)
+
+// A call in JSON (see codec.IsJSON) is converted by the module's own code, but with the test's types. Where those may
+// give the JSON another meaning than the program's, the conversion fails.
+
+var jsonCodec = jsoncall.Codec{Messages: protocall.Messages{}}
+
+// AcceptJSON makes s recognize the calls in JSON of a Go package. It must precede any other use of s.
+func (s *Signature) AcceptJSON(types func() *GoTypes) { s.goTypes = types }
+
+// IsJSON reports whether arg is that of a call in JSON.
+func (s *Signature) IsJSON(arg []byte) bool { return s.takesJSON() && codec.IsJSON(arg) }
+
+func (s *Signature) takesJSON() bool { return s.method != nil && s.goTypes != nil }
+
+// JSONReply parses the reply to a call in JSON. ok is false for any other reply.
+func (s *Signature) JSONReply(reply []byte) (r codec.JSONReply, ok bool) {
+	r, ok = codec.ParseJSONReply(reply)
+	return r, ok && s.takesJSON()
+}
+
+func unsound(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("in JSON, %w: use the program's own types", err)
+}
+
+// checkTypes returns an error if the values of list cannot stand for the program's in JSON.
+func (s *Signature) checkTypes(list []reflect.Value, types []*candid.Type) (lookalike bool, err error) {
+	e := encoder{names: s.names, whole: true, results: true, check: &typeCheck{GoTypes: s.goTypes()}}
+	for i := 0; err == nil && i < len(list); i++ {
+		err = e.value(list[i], types[i])
+	}
+	return e.check.lookalike, err
+}
+
+// readJSON returns the values in a JSON array, with the types of the values in like.
+func readJSON(array []byte, like []reflect.Value) ([]reflect.Value, error) {
+	types := make([]reflect.Type, len(like))
+	for i, v := range like {
+		if v.Kind() == reflect.Interface && !v.IsNil() {
+			v = v.Elem()
+		}
+		types[i] = v.Type()
+	}
+	return jsonCodec.Arguments(array, types)
+}
+
+// readResults is readJSON for the text of a reply.
+func readResults(text []byte, like []reflect.Value) (list []reflect.Value, err error) {
+	if len(like) == 1 {
+		text = slices.Concat([]byte("["), text, []byte("]"))
+	}
+	if len(like) > 0 {
+		list, err = readJSON(text, like)
+	}
+	if cause := errors.Unwrap(err); cause != nil { // err speaks of an argument
+		err = cause
+	}
+	return list, err
+}
+
+func (s *Signature) decodeJSONArgs(arg []byte, dst []reflect.Value) error {
+	list, err := readJSON(arg, dst)
+	if err != nil {
+		return unsound(err)
+	}
+	return s.store(dst, list, s.method.Args)
+}
+
+func (s *Signature) decodeJSONResults(text []byte, dst []reflect.Value, types []*candid.Type) error {
+	list, err := readResults(text, dst)
+	for i := 0; err == nil && i < len(list); i++ {
+		err = checkReversible(list[i])
+	}
+	if err != nil {
+		return unsound(err)
+	}
+	return s.store(dst, list, types)
+}
+
+// store sets dst to the values that were read from JSON, and checks their types.
+func (s *Signature) store(dst, list []reflect.Value, types []*candid.Type) error {
+	for i, v := range list {
+		dst[i].Set(v)
+	}
+	_, err := s.checkTypes(list, types)
+	return unsound(err)
+}
+
+// matchesJSON is Matches for the text of a reply in JSON.
+func (s *Signature) matchesJSON(text []byte, results []reflect.Value) (bool, error) {
+	types, _, err := s.resultTypes(len(results))
+	if err != nil {
+		return false, err
+	}
+	want, err := jsonCodec.Results(results)
+	if err != nil {
+		return false, err
+	}
+	if sortedJSON(text) == sortedJSON(want) {
+		return true, nil
+	}
+
+	lookalike, err := s.checkTypes(results, types)
+	if err != nil {
+		return false, unsound(err)
+	}
+
+	// For a result of type any, the interface has a text with its JSON, and does not tell it from a string.
+	returnsText := s.ok != nil && s.ok.Type.Resolved().Kind == candid.Text
+	if returnsText && results[0].Type() == reflect.TypeFor[string]() && !lookalike {
+		same := results[0].String() == string(text)
+		if !bytes.HasPrefix(text, []byte(`"`)) {
+			return same, nil
+		}
+		if same {
+			return false, errors.New("in JSON, the reply is right for a result of type any, and wrong for a string")
+		}
+	}
+
+	// The program's own types give equal values the same outline. They need not be able to read their JSON.
+	similar := reflect.DeepEqual(outline(text), outline(want))
+	if !similar && !lookalike {
+		return false, nil
+	}
+
+	same, err := s.sameValues(text, want, results)
+	if !similar && same {
+		err = errors.New("they are equal values that are written differently")
+	}
+	if err != nil {
+		return false, fmt.Errorf("the reply is %.200s, and the model's %.200s: %w", text, want, unsound(err))
+	}
+	return same, nil
+}
+
+// sameValues reads the texts of two replies into the types of like, and compares the values as Matches does. Both have
+// then lost the same in a marshaler.
+func (s *Signature) sameValues(text, want []byte, like []reflect.Value) (bool, error) {
+	got, err := readResults(text, like)
+	if err != nil {
+		return false, err
+	}
+	expected, err := readResults(want, like)
+	if err != nil {
+		return false, err
+	}
+
+	// A JSON value counts in every detail, which reading may have lost.
+	if again, _ := jsonCodec.Results(got); s.returnsJSON && sortedJSON(again) != sortedJSON(text) {
+		return false, errors.New("the model's types change the reply")
+	}
+	if _, err := s.encodeResults(got); err != nil {
+		return false, err
+	}
+	return s.Matches(s.EncodeReply(got), expected)
+}
+
+// outline returns valid JSON without the differences that equal Go values can have: the case of names, time zones, and
+// whether a zero or empty value is written. Values with the same outline may still differ.
+func outline(text []byte) any {
+	var tree any
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	_ = d.Decode(&tree)
+	return outlineOf(tree)
+}
+
+func outlineOf(tree any) any {
+	var parts []any
+	switch v := tree.(type) {
+	case map[string]any:
+		byLowerCase := func(a, b string) int {
+			return strings.Compare(strings.ToLower(a)+"\x00"+a, strings.ToLower(b)+"\x00"+b)
+		}
+		for _, name := range slices.SortedFunc(maps.Keys(v), byLowerCase) {
+			if member := outlineOf(v[name]); member != nil {
+				parts = append(parts, strings.ToLower(name), member)
+			}
+		}
+	case []any:
+		for _, item := range v {
+			parts = append(parts, outlineOf(item))
+		}
+	default:
+		if at, err := time.Parse(time.RFC3339, fmt.Sprint(v)); err == nil {
+			tree = at.UTC()
+		}
+		if !slices.Contains([]any{nil, false, "", json.Number("0"), time.Time{}}, tree) {
+			return tree
+		}
+	}
+
+	// An array of zeros is omitted under omitzero.
+	if !slices.ContainsFunc(parts, func(part any) bool { return part != nil }) {
+		return nil
+	}
+	return parts
+}
+
+// formatJSON returns the n values in the text of a reply, with commas between them.
+func formatJSON(text []byte, n int) string {
+	var list []json.RawMessage
+	switch {
+	case n == 0:
+		return ""
+	case n == 1 || json.Unmarshal(text, &list) != nil:
+		return string(text)
+	}
+	return joinJSON(list)
+}
+
+func joinJSON(list []json.RawMessage) string {
+	var b bytes.Buffer
+	for i, value := range list {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		_ = json.Compact(&b, value) // it was just parsed
+	}
+	return b.String()
+}
+
+// FormatJSONResults is FormatResults for a call in JSON.
+func (s *Signature) FormatJSONResults(results []reflect.Value) string {
+	text, err := jsonCodec.Results(results)
+	if err != nil {
+		return "(" + err.Error() + ")"
+	}
+	return formatJSON(text, len(results))
+}
