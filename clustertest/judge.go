@@ -105,7 +105,7 @@ func (j *judge) check(e *entry) {
 		}
 	default:
 		m := j.installed.of(e.program).exact(e.method)
-		if m == nil { // an upgrade has removed it, so no code ran
+		if m == nil { // an upgrade has removed it, or it stands for an invalid call in JSON, so no code ran
 			return
 		}
 
@@ -133,6 +133,7 @@ func (j *judge) checkCall(e *entry, m *method) {
 	case errors.As(reply.err, new(invalidReply)):
 		j.reject(e, m, checkTest, wording.Format(": %v", reply.err))
 	case !j.hasModel():
+	case status == fsm.StatusRejected && m.IsJSON(e.arg): // the argument is invalid, so the method has not run
 	case status == fsm.StatusPending: // it waits for another program
 		j.check(&entry{calling: m.program.Name})
 	default:

@@ -60,7 +60,7 @@ func (m *model) find(of *method) (reflect.Value, error) {
 // expectation is the reply that a model expects.
 type expectation struct {
 	text  string // as Reply.String would return it
-	reply []byte // nil for an error
+	reply []byte // nil for an error, and for a call in JSON
 }
 
 // judge applies a call to the model. It returns the expected reply if the call's reply is wrong, and otherwise nil. An
@@ -94,6 +94,9 @@ func (m *model) judge(call Call, arg []byte) (want *expectation, err error) {
 		if same, err := of.Matches(call.Reply.data, out); same || err != nil {
 			return nil, err
 		}
+	}
+	if of.IsJSON(arg) {
+		return &expectation{text: cmp.Or(of.FormatJSONResults(out), "ok")}, nil
 	}
 	return &expectation{text: cmp.Or(of.FormatResults(out), "ok"), reply: of.EncodeReply(out)}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -38,6 +39,8 @@ type version struct {
 	program *program
 	methods []*method
 	printer *goterms.Printer // nil unless Go is set
+	// goTypes is nil unless Go is set. Only a call in JSON needs its result.
+	goTypes func() *values.GoTypes
 	// constants are the integers in the source of a Go package. A child does not get them.
 	constants []int64
 }
@@ -67,6 +70,9 @@ func (ps *programs) link() {
 			v.program = p
 			if v.Go {
 				v.printer = new(goterms.NewPrinter(&v.Module))
+				v.goTypes = sync.OnceValue(func() *values.GoTypes {
+					return values.GoTypesOf(v.Module.Wasm, v.Module.Interface)
+				})
 			}
 			for _, name := range v.Module.Updates {
 				v.methods = append(v.methods, ps.newMethod(v, name, false))
@@ -85,6 +91,7 @@ func (ps *programs) newMethod(v *version, name string, query bool) *method {
 	}
 	m := &method{Signature: values.NewSignature(declared, ps.names), program: v.program, name: name, title: name,
 		query: query, printer: v.printer, terms: ps.terms}
+	m.AcceptJSON(v.goTypes)
 	if len(ps.List) > 1 {
 		m.title = v.program.Name + "." + name
 	}

@@ -30,7 +30,7 @@ func (m *method) call(arg []byte) wording.Text { return wording.Variant(m.format
 func (m *method) showResult(r *fsm.Result) string {
 	reply := replyOf(m, r, nil)
 	switch {
-	case m.printer == nil:
+	case m.printer == nil, m.isJSONReply(reply.data):
 	case reply.err == nil:
 		return m.printer.Reply(m.name, reply.data)
 	case r.Status == fsm.StatusTrapped:
@@ -39,12 +39,18 @@ func (m *method) showResult(r *fsm.Result) string {
 	return shorten(reply.String())
 }
 
+// isJSONReply reports whether a reply is that of a call in JSON, which has only one spelling.
+func (m *method) isJSONReply(reply []byte) bool {
+	_, ok := m.JSONReply(reply)
+	return ok
+}
+
 // disagreement returns the reply of a call and the one that the model expects, in both spellings.
 func (m *method) disagreement(got Reply, want *expectation) wording.Text {
 	const most = 4096 // characters of each reply
 	lines := func(got, want string) string { return fmt.Sprintf(" got: %.*s\nwant: %.*s", most, got, most, want) }
 	stored := lines(got.String(), want.text)
-	if m.printer == nil {
+	if m.printer == nil || m.isJSONReply(got.data) {
 		return wording.Verbatim(stored)
 	}
 
