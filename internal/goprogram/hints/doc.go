@@ -5,7 +5,8 @@
 //
 // # Invariants
 //
-//   - Hints only guide the generation of arguments, and name the constants in what is printed. No replica reads them, and no verdict depends on them.
+//   - Hints guide the generation of arguments, and name the constants in what is printed. No replica reads them. Only
+//     clustertest judges by them: they tell whether a model has the program's types.
 //   - Load ignores what does not fit the interface, which the user may have replaced.
 //
 // The package starts no goroutines. Hints are immutable once loaded.
