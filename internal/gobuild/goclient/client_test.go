@@ -1,0 +1,96 @@
+package goclient
+
+import (
+	"fmt"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
+)
+
+// A script of cmd/cluster compiles such a client, and calls a cluster with it.
+func TestSignatures(t *testing.T) {
+	code := sourcetest.Load(t, "m/app", `package app
+		import ("context"; "m/errors"; "m/app/internal/hidden"; s "m/session")
+		type T struct{}
+		type id string
+		type ID = id
+		type lease = Lease
+		type Lease struct{ Next *Lease; Extra map[string]any }
+		type Shape interface{ Area() int }
+		type Drawing struct{ Shapes []Shape }
+		type Page[E any] struct{ Items []E }
+		func (T) Plain(ctx context.Context, _ int, _ int, tags ...string) {}
+		func (T) Clash(c, ctx, err, any, result int) (_ int, _ string, _ error) { return }
+		func (T) Imports(errors errors.Code) (s.User) { return 0 }
+		func (T) Aliases(ID) (l lease, p Page[Lease]) { return }
+		func (T) Private(id, ...id) (Page[id], hidden.Row) { panic(0) }
+		func (T) Open() (any, Drawing) { panic(0) }`,
+		map[string]string{"context": "package context; type Context interface{}",
+			"m/errors": "package errors; type Code int", "m/session": "package session; type User int",
+			"m/app/internal/hidden": "package hidden; type Row int"})
+
+	var warnings []string
+	p := Program{Name: "app", CanImport: func(path string) bool { return !strings.Contains(path, "internal") },
+		Warn: func(_ token.Pos, format string, args ...any) {
+			warnings = append(warnings, fmt.Sprintf(format, args...))
+		}}
+	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
+		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: fn.Name() == "Open"})
+	}
+	text, err := generate(p, "client")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, want := range []string{
+		`Plain(ctx context.Context, arg int, arg2 int, tags ...string) error {`,
+		`return c.update(ctx, "Plain", []any{&arg, &arg2, &tags})`,
+		`Clash(ctx context.Context, c2 int, ctx2 int, err2 int, any2 int, result int) (result2 int, result3 string, err`,
+		`Imports(ctx context.Context, errors errors2.Code) (result session2.User, err error)`,
+		`errors2 "m/errors"`,
+		`Aliases(ctx context.Context, arg app.ID) (l app.Lease, p app.Page[app.Lease], err error)`,
+		`Private(ctx context.Context, arg json.RawMessage, arg2 json.RawMessage) (result json.RawMessage, result2 json.Raw`,
+		`Open(ctx context.Context) (result json.RawMessage, result2 json.RawMessage, err error)`,
+		`err = c.query(ctx, "Open", []any{}, &result, &result2)`,
+	} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("the client lacks %s", want)
+		}
+	}
+	const hidden = "the client's Private has json.RawMessage in place of hidden.Row: it may not import m/app/internal/hidden"
+	if len(warnings) != 6 || !slices.Contains(warnings, hidden) || strings.Contains(string(text), "internal/hidden") {
+		t.Errorf("got the warnings %q", warnings)
+	}
+}
+
+func TestWrite(t *testing.T) {
+	for _, test := range []struct {
+		name, dir string
+		files     map[string]string
+		want      string // in the client or the error
+	}{
+		{name: "a new directory", dir: "new/Lease-API", want: "\npackage leaseapi\n"},
+		{name: "a keyword", dir: "go", want: "\npackage client\n"},
+		{name: "an earlier client", files: map[string]string{"client.go": header + "\r\npackage old"}, want: "func New("},
+		{name: "the user's client", files: map[string]string{"client.go": "package mine"}, want: "is not replaced"},
+		{name: "the user's package", want: "\npackage api\n", files: map[string]string{
+			"a_gen.go": "//go:build ignore\n\npackage main", "a_test.go": "package api_test", "b.go": "package api"}},
+	} {
+		dir := filepath.Join(testfiles.Write(t, test.files), test.dir)
+		_, err := Write(Program{Name: "app"}, dir)
+		text, _ := os.ReadFile(filepath.Join(dir, "client.go"))
+		if got := fmt.Sprint(err, string(text)); !strings.Contains(got, test.want) {
+			t.Errorf("%s: got %.200q, want %q", test.name, got, test.want)
+		}
+		if err != nil && string(text) != test.files["client.go"] {
+			t.Errorf("%s: the file was changed", test.name)
+		}
+	}
+}
