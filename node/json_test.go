@@ -72,13 +72,14 @@ type jsonCall struct {
 	v2                bool // below /v2/json, and not /v1/json
 	path, body        string
 	session, sequence uint64
+	identity          string
 	want              string
 }
 
-// jsonResponse is a whole response in that form, and its session.
+// jsonResponse is a whole response in that form, and its session with the cluster's identity.
 type jsonResponse struct {
-	text    string
-	session uint64
+	text, identity string
+	session        uint64
 }
 
 // check sends the call to a follower, again after an election.
@@ -89,7 +90,7 @@ func (call jsonCall) check(c *cluster) jsonResponse {
 		prefix = "/v2/json/"
 	}
 
-	var got string
+	var got, identity string
 	var session uint64
 	c.eventually("an answer to "+call.path, func() bool {
 		url := "http://" + c.nodes[c.follower()].HTTPAddr() + prefix + call.path
@@ -99,7 +100,8 @@ func (call jsonCall) check(c *cluster) jsonResponse {
 		}
 		request.Header.Set(wire.HeaderSession, fmt.Sprint(call.session))
 		request.Header.Set(wire.HeaderSequence, fmt.Sprint(call.sequence))
-		code, body, err := wire.Exchange(c.http, request)
+		request.Header.Set(wire.HeaderIdentity, call.identity)
+		response, body, err := wire.ReadResponse(c.http, request)
 		var answer struct {
 			Outcome, Error string
 			Result         json.RawMessage
@@ -108,6 +110,8 @@ func (call jsonCall) check(c *cluster) jsonResponse {
 		if err != nil || json.Unmarshal(body, &answer) != nil {
 			c.t.Fatalf("%s: %s, %v", call.path, body, err)
 		}
+		code := response.StatusCode
+		identity = response.Header.Get(wire.HeaderIdentity)
 		got = fmt.Sprintf("%d %s %s%s", code, answer.Outcome, []byte(answer.Result), answer.Error)
 		session = answer.Session
 		return code != http.StatusServiceUnavailable && code != http.StatusGatewayTimeout
@@ -115,7 +119,7 @@ func (call jsonCall) check(c *cluster) jsonResponse {
 	if !strings.HasPrefix(got, call.want) || regexp.MustCompile(`(?i)candid|-cai|cycles`).MatchString(got) {
 		c.t.Errorf("%s %.60s (sequence %d): got %.300s, want %s", call.path, call.body, call.sequence, got, call.want)
 	}
-	return jsonResponse{text: got, session: session}
+	return jsonResponse{text: got, session: session, identity: identity}
 }
 
 func TestCallsInJSON(t *testing.T) {
@@ -174,6 +178,19 @@ func TestCallsInJSON(t *testing.T) {
 		if got := strings.Join(got, "\n"); got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
+	})
+
+	c.run("a client of another cluster gets no stored result", func(t *testing.T) {
+		opened := jsonCall{path: "sessions", want: "200 ok"}.check(c)
+		if want := c.nodes[c.leader()].Status().Identity; opened.identity != want || want == "" {
+			t.Errorf("the session is of the cluster %q, want %q", opened.identity, want)
+		}
+
+		call := jsonCall{path: "app/update/Fail", session: opened.session, sequence: 1, identity: opened.identity,
+			want: "422 error busy"}
+		call.check(c)
+		call.identity, call.want = strings.Repeat("0", 32), "412 refused the request is for the cluster"
+		call.check(c)
 	})
 
 	c.run("exactly once", func(t *testing.T) {
