@@ -54,15 +54,30 @@ func parseLiveFault(text string, replicas int) (*plan.Fault, error) {
 	}
 	spec, known := plan.SpecOf(plan.Kind(words[0]))
 	switch {
+	case packetLoss.MatchString(words[0]):
+		return nil, errors.New("packet loss needs a simulated network, as in cluster chaos --sim. TCP turns it into " +
+			"delays and broken connections, so use delay with jitter=, or corrupt-link")
 	case !known:
 		return nil, fmt.Errorf("unknown fault %.40q: want one of %s", words[0], kindNames(liveKinds))
 	case !slices.Contains(liveKinds, spec.Kind):
 		return nil, fmt.Errorf("%s cannot be injected into a running cluster: %s", spec.Kind, whyNotLive(spec))
 	}
+
+	if slices.Contains(spec.Needs, "nodes") {
+		labelNodes(words[1:])
+	}
+	random := slices.Index(words, "nodes="+string(randomNode))
+	if random >= 0 {
+		words[random] = "nodes=" + string(plan.Follower) // the plan language's nearest role
+	}
 	f, err := parseFaultLine(fmt.Sprintf("at 0s for %v %s", safetyTimeout, strings.Join(words, " ")))
 	if err != nil {
 		return nil, fmt.Errorf("%w\n  %s", err, syntaxOf(spec))
 	}
+	if random >= 0 {
+		f.Nodes = plan.Named(randomNode)
+	}
+
 	if f.When != "" || f.Ends != "" || f.Until != "" || f.Nodes.Who == plan.Subject || f.To.Who == plan.Subject {
 		return nil, errors.New("when=, ends=, until= and subject need the events of a chaos run")
 	}
@@ -72,6 +87,18 @@ func parseLiveFault(text string, replicas int) (*plan.Fault, error) {
 		}
 	}
 	return f, nil
+}
+
+// packetLoss matches plan.Loss, and the names that a user may guess for it.
+var packetLoss = regexp.MustCompile(`^(loss$|drop|packet)`)
+
+// labelNodes turns the first word without a key into the value of nodes=, unless there is one.
+func labelNodes(words []string) {
+	hasNodes := slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, "nodes=") })
+	bare := slices.IndexFunc(words, func(w string) bool { return !strings.Contains(w, "=") })
+	if bare >= 0 && !hasNodes {
+		words[bare] = "nodes=" + words[bare]
+	}
 }
 
 // planPosition matches the file name and line number in an error of plan.Parse.

@@ -3,6 +3,7 @@ package real
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
@@ -11,6 +12,9 @@ import (
 
 // stoppingKinds are the kinds of live faults that keep their replicas down.
 var stoppingKinds = []plan.Kind{plan.Kill, plan.Restart, plan.Wipe, plan.DeleteLog}
+
+// randomNode is the role of any one running replica. Plans lack it: they must name the same replicas in every run.
+const randomNode plan.Who = "random"
 
 // resolve replaces the fault's roles by replica numbers, and checks that the fault can strike.
 func (l *Live) resolve(ctx context.Context, f *plan.Fault) error {
@@ -42,7 +46,11 @@ func (l *Live) resolve(ctx context.Context, f *plan.Fault) error {
 		if t.IsZero() {
 			continue
 		}
-		resolved = roles.resolve(*t, resolved)
+		if t.Who == randomNode {
+			resolved = roles.random(f)
+		} else {
+			resolved = roles.resolve(*t, resolved)
+		}
 		if len(resolved) == 0 {
 			return fmt.Errorf("%q names no running replica of this cluster%s", t, l.healAdvice())
 		}
@@ -58,7 +66,9 @@ func (l *Live) resolve(ctx context.Context, f *plan.Fault) error {
 	return l.checkProcesses(f, now.leader)
 }
 
-func needsLeader(w plan.Who) bool { return w != "" && w != plan.All && w != plan.Others }
+func needsLeader(w plan.Who) bool {
+	return w != "" && w != plan.All && w != plan.Others && w != randomNode
+}
 
 // healAdvice returns the end of an error that an active fault may have caused, or "" if none is active.
 func (l *Live) healAdvice() string {
@@ -110,6 +120,26 @@ func (r liveRoles) resolve(t plan.Target, besides []int) []int {
 	return followers
 }
 
+// random returns one running replica that the fault can strike, or nil.
+func (r liveRoles) random(f *plan.Fault) []int {
+	var unfit []int
+	if sparesLeader(f) {
+		unfit = []int{r.leader}
+	} else if to := r.resolve(f.To, nil); len(to) == 1 { // a replica has no link to itself
+		unfit = to
+	}
+
+	for _, group := range [][]int{r.preferred, r.running} {
+		fit := slices.DeleteFunc(slices.Clone(group), func(n int) bool { return slices.Contains(unfit, n) })
+		if len(fit) > 0 {
+			return []int{fit[rand.N(len(fit))]}
+		}
+	}
+	return nil
+}
+
+func sparesLeader(f *plan.Fault) bool { return f.Mode == plan.Careful || f.Mode == plan.Stores }
+
 // checkProcesses returns an error if a fault on processes or their data cannot be completed.
 func (l *Live) checkProcesses(f *plan.Fault, leader int) error {
 	for _, n := range f.Nodes.Nodes {
@@ -119,7 +149,7 @@ func (l *Live) checkProcesses(f *plan.Fault, leader int) error {
 		}
 	}
 
-	careful := f.Mode == plan.Careful || f.Mode == plan.Stores
+	careful := sparesLeader(f)
 	if careful && slices.Contains(f.Nodes.Nodes, leader) {
 		return fmt.Errorf("%s is the leader, which mode=%s never wipes: use mode=abrupt", l.name(leader), f.Mode)
 	}

@@ -27,6 +27,13 @@ func TestParseLiveFault(t *testing.T) {
 		{text: "kill nodes=1\nat 0s for 1s kill nodes=2", err: "is not key=value"},
 		{text: "partition nodes=1 until=compacted", err: "need the events of a chaos run"},
 		{text: "kill nodes=subject when=vote", err: "need the events of a chaos run"},
+		{text: "kill n4", err: "there is no replica 4"},
+		{text: "kill n1 n2", err: `"n2" is not key=value`},
+		{text: "kill n1 nodes=2", err: `"n1" is not key=value`},
+		{text: "ring n1", err: `"n1" is not key=value`},
+		{text: "cut nodes=1 to=random", err: `"random" is not a replica`},
+		{text: "loss nodes=1 to=2 rate=0.5", err: "use delay with jitter=, or corrupt-link"},
+		{text: "packet-loss n2", err: "use delay with jitter=, or corrupt-link"},
 		{text: "hung-disk nodes=1", err: "cluster chaos --real"},
 		{text: "clock nodes=1 skew=1s", err: "cluster chaos --sim"},
 	} {
@@ -41,9 +48,55 @@ func TestParseLiveFault(t *testing.T) {
 }
 
 func TestLiveFaultTakesPrintedNames(t *testing.T) {
-	f, err := parseLiveFault("cut nodes=n3,1 to=n2", 3)
-	if err != nil || textOf(*f) != "cut nodes=1,3 to=2" {
-		t.Errorf("got %v, %v", f, err)
+	for text, want := range map[string]string{
+		"cut nodes=n3,1 to=n2":    "cut nodes=1,3 to=2",
+		"kill n2":                 "kill nodes=2",
+		"kill leader":             "kill nodes=leader",
+		"wipe mode=abrupt n1,n3":  "wipe nodes=1,3 mode=abrupt",
+		"pause random":            "pause nodes=random",
+		"cut nodes=random to=all": "cut nodes=random to=all",
+	} {
+		if f, err := parseLiveFault(text, 3); err != nil || textOf(*f) != want {
+			t.Errorf("%q: got %v, %v, want %q", text, f, err, want)
+		}
+	}
+}
+
+func TestPlansHaveNoRandomReplica(t *testing.T) {
+	if f, err := parseFaultLine("at 0s for 1s kill nodes=random"); err == nil {
+		t.Errorf("a plan has the fault %v", f)
+	}
+}
+
+func TestRandomChoosesAmongFitReplicas(t *testing.T) {
+	all := liveRoles{replicas: 3, leader: 1, running: []int{1, 2, 3}}
+	for _, test := range []struct {
+		roles       liveRoles
+		fault, want string
+	}{
+		{roles: all, fault: "kill random", want: "1,2,3"},
+		{roles: all, fault: "wipe random mode=careful", want: "2,3"},
+		{roles: all, fault: "cut random to=n2", want: "1,3"},
+		{roles: all, fault: "cut random to=leader", want: "2,3"},
+		{roles: all, fault: "cut random to=others", want: "1,2,3"},
+		{roles: liveRoles{replicas: 3, running: []int{3}}, fault: "kill random", want: "3"},
+		{roles: liveRoles{replicas: 3, running: []int{1, 2}, preferred: []int{2}}, fault: "kill random", want: "2"},
+		{roles: liveRoles{replicas: 3}, fault: "kill random", want: ""},
+	} {
+		f, err := parseLiveFault(test.fault, 3)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var chosen []int
+		for range 200 {
+			chosen = append(chosen, test.roles.random(f)...)
+		}
+		if got := plan.Listed(chosen...).String(); got != test.want {
+			t.Errorf("%s of %+v chooses among %q, want %q", test.fault, test.roles, got, test.want)
+		}
+	}
+	if needsLeader(randomNode) {
+		t.Error("a random replica waits for a leader")
 	}
 }
 

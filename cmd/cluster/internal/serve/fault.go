@@ -26,7 +26,7 @@ type faultOptions struct {
 func NewFaultCommand() *cobra.Command {
 	var o faultOptions
 	c := &cobra.Command{
-		Use:     "fault [KIND KEY=VALUE...]",
+		Use:     "fault [KIND [NODES] KEY=VALUE...]",
 		Short:   "Inject a fault into the cluster of cluster up --faults",
 		GroupID: cli.GroupRun,
 		Long: `Injects one fault of the plan language, and returns when it has taken hold. The fault lasts until
@@ -39,15 +39,16 @@ replicas' processes. Only the user who ran "cluster up --faults" can use this co
   data       wipe, delete-log, corrupt-page
 
 "cluster chaos explain KIND" describes a kind and its keys. nodes= takes names or numbers (n2 or 2),
-all, or a role among the running replicas: leader, follower, followers or minority. Link faults
-affect only Raft traffic: clients still reach every replica. Unlike in "cluster chaos", no checker
-judges the replies that clients get.
+all, or a role among the running replicas: leader, follower, followers, minority or random. A word
+without a key is read as nodes=. Link faults affect only Raft traffic: clients still reach every
+replica. Unlike in "cluster chaos", no checker judges the replies that clients get.
 
 A fault that deletes or corrupts files under --data asks first. Without a terminal it needs --yes.
 
 Exit codes: 0 done, 3 refused, not confirmed or failed.`,
 		Example: `  cluster fault kill nodes=leader --for 5s
-  cluster fault partition nodes=leader
+  cluster fault pause n2
+  cluster fault partition random
   cluster fault delay nodes=all to=all delay=200ms
   cluster fault wipe nodes=follower mode=careful --for 1s
   cluster fault heal`,
