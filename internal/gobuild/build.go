@@ -134,6 +134,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if names := s.goValueMethods(p); names != nil {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+metadata.GoValuesMetadata, strings.Join(names, "\n"))
 	}
+	if len(p.periods) > 0 {
+		wasm = appendSection(wasm, metadata.PeriodicSection, p.periods.Encode())
+	}
 	if len(p.commands) > 0 {
 		wasm = appendSection(wasm, command.Section, p.commands.Encode())
 	}
@@ -188,6 +191,7 @@ func (s *source) analyze() (p *program, did string, err error) {
 	p = s.findProgram()
 	if p != nil {
 		did = s.describe(p)
+		s.findPeriods(p)
 		s.lint(p)
 		if s.fsm != nil { // the remaining warnings are about upgrades, which its own Raft does with snapshots
 			defer func(kept []string) { s.warnings = kept }(s.warnings)

@@ -27,6 +27,7 @@ type directives struct {
 	directed map[types.Object][]infer.Directive
 	// accepted has the findings about a raft.FSM that are not to be reported.
 	accepted []accept.Directive
+	every    []everyDirective
 }
 
 // directivePattern also accepts a space after the slashes, and any letter case: ignoring a mistyped directive would
@@ -38,7 +39,7 @@ var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 var spacedPattern = regexp.MustCompile(`(?i)^//\s*lockstep:\s+(` + strings.Join(directiveNames, "|") + `)(\s|$)`)
 
 // directiveNames lists the cases of readDirective, for messages.
-var directiveNames = []string{"query", "command", "ignore", "local", "accept", "drop", "migrate", "version"}
+var directiveNames = []string{"query", "every", "command", "ignore", "local", "accept", "drop", "migrate", "version"}
 
 func (s *source) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
@@ -115,6 +116,8 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 			return
 		}
 		d.queries[objects[0]] = true
+	case "every":
+		s.readEvery(d, c.Pos(), objects, fields)
 	case "command":
 		if len(objects) != 1 || !isMethod(objects[0]) {
 			s.refuse(c.Pos(), "//lockstep:command must stand directly above a method")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
@@ -22,6 +23,7 @@ type program struct {
 	hasJSONValues bool              // in its interface
 	upgrades      *upgrade.Findings // set by analyze
 	leftOut       []string          // the Go names of the methods that no message can call
+	periods       metadata.Periods  // set by analyze
 	commands      command.Methods
 	names         gonames.Names
 	pair          snapshotPair
