@@ -129,6 +129,10 @@ type Config struct {
 	// AllowOutcalls.
 	OutcallAnswers []byte
 
+	// Periodic makes the node, while it leads, call the methods under //lockstep:every. Without it, a program changes
+	// only through its clients and its own timers. Give all members the same value.
+	Periodic bool
+
 	// RequestTimeout bounds a request that sets no timeout itself; 0 means 30 s. 1 ms to 1 h.
 	RequestTimeout time.Duration
 	// StopGrace is how long Stop waits for a running message before it returns an *UnfinishedError; 0 means 30 s, which

@@ -33,6 +33,7 @@
 //	internal/httpapi      the HTTP server
 //	internal/propose      batching, round time and read index
 //	internal/outcalls     HTTP outcalls of canisters, and agreement on their responses
+//	internal/periodic     the leader's calls of methods under //lockstep:every
 //	internal/statesync    incremental checkpoint transfer
 //	internal/upgradesize  warnings before a Go package is too large for an upgrade
 //	internal/membership   cluster identity, bootstrap and membership changes

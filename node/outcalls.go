@@ -31,7 +31,7 @@ func (c *Config) validateOutcalls(errs *problems) {
 // newOutcalls returns the replica's service for HTTP outcalls. Start it once Raft and the batcher exist.
 func (r *replica) newOutcalls() *outcalls.Service {
 	c := outcalls.Config{
-		ID: r.cfg.ID, Send: r.outcallSource(), Confirm: r.confirmOutcalls, Logger: r.logger,
+		ID: r.cfg.ID, Send: r.outcallSource(), Confirm: r.confirmState, Logger: r.logger,
 		Voters: func() []string { return r.peers.Roster().Voters() },
 		Leads:  func() bool { return r.fence.Err() == nil && r.raft.State() == raft.Leader },
 		Propose: func(ctx context.Context, m fsm.Message) (fsm.Status, error) {
@@ -46,10 +46,10 @@ func (r *replica) newOutcalls() *outcalls.Service {
 	return outcalls.New(c)
 }
 
-// confirmOutcalls waits until this leader's state is up to date, so that the HTTP outcalls that it lists as pending
-// really are. It first waits for the bootstrap entry: a state restored from a backup lists the backup's outcalls until
-// that entry rejects them.
-func (r *replica) confirmOutcalls(ctx context.Context) error {
+// confirmState waits until this leader's state is up to date, so that the HTTP outcalls and periodic methods that it
+// lists are current. It first waits for the bootstrap entry: a state restored from a backup lists the backup's
+// outcalls until that entry rejects them.
+func (r *replica) confirmState(ctx context.Context) error {
 	if err := r.members.AwaitBootstrap(ctx); err != nil {
 		return err
 	}

@@ -44,6 +44,7 @@ type replica struct {
 	checkpointer *checkpointer
 	watcher      *datadir.Watcher
 	upgradeSizes upgradesize.Monitor
+	stopPeriodic func()
 
 	// fence cuts the replica off from its peers and its state machine when it stops, and records the reason.
 	fence *raftguard.Fence
@@ -205,6 +206,7 @@ func (r *replica) startRaft() error {
 	r.reader.Start()
 	r.checkpointer.start()
 	r.outcalls.Start()
+	r.stopPeriodic = r.startPeriodic()
 	if r.cfg.DataDir != "" { // no operator reads the warnings of a simulation
 		r.upgradeSizes.Start(r.machine, r.logger)
 	}
@@ -266,6 +268,7 @@ func (r *replica) close(reason error) error {
 		if r.cfg.StopGrace > 0 && errors.Is(reason, wire.ErrStopping) {
 			go r.abandonMessage(ctx, abandon)
 		}
+		r.stopPeriodic()
 		r.members.StopBootstrap()
 		errs = append(errs, r.outcalls.Close(ctx))
 		errs = append(errs, r.batcher.Close(ctx, reason), r.reader.Close(ctx, reason), r.members.StopReconciler(ctx))
