@@ -13,6 +13,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -121,6 +124,8 @@ type imported struct {
 	LogRounds uint64 `json:"log_rounds"`
 	Round     uint64 `json:"round"`
 	Root      string `json:"root"`
+
+	isPeriodic bool // a program has a method under //lockstep:every
 }
 
 func (o *importOptions) run(c *cobra.Command, from string) error {
@@ -137,7 +142,8 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		if err != nil {
 			return err
 		}
-		done := imported{o.data, source.From, source.LogRounds, state.Round, state.Root.String()}
+		done := imported{Data: o.data, From: source.From, LogRounds: source.LogRounds, Round: state.Round,
+			Root: state.Root.String(), isPeriodic: hasPeriodicMethod(state)}
 		if err := state.Close(); err != nil {
 			return err
 		}
@@ -145,6 +151,16 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 			return err
 		}
 		return o.print(c, done)
+	})
+}
+
+// hasPeriodicMethod reports whether a leader would change the state by itself. It ignores corruption, which fill
+// reports.
+func hasPeriodicMethod(state *snapshot.Checkpoint) bool {
+	canisters, _ := statesource.FromCheckpoint(state)
+	return slices.ContainsFunc(canisters, func(c statesource.Canister) bool {
+		module, _ := c.Module()
+		return len(metadata.ParsePeriods(gostate.CustomSections(module)[metadata.PeriodicSection])) > 0
 	})
 }
 
@@ -200,8 +216,13 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 		behind = fmt.Sprintf(" and %d later rounds of the log", done.LogRounds)
 	}
 	cli.Printf(w, "%s begins with %s%s: round %d, root %s\n", o.data, done.From, behind, done.Round, done.Root)
+	start := "cluster node"
 	if o.id == "" {
+		start = "cluster up"
 		cli.Printf(w, "%d replicas; start them with: cluster up --data %s\n", o.nodes, cli.QuoteArg(o.data))
+	}
+	if done.isPeriodic {
+		cli.Printf(w, "a periodic method will run at once; to keep the state as it is, use %s --no-periodic\n", start)
 	}
 	return nil
 }
