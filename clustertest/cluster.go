@@ -46,6 +46,8 @@ type Cluster struct {
 // The cluster stops when the test ends. The test then fails if replicas have disagreed or failed, if a program has
 // panicked, or if the model rejects a reply. The model sees all updates, but only the queries of [Cluster.Client],
 // which must also see every acknowledged write. Invariants are judged on each replica when it stops.
+//
+// Unlike in [Run], the leader calls the methods under //lockstep:every, so a model needs those too.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c, err := newCluster(t, o)

@@ -76,7 +76,7 @@ func (ns *nodes) start(replica int) error {
 	id := ns.peers[replica-1].ID
 	n, err := node.Start(node.Config{
 		ID: id, ClusterID: "clustertest", DataDir: filepath.Join(ns.dir, id), Peers: ns.peers,
-		ModuleCache: ns.moduleCache, ElectionTimeout: realElection,
+		ModuleCache: ns.moduleCache, ElectionTimeout: realElection, Periodic: true,
 		Wrap: node.Wrap{Machine: func(m node.Machine) node.Machine { return &observed{m, ns.observer, replica} }},
 	})
 	ns.live[replica-1].Store(n)

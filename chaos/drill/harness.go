@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -221,7 +222,8 @@ func (r *harness) start(replicas ...int) error {
 		if r.cfg.ModuleCache != "" {
 			argv = append(argv, "--module-cache", r.cfg.ModuleCache)
 		}
-		p, err := child.Start(child.Config{Program: argv[0], Args: argv, Log: r.folder.LogPath(self.ID)})
+		p, err := child.Start(child.Config{Program: argv[0], Args: argv, Log: r.folder.LogPath(self.ID),
+			Env: []string{metadata.NoPeriodicVariable + "=1"}})
 		if err != nil {
 			return fmt.Errorf("replica %s: %w", self.ID, err)
 		}

@@ -89,6 +89,7 @@ func (m *member) config() ([]byte, error) {
 	c := replicahooks.ReplicaConfig{Number: m.number, Replicas: len(r.members), Cluster: r.cluster, Dir: m.dir, Options: m.options,
 		Election: r.plan.Cluster.Election, Timeout: peerTimeout, ModuleCache: r.ModuleCache,
 		AllowOutcalls: r.AllowOutcalls, OutcallFile: r.answersFile(), Certs: r.certs(), Proxies: map[string]string{}}
+	c.Periodic = r.Command != nil // the run's own clients call periodic methods like any other
 	if r.Command != nil || r.work != nil && r.work.Upgrades() {
 		c.RequestTimeout = commandRequestTimeout
 	}

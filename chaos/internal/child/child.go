@@ -21,6 +21,8 @@ type Config struct {
 	// Program is a file, or a name to look for in PATH. Args are its arguments with argv[0].
 	Program string
 	Args    []string
+	// Env is added to this process's environment.
+	Env []string
 	// Log is the file to which its output is appended.
 	Log string
 	// Extra lists open files that the process inherits as descriptors 3, 4 and so on. The caller must close its own
@@ -62,7 +64,7 @@ func Start(c Config) (*Process, error) {
 	}
 	p := &Process{Input: input, done: make(chan struct{}), output: &output{log: log}}
 	cmd := &exec.Cmd{Path: path, Args: c.Args, Stdin: stdin, Stdout: p.output, Stderr: p.output, ExtraFiles: c.Extra,
-		WaitDelay: outputDelay,
+		Env: append(os.Environ(), c.Env...), WaitDelay: outputDelay,
 		// Its own process group: a Ctrl-C on the terminal is for this process to handle, not for the replicas.
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}}
 	started := make(chan error, 1)

@@ -44,6 +44,8 @@ type ReplicaConfig struct {
 	// WatchUpgrades makes the leader judge upgrades with a sender.UpgradeWatch. Private keeps data out of its warnings.
 	WatchUpgrades bool `json:",omitempty"`
 	Private       bool `json:",omitempty"`
+	// Periodic is as in node.Config.
+	Periodic bool `json:",omitempty"`
 	// Certs, if not empty, is the folder that IssueCerts has filled. The Raft port and the client port then require
 	// TLS.
 	Certs string
@@ -164,7 +166,7 @@ func (c *ReplicaConfig) node(log io.Writer, w node.Wrap) node.Config {
 		Tracker: memstore.Tracker(o.Tracker), OptLevel: canister.OptLevel(o.Opt), Workers: o.Workers,
 		CheckpointEvery: uint64(o.Checkpoint), CheckpointsKept: o.Kept, TrailingLogs: uint64(o.Trailing),
 		RoundMessages: o.Messages, RoundBytes: o.Bytes, RoundsInFlight: o.Inflight, AppendEntries: o.Append,
-		LogStore:        o.Store,
+		LogStore: o.Store, Periodic: c.Periodic,
 		ElectionTimeout: c.Election, PeerTimeout: c.Timeout, RequestTimeout: cmp.Or(c.RequestTimeout, c.Timeout/2),
 		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelInfo})),
 		Wrap:   w,

@@ -123,7 +123,8 @@ func (b *benchRounds) run(c *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("measure rounds: %w", err)
 	}
-	b.config.Node = []string{self, "node", "--opt-level", "speed"} // the steady state, without the default's warm-up
+	// speed is the steady state, without the default's warm-up.
+	b.config.Node = []string{self, "node", "--no-periodic", "--opt-level", "speed"}
 	b.config.Bare = []string{self, "bench", baseline}
 	b.config.Progress = func(what string) { fmt.Fprintln(c.ErrOrStderr(), what) }
 	ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)

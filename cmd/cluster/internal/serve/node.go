@@ -22,6 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -46,6 +47,7 @@ type NodeOptions struct {
 	logStore              string
 	logLevel              string
 	expose, stopWithStdin bool
+	noPeriodic            bool
 	reportEvents          bool
 	timeline              string
 	proxies               map[string]string
@@ -124,6 +126,7 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 		"host name, without a port, that clients may use for this replica (repeatable)")
 	allowOriginFlag(f, &o.allowOrigins)
 	o.outcalls.Register(c)
+	f.BoolVar(&o.noPeriodic, "no-periodic", false, "do not call the methods under //lockstep:every while leading")
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"mechanism that finds dirty pages (auto picks the fastest available): "+cli.Trackers())
 	f.Uint64Var(&o.checkpointEvery, "checkpoint-every", 0,
@@ -190,6 +193,9 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 		StopGrace:         time.Second,
 		Logger:            slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: level})),
 	}.WithDefaults()
+	// The parent of a run or a drill expects a state at rest. It cannot pass a flag that older releases lack.
+	mustRest := o.reportEvents || os.Getenv(metadata.NoPeriodicVariable) != ""
+	config.Periodic = !o.noPeriodic && !mustRest
 	if o.timeline != "" {
 		config.Timeline = timelineFrom(o.timeline)
 	}
