@@ -137,6 +137,12 @@ func TestEachMethodHasItsPeriod(t *testing.T) {
 	})
 }
 
+func TestDeadlinesAreRoundedToTheNearestPoll(t *testing.T) {
+	scenario(t, "a 1.001s\nb 1.099s\n", func(r *fakeReplica) {
+		r.expect(2*time.Second, "a@100ms", "a@1.1s", "b@100ms", "b@1.2s")
+	})
+}
+
 func TestSlowCallsDoNotPileUp(t *testing.T) {
 	scenario(t, "a 1s\n", func(r *fakeReplica) {
 		r.change(func() { r.latency = 4520 * time.Millisecond })
