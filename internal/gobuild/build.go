@@ -128,6 +128,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
 	wasm = appendSection(wasm, metadata.DeclarationsSection,
 		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn))
+	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}
