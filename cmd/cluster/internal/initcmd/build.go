@@ -30,6 +30,7 @@ machine without Go. The build needs ` + goversion.Range() + `, and changes nothi
   func New() *T                  returns the state; it may take the install argument
   func (t *T) Put(k, v string)   an exported method is an update, here "put"
   //lockstep:query               above a method, makes it a query
+  //lockstep:every 10s           above an update without arguments, makes the leader call it
   func (t *T) InvariantX() error a property, which run, fuzz and chaos check
 
 --client writes a typed Go client for the package, as the file client.go in another directory. It

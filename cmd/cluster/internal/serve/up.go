@@ -25,17 +25,18 @@ import (
 )
 
 type upOptions struct {
-	data     string
-	nodes    int
-	port     int
-	detach   bool
-	faults   bool
-	asJSON   bool
-	logLevel string
-	mapState mapStateFlag
-	origins  []string
-	outcalls cli.Outcalls
-	modules  upModules
+	data       string
+	nodes      int
+	port       int
+	detach     bool
+	faults     bool
+	noPeriodic bool
+	asJSON     bool
+	logLevel   string
+	mapState   mapStateFlag
+	origins    []string
+	outcalls   cli.Outcalls
+	modules    upModules
 }
 
 // Timeouts for starting and stopping the cluster.
@@ -113,6 +114,8 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 	f.BoolVar(&o.detach, "detach", false, "return when the cluster is ready, and leave it running")
 	f.BoolVar(&o.faults, "faults", false,
 		"accept \"cluster fault\"; the replicas then reach each other through proxies, which is slower")
+	f.BoolVar(&o.noPeriodic, "no-periodic", false,
+		"do not call the methods under //lockstep:every, so that a restored state stays as it is")
 	allowOriginFlag(f, &o.origins)
 	o.mapState.register(f)
 	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
@@ -124,6 +127,9 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 // nodeFlags returns the flags that the replicas get.
 func (o *upOptions) nodeFlags() []string {
 	flags := []string{"--log-level", o.logLevel, "--map-state", string(o.mapState)}
+	if o.noPeriodic {
+		flags = append(flags, "--no-periodic")
+	}
 	for _, origin := range o.origins {
 		flags = append(flags, "--allow-origin", origin)
 	}
@@ -278,7 +284,7 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 		"Try cluster status, and %s; cluster down ends it.\n", known.Dashboard, next)
 	cli.Printf(w, "Generated clients find it with:\nexport LOCKSTEP_URL=%s\n", strings.Join(urls, ","))
 	if known.Faults {
-		fmt.Fprintln(w, "Break it: cluster fault kill nodes=leader --for 5s")
+		fmt.Fprintln(w, "Break it: cluster fault kill leader --for 5s")
 	}
 	if len(o.modules.installed) == 0 && inICPProject() { // with --module there is nothing to deploy
 		icpNetworkOf(known).print(w)
