@@ -17,15 +17,15 @@ func AddSentinel(name string, err error) { sentinels = append(sentinels, sentine
 // sentinelsOf returns the names of the sentinels that match err.
 func sentinelsOf(err error) (names []string) {
 	for _, s := range sentinels {
-		if matches(err, s.err) {
+		if isSentinel(err, s.err) {
 			names = append(names, s.name)
 		}
 	}
 	return names
 }
 
-// matches is errors.Is, except that a panic means no match. A client's question must not undo the method's changes.
-func matches(err, target error) bool {
+// isSentinel is errors.Is, except that a panic means no match. A client's question must not undo the method's changes.
+func isSentinel(err, target error) bool {
 	defer func() { _ = recover() }()
 	return errors.Is(err, target)
 }

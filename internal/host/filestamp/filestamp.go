@@ -1,4 +1,3 @@
-// Package filestamp notices changes to source files by polling.
 package filestamp
 
 import (
