@@ -18,8 +18,12 @@ type Retention struct {
 	// Tagged has the fields with the tag lockstep:"-", and Unsavable those that the build warns of, as TYPE.FIELD.
 	Tagged    []string `json:"tagged,omitempty"`
 	Unsavable []string `json:"unsavable,omitempty"`
-	// Hooked has the types with a binary marshaler, which may omit fields unnoticed.
-	Hooked []string `json:"hooked,omitempty"`
+	// Hooks has the types with a binary marshaler, which may omit fields unnoticed. Each has a hash of the code and the
+	// types that its marshaling methods use.
+	Hooks map[string]string `json:"hooks,omitempty"`
+	// Dropped has the names after //lockstep:drop, and Ignored the package variables under //lockstep:ignore.
+	Dropped []string `json:"dropped,omitempty"`
+	Ignored []string `json:"ignored,omitempty"`
 }
 
 // Encode returns the contents of RetentionSection.

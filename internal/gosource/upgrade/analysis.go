@@ -32,6 +32,7 @@ func CheckState(s *Source, p Program) *Analysis {
 
 	d := newDigester(s)
 	a.checkFields(d)
+	a.noteHooks(d)
 	if a.found.HasInterfaces {
 		s.checkAssertions()
 	}

@@ -14,6 +14,7 @@ type Directives struct {
 
 	dropped    []string            // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
 	droppedIn  map[string][]string // likewise, but only in the package with this path
+	dropLines  []string            // both, as they are written
 	versions   []versionDirective
 	migrations []Migration
 
@@ -47,7 +48,9 @@ func (d *Directives) describe(f *Findings) {
 	f.Config.Dropped = slices.Clone(d.dropped) // the analysis appends the ignored variables
 	f.Config.DroppedIn = d.droppedIn
 	f.Config.Version = d.stateVersion()
-	f.Retention.Version = f.Config.Version
 	f.Config.VersionSource = d.version.source
 	f.Config.VersionSharedWith = d.version.sharedWith
+
+	f.Retention.Version = f.Config.Version
+	f.Retention.Dropped = d.dropLines
 }

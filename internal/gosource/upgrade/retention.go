@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"go/ast"
 	"go/types"
 	"reflect"
 	"slices"
@@ -24,12 +25,23 @@ func (c *stateChecker) noteRetention(t types.Type) {
 			insertSorted(&r.Saved, name)
 		}
 	}
+}
 
-	isBinaryHook := func(pair *types.Interface) bool {
-		return pair != gotypes.TextCodec && types.Implements(types.NewPointer(t), pair)
+// noteHooks adds the user's binary marshalers to Findings.Retention. It takes those of all types, since one may be
+// reached only through an interface or another marshaler, and a new field can make an upgrade begin to call it.
+func (a *Analysis) noteHooks(d *digester) {
+	code := map[string][]ast.Node{}
+	for _, name := range []string{"MarshalBinary", "UnmarshalBinary", "GobEncode", "GobDecode"} {
+		for _, method := range a.MethodsNamed(name) {
+			if receiver, decl := gotypes.Receiver(method), a.FuncDecl(method); receiver != nil && decl != nil {
+				code[receiver.Obj().Name()] = append(code[receiver.Obj().Name()], decl)
+			}
+		}
 	}
-	if hasMarshaler(t) && slices.ContainsFunc(marshalerPairs, isBinaryHook) {
-		insertSorted(&r.Hooked, structName(t))
+
+	a.found.Retention.Hooks = map[string]string{}
+	for name, methods := range code {
+		a.found.Retention.Hooks[name] = d.hash(d.closure(methods...), "")
 	}
 }
 

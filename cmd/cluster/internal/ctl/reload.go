@@ -74,8 +74,7 @@ func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool
 // reasonsToHold returns why a user must look at an upgrade first. An editor saves half-written code too, and the module
 // itself refuses only the losses that the source does not ask for.
 func reasonsToHold(installed, next []byte) (reasons []string) {
-	sections := gostate.CustomSections(next)
-	now := metadata.ParseRetention(sections[metadata.RetentionSection])
+	now := metadata.ParseRetention(gostate.CustomSections(next)[metadata.RetentionSection])
 	old := metadata.ParseRetention(gostate.CustomSections(installed)[metadata.RetentionSection])
 	add := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
 
@@ -87,23 +86,25 @@ func reasonsToHold(installed, next []byte) (reasons []string) {
 		add("the state's version changes from %d to %d, and a migration runs only once", old.Version, now.Version)
 	}
 
-	declarations := sections[metadata.DeclarationsSection]
-	_, dropped := metadata.ParseDeclarations(declarations)
-	droppedIn := slices.Collect(maps.Values(metadata.ParseDroppedIn(declarations)))
-	for _, name := range slices.Sorted(slices.Values(slices.Concat(append(droppedIn, dropped)...))) {
+	for _, name := range now.Dropped {
 		add("//lockstep:drop %s lets every upgrade discard data", name)
+	}
+	for _, name := range added(old.Ignored, now.Ignored) {
+		add("the variable %s is now under //lockstep:ignore, so upgrades reset it", name)
 	}
 
 	for _, name := range added(old.Tagged, now.Tagged) {
 		if _, field, _ := strings.Cut(name, "."); slices.Contains(old.Saved, field) {
-			add(`the field %s is now tagged lockstep:"-", which discards its data`, name)
+			add(`the field %s is now tagged lockstep:"-", so it would not be saved`, name)
 		}
 	}
 	for _, name := range added(old.Unsavable, now.Unsavable) {
 		add("%s cannot be saved, so its data would block later upgrades", name)
 	}
-	for _, name := range added(old.Hooked, now.Hooked) {
-		add("%s has a new marshaler, and later upgrades lose the fields that it omits", name)
+	for _, name := range slices.Sorted(maps.Keys(now.Hooks)) {
+		if now.Hooks[name] != old.Hooks[name] {
+			add("%s or its binary marshaler is new or has changed, and upgrades lose the fields that it omits", name)
+		}
 	}
 	return reasons
 }
