@@ -82,7 +82,7 @@ func (g *generator) method(m Method) {
 	params, args := []string{"ctx context.Context"}, make([]string, len(declared))
 	for i, v := range declared {
 		name := locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "arg"))
-		typ := g.typeName(m.Func, v.Type(), "")
+		typ := g.typeName(m.Func, v.Type(), false)
 		if element, isSlice := strings.CutPrefix(typ, "[]"); isSlice && i == len(declared)-1 &&
 			m.Func.Signature().Variadic() {
 			typ = "..." + element
@@ -101,7 +101,7 @@ func (g *generator) method(m Method) {
 	returned, _ := gotypes.Results(m.Func)
 	for i, t := range returned {
 		name := locals.add(cmp.Or(strings.Trim(m.Func.Signature().Results().At(i).Name(), "_"), "result"))
-		results += name + " " + g.typeName(m.Func, t, undecodable(t)) + ", "
+		results += name + " " + g.typeName(m.Func, t, true) + ", "
 		values += name + ", "
 		call += ", &" + name
 	}
@@ -118,13 +118,18 @@ func (g *generator) method(m Method) {
 	}
 }
 
-// typeName returns the client's type for a parameter or result of fn. obstacle is a known reason against t, or "".
-func (g *generator) typeName(fn *types.Func, t types.Type, obstacle string) string {
-	if gotypes.HoldsMessage(t) {
+// typeName returns the client's type for a parameter or result of fn.
+func (g *generator) typeName(fn *types.Func, t types.Type, isResult bool) string {
+	named, obstacle := g.nameable(t)
+	switch {
+	case gotypes.HoldsMessage(t):
 		obstacle = "a protobuf message needs protojson"
+	case isResult && types.IsInterface(t):
+		obstacle = unknownType
+	case obstacle == "":
+		obstacle = undecodable(t, map[types.Type]bool{})
 	}
-	named, unnameable := g.nameable(t)
-	if obstacle = cmp.Or(obstacle, unnameable); obstacle == "" {
+	if obstacle == "" {
 		return types.TypeString(named, g.scope.qualify)
 	}
 

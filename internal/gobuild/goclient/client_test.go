@@ -31,6 +31,12 @@ func TestSignatures(t *testing.T) {
 		func (T) Imports(errors errors.Code) (s.User) { return 0 }
 		func (T) Aliases(ID) (l lease, p Page[Lease]) { return }
 		func (T) Private(id, ...id) (Page[id], hidden.Row) { panic(0) }
+		type Money struct{ Cents int }
+		func (Money) MarshalJSON() ([]byte, error)
+		type Checked struct{ Cents int }
+		func (*Checked) UnmarshalJSON([]byte) error
+		type Bill struct{ Lines map[string]*Money }
+		func (T) Pay(Money, Checked, any) Bill { panic(0) }
 		func (T) Open() (any, Drawing) { panic(0) }`,
 		map[string]string{"context": "package context; type Context interface{}",
 			"m/errors": "package errors; type Code int", "m/session": "package session; type User int",
@@ -52,11 +58,12 @@ func TestSignatures(t *testing.T) {
 	for _, want := range []string{
 		`Plain(ctx context.Context, arg int, arg2 int, tags ...string) error {`,
 		`return c.update(ctx, "Plain", []any{&arg, &arg2, &tags})`,
-		`Clash(ctx context.Context, c2 int, ctx2 int, err2 int, any2 int, result int) (result2 int, result3 string, err`,
+		`Clash(ctx context.Context, c2 int, ctx2 int, err2 int, any2 int, result int) (result2 int, result3 string`,
 		`Imports(ctx context.Context, errors errors2.Code) (result session2.User, err error)`,
 		`errors2 "m/errors"`,
 		`Aliases(ctx context.Context, arg app.ID) (l app.Lease, p app.Page[app.Lease], err error)`,
-		`Private(ctx context.Context, arg json.RawMessage, arg2 json.RawMessage) (result json.RawMessage, result2 json.Raw`,
+		`Private(ctx context.Context, arg json.RawMessage, arg2 json.RawMessage) (result json.RawMessage, result2 json.`,
+		`Pay(ctx context.Context, arg json.RawMessage, arg2 app.Checked, arg3 any) (result json.RawMessage, err error)`,
 		`Open(ctx context.Context) (result json.RawMessage, result2 json.RawMessage, err error)`,
 		`err = c.query(ctx, "Open", []any{}, &result, &result2)`,
 	} {
@@ -64,8 +71,9 @@ func TestSignatures(t *testing.T) {
 			t.Errorf("the client lacks %s", want)
 		}
 	}
-	const hidden = "the client's Private has json.RawMessage in place of hidden.Row: it may not import m/app/internal/hidden"
-	if len(warnings) != 6 || !slices.Contains(warnings, hidden) || strings.Contains(string(text), "internal/hidden") {
+	const hidden = "the client's Private has json.RawMessage in place of hidden.Row: " +
+		"it may not import m/app/internal/hidden"
+	if len(warnings) != 8 || !slices.Contains(warnings, hidden) || strings.Contains(string(text), "internal/hidden") {
 		t.Errorf("got the warnings %q", warnings)
 	}
 }

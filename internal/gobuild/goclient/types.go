@@ -3,7 +3,6 @@ package goclient
 import (
 	"cmp"
 	"go/types"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
@@ -49,31 +48,32 @@ func (g *generator) unnameable(t types.Type) (obstacle string) {
 	return obstacle
 }
 
-// undecodable returns why encoding/json cannot restore a result of type t, or "".
-func undecodable(t types.Type) string {
-	if types.IsInterface(t) || holdsInterface(t, map[types.Type]bool{}) {
-		return "JSON does not say which type an interface has"
-	}
-	return ""
-}
-
-// holdsInterface reports whether the JSON of t may have a value of an interface with methods. An empty one, as in
-// map[string]any, takes whatever encoding/json makes of the value. seen has the types that were visited.
-func holdsInterface(t types.Type, seen map[types.Type]bool) bool {
+// undecodable returns why encoding/json cannot read the JSON that it writes for a value of type t, or "". seen has the
+// types that were visited.
+func undecodable(t types.Type, seen map[types.Type]bool) (obstacle string) {
 	if seen[t] || gotypes.Unmarshaler(t) != nil {
-		return false
+		return ""
+	}
+	if gotypes.HasMarshaler(t) {
+		return types.TypeString(t, (*types.Package).Name) + " has a method that marshals it, and none that unmarshals it"
 	}
 
 	seen[t] = true
 	switch u := t.Underlying().(type) {
 	case *types.Interface:
-		return !u.Empty()
+		if !u.Empty() { // an empty one, as in map[string]any, takes whatever encoding/json makes of the value
+			return unknownType
+		}
 	case *types.Struct:
-		return slices.ContainsFunc(gotypes.SentFields(u), func(f *types.Var) bool {
-			return holdsInterface(f.Type(), seen)
-		})
+		for _, f := range gotypes.SentFields(u) {
+			obstacle = cmp.Or(obstacle, undecodable(f.Type(), seen))
+		}
+	case *types.Map:
+		return cmp.Or(undecodable(u.Key(), seen), undecodable(u.Elem(), seen))
 	case interface{ Elem() types.Type }:
-		return holdsInterface(u.Elem(), seen)
+		return undecodable(u.Elem(), seen)
 	}
-	return false
+	return obstacle
 }
+
+const unknownType = "JSON does not say which type an interface has"

@@ -149,7 +149,9 @@ func TestRetries(t *testing.T) {
 }
 
 func TestDeadline(t *testing.T) {
-	for steps, want := range map[string]error{"no-leader": ErrRefused, "cut no-leader": ErrUnknown, "silence": ErrUnknown} {
+	for steps, want := range map[string]error{
+		"no-leader": ErrRefused, "cut no-leader": ErrUnknown, "silence": ErrUnknown,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := (&script{steps: strings.Fields(steps)}).client(t)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
