@@ -8,21 +8,67 @@ import (
 	"strings"
 )
 
-// Set has a stamp for each path. An edit of a file changes its stamp, and so does a new or removed entry in a directory.
-type Set map[string]string
-
-// Of returns the current stamps of files and directories, which need not exist.
-func Of(paths []string) Set {
-	s := Set{}
-	for _, path := range paths {
-		s[path] = stamp(path)
-	}
-	return s
+// Watch follows the inputs of a build. It is not safe for concurrent use.
+type Watch struct {
+	list func() []string
+	// marked has the stamps from before the last build, and seen those of the last poll.
+	marked, seen stamps
+	// isStale is set once the last build is known to be out of date, even if the change has been undone since.
+	isStale bool
 }
 
-// Again returns the current stamps of the same paths.
-func (s Set) Again() Set { return Of(slices.Collect(maps.Keys(s))) }
+// NewWatch returns a Watch of the files and directories that list returns, which need not exist. A path stays watched
+// once it has been listed, since an error in the source can hide inputs. The first Poll asks for a build.
+func NewWatch(list func() []string) *Watch {
+	return &Watch{list: list, marked: stamps{}, isStale: true}
+}
 
+// Mark notes that a build begins.
+func (w *Watch) Mark() {
+	// The stamps precede the list. A file that appears after the list then changes the stamp of its directory.
+	for isComplete := false; !isComplete; isComplete = !w.Extend() {
+		w.marked = w.marked.again()
+	}
+	w.isStale = false
+}
+
+// Extend lists the inputs again, and reports whether any are new. Those count as changed.
+func (w *Watch) Extend() (grown bool) {
+	for _, path := range w.list() {
+		if _, isKnown := w.marked[path]; !isKnown {
+			w.marked[path] = ""
+			grown = true
+		}
+	}
+	return grown
+}
+
+// HasChanged reports whether an input has changed since Mark.
+func (w *Watch) HasChanged() bool {
+	w.seen = w.marked.again()
+	w.isStale = w.isStale || !maps.Equal(w.seen, w.marked)
+	return w.isStale
+}
+
+// Poll is like HasChanged, but waits for a poll without a further change. By then an editor has saved all files.
+func (w *Watch) Poll() bool {
+	last := w.seen
+	return w.HasChanged() && maps.Equal(w.seen, last)
+}
+
+// stamps has a stamp for each path.
+type stamps map[string]string
+
+// again returns the current stamps of the same paths.
+func (s stamps) again() stamps {
+	now := stamps{}
+	for path := range s {
+		now[path] = stamp(path)
+	}
+	return now
+}
+
+// stamp returns a text that changes with each edit of a file, and with each new or removed entry of a directory.
 func stamp(path string) string {
 	info, err := os.Stat(path)
 	switch {

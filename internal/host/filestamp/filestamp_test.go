@@ -2,7 +2,6 @@ package filestamp
 
 import (
 	"errors"
-	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -37,12 +36,62 @@ func TestChanges(t *testing.T) {
 		if err := os.Chtimes("a.go", then, then); err != nil {
 			t.Fatal(err)
 		}
-		before := Of([]string{".", "a.go", filepath.Join("sub", "go.work")})
+		w := NewWatch(func() []string { return []string{".", "a.go", filepath.Join("sub", "go.work")} })
+		w.Mark()
 		if err := test.change(); err != nil {
 			t.Fatal(err)
 		}
-		if noticed := !maps.Equal(before, before.Again()); noticed != test.noticed {
+		if noticed := w.HasChanged(); noticed != test.noticed {
 			t.Errorf("%s: noticed is %t", name, noticed)
 		}
 	}
+}
+
+func TestNoEditIsMissed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write := func(name, text string) {
+		err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	afterList := func() {}
+	w := NewWatch(func() []string {
+		defer afterList()
+		here, _ := filepath.Glob("*.go")
+		imported, _ := filepath.Glob("lib/*/*.go")
+		return append(append(here, imported...), ".")
+	})
+	wantBuild := func(after string) {
+		t.Helper()
+		if !w.Poll() && !w.Poll() {
+			t.Fatalf("no build follows %s", after)
+		}
+		if w.Mark(); w.Poll() || w.Poll() {
+			t.Fatalf("a second build follows %s", after)
+		}
+	}
+
+	write("lib/README", "")
+	wantBuild("the start")
+	write("a.go", "1")
+	if w.Poll() {
+		t.Error("a build begins while files are being saved")
+	}
+	wantBuild("a new file")
+
+	afterList = func() { write("b.go", "1"); afterList = func() {} }
+	w.Mark()
+	wantBuild("a file that appears just after the list")
+	write("b.go", "22")
+	wantBuild("an edit of that file")
+
+	write("temporary", "")
+	w.HasChanged() // the build is discarded
+	os.Remove("temporary")
+	wantBuild("a change that was undone")
+
+	write("lib/util/u.go", "")
+	w.Extend()
+	wantBuild("a package that was imported before it existed")
 }

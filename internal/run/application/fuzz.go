@@ -221,7 +221,7 @@ func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error
 		}
 	}
 
-	old, err := a.readModule(ctx, "--upgrade-from", k.Name+"="+path)
+	old, err := a.ReadNamedModule(ctx, "--upgrade-from", k.Name+"="+path)
 	if err != nil {
 		if v := a.Olds[k.Name]; v != nil && v.tree != nil && ctx.Err() == nil {
 			return errors.New(v.Explain(ctx, err))

@@ -50,8 +50,8 @@ type Target struct {
 	Upgradable []string
 }
 
-// Install installs the modules that the cluster lacks. It never replaces a canister: if one has another module and is not
-// upgradable, it installs nothing and returns an *OtherModuleError.
+// Install installs the modules that the cluster lacks. It never replaces a canister: if one has another module and is
+// not upgradable, it installs nothing and returns an *OtherModuleError.
 func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 	// Once the session is open, the leader has applied every earlier installation.
 	session, err := t.Client.OpenSession(ctx)

@@ -25,7 +25,7 @@ func namesOf(modules []workload.Module) []string {
 
 func (a *App) readModules(ctx context.Context) (modules []workload.Module, err error) {
 	for _, text := range a.Spec.Modules {
-		m, err := a.readModule(ctx, "--module", text)
+		m, err := a.ReadNamedModule(ctx, "--module", text)
 		if err != nil {
 			return nil, err
 		}
@@ -119,8 +119,8 @@ func (s *Spec) TestedPackages() map[string]string {
 	return PackageDirs(s.Modules)
 }
 
-// readModule reads [NAME=]PATH, the value of a flag.
-func (a *App) readModule(ctx context.Context, flag, text string) (workload.Module, error) {
+// ReadNamedModule reads [NAME=]PATH, the value of a flag.
+func (a *App) ReadNamedModule(ctx context.Context, flag, text string) (workload.Module, error) {
 	name, path := SplitModule(text)
 	file, err := a.ReadModule(ctx, path)
 	if err != nil {
@@ -132,19 +132,6 @@ func (a *App) readModule(ctx context.Context, flag, text string) (workload.Modul
 	}
 	if file.Source != nil {
 		a.sources[m.Hash] = file.Source
-	}
-	return m, nil
-}
-
-// BuildModule builds the Go package in dir, as the program name.
-func (a *App) BuildModule(ctx context.Context, name, dir string) (workload.Module, error) {
-	file, err := a.ReadModule(ctx, dir)
-	if err != nil {
-		return workload.Module{}, err
-	}
-	m, err := ParseModule(name, file)
-	if err != nil {
-		return m, fmt.Errorf("%s cannot be installed as %s: %w", dir, name, err)
 	}
 	return m, nil
 }

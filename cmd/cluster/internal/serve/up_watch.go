@@ -20,22 +20,28 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
 )
 
-// pollEvery is the shortest time between two looks at the files. Polling also works in a container's mounted folders,
-// which may report no events.
-const pollEvery = 100 * time.Millisecond
+const (
+	// pollEvery is the shortest time between two looks at the files. Polling also works in a container's mounted
+	// folders, which may report no events.
+	pollEvery = 100 * time.Millisecond
+	// relistEvery is the time between two searches for an imported package that a failed build may have lacked.
+	relistEvery = 2 * time.Second
+)
+
+// watched is one Go package.
+type watched struct {
+	name, dir string
+	inputs    *filestamp.Watch
+	// failed is when the inputs were last listed, if the last build has failed, and else zero.
+	failed time.Time
+	// isBehind is set if the user was told that the last edit is not running.
+	isBehind bool
+}
 
 // watcher upgrades the Go packages of `cluster up --watch` after each edit, one at a time.
 type watcher struct {
 	ctl.Reloader
 	out io.Writer
-}
-
-// watched is one Go package.
-type watched struct {
-	name, dir string
-	built     filestamp.Set // of its inputs before the last build; nil before the first
-	seen      filestamp.Set // the same at the last poll
-	isBehind  bool          // the user was told that the last edit is not running
 }
 
 // watch runs until ctx ends. It begins with a build of each package, since --data may have an older version.
@@ -48,15 +54,24 @@ func (o *upOptions) watch(ctx context.Context, c *cobra.Command, known ctl.Local
 	var packages []*watched
 	dirs := o.modules.watched()
 	for _, name := range slices.Sorted(maps.Keys(dirs)) {
-		packages = append(packages, &watched{name: name, dir: dirs[name]})
+		list := func() []string {
+			paths, _ := gobuild.EditableInputs(ctx, dirs[name]) // the build reports the error
+			return append(paths, dirs[name])
+		}
+		packages = append(packages, &watched{name: name, dir: dirs[name], inputs: filestamp.NewWatch(list)})
 		cli.Printf(w.out, "Watching %s: a saved edit upgrades %s.\n", dirs[name], name)
 	}
 
 	for pause := time.Duration(0); ctxwait.Sleep(ctx, pause); {
 		pause = pollEvery
 		for _, p := range packages {
+			if !p.failed.IsZero() && time.Since(p.failed) > relistEvery {
+				p.inputs.Extend()
+				p.failed = time.Now()
+			}
+
 			began := time.Now()
-			isDue := p.poll()
+			isDue := p.inputs.Poll()
 			pause += 20 * time.Since(began) // a large vendor directory must not keep a processor busy
 			if isDue {
 				w.update(ctx, p)
@@ -65,26 +80,21 @@ func (o *upOptions) watch(ctx context.Context, c *cobra.Command, known ctl.Local
 	}
 }
 
-// poll reports whether the package needs a build. That waits until an editor has saved all files.
-func (p *watched) poll() bool {
-	last := p.seen
-	p.seen = p.built.Again()
-	return p.built == nil || !maps.Equal(p.seen, p.built) && maps.Equal(p.seen, last)
-}
-
 // update builds the package, upgrades the program if its code has changed, and prints the result.
 func (w *watcher) update(ctx context.Context, p *watched) {
 	began := time.Now()
 	defer cli.SetStep(w.Command, "")
 
-	// A broken go.mod or import hides inputs, so the earlier ones stay. The build reports the error.
-	paths, _ := gobuild.EditableInputs(ctx, p.dir)
-	p.built = filestamp.Of(slices.AppendSeq(append(paths, p.dir), maps.Keys(p.built)))
-
-	m, err := w.App.BuildModule(ctx, p.name, p.dir)
-	if !maps.Equal(p.built.Again(), p.built) {
+	p.inputs.Mark()
+	m, err := w.App.ReadNamedModule(ctx, "--module", p.name+"="+p.dir)
+	if p.inputs.HasChanged() {
 		return // the build may have seen half of the next edit
 	}
+	p.failed = time.Time{}
+	if err != nil {
+		p.failed = time.Now()
+	}
+
 	changed := false
 	if err == nil {
 		changed, err = w.Reload(ctx, &m)
