@@ -77,6 +77,14 @@ func (r apiReplica) Advance() { r.batcher.Advance() }
 
 func (r apiReplica) AwaitBootstrap(ctx context.Context) error { return r.members.AwaitBootstrap(ctx) }
 
+// Identity prefers the settled identity: while a restored replica replays its log, its state has that of the backup.
+func (r apiReplica) Identity() fsm.ClusterIdentity {
+	if own := r.members.Hello(); own.Settled {
+		return fsm.ClusterIdentity(own.Identity)
+	}
+	return r.machine.Status().Cluster
+}
+
 func (r apiReplica) WaitLinearizable(ctx context.Context) error { return r.waitLinearizable(ctx) }
 
 func (r apiReplica) BeginLinearizable() func(context.Context) error {

@@ -42,6 +42,8 @@ type Replica interface {
 	LastContact() time.Time
 	// Members returns the membership as this replica knows it.
 	Members() wire.MembersReport
+	// Identity returns the cluster identity, or zero if the cluster has none yet.
+	Identity() fsm.ClusterIdentity
 	// Machine returns the state machine.
 	Machine() Machine
 

@@ -80,6 +80,7 @@ func (f *fakeNode) ChangeMembers(_ context.Context, c wire.MemberChange) (wire.M
 type fakeReplica struct{ *fakeNode }
 
 func (f fakeReplica) IsLeader() bool                       { return f.leader == f.id }
+func (f fakeReplica) Identity() fsm.ClusterIdentity        { return fsm.ClusterIdentity{} }
 func (f fakeReplica) LastContact() time.Time               { return time.Now() }
 func (f fakeReplica) Members() wire.MembersReport          { return wire.MembersReport{Leader: f.leader} }
 func (f fakeReplica) AwaitBootstrap(context.Context) error { return nil }

@@ -13,7 +13,7 @@ import (
 
 // markIdentity tells a client in which cluster it has opened a session.
 func markIdentity(w http.ResponseWriter, rep Replica) {
-	if identity := rep.Machine().Status().Cluster; identity != (fsm.ClusterIdentity{}) {
+	if identity := rep.Identity(); identity != (fsm.ClusterIdentity{}) {
 		w.Header().Set(wire.HeaderIdentity, identity.String())
 	}
 }
@@ -29,7 +29,7 @@ func checkIdentity(r *http.Request, rep Replica) error {
 	if err := rep.AwaitBootstrap(r.Context()); err != nil {
 		return err
 	}
-	if rep.Machine().Status().Cluster.String() == wanted {
+	if rep.Identity().String() == wanted {
 		return nil
 	}
 
@@ -37,7 +37,7 @@ func checkIdentity(r *http.Request, rep Replica) error {
 	if err := rep.WaitLinearizable(r.Context()); err != nil {
 		return wire.Refused(err)
 	}
-	if own := rep.Machine().Status().Cluster.String(); own != wanted {
+	if own := rep.Identity().String(); own != wanted {
 		return &wire.StatusError{Code: http.StatusPreconditionFailed, Err: fmt.Errorf("the request is for the cluster "+
 			"%.40q (header %s), and this one is %s: open a new session", wanted, wire.HeaderIdentity, own)}
 	}
