@@ -58,6 +58,14 @@ type entry struct {
 	calling string
 }
 
+// httpSender is the sender of a message that no Client has sent.
+const httpSender = "a client"
+
+// isLeaders reports whether e is the leader's periodic call of m. A call over HTTP without a session looks the same.
+func (e *entry) isLeaders(m *method) bool {
+	return m.isPeriodic && e.session == 0 && e.sender == httpSender && !m.IsJSON(e.arg)
+}
+
 func (e *entry) size() int {
 	return len(e.arg) + len(e.result.Reply) + len(e.result.Text) + len(e.note)
 }
@@ -145,7 +153,7 @@ func (j *journal) senderOf(m *fsm.Message) (sender string, first bool) {
 	if m.Session != 0 {
 		s := j.sessions[m.Session]
 		if s == nil { // it was opened over HTTP
-			s = &sessionState{sender: "a client"}
+			s = &sessionState{sender: httpSender}
 			j.sessions[m.Session] = s
 		}
 		first = m.Sequence > s.newest
@@ -156,7 +164,7 @@ func (j *journal) senderOf(m *fsm.Message) (sender string, first bool) {
 	key := announcementOf(m)
 	senders := j.announced[key]
 	if len(senders) == 0 {
-		return "a client", true
+		return httpSender, true
 	}
 	n := len(senders) - 1 // the older ones were probably lost
 	j.announced[key] = senders[:n]

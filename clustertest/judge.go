@@ -148,7 +148,7 @@ func (j *judge) compareWithModel(e *entry, m *method, reply Reply) {
 		j.undecided(wording.Errorf("%s: %w", m.call(e.arg), err))
 	case want != nil:
 		j.reject(e, m, checkModel, wording.Format(" disagrees with the model\n%s", m.disagreement(reply, want)))
-	default:
+	case !e.isLeaders(m): // periodic calls alone do not show that the test has reached the program
 		j.judged++
 	}
 }
@@ -179,6 +179,9 @@ func (j *judge) lastCalls() (lines []string) {
 	for i := from; i < j.shown; i++ {
 		e := j.recent[i%keptCalls]
 		sender := e.sender
+		if e.method != nil && e.isLeaders(e.method) {
+			sender = "the leader"
+		}
 		if len(e.caller) > 0 {
 			sender += " as " + j.programs.names.Format(e.caller)
 		}

@@ -4,10 +4,12 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 // tickerWAT has the periodic method tick. Like the query get, it replies with the last digit of the count.
@@ -29,14 +31,40 @@ type tickerModel struct{ count int }
 func (m *tickerModel) Tick() string { m.count++; return m.Get() }
 func (m *tickerModel) Get() string  { return strconv.Itoa(m.count % 10) }
 
-// The calls go on after a failover and a restart, and the model sees each of them once.
-func TestStartCallsPeriodicMethods(t *testing.T) {
-	longtest.Require(t, "waits for several periods of real time")
+func tickerOptions(t *testing.T) Options {
 	path := filepath.Join(t.TempDir(), "ticker.wat")
 	if err := os.WriteFile(path, []byte(tickerWAT), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cluster := Start(t, Options{Programs: []Program{{Path: path}}, Model: func() any { return &tickerModel{} }})
+	return Options{Programs: []Program{{Path: path}}, Model: func() any { return &tickerModel{} }}
+}
+
+// The leader's calls must not pass for a test that has reached the program.
+func TestPeriodicCallsAloneDoNotPass(t *testing.T) {
+	options := tickerOptions(t)
+	got := failuresOf(t, func(t testing.TB) {
+		cluster := Start(t, options)
+		client, err := node.NewClient(node.ClientConfig{Addresses: cluster.Addrs}) // the model does not see its queries
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+
+		for r := (node.Response{ReplyText: "0"}); r.ReplyText == "0"; time.Sleep(10 * time.Millisecond) {
+			if r, err = client.Query(t.Context(), "ticker", "get", nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+	if !strings.Contains(got, "the model has judged no reply") {
+		t.Errorf("the failures are %q", got)
+	}
+}
+
+// The calls go on after a failover and a restart, and the model sees each of them once.
+func TestStartCallsPeriodicMethods(t *testing.T) {
+	longtest.Require(t, "waits for several periods of real time")
+	cluster := Start(t, tickerOptions(t))
 	c := cluster.Client()
 	awaitTick := func() {
 		t.Helper()

@@ -10,6 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
@@ -51,6 +53,8 @@ type method struct {
 	name    string
 	title   string // the name in messages: with the program's name, if there are several
 	query   bool
+	// isPeriodic is set for an update under //lockstep:every.
+	isPeriodic bool
 	// printer is that of the version, and terms are those of all programs.
 	printer *goterms.Printer
 	terms   goterms.Terms
@@ -74,8 +78,11 @@ func (ps *programs) link() {
 					return values.GoTypesOf(v.Module.Wasm, v.Module.Interface)
 				})
 			}
+			periods := metadata.ParsePeriods(gostate.CustomSections(v.Module.Wasm)[metadata.PeriodicSection])
 			for _, name := range v.Module.Updates {
-				v.methods = append(v.methods, ps.newMethod(v, name, false))
+				m := ps.newMethod(v, name, false)
+				m.isPeriodic = periods[name] != 0
+				v.methods = append(v.methods, m)
 			}
 			for _, name := range v.Queries {
 				v.methods = append(v.methods, ps.newMethod(v, name, true))
