@@ -38,6 +38,9 @@ var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 // gets only a warning.
 var spacedPattern = regexp.MustCompile(`(?i)^//\s*lockstep:\s+(` + strings.Join(directiveNames, "|") + `)(\s|$)`)
 
+// everyInProse matches such a comment whose "every" is followed by no number.
+var everyInProse = regexp.MustCompile(`(?i)^//\s*lockstep:\s+every(\s+\D|\s*$)`)
+
 // directiveNames lists the cases of readDirective, for messages.
 var directiveNames = []string{"query", "every", "command", "ignore", "local", "accept", "drop", "migrate", "version"}
 
@@ -100,7 +103,7 @@ func documentedValues(file *ast.File) map[*ast.CommentGroup][]*ast.Ident {
 
 // readDirective reads the comment c, which documents the given objects or fields of a struct.
 func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object, structFields []metadata.Field) {
-	if spaced := spacedPattern.FindStringSubmatch(c.Text); spaced != nil {
+	if spaced := spacedPattern.FindStringSubmatch(c.Text); spaced != nil && !everyInProse.MatchString(c.Text) {
 		s.warn(c.Pos(), "this comment has no effect: for //lockstep:%s, remove the space after the colon",
 			strings.ToLower(spaced[1]))
 	}
