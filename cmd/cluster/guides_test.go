@@ -161,7 +161,7 @@ var (
 	// slowNotice matches the line that announces a slow step. The machine's load decides whether it is printed.
 	slowNotice = regexp.MustCompile(`(?m)^.* …\n`)
 	// failedSample matches the sample of a command whose exit code is 1.
-	failedSample = regexp.MustCompile(`(?m)^(VIOLATION|FAIL)|disagrees with the model`)
+	failedSample = regexp.MustCompile(`(?m)^(VIOLATION|FAIL|error: insufficient funds)|disagrees with the model`)
 )
 
 // follow runs a step's shell commands. They must print its sample, and end with the exit code of the sample's verdict.
