@@ -18,7 +18,7 @@ for example in $(find examples -name '*.go' ! -name '*_test.go' | cut -d/ -f2 | 
 
 	folder=$out/examples/$example
 	printf 'module example.com/%s\n\ngo %s\n' "$example" "$go_version" >"$folder/go.mod"
-	find "$folder" -name '*.go' -exec sed -i "s|\"$(go list -m)/examples/|\"example.com/|" {} +
+	find "$folder" -name '*.go' -exec sed -i "s|$(go list -m)/examples/|example.com/|" {} +
 	if [ -n "$modules" ]; then
 		printf '\nrequire (\n%s\n)\n' "$(echo "$modules" | sort -u | awk '{ print "\t" $1, $2 }')" >>"$folder/go.mod"
 		install -m644 go.sum "$folder"

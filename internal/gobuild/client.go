@@ -59,7 +59,7 @@ func (s *source) clientProgram(c Client) (goclient.Program, error) {
 		return goclient.Program{}, err
 	}
 
-	client := goclient.Program{Name: c.Program, Sentinels: s.sentinels(), Warn: s.warn,
+	client := goclient.Program{Name: c.Program, Path: s.Root.ImportPath, Sentinels: s.sentinels(), Warn: s.warn,
 		CanImport: func(path string) bool { return s.isVisibleFrom(clientDir, path) }}
 	for _, m := range p.methods {
 		if m.kind == property {

@@ -48,7 +48,7 @@ func TestSignatures(t *testing.T) {
 			warnings = append(warnings, fmt.Sprintf(format, args...))
 		}}
 	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
-		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: fn.Name() == "Open"})
+		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: fn.Name() == "Open", Doc: "Text.\n+build ignore\n"})
 	}
 	text, err := generate(p, "client")
 	if err != nil {
@@ -56,6 +56,7 @@ func TestSignatures(t *testing.T) {
 	}
 
 	for _, want := range []string{
+		"\n\n// Text.\nfunc (c *Client) Plain(",
 		`Plain(ctx context.Context, arg int, arg2 int, tags ...string) error {`,
 		`return c.update(ctx, "Plain", []any{&arg, &arg2, &tags})`,
 		`Clash(ctx context.Context, c2 int, ctx2 int, err2 int, any2 int, result int) (result2 int, result3 string`,
@@ -79,6 +80,8 @@ func TestSignatures(t *testing.T) {
 }
 
 func TestWrite(t *testing.T) {
+	p := Program{Name: "app", Path: "m/app"}
+	header, other := p.header(), Program{Path: "m/app.v2"}.header()
 	for _, test := range []struct {
 		name, dir string
 		files     map[string]string
@@ -88,11 +91,12 @@ func TestWrite(t *testing.T) {
 		{name: "a keyword", dir: "go", want: "\npackage client\n"},
 		{name: "an earlier client", files: map[string]string{"client.go": header + "\r\npackage old"}, want: "func New("},
 		{name: "the user's client", files: map[string]string{"client.go": "package mine"}, want: "is not replaced"},
+		{name: "another program's", files: map[string]string{"client.go": other}, want: "is not replaced"},
 		{name: "the user's package", want: "\npackage api\n", files: map[string]string{
 			"a_gen.go": "//go:build ignore\n\npackage main", "a_test.go": "package api_test", "b.go": "package api"}},
 	} {
 		dir := filepath.Join(testfiles.Write(t, test.files), test.dir)
-		_, err := Write(Program{Name: "app"}, dir)
+		_, err := Write(p, dir)
 		text, _ := os.ReadFile(filepath.Join(dir, "client.go"))
 		if got := fmt.Sprint(err, string(text)); !strings.Contains(got, test.want) {
 			t.Errorf("%s: got %.200q, want %q", test.name, got, test.want)

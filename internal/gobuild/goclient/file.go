@@ -24,8 +24,9 @@ func Write(p Program, dir string) (path string, err error) {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return "", err
-	case !bytes.Contains(old, []byte(header)):
-		return "", fmt.Errorf("%s was not generated, so it is not replaced: remove it, or name another directory", path)
+	case !bytes.Contains(old, []byte(p.header())):
+		return "", fmt.Errorf("%s was not generated from %s, so it is not replaced: remove it, or name another "+
+			"directory", path, p.Path)
 	}
 
 	text, err := generate(p, packageName(dir))
