@@ -64,7 +64,7 @@ func parseLiveFault(text string, replicas int) (*plan.Fault, error) {
 	}
 
 	if slices.Contains(spec.Needs, "nodes") {
-		labelNodes(words[1:])
+		words = labelNodes(words)
 	}
 	random := slices.Index(words, "nodes="+string(randomNode))
 	if random >= 0 {
@@ -92,13 +92,25 @@ func parseLiveFault(text string, replicas int) (*plan.Fault, error) {
 // packetLoss matches plan.Loss, and the names that a user may guess for it.
 var packetLoss = regexp.MustCompile(`^(loss$|drop|packet)`)
 
-// labelNodes turns the first word without a key into the value of nodes=, unless there is one.
-func labelNodes(words []string) {
-	hasNodes := slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, "nodes=") })
-	bare := slices.IndexFunc(words, func(w string) bool { return !strings.Contains(w, "=") })
-	if bare >= 0 && !hasNodes {
-		words[bare] = "nodes=" + words[bare]
+// labelNodes turns the words without a key that follow the kind into the value of nodes=, unless there is one.
+func labelNodes(words []string) []string {
+	labeled := []string{words[0]}
+	var nodes []string
+	for _, word := range words[1:] {
+		switch {
+		case strings.HasPrefix(word, "nodes="):
+			return words
+		case strings.Contains(word, "="):
+			labeled = append(labeled, word)
+		default:
+			nodes = append(nodes, word)
+		}
 	}
+
+	if nodes != nil {
+		labeled = append(labeled, "nodes="+strings.Join(nodes, ","))
+	}
+	return labeled
 }
 
 // planPosition matches the file name and line number in an error of plan.Parse.

@@ -28,7 +28,6 @@ func TestParseLiveFault(t *testing.T) {
 		{text: "partition nodes=1 until=compacted", err: "need the events of a chaos run"},
 		{text: "kill nodes=subject when=vote", err: "need the events of a chaos run"},
 		{text: "kill n4", err: "there is no replica 4"},
-		{text: "kill n1 n2", err: `"n2" is not key=value`},
 		{text: "kill n1 nodes=2", err: `"n1" is not key=value`},
 		{text: "ring n1", err: `"n1" is not key=value`},
 		{text: "cut nodes=1 to=random", err: `"random" is not a replica`},
@@ -51,6 +50,7 @@ func TestLiveFaultTakesPrintedNames(t *testing.T) {
 	for text, want := range map[string]string{
 		"cut nodes=n3,1 to=n2":    "cut nodes=1,3 to=2",
 		"kill n2":                 "kill nodes=2",
+		"kill n1 n2":              "kill nodes=1,2",
 		"kill leader":             "kill nodes=leader",
 		"wipe mode=abrupt n1,n3":  "wipe nodes=1,3 mode=abrupt",
 		"pause random":            "pause nodes=random",
