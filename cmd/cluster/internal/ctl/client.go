@@ -143,10 +143,18 @@ func (o *ClientOptions) reportRefused(c *cobra.Command, addresses []string) func
 		left = slices.DeleteFunc(left, func(a string) bool { return a == failed.Address })
 		if len(left) == 0 {
 			cli.Printf(c.ErrOrStderr(),
-				"%s: connection refused: no replica runs there. Trying again for up to %v (--timeout)\n",
-				strings.Join(addresses, ", "), cmp.Or(o.sessionTimeout, o.timeout))
+				"%s: connection refused: no replica runs there. Trying again for up to %s\n",
+				strings.Join(addresses, ", "), timeoutText(c, cmp.Or(o.sessionTimeout, o.timeout)))
 		}
 	}
+}
+
+// timeoutText names the flag that sets a timeout, if the command has it.
+func timeoutText(c *cobra.Command, timeout time.Duration) string {
+	if c.Flags().Lookup("timeout") == nil {
+		return timeout.String()
+	}
+	return timeout.String() + " (--timeout)"
 }
 
 // Within returns a context that expires after --timeout.
@@ -167,7 +175,7 @@ func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *n
 	defer client.Close()
 	ctx, cancel := o.Within(c)
 	defer cancel()
-	cli.SetStep(c, fmt.Sprintf("waiting for the cluster, up to %v (--timeout)", o.timeout))
+	cli.SetStep(c, "waiting for the cluster, up to "+timeoutText(c, o.timeout))
 	stopWatching := watchBusy(ctx, client, addresses, o.observe)
 	err = do(ctx, client)
 	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(ctx.Err(), context.DeadlineExceeded)
