@@ -18,12 +18,14 @@ type Retention struct {
 	// Tagged has the fields with the tag lockstep:"-", and Unsavable those that the build warns of, as TYPE.FIELD.
 	Tagged    []string `json:"tagged,omitempty"`
 	Unsavable []string `json:"unsavable,omitempty"`
-	// Hooks has the types with a binary marshaler, which may omit fields unnoticed. Each has a hash of the code and the
-	// types that its marshaling methods use.
+	// Hooks has the types that an upgrade may save by their marshalers, which can lose data unnoticed. Each has a hash
+	// of the code and the types that those methods use.
 	Hooks map[string]string `json:"hooks,omitempty"`
-	// Dropped has the names after //lockstep:drop, and Ignored the package variables under //lockstep:ignore.
+	// Dropped has the names after //lockstep:drop.
 	Dropped []string `json:"dropped,omitempty"`
-	Ignored []string `json:"ignored,omitempty"`
+	// Ignored has the package variables under //lockstep:ignore, and Variables the others.
+	Variables []string `json:"variables,omitempty"`
+	Ignored   []string `json:"ignored,omitempty"`
 }
 
 // Encode returns the contents of RetentionSection.

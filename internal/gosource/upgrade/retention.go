@@ -4,9 +4,11 @@ import (
 	"go/ast"
 	"go/types"
 	"reflect"
+	"regexp"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -27,23 +29,37 @@ func (c *stateChecker) noteRetention(t types.Type) {
 	}
 }
 
-// noteHooks adds the user's binary marshalers to Findings.Retention. It takes those of all types, since one may be
-// reached only through an interface or another marshaler, and a new field can make an upgrade begin to call it.
+// noteHooks adds the user's possible hooks to Findings.Retention. It takes those of all types, since one may be reached
+// only through an interface or another marshaler, and a new field can make an upgrade begin to call it.
 func (a *Analysis) noteHooks(d *digester) {
-	code := map[string][]ast.Node{}
-	for _, name := range []string{"MarshalBinary", "UnmarshalBinary", "GobEncode", "GobDecode"} {
-		for _, method := range a.MethodsNamed(name) {
-			if receiver, decl := gotypes.Receiver(method), a.FuncDecl(method); receiver != nil && decl != nil {
-				code[receiver.Obj().Name()] = append(code[receiver.Obj().Name()], decl)
-			}
+	marshalers := map[ast.Node][]ast.Node{} // by the declaration of their type
+	hooks := map[string][]ast.Node{}
+	for _, decl := range a.Functions() {
+		method, _ := a.Info.Defs[decl.Name].(*types.Func)
+		if method == nil || gotypes.Receiver(method) == nil || !marshalerName.MatchString(method.Name()) {
+			continue
+		}
+
+		t := gotypes.Receiver(method)
+		spec := a.Declaration(t.Obj())
+		marshalers[spec] = append(marshalers[spec], decl)
+		if hookName.MatchString(method.Name()) && !gotypes.Is[*types.Basic](t) { // numbers and strings are saved as such
+			hooks[t.Obj().Name()] = append(hooks[t.Obj().Name()], decl)
 		}
 	}
 
+	// A hook reaches the marshalers of the types that it uses by reflection, as in json.Marshal.
+	uses := func(n ast.Node) []ast.Node { return slices.Concat(d.partOf(n).uses, marshalers[n]) }
 	a.found.Retention.Hooks = map[string]string{}
-	for name, methods := range code {
-		a.found.Retention.Hooks[name] = d.hash(d.closure(methods...), "")
+	for name, methods := range hooks {
+		a.found.Retention.Hooks[name] = d.hash(ordered.Closure(uses, methods...), "")
 	}
 }
+
+var (
+	marshalerName = regexp.MustCompile(`^(Marshal|Unmarshal|Gob)`)
+	hookName      = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text)|Gob(En|De)code)$`)
+)
 
 // structName returns the name of a struct type in messages.
 func structName(t types.Type) string {

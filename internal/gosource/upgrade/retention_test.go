@@ -20,7 +20,13 @@ const retentionSample = `package app
 	func (t *T) Get() int { return 1 }
 	type unreached struct{ other int }
 	type cache struct{ hits int "lockstep:\"-\"" }
+	var calls int
 	type row struct{ id int }
+	func (r *row) UnmarshalJSON([]byte) error { r.id = 5; return nil }
+	type kind int
+	func (kind) MarshalText() ([]byte, error) { return nil, nil }
+	type label struct{ meta any }
+	func (label) MarshalText() ([]byte, error) { return nil, nil }
 	type index struct{ rows []row }
 	func (x *index) MarshalBinary() ([]byte, error) { return encode(x.rows), nil }
 	func (*index) UnmarshalBinary([]byte) error { return nil }
@@ -28,7 +34,8 @@ const retentionSample = `package app
 
 // storedRetention is the section of retentionSample, as modules have it.
 const storedRetention = `{"version":1,"saved":["address","caches","values"],"tagged":["T.log","cache.hits"],` +
-	`"unsavable":["T.address"],"hooks":{"index":"9865b8df123657ca"},"dropped":["T.old"]}`
+	`"unsavable":["T.address"],"hooks":{"index":"8b58716c2280963d","label":"6bfce6703a7d4120"},` +
+	`"dropped":["T.old"],"variables":["app.calls"]}`
 
 func TestStoredRetentionParses(t *testing.T) {
 	found, _ := analyzeSamples(t, sample{"m", retentionSample})
@@ -49,6 +56,7 @@ func TestHashOfAHook(t *testing.T) {
 		{old: "return 1", new: "return 2"},
 		{old: "type index", new: "// A comment.\ntype index"},
 		{old: "rows []row }", new: "rows []row; meta any }", counts: true},
+		{old: "r.id = 5", new: "r.id = 6", counts: true},
 		{old: "id int", new: "id, more int", counts: true},
 		{old: `"a"`, new: `"b"`, counts: true},
 		{old: "error { return nil }", new: "error { panic(0) }", counts: true},

@@ -33,6 +33,8 @@ func (r *variableChecker) findWatched(d *digester) {
 		if r.Ignored[v] {
 			config.Dropped = append(config.Dropped, r.variableName(v))
 			insertSorted(&r.found.Retention.Ignored, r.variableName(v))
+		} else if r.IsEditable(v) {
+			insertSorted(&r.found.Retention.Variables, r.variableName(v))
 		}
 		if len(r.References(v)) == 0 || gosource.IsProtobuf(r.FileAt(v.Pos())) {
 			continue

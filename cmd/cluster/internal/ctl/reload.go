@@ -89,8 +89,10 @@ func reasonsToHold(installed, next []byte) (reasons []string) {
 	for _, name := range now.Dropped {
 		add("//lockstep:drop %s lets every upgrade discard data", name)
 	}
-	for _, name := range added(old.Ignored, now.Ignored) {
-		add("the variable %s is now under //lockstep:ignore, so upgrades reset it", name)
+	for _, name := range now.Ignored {
+		if slices.Contains(old.Variables, name) {
+			add("the variable %s is now under //lockstep:ignore, so upgrades reset it", name)
+		}
 	}
 
 	for _, name := range added(old.Tagged, now.Tagged) {
@@ -103,7 +105,7 @@ func reasonsToHold(installed, next []byte) (reasons []string) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(now.Hooks)) {
 		if now.Hooks[name] != old.Hooks[name] {
-			add("%s or its binary marshaler is new or has changed, and upgrades lose the fields that it omits", name)
+			add("%s or its marshaler is new or has changed, and an upgrade that calls it cannot check it", name)
 		}
 	}
 	return reasons
