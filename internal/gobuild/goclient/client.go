@@ -138,7 +138,7 @@ func (g *generator) typeName(fn *types.Func, t types.Type, isResult bool) string
 	case isResult && types.IsInterface(t):
 		obstacle = unknownType
 	case obstacle == "":
-		obstacle = undecodable(t, map[types.Type]bool{})
+		obstacle = undecodable(t)
 	}
 	if obstacle == "" {
 		return types.TypeString(named, g.scope.qualify)

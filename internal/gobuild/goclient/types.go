@@ -3,6 +3,7 @@ package goclient
 import (
 	"cmp"
 	"go/types"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
@@ -48,32 +49,70 @@ func (g *generator) unnameable(t types.Type) (obstacle string) {
 	return obstacle
 }
 
-// undecodable returns why encoding/json cannot read the JSON that it writes for a value of type t, or "". seen has the
-// types that were visited.
-func undecodable(t types.Type, seen map[types.Type]bool) (obstacle string) {
-	if seen[t] || gotypes.Unmarshaler(t) != nil {
+// decodeCheck finds out whether encoding/json can read the JSON that it writes for a type.
+type decodeCheck struct {
+	seen map[visit]bool
+}
+
+type visit struct {
+	types.Type
+	// isInner is set below a type with an unmarshaler. That may know the types of its interfaces, but usually leaves its
+	// other parts to encoding/json.
+	isInner bool
+}
+
+// undecodable returns why a value of type t cannot be read from its JSON, or "".
+func undecodable(t types.Type) string {
+	return decodeCheck{seen: map[visit]bool{}}.obstacle(visit{Type: t})
+}
+
+func (c decodeCheck) obstacle(v visit) (obstacle string) {
+	v.Type = types.Unalias(v.Type)
+	if c.seen[v] {
 		return ""
 	}
-	if gotypes.HasMarshaler(t) {
-		return types.TypeString(t, (*types.Package).Name) + " has a method that marshals it, and none that unmarshals it"
+	c.seen[v] = true
+
+	marshals, unmarshals := gotypes.HasMarshaler(v.Type), gotypes.Unmarshaler(v.Type) != nil
+	if marshals && !unmarshals {
+		return oneWay(v.Type)
 	}
 
-	seen[t] = true
-	switch u := t.Underlying().(type) {
+	var parts []types.Type
+	switch u := v.Underlying().(type) {
 	case *types.Interface:
-		if !u.Empty() { // an empty one, as in map[string]any, takes whatever encoding/json makes of the value
+		if !u.Empty() && !v.isInner { // an empty one takes whatever encoding/json makes of the value
 			return unknownType
 		}
 	case *types.Struct:
 		for _, f := range gotypes.SentFields(u) {
-			obstacle = cmp.Or(obstacle, undecodable(f.Type(), seen))
+			parts = append(parts, f.Type())
 		}
 	case *types.Map:
-		return cmp.Or(undecodable(u.Key(), seen), undecodable(u.Elem(), seen))
+		hasTextKey := gotypes.Hook(u.Key(), "MarshalText") != nil && !gotypes.IsBasicWith(u.Key(), types.IsString)
+		if hasTextKey && gotypes.Hook(u.Key(), "UnmarshalText") == nil && !marshals {
+			return oneWay(u.Key())
+		}
+		parts = append(parts, u.Elem())
 	case interface{ Elem() types.Type }:
-		return undecodable(u.Elem(), seen)
+		parts = append(parts, u.Elem())
+	}
+
+	// A type with both methods decides on its own parts. But a generic one cannot know its type arguments.
+	if marshals {
+		parts = nil
+	}
+	if named, isNamed := v.Type.(*types.Named); isNamed && unmarshals {
+		parts = slices.AppendSeq(parts, named.TypeArgs().Types())
+	}
+	for _, part := range parts {
+		obstacle = cmp.Or(obstacle, c.obstacle(visit{part, v.isInner || unmarshals}))
 	}
 	return obstacle
+}
+
+func oneWay(t types.Type) string {
+	return types.TypeString(t, (*types.Package).Name) + " has a method that marshals it, and none that unmarshals it"
 }
 
 const unknownType = "JSON does not say which type an interface has"
