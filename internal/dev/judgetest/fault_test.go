@@ -103,6 +103,7 @@ func TestFaults(t *testing.T) {
 		p.Blocks = built.Program.Blocks
 		p.SkipsRestoreOnStart = fsmcheck.ServerLine{At: "server.go:1", Doubt: fsmcheck.NotConstant}
 		o.NoCrashes = true
+		o.KeepGoing = true // the first violation would end the replay
 		result, err := fsmcheck.Replay(t.Context(), p, logs, o)
 		if word, text := Text(Check(t, result, err)); word != "2 of snapshots" {
 			t.Errorf("got %s, want a violation for each start:\n%s", word, text)
