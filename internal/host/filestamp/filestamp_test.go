@@ -62,12 +62,16 @@ func TestNoEditIsMissed(t *testing.T) {
 		imported, _ := filepath.Glob("lib/*/*.go")
 		return append(append(here, imported...), ".")
 	})
+	isDue := func() bool { // the first poll may see the change, and then waits
+		w.Poll()
+		return w.Poll()
+	}
 	wantBuild := func(after string) {
 		t.Helper()
-		if !w.Poll() && !w.Poll() {
+		if !isDue() {
 			t.Fatalf("no build follows %s", after)
 		}
-		if w.Mark(); w.Poll() || w.Poll() {
+		if w.Mark(); isDue() {
 			t.Fatalf("a second build follows %s", after)
 		}
 	}
