@@ -1,0 +1,150 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+)
+
+// Archive describes the contents of an archive when it was read.
+type Archive struct {
+	// Spans are in the order in which they were written.
+	Spans []*Span
+	// Bases has all bases, including those outside any span.
+	Bases []Base
+	// Gaps describes each break between two spans, and the rounds that cannot be restored for lack of a base.
+	Gaps []string
+	// Corruption has an error for each corrupt or missing part. EndIsLost reports whether one follows the last span.
+	Corruption []error
+	EndIsLost  bool
+}
+
+// Read lists an archive, and verifies the checksums of all its rounds. It does not read the bases.
+func Read(ctx context.Context, dir string) (a *Archive, err error) {
+	const attempts = 3
+	for range attempts {
+		// A running writer may delete old files meanwhile.
+		if a, err = read(ctx, dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return a, err
+}
+
+func read(ctx context.Context, dir string) (*Archive, error) {
+	histories, err := listHistories(dir)
+	if err != nil {
+		return nil, err
+	}
+	a := &Archive{}
+	for _, h := range histories {
+		if err := a.addHistory(ctx, h); err != nil {
+			return nil, err
+		}
+	}
+	return a, nil
+}
+
+// addHistory adds a span for each chain of segments that continue each other.
+func (a *Archive) addHistory(ctx context.Context, h history) error {
+	var chain []segment
+	var end Mark
+	// Corruption after end is harmless if the next segment continues from there, as it does after a power failure.
+	var corruption error
+	for _, file := range h.segments {
+		s, err := scanSegment(file.path)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if s.first == nil {
+			corruption = cmp.Or(corruption, s.corruption)
+			continue
+		}
+
+		continues := s.first.Round == end.Round && s.first.Root == end.Root
+		if !continues && (chain != nil || corruption != nil) {
+			if err := a.addSpan(h, chain); err != nil {
+				return err
+			}
+			a.addCorruption(cmp.Or(corruption, errMissing(h, end, file)))
+			chain = nil
+		}
+		chain = append(chain, s)
+		end = *s.last
+		corruption = s.corruption
+	}
+	if err := a.addSpan(h, chain); err != nil {
+		return err
+	}
+
+	for _, base := range h.bases {
+		a.Bases = append(a.Bases, Base{Path: base.path, Round: base.number})
+		if base.number > end.Round {
+			corruption = cmp.Or(corruption, errMissing(h, end, base))
+		}
+	}
+	if corruption != nil {
+		a.addCorruption(corruption)
+	}
+	return nil
+}
+
+func errMissing(h history, end Mark, next entry) error {
+	return fmt.Errorf("%s is %w: the rounds between round %d and %s are missing", h.path, ErrCorrupt, end.Round,
+		next.path)
+}
+
+func (a *Archive) addCorruption(err error) {
+	a.Corruption = append(a.Corruption, err)
+	a.EndIsLost = true // until another span follows
+}
+
+func (a *Archive) addSpan(h history, chain []segment) error {
+	if len(chain) == 0 {
+		return nil
+	}
+	first := chain[0].first.Round
+	s := &Span{History: h.path, Last: *chain[len(chain)-1].last, segments: chain}
+	for _, base := range h.bases {
+		if first <= base.number && base.number <= s.Last.Round {
+			s.Bases = append(s.Bases, Base{Path: base.path, Round: base.number})
+		}
+	}
+	if len(s.Bases) == 0 {
+		a.Gaps = append(a.Gaps, fmt.Sprintf("%s has no backup for its rounds %d to %d, so they cannot be restored",
+			h.path, first, s.Last.Round))
+		return nil
+	}
+
+	for r, err := range s.Records(s.Bases[0].Round) {
+		if err != nil {
+			return err
+		}
+		s.Began = time.Unix(0, r.Stamp)
+		break
+	}
+	if n := len(a.Spans); n > 0 {
+		a.Gaps = append(a.Gaps, describeGap(a.Spans[n-1], s))
+	}
+	a.Spans = append(a.Spans, s)
+	a.EndIsLost = false
+	return nil
+}
+
+func describeGap(before, after *Span) string {
+	last, next := before.Last.Round, after.Bases[0].Round
+	switch {
+	case before.Last.Identity != after.Last.Identity:
+		return fmt.Sprintf("%s is of another cluster than %s", after.History, before.History)
+	case next <= last:
+		return fmt.Sprintf("the cluster went back from round %d in %s to round %d in %s", last, before.History, next,
+			after.History)
+	}
+	return fmt.Sprintf("the archive has a gap between rounds %d and %d, from %s to %s", last, next,
+		moment.Format(before.Ended()), moment.Format(after.Began))
+}

@@ -1,0 +1,157 @@
+package archive
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// minBaseDistance is the least size of the rounds for which a small state gets a new base.
+const minBaseDistance = 32 << 20
+
+// HasBase reports whether the current history has a base.
+func (w *Writer) HasBase() bool { return w.base != nil }
+
+// NeedsBase reports whether the history has no base, or has advanced since one that is older than maxAge or smaller
+// than the later rounds. That bounds the work of a restore, and bases then take about as much space as rounds.
+func (w *Writer) NeedsBase(maxAge time.Duration) bool {
+	if w.base == nil {
+		return true
+	}
+	isOutgrown := w.sinceBase >= max(minBaseDistance, w.base.Size())
+	return w.last.Round > w.baseRound && (isOutgrown || time.Since(w.base.ModTime()) >= maxAge)
+}
+
+// resumeBase finds the newest base of h, and the size of the segments after it.
+func (w *Writer) resumeBase(h history) (err error) {
+	if len(h.bases) == 0 {
+		return nil
+	}
+	newest := h.bases[len(h.bases)-1]
+	w.baseRound = newest.number
+
+	// Rounds after a hole can be restored only from a later base, so the history then counts as having none.
+	reached := newest.number
+	for i, file := range h.segments {
+		if i+1 < len(h.segments) {
+			if next, err := firstMark(h.segments[i+1].path); err == nil && next.Round < newest.number {
+				continue
+			}
+		}
+		s, err := scanSegment(file.path)
+		if err != nil || s.first == nil || s.first.Round > reached {
+			return err
+		}
+		reached = max(reached, s.last.Round)
+		if info, err := os.Stat(file.path); err == nil && s.first.Round >= newest.number {
+			w.sinceBase += info.Size()
+		}
+	}
+	w.base, err = os.Stat(newest.path)
+	return err
+}
+
+// Received is a verified backup that is not part of a history yet.
+type Received struct {
+	*snapshot.Manifest
+	Size int64
+
+	dir, name string
+}
+
+// Receive stores a backup in a temporary file. It verifies it by unpacking it, which briefly takes the same space again.
+func (w *Writer) Receive(backup io.Reader) (*Received, error) {
+	partial := filepath.Join(w.dir, partialDir)
+	if err := os.Mkdir(partial, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(partial, "")
+	if err != nil {
+		return nil, err
+	}
+
+	r := &Received{dir: dir}
+	if err := r.store(backup); err != nil {
+		r.Discard()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *Received) path() string { return filepath.Join(r.dir, "backup") }
+
+func (r *Received) store(backup io.Reader) (err error) {
+	if r.Manifest, backup, err = snapshot.StreamManifest(backup); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(r.path(), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // Sync has reported any failed write
+
+	checksum := crc32.New(castagnoli)
+	if r.Size, err = io.Copy(io.MultiWriter(file, checksum), backup); err != nil {
+		return err
+	}
+	r.name = baseName(r.Round, checksum.Sum32())
+
+	unpacked := filepath.Join(r.dir, "unpacked")
+	_, err = snapshot.Unpack(bufio.NewReader(io.NewSectionReader(file, 0, r.Size)), unpacked, fsm.Hashing())
+	return cmp.Or(err, os.RemoveAll(unpacked), file.Sync())
+}
+
+// Discard removes the temporary files. Errors are ignored: the next Writer removes them too.
+func (r *Received) Discard() { _ = os.RemoveAll(r.dir) }
+
+// AddBase moves a backup into the current history, whose last mark must have reached its round, and returns its path.
+func (w *Writer) AddBase(r *Received) (string, error) {
+	defer r.Discard()
+	if r.Round > w.last.Round {
+		panic(fmt.Sprintf("archive: a base of round %d follows round %d", r.Round, w.last.Round))
+	}
+
+	path := filepath.Join(w.folder, r.name)
+	if err := os.Rename(r.path(), path); err != nil {
+		return "", err
+	}
+	info, err := os.Stat(path)
+	if err := cmp.Or(err, fsutil.SyncDir(w.folder)); err != nil {
+		return "", err
+	}
+
+	w.base = info
+	w.baseRound = r.Round
+	w.sinceBase = 0
+	w.isFull = true // Prune takes a base's age from the next segment's first mark
+	return path, nil
+}
+
+// checkBase returns an error unless a base has the bytes that Receive has verified. It needs no disk space.
+func checkBase(base entry) error {
+	file, err := os.Open(base.path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+
+	checksum := crc32.New(castagnoli)
+	if _, err := io.Copy(checksum, file); err != nil {
+		return err
+	}
+	if baseName(base.number, checksum.Sum32()) != filepath.Base(base.path) {
+		return fmt.Errorf("%s is %w: wrong checksum", base.path, ErrCorrupt)
+	}
+	return nil
+}

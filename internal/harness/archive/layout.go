@@ -1,0 +1,95 @@
+package archive
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+)
+
+const (
+	lockFile   = "archive.lock"
+	partialDir = ".partial"
+)
+
+// The first group of each pattern is the number by which such entries are ordered. No order depends on a clock.
+var (
+	historyPattern = regexp.MustCompile(`^(\d{4,18})-\d{8}T\d{6}Z$`)
+	segmentPattern = regexp.MustCompile(`^(\d{8,18})\.rounds$`)
+	basePattern    = regexp.MustCompile(`^(\d{12,18})-[0-9a-f]{8}\.backup$`)
+)
+
+func historyName(number uint64, began time.Time) string {
+	return fmt.Sprintf("%04d-%s", number, began.UTC().Format("20060102T150405Z"))
+}
+
+func segmentName(number uint64) string { return fmt.Sprintf("%08d.rounds", number) }
+
+func baseName(round uint64, checksum uint32) string {
+	return fmt.Sprintf("%012d-%08x.backup", round, checksum)
+}
+
+// entry is a file or folder with the number in its name.
+type entry struct {
+	path   string
+	number uint64
+}
+
+// list returns the entries of dir that match a pattern, in order.
+func list(dir string, pattern *regexp.Regexp) (found []entry, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if parts := pattern.FindStringSubmatch(e.Name()); parts != nil {
+			number, _ := strconv.ParseUint(parts[1], 10, 64) // the pattern bounds it
+			found = append(found, entry{path: filepath.Join(dir, e.Name()), number: number})
+		}
+	}
+	slices.SortStableFunc(found, func(a, b entry) int { return cmp.Compare(a.number, b.number) })
+	return found, err
+}
+
+// history lists the files of a history.
+type history struct {
+	entry
+	bases, segments []entry
+}
+
+// listHistories returns the histories in dir, oldest first, or dir itself if it is a history's folder.
+func listHistories(dir string) (histories []history, err error) {
+	folders, err := list(dir, historyPattern)
+	if err != nil {
+		return nil, err
+	}
+	if isHistory(dir) {
+		folders = []entry{{path: dir}}
+	}
+
+	for _, folder := range folders {
+		// The bases come first: a running writer adds a base only after the segment that reaches it.
+		h := history{entry: folder}
+		if h.bases, err = list(h.path, basePattern); err != nil {
+			return nil, err
+		}
+		if h.segments, err = list(h.path, segmentPattern); err != nil {
+			return nil, err
+		}
+		histories = append(histories, h)
+	}
+	return histories, nil
+}
+
+func isHistory(dir string) bool {
+	segments, _ := list(dir, segmentPattern) // an unreadable folder is reported by its next reader
+	return len(segments) > 0
+}
+
+// Is reports whether path is an archive, or the folder of one history.
+func Is(path string) bool {
+	histories, _ := list(path, historyPattern) // as in isHistory
+	_, err := os.Stat(filepath.Join(path, lockFile))
+	return err == nil || len(histories) > 0 || isHistory(path)
+}

@@ -1,0 +1,88 @@
+package archive
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"time"
+)
+
+// Prune deletes the files that precede the newest valid base which is older than keep. Every moment since then can
+// still be restored. An earlier history thus stays until a later one is that old.
+func (w *Writer) Prune(now time.Time, keep time.Duration) error {
+	histories, err := listHistories(w.dir)
+	if err != nil {
+		return err
+	}
+	expired := expiredMarks(histories, now, keep)
+
+	var corruption error
+	for i, marks := range slices.Backward(expired) {
+		for j, base := range slices.Backward(histories[i].bases) {
+			if !slices.ContainsFunc(marks, func(m segmentStart) bool { return m.round >= base.number }) {
+				continue
+			}
+
+			obsolete := append(slices.Clone(histories[:i]), histories[i].before(j, marks))
+			if i == 0 && len(obsolete[0].bases)+len(obsolete[0].segments) == 0 {
+				return corruption
+			}
+			if err := checkBase(base); err != nil {
+				corruption = errors.Join(corruption, err)
+				continue
+			}
+			return errors.Join(corruption, remove(obsolete))
+		}
+	}
+	return corruption
+}
+
+// segmentStart is the round at which the segment with an index in history.segments begins.
+type segmentStart struct {
+	index int
+	round uint64
+}
+
+// expiredMarks returns, for each history, the segments that began more than keep ago by the clocks of both the writer
+// and the leader. It stops at the first segment within the limit, so a clock that was set back expires nothing.
+func expiredMarks(histories []history, now time.Time, keep time.Duration) [][]segmentStart {
+	expired := make([][]segmentStart, len(histories))
+	for i, h := range histories {
+		for j, file := range h.segments {
+			m, err := firstMark(file.path)
+			age := now.Sub(time.Unix(0, max(m.Time, m.Stamp)))
+			switch {
+			case err != nil || age < -keep: // corruption or a time far ahead must not keep all files for ever
+			case age < keep:
+				return expired
+			default:
+				expired[i] = append(expired[i], segmentStart{index: j, round: m.Round})
+			}
+		}
+	}
+	return expired
+}
+
+// before returns the part of h that a restore from the base with the given index does not need.
+func (h history) before(base int, expired []segmentStart) history {
+	part := history{entry: h.entry, bases: h.bases[:base]}
+	for _, start := range expired {
+		if start.round <= h.bases[base].number {
+			part.segments = h.segments[:start.index]
+		}
+	}
+	return part
+}
+
+// remove deletes bases before segments, and old files first, so that an interruption leaves no hole.
+func remove(parts []history) error {
+	for _, h := range parts {
+		for _, file := range slices.Concat(h.bases, h.segments) {
+			if err := os.Remove(file.path); err != nil {
+				return err
+			}
+		}
+		_ = os.Remove(h.path) // it stays if it has other files
+	}
+	return nil
+}

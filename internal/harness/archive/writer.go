@@ -1,0 +1,237 @@
+package archive
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+)
+
+// A segment ends at the first mark beyond one of these limits. Prune deletes whole segments.
+const (
+	segmentBytes = 64 << 20
+	segmentAge   = 24 * time.Hour
+)
+
+// ErrRemoved means that the current history's files were removed while it was written.
+var ErrRemoved = errors.New("its files were removed")
+
+// Writer adds to an archive. After an error it is as before the call, which may be repeated. Only Receive and Prune may
+// run concurrently with other methods.
+type Writer struct {
+	dir  string
+	lock *fsutil.Lock
+	// histories is the highest number of a history.
+	histories uint64
+	current
+}
+
+// current is the end of the history that a Writer appends to.
+type current struct {
+	folder string
+	last   Mark
+	// segment is the number of the newest segment. size is its length up to the last mark, or 0 if this Writer has not
+	// created it. isFull is set if the next mark belongs in a new segment.
+	segment uint64
+	size    int64
+	began   int64
+	isFull  bool
+
+	// base is the newest base, or nil. sinceBase counts the bytes of the segments after it.
+	base      fs.FileInfo
+	baseRound uint64
+	sinceBase int64
+}
+
+// OpenWriter locks the archive in dir, which it creates if dir is missing or empty.
+func OpenWriter(dir string) (*Writer, error) {
+	if err := claim(dir); err != nil {
+		return nil, err
+	}
+	lock, err := fsutil.TryLock(filepath.Join(dir, lockFile), 0o600)
+	if errors.Is(err, fsutil.ErrLocked) {
+		return nil, fmt.Errorf("another process is writing the archive %s", dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	w := &Writer{dir: dir, lock: lock}
+	if err := w.resume(); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	_ = os.RemoveAll(filepath.Join(dir, partialDir)) // leftovers only take space
+	return w, nil
+}
+
+func claim(dir string) error {
+	if isHistory(dir) {
+		return fmt.Errorf("%s is one history of an archive: name the archive's own folder", dir)
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("create the archive's folder: %w", err)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	if !Is(dir) && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !fsutil.IsClutter(e.Name()) }) {
+		return fmt.Errorf("%s is neither an archive nor empty: name a new folder", dir)
+	}
+
+	_ = os.Chmod(dir, 0o700) // a mount point may have another owner, and the folders below it are private anyway
+	return fsutil.SyncParents(dir)
+}
+
+// resume finds the last valid mark of the newest history. Without one, the caller must begin a history.
+func (w *Writer) resume() error {
+	histories, err := listHistories(w.dir)
+	if err != nil || len(histories) == 0 {
+		return err
+	}
+	h := histories[len(histories)-1]
+	w.histories = h.number
+
+	for _, file := range slices.Backward(h.segments) {
+		s, err := scanSegment(file.path)
+		if err != nil {
+			return err
+		}
+		if s.last != nil {
+			// The old segment stays as it is. Its writer may have been killed before it synced the last mark.
+			w.current = current{folder: h.path, last: *s.last, segment: h.segments[len(h.segments)-1].number,
+				isFull: true}
+			return errors.Join(syncFile(file.path), w.resumeBase(h))
+		}
+	}
+	return nil
+}
+
+func syncFile(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
+}
+
+// Close releases the lock.
+func (w *Writer) Close() error {
+	return errors.Join(os.RemoveAll(filepath.Join(w.dir, partialDir)), w.lock.Close())
+}
+
+// History returns the folder of the current history and its last mark, or "" if there is none.
+func (w *Writer) History() (folder string, last Mark) { return w.folder, w.last }
+
+// Begin starts a new history at a mark. It can be restored once it has a base.
+func (w *Writer) Begin(at Mark) error {
+	folder := filepath.Join(w.dir, historyName(w.histories+1, time.Unix(0, at.Time)))
+	if err := os.Mkdir(folder, 0o700); err != nil {
+		return err
+	}
+
+	before := w.current
+	w.current = current{folder: folder, last: at}
+	if err := errors.Join(w.addSegment(), fsutil.SyncDir(w.dir)); err != nil {
+		w.current = before
+		return errors.Join(err, os.RemoveAll(folder))
+	}
+	w.histories++
+	return nil
+}
+
+// addSegment creates the next segment, with a copy of the last mark.
+func (w *Writer) addSegment() error {
+	head := slices.Concat([]byte(magic), []byte{version}, w.last.record().encode())
+	if err := fsutil.WriteFile(filepath.Join(w.folder, segmentName(w.segment+1)), head, 0o600); err != nil {
+		return err
+	}
+	w.segment++
+	w.size = int64(len(head))
+	w.began = w.last.Time
+	w.isFull = false
+	return nil
+}
+
+// Append adds the rounds up to a mark, and then that mark, and syncs them. rounds must pass each round after the last
+// mark to add. The mark gets its Stamp from them.
+func (w *Writer) Append(to Mark, rounds func(add func(Record) error) error) error {
+	file, err := w.openSegment()
+	if errors.Is(err, fs.ErrNotExist) {
+		return ErrRemoved
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close() // Sync has reported any failed write
+
+	size, err := w.write(file, &to, rounds)
+	if err != nil {
+		_ = file.Truncate(w.size) // frees the space early; openSegment does it again
+		return err
+	}
+
+	w.last = to
+	w.size += size
+	w.sinceBase += size
+	w.isFull = w.size >= segmentBytes || time.Duration(to.Time-w.began) >= segmentAge
+	return nil
+}
+
+// openSegment opens the segment for the next mark, without the remains of a failed Append.
+func (w *Writer) openSegment() (*os.File, error) {
+	if w.size > 0 {
+		path := filepath.Join(w.folder, segmentName(w.segment))
+		info, err := os.Stat(path)
+		switch {
+		case err != nil:
+		case info.Size() < w.size:
+			err = ErrRemoved
+		case info.Size() > w.size:
+			err = os.Truncate(path, w.size)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	if w.isFull {
+		if err := w.addSegment(); err != nil {
+			return nil, err
+		}
+	}
+	return os.OpenFile(filepath.Join(w.folder, segmentName(w.segment)), os.O_WRONLY|os.O_APPEND, 0)
+}
+
+func (w *Writer) write(file *os.File, to *Mark, rounds func(add func(Record) error) error) (size int64, err error) {
+	buffered := bufio.NewWriterSize(file, 256<<10)
+	put := func(r Record) error {
+		n, err := buffered.Write(r.encode())
+		size += int64(n)
+		return err
+	}
+
+	round := w.last.Round
+	to.Stamp = w.last.Stamp
+	err = rounds(func(r Record) error {
+		round++
+		to.Stamp = r.Stamp
+		return put(r)
+	})
+	if err != nil {
+		return 0, err
+	}
+	if round != to.Round {
+		panic(fmt.Sprintf("archive: a mark of round %d follows round %d", to.Round, round))
+	}
+
+	err = cmp.Or(put(to.record()), buffered.Flush(), file.Sync())
+	return size, err
+}
