@@ -1,0 +1,124 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+)
+
+const (
+	// maxBaseAge is the longest time between two bases of a cluster that is not idle.
+	maxBaseAge = 24 * time.Hour
+	// maxBaseBackoff bounds the pause after a failed download. Each attempt costs the leader a checkpoint.
+	maxBaseBackoff = 5 * time.Minute
+)
+
+// baseDownload is a backup that is being received. Its results are valid once done is closed.
+type baseDownload struct {
+	cancel   func()
+	done     chan struct{}
+	received *archive.Received
+	err      error
+}
+
+// startBase begins to download a base if one is due.
+func (f *follower) startBase(ctx context.Context) {
+	// Old files expire only with a later base, so a short limit needs frequent ones.
+	maxAge := min(maxBaseAge, cmp.Or(f.Keep, maxBaseAge))
+	if f.base != nil || time.Now().Before(f.nextBase) || !f.archive.NeedsBase(maxAge) {
+		return
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	d := &baseDownload{cancel: cancel, done: make(chan struct{})}
+	f.base = d
+	leader := f.leader
+	go func() {
+		defer close(d.done)
+		defer cancel()
+		d.received, d.err = f.receiveBase(ctx, leader)
+	}()
+}
+
+func (f *follower) receiveBase(ctx context.Context, leader *replica) (*archive.Received, error) {
+	client, err := f.Client(leader.address)
+	if err != nil {
+		return nil, err
+	}
+	ctx, progress, cancel := withStallTimeout(ctx, f.Timeout)
+	defer cancel()
+	backup, err := client.Backup(ctx, leader.address, false)
+	if err != nil {
+		return nil, err
+	}
+	defer backup.Close()
+
+	// Within one term, the backup is certainly of the log that the history has.
+	now, err := f.status(ctx, leader.address)
+	if err != nil {
+		return nil, err
+	}
+	if !now.stillLeads(leader) || backup.Round < leader.Round {
+		return nil, errors.New("the leader has changed")
+	}
+	return f.archive.Receive(progressReader{Reader: backup, progress: progress})
+}
+
+// progressReader calls progress before each read.
+type progressReader struct {
+	io.Reader
+	progress func()
+}
+
+func (r progressReader) Read(b []byte) (int, error) {
+	r.progress()
+	return r.Reader.Read(b)
+}
+
+// finishBase adds a downloaded base to the history, once that has reached its round.
+func (f *follower) finishBase() {
+	d := f.base
+	if d == nil {
+		return
+	}
+	select {
+	case <-d.done:
+	default:
+		return
+	}
+	if _, last := f.archive.History(); d.err == nil && d.received.Round > last.Round {
+		return
+	}
+
+	f.base = nil
+	path, err := "", d.err
+	if err == nil {
+		path, err = f.archive.AddBase(d.received)
+	}
+	if err != nil {
+		f.baseBackoff = min(max(2*f.baseBackoff, f.Interval), maxBaseBackoff)
+		f.nextBase = time.Now().Add(f.baseBackoff)
+		f.Warn(fmt.Sprintf("a backup has failed, and is tried again in %v: %v", f.baseBackoff, err))
+		return
+	}
+	f.baseBackoff = 0
+	f.OnBase(path, d.received)
+}
+
+// dropBase abandons the download of a base.
+func (f *follower) dropBase() {
+	if f.base == nil {
+		return
+	}
+	f.base.cancel()
+	<-f.base.done
+	if f.base.err == nil {
+		f.base.received.Discard()
+	}
+	f.base = nil
+}

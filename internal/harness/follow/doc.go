@@ -1,0 +1,16 @@
+// Package follow copies a running cluster's committed rounds into an archive, for `cluster backup --follow`. It is an
+// ordinary client and executes nothing, so its failures cannot stop a replica.
+//
+//	each second:  confirm the leader ─▶ its applied round ─▶ download the log up to there ─▶ append, mark, sync
+//
+// # Invariants
+//
+//   - Only rounds that a leader has applied are kept. The log's route also sends uncommitted ones.
+//   - A history continues only if the cluster confirms the root of its last mark. Otherwise a new one begins.
+//   - Once the first poll has succeeded, every failure is a warning, and is retried.
+//
+// # Goroutines
+//
+// Replicas keep only seconds of log under load, so polling never waits for large files. One goroutine downloads a
+// base, and one deletes old files. Both end before Run returns.
+package follow

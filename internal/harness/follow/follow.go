@@ -1,0 +1,175 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// Config configures Run. All fields but Keep are required.
+type Config struct {
+	// Addresses returns client addresses of the cluster. It is called for each search of the leader.
+	Addresses func() []string
+	// Client returns a client that knows only the given address. It is called concurrently, and for every request.
+	Client func(address string) (*node.Client, error)
+
+	// Interval is the time between two polls.
+	Interval time.Duration
+	// Timeout bounds the wait for the first leader, and a stall of any download.
+	Timeout time.Duration
+	// Keep is how far back the archive must reach. 0 deletes nothing.
+	Keep time.Duration
+
+	// OnBase reports a new base, and Inform other progress. Warn may be called concurrently with them.
+	OnBase       func(path string, base *archive.Received)
+	Inform, Warn func(text string)
+}
+
+// reminderInterval is the time between two warnings of a lasting failure, and the longest between two prunings.
+const reminderInterval = time.Minute
+
+// follower holds the state of Run.
+type follower struct {
+	cluster
+	archive *archive.Writer
+
+	// base is the running download, or nil. After a failure, the next one waits until nextBase.
+	base        *baseDownload
+	nextBase    time.Time
+	baseBackoff time.Duration
+
+	// isCurrent reports whether the last poll has succeeded. warned is the time of the last warning since one did.
+	isCurrent bool
+	warned    time.Time
+	// agreedTime is a time that the clocks of both this machine and a leader have reached, or nil before the first poll.
+	agreedTime atomic.Pointer[time.Time]
+}
+
+// Run writes the cluster's rounds to w until ctx ends, and then once more. It fails if no leader answers at the start,
+// or if it ends before the history has a base.
+func Run(ctx context.Context, w *archive.Writer, c Config) error {
+	f := &follower{cluster: cluster{Config: &c}, archive: w}
+	if err := f.awaitLeader(ctx); err != nil {
+		return err
+	}
+
+	var pruning sync.WaitGroup
+	defer pruning.Wait()
+	if c.Keep > 0 {
+		pruning.Go(func() { f.prune(ctx) })
+	}
+
+	// The signal to stop does not cancel a download, which may yet finish during the last poll.
+	lasting := context.WithoutCancel(ctx)
+	defer f.dropBase()
+	for next := time.Now(); ctxwait.Sleep(ctx, time.Until(next)); {
+		next = time.Now().Add(c.Interval)
+		err := f.poll(ctx)
+		if ctx.Err() != nil {
+			break
+		}
+		f.report(err)
+		if err == nil {
+			f.startBase(lasting)
+		}
+	}
+
+	if err := f.poll(lasting); err != nil {
+		f.Warn(fmt.Sprint("the last rounds may be missing: ", err))
+	}
+	if !w.HasBase() {
+		return errors.New("stopped before a backup was complete, so the newest rounds cannot be restored")
+	}
+	f.Inform("stopped; " + f.extent())
+	return nil
+}
+
+// awaitLeader waits for the first leader, so that a wrong address or token is an error and not an endless warning.
+func (f *follower) awaitLeader(ctx context.Context) error {
+	for deadline := time.Now().Add(f.Timeout); ; {
+		_, err := f.position(ctx)
+		failed, _ := errors.AsType[*node.CallError](err)
+		isDenied := failed != nil && (failed.Code == http.StatusUnauthorized || failed.Code == http.StatusForbidden)
+		if err == nil || isDenied || time.Now().After(deadline) {
+			return err
+		}
+
+		f.report(err)
+		if !ctxwait.Sleep(ctx, f.Interval) {
+			return err
+		}
+	}
+}
+
+// poll brings the archive up to the leader's applied round.
+func (f *follower) poll(ctx context.Context) error {
+	defer f.finishBase()
+	mark, err := f.position(ctx)
+	if err != nil {
+		return err
+	}
+
+	// The uptime comes from a monotonic clock, so a jump cannot expire files even if both share a machine.
+	leaderTime := f.leader.Started.Add(time.Duration(f.leader.Uptime * float64(time.Second)))
+	f.agreedTime.Store(new(time.Unix(0, min(mark.Time, leaderTime.UnixNano()))))
+
+	folder, last := f.archive.History()
+	if folder == "" {
+		return f.archive.Begin(mark)
+	}
+	reason := f.extend(ctx, mark)
+	if !errors.As(reason, new(discontinuity)) && !errors.Is(reason, archive.ErrRemoved) {
+		return reason
+	}
+
+	f.finishBase()
+	f.dropBase()
+	f.nextBase = time.Time{}
+	if err := f.archive.Begin(mark); err != nil {
+		return err
+	}
+	f.Warn(fmt.Sprintf("%s ends with round %d at %s: %v. A new history begins after round %d", folder, last.Round,
+		moment.Format(time.Unix(0, last.Time)), reason, mark.Round))
+	return nil
+}
+
+// report tells the user when polls begin to fail or to succeed.
+func (f *follower) report(err error) {
+	switch {
+	case err == nil && !f.isCurrent:
+		f.warned = time.Time{}
+		f.Inform("following the cluster; " + f.extent())
+	case err != nil && time.Since(f.warned) >= reminderInterval:
+		f.warned = time.Now()
+		f.Warn(fmt.Sprint("cannot archive new rounds, and will keep trying: ", err))
+	}
+	f.isCurrent = err == nil
+}
+
+func (f *follower) extent() string {
+	folder, last := f.archive.History()
+	if !f.archive.HasBase() {
+		return folder + " can be restored once it has a backup"
+	}
+	return fmt.Sprintf("%s reaches round %d at %s", folder, last.Round, moment.Format(time.Unix(0, last.Time)))
+}
+
+// prune deletes expired files until ctx ends. It goes on while the disk is full, but not while the cluster is down.
+func (f *follower) prune(ctx context.Context) {
+	for pause := f.Interval; ctxwait.Sleep(ctx, pause); pause = max(f.Interval, min(f.Keep/4, reminderInterval)) {
+		if now := f.agreedTime.Load(); now != nil {
+			if err := f.archive.Prune(*now, f.Keep); err != nil {
+				f.Warn(fmt.Sprint("cannot delete all expired files: ", err))
+			}
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// discontinuity is a reason why the current history cannot continue.
+type discontinuity string
+
+func (d discontinuity) Error() string { return string(d) }
+
+const (
+	errOtherCluster discontinuity = "another cluster answers now"
+	errCompacted    discontinuity = "no replica has the next rounds any more, which leaves a gap"
+	errRewritten    discontinuity = "the cluster has lost or changed rounds that it had committed"
+	errUnconfirmed  discontinuity = "the cluster has no record of that round's root"
+)
+
+// extend appends the rounds up to a mark to the current history.
+func (f *follower) extend(ctx context.Context, to archive.Mark) error {
+	_, last := f.archive.History()
+	switch {
+	case to.Identity != last.Identity:
+		return errOtherCluster
+	case to.Round == last.Round && to.Root == last.Root:
+		return f.archive.Append(to, func(func(archive.Record) error) error { return nil })
+	case to.Round <= last.Round:
+		return errRewritten
+	}
+
+	appendFrom := func(r *replica) error {
+		return f.archive.Append(to, func(add func(archive.Record) error) error {
+			return f.download(ctx, r.address, to, add)
+		})
+	}
+	if err := appendFrom(f.leader); err != errCompacted {
+		return err
+	}
+
+	// A leader that has joined recently has a shorter log than its followers.
+	replicas, err := f.survey(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range replicas {
+		hasApplied := r.State == node.StateRunning && r.Identity == f.leader.Identity && r.Index >= to.Index
+		if hasApplied && appendFrom(r) == nil {
+			return nil
+		}
+	}
+	return errCompacted
+}
+
+// download passes the rounds between the last mark and another to add. The replica must have applied them.
+func (f *follower) download(ctx context.Context, address string, to archive.Mark, add func(archive.Record) error) error {
+	client, err := f.Client(address)
+	if err != nil {
+		return err
+	}
+	ctx, progress, cancel := withStallTimeout(ctx, f.Timeout)
+	defer cancel()
+
+	_, last := f.archive.History()
+	reached := last.Round
+	isConfirmed := false
+	err = client.Rounds(ctx, address, last.Index, func(index uint64, data []byte) error {
+		progress()
+		if index > to.Index { // it may never be committed
+			return nil
+		}
+		round, err := fsm.DecodeRound(data)
+		if err != nil {
+			return fmt.Errorf("log entry %d: %w", index, err)
+		}
+
+		if uint64(round.Attested.Round) == last.Round {
+			if round.Attested.Root != last.Root {
+				return errRewritten
+			}
+			isConfirmed = true
+		}
+		reached++
+		return add(archive.Record{Index: index, Stamp: round.Time, Data: data})
+	})
+
+	// All releases report a compacted entry in raft's words, with the status of any other temporary failure.
+	failed, _ := errors.AsType[*node.CallError](err)
+	switch {
+	case failed != nil && strings.Contains(failed.Reason, raft.ErrLogNotFound.Error()):
+		return errCompacted
+	case err != nil:
+		return err
+	case reached != to.Round:
+		return errRewritten
+	case !isConfirmed: // a new leader may attest an older round
+		return confirmRoot(ctx, client, address, last)
+	}
+	return nil
+}
+
+// confirmRoot returns an error unless a replica has had the root of a mark.
+func confirmRoot(ctx context.Context, client *node.Client, address string, mark archive.Mark) error {
+	report, err := client.Roots(ctx, address, mark.Round, 1)
+	switch {
+	case err != nil:
+		return err
+	case len(report.Roots) == 0 || report.Roots[0].Round != mark.Round:
+		return errUnconfirmed
+	case report.Roots[0].Root != mark.Root.String():
+		return errRewritten
+	}
+	return nil
+}
+
+// withStallTimeout returns a context that ends once progress has not been called for the given time.
+func withStallTimeout(parent context.Context, timeout time.Duration) (_ context.Context, progress, cancel func()) {
+	ctx, end := context.WithCancelCause(parent)
+	timer := time.AfterFunc(timeout, func() { end(fmt.Errorf("the replica has sent nothing for %v", timeout)) })
+	progress = func() { timer.Reset(timeout) }
+	return ctx, progress, func() {
+		timer.Stop()
+		end(nil)
+	}
+}
