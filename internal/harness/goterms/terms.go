@@ -60,6 +60,27 @@ func NewPrinter(m *workload.Module) Printer {
 	return p
 }
 
+// PrinterOf returns the Printer of a binary in any language.
+func PrinterOf(wasm []byte) Printer {
+	sections := gostate.CustomSections(wasm)
+	service, err := candid.Parse(string(sections[program.PublicSection+"candid:service"]))
+	if err != nil {
+		return Printer{}
+	}
+	if _, isGo := sections[program.PublicSection+program.GoMetadata]; !isGo {
+		return Printer{service: service}
+	}
+	return NewPrinter(&workload.Module{Wasm: wasm, Interface: service})
+}
+
+// MethodName returns the name that an exported method has in the source.
+func (p Printer) MethodName(method string) string {
+	if !p.style.Go {
+		return method
+	}
+	return p.names.Method(method)
+}
+
 // Call formats a call of an exported method, as in Acquire("L", "alice").
 func (p Printer) Call(method string, arg []byte) string {
 	text := p.commands[method].Text
@@ -69,18 +90,18 @@ func (p Printer) Call(method string, arg []byte) string {
 	if decoded := text(arg); decoded != "" {
 		return calltext.Plain(p.names.Method(method)) + decoded
 	}
-	return p.style.Call(p.names.Method(method), arg, p.service)
+	return p.style.Call(p.MethodName(method), arg, p.service)
 }
 
 // Reply formats a reply of an exported method.
 func (p Printer) Reply(method string, reply []byte) string {
-	return p.style.Reply(p.names.Method(method), reply, p.service)
+	return p.style.Reply(p.MethodName(method), reply, p.service)
 }
 
 // WholeReply formats a reply as the JSON of `cluster call`. Unlike Reply it cuts nothing, so replies can be compared.
 func (p Printer) WholeReply(method string, reply []byte) string {
-	if p.service != nil && p.service.Methods[p.names.Method(method)] != nil {
-		if text, err := candidjson.Decode(reply, p.service.Methods[p.names.Method(method)].Results); err == nil {
+	if m := p.signature(method); m != nil {
+		if text, err := candidjson.Decode(reply, m.Results); err == nil {
 			return text
 		}
 	}
