@@ -52,6 +52,12 @@ func parsePath(path string) (p parsedPath, err error) {
 	return p, nil
 }
 
+// CheckPath returns a *PathError if a path is malformed.
+func CheckPath(path string) error {
+	_, err := parsePath(path)
+	return err
+}
+
 // closingBracket returns the index of the bracket that closes text's first, or -1. A key may contain brackets, and
 // quoted strings.
 func closingBracket(text string) int {

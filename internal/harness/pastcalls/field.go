@@ -1,0 +1,125 @@
+package pastcalls
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+)
+
+// shownChanges bounds the changes that are listed below a path.
+const shownChanges = 20
+
+// field compares the value at a path between two states, in every Go program.
+type field struct {
+	path     string
+	familiar bool
+	parsed   map[canister.ModuleHash]parsedModule
+
+	// steps is the work of the latest comparison, in the unit of gostate.Options.Steps.
+	steps int64
+	// exists reports whether any state has had the path. missing is the latest reason why one lacked it.
+	exists  bool
+	missing error
+	// skipped names the parts that could not be compared.
+	skipped []string
+}
+
+type parsedModule struct {
+	program *gostate.Program
+	err     error
+}
+
+// difference is how one program's value differs.
+type difference struct {
+	program string
+	gostate.Changes
+}
+
+// compare returns the first program's difference, or nil if there is none.
+func (f *field) compare(before, after *fsm.StateView) (*difference, error) {
+	old, current := statesource.FromView(before), statesource.FromView(after)
+	var names []string
+	for _, c := range slices.Concat(old, current) {
+		if !slices.Contains(names, c.Name) {
+			names = append(names, c.Name)
+		}
+	}
+
+	f.steps = 0
+	for _, name := range names {
+		changes, err := f.compareProgram(statesource.Named(old, name), statesource.Named(current, name))
+		f.steps += changes.Steps
+		switch {
+		case errors.Is(err, gostate.ErrNotGo):
+		case errors.As(err, new(*gostate.PathError)):
+			f.missing = fmt.Errorf("%s: %w", name, err)
+		case errors.Is(err, gostate.ErrUnknownLayout):
+			f.missing = fmt.Errorf("%s: %w", name, err)
+			f.skip(f.missing.Error())
+		case err != nil:
+			return nil, fmt.Errorf("%s: %w", name, err)
+		default:
+			f.exists = true
+			f.skip(changes.NotCompared()...)
+		}
+		if len(changes.List) > 0 {
+			return &difference{program: name, Changes: changes}, nil
+		}
+	}
+	return nil, nil
+}
+
+func (f *field) skip(parts ...string) {
+	for _, part := range parts {
+		if len(f.skipped) < shownChanges && !slices.Contains(f.skipped, part) {
+			f.skipped = append(f.skipped, part)
+		}
+	}
+}
+
+// compareProgram compares two states of a program. One is nil if the program was installed or deleted between them.
+func (f *field) compareProgram(before, after *statesource.Canister) (gostate.Changes, error) {
+	a, errA := f.open(before)
+	b, errB := f.open(after)
+	options := gostate.Options{Values: shownChanges, Familiar: f.familiar}
+
+	switch {
+	case errA == nil && errB == nil:
+		return gostate.Compare(a, b, f.path, options)
+	case errA == nil && errors.Is(errB, gostate.ErrNotGo):
+		return f.ifPresent(a, gostate.Change{Path: f.path, Before: "a value"})
+	case errB == nil && errors.Is(errA, gostate.ErrNotGo):
+		return f.ifPresent(b, gostate.Change{Path: f.path, After: "its first value"})
+	case errA == nil || errors.Is(errA, gostate.ErrNotGo):
+		return gostate.Changes{}, errB
+	}
+	return gostate.Changes{}, errA
+}
+
+// ifPresent returns the given change if s has the path.
+func (f *field) ifPresent(s *gostate.State, change gostate.Change) (gostate.Changes, error) {
+	if _, err := s.Show(f.path, gostate.Options{Values: 1}); err != nil {
+		return gostate.Changes{}, err
+	}
+	return gostate.Changes{List: []gostate.Change{change}}, nil
+}
+
+func (f *field) open(c *statesource.Canister) (*gostate.State, error) {
+	if c == nil {
+		return nil, gostate.ErrNotGo
+	}
+	parsed, isKnown := f.parsed[c.Hash]
+	if !isKnown {
+		parsed.program, parsed.err = c.Program()
+		f.parsed[c.Hash] = parsed
+	}
+	if parsed.err != nil {
+		return nil, parsed.err
+	}
+	return parsed.program.Open(c.Memory)
+}

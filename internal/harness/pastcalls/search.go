@@ -1,0 +1,187 @@
+package pastcalls
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+)
+
+// Even the lookup of one key reads its whole map, so a large state cannot be compared after every round. These budgets
+// are in gostate's steps and not in time, so that a search is repeatable.
+const (
+	// stepsPerPass allows for some seconds of comparing, and stepsPerRound for about as long as the replay takes.
+	stepsPerPass  = 100_000_000
+	stepsPerRound = 10_000
+	// minSamples is the least number of comparisons in a pass. So each pass narrows the range by at least that factor.
+	minSamples = 16
+)
+
+// Search finds the first call that changes a field.
+type Search struct {
+	Runner *timeline.Runner
+	// Path and Familiar are as in gostate.Compare.
+	Path     string
+	Familiar bool
+	// Warn is called if the first state lacks the path, which may be a typo or a key that comes later.
+	Warn func(string)
+
+	field field
+	// budget replaces stepsPerPass and stepsPerRound if it is not 0.
+	budget int64
+	// widest is the most rounds between two comparisons. batched reports whether a round had several calls.
+	widest  uint64
+	batched bool
+}
+
+// Change is the result of a Search, and the JSON of `cluster replay --until-changed`.
+type Change struct {
+	Path    string `json:"path"`
+	Changed bool   `json:"changed"`
+	// Source is the folder of the history or the replica that has Round.
+	Source  string `json:"source,omitempty"`
+	Round   uint64 `json:"round,omitempty"`
+	Program string `json:"program,omitempty"`
+	// Call is nil if a timer or another canister has made the change. Earlier counts the calls before it in its round.
+	Call    *Call            `json:"call,omitempty"`
+	Earlier int              `json:"earlier_calls,omitempty"`
+	Changes []gostate.Change `json:"changes,omitempty"`
+	More    uint64           `json:"more,omitempty"`
+	// Caveats are the reasons why a change can have been missed.
+	Caveats []string `json:"caveats"`
+}
+
+// Run searches the ranges in order. It is an error if no state has the path.
+func (s *Search) Run(ctx context.Context, ranges []timeline.Range) (*Change, error) {
+	if err := gostate.CheckPath(s.Path); err != nil {
+		return nil, err
+	}
+	s.field = field{path: s.Path, familiar: s.Familiar, parsed: map[canister.ModuleHash]parsedModule{}}
+
+	c := &Change{Path: s.Path, Caveats: []string{}}
+	for i := 0; i < len(ranges) && !c.Changed; i++ {
+		if i > 0 {
+			c.Caveats = append(c.Caveats, fmt.Sprintf("a change in the gap between rounds %d and %d was not seen",
+				ranges[i-1].To, ranges[i].After))
+		}
+		if err := s.searchRange(ctx, ranges[i], c); err != nil {
+			return nil, err
+		}
+	}
+	if !s.field.exists {
+		return nil, fmt.Errorf("no state that was compared has %s: %w", s.Path,
+			cmp.Or(s.field.missing, errors.New("no program was built from a Go package")))
+	}
+
+	switch {
+	case s.widest > 1:
+		c.Caveats = append(c.Caveats, fmt.Sprintf("a change that was undone within %d rounds can have been missed; "+
+			"a shorter range is compared more often", s.widest))
+	case s.batched:
+		c.Caveats = append(c.Caveats, "a change that another call of the same round has undone can have been missed")
+	}
+	for _, part := range s.field.skipped {
+		c.Caveats = append(c.Caveats, "not compared: "+part)
+	}
+	return c, nil
+}
+
+// searchRange narrows a change down to one round, by replaying ever shorter ranges, and then describes it in c.
+func (s *Search) searchRange(ctx context.Context, r timeline.Range, c *Change) error {
+	p, err := s.Runner.OpenAt(ctx, r.Timeline, r.After)
+	var previous *timeline.Start
+	for err == nil {
+		var found *interval
+		found, err = s.sample(ctx, p, r.To)
+		if err := errors.Join(err, p.Close()); err != nil || found == nil {
+			return err
+		}
+		if previous != nil {
+			_ = os.RemoveAll(previous.Checkpoint) // it only takes space
+		}
+		previous = found.from
+
+		if r.To = uint64(found.result.Round); r.To == found.from.Round+1 {
+			return s.blame(ctx, r.Timeline, found, c)
+		}
+		p, err = s.Runner.Open(r.Timeline, found.from)
+	}
+	return err
+}
+
+// interval is a state with the old value, and a later round after which the value differs.
+type interval struct {
+	from       *timeline.Start
+	round      *fsm.Round
+	result     *fsm.RoundResult
+	difference *difference
+}
+
+var errFound = errors.New("the field has changed")
+
+// sample advances p, and compares the field as often as the budget allows. It returns nil if it saw no change.
+func (s *Search) sample(ctx context.Context, p *timeline.Player, to uint64) (found *interval, err error) {
+	before, err := p.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, before.Release()) }()
+
+	// Comparing the first state with itself tells the cost, and whether it has the path.
+	if _, err := s.field.compare(before, before); err != nil {
+		return nil, err
+	}
+	if !s.field.exists && s.field.missing != nil {
+		s.Warn(fmt.Sprintf("after round %d, %v", p.Round(), s.field.missing))
+	}
+
+	rounds, compared := to-p.Round(), p.Round()
+	err = p.Advance(ctx, to, func(round *fsm.Round, result *fsm.RoundResult) error {
+		s.batched = s.batched || countCalls(round.Messages) > 1
+		if p.Round() < min(to, compared+s.stride(rounds)) {
+			return nil
+		}
+		s.widest = max(s.widest, p.Round()-compared)
+
+		after, err := p.View(ctx, fsm.NewestRound)
+		if err != nil {
+			return err
+		}
+		d, err := s.field.compare(before, after)
+		if d != nil {
+			found = &interval{round: round, result: result, difference: d}
+			return cmp.Or(after.Release(), p.Verify(), errFound)
+		}
+		// The newer state takes over, so that the pages of the older one are freed.
+		before, after = after, before
+		compared = p.Round()
+		return errors.Join(err, after.Release())
+	})
+	if err != errFound {
+		return nil, err
+	}
+	found.from, err = s.Runner.Save(before)
+	return found, err
+}
+
+// stride returns the distance between two comparisons, in a pass over a number of rounds.
+func (s *Search) stride(rounds uint64) uint64 {
+	budget := cmp.Or(s.budget, stepsPerPass+stepsPerRound*int64(rounds))
+	samples := uint64(max(minSamples, budget/max(s.field.steps, 1)))
+	return (rounds + samples - 1) / samples
+}
+
+func countCalls(messages []fsm.Message) (n int) {
+	for i := range messages {
+		if isCall(&messages[i]) {
+			n++
+		}
+	}
+	return n
+}
