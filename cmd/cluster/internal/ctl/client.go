@@ -110,21 +110,33 @@ func (o *ClientOptions) client(c *cobra.Command) (*node.Client, error) {
 	return o.clientOf(c, addresses)
 }
 
-func (o *ClientOptions) clientOf(c *cobra.Command, addresses []string) (_ *node.Client, err error) {
+func (o *ClientOptions) clientOf(c *cobra.Command, addresses []string) (*node.Client, error) {
+	config, err := o.clientConfig(c, addresses)
+	if err != nil {
+		return nil, err
+	}
+	return newClient(c, config)
+}
+
+func (o *ClientOptions) clientConfig(c *cobra.Command, addresses []string) (config node.ClientConfig, err error) {
 	var caller []byte
 	if o.caller != "" {
 		if caller, err = fsm.ParseCaller(o.caller); err != nil {
-			return nil, cli.UsageError(c, fmt.Errorf("--caller: %w", err))
+			return config, cli.UsageError(c, fmt.Errorf("--caller: %w", err))
 		}
 	}
-	config := node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller,
+	config = node.ClientConfig{Addresses: addresses, Timeout: o.timeout, Caller: caller,
 		OnRetry: o.reportRefused(c, addresses)}
 	if sockets, ok := c.Context().Value(socketsKey{}).(node.Sockets); ok {
 		config.Dial = sockets.DialContext
 	}
 	if err := o.Secure(&config); err != nil {
-		return nil, cli.UsageError(c, err)
+		return config, cli.UsageError(c, err)
 	}
+	return config, nil
+}
+
+func newClient(c *cobra.Command, config node.ClientConfig) (*node.Client, error) {
 	client, err := node.NewClient(config)
 	if err != nil {
 		return nil, cli.UsageError(c, fmt.Errorf("--node: %w", err))
