@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
@@ -21,14 +22,17 @@ import (
 
 // RestoreConfig configures Restore.
 type RestoreConfig struct {
-	// Config.Data is the backup file or folder. Config.Nodes may be 1 or more; 0 means as many replicas as the source
-	// had voters. Load and SizeMiB are not used.
+	// Config.Data is the backup file, archive or folder. Config.Nodes may be 1 or more; 0 means as many replicas as the
+	// source had voters. Load and SizeMiB are not used.
 	Config
 	// Messages returns the messages to send to the restored canisters, in order. Each method that they call must reply
 	// at least once. If Messages is nil or returns none, each query method is called once, and any outcome is accepted.
 	Messages func(*workload.State, []workload.Module) ([]workload.Message, error)
 	// MaxAge bounds RestoreResult.Age, and MaxTime bounds RestoreResult.FullRedundancy. 0 means no bound.
 	MaxAge, MaxTime time.Duration
+	// ToRound or ToTime selects an earlier state of an archive or a stopped replica. At most one may be set.
+	ToRound uint64
+	ToTime  time.Time
 }
 
 // restoration holds the state of one call to Restore.
@@ -98,7 +102,8 @@ func (x *restoration) run() error {
 // verify opens the backup or data folder and verifies all of its contents; corruption is a violation. It then chooses
 // the messages to send to the restored canisters.
 func (x *restoration) verify() (err error) {
-	x.state, err = storedstate.Open(x.ctx, x.cfg.Data, storedstate.Options{Scratch: x.folder.Path, Progress: x.progress})
+	x.state, err = storedstate.Open(x.ctx, x.cfg.Data, storedstate.Options{Scratch: x.folder.Path, Progress: x.progress,
+		To: moment.Moment{Round: x.config.ToRound, Time: x.config.ToTime}})
 	if storedstate.IsCorrupt(err) {
 		return violation("%v", err)
 	} else if err != nil {

@@ -25,11 +25,14 @@ type RestoreResult struct {
 	Source  string    `json:"source"`
 	Started time.Time `json:"started"`
 	// Round is the newest round of the backup, Root the root after that round, and Time the round's timestamp. Age is
-	// Started minus Time.
+	// Started minus Time, or minus Archived if that is set.
 	Round uint64        `json:"round,omitempty"`
 	Root  string        `json:"root,omitempty"`
 	Time  time.Time     `json:"time,omitzero"`
 	Age   time.Duration `json:"age_ns,omitempty"`
+	// Archived is the time up to which an archive has all acknowledged calls. It advances while the archive's writer
+	// runs, even if the cluster is idle.
+	Archived time.Time `json:"archived,omitzero"`
 	// Bytes is the size of the state on one replica's disk.
 	Bytes     uint64             `json:"bytes,omitempty"`
 	Canisters []RestoredCanister `json:"canisters,omitempty"`
@@ -83,6 +86,9 @@ const (
 	answerRunes = 200
 	// clockSlack is how far the source's time may be ahead of this machine's clock.
 	clockSlack = time.Minute
+	// writerSilence is the age at which an archive gets a warning, unless the user has set a limit.
+	writerSilence = time.Minute
+	deadWriter    = "its writer has stopped, or cannot reach a leader"
 )
 
 func (r *RestoreResult) describe(s *storedstate.State) {
@@ -90,7 +96,19 @@ func (r *RestoreResult) describe(s *storedstate.State) {
 	if s.Round > 0 { // a state gets its time from its rounds
 		r.Age = r.Started.Sub(s.Time)
 	}
+	if !s.Archived.IsZero() {
+		r.Archived = s.Archived.UTC()
+		// A running writer adds to the archive while it is read, which is no sign of a wrong clock.
+		r.Age = min(max(r.Started.Sub(s.Archived), 0), time.Since(s.Archived))
+	}
+
 	r.Bytes, r.Notes = s.Bytes, s.Notes
+	if r.MaxAge == 0 && !r.Archived.IsZero() && r.Age > writerSilence {
+		r.Notes = append(r.Notes, fmt.Sprintf("the archive ended %s ago: %s", Span(r.Age), deadWriter))
+	}
+	if s.Position != nil && !s.Position.IsVerified {
+		r.Notes = append(r.Notes, "the restored root is unverified: no record of the cluster confirms it")
+	}
 	for _, c := range s.Contents.Canisters {
 		r.Canisters = append(r.Canisters, RestoredCanister{c.Name, c.Module.String(), c.Life.String()})
 	}
@@ -158,6 +176,9 @@ func (x *restoration) decode(m *workload.Message, reply []byte) (string, error) 
 // missedBounds returns a sentence for each of the limits MaxAge and MaxTime that the restore did not meet.
 func (r *RestoreResult) missedBounds() (reasons []string) {
 	switch {
+	case r.MaxAge > 0 && r.Age > r.MaxAge && !r.Archived.IsZero():
+		reasons = append(reasons, fmt.Sprintf("the archive is %s old, over the limit of %s: %s", Span(r.Age),
+			Span(r.MaxAge), deadWriter))
 	case r.MaxAge > 0 && r.Age > r.MaxAge:
 		reasons = append(reasons, fmt.Sprintf("the state is %s old, over the limit of %s", Span(r.Age), Span(r.MaxAge)))
 	case r.MaxAge > 0 && r.Age < -clockSlack:
@@ -183,8 +204,12 @@ func (r *RestoreResult) Sentence() string {
 	if r.Verdict != Passed {
 		return r.Reason
 	}
-	return fmt.Sprintf("%s restores: first answer after %s, full redundancy after %s; its state is %s",
-		r.Source, Span(r.FirstAnswer), Span(r.FullRedundancy), r.AgeText())
+	subject := "its state"
+	if !r.Archived.IsZero() {
+		subject = "the archive"
+	}
+	return fmt.Sprintf("%s restores: first answer after %s, full redundancy after %s; %s is %s",
+		r.Source, Span(r.FirstAnswer), Span(r.FullRedundancy), subject, r.AgeText())
 }
 
 // AgeText returns the backup's age in words, such as "3h 5m old".

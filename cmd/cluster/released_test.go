@@ -22,6 +22,9 @@ func commandLines(c *cobra.Command) []string {
 		if f.Value.Type() == "stringArray" { // it takes each value whole, as a string flag does
 			lines = append(lines, c.CommandPath()+" --"+f.Name+" string")
 		}
+		if f.Value.Type() == "moment" { // it takes every number as a round
+			lines = append(lines, c.CommandPath()+" --"+f.Name+" uint64")
+		}
 		if f.Shorthand != "" {
 			lines = append(lines, c.CommandPath()+" -"+f.Shorthand+" "+f.Value.Type())
 		}

@@ -2,12 +2,15 @@
 // rehearsals (drills, chaos runs and other commands with --data) all get their state from Find.
 //
 //	backup file, gzipped or not ───────────────────────── unpack ───────┐
+//	archive ─ the base before the moment ──────────────── its rounds ───┤
 //	folder ─ survey ─ rank ─┬─ a stopped replica's log ── apply it ─────┼─▶ Found ── verify, copy ─▶ State
 //	                        └─ a checkpoint ────────────────────────────┘   (Find)                   (Open)
 //
 // Every checkpoint in a folder is a candidate, and so is every stopped replica's log, as far as it can be read. Find
 // first chooses the cluster, if the candidates belong to several. It then takes the most up-to-date candidate by Raft's
 // rule: the highest term, then the highest index. If that one is corrupt, it goes on to the next replica.
+//
+// An earlier moment comes from a timeline (rewind.go). OpenPast offers the same timelines for listing their calls.
 //
 // # Invariants
 //

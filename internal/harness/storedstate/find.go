@@ -7,7 +7,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -16,8 +20,10 @@ import (
 type Options struct {
 	// Scratch is an existing folder for a backup's contents, or for the result of applying a log. The caller removes it.
 	Scratch string
-	// To is the last round to include, or 0 for all. It is an error if the source cannot provide that round.
-	To uint64
+	// To is the last round or time to include, or zero for all. It is an error if the source cannot provide it.
+	To moment.Moment
+	// Backup names a backup from which a stopped replica's log continues, or is "".
+	Backup string
 	// Stdin is read for the source "-". If it is nil, /dev/stdin is opened.
 	Stdin io.Reader
 	// Progress receives a line such as "reading monday.backup: 12 of 400 MiB", a few times a second. It may be nil.
@@ -40,7 +46,13 @@ type Found struct {
 	Notes []string
 	// Corrupt reports that some of the parts named in Notes are corrupt, unreadable or lost.
 	Corrupt bool
+	// Position is set for an archive, and for a log with Options.To or Options.Backup.
+	Position *Position
+	// Archived is the time up to which an archive has all acknowledged calls, whatever Options.To is. It is zero for
+	// other sources.
+	Archived time.Time
 
+	voters   int    // as an archive has recorded them, or 0
 	unpacked bool   // the source was a backup, whose pages are verified
 	replica  string // the folder whose log was read, or ""
 }
@@ -56,20 +68,33 @@ type finder struct {
 	running []string
 	// unusable holds the errors of the checkpoints that cannot be opened.
 	unusable []error
+	// backup is Options.Backup once it is unpacked.
+	backup *timeline.Start
 }
 
-// Find returns the newest state in source: a backup file, a checkpoint, a folder of checkpoints, or the folder of a
-// replica or of a cluster. A backup may come from a pipe, and "-" is standard input. The state of a stopped replica
-// includes all rounds in its log, even those that may not have been committed. Found.Notes is set also after an error.
-//
-// Canceling ctx interrupts the reading of a backup file. For a folder, ctx is checked only before a log is applied.
-func Find(ctx context.Context, source string, o Options) (Found, error) {
+func newFinder(ctx context.Context, o Options) *finder {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
-	f := &finder{Options: o, ctx: ctx}
+	return &finder{Options: o, ctx: ctx}
+}
+
+// rewinds reports whether the caller asks for more than the newest state.
+func (o *Options) rewinds() bool { return !o.To.IsZero() || o.Backup != "" }
+
+// needsLog reports whether no checkpoint or backup alone can meet the request.
+func (o *Options) needsLog() bool { return o.To.IsTime() || o.Backup != "" }
+
+// Find returns the newest state in source: a backup file, an archive, a checkpoint, a folder of checkpoints, or the
+// folder of a replica or of a cluster. A backup may come from a pipe, and "-" is standard input. The state of a stopped
+// replica includes all rounds in its log, even those that may not have been committed. Found.Notes is set also after an
+// error.
+//
+// Canceling ctx interrupts the reading of a backup file. For a folder, ctx is checked only before a log is applied.
+func Find(ctx context.Context, source string, o Options) (Found, error) {
+	f := newFinder(ctx, o)
 	err := f.read(source)
-	if err == nil && o.To > 0 {
+	if err == nil && o.To.Round > 0 {
 		err = f.checkRound(source)
 	}
 	return f.Found, err
@@ -85,6 +110,8 @@ func (f *finder) read(source string) error {
 	switch {
 	case err != nil:
 		return err
+	case info.IsDir() && archive.Is(source):
+		return f.readArchive(source)
 	case info.IsDir():
 		return f.readFolder(source)
 	case !info.Mode().IsRegular() && info.Mode()&os.ModeNamedPipe == 0:
@@ -108,6 +135,9 @@ func pathOf(source string) string {
 }
 
 func (f *finder) unpack(backup io.Reader, name string, size int64) (err error) {
+	if f.needsLog() {
+		return f.errNoLog(name)
+	}
 	f.unpacked = true
 	f.Checkpoint, err = Unpack(&progressReader{Reader: backup, finder: f, name: name, size: size}, name, f.Scratch)
 	if err != nil {
@@ -119,8 +149,9 @@ func (f *finder) unpack(backup io.Reader, name string, size int64) (err error) {
 // checkRound returns an error unless the chosen state is that of round Options.To.
 func (f *finder) checkRound(source string) error {
 	m, err := readManifest(f.Checkpoint)
-	if err == nil && m.Round != f.To {
-		err = fmt.Errorf("%s holds only round %d: another round needs the directory of a stopped replica", source, m.Round)
+	if err == nil && m.Round != f.To.Round {
+		err = fmt.Errorf("%s holds only round %d: another round needs the directory of a stopped replica, or an archive",
+			source, m.Round)
 	}
 	return err
 }
@@ -135,8 +166,9 @@ func (s *Found) noteCorrupt(format string, args ...any) {
 	s.Corrupt = true
 }
 
-// IsCorrupt reports whether an error of this package means that the source is corrupt or truncated. Other errors mean
-// that it is missing, of a newer version, or could not be read or copied.
+// IsCorrupt reports whether an error of this package means that the source is corrupt or truncated, or does not replay
+// to its own roots. Other errors mean that it is missing, of a newer version, or could not be read or copied.
 func IsCorrupt(err error) bool {
-	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError))
+	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError)) ||
+		errors.Is(err, archive.ErrCorrupt) || errors.As(err, new(*timeline.MismatchError))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -45,6 +46,8 @@ func (f *finder) takeFirst(source string, ranked []candidate) (candidate, error)
 	switch {
 	case !hasLog && f.otherVersion() != nil:
 		return candidate{}, f.otherVersion()
+	case !hasLog && f.needsLog():
+		return candidate{}, f.errNoLog(source)
 	case len(ranked) == 0 && len(f.unusable) == 0 && len(f.running) > 0:
 		return candidate{}, fmt.Errorf("%s is in use and has no checkpoint yet: stop it, or use a file of cluster backup",
 			source)
@@ -52,16 +55,17 @@ func (f *finder) takeFirst(source string, ranked []candidate) (candidate, error)
 		return candidate{}, f.noneOpens(source)
 	}
 	ranked = slices.Clone(ranked)
-	if hasLog && f.To > 0 {
+	if hasLog && f.rewinds() {
 		// Logs that end in the same term agree on every entry that they share, so each gives the same round.
 		term := ranked[slices.IndexFunc(ranked, candidate.isLog)].term
 		ranked = slices.DeleteFunc(ranked, func(c candidate) bool { return !c.isLog() || c.term != term })
 	}
 	var first error
+	furthest := ranked[0].position
 	for len(ranked) > 0 {
 		c := ranked[0]
 		ranked = slices.DeleteFunc(ranked, func(other candidate) bool { return other.folder == c.folder || other.index == 0 })
-		err := f.take(c)
+		err := f.take(c, c.position == furthest)
 		if err == nil && len(ranked) > 0 && f.LogRounds == 0 {
 			f.Progress("verifying " + f.Checkpoint)
 			_, err = snapshot.Verify(f.Checkpoint, fsm.Hashing())
@@ -70,33 +74,43 @@ func (f *finder) takeFirst(source string, ranked []candidate) (candidate, error)
 			return c, nil
 		}
 		first = cmp.Or(first, err)
+		if errors.Is(err, timeline.ErrAmbiguous) { // a shorter log would only hide a candidate
+			break
+		}
 		corrupt := IsCorrupt(err) || errors.Is(err, replay.ErrStart)
 		if corrupt && len(ranked) > 0 {
 			f.noteCorrupt("skipped %s: %v", c.folder, err)
 		}
-		if !corrupt && f.To == 0 { // for example, the scratch folder is full
+		if !corrupt && !f.rewinds() { // for example, the scratch folder is full
 			return candidate{}, err
 		}
 	}
 	return candidate{}, first
 }
 
-// take makes a candidate's state the result. For a log, it applies the rounds after the replica's newest valid
-// checkpoint.
-func (f *finder) take(c candidate) error {
+// take makes a candidate's state the result. isFurthest reports whether no candidate is more up to date.
+func (f *finder) take(c candidate, isFurthest bool) error {
 	f.Checkpoint, f.From, f.LogRounds, f.Differs, f.replica = c.checkpoint, c.checkpoint, 0, 0, ""
 	if err := f.ctx.Err(); err != nil || !c.isLog() {
 		return err
 	}
-	stop := WatchWrites(f.Scratch, "applying the log of "+c.folder, f.Progress)
-	r, err := replay.RescueTo(c.folder, f.Scratch, fsm.RoundNumber(f.To))
+	if f.rewinds() {
+		return f.rewind(c.folder, isFurthest)
+	}
+	return f.rescue(c.folder, 0)
+}
+
+// rescue applies the rounds after a replica's newest valid checkpoint, up to a round unless that is 0.
+func (f *finder) rescue(replica string, to uint64) error {
+	stop := WatchWrites(f.Scratch, "applying the log of "+replica, f.Progress)
+	r, err := replay.RescueTo(replica, f.Scratch, fsm.RoundNumber(to))
 	if stop(); err != nil {
 		return err
 	}
-	f.Checkpoint, f.From, f.replica = r.Checkpoint, r.From, c.folder
+	f.Checkpoint, f.From, f.replica = r.Checkpoint, r.From, replica
 	f.LogRounds, f.Differs = r.Rounds, uint64(r.Differs)
 	if r.From == replay.FromEmpty {
-		f.From = c.folder
+		f.From = replica
 	}
 	if r.Lost != "" {
 		f.noteCorrupt("not included: %s", r.Lost)

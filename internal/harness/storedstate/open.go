@@ -40,6 +40,7 @@ func Open(ctx context.Context, source string, o Options) (_ *State, err error) {
 
 // detach verifies the checkpoint, and copies it to the scratch folder if it is one of the source's.
 func (s *State) detach(ctx context.Context, o Options) error {
+	s.Voters = s.voters
 	if s.unpacked {
 		return nil
 	}

@@ -45,6 +45,8 @@ type clusterID struct {
 	name string
 	// identity is final. origin is the part of it that a restored replica knows from the start.
 	identity, origin link.Identity
+	// importedIndex is the log index of the backup that a restored replica began with.
+	importedIndex uint64
 }
 
 // readClusterID reads a replica's metadata. Errors are ignored: the state is usable without that file.
@@ -52,11 +54,14 @@ func readClusterID(replica string) clusterID {
 	var meta struct {
 		Cluster  string
 		Identity link.Identity
-		Imported struct{ Origin link.Identity }
+		Imported struct {
+			Origin link.Identity
+			Index  uint64
+		}
 	}
 	text, _ := os.ReadFile(filepath.Join(replica, layout.MetaFile))
 	_ = json.Unmarshal(text, &meta)
-	return clusterID{name: meta.Cluster, identity: meta.Identity,
+	return clusterID{name: meta.Cluster, identity: meta.Identity, importedIndex: meta.Imported.Index,
 		origin: cmp.Or(meta.Identity.Origin(), meta.Imported.Origin)}
 }
 

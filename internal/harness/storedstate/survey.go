@@ -35,7 +35,7 @@ func (f *finder) survey(source string) (folders []string, err error) {
 		err := f.surveyFolder(folder)
 		switch {
 		case err == nil:
-		case errors.Is(err, replay.ErrInUse) && (folder != source || f.To == 0):
+		case errors.Is(err, replay.ErrInUse) && (folder != source || !f.rewinds()):
 			f.running = append(f.running, folder)
 			f.note("%s is in use: the rounds after its newest checkpoint may be left out; "+
 				"stop it first, or use cluster backup", folder)

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
@@ -20,6 +21,7 @@ import (
 type restoreOptions struct {
 	own             application.Spec
 	nodes           int
+	to              moment.Moment
 	maxAge, maxTime time.Duration
 	out             drillreport.Folder
 	junit           junitFlag
@@ -44,6 +46,10 @@ the time to full redundancy, when every replica votes and has applied a new writ
 Lockstep. It is not modified. The drill needs room in TMPDIR for one copy of the state per replica,
 and one more.
 
+--data may also be an archive of "cluster backup --follow". Its age is the time since its writer
+last reached the leader, so --max-age fails for a dead writer and passes for an idle cluster. Gaps
+are warnings. --to rehearses the restore of an earlier moment.
+
 By default each query method is called once, and any outcome is accepted. Each --query and then each
 --call is sent once. A --workload is sent once, up to its first 1000 messages. A method that these
 flags name must reply at least once.
@@ -63,7 +69,7 @@ also if there are no programs; 3 usage error, the file is missing, or the drill 
 	f := c.Flags()
 	f.SortFlags = false
 	addDataFlags(c, &o.own, "--data")
-	cli.SetUsage(c, "data", "backup file to restore, or the data directory of a replica or cluster")
+	cli.SetUsage(c, "data", "backup file or archive to restore, or the data directory of a replica or cluster")
 	cli.SetUsage(c, "call",
 		"update to send once to a restored program: '[NAME.]METHOD [ARG]', where NAME is the program; a leading "+
 			"weight, as in cluster drill, is ignored (repeatable)")
@@ -72,7 +78,9 @@ also if there are no programs; 3 usage error, the file is missing, or the drill 
 		"JSON Lines file that lists or generates messages; the first 1000 are sent once (format: "+
 			"docs/reference/workloads.md)")
 	f.IntVar(&o.nodes, "nodes", 0, "number of replicas (default: as many as the backup's cluster had voters)")
-	f.DurationVar(&o.maxAge, "max-age", 0, "fail if the backup's newest round is older than this")
+	f.Var(&o.to, "to", "last round or time to restore, "+cli.MomentExamples+" (default: all)")
+	f.Var((*moment.Duration)(&o.maxAge), "max-age",
+		"fail if the backup's newest round, or the archive's end, is older than this, such as 1m or 2d")
 	f.DurationVar(&o.maxTime, "max-time", 0,
 		"fail if it takes longer than this until every replica votes and has applied a new write")
 	f.StringVar(&o.out.Dir, "out", "", "write report.html and restore.json to this `directory`, replacing earlier ones")
@@ -91,6 +99,9 @@ func (o *restoreOptions) check(c *cobra.Command) error {
 	}
 	if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > chaos.MaxNodes) {
 		errs = append(errs, fmt.Errorf("--nodes %d: use 1 to %d", o.nodes, chaos.MaxNodes))
+	}
+	if c.Flags().Changed("to") && o.to.IsZero() {
+		errs = append(errs, errors.New("invalid --to 0: rounds are numbered from 1"))
 	}
 	for flag, limit := range map[string]time.Duration{"max-age": o.maxAge, "max-time": o.maxTime} {
 		if c.Flags().Changed(flag) && limit <= 0 {
@@ -120,6 +131,7 @@ func (o *restoreOptions) restore(c *cobra.Command) error {
 	defer forget()
 	var restored []workload.Module
 	r := drill.Restore(ctx, drill.RestoreConfig{Config: config, MaxAge: o.maxAge, MaxTime: o.maxTime,
+		ToRound: o.to.Round, ToTime: o.to.Time,
 		Messages: func(s *workload.State, modules []workload.Module) ([]workload.Message, error) {
 			restored = modules
 			return o.messages(c, s, modules)

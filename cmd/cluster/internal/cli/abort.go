@@ -85,8 +85,11 @@ func RemoveBusy(path string) {
 }
 
 // WithScratch calls do with a new temporary directory, and removes it afterwards, even after Ctrl-C.
-func WithScratch(c *cobra.Command, do func(dir string) error) error {
-	dir, err := os.MkdirTemp("", "lockstep-"+c.Name()+"-")
+func WithScratch(c *cobra.Command, do func(dir string) error) error { return WithScratchIn(c, "", do) }
+
+// WithScratchIn is like WithScratch, below the directory parent unless that is "".
+func WithScratchIn(c *cobra.Command, parent string, do func(dir string) error) error {
+	dir, err := os.MkdirTemp(parent, "lockstep-"+c.Name()+"-")
 	if err != nil {
 		return err
 	}

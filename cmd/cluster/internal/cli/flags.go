@@ -25,6 +25,9 @@ func Alias(c *cobra.Command, other, flag string) {
 // SetUsage replaces the help of a flag that c shares with other commands, but uses differently.
 func SetUsage(c *cobra.Command, flag, usage string) { c.Flags().Lookup(flag).Usage = usage }
 
+// MomentExamples is for the help of a flag that takes a round or a time.
+const MomentExamples = "such as 4711, 14:03, '2027-01-02 14:03:07' or '10m ago'"
+
 // Trackers lists the names of the trackers; auto selects the fastest that the machine allows.
 func Trackers() string {
 	names := []string{string(memstore.TrackerAuto)}

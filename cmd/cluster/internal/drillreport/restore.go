@@ -56,7 +56,11 @@ func (r Restore) rows() (rows []row) {
 	if r.Root != "" {
 		add("state", "round %d, root %.12s…, %s, canisters: %d", r.Round, r.Root, cli.BytesText(r.Bytes),
 			len(r.Canisters))
-		add("age", "%s, of %s", r.AgeText(), r.Time.Format(time.RFC3339))
+		format := "%s, of %s"
+		if !r.Archived.IsZero() {
+			format = "the archive is %s; the restored round is of %s"
+		}
+		add("age", format, r.AgeText(), r.Time.Format(time.RFC3339))
 	}
 	for _, note := range r.Notes {
 		add("warning", "%s", wording.Of(r.RestoreResult, note))

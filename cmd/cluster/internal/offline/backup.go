@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -35,17 +37,27 @@ type backedUp struct {
 	LogRounds uint64 `json:"log_rounds,omitempty"`
 }
 
+func newBackedUp(path string, m *snapshot.Manifest, size int64) backedUp {
+	return backedUp{File: path, Cluster: m.Cluster, Round: m.Round, Root: m.Root.String(), Bytes: size}
+}
+
+func (b backedUp) String() string {
+	return fmt.Sprintf("%s: round %d, root %s, %s", b.File, b.Round, b.Root, cli.BytesText(uint64(b.Bytes)))
+}
+
 // backupOptions are the flags of `cluster backup`.
 type backupOptions struct {
 	ctl.ClientOptions
 	stale, withLog bool
+	follow         bool
+	keep           moment.Duration
 }
 
 func NewBackupCommand() *cobra.Command {
 	var o backupOptions
 	c := &cobra.Command{
 		Use:     "backup FILE",
-		Short:   "Write the state of a running cluster to one file",
+		Short:   "Write the state of a running cluster to one file, or keep an archive",
 		GroupID: cli.GroupRestore,
 		Long: `Takes a checkpoint and writes it to a new file. It holds all programs, client sessions and limits,
 and includes every write acknowledged so far. The cluster keeps running. Use - as FILE for standard
@@ -53,6 +65,11 @@ output. "cluster restore" creates a cluster from the file, even if you compress 
 
 The command waits up to --timeout for a replica that restarts, or for a leader. The transfer itself
 may take longer.
+
+With --follow, FILE is the folder of an archive, and the command runs until it is interrupted. It
+adds the committed rounds every second, and a backup from time to time. "cluster restore --to" can
+then go back to any moment. After its start, it outlasts elections, outages and a full disk, with
+warnings. An archive holds the cluster's secret and every call's arguments, even of deleted data.
 
 With --stale, the state comes from the first replica that responds. Use this when the cluster has
 lost its quorum. The replica's log may hold rounds that it has not applied yet, including
@@ -64,11 +81,15 @@ Exit codes: 0 written, 3 no replica sent its state or the file could not be writ
 is left).`,
 		Example: `  cluster backup monday.backup
   cluster restore monday.backup --data ./again
+  cluster backup --follow archive --keep 7d
   cluster backup --stale --with-log last.backup`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if o.withLog && !o.stale {
-				return cli.UsageError(c, errors.New("--with-log goes with --stale"))
+			if err := o.check(c, args[0]); err != nil {
+				return cli.UsageError(c, err)
+			}
+			if o.follow {
+				return o.runFollow(c, args[0])
 			}
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 				return (&backup{backupOptions: &o, c: c, client: client, path: args[0]}).run(ctx)
@@ -81,7 +102,26 @@ is left).`,
 		"back up one replica's local state without contacting the leader; it may lack recent writes")
 	c.Flags().BoolVar(&o.withLog, "with-log", false,
 		"with --stale: also include the rounds that the replica has logged but not applied")
+	c.Flags().BoolVar(&o.follow, "follow", false, "keep an archive of all rounds in the folder FILE, until interrupted")
+	c.Flags().Var(&o.keep, "keep",
+		"with --follow: delete the files that no moment within this time needs, such as 7d (default: keep all)")
 	return c
+}
+
+func (o *backupOptions) check(c *cobra.Command, path string) error {
+	switch {
+	case o.withLog && !o.stale:
+		return errors.New("--with-log goes with --stale")
+	case o.follow && o.stale:
+		return errors.New("--follow does not go with --stale: an archive holds only committed rounds")
+	case o.follow && path == standardStream:
+		return errors.New("--follow writes a folder, and not standard output")
+	case c.Flags().Changed("keep") && !o.follow:
+		return errors.New("--keep goes with --follow")
+	case c.Flags().Changed("keep") && o.keep <= 0:
+		return fmt.Errorf("--keep %v: use a positive duration, or leave it out to keep all", &o.keep)
+	}
+	return nil
 }
 
 // backup holds the state of one `cluster backup` command.
@@ -106,6 +146,7 @@ func (b *backup) run(ctx context.Context) error {
 	}
 	err := b.retry(ctx, func(address string) error { return b.attempt(ctx, address) })
 	if err == nil {
+		b.warnOfSuffix()
 		return b.print()
 	}
 
@@ -114,6 +155,16 @@ func (b *backup) run(ctx context.Context) error {
 			"cluster backup --stale --with-log %s", err, cli.QuoteArg(b.path))
 	}
 	return err
+}
+
+// compressors has the program for each suffix of a compressed file.
+var compressors = map[string]string{".gz": "gzip", ".tgz": "gzip", ".zst": "zstd", ".xz": "xz", ".bz2": "bzip2"}
+
+// warnOfSuffix warns if the file's name promises compression.
+func (b *backup) warnOfSuffix() {
+	if program := compressors[strings.ToLower(filepath.Ext(b.path))]; program != "" {
+		b.warnf("%s is not compressed, despite its name. For that, use: cluster backup - | %s >FILE", b.path, program)
+	}
 }
 
 // lacksQuorum reports whether some replica answers, and none knows a leader.
@@ -197,7 +248,7 @@ func (b *backup) write(from io.Reader, size int64) error {
 	if err != nil {
 		return err
 	}
-	b.done = backedUp{File: b.path, Cluster: m.Cluster, Round: m.Round, Root: m.Root.String(), Bytes: size}
+	b.done = newBackedUp(b.path, m, size)
 	copyTo := func(w io.Writer) error {
 		n, err := io.Copy(w, &cli.CountedReader{Reader: from, Command: b.c, Step: "writing the backup", Size: size})
 		if err == nil && n != size {
@@ -222,9 +273,8 @@ func (b *backup) print() error {
 	case b.JSON:
 		return cli.PrintJSON(b.c, done)
 	}
-	_, err := cli.Printf(b.c.OutOrStdout(),
-		"%s: round %d, root %s, %s\nrestore it with: cluster restore %s --data DIR\n",
-		b.path, done.Round, done.Root, cli.BytesText(uint64(done.Bytes)), cli.QuoteArg(b.path))
+	_, err := cli.Printf(b.c.OutOrStdout(), "%v\nrestore it with: cluster restore %s --data DIR\n",
+		done, cli.QuoteArg(b.path))
 	return err
 }
 

@@ -3,11 +3,13 @@ package offline
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +18,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -26,7 +31,8 @@ type importOptions struct {
 	nodes         int
 	id, clusterID string
 	members       []string
-	to            uint64
+	to            moment.Moment
+	backup        string
 	asJSON        bool
 }
 
@@ -44,14 +50,14 @@ modified. It can be:
   - a cluster's directory: the replica with the newest readable state is used
   - a running replica's directory: only its newest checkpoint is used
   - a checkpoint, which you can copy with cp -r even while its replica runs
-  - a backup file, or - for standard input
+  - an archive, a backup file, or - for standard input
 
 A warning names each part of FOLDER that is left out and may hold newer writes. "cluster drill
 restore --data FOLDER" takes the same state, so it rehearses this import.
 
---to imports the state as it was after an earlier round, for example the last one before a bad
-message. The replicas of FOLDER must be stopped, and their checkpoints and log must still cover that
-round.
+--to imports the state of an earlier round or time, for example the last one before a bad call. The
+replicas of FOLDER must be stopped, and their checkpoints and log must still cover it. The log often
+reaches further back than the checkpoints: --from adds an older backup to start from.
 
 By default, it creates the directory of a local cluster of --nodes replicas, for "cluster up --data"
 or "cluster run --data". With --id, it creates the directory of one replica for "cluster node".
@@ -61,23 +67,24 @@ starts working once a majority of its members runs.
 The new cluster gets a new cluster identity, so it refuses to talk to replicas of the old cluster or
 of other imports. Their data is not touched.
 
-Exit codes: 0 created, 1 the checkpoint is corrupt, 3 there is no checkpoint, FOLDER no longer
-covers the round of --to, or the directory could not be created.`,
+Exit codes: 0 created, 1 the checkpoint is corrupt, or a root differs with --from, 3 there is no
+checkpoint, --to is ambiguous or not covered, or the directory could not be created.`,
 		Example: `  cluster import ./demo/n1 --data ./rebuilt --nodes 5
   cluster up --data ./rebuilt
   cluster import ./demo --to 4711 --data ./before
+  cluster import ./demo --from monday.backup --to 14:03 --data ./before
   cluster import ./checkpoint-2048-2-0 --data /var/lib/lockstep \
     --cluster-id demo --id n1 --member n2 --member n3`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.check(c); err != nil {
+			if err := o.check(c, args[0]); err != nil {
 				return cli.UsageError(c, err)
 			}
 			return corruptionExit(o.run(c, args[0]))
 		},
 	}
 	o.register(c)
-	c.Flags().Uint64Var(&o.to, "to", 0, "last `round` to include (default: all)")
+	c.Flags().StringVar(&o.backup, "from", "", "`backup` of the same cluster, from which the log of FOLDER continues")
 	return c
 }
 
@@ -85,6 +92,7 @@ func (o *importOptions) register(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringVar(&o.data, "data", "", "directory to create; an existing one must be empty")
+	f.Var(&o.to, "to", "last round or time to include, "+cli.MomentExamples+" (default: all)")
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas of a local cluster")
 	f.StringVar(&o.id, "id", "", "create only the data directory of the replica with this name, for cluster node")
 	f.StringVar(&o.clusterID, "cluster-id", "", "with --id: name of the cluster")
@@ -92,13 +100,17 @@ func (o *importOptions) register(c *cobra.Command) {
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 }
 
-func (o *importOptions) check(c *cobra.Command) error {
+func (o *importOptions) check(c *cobra.Command, source string) error {
 	var errs []error
 	if o.data == "" {
 		errs = append(errs, errors.New("--data is missing: name the folder to make"))
 	}
-	if c.Flags().Changed("to") && o.to == 0 {
+	if c.Flags().Changed("to") && o.to.IsZero() {
 		errs = append(errs, errors.New("invalid --to 0: rounds are numbered from 1"))
+	}
+	if o.id != "" && (o.to.IsRelative || o.to.IsZero() && archive.Is(source)) {
+		errs = append(errs, errors.New("all members must restore the same round: with --id, give --to a round, "+
+			"or a time with its date and zone, such as '2027-01-02 14:03 +01:00'"))
 	}
 	if o.id == "" && (o.clusterID != "" || len(o.members) > 0) {
 		errs = append(errs, errors.New("--cluster-id and --member go with --id"))
@@ -124,6 +136,7 @@ type imported struct {
 	LogRounds uint64 `json:"log_rounds"`
 	Round     uint64 `json:"round"`
 	Root      string `json:"root"`
+	*storedstate.Position
 
 	isPeriodic bool // a program has a method under //lockstep:every
 }
@@ -134,7 +147,7 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		copies = 1
 	}
 	return withScratchAt(c, o.data, copies, func(scratch string) error {
-		source, err := findState(c, from, scratch, o.to)
+		source, err := findState(c, from, storedstate.Options{Scratch: scratch, To: o.to, Backup: o.backup})
 		if err != nil {
 			return err
 		}
@@ -143,7 +156,7 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 			return err
 		}
 		done := imported{Data: o.data, From: source.From, LogRounds: source.LogRounds, Round: state.Round,
-			Root: state.Root.String(), isPeriodic: hasPeriodicMethod(state)}
+			Root: state.Root.String(), Position: source.Position, isPeriodic: hasPeriodicMethod(state)}
 		if err := state.Close(); err != nil {
 			return err
 		}
@@ -216,6 +229,10 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 		behind = fmt.Sprintf(" and %d later rounds of the log", done.LogRounds)
 	}
 	cli.Printf(w, "%s begins with %s%s: round %d, root %s\n", o.data, done.From, behind, done.Round, done.Root)
+	if done.Position != nil {
+		printPosition(w, done.Round, done.Position)
+	}
+
 	start := "cluster node"
 	if o.id == "" {
 		start = "cluster up"
@@ -225,4 +242,27 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 		cli.Printf(w, "a periodic method will run at once; to keep the state as it is, use %s --no-periodic\n", start)
 	}
 	return nil
+}
+
+func printPosition(w io.Writer, round uint64, p *storedstate.Position) {
+	if p.IsVerified {
+		cli.Println(w, "the root is verified: the cluster has recorded the same one")
+	} else {
+		cli.Println(w, "the root is unverified: no record of the cluster confirms it")
+	}
+	if p.Time.IsZero() {
+		cli.Println(w, "its time and the later calls are unknown, since the log does not continue from there")
+		return
+	}
+
+	when := moment.Format(p.Time)
+	if _, offset := p.Time.Local().Zone(); offset != 0 {
+		when += " (" + p.Time.UTC().Format(time.DateTime) + " UTC)"
+	}
+	cli.Printf(w, "round %d is of %s\n", round, when)
+	if p.LeftOut == nil {
+		cli.Println(w, "no later call is recorded in that log")
+		return
+	}
+	fmt.Fprintf(w, "the first call left out: %v\n", p.LeftOut)
 }

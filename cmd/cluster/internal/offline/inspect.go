@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -25,7 +26,7 @@ func NewInspectCommand() *cobra.Command {
 		Long: `Shows the contents of a checkpoint or a backup file: programs, pages, files and limits. If DIR
 holds several checkpoints, as a replica's or a cluster's directory does, the newest is shown. In a
 directory, only the checkpoint's metadata is verified; use "cluster verify" to check the memory
-pages too.
+pages too. For an archive, it lists the spans of rounds and times that can be restored.
 
 With --state, it shows the fields of each Go program instead, without running it. DIR may then also
 be a chaos report, or the address or name of a running replica. Without DIR, it reads the cluster of
@@ -55,6 +56,8 @@ has nothing to show.`,
 				return cli.UsageError(c, errors.New("--round 0: rounds count from 1"))
 			case showState:
 				return inspectState(c, strings.Join(args, ""), &o)
+			case archive.Is(args[0]):
+				return inspectArchive(c, args[0], o.asJSON)
 			case isBackup(args[0]):
 				return readBackup(c, args[0], func(folder string) error {
 					return inspectAs(c, folder, args[0], o.asJSON)

@@ -15,6 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
@@ -23,19 +25,24 @@ import (
 // replayOptions are the flags of `cluster replay`.
 type replayOptions struct {
 	from     string
-	to       uint64
+	to       moment.Moment
 	tracker  string
 	optLevel string
 	workers  int
 	scratch  string
 	asJSON   bool
+
+	calls        bool
+	method       string
+	untilChanged string
+	since        moment.Moment
 }
 
 func NewReplayCommand() *cobra.Command {
 	var o replayOptions
 	c := &cobra.Command{
 		Use:     "replay DIR",
-		Short:   "Execute a stopped replica's Raft log again and check every root",
+		Short:   "Execute a log or an archive again, to check every root or to find a call",
 		GroupID: cli.GroupDisk,
 		Long: `Executes the Raft log in a replica's data directory again, on a fresh state machine. After every
 round, it compares the root with the one that the cluster recorded, in a later log entry or in a
@@ -45,42 +52,80 @@ page and bytes. The directory is not modified, and is refused if it is in use.
 
 The last rounds of the log have no recorded root yet, and may be uncommitted. They are replayed too.
 
+DIR may be an archive of "cluster backup --follow", also while that is written.
+
+--calls lists each call with its round, time, arguments and result. Queries are not in the log.
+--until-changed names the first call that changes a field of a Go program, and says if it can have
+missed an earlier one. "cluster inspect --state" shows the paths of the fields.
+
 Release 0.1.0 miscompiles some expressions, mostly at --opt-level none, so its logs may hold wrong
 results that differ on replay. The output has a note when this is the likely cause of a mismatch.
 
-Exit codes: 0 all roots match, 1 a root differs or the log is corrupt, 2 nothing could be compared
-or the log ends before --to, 3 the replay could not run.`,
+Exit codes: 0 all roots match, 1 a root differs or the log is corrupt, 2 nothing could be compared,
+the log ends before --to, or --until-changed found no change, 3 the replay could not run.`,
 		Example: `  cluster replay ./demo
   cluster replay ./demo/n1
   cluster replay ./demo/n1 --tracker compare --opt-level none --workers 1
-  cluster replay ./demo/n1 --from checkpoint-2048-2-0 --to 3000`,
+  cluster replay ./demo/n1 --from checkpoint-2048-2-0 --to 3000
+  cluster replay archive --calls --since 14:00 --method Cancel
+  cluster replay archive --until-changed 'balances["alice"]' --since 14:00`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := o.check(); err != nil {
+			if err := o.check(c); err != nil {
 				return cli.UsageError(c, err)
+			}
+			switch {
+			case o.calls:
+				return o.withPast(c, args[0], o.listCalls)
+			case o.untilChanged != "":
+				return o.withPast(c, args[0], o.findChange)
+			case archive.Is(args[0]):
+				return o.withPast(c, args[0], o.checkArchive)
+			case isBackup(o.from):
+				return readBackup(c, o.from, func(checkpoint string) error {
+					o.from = checkpoint
+					return o.runAll(c, args[0])
+				})
 			}
 			return o.runAll(c, args[0])
 		},
 	}
 	f := c.Flags()
 	f.SortFlags = false
+	f.BoolVar(&o.calls, "calls", false, "list the calls and their results")
+	f.StringVar(&o.method, "method", "", "with --calls: list only the calls of this `[PROGRAM.]METHOD`")
+	f.StringVar(&o.untilChanged, "until-changed", "", "find the first call that changes the field at this `path`")
+	f.Var(&o.since, "since", "with --calls or --until-changed: first round or time, "+cli.MomentExamples)
+	f.Var(&o.to, "to", "last round or time to replay (default: all)")
 	f.StringVar(&o.from, "from", "",
-		"state to start from: \"empty\" or a checkpoint (default: the oldest of these for which the log still holds "+
-			"all later entries)")
-	f.Uint64Var(&o.to, "to", 0, "last round to replay (0: all)")
+		"state to start from: \"empty\", a checkpoint or a backup (default: the oldest state for which the log "+
+			"still holds all later entries)")
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"mechanism that finds dirty pages (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "",
 		"optimisation level of the WebAssembly compiler (default: tiered): "+cli.OptLevels())
 	f.IntVar(&o.workers, "workers", 0, "number of programs executed in parallel within a round (0: one per CPU)")
 	f.StringVar(&o.scratch, "scratch", "",
-		"directory for states written while locating a mismatch (default: the system's temporary directory)")
-	f.BoolVar(&o.asJSON, "json", false, "print one JSON object for each replica")
+		"directory for temporary states (default: the system's temporary directory)")
+	f.BoolVar(&o.asJSON, "json", false, "print one JSON object for each replica, span or call")
 	return c
 }
 
-func (o *replayOptions) check() error {
+func (o *replayOptions) check(c *cobra.Command) error {
 	var errs []error
+	switch {
+	case c.Flags().Changed("until-changed") && o.untilChanged == "":
+		errs = append(errs, errors.New(`--until-changed needs a path, such as 'balances["alice"]'`))
+	case o.calls && o.untilChanged != "":
+		errs = append(errs, errors.New("use either --calls or --until-changed"))
+	case o.method != "" && !o.calls:
+		errs = append(errs, errors.New("--method goes with --calls"))
+	case !o.since.IsZero() && !o.calls && o.untilChanged == "":
+		errs = append(errs, errors.New("--since goes with --calls or --until-changed"))
+	case o.to.IsTime() && o.since.Time.After(o.to.Time), o.to.Round > 0 && o.since.Round > o.to.Round:
+		errs = append(errs, fmt.Errorf("--since %v is after --to %v", o.since, o.to))
+	}
+
 	if o.tracker != "" {
 		if _, err := memstore.ParseTracker(o.tracker); err != nil {
 			errs = append(errs, fmt.Errorf("--tracker: %w", err))
@@ -161,13 +206,17 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 		return err
 	}
 	defer folder.Close()
+	to, err := o.lastRound(folder)
+	if err != nil {
+		return err
+	}
+
 	cli.SetStep(c, "replaying the log of "+dir)
 	ctx, forget := cli.CancelledBySignal(c, "ending after this round")
 	defer forget()
 	report, err := replay.Replay(ctx, replay.Config{
-		Log: folder.Log, Checkpoints: folder.Checkpoints, From: o.from, To: fsm.RoundNumber(o.to), Scratch: o.scratch,
-		Options: replay.Options{Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel),
-			Workers: o.workers},
+		Log: folder.Log, Checkpoints: folder.Checkpoints, From: o.from, To: fsm.RoundNumber(to), Scratch: o.scratch,
+		Options: o.machineOptions(),
 	})
 	if _, ok := errors.AsType[*replay.EntryError](err); ok {
 		return &cli.ExitError{Code: cli.ExitBad,
@@ -176,16 +225,26 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	if err != nil {
 		return corruptionExit(fmt.Errorf("replay %s: %w", dir, err))
 	}
-	if err := printReplay(c.OutOrStdout(), dir, &report, o.asJSON); err != nil {
+	return o.conclude(c, dir, &report)
+}
+
+func (o *replayOptions) machineOptions() replay.Options {
+	return replay.Options{Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel),
+		Workers: o.workers}
+}
+
+// conclude prints a report, and returns the error with its exit code.
+func (o *replayOptions) conclude(c *cobra.Command, dir string, report *replay.Report) error {
+	if err := printReplay(c.OutOrStdout(), dir, report, o.asJSON); err != nil {
 		return err
 	}
 	switch {
 	case report.Finding != nil:
 		return &cli.ExitError{Code: cli.ExitBad}
-	case report.Round < fsm.RoundNumber(o.to):
+	case report.Round < fsm.RoundNumber(o.to.Round):
 		return &cli.ExitError{Code: cli.ExitUndecided,
-			Err: fmt.Errorf("%s: round %d was not reached: the log ends with round %d", dir, o.to, report.Round)}
-	case compared(&report) == 0:
+			Err: fmt.Errorf("%s: %v was not reached: the log ends with round %d", dir, o.to, report.Round)}
+	case compared(report) == 0:
 		return &cli.ExitError{Code: cli.ExitUndecided,
 			Err: fmt.Errorf("%s: there are no roots to compare with: no replayed round is attested or has a checkpoint",
 				dir)}

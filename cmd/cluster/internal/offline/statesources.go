@@ -18,6 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -53,9 +55,10 @@ func openStored(c *cobra.Command, source string, round uint64, scratch string) (
 			return nil, fmt.Errorf("the report %s has kept no state. %s", source, repeatAdvice(source, round))
 		}
 	}
-	found, err := findState(c, kept[0], dir, round)
+	options := storedstate.Options{Scratch: dir, To: moment.Moment{Round: round}}
+	found, err := findState(c, kept[0], options)
 	for i := 1; i < len(kept) && err != nil; i++ {
-		found, err = findState(c, kept[i], dir, round)
+		found, err = findState(c, kept[i], options)
 	}
 	if err != nil && kept[0] != source && round > 0 {
 		return nil, fmt.Errorf("the report %s has not kept round %d. %s", source, round, repeatAdvice(source, round))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -30,7 +31,7 @@ its file and offset. Checkpoints that a replica has already quarantined as corru
 not verified.
 
 The log of each stopped replica is verified too: every entry, the term and the vote. The log of a
-running replica is skipped.
+running replica is skipped. In an archive, every backup and every round's checksum is verified.
 
 Exit codes: 0 all are valid, 1 a checkpoint or log is corrupt, 3 there is no checkpoint to verify or
 a file could not be read.`,
@@ -64,9 +65,9 @@ type checked struct {
 	Fault  string `json:"fault,omitempty"`
 	// Note says why the checkpoint or log was skipped, or is "" if it was verified.
 	Note string `json:"note,omitempty"`
-	// Log is set for a log file, which has entries log entries.
-	Log     bool `json:"log,omitempty"`
-	entries uint64
+	// Log is set for a log file, and for the rounds of an archive. valid names their verified contents.
+	Log   bool `json:"log,omitempty"`
+	valid string
 }
 
 func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
@@ -74,13 +75,20 @@ func verifyFolders(c *cobra.Command, dirs []string, asJSON bool) error {
 	code, verified := cli.ExitOK, 0
 	for _, dir := range dirs {
 		if isBackup(dir) {
-			if err := verifyBackup(c, dir, asJSON); err != nil {
+			result, err := verifyBackup(c, dir)
+			if err != nil {
 				return err
 			}
+			result.print(w, asJSON)
 			verified++
 			continue
 		}
-		n, err := verifyFolder(c, dir, func(result *checked) {
+
+		verify := verifyFolder
+		if archive.Is(dir) {
+			verify = verifyArchive
+		}
+		n, err := verify(c, dir, func(result *checked) {
 			if result.print(w, asJSON); result.Fault != "" {
 				code = cli.ExitBad
 			}
@@ -131,17 +139,15 @@ func verifyFolder(c *cobra.Command, dir string, report func(*checked)) (int, err
 }
 
 // verifyBackup verifies a backup file. It stops at the first corruption.
-func verifyBackup(c *cobra.Command, path string, asJSON bool) error {
-	return readBackup(c, path, func(folder string) error {
+func verifyBackup(c *cobra.Command, path string) (result *checked, err error) {
+	err = readBackup(c, path, func(folder string) (err error) {
 		cli.SetStep(c, "verifying "+path)
-		result, err := verifyOne(folder)
-		if err != nil {
-			return err
+		if result, err = verifyOne(folder); err == nil {
+			result.Path = path
 		}
-		result.Path = path
-		result.print(c.OutOrStdout(), asJSON)
-		return nil
+		return err
 	})
+	return result, err
 }
 
 func verifyOne(path string) (*checked, error) {
@@ -172,10 +178,10 @@ func (c *checked) print(w io.Writer, asJSON bool) {
 		_ = json.NewEncoder(w).Encode(c) // a write error cannot be reported anywhere
 	case c.Note != "":
 		fmt.Fprintln(w, cli.Hang(w, "skipped  ", c.Path+": "+c.Note))
-	case c.Log && c.Fault != "":
+	case c.Fault != "" && (c.Log || c.File == ""):
 		fmt.Fprintf(w, "DAMAGED  %s\n%s\n", c.Path, cli.Hang(w, "         ", c.Fault))
 	case c.Log:
-		fmt.Fprintf(w, "log      %s\n         %d entries, the term and the vote are valid\n", c.Path, c.entries)
+		fmt.Fprintf(w, "log      %s\n         %s are valid\n", c.Path, c.valid)
 	case c.Fault != "":
 		fmt.Fprintf(w, "DAMAGED  %s\n%s\n", c.Path,
 			cli.Hang(w, "         ", fmt.Sprintf("file %s, offset %d: %s", c.File, c.Offset, c.Fault)))

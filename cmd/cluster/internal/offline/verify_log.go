@@ -62,7 +62,8 @@ func verifyEntries(path string, folder *replay.Folder) (*checked, error) {
 	if errors.As(err, new(*os.PathError)) {
 		return nil, fmt.Errorf("verify %s: %w", path, err)
 	}
-	result := &checked{Path: path, Log: true, Sound: err == nil, entries: entries}
+	result := &checked{Path: path, Log: true, Sound: err == nil,
+		valid: fmt.Sprintf("%d entries, the term and the vote", entries)}
 	if err != nil {
 		result.File, result.Fault = path, err.Error()
 	}

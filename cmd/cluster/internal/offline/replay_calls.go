@@ -1,0 +1,125 @@
+package offline
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/harness/pastcalls"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// listCalls implements --calls.
+func (o *replayOptions) listCalls(c *cobra.Command, past *storedstate.Past) error {
+	ranges, notes, err := timeline.Between(past.Timelines, o.since, o.to)
+	if err != nil {
+		return err
+	}
+	printWarnings(c, notes)
+
+	lister := pastcalls.Lister{Method: o.method, Each: func(call *pastcalls.Call) error {
+		if o.asJSON {
+			return cli.PrintJSON(c, call)
+		}
+		_, err := fmt.Fprintln(c.OutOrStdout(), call)
+		return err
+	}}
+	for _, r := range ranges {
+		if err := lister.List(c.Context(), past.Runner, r); err != nil {
+			return err
+		}
+	}
+
+	summary := fmt.Sprintf("%s %s", display.Count(lister.Listed, "call"), rangesText(ranges))
+	if lister.Listed == 0 && len(lister.Others) > 0 {
+		slices.Sort(lister.Others)
+		summary += "; the methods called there include " + cli.Escape(strings.Join(lister.Others, ", "), "")
+	}
+	_, err = cli.Println(c.ErrOrStderr(), summary)
+	return err
+}
+
+func rangesText(ranges []timeline.Range) string {
+	var parts []string
+	for _, r := range ranges {
+		if r.After < r.To {
+			parts = append(parts, fmt.Sprintf("%d to %d", r.After+1, r.To))
+		}
+	}
+	if len(parts) == 0 {
+		return "in that range, which has no round"
+	}
+	return "in rounds " + strings.Join(parts, " and ")
+}
+
+// findChange implements --until-changed.
+func (o *replayOptions) findChange(c *cobra.Command, past *storedstate.Past) error {
+	ranges, notes, err := timeline.Between(past.Timelines, o.since, o.to)
+	if err != nil {
+		return err
+	}
+	search := pastcalls.Search{Runner: past.Runner, Path: o.untilChanged, Familiar: !o.asJSON,
+		Warn: func(text string) { printWarnings(c, []string{text}) }}
+	change, err := search.Run(c.Context(), ranges)
+	if err != nil {
+		return err
+	}
+	change.Caveats = append(change.Caveats, notes...)
+
+	if o.asJSON {
+		err = cli.PrintJSON(c, change)
+	} else {
+		o.printChange(c.OutOrStdout(), change, ranges)
+	}
+	if err == nil && !change.Changed {
+		return &cli.ExitError{Code: cli.ExitUndecided}
+	}
+	return err
+}
+
+func (o *replayOptions) printChange(w io.Writer, change *pastcalls.Change, ranges []timeline.Range) {
+	path := cli.Escape(change.Path, "")
+	switch {
+	case !change.Changed:
+		cli.Printf(w, "no change of %s was found %s\n", path, rangesText(ranges))
+	case change.Call == nil:
+		cli.Printf(w, "%s changes in round %d, by a timer or a call between programs:\n", path, change.Round)
+	default:
+		fmt.Fprintf(w, "%s changes in round %d:\n  %v\n", path, change.Round, change.Call)
+	}
+	for _, field := range change.Changes {
+		fmt.Fprintf(w, "  %v\n", field)
+	}
+	if change.More > 0 {
+		fmt.Fprintf(w, "  and %d more\n", change.More)
+	}
+
+	for _, caveat := range change.Caveats {
+		cli.Println(w, "caveat:", caveat)
+	}
+	if len(change.Caveats) == 0 {
+		cli.Printf(w, "it was compared after every call since round %d, so no change was missed\n", ranges[0].After)
+	}
+	if !change.Changed || change.Round == 1 {
+		return
+	}
+
+	command := "cluster restore " + cli.QuoteArg(change.Source)
+	if ranges[0].Span == nil {
+		command = "cluster import " + cli.QuoteArg(change.Source)
+	}
+	if o.from != "" {
+		command += " --from " + cli.QuoteArg(o.from)
+	}
+	cli.Printf(w, "find the next change with --since %d\n", change.Round+1)
+	cli.Printf(w, "restore the state before it with: %s --to %d --data DIR\n", command, change.Round-1)
+	if change.Earlier > 0 {
+		cli.Printf(w, "that also leaves out %s of the same round\n", display.Count(uint64(change.Earlier), "earlier call"))
+	}
+}

@@ -1,0 +1,166 @@
+package storedstate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/node/link"
+)
+
+// Past holds the rounds of an archive or of a stopped replica, ready to be replayed.
+type Past struct {
+	// Timelines is not empty.
+	Timelines []*timeline.Timeline
+	Runner    *timeline.Runner
+	// Either Archive or folder is set.
+	Archive *archive.Archive
+	folder  *replay.Folder
+
+	finder *finder
+}
+
+// OpenPast opens an archive, or the most up-to-date log in the folder of a replica or a cluster. It ignores Options.To.
+func OpenPast(ctx context.Context, source string, o Options) (*Past, error) {
+	f := newFinder(ctx, o)
+	if info, err := os.Stat(source); err != nil || !info.IsDir() {
+		return nil, cmp.Or(err, f.errNoLog(source))
+	}
+	if archive.Is(source) {
+		return f.openArchive(source)
+	}
+	if _, err := f.survey(source); err != nil {
+		return nil, err
+	}
+
+	own, _ := rank(f.candidates, readClusterFile(source).ClusterID)
+	i := slices.IndexFunc(own, candidate.isLog)
+	if i < 0 {
+		return nil, f.errNoLog(source)
+	}
+	p, err := f.openReplica(own[i].folder)
+	if err == nil {
+		f.noteUnread(p.Timelines[0])
+	}
+	return p, err
+}
+
+// noteUnread notes a log that cannot be read to its end.
+func (f *finder) noteUnread(t *timeline.Timeline) {
+	if t.Unread != nil {
+		f.noteCorrupt("not included: the log of %s after round %d: %v", t.Name, t.Last, t.Unread)
+	}
+}
+
+func (f *finder) errNoLog(source string) error {
+	if len(f.running) > 0 {
+		return fmt.Errorf("%s %w", f.running[0], replay.ErrInUse)
+	}
+	return fmt.Errorf("%s has no log of rounds: name an archive, or the folder of a stopped replica", source)
+}
+
+// TakeNotes returns the new notes on skipped parts of the source, and whether any part so far was corrupt.
+func (p *Past) TakeNotes() (notes []string, corrupt bool) {
+	notes = p.finder.Notes
+	p.finder.Notes = nil
+	return notes, p.finder.Corrupt
+}
+
+// Close releases the source.
+func (p *Past) Close() {
+	p.Runner.Close()
+	if p.folder != nil {
+		_ = p.folder.Close() // it was only read
+	}
+}
+
+func (f *finder) newPast() *Past {
+	skip := func(err error) bool {
+		if IsCorrupt(err) {
+			f.noteCorrupt("used an older state and its rounds in place of a corrupt one: %v", err)
+		}
+		return IsCorrupt(err)
+	}
+	unpack := func(backup, dir string) (string, error) {
+		found, err := Find(f.ctx, backup, Options{Scratch: dir, Stdin: f.Stdin, Progress: f.Progress})
+		return found.Checkpoint, err
+	}
+	return &Past{finder: f, Runner: &timeline.Runner{Scratch: f.Scratch, Unpack: unpack, Skip: skip, Progress: f.Progress}}
+}
+
+func (f *finder) openArchive(dir string) (*Past, error) {
+	if f.Backup != "" {
+		return nil, fmt.Errorf("%s is an archive, and has its own backups: leave out --from", dir)
+	}
+	f.Progress("reading the rounds of " + dir)
+	a, err := archive.Read(f.ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	if len(a.Spans) == 0 {
+		reason := cmp.Or(strings.Join(a.Gaps, "; "), "it has no backup yet")
+		return nil, fmt.Errorf("nothing can be restored from the archive %s: %w", dir,
+			cmp.Or(errors.Join(a.Corruption...), errors.New(reason)))
+	}
+
+	f.Notes = append(f.Notes, a.Gaps...)
+	for _, err := range a.Corruption {
+		f.noteCorrupt("%v", err)
+	}
+	p := f.newPast()
+	p.Archive = a
+	p.Timelines = timeline.OfArchive(a)
+	return p, nil
+}
+
+func (f *finder) openReplica(dir string) (_ *Past, err error) {
+	p := f.newPast()
+	if f.Backup != "" && f.backup == nil { // a pipe can be read only once
+		if f.backup, err = p.Runner.OpenBackup(f.Backup); err != nil {
+			return nil, err
+		}
+	}
+	if err := f.checkBackup(dir); err != nil {
+		return nil, err
+	}
+
+	if p.folder, err = replay.OpenFolder(dir); err != nil {
+		return nil, err
+	}
+	t, err := timeline.OfFolder(p.folder, f.backup)
+	if err != nil {
+		p.Close()
+		return nil, err
+	}
+	p.Timelines = []*timeline.Timeline{t}
+	return p, nil
+}
+
+// checkBackup returns an error if Options.Backup is of another cluster than a replica. If either has no identity, only
+// the roots in the log can tell.
+func (f *finder) checkBackup(replica string) error {
+	if f.backup == nil {
+		return nil
+	}
+	contents, err := f.backup.Contents()
+	if err != nil {
+		return err
+	}
+	id := readClusterID(replica)
+
+	// A restored cluster's log continues the backup that it began with.
+	isOrigin := id.importedIndex == f.backup.Index
+	if !isOrigin && !equalOrZero(id.identity, link.Identity(contents.Cluster)) {
+		return fmt.Errorf("%s is of the cluster %.8s, and %s of another, %.8s", f.Backup, contents.Cluster, replica,
+			fsm.ClusterIdentity(id.identity))
+	}
+	return nil
+}
