@@ -115,6 +115,7 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 				s.upgradeTo, s.declarations = c.b.program, map[*goType]*typeDeclarations{}
 			}
 		}
+		c.a.peerKept, c.b.peerKept = c.b.kept, c.a.kept
 		err = c.run(labels)
 	}
 

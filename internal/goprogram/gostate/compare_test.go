@@ -92,3 +92,20 @@ func TestGeneratedChanges(t *testing.T) {
 		before, viewBefore = after, viewAfter
 	}
 }
+
+func TestEqualPagesAreKeptOnce(t *testing.T) {
+	k := startKinds(t)
+	k.call("grow", "10000")
+	before := k.state()
+	k.call("rename", "7")
+	after := k.state()
+
+	changes, err := gostate.Compare(before, after, "many", gostate.Options{KeepPages: true})
+	k.check(err)
+	if got, want := changeLines(changes), []string{`many[7].Name: "r" → "renamed"`}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if kept, shared := after.KeptPages(before); shared <= kept*9/10 {
+		t.Errorf("%d of %d pages are shared, want nearly all", shared, kept)
+	}
+}

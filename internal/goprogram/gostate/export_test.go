@@ -5,3 +5,13 @@ func (s *State) Disown() {
 	s.program = new(*s.program)
 	s.program.own = []string{"another"}
 }
+
+// KeptPages returns the number of pages that s keeps, and how many of them it shares with other.
+func (s *State) KeptPages(other *State) (kept, shared int) {
+	for number, page := range s.kept {
+		if other.kept[number] == page {
+			shared++
+		}
+	}
+	return len(s.kept), shared
+}

@@ -67,7 +67,12 @@ const cachedPages = 8192
 type reader struct {
 	memory Memory
 	cache  map[uint64]*cachedPage // by page number modulo cachedPages
-	last   *cachedPage
+	// kept, unless it is nil, replaces the cache (see Options.KeepPages). peerKept is that of the other state in a
+	// comparison. Both are by page number, and their pages never change.
+	kept, peerKept map[uint64]*[PageSize]byte
+	// last is the page of the previous read, or nil.
+	last       *[PageSize]byte
+	lastNumber uint64
 	// steps is the work that the running operation may still do.
 	steps int64
 }
@@ -100,11 +105,22 @@ func (r *reader) check(at, count, size uint64) {
 func (r *reader) rest(at uint64) []byte {
 	r.spend(1)
 	number := at / PageSize
-	if r.last != nil && r.last.number == number {
-		return r.last.bytes[at%PageSize:]
+	if r.last != nil && r.lastNumber == number {
+		return r.last[at%PageSize:]
 	}
 
 	r.check(at, 1, 1)
+	if r.kept != nil {
+		r.last = r.keptPage(number)
+	} else {
+		r.last = r.cachedPage(number)
+	}
+	r.lastNumber = number
+	return r.last[at%PageSize:]
+}
+
+// cachedPage returns a page from the cache, where it may replace another.
+func (r *reader) cachedPage(number uint64) *[PageSize]byte {
 	page := r.cache[number%cachedPages]
 	if page == nil || page.number != number {
 		r.spend(pageSteps)
@@ -119,8 +135,25 @@ func (r *reader) rest(at uint64) []byte {
 		}
 		page.number = number
 	}
-	r.last = page
-	return page.bytes[at%PageSize:]
+	return &page.bytes
+}
+
+// keptPage returns a page, which it fetches only once. If the peer has kept an equal page, the two share it.
+func (r *reader) keptPage(number uint64) *[PageSize]byte {
+	if page := r.kept[number]; page != nil {
+		return page
+	}
+
+	r.spend(pageSteps)
+	page := new([PageSize]byte)
+	if err := r.memory.ReadPage(number, page[:]); err != nil {
+		panic(failure{err})
+	}
+	if other := r.peerKept[number]; other != nil && *other == *page {
+		page = other
+	}
+	r.kept[number] = page
+	return page
 }
 
 // chunks passes n bytes at an address to visit, a page at a time.

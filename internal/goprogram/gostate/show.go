@@ -21,6 +21,9 @@ type Options struct {
 	Familiar bool
 	// ByField prepares Changes.Groups. No field's changes then keep another's out of the list.
 	ByField bool
+	// KeepPages fetches each page once, and keeps it until the State's next operation. Otherwise 32 MiB are cached, and
+	// in a larger state nearly every pointer costs a fetch, since a map's entries are not visited by address.
+	KeepPages bool
 }
 
 const (
@@ -41,6 +44,11 @@ func (s *State) begin(o Options) {
 	s.options = o
 	s.upgradeTo, s.twins, s.matching = nil, nil, false
 	s.steps = cmp.Or(o.Steps, defaultSteps)
+
+	s.kept, s.peerKept = nil, nil
+	if o.KeepPages {
+		s.kept = map[uint64]*[PageSize]byte{}
+	}
 }
 
 // Node is a value of a state, with as much of its contents as the limits allow.

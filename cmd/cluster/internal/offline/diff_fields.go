@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"runtime/debug"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
@@ -57,7 +59,13 @@ func (o *diffOptions) compareProgram(name string, sides [2][]statesource.Caniste
 			return gostate.Changes{}, err
 		}
 	}
-	return gostate.Compare(states[0], states[1], o.path, gostate.Options{Values: shownChanges, Familiar: !o.asJSON})
+
+	if os.Getenv("GOGC") == "" {
+		// The kept pages are most of the heap, and by default the collector would let it double.
+		defer debug.SetGCPercent(debug.SetGCPercent(25))
+	}
+	options := gostate.Options{Values: shownChanges, Familiar: !o.asJSON, KeepPages: true}
+	return gostate.Compare(states[0], states[1], o.path, options)
 }
 
 // print prints the changes, or why there are none to show. It reports whether they replace the differing bytes.
