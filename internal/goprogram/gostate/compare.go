@@ -13,6 +13,8 @@ const (
 	maxComparedDepth = 100_000
 	// maxOpaque bounds Changes.Opaque.
 	maxOpaque = 10
+	// progressInterval is the number of values between two calls of Options.Progress.
+	progressInterval = 10_000
 )
 
 // comparison is a running Compare.
@@ -24,6 +26,8 @@ type comparison struct {
 	// found counts all changes, and listed those in the list: first the undeclared, then the declared.
 	found  uint64
 	listed [2]int
+	// visited counts the values, for Options.Progress.
+	visited uint64
 
 	// path has the steps to the values that are being compared, and scope says how they count.
 	path  []pathStep
@@ -155,6 +159,11 @@ func (c *comparison) run(labels []string) error {
 
 // compareItems compares the items at one more step. An item that one side lacks has no type.
 func (c *comparison) compareItems(step pathStep, before, after value) {
+	c.visited++
+	if progress := c.a.options.Progress; progress != nil && c.visited%progressInterval == 0 {
+		progress(c.visited)
+	}
+
 	depth := len(c.path)
 	c.path = append(c.path, step)
 

@@ -109,3 +109,16 @@ func TestEqualPagesAreKeptOnce(t *testing.T) {
 		t.Errorf("%d of %d pages are shared, want nearly all", shared, kept)
 	}
 }
+
+func TestCompareReportsProgress(t *testing.T) {
+	k := startKinds(t)
+	k.call("grow", "7000") // each entry has two fields
+
+	var got []uint64
+	options := gostate.Options{Progress: func(values uint64) { got = append(got, values) }}
+	_, err := gostate.Compare(k.state(), k.state(), "many", options)
+	k.check(err)
+	if want := []uint64{10_000, 20_000}; !slices.Equal(got, want) {
+		t.Errorf("got %d, want %d", got, want)
+	}
+}

@@ -24,6 +24,8 @@ type Options struct {
 	// KeepPages fetches each page once, and keeps it until the State's next operation. Otherwise 32 MiB are cached, and
 	// in a larger state nearly every pointer costs a fetch, since a map's entries are not visited by address.
 	KeepPages bool
+	// Progress, unless it is nil, is called at intervals with the number of values that a comparison has visited.
+	Progress func(values uint64)
 }
 
 const (

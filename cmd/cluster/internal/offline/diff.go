@@ -28,6 +28,8 @@ type diffOptions struct {
 	across, inBytes bool
 	asJSON          bool
 	ctl.Credentials
+
+	setStep func(step string) // sets the progress line
 }
 
 func NewDiffCommand() *cobra.Command {
@@ -99,6 +101,7 @@ func (o *diffOptions) run(c *cobra.Command, sources [2]string) error {
 			"%s and %s are one of each, or a folder is not there", sources[0], sources[1]))
 	}
 
+	o.setStep = func(step string) { cli.SetStep(c, step) }
 	if live {
 		return diffLive(c.Context(), c.OutOrStdout(), liveDiff{addresses: [2]string{a, b}, diffOptions: *o})
 	}

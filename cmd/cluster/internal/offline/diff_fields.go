@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // fieldDifference is how the state of a Go program differs, by field names.
@@ -48,6 +49,9 @@ func (o *diffOptions) fieldDifferences(d *replay.StateDifference,
 }
 
 func (o *diffOptions) compareProgram(name string, sides [2][]statesource.Canister) (gostate.Changes, error) {
+	step := "comparing the fields of " + name
+	o.setStep(step)
+
 	var states [2]*gostate.State
 	for i, canisters := range sides {
 		at := slices.IndexFunc(canisters, func(c statesource.Canister) bool { return c.Name == name })
@@ -65,6 +69,7 @@ func (o *diffOptions) compareProgram(name string, sides [2][]statesource.Caniste
 		defer debug.SetGCPercent(debug.SetGCPercent(25))
 	}
 	options := gostate.Options{Values: shownChanges, Familiar: !o.asJSON, KeepPages: true}
+	options.Progress = func(values uint64) { o.setStep(step + ": " + display.Count(values, "value")) }
 	return gostate.Compare(states[0], states[1], o.path, options)
 }
 
