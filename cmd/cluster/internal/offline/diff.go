@@ -261,7 +261,7 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 				cli.Println(w, note)
 			}
 		}
-		printDifference(w, r.Difference, r.Programs, o.path)
+		printDifference(w, r, o.path)
 	}
 	if !r.Equal {
 		return &cli.ExitError{Code: cli.ExitBad}
@@ -270,25 +270,27 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 }
 
 // printStateDifference prints a difference as text, in bytes.
-func printStateDifference(w io.Writer, d *replay.StateDifference) { printDifference(w, d, nil, "") }
+func printStateDifference(w io.Writer, d *replay.StateDifference) {
+	printDifference(w, &diffResult{Difference: d}, "")
+}
 
 // printDifference prints a difference as text. The programs' fields at a path take the place of their bytes.
-func printDifference(w io.Writer, d *replay.StateDifference, programs []fieldDifference, path string) {
+func printDifference(w io.Writer, r *diffResult, path string) {
+	d := r.Difference
 	if d.Empty() {
 		fmt.Fprintln(w, "equal")
 		return
 	}
-	for _, f := range d.Fields {
-		fmt.Fprintf(w, "%s: %s | %s\n", f.Name, orNone(f.A), orNone(f.B))
-	}
+
+	printClusterFields(w, r)
 	for _, c := range d.Canisters {
 		if c.Only != "" {
 			fmt.Fprintf(w, "canister %s: only in %s\n", c.Name, map[string]string{"a": "A", "b": "B"}[c.Only])
 			continue
 		}
 
-		at := slices.IndexFunc(programs, func(p fieldDifference) bool { return p.Name == c.Name })
-		showBytes := at < 0 || !programs[at].print(w, path)
+		at := slices.IndexFunc(r.Programs, func(p fieldDifference) bool { return p.Name == c.Name })
+		showBytes := at < 0 || !r.Programs[at].print(w, path)
 		if showBytes {
 			fmt.Fprintf(w, "canister %s: %d pages differ\n", c.Name, c.Pages)
 		}

@@ -1,0 +1,40 @@
+package offline
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+)
+
+func TestDiffCountsSessions(t *testing.T) {
+	difference := &replay.StateDifference{Fields: []replay.FieldDifference{
+		{Name: "next session", A: "1", B: "5"},
+		{Name: "session 1", B: "reply"},
+		{Name: "other sessions that differ", A: "3", B: "3"},
+	}}
+	changed := []fieldDifference{{Changes: gostate.Changes{List: []gostate.Change{{Path: "n"}}}}}
+	const (
+		counted = "next session: 1 | 5\nsessions that differ: 4 (--bytes shows them)\n"
+		listed  = "next session: 1 | 5\nsession 1: none | reply\nother sessions that differ: 3 | 3\n"
+	)
+
+	for name, c := range map[string]struct {
+		roundB   uint64
+		programs []fieldDifference
+		want     string
+	}{
+		"fields of different rounds": {roundB: 2, programs: changed, want: counted},
+		"fields of one round":        {roundB: 1, programs: changed, want: listed},
+		"no field differs":           {roundB: 2, programs: []fieldDifference{{}}, want: listed},
+		"bytes":                      {roundB: 2, want: listed},
+	} {
+		var out strings.Builder
+		printDifference(&out, &diffResult{A: diffSide{Round: 1}, B: diffSide{Round: c.roundB},
+			Difference: difference, Programs: c.programs}, "")
+		if out.String() != c.want {
+			t.Errorf("%s: got %q, want %q", name, out.String(), c.want)
+		}
+	}
+}
