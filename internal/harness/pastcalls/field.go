@@ -86,7 +86,7 @@ func (f *field) skip(parts ...string) {
 func (f *field) compareProgram(before, after *statesource.Canister) (gostate.Changes, error) {
 	a, errA := f.open(before)
 	b, errB := f.open(after)
-	options := gostate.Options{Values: shownChanges, Familiar: f.familiar}
+	options := gostate.Options{Values: shownChanges, Familiar: f.familiar, KeepPages: true}
 
 	switch {
 	case errA == nil && errB == nil:
