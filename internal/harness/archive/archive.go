@@ -66,12 +66,15 @@ func (a *Archive) addHistory(ctx context.Context, h history) error {
 			continue
 		}
 
+		if chain == nil && len(h.bases) > 0 && h.bases[0].number < s.first.Round {
+			corruption = cmp.Or(corruption, errMissing(h, h.bases[0].number, file))
+		}
 		continues := s.first.Round == end.Round && s.first.Root == end.Root
 		if !continues && (chain != nil || corruption != nil) {
 			if err := a.addSpan(h, chain); err != nil {
 				return err
 			}
-			a.addCorruption(cmp.Or(corruption, errMissing(h, end, file)))
+			a.addCorruption(cmp.Or(corruption, errMissing(h, end.Round, file)))
 			chain = nil
 		}
 		chain = append(chain, s)
@@ -85,7 +88,7 @@ func (a *Archive) addHistory(ctx context.Context, h history) error {
 	for _, base := range h.bases {
 		a.Bases = append(a.Bases, Base{Path: base.path, Round: base.number})
 		if base.number > end.Round {
-			corruption = cmp.Or(corruption, errMissing(h, end, base))
+			corruption = cmp.Or(corruption, errMissing(h, end.Round, base))
 		}
 	}
 	if corruption != nil {
@@ -94,9 +97,8 @@ func (a *Archive) addHistory(ctx context.Context, h history) error {
 	return nil
 }
 
-func errMissing(h history, end Mark, next entry) error {
-	return fmt.Errorf("%s is %w: the rounds between round %d and %s are missing", h.path, ErrCorrupt, end.Round,
-		next.path)
+func errMissing(h history, after uint64, next entry) error {
+	return fmt.Errorf("%s is %w: the rounds between round %d and %s are missing", h.path, ErrCorrupt, after, next.path)
 }
 
 func (a *Archive) addCorruption(err error) {
