@@ -1,0 +1,225 @@
+package archive_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+var must = archivetest.Must
+
+// fixture is an archive of the rounds 2 to 12, with bases at 2, 6 and 10. Its four segments begin at 2, 2, 6 and 10.
+type fixture struct {
+	*archivetest.Cluster
+	t               *testing.T
+	dir             string
+	w               *archive.Writer
+	bases, segments []string
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{Cluster: archivetest.New(t, 1), t: t, dir: t.TempDir()}
+	f.w = archivetest.OpenWriter(t, f.dir)
+	f.Begin(f.w)
+	for round := 3; round <= 12; round++ {
+		f.Archive(f.w, round)
+		if round%4 == 2 {
+			f.AddBase(f.w)
+		}
+	}
+	f.bases = fsutil.Glob(f.dir, "*", "*.backup")
+	f.segments = fsutil.Glob(f.dir, "*", "*.rounds")
+	return f
+}
+
+// summary describes the archive, after checking that each span yields exactly its rounds.
+func (f *fixture) summary() string {
+	f.t.Helper()
+	a, err := archive.Read(f.t.Context(), f.dir)
+	must(f.t, err)
+
+	var parts []string
+	for _, s := range a.Spans {
+		reached := s.Bases[0].Round
+		for r, err := range s.Records(reached + 1) {
+			must(f.t, err)
+			if r.Mark != nil {
+				continue
+			}
+			if want := f.Log[reached]; r.Index != want.Index || !bytes.Equal(r.Data, want.Data) {
+				f.t.Fatalf("round %d differs", want.Round)
+			}
+			reached++
+		}
+		if reached != s.Last.Round {
+			f.t.Fatalf("%v yields the rounds up to %d", s, reached)
+		}
+		parts = append(parts, fmt.Sprintf("%d-%d", s.Bases[0].Round, reached))
+	}
+
+	if a.EndIsLost {
+		parts = append(parts, "end lost")
+	} else if len(a.Corruption) > 0 {
+		parts = append(parts, "corrupt")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (f *fixture) expect(want string) {
+	f.t.Helper()
+	if got := f.summary(); got != want {
+		f.t.Fatalf("the archive has %q, want %q", got, want)
+	}
+}
+
+func (f *fixture) restart() {
+	must(f.t, f.w.Close())
+	f.w = archivetest.OpenWriter(f.t, f.dir)
+}
+
+func (f *fixture) read(path string) []byte {
+	data, err := os.ReadFile(path)
+	must(f.t, err)
+	return data
+}
+
+func (f *fixture) flip(path string, offset int) {
+	data := f.read(path)
+	data[offset] ^= 0x10
+	must(f.t, os.WriteFile(path, data, 0o600))
+}
+
+func TestWriterKilledAtEveryByte(t *testing.T) {
+	f := newFixture(t)
+	last := f.segments[3]
+	synced := len(f.read(last))
+	f.Archive(f.w, 13)
+	whole := f.read(last)
+
+	for size := synced; size < len(whole); size++ {
+		must(t, os.WriteFile(last, whole[:size], 0o600))
+		f.expect("2-12")
+
+		f.restart()
+		f.Archive(f.w, 13)
+		f.expect("2-13")
+		must(t, os.Remove(fsutil.Glob(f.dir, "*", "*.rounds")[4]))
+	}
+}
+
+// The limit on a file's size stores a part of the write first, as a full disk does.
+func TestAppendAfterAShortWrite(t *testing.T) {
+	f := newFixture(t)
+	f.RunTo(15)
+	var usual syscall.Rlimit
+	must(t, syscall.Getrlimit(syscall.RLIMIT_FSIZE, &usual))
+
+	limit := syscall.Rlimit{Cur: uint64(len(f.read(f.segments[3])) + 150), Max: usual.Max}
+	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit))
+	err := f.Append(f.w, f.Mark())
+	must(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &usual))
+	if !errors.Is(err, syscall.EFBIG) {
+		t.Fatalf("the write ended with %v", err)
+	}
+
+	f.expect("2-12")
+	f.Archive(f.w, 16)
+	f.expect("2-16")
+}
+
+func TestEveryFlippedByteIsNoticed(t *testing.T) {
+	f := newFixture(t)
+	last := f.segments[3]
+	for offset := range f.read(last) {
+		f.flip(last, offset)
+		a, err := archive.Read(t.Context(), f.dir)
+		if !snapshot.IsOtherVersion(err) && (err != nil || !a.EndIsLost) {
+			t.Fatalf("offset %d: %+v, %v", offset, a, err)
+		}
+		f.flip(last, offset)
+	}
+}
+
+func TestHolesAreNoticed(t *testing.T) {
+	for name, c := range map[string]struct {
+		harm func(*fixture) error
+		want string
+	}{
+		"a missing segment":   {func(f *fixture) error { return os.Remove(f.segments[2]) }, "2-6, 10-12, corrupt"},
+		"a truncated segment": {func(f *fixture) error { return os.Truncate(f.segments[2], 120) }, "2-6, 10-12, corrupt"},
+		"an empty segment":    {func(f *fixture) error { return os.Truncate(f.segments[3], 0) }, "2-10, end lost"},
+		"a base after the end": {func(f *fixture) error {
+			return errors.Join(os.Remove(f.segments[2]), os.Remove(f.segments[3]))
+		}, "2-6, end lost"},
+		"a base before the start": {func(f *fixture) error {
+			return errors.Join(os.Remove(f.segments[0]), os.Remove(f.segments[1]))
+		}, "6-12, corrupt"},
+		"a missing later base": {func(f *fixture) error { return os.Remove(f.bases[1]) }, "2-12"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			must(t, c.harm(f))
+			f.expect(c.want)
+		})
+	}
+}
+
+func TestWriterContinuesAfterAPowerFailure(t *testing.T) {
+	f := newFixture(t)
+	must(t, os.Truncate(f.segments[3], 8192)) // the length has reached the disk, and the data has not
+	f.restart()
+	f.Archive(f.w, 14)
+	f.expect("2-14")
+	if f.w.NeedsBase(time.Hour) {
+		t.Error("a restart alone asks for a base")
+	}
+}
+
+func TestWriterWantsABaseAfterAHole(t *testing.T) {
+	f := newFixture(t)
+	must(t, errors.Join(os.Remove(f.bases[2]), os.Remove(f.segments[2])))
+	f.restart()
+	if !f.w.NeedsBase(time.Hour) {
+		t.Error("the rounds after the hole would stay useless")
+	}
+}
+
+func TestCorruptBackupIsNotReceived(t *testing.T) {
+	f := newFixture(t)
+	backup := f.Backup()
+	backup[len(backup)/2] ^= 1
+	if _, err := f.w.Receive(bytes.NewReader(backup)); err == nil || fsutil.Glob(f.dir, ".partial", "*") != nil {
+		t.Errorf("got %v, or files are left", err)
+	}
+}
+
+func TestOnlyTheOwnerReads(t *testing.T) {
+	must(t, filepath.Walk(newFixture(t).dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil && info.Mode()&0o077 != 0 {
+			t.Errorf("%s has the mode %v", path, info.Mode())
+		}
+		return err
+	}))
+}
+
+func TestOpenWriterRefuses(t *testing.T) {
+	f := newFixture(t)
+	for dir, want := range map[string]string{f.dir: "another process", filepath.Dir(f.bases[0]): "is one history",
+		filepath.Dir(f.dir): "neither an archive nor empty", f.bases[0]: "not a directory"} {
+		if _, err := archive.OpenWriter(dir); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", dir, err, want)
+		}
+	}
+}

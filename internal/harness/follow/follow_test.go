@@ -1,0 +1,224 @@
+package follow
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+var must = archivetest.Must
+
+// fakeReplica serves the routes that a follower uses. Tests with real replicas are in cmd/cluster.
+type fakeReplica struct {
+	// mu is held for each request.
+	mu sync.Mutex
+	*archivetest.Cluster
+	address string
+	role    string
+	// compacted is the last log index that is gone.
+	compacted              uint64
+	isIsolated, lacksRoots bool
+}
+
+func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	number := func(name string) uint64 {
+		n, _ := strconv.ParseUint(request.FormValue(name), 10, 64)
+		return n
+	}
+
+	switch m := r.Mark(); request.URL.Path {
+	case "/v1/status":
+		_ = json.NewEncoder(w).Encode(node.StatusReport{Node: r.address, State: node.StateRunning, Role: r.role,
+			Identity: m.Identity.String(), Round: m.Round, Index: m.Index, Root: m.Root.String(), Time: m.Stamp})
+	case "/v1/members":
+		if r.isIsolated {
+			w.WriteHeader(http.StatusConflict) // unlike a timeout, it ends the client's retries at once
+		}
+		fmt.Fprint(w, `{"outcome": "refused", "error": "no quorum"}`)
+	case "/v1/roots":
+		if root := r.Roots(fsm.RoundNumber(number("from")), 1)[0]; r.lacksRoots {
+			fmt.Fprint(w, `{}`)
+		} else {
+			fmt.Fprintf(w, `{"roots": [{"round": %d, "root": %q}]}`, root.Round, root.Root.String())
+		}
+	case "/v1/backup":
+		_, _ = w.Write(r.Backup())
+	case "/v1/backup/log":
+		r.serveLog(w, number("after"))
+	}
+}
+
+func (r *fakeReplica) serveLog(w http.ResponseWriter, after uint64) {
+	if after < r.compacted {
+		http.Error(w, `{"outcome": "refused", "error": "log not found"}`, http.StatusServiceUnavailable)
+		return
+	}
+	send := func(index uint64, data []byte) {
+		head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, index), uint32(len(data)))
+		_, _ = w.Write(append(head, data...))
+	}
+	for _, round := range r.Log {
+		if round.Index > after {
+			send(round.Index, round.Data)
+		}
+	}
+	send(r.Mark().Index+1, r.Log[0].Data) // an uncommitted round
+	send(0, nil)
+}
+
+// rig is a follower of two replicas, which has archived the rounds 2 to 5.
+type rig struct {
+	*follower
+	t             *testing.T
+	dir, warnings string
+	first, second *fakeReplica
+}
+
+func newRig(t *testing.T) *rig {
+	state := archivetest.New(t, 1)
+	r := &rig{t: t, dir: t.TempDir(), first: &fakeReplica{Cluster: state, role: "leader"},
+		second: &fakeReplica{Cluster: state, role: "follower"}}
+	clients := map[string]*node.Client{}
+	for _, replica := range []*fakeReplica{r.first, r.second} {
+		server := httptest.NewServer(replica)
+		t.Cleanup(server.Close)
+		replica.address = server.Listener.Addr().String()
+		client, err := node.NewClient(node.ClientConfig{Addresses: []string{replica.address}})
+		must(t, err)
+		t.Cleanup(client.Close)
+		clients[replica.address] = client
+	}
+
+	config := &Config{Interval: time.Millisecond, Timeout: time.Minute,
+		Addresses: func() []string { return []string{r.first.address, r.second.address} },
+		Client:    func(address string) (*node.Client, error) { return clients[address], nil },
+		OnBase:    func(string, *archive.Received) {},
+		Inform:    func(string) {},
+		Warn:      func(text string) { r.warnings += text }}
+	r.follower = &follower{cluster: cluster{Config: config}, archive: archivetest.OpenWriter(t, r.dir)}
+	r.step()
+	r.change(func(*rig) { state.RunTo(5) })
+	r.step()
+	return r
+}
+
+// change runs between two requests.
+func (r *rig) change(do func(*rig)) {
+	r.first.mu.Lock()
+	defer r.first.mu.Unlock()
+	r.second.mu.Lock()
+	defer r.second.mu.Unlock()
+	do(r)
+}
+
+// step polls once, and waits for any base.
+func (r *rig) step() {
+	must(r.t, r.poll(r.t.Context()))
+	r.startBase(r.t.Context())
+	if r.base != nil {
+		<-r.base.done
+		r.finishBase()
+	}
+}
+
+func (r *rig) spans() (text string) {
+	a, err := archive.Read(r.t.Context(), r.dir)
+	must(r.t, err)
+	for _, s := range a.Spans {
+		text += fmt.Sprintf(" %d-%d", s.Bases[0].Round, s.Last.Round)
+	}
+	return strings.TrimSpace(text)
+}
+
+// fork gives the leader the same identity with another round 3.
+func (r *rig) fork() {
+	r.first.Cluster = archivetest.New(r.t, 1)
+	r.first.Round()
+}
+
+func TestHistoryContinuesOnlyWithoutABreak(t *testing.T) {
+	for name, c := range map[string]struct {
+		event   func(*rig)
+		round   int
+		spans   string
+		warning error
+	}{
+		"idle":                        {event: func(*rig) {}, round: 5, spans: "2-5"},
+		"election":                    {event: func(r *rig) { r.first.role, r.second.role = "follower", "leader" }, round: 9, spans: "2-9"},
+		"only a follower has the log": {event: func(r *rig) { r.first.compacted = 14 }, round: 9, spans: "2-9"},
+		"no attestation":              {event: func(r *rig) { r.first.AttestsNothing = true }, round: 9, spans: "2-9"},
+		"no record of the root": {event: func(r *rig) { r.first.AttestsNothing, r.first.lacksRoots = true, true },
+			round: 9, spans: "2-5 9-9", warning: errUnconfirmed},
+		"compaction": {event: func(r *rig) { r.first.compacted, r.second.compacted = 14, 14 },
+			round: 9, spans: "2-5 9-9", warning: errCompacted},
+		"another cluster": {event: func(r *rig) { r.first.Cluster = archivetest.New(r.t, 2) },
+			round: 9, spans: "2-5 9-9", warning: errOtherCluster},
+		"a shorter log":   {event: (*rig).fork, round: 4, spans: "2-5 4-4", warning: errRewritten},
+		"an equal length": {event: (*rig).fork, round: 5, spans: "2-5 5-5", warning: errRewritten},
+		"a longer log":    {event: (*rig).fork, round: 9, spans: "2-5 9-9", warning: errRewritten},
+		"a fork without attestations": {event: func(r *rig) {
+			r.fork()
+			r.first.AttestsNothing = true
+		}, round: 9, spans: "2-5 9-9", warning: errRewritten},
+		"a removed history": {event: func(r *rig) {
+			folder, _ := r.archive.History()
+			must(r.t, os.RemoveAll(folder))
+		}, round: 9, spans: "9-9", warning: archive.ErrRemoved},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			r.change(c.event)
+			r.change(func(*rig) { r.first.RunTo(c.round) })
+			r.step()
+
+			if got := r.spans(); got != c.spans {
+				t.Errorf("the spans are %s, want %s", got, c.spans)
+			}
+			if (c.warning != nil || r.warnings != "") && !strings.Contains(r.warnings, fmt.Sprint(c.warning)) {
+				t.Errorf("the warnings are %q, want %v", r.warnings, c.warning)
+			}
+		})
+	}
+}
+
+// A mark would promise that no other leader has acknowledged a call since.
+func TestIsolatedLeaderGetsNoMark(t *testing.T) {
+	r := newRig(t)
+	_, before := r.archive.History()
+	r.change(func(*rig) { r.first.isIsolated = true })
+	err := r.poll(t.Context())
+	if _, after := r.archive.History(); err == nil || after != before {
+		t.Errorf("got %v, and the mark %+v", err, after)
+	}
+}
+
+func TestRunPollsOnceMoreWhenItIsStopped(t *testing.T) {
+	r := newRig(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	r.Interval = time.Hour
+	r.Inform = func(string) {
+		r.change(func(*rig) { r.first.RunTo(9) })
+		stop()
+	}
+	must(t, Run(ctx, r.archive, *r.Config))
+	if got := r.spans(); got != "2-9" {
+		t.Errorf("the spans are %s", got)
+	}
+}

@@ -1,0 +1,139 @@
+package pastcalls_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/harness/pastcalls"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+)
+
+var must = archivetest.Must
+
+// record archives the rounds that run applies, from round 3 on.
+func record(t *testing.T, run func(*archivetest.Cluster)) (*timeline.Runner, timeline.Range) {
+	dir, c := t.TempDir(), archivetest.New(t, 1)
+	w := archivetest.OpenWriter(t, dir)
+	c.Begin(w)
+	run(c)
+	c.Archive(w, 0)
+
+	past, err := storedstate.OpenPast(t.Context(), dir, storedstate.Options{Scratch: t.TempDir()})
+	must(t, err)
+	t.Cleanup(past.Close)
+	past.Runner.Options.OptLevel = canister.OptBaseline
+	past.Runner.Options.ModuleCache = testcache.Modules()
+	all := past.Timelines[0]
+	return past.Runner, timeline.Range{Timeline: all, After: all.First, To: all.Last}
+}
+
+func installBank(t *testing.T) fsm.Message {
+	longtest.Require(t, "builds a Go package")
+	built, err := gobuild.Build(t.Context(), "testdata/bank", gobuild.Options{Cache: testcache.Builds()})
+	must(t, err)
+	return fsm.Message{Kind: fsm.KindInstall, Canister: "bank", Module: built.Wasm}
+}
+
+func add(account string, amount int) fsm.Message {
+	return fsm.Message{Kind: fsm.KindUpdate, Canister: "bank", Method: "add_to",
+		Arg: fmt.Appendf(nil, "[%q,%d]", account, amount)}
+}
+
+// list returns the calls of a method, after matching each one's line with a pattern.
+func list(t *testing.T, method string, run func(*archivetest.Cluster), patterns ...string) (calls []*pastcalls.Call) {
+	t.Helper()
+	runner, all := record(t, run)
+	l := pastcalls.Lister{Method: method, Each: func(c *pastcalls.Call) error {
+		calls = append(calls, c)
+		return nil
+	}}
+	must(t, l.List(t.Context(), runner, all))
+
+	if len(calls) != len(patterns) {
+		t.Fatalf("got %q", calls)
+	}
+	for i, c := range calls {
+		if !regexp.MustCompile("^" + patterns[i] + "$").MatchString(c.String()) {
+			t.Errorf("got %q, want %s", c, patterns[i])
+		}
+	}
+	return calls
+}
+
+func TestListMarksRetriesAndHidesTheBootstrapEntry(t *testing.T) {
+	put := fsm.Message{Kind: fsm.KindUpdate, Canister: "kv", Method: "put", Arg: []byte("k=a\nb"), Session: 1, Sequence: 1}
+	list(t, "", func(c *archivetest.Cluster) {
+		c.Round(fsm.Message{Kind: fsm.KindOpenSession}, fsm.Charter{Cluster: c.Status().Cluster, Rules: c.Rules()}.Message())
+		c.Round(put, put)
+		c.Round(put, fsm.Message{Kind: fsm.KindUpdate, Canister: "a\nb", Method: "\x1b[2J"})
+	}, `4 .* kv.put\("k=a\\nb"\) → \S+`, `4 .*a retry.*`, `5 .*a retry.*`, `5 .* "a\\nb"."\\x1b\[2J"\(\) → refused: .*[^)]`)
+}
+
+func TestListGoCalls(t *testing.T) {
+	install, long := installBank(t), strings.Repeat("x", 500)
+	calls := list(t, "bank.addto", func(c *archivetest.Cluster) {
+		c.Round(install, add(long, 7))
+		c.RunTo(5)
+		c.Round(add("", 1), add("bob", -1))
+	}, `3 .* bank.AddTo\("x+….*\) → 7`, `6 .* → error: "no\\naccount"`, `6 .* → trapped: .*overdrawn.*`)
+
+	if string(calls[0].Args) != `["`+long+`",7]` || string(calls[0].Result) != "7" || calls[1].Error != "no\naccount" {
+		t.Errorf("got %#v and %#v", calls[0], calls[1])
+	}
+}
+
+func TestSearch(t *testing.T) {
+	install := installBank(t)
+	runner, all := record(t, func(c *archivetest.Cluster) {
+		c.Round(install)
+		c.Round(add("alice", 5))
+		c.Round(add("alice", 1)) // round 5, which the next undoes
+		c.Round(add("alice", -1))
+		c.RunTo(300)
+		c.Round(add("bob", 1), add("alice", -9), add("alice", 0), add("alice", -5), add("alice", 2))
+		c.Round(fsm.Message{Kind: fsm.KindUpdate, Canister: "bank", Method: "remove", Arg: []byte(`["alice"]`)})
+		c.RunTo(400)
+	})
+
+	const alice = `balances["alice"]`
+	for name, c := range map[string]struct {
+		path      string
+		after     uint64
+		isSampled bool
+		want      string
+	}{
+		"an installation":  {path: "balances", after: 2, want: `^3 .*install bank`},
+		"a new key":        {path: alice, after: 2, want: `^4 .*"alice", 5.* earlier 0 \[\]$`},
+		"every round":      {path: alice, after: 4, want: `^5 .*5 → 6.*\[\]$`},
+		"samples":          {path: alice, after: 4, isSampled: true, want: `^301 .*"alice", -5.*undone within 25 rounds`},
+		"within a round":   {path: alice, after: 6, want: `^301 .*"alice", -5.*5 → 0.* earlier 3 .*same round`},
+		"a removed key":    {path: alice, after: 301, want: `^302 .*Remove`},
+		"no change":        {path: `balances["bob"]`, after: 301, want: `^<nil> \[\] earlier 0 \[\]$`},
+		"a typo":           {path: "balance", after: 390, want: `^no state .* no field balance, but balances`},
+		"a malformed path": {path: "balances[", after: 2, want: `^invalid path`},
+	} {
+		search := pastcalls.Search{Runner: runner, Path: c.path, Warn: func(string) {}}
+		if c.isSampled {
+			search.SampleRarely()
+		}
+		all.After = c.after
+		change, err := search.Run(t.Context(), []timeline.Range{all})
+
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprintf("%v %v earlier %d %v", change.Call, change.Changes, change.Earlier, change.Caveats)
+		}
+		if !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
