@@ -205,7 +205,7 @@ func (s *site) runWith(stdin, line string) output {
 		root.AddGroup(&cobra.Group{ID: id})
 	}
 	root.AddCommand(NewBackupCommand(), NewRestoreCommand(), NewImportCommand(), ctl.NewStatusCommand(),
-		ctl.NewMemberCommand())
+		ctl.NewMemberCommand(), NewInspectCommand(), NewVerifyCommand(), NewReplayCommand())
 	var stdout, stderr bytes.Buffer
 	root.SetIn(strings.NewReader(stdin))
 	root.SetOut(&stdout)
