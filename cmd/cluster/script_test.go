@@ -69,7 +69,7 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 			"exits": scriptExits, "await": scriptAwait, "killreplica": scriptKillReplica, "nothingleft": scriptNothingLeft,
 			"freeports": scriptFreePorts, "busyport": scriptBusyPort, "capture": scriptCapture,
 			"awaitadvice": scriptAwaitAdvice, "advised": scriptAdvised, "appears": scriptAppears,
-			"holdports": scriptHoldPorts,
+			"holdports": scriptHoldPorts, "now": scriptNow,
 		},
 		RequireExplicitExec: true,
 	}
@@ -136,6 +136,11 @@ func scriptAwait(ts *testscript.TestScript, neg bool, args []string) {
 		text, err := os.ReadFile(ts.MkAbs(args[0]))
 		return err == nil && pattern.Match(text)
 	})
+}
+
+// scriptNow is "now NAME": sets a variable to the present time.
+func scriptNow(ts *testscript.TestScript, _ bool, args []string) {
+	ts.Setenv(args[0], time.Now().Format(time.RFC3339Nano))
 }
 
 // runEvent is what the scripts read of the lines of `cluster run --json`.
