@@ -5,15 +5,36 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // Prune deletes the files that precede the newest valid base which is older than keep. Every moment since then can
 // still be restored. An earlier history thus stays until a later one is that old.
+//
+// Each cluster is pruned by itself. Otherwise a wiped or unrelated cluster would displace the last copy of the data.
 func (w *Writer) Prune(now time.Time, keep time.Duration) error {
 	histories, err := listHistories(w.dir)
 	if err != nil {
 		return err
 	}
+
+	clusters := map[fsm.ClusterIdentity][]history{}
+	for _, h := range histories {
+		for _, file := range h.segments {
+			if m, err := firstMark(file.path); err == nil { // a history of no known cluster stays
+				clusters[m.Identity] = append(clusters[m.Identity], h)
+				break
+			}
+		}
+	}
+	for _, own := range clusters {
+		err = errors.Join(err, pruneCluster(own, now, keep))
+	}
+	return err
+}
+
+func pruneCluster(histories []history, now time.Time, keep time.Duration) error {
 	expired := expiredMarks(histories, now, keep)
 
 	var corruption error

@@ -41,7 +41,15 @@ func TestPruneReliesOnNoCorruptBase(t *testing.T) {
 	f.expect("6-12")
 }
 
-// The next history may be that of a wiped cluster, which must not displace the only copy of the data at once.
+func TestPruneKeepsTheLastStateOfAnotherCluster(t *testing.T) {
+	f := newFixture(t)
+	wiped := archivetest.New(t, 2)
+	wiped.Now = f.Now
+	wiped.Begin(f.w)
+	must(t, f.prune(1000))
+	f.expect("10-12, 2-2")
+}
+
 func TestPruneKeepsAHistoryUntilTheNextIsOld(t *testing.T) {
 	f := newFixture(t)
 	f.RunTo(20)

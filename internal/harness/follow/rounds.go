@@ -20,7 +20,7 @@ type discontinuity string
 func (d discontinuity) Error() string { return string(d) }
 
 const (
-	errOtherCluster discontinuity = "another cluster answers now"
+	errOtherCluster discontinuity = "another cluster answers now. The old one's last state stays until you remove it"
 	errCompacted    discontinuity = "no replica has the next rounds any more, which leaves a gap"
 	errRewritten    discontinuity = "the cluster has lost or changed rounds that it had committed"
 	errUnconfirmed  discontinuity = "the cluster has no record of that round's root"
