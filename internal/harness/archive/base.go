@@ -138,6 +138,13 @@ func (w *Writer) AddBase(r *Received) (string, error) {
 	return path, nil
 }
 
+// BaseCheck returns a function that reports whether the newest base is missing or corrupt. It reads the whole file, and
+// may run concurrently with w. The history must have a base.
+func (w *Writer) BaseCheck() func() error {
+	base := entry{path: filepath.Join(w.folder, w.base.Name()), number: w.baseRound}
+	return func() error { return checkBase(base) }
+}
+
 // checkBase returns an error unless a base has the bytes that Receive has verified. It needs no disk space.
 func checkBase(base entry) error {
 	file, err := os.Open(base.path)

@@ -14,11 +14,14 @@ import (
 const (
 	// maxBaseAge is the longest time between two bases of a cluster that is not idle.
 	maxBaseAge = 24 * time.Hour
+	// baseCheckInterval is the time between two checks of the newest base, on which all later rounds depend.
+	baseCheckInterval = time.Hour
 	// maxBaseBackoff bounds the pause after a failed download. Each attempt costs the leader a checkpoint.
 	maxBaseBackoff = 5 * time.Minute
 )
 
-// baseDownload is a backup that is being received. Its results are valid once done is closed.
+// baseDownload is a backup that is being received. Its results are valid once done is closed. Both are nil if
+// the newest base was checked, and needs no replacement.
 type baseDownload struct {
 	cancel   func()
 	done     chan struct{}
@@ -26,12 +29,19 @@ type baseDownload struct {
 	err      error
 }
 
-// startBase begins to download a base if one is due.
+// startBase begins to download a base if one is due, or if the newest one turns out to be corrupt.
 func (f *follower) startBase(ctx context.Context) {
 	// Old files expire only with a later base, so a short limit needs frequent ones.
 	maxAge := min(maxBaseAge, cmp.Or(f.Keep, maxBaseAge))
-	if f.base != nil || time.Now().Before(f.nextBase) || !f.archive.NeedsBase(maxAge) {
+	if f.base != nil || time.Now().Before(f.nextBase) {
 		return
+	}
+	var check func() error
+	if !f.archive.NeedsBase(maxAge) {
+		if time.Since(f.baseChecked) < baseCheckInterval {
+			return
+		}
+		check = f.archive.BaseCheck()
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -41,6 +51,13 @@ func (f *follower) startBase(ctx context.Context) {
 	go func() {
 		defer close(d.done)
 		defer cancel()
+		if check != nil {
+			err := check()
+			if err == nil {
+				return
+			}
+			f.Warn(fmt.Sprint("taking a new backup: ", err))
+		}
 		d.received, d.err = f.receiveBase(ctx, leader)
 	}()
 }
@@ -91,13 +108,13 @@ func (f *follower) finishBase() {
 	default:
 		return
 	}
-	if _, last := f.archive.History(); d.err == nil && d.received.Round > last.Round {
+	if _, last := f.archive.History(); d.received != nil && d.received.Round > last.Round {
 		return
 	}
 
 	f.base = nil
 	path, err := "", d.err
-	if err == nil {
+	if d.received != nil {
 		path, err = f.archive.AddBase(d.received)
 	}
 	if err != nil {
@@ -106,8 +123,12 @@ func (f *follower) finishBase() {
 		f.Warn(fmt.Sprintf("a backup has failed, and is tried again in %v: %v", f.baseBackoff, err))
 		return
 	}
+
 	f.baseBackoff = 0
-	f.OnBase(path, d.received)
+	f.baseChecked = time.Now()
+	if d.received != nil {
+		f.OnBase(path, d.received)
+	}
 }
 
 // dropBase abandons the download of a base.
@@ -117,7 +138,7 @@ func (f *follower) dropBase() {
 	}
 	f.base.cancel()
 	<-f.base.done
-	if f.base.err == nil {
+	if f.base.received != nil {
 		f.base.received.Discard()
 	}
 	f.base = nil

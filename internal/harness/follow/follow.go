@@ -29,7 +29,7 @@ type Config struct {
 	// Keep is how far back the archive must reach. 0 deletes nothing.
 	Keep time.Duration
 
-	// OnBase reports a new base, and Inform other progress. Warn may be called concurrently with them.
+	// OnBase reports a new base, and Inform other progress. Warn is called from several goroutines.
 	OnBase       func(path string, base *archive.Received)
 	Inform, Warn func(text string)
 }
@@ -46,6 +46,8 @@ type follower struct {
 	base        *baseDownload
 	nextBase    time.Time
 	baseBackoff time.Duration
+	// baseChecked is when the newest base was last known to be valid.
+	baseChecked time.Time
 
 	// isCurrent reports whether the last poll has succeeded. warned is the time of the last warning since one did.
 	isCurrent bool

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
 	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -220,5 +221,20 @@ func TestRunPollsOnceMoreWhenItIsStopped(t *testing.T) {
 	must(t, Run(ctx, r.archive, *r.Config))
 	if got := r.spans(); got != "2-9" {
 		t.Errorf("the spans are %s", got)
+	}
+}
+
+func TestCorruptBaseIsReplaced(t *testing.T) {
+	r := newRig(t)
+	basesAfterCheck := func() []string {
+		r.baseChecked = time.Time{} // as after a restart
+		r.step()
+		return fsutil.Glob(r.dir, "*", "*.backup")
+	}
+
+	valid := basesAfterCheck()
+	must(t, os.Truncate(valid[0], 100))
+	if bases := basesAfterCheck(); len(valid) != 1 || len(bases) != 2 || !strings.Contains(r.warnings, "corrupt") {
+		t.Errorf("got %v, then %v, with the warnings %q", valid, bases, r.warnings)
 	}
 }
