@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/moment"
@@ -67,6 +68,9 @@ func (a *Archive) addHistory(ctx context.Context, h history) error {
 		}
 
 		if chain == nil && len(h.bases) > 0 && h.bases[0].number < s.first.Round {
+			if _, err := os.Stat(h.bases[0].path); err != nil { // it may have expired since it was listed
+				return err
+			}
 			corruption = cmp.Or(corruption, errMissing(h, h.bases[0].number, file))
 		}
 		continues := s.first.Round == end.Round && s.first.Root == end.Root

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -179,11 +181,35 @@ func TestHolesAreNoticed(t *testing.T) {
 func TestWriterContinuesAfterAPowerFailure(t *testing.T) {
 	f := newFixture(t)
 	must(t, os.Truncate(f.segments[3], 8192)) // the length has reached the disk, and the data has not
+	f.expect("2-12, end lost")
 	f.restart()
+	f.expect("2-12")
 	f.Archive(f.w, 14)
 	f.expect("2-14")
 	if f.w.NeedsBase(time.Hour) {
 		t.Error("a restart alone asks for a base")
+	}
+}
+
+func TestRestartHidesNoCorruption(t *testing.T) {
+	f := newFixture(t)
+	f.flip(f.segments[3], 130)
+	f.restart()
+	f.expect("2-10, end lost")
+}
+
+// Whatever is done to the segments, a span yields only the cluster's own rounds, and all of them.
+func TestRandomEdits(t *testing.T) {
+	f := newFixture(t)
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 300 {
+		path := f.segments[random.IntN(len(f.segments))]
+		valid, other := f.read(path), f.read(f.segments[random.IntN(len(f.segments))])
+		const header = 5
+		edited := slices.Concat(valid[:header+random.IntN(len(valid)-header)], other[random.IntN(len(other)):])
+		must(t, os.WriteFile(path, edited, 0o600))
+		f.summary()
+		must(t, os.WriteFile(path, valid, 0o600))
 	}
 }
 
