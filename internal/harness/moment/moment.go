@@ -51,8 +51,10 @@ var errSyntax = errors.New("want a round such as 4711, or a time such as 14:03, 
 // Parse reads a round or a time. now supplies the date and the zone that text leaves out.
 func Parse(text string, now time.Time) (Moment, error) {
 	text = strings.ToLower(strings.Join(strings.Fields(text), " "))
-	if round, err := strconv.ParseUint(text, 0, 64); err == nil {
-		return Moment{Round: round}, nil
+	for _, base := range []int{10, 0} { // the rounds in an archive's file names have leading zeros, and are not octal
+		if round, err := strconv.ParseUint(text, base, 64); err == nil {
+			return Moment{Round: round}, nil
+		}
 	}
 
 	m, err := parseTime(text, now)

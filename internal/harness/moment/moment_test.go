@@ -49,9 +49,9 @@ func TestParseTimes(t *testing.T) {
 	}
 }
 
-// Released flags took a round in any base that Go knows.
+// Released flags took a round in the syntax of Go's integers.
 func TestParseRounds(t *testing.T) {
-	for text, want := range map[string]uint64{"0": 0, "4711": 4711, "0x10": 16, "1_000": 1000} {
+	for text, want := range map[string]uint64{"0": 0, "4711": 4711, "000012": 12, "0x10": 16, "1_000": 1000} {
 		if m, err := Parse(text, time.Now()); err != nil || m != (Moment{Round: want}) {
 			t.Errorf("%q is %v, %v", text, m, err)
 		}
@@ -91,4 +91,20 @@ func TestParseDuration(t *testing.T) {
 			t.Errorf("%q is %v, %v; want %v", text, got, err, want)
 		}
 	}
+}
+
+// An accepted time is printed in a form that means the same millisecond.
+func FuzzParse(f *testing.F) {
+	for _, seed := range []string{"14:03", "2027-01-02T14:03:07.123456+05:30", "1.5d ago", "@1798918341", "0x10"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		m, err := Parse(text, nowInBerlin(t))
+		if err != nil || !m.IsTime() {
+			return
+		}
+		if again, err := parseTime(strings.ToLower(m.String()), time.Now()); again.Time.UnixMilli() != m.Time.UnixMilli() {
+			t.Errorf("%q is %v, and then %v, %v", text, m, again, err)
+		}
+	})
 }
