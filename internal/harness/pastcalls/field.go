@@ -18,7 +18,7 @@ const shownChanges = 20
 type field struct {
 	path     string
 	familiar bool
-	parsed   map[canister.ModuleHash]parsedModule
+	opened   map[canister.ModuleHash]openedModule
 
 	// steps is the work of the latest comparison, in the unit of gostate.Options.Steps.
 	steps int64
@@ -29,9 +29,10 @@ type field struct {
 	skipped []string
 }
 
-type parsedModule struct {
-	program *gostate.Program
-	err     error
+// openedModule is the first state of a module. Only its layout is used, which takes milliseconds to find.
+type openedModule struct {
+	state *gostate.State
+	err   error
 }
 
 // difference is how one program's value differs.
@@ -113,13 +114,13 @@ func (f *field) open(c *statesource.Canister) (*gostate.State, error) {
 	if c == nil {
 		return nil, gostate.ErrNotGo
 	}
-	parsed, isKnown := f.parsed[c.Hash]
+	first, isKnown := f.opened[c.Hash]
 	if !isKnown {
-		parsed.program, parsed.err = c.Program()
-		f.parsed[c.Hash] = parsed
+		first.state, first.err = c.Open()
+		f.opened[c.Hash] = first
 	}
-	if parsed.err != nil {
-		return nil, parsed.err
+	if first.err != nil {
+		return nil, first.err
 	}
-	return parsed.program.Open(c.Memory)
+	return first.state.Reopen(c.Memory)
 }

@@ -123,7 +123,7 @@ func TestSearch(t *testing.T) {
 	} {
 		search := pastcalls.Search{Runner: runner, Path: c.path, Warn: func(string) {}}
 		if c.isSampled {
-			search.SampleRarely()
+			search.Steps = 1
 		}
 		all.After = c.after
 		change, err := search.Run(t.Context(), []timeline.Range{all})

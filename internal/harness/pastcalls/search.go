@@ -29,12 +29,12 @@ type Search struct {
 	// Path and Familiar are as in gostate.Compare.
 	Path     string
 	Familiar bool
+	// Steps is the budget of one pass for its comparisons. 0 means a default that grows with the rounds.
+	Steps int64
 	// Warn is called if the first state lacks the path, which may be a typo or a key that comes later.
 	Warn func(string)
 
 	field field
-	// budget replaces stepsPerPass and stepsPerRound if it is not 0.
-	budget int64
 	// widest is the most rounds between two comparisons. batched reports whether a round had several calls.
 	widest  uint64
 	batched bool
@@ -62,7 +62,7 @@ func (s *Search) Run(ctx context.Context, ranges []timeline.Range) (*Change, err
 	if err := gostate.CheckPath(s.Path); err != nil {
 		return nil, err
 	}
-	s.field = field{path: s.Path, familiar: s.Familiar, parsed: map[canister.ModuleHash]parsedModule{}}
+	s.field = field{path: s.Path, familiar: s.Familiar, opened: map[canister.ModuleHash]openedModule{}}
 
 	c := &Change{Path: s.Path, Caveats: []string{}}
 	for i := 0; i < len(ranges) && !c.Changed; i++ {
@@ -172,7 +172,7 @@ func (s *Search) sample(ctx context.Context, p *timeline.Player, to uint64) (fou
 
 // stride returns the distance between two comparisons, in a pass over a number of rounds.
 func (s *Search) stride(rounds uint64) uint64 {
-	budget := cmp.Or(s.budget, stepsPerPass+stepsPerRound*int64(rounds))
+	budget := cmp.Or(s.Steps, stepsPerPass+stepsPerRound*int64(rounds))
 	samples := uint64(max(minSamples, budget/max(s.field.steps, 1)))
 	return (rounds + samples - 1) / samples
 }
