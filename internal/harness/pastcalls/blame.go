@@ -8,8 +8,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
 )
 
+// maxScanned is the most messages that blame tries in order. Bisecting can pass over a change that is undone.
+const maxScanned = 8
+
 // blame finds the message that changes the field, in an interval of one round. A machine shows its state only between
-// rounds, so it bisects by running the round with only its first messages.
+// rounds, so it runs the round with only its first messages.
 func (s *Search) blame(ctx context.Context, t *timeline.Timeline, in *interval, c *Change) error {
 	installed := programs{}
 	d := in.difference
@@ -18,6 +21,10 @@ func (s *Search) blame(ctx context.Context, t *timeline.Timeline, in *interval, 
 	lastSame, firstChanged := -1, len(in.round.Messages)
 	for firstChanged-lastSame > 1 {
 		middle := (lastSame + firstChanged) / 2
+		if len(in.round.Messages) <= maxScanned {
+			middle = lastSame + 1
+		}
+
 		p, err := s.Runner.Open(t, in.from)
 		if err != nil {
 			return err

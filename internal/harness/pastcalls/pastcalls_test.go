@@ -3,6 +3,7 @@ package pastcalls_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -101,6 +102,9 @@ func TestSearch(t *testing.T) {
 		c.RunTo(300)
 		c.Round(add("bob", 1), add("alice", -9), add("alice", 0), add("alice", -5), add("alice", 2))
 		c.Round(fsm.Message{Kind: fsm.KindUpdate, Canister: "bank", Method: "remove", Arg: []byte(`["alice"]`)})
+		c.Round(add("carol", 5))
+		c.Round(add("carol", -5), add("carol", 5), add("dave", 1), add("dave", 1), add("carol", 1))
+		c.Round(slices.Insert(slices.Repeat([]fsm.Message{add("dave", 1)}, 30), 17, add("carol", 3))...)
 		c.RunTo(400)
 	})
 
@@ -117,7 +121,9 @@ func TestSearch(t *testing.T) {
 		"samples":          {path: alice, after: 4, isSampled: true, want: `^301 .*"alice", -5.*undone within 25 rounds`},
 		"within a round":   {path: alice, after: 6, want: `^301 .*"alice", -5.*5 → 0.* earlier 3 .*same round`},
 		"a removed key":    {path: alice, after: 301, want: `^302 .*Remove`},
-		"no change":        {path: `balances["bob"]`, after: 301, want: `^<nil> \[\] earlier 0 \[\]$`},
+		"no change":        {path: `balances["bob"]`, after: 305, want: `^<nil> \[\] earlier 0 \[\]$`},
+		"an undone change": {path: "balances[carol]", after: 303, want: `^304 .*"carol", -5`},
+		"a large round":    {path: "balances[carol]", after: 304, want: `^305 .*"carol", 3.* earlier 17 `},
 		"a typo":           {path: "balance", after: 390, want: `^no state .* no field balance, but balances`},
 		"a malformed path": {path: "balances[", after: 2, want: `^invalid path`},
 	} {
@@ -135,5 +141,12 @@ func TestSearch(t *testing.T) {
 		if !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+	}
+
+	search := pastcalls.Search{Runner: runner, Path: alice, Warn: func(string) {}}
+	aroundGap := []timeline.Range{{Timeline: all.Timeline, After: 6, To: 9}, {Timeline: all.Timeline, After: 310, To: 320}}
+	change, err := search.Run(t.Context(), aroundGap)
+	if err != nil || change.Changed || !strings.Contains(fmt.Sprint(change.Caveats), "gap between rounds 9 and 310") {
+		t.Errorf("around a gap: %+v, %v", change, err)
 	}
 }

@@ -74,6 +74,14 @@ func (p *Past) TakeNotes() (notes []string, corrupt bool) {
 	return notes, p.finder.Corrupt
 }
 
+// HasGaps reports whether some rounds of the source are in none of the timelines.
+func (p *Past) HasGaps() bool {
+	if p.Archive == nil {
+		return p.Timelines[0].Unread != nil
+	}
+	return len(p.Archive.Gaps)+len(p.Archive.Corruption) > 0
+}
+
 // Close releases the source.
 func (p *Past) Close() {
 	p.Runner.Close()

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -71,6 +72,9 @@ func (o *replayOptions) findChange(c *cobra.Command, past *storedstate.Past) err
 		return err
 	}
 	change.Caveats = append(change.Caveats, notes...)
+	if past.HasGaps() && (o.since.IsZero() || !change.Changed && o.to.IsZero()) {
+		change.Caveats = append(change.Caveats, "missing or unusable rounds were not searched; the warnings name them")
+	}
 
 	if o.asJSON {
 		err = cli.PrintJSON(c, change)
@@ -103,8 +107,9 @@ func (o *replayOptions) printChange(w io.Writer, change *pastcalls.Change, range
 	for _, caveat := range change.Caveats {
 		cli.Println(w, "caveat:", caveat)
 	}
-	if len(change.Caveats) == 0 {
-		cli.Printf(w, "it was compared after every call since round %d, so no change was missed\n", ranges[0].After)
+	if r := ranges[0]; len(change.Caveats) == 0 && r.After < r.To {
+		cli.Printf(w, "it was compared after every call in rounds %d to %d, so no change there was missed\n",
+			r.After+1, cmp.Or(change.Round, r.To))
 	}
 	if !change.Changed || change.Round == 1 {
 		return
@@ -120,6 +125,7 @@ func (o *replayOptions) printChange(w io.Writer, change *pastcalls.Change, range
 	cli.Printf(w, "find the next change with --since %d\n", change.Round+1)
 	cli.Printf(w, "restore the state before it with: %s --to %d --data DIR\n", command, change.Round-1)
 	if change.Earlier > 0 {
-		cli.Printf(w, "that also leaves out %s of the same round\n", display.Count(uint64(change.Earlier), "earlier call"))
+		cli.Printf(w, "that also leaves out %s of the same round\n",
+			display.Count(uint64(change.Earlier), "earlier call"))
 	}
 }
