@@ -65,10 +65,15 @@ func (l *Lister) List(ctx context.Context, runner *timeline.Runner, r timeline.R
 
 func (l *Lister) listRound(machine *fsm.Machine, round *fsm.Round, result *fsm.RoundResult) error {
 	newest := map[fsm.SessionID]uint64{}
+	requests := map[fsm.RequestID]bool{}
 	for i := range round.Messages {
 		m, r := &round.Messages[i], &result.Results[i]
 		isRetry := r.Round < result.Round || m.Session != 0 && newest[m.Session] == m.Sequence
 		newest[m.Session] = max(newest[m.Session], m.Sequence)
+		if m.Extra != nil && m.Extra.Request != nil {
+			isRetry = isRetry || requests[m.Extra.Request.ID]
+			requests[m.Extra.Request.ID] = true
+		}
 
 		// The calls before an upgrade in the same round have the old module's types.
 		if len(m.Module) > 0 {

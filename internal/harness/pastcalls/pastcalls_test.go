@@ -2,6 +2,7 @@ package pastcalls_test
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -77,6 +78,24 @@ func TestListMarksRetriesAndHidesTheBootstrapEntry(t *testing.T) {
 		c.Round(put, put)
 		c.Round(put, fsm.Message{Kind: fsm.KindUpdate, Canister: "a\nb", Method: "\x1b[2J"})
 	}, `4 .* kv.put\("k=a\\nb"\) → \S+`, `4 .*a retry.*`, `5 .*a retry.*`, `5 .* "a\\nb"."\\x1b\[2J"\(\) → refused: .*[^)]`)
+}
+
+func TestListMarksCopiesOfARequest(t *testing.T) {
+	list(t, "", func(c *archivetest.Cluster) {
+		request := &fsm.Request{ID: fsm.RequestID{1}, Expiry: archivetest.At(4).UnixNano()}
+		put := fsm.Message{Kind: fsm.KindUpdate, Canister: "kv", Method: "put", Extra: &fsm.MessageExtra{Request: request}}
+		c.Round(put, put)
+	}, `3 .*[^)]`, `3 .*a retry.*`)
+}
+
+func TestListShowsLateResults(t *testing.T) {
+	relay, err := os.ReadFile("../../../testdata/relay/relay.wat")
+	must(t, err)
+	list(t, "http_request", func(c *archivetest.Cluster) {
+		c.Round(fsm.Message{Kind: fsm.KindInstall, Canister: "relay", Module: relay})
+		c.Round(fsm.Message{Kind: fsm.KindUpdate, Canister: "relay", Method: "http_request"})
+		c.RunTo(8)
+	}, `4 .* → pending`, `5 .* → rejected: .*the call in round 4\)`)
 }
 
 func TestListGoCalls(t *testing.T) {
