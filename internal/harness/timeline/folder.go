@@ -44,6 +44,10 @@ func OfFolder(folder *replay.Folder, backup *Start) (*Timeline, error) {
 		}
 	}
 	if backup != nil {
+		if last, err := folder.Log.LastIndex(); err == nil && backup.Index > max(last, starts[len(starts)-1].Index) {
+			return nil, fmt.Errorf("%s is newer than the log of %s: leave out --from, or restore that backup itself",
+				backup.Name, folder.Path)
+		}
 		starts = append(starts, backup)
 	}
 	slices.SortStableFunc(starts, func(a, b *Start) int { return cmp.Compare(a.Index, b.Index) })

@@ -58,6 +58,9 @@ func (t *Timeline) String() string {
 	if t.Span != nil {
 		return t.Span.String()
 	}
+	if t.First == t.Last {
+		return fmt.Sprintf("%s: only round %d", t.Name, t.Last)
+	}
 	return fmt.Sprintf("%s: rounds %d to %d, %s to %s", t.Name, max(t.First, 1), t.Last,
 		moment.Format(t.began.Add(time.Millisecond-1)), moment.Format(t.ended))
 }

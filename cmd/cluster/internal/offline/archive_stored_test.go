@@ -29,6 +29,7 @@ func TestStoredArchiveOpens(t *testing.T) {
 	s.expect(s.run("inspect a --json"), cli.ExitOK, `"ended": "2027-01-03T18:20:50.873`)
 	s.expect(s.run("verify a"), cli.ExitOK, `(?s)sound.*sound.*rounds 3 to 9 are valid`)
 	s.expect(s.run("replay a"), cli.ExitOK, "6 rounds", "with 1 checkpoints", "every root agrees")
+	s.expect(s.run("replay a --to 10"), cli.ExitUndecided, "round 10 was not reached")
 	s.expect(s.run("replay a --calls"), cli.ExitOK, `^5 .*blue"\) → created\n7 .*red.*\n9 .*green.*\n3 calls`)
 
 	s.expect(s.intoNew("restore a"), cli.ExitOK, storedRound9, "is verified", "no later call")
@@ -63,6 +64,7 @@ func TestArchive_Refusals(t *testing.T) {
 		"restore - --data new --to 14:03":      "has no log",
 		"import a --data new --from x":         "leave out --from",
 		"replay a --method put":                "goes with --calls",
+		"replay a --calls --from empty":        "name a backup file",
 		"replay a --since 5":                   "goes with --calls",
 		"replay a --calls --since 8 --to 5":    "is after",
 		"replay a --until-changed x":           "no program was built from a Go package",

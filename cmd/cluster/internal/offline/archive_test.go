@@ -141,7 +141,13 @@ func TestImport_FromABackup(t *testing.T) {
 
 		command := "import " + s.hosts["n1"].dir
 		s.expect(s.intoNew(command+" --to "+at), cli.ExitFault, "in use")
+		s.stop("n1")
+		s.mustWrite(1)
+		newer := s.newPath("backup")
+		s.succeeds(s.ask("backup " + newer))
 		s.stop(s.members...)
+
+		s.expect(s.intoNew(command+" --from "+newer), cli.ExitFault, "is newer than the log")
 		s.expect(s.intoNew(command+" --to "+at), cli.ExitFault, "outside the rounds that are kept")
 		s.expect(s.intoNew(command+" --to "+at+" --from "+old), cli.ExitFault, "does not reach back")
 		s.expect(s.intoNew(command+" --to "+at+" --from "+recent), cli.ExitOK, pattern, "left out: .*ledger.put")

@@ -122,6 +122,8 @@ func (o *replayOptions) check(c *cobra.Command) error {
 		errs = append(errs, errors.New("--method goes with --calls"))
 	case !o.since.IsZero() && !o.calls && o.untilChanged == "":
 		errs = append(errs, errors.New("--since goes with --calls or --until-changed"))
+	case (o.calls || o.untilChanged != "") && o.from != "" && !isBackup(o.from) && !isDir(o.from):
+		errs = append(errs, fmt.Errorf("--from %s: with --calls or --until-changed, name a backup file", o.from))
 	case o.to.IsTime() && o.since.Time.After(o.to.Time), o.to.Round > 0 && o.since.Round > o.to.Round:
 		errs = append(errs, fmt.Errorf("--since %v is after --to %v", o.since, o.to))
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,8 +15,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
 )
 
-// checkArchive replays every span of an archive, or only the one that has --to.
+// checkArchive replays every span of an archive, or only the span of --to.
 func (o *replayOptions) checkArchive(c *cobra.Command, past *storedstate.Past) error {
+	// As for a replica's log, a round beyond the end is undecided.
+	reaches := func(t *timeline.Timeline) bool { return t.Last >= o.to.Round }
+	if !slices.ContainsFunc(past.Timelines, reaches) {
+		newest := past.Timelines[len(past.Timelines)-1]
+		return o.checkSpan(c, past.Runner, newest, newest.Last)
+	}
+
 	if !o.to.IsZero() {
 		t, round, err := timeline.Locate(past.Timelines, o.to)
 		if err != nil {
