@@ -153,8 +153,8 @@ func (c *archivedCluster) isolateWithUncommittedRound(leader string) bool {
 	defer stop()
 	go func() {
 		for ctx.Err() == nil {
-			request, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+leader+"/v1/canisters/kv/update/put",
-				strings.NewReader("load=v"))
+			request, _ := http.NewRequestWithContext(ctx, http.MethodPost,
+				"http://"+leader+"/v1/canisters/kv/update/put", strings.NewReader("load=v"))
 			if response, err := http.DefaultClient.Do(request); err == nil {
 				response.Body.Close()
 			}

@@ -46,7 +46,8 @@ type Cluster struct {
 
 // New returns a cluster after round 2, which installs the canister kv.
 func New(t testing.TB, identity byte) *Cluster {
-	engine, err := canister.NewEngine(canister.EngineConfig{OptLevel: canister.OptBaseline, CacheDir: testcache.Modules()})
+	engine, err := canister.NewEngine(canister.EngineConfig{OptLevel: canister.OptBaseline,
+		CacheDir: testcache.Modules()})
 	Must(t, err)
 	m, err := fsm.New(fsm.Config{Engine: engine})
 	Must(t, err)

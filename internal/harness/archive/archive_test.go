@@ -159,9 +159,10 @@ func TestHolesAreNoticed(t *testing.T) {
 		harm func(*fixture) error
 		want string
 	}{
-		"a missing segment":   {func(f *fixture) error { return os.Remove(f.segments[2]) }, "2-6, 10-12, corrupt"},
-		"a truncated segment": {func(f *fixture) error { return os.Truncate(f.segments[2], 120) }, "2-6, 10-12, corrupt"},
-		"an empty segment":    {func(f *fixture) error { return os.Truncate(f.segments[3], 0) }, "2-10, end lost"},
+		"a missing segment": {func(f *fixture) error { return os.Remove(f.segments[2]) }, "2-6, 10-12, corrupt"},
+		"a truncated segment": {func(f *fixture) error { return os.Truncate(f.segments[2], 120) },
+			"2-6, 10-12, corrupt"},
+		"an empty segment": {func(f *fixture) error { return os.Truncate(f.segments[3], 0) }, "2-10, end lost"},
 		"a base after the end": {func(f *fixture) error {
 			return errors.Join(os.Remove(f.segments[2]), os.Remove(f.segments[3]))
 		}, "2-6, end lost"},

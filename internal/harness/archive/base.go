@@ -70,7 +70,7 @@ type Received struct {
 	dir, name string
 }
 
-// Receive stores a backup in a temporary file. It verifies it by unpacking it, which briefly takes the same space again.
+// Receive stores a backup in a temporary file. Unpacking verifies it, and briefly takes the same space again.
 func (w *Writer) Receive(backup io.Reader) (*Received, error) {
 	partial := filepath.Join(w.dir, partialDir)
 	if err := os.Mkdir(partial, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {

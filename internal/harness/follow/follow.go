@@ -52,7 +52,7 @@ type follower struct {
 	// isCurrent reports whether the last poll has succeeded. warned is the time of the last warning since one did.
 	isCurrent bool
 	warned    time.Time
-	// agreedTime is a time that the clocks of both this machine and a leader have reached, or nil before the first poll.
+	// agreedTime is a time that both this machine's clock and a leader's have reached, or nil before any poll.
 	agreedTime atomic.Pointer[time.Time]
 }
 

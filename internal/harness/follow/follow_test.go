@@ -160,8 +160,9 @@ func TestHistoryContinuesOnlyWithoutABreak(t *testing.T) {
 		spans   string
 		warning error
 	}{
-		"idle":                        {event: func(*rig) {}, round: 5, spans: "2-5"},
-		"election":                    {event: func(r *rig) { r.first.role, r.second.role = "follower", "leader" }, round: 9, spans: "2-9"},
+		"idle": {event: func(*rig) {}, round: 5, spans: "2-5"},
+		"election": {event: func(r *rig) { r.first.role, r.second.role = "follower", "leader" },
+			round: 9, spans: "2-9"},
 		"only a follower has the log": {event: func(r *rig) { r.first.compacted = 14 }, round: 9, spans: "2-9"},
 		"no attestation":              {event: func(r *rig) { r.first.AttestsNothing = true }, round: 9, spans: "2-9"},
 		"no record of the root": {event: func(r *rig) { r.first.AttestsNothing, r.first.lacksRoots = true, true },

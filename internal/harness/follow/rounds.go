@@ -62,7 +62,8 @@ func (f *follower) extend(ctx context.Context, to archive.Mark) error {
 }
 
 // download passes the rounds between the last mark and another to add. The replica must have applied them.
-func (f *follower) download(ctx context.Context, address string, to archive.Mark, add func(archive.Record) error) error {
+func (f *follower) download(ctx context.Context, address string, to archive.Mark,
+	add func(archive.Record) error) error {
 	client, err := f.Client(address)
 	if err != nil {
 		return err

@@ -103,7 +103,8 @@ func FuzzParse(f *testing.F) {
 		if err != nil || !m.IsTime() {
 			return
 		}
-		if again, err := parseTime(strings.ToLower(m.String()), time.Now()); again.Time.UnixMilli() != m.Time.UnixMilli() {
+		again, err := parseTime(strings.ToLower(m.String()), time.Now())
+		if again.Time.UnixMilli() != m.Time.UnixMilli() {
 			t.Errorf("%q is %v, and then %v, %v", text, m, again, err)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -72,27 +73,33 @@ func list(t *testing.T, method string, run func(*archivetest.Cluster), patterns 
 }
 
 func TestListMarksRetriesAndHidesTheBootstrapEntry(t *testing.T) {
-	put := fsm.Message{Kind: fsm.KindUpdate, Canister: "kv", Method: "put", Arg: []byte("k=a\nb"), Session: 1, Sequence: 1}
+	put := fsm.Message{Kind: fsm.KindUpdate, Canister: "kv", Method: "put", Arg: []byte("k=a\nb"),
+		Session: 1, Sequence: 1}
 	list(t, "", func(c *archivetest.Cluster) {
-		c.Round(fsm.Message{Kind: fsm.KindOpenSession}, fsm.Charter{Cluster: c.Status().Cluster, Rules: c.Rules()}.Message())
+		c.Round(fsm.Message{Kind: fsm.KindOpenSession},
+			fsm.Charter{Cluster: c.Status().Cluster, Rules: c.Rules()}.Message())
 		c.Round(put, put)
 		c.Round(put, fsm.Message{Kind: fsm.KindUpdate, Canister: "a\nb", Method: "\x1b[2J"})
-	}, `4 .* kv.put\("k=a\\nb"\) → \S+`, `4 .*a retry.*`, `5 .*a retry.*`, `5 .* "a\\nb"."\\x1b\[2J"\(\) → refused: .*[^)]`)
+	}, `4 .* kv.put\("k=a\\nb"\) → \S+`, `4 .*a retry.*`, `5 .*a retry.*`,
+		`5 .* "a\\nb"."\\x1b\[2J"\(\) → refused: .*[^)]`)
 }
 
 func TestListMarksCopiesOfARequest(t *testing.T) {
 	list(t, "", func(c *archivetest.Cluster) {
 		request := &fsm.Request{ID: fsm.RequestID{1}, Expiry: archivetest.At(4).UnixNano()}
-		put := fsm.Message{Kind: fsm.KindUpdate, Canister: "kv", Method: "put", Extra: &fsm.MessageExtra{Request: request}}
+		put := fsm.Message{Kind: fsm.KindUpdate, Canister: "kv", Method: "put",
+			Extra: &fsm.MessageExtra{Request: request}}
 		c.Round(put, put)
 	}, `3 .*[^)]`, `3 .*a retry.*`)
 }
 
 func TestListShowsLateResults(t *testing.T) {
-	relay, err := os.ReadFile("../../../testdata/relay/relay.wat")
+	text, err := os.ReadFile("../../../testdata/relay/relay.wat")
+	must(t, err)
+	relay, err := workload.ParseModule("relay", text)
 	must(t, err)
 	list(t, "http_request", func(c *archivetest.Cluster) {
-		c.Round(fsm.Message{Kind: fsm.KindInstall, Canister: "relay", Module: relay})
+		c.Round(fsm.Message{Kind: fsm.KindInstall, Canister: "relay", Module: relay.Wasm})
 		c.Round(fsm.Message{Kind: fsm.KindUpdate, Canister: "relay", Method: "http_request"})
 		c.RunTo(8)
 	}, `4 .* → pending`, `5 .* → rejected: .*the call in round 4\)`)
@@ -134,10 +141,11 @@ func TestSearch(t *testing.T) {
 		isSampled bool
 		want      string
 	}{
-		"an installation":  {path: "balances", after: 2, want: `^3 .*install bank`},
-		"a new key":        {path: alice, after: 2, want: `^4 .*"alice", 5.* earlier 0 \[\]$`},
-		"every round":      {path: alice, after: 4, want: `^5 .*5 → 6.*\[\]$`},
-		"samples":          {path: alice, after: 4, isSampled: true, want: `^301 .*"alice", -5.*undone within 25 rounds`},
+		"an installation": {path: "balances", after: 2, want: `^3 .*install bank`},
+		"a new key":       {path: alice, after: 2, want: `^4 .*"alice", 5.* earlier 0 \[\]$`},
+		"every round":     {path: alice, after: 4, want: `^5 .*5 → 6.*\[\]$`},
+		"samples": {path: alice, after: 4, isSampled: true,
+			want: `^301 .*"alice", -5.*undone within 25 rounds`},
 		"within a round":   {path: alice, after: 6, want: `^301 .*"alice", -5.*5 → 0.* earlier 3 .*same round`},
 		"a removed key":    {path: alice, after: 301, want: `^302 .*Remove`},
 		"no change":        {path: `balances["bob"]`, after: 305, want: `^<nil> \[\] earlier 0 \[\]$`},
@@ -163,7 +171,8 @@ func TestSearch(t *testing.T) {
 	}
 
 	search := pastcalls.Search{Runner: runner, Path: alice, Warn: func(string) {}}
-	aroundGap := []timeline.Range{{Timeline: all.Timeline, After: 6, To: 9}, {Timeline: all.Timeline, After: 310, To: 320}}
+	aroundGap := []timeline.Range{{Timeline: all.Timeline, After: 6, To: 9},
+		{Timeline: all.Timeline, After: 310, To: 320}}
 	change, err := search.Run(t.Context(), aroundGap)
 	if err != nil || change.Changed || !strings.Contains(fmt.Sprint(change.Caveats), "gap between rounds 9 and 310") {
 		t.Errorf("around a gap: %+v, %v", change, err)

@@ -150,7 +150,7 @@ func (f *finder) unpack(backup io.Reader, name string, size int64) (err error) {
 func (f *finder) checkRound(source string) error {
 	m, err := readManifest(f.Checkpoint)
 	if err == nil && m.Round != f.To.Round {
-		err = fmt.Errorf("%s holds only round %d: another round needs the directory of a stopped replica, or an archive",
+		err = fmt.Errorf("%s holds only round %d: another round needs the directory of a stopped replica or an archive",
 			source, m.Round)
 	}
 	return err

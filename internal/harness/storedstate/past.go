@@ -101,7 +101,8 @@ func (f *finder) newPast() *Past {
 		found, err := Find(f.ctx, backup, Options{Scratch: dir, Stdin: f.Stdin, Progress: f.Progress})
 		return found.Checkpoint, err
 	}
-	return &Past{finder: f, Runner: &timeline.Runner{Scratch: f.Scratch, Unpack: unpack, Skip: skip, Progress: f.Progress}}
+	return &Past{finder: f,
+		Runner: &timeline.Runner{Scratch: f.Scratch, Unpack: unpack, Skip: skip, Progress: f.Progress}}
 }
 
 func (f *finder) openArchive(dir string) (*Past, error) {

@@ -81,7 +81,8 @@ func TestFolderWithAnotherRoot(t *testing.T) {
 	log, err := logstore.Open(filepath.Join(dir, layout.LogFile), logstore.Bolt)
 	archivetest.Must(t, err)
 	for _, r := range append(c.Log, diverged.Log[3]) {
-		entries := []*raft.Log{{Index: r.Index - 1, Term: 1, Type: raft.LogNoop}, {Index: r.Index, Term: 1, Data: r.Data}}
+		entries := []*raft.Log{{Index: r.Index - 1, Term: 1, Type: raft.LogNoop},
+			{Index: r.Index, Term: 1, Data: r.Data}}
 		archivetest.Must(t, raftguard.CheckedLog(log).StoreLogs(entries))
 	}
 	archivetest.Must(t, log.Close())

@@ -28,7 +28,8 @@ type MismatchError struct {
 }
 
 func (e *MismatchError) Error() string {
-	text := fmt.Sprintf("%s: round %d has the root %.16s, but the cluster recorded %.16s", e.Source, e.Round, e.Got, e.Want)
+	text := fmt.Sprintf("%s: round %d has the root %.16s, but the cluster recorded %.16s",
+		e.Source, e.Round, e.Got, e.Want)
 	if e.Confirmed > 0 {
 		text += fmt.Sprint("; the last round that agrees is ", e.Confirmed)
 	}
