@@ -3,76 +3,120 @@ package pastcalls
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
 )
 
-// maxScanned is the most messages that blame tries in order. Bisecting can pass over a change that is undone.
-const maxScanned = 8
+const (
+	// maxScanned is the size of a round up to which every message is tried. In a larger one, a run of messages that
+	// leaves the value as it was is skipped.
+	maxScanned = 8
+	// maxEdits bounds the changes that are traced within a round. Each takes a new machine.
+	maxEdits = 32
+)
 
-// blame finds the message that changes the field, in an interval of one round. A machine shows its state only between
-// rounds, so it runs the round with only its first messages.
+// blamer finds the messages that change the field, in an interval of one round. A machine shows its state only between
+// rounds, so it runs the round repeatedly with only its first messages.
+type blamer struct {
+	*Search
+	*interval
+	ctx       context.Context
+	timeline  *timeline.Timeline
+	installed programs
+	edits     []Edit
+	// earlier counts the calls before the first edit.
+	earlier int
+}
+
+// prefix is the state after the first messages of the round.
+type prefix struct {
+	*timeline.Player
+	messages int
+}
+
+// beforeRound is prefix.messages for the state before the round. Even a round without messages runs timers.
+const beforeRound = -1
+
+// blame describes the changes of an interval's round in c.
 func (s *Search) blame(ctx context.Context, t *timeline.Timeline, in *interval, c *Change) error {
-	installed := programs{}
-	d := in.difference
-
-	// Even no message may change the field: timers run in any round.
-	lastSame, firstChanged := -1, len(in.round.Messages)
-	for firstChanged-lastSame > 1 {
-		middle := (lastSame + firstChanged) / 2
-		if len(in.round.Messages) <= maxScanned {
-			middle = lastSame + 1
-		}
-
-		p, err := s.Runner.Open(t, in.from)
-		if err != nil {
-			return err
-		}
-		found, err := s.tryPrefix(ctx, p, in, middle)
-		if err == nil && found == nil {
-			err = installed.refresh(p.Machine) // the modules that the next message meets
-		}
-		if err := errors.Join(err, p.Close()); err != nil {
-			return err
-		}
-
-		if found == nil {
-			lastSame = middle
-			continue
-		}
-		firstChanged = middle
-		d = found
+	b := &blamer{Search: s, interval: in, ctx: ctx, timeline: t, installed: programs{}}
+	err := b.withPrefix(beforeRound, func(first prefix) error {
+		return b.withPrefix(len(in.round.Messages), func(last prefix) error { return b.bisect(first, last) })
+	})
+	if err != nil {
+		return err
+	}
+	if len(b.edits) == 0 {
+		return fmt.Errorf("round %d changes %s, but no single call does", in.result.Round, s.Path)
 	}
 
-	*c = Change{Path: c.Path, Caveats: c.Caveats, Changed: true, Source: t.Name, Round: uint64(in.result.Round),
-		Program: d.program, Changes: d.List, More: d.More}
-	if at := firstChanged - 1; at >= 0 && isCall(&in.round.Messages[at]) {
-		m := &in.round.Messages[at]
-		p := installed.named(m.Canister)
-		c.Call = p.newCall(c.Round, in.round, m)
-		p.addResult(c.Call, m, &in.result.Results[at])
-		c.Earlier = countCalls(in.round.Messages[:at])
+	*c = Change{Path: c.Path, Caveats: c.Caveats, Changed: true, Source: t.Name, Before: in.from.Round,
+		Round: uint64(in.result.Round), Edit: b.edits[0], Earlier: b.earlier, Later: b.edits[1:]}
+	if len(b.edits) == maxEdits {
+		c.Caveats = append(c.Caveats, fmt.Sprintf("only the first %d changes in round %d are shown; "+
+			"--calls lists its other calls", maxEdits, c.Round))
 	}
 	return nil
 }
 
-// tryPrefix applies the interval's round with only its first n messages, and returns how that changes the field.
-func (s *Search) tryPrefix(ctx context.Context, p *timeline.Player, in *interval, n int) (*difference, error) {
-	before, err := p.View(ctx, fsm.NewestRound)
+func (b *blamer) withPrefix(messages int, do func(prefix) error) (err error) {
+	b.Runner.Progress(fmt.Sprint("trying the calls of round ", b.result.Round))
+	p, err := b.Runner.Open(b.timeline, b.from)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer before.Release()
+	defer func() { err = errors.Join(err, p.Close()) }()
 
-	prefix := &fsm.Round{Time: in.round.Time, Messages: in.round.Messages[:n]}
-	if _, err := p.ApplyRound(in.result.Index, prefix); err != nil {
-		return nil, err
+	if messages != beforeRound {
+		round := &fsm.Round{Time: b.round.Time, Messages: b.round.Messages[:messages]}
+		if _, err := p.ApplyRound(b.result.Index, round); err != nil {
+			return err
+		}
 	}
-	after, err := p.View(ctx, fsm.NewestRound)
-	if err != nil {
-		return nil, err
+	return do(prefix{Player: p, messages: messages})
+}
+
+// bisect adds the edits between two prefixes, in order.
+func (b *blamer) bisect(first, last prefix) error {
+	if len(b.edits) == maxEdits {
+		return nil
 	}
-	defer after.Release()
-	return s.field.compare(before, after)
+	isOneStep := last.messages == first.messages+1
+	if isOneStep || len(b.round.Messages) > maxScanned {
+		edit, err := b.field.compareMachines(b.ctx, first.Machine, last.Machine)
+		if err != nil || edit == nil {
+			return err
+		}
+		if isOneStep {
+			return b.add(*edit, first)
+		}
+	}
+
+	return b.withPrefix((first.messages+last.messages)/2, func(middle prefix) error {
+		if err := b.bisect(first, middle); err != nil {
+			return err
+		}
+		return b.bisect(middle, last)
+	})
+}
+
+// add records an edit by the message that follows a prefix.
+func (b *blamer) add(edit Edit, before prefix) error {
+	if at := before.messages; at != beforeRound && isCall(&b.round.Messages[at]) {
+		if err := b.installed.refresh(before.Machine); err != nil {
+			return err
+		}
+		m := &b.round.Messages[at]
+		p := b.installed.named(m.Canister)
+		edit.Call = p.newCall(uint64(b.result.Round), b.round, m)
+		p.addResult(edit.Call, m, &b.result.Results[at])
+	}
+
+	if len(b.edits) == 0 {
+		b.earlier = countCalls(b.round.Messages[:max(before.messages, 0)])
+	}
+	b.edits = append(b.edits, edit)
+	return nil
 }

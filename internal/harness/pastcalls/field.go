@@ -1,6 +1,7 @@
 package pastcalls
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,14 +36,23 @@ type openedModule struct {
 	err   error
 }
 
-// difference is how one program's value differs.
-type difference struct {
-	program string
-	gostate.Changes
+// compareMachines is like compare for the newest states of two machines.
+func (f *field) compareMachines(ctx context.Context, a, b *fsm.Machine) (*Edit, error) {
+	before, err := a.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return nil, err
+	}
+	defer before.Release()
+	after, err := b.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return nil, err
+	}
+	defer after.Release()
+	return f.compare(before, after)
 }
 
-// compare returns the first program's difference, or nil if there is none.
-func (f *field) compare(before, after *fsm.StateView) (*difference, error) {
+// compare returns the changes of the first program that has any, or nil.
+func (f *field) compare(before, after *fsm.StateView) (*Edit, error) {
 	old, current := statesource.FromView(before), statesource.FromView(after)
 	var names []string
 	for _, c := range slices.Concat(old, current) {
@@ -69,7 +79,7 @@ func (f *field) compare(before, after *fsm.StateView) (*difference, error) {
 			f.skip(changes.NotCompared()...)
 		}
 		if len(changes.List) > 0 {
-			return &difference{program: name, Changes: changes}, nil
+			return &Edit{Program: name, Changes: changes.List, More: changes.More}, nil
 		}
 	}
 	return nil, nil
@@ -93,9 +103,9 @@ func (f *field) compareProgram(before, after *statesource.Canister) (gostate.Cha
 	case errA == nil && errB == nil:
 		return gostate.Compare(a, b, f.path, options)
 	case errA == nil && errors.Is(errB, gostate.ErrNotGo):
-		return f.ifPresent(a, gostate.Change{Path: f.path, Before: "a value"})
+		return f.ifPresent(a, gostate.Change{Path: f.path, Before: "…"})
 	case errB == nil && errors.Is(errA, gostate.ErrNotGo):
-		return f.ifPresent(b, gostate.Change{Path: f.path, After: "its first value"})
+		return f.ifPresent(b, gostate.Change{Path: f.path, After: "…"})
 	case errA == nil || errors.Is(errA, gostate.ErrNotGo):
 		return gostate.Changes{}, errB
 	}

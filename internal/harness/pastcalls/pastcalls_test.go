@@ -170,11 +170,29 @@ func TestSearch(t *testing.T) {
 		}
 	}
 
-	search := pastcalls.Search{Runner: runner, Path: alice, Warn: func(string) {}}
-	aroundGap := []timeline.Range{{Timeline: all.Timeline, After: 6, To: 9},
-		{Timeline: all.Timeline, After: 310, To: 320}}
-	change, err := search.Run(t.Context(), aroundGap)
-	if err != nil || change.Changed || !strings.Contains(fmt.Sprint(change.Caveats), "gap between rounds 9 and 310") {
-		t.Errorf("around a gap: %+v, %v", change, err)
+	// Each pair of numbers is a range.
+	run := func(path string, bounds ...uint64) *pastcalls.Change {
+		var ranges []timeline.Range
+		for pair := range slices.Chunk(bounds, 2) {
+			ranges = append(ranges, timeline.Range{Timeline: all.Timeline, After: pair[0], To: pair[1]})
+		}
+		search := pastcalls.Search{Runner: runner, Path: path, Warn: func(string) {}}
+		change, err := search.Run(t.Context(), ranges)
+		must(t, err)
+		return change
+	}
+	if c := run(alice, 6, 9, 310, 320); !c.InGap || c.Before != 9 || c.Round != 310 {
+		t.Errorf("a change in a gap: %+v", c)
+	}
+	if c := run(alice, 6, 9, 290, 320); c.Round != 301 || !strings.Contains(c.Caveats[0], "rounds 9 and 290") {
+		t.Errorf("a change after a gap: %+v", c)
+	}
+
+	// The next search begins after the round, so this one must show all of the round's changes.
+	if c := run(alice, 300, 301); len(c.Later) != 1 || string(c.Later[0].Call.Args) != `["alice",2]` {
+		t.Errorf("two changes in a round: %+v", c)
+	}
+	if c := run("balances[dave]", 304, 305); len(c.Later) != 29 {
+		t.Errorf("30 changes in a round: %+v", c)
 	}
 }

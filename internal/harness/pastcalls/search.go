@@ -44,17 +44,27 @@ type Search struct {
 type Change struct {
 	Path    string `json:"path"`
 	Changed bool   `json:"changed"`
-	// Source is the folder of the history or the replica that has Round.
-	Source  string `json:"source,omitempty"`
-	Round   uint64 `json:"round,omitempty"`
-	Program string `json:"program,omitempty"`
-	// Call is nil if a timer or another canister has made the change. Earlier counts the calls before it in its round.
-	Call    *Call            `json:"call,omitempty"`
-	Earlier int              `json:"earlier_calls,omitempty"`
-	Changes []gostate.Change `json:"changes,omitempty"`
-	More    uint64           `json:"more,omitempty"`
+	// Before is the last round with the old value, and Source the folder of its history or replica. Round is the first
+	// with the new value. They are adjacent unless InGap is set.
+	Source string `json:"source,omitempty"`
+	Before uint64 `json:"before,omitempty"`
+	Round  uint64 `json:"round,omitempty"`
+	InGap  bool   `json:"in_gap,omitempty"`
+	// Edit is the first change. Earlier counts the calls before it in its round, and Later has the changes after it.
+	Edit
+	Earlier int    `json:"earlier_calls,omitempty"`
+	Later   []Edit `json:"later,omitempty"`
 	// Caveats are the reasons why a change can have been missed.
 	Caveats []string `json:"caveats"`
+}
+
+// Edit is how one call has changed the field.
+type Edit struct {
+	Program string `json:"program,omitempty"`
+	// Call is nil for a change in a gap, and for one by a timer or another canister.
+	Call    *Call            `json:"call,omitempty"`
+	Changes []gostate.Change `json:"changes,omitempty"`
+	More    uint64           `json:"more,omitempty"`
 }
 
 // Run searches the ranges in order. It is an error if no state has the path.
@@ -65,14 +75,8 @@ func (s *Search) Run(ctx context.Context, ranges []timeline.Range) (*Change, err
 	s.field = field{path: s.Path, familiar: s.Familiar, opened: map[canister.ModuleHash]openedModule{}}
 
 	c := &Change{Path: s.Path, Caveats: []string{}}
-	for i := 0; i < len(ranges) && !c.Changed; i++ {
-		if i > 0 {
-			c.Caveats = append(c.Caveats, fmt.Sprintf("a change in the gap between rounds %d and %d was not seen",
-				ranges[i-1].To, ranges[i].After))
-		}
-		if err := s.searchRange(ctx, ranges[i], c); err != nil {
-			return nil, err
-		}
+	if err := s.searchRanges(ctx, ranges, c); err != nil {
+		return nil, err
 	}
 	if !s.field.exists {
 		return nil, fmt.Errorf("no state that was compared has %s: %w", s.Path,
@@ -92,35 +96,69 @@ func (s *Search) Run(ctx context.Context, ranges []timeline.Range) (*Change, err
 	return c, nil
 }
 
-// searchRange narrows a change down to one round, by replaying ever shorter ranges, and then describes it in c.
-func (s *Search) searchRange(ctx context.Context, r timeline.Range, c *Change) error {
-	p, err := s.Runner.OpenAt(ctx, r.Timeline, r.After)
-	var previous *timeline.Start
-	for err == nil {
-		var found *interval
-		found, err = s.sample(ctx, p, r.To)
-		if err := errors.Join(err, p.Close()); err != nil || found == nil {
+// searchRanges describes the first change in c.
+func (s *Search) searchRanges(ctx context.Context, ranges []timeline.Range, c *Change) error {
+	p, err := s.Runner.OpenAt(ctx, ranges[0].Timeline, ranges[0].After)
+	if err != nil {
+		return err
+	}
+	for i, r := range ranges {
+		found, err := s.sample(ctx, p, r.To)
+		isLast := i+1 == len(ranges)
+		if err != nil || found != nil || isLast {
+			if err := errors.Join(err, p.Close()); err != nil || found == nil {
+				return err
+			}
+			return s.narrow(ctx, r.Timeline, found, c)
+		}
+
+		// The calls in a gap are unknown, but the states on both sides are not.
+		next := ranges[i+1]
+		beyond, err := s.Runner.OpenAt(ctx, next.Timeline, next.After)
+		if err != nil {
+			return errors.Join(err, p.Close())
+		}
+		edit, err := s.field.compareMachines(ctx, p.Machine, beyond.Machine)
+		if err := errors.Join(err, p.Close()); err != nil {
+			return errors.Join(err, beyond.Close())
+		}
+		if edit != nil {
+			*c = Change{Path: c.Path, Caveats: c.Caveats, Changed: true, Source: r.Name, Before: r.To,
+				Round: next.After, InGap: true, Edit: *edit}
+			return beyond.Close()
+		}
+		c.Caveats = append(c.Caveats, fmt.Sprintf("a change that was undone within the gap between rounds %d and %d "+
+			"can have been missed", r.To, next.After))
+		p = beyond
+	}
+	return nil
+}
+
+// narrow replays ever shorter parts of an interval, until it has one round, and then describes that in c.
+func (s *Search) narrow(ctx context.Context, t *timeline.Timeline, in *interval, c *Change) error {
+	for uint64(in.result.Round) > in.from.Round+1 {
+		p, err := s.Runner.Open(t, in.from)
+		if err != nil {
 			return err
 		}
-		if previous != nil {
-			_ = os.RemoveAll(previous.Checkpoint) // it only takes space
+		shorter, err := s.sample(ctx, p, uint64(in.result.Round))
+		if err := errors.Join(err, p.Close(), os.RemoveAll(in.from.Checkpoint)); err != nil {
+			return err
 		}
-		previous = found.from
-
-		if r.To = uint64(found.result.Round); r.To == found.from.Round+1 {
-			return s.blame(ctx, r.Timeline, found, c)
+		if shorter == nil {
+			return fmt.Errorf("%s differs between rounds %d and %d, but no part of them changes it", s.Path,
+				in.from.Round, in.result.Round)
 		}
-		p, err = s.Runner.Open(r.Timeline, found.from)
+		in = shorter
 	}
-	return err
+	return s.blame(ctx, t, in, c)
 }
 
 // interval is a state with the old value, and a later round after which the value differs.
 type interval struct {
-	from       *timeline.Start
-	round      *fsm.Round
-	result     *fsm.RoundResult
-	difference *difference
+	from   *timeline.Start
+	round  *fsm.Round
+	result *fsm.RoundResult
 }
 
 var errFound = errors.New("the field has changed")
@@ -138,7 +176,8 @@ func (s *Search) sample(ctx context.Context, p *timeline.Player, to uint64) (fou
 		return nil, err
 	}
 	if !s.field.exists && s.field.missing != nil {
-		s.Warn(fmt.Sprintf("after round %d, %v", p.Round(), s.field.missing))
+		s.Warn(fmt.Sprintf("searching for the call that adds the path, which is missing after round %d: %v",
+			p.Round(), s.field.missing))
 	}
 
 	rounds, compared := to-p.Round(), p.Round()
@@ -153,9 +192,9 @@ func (s *Search) sample(ctx context.Context, p *timeline.Player, to uint64) (fou
 		if err != nil {
 			return err
 		}
-		d, err := s.field.compare(before, after)
-		if d != nil {
-			found = &interval{round: round, result: result, difference: d}
+		edit, err := s.field.compare(before, after)
+		if edit != nil {
+			found = &interval{round: round, result: result}
 			return cmp.Or(after.Release(), p.Verify(), errFound)
 		}
 		// The newer state takes over, so that the pages of the older one are freed.

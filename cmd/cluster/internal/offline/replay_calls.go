@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/harness/pastcalls"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
@@ -54,7 +55,7 @@ func rangesText(ranges []timeline.Range) string {
 		}
 	}
 	if len(parts) == 0 {
-		return "in that range, which has no round"
+		return "in that empty range"
 	}
 	return "in rounds " + strings.Join(parts, " and ")
 }
@@ -92,16 +93,14 @@ func (o *replayOptions) printChange(w io.Writer, change *pastcalls.Change, range
 	switch {
 	case !change.Changed:
 		cli.Printf(w, "no change of %s was found %s\n", path, rangesText(ranges))
-	case change.Call == nil:
-		cli.Printf(w, "%s changes in round %d, by a timer or a call between programs:\n", path, change.Round)
+	case change.InGap:
+		cli.Printf(w, "%s changes in the gap between rounds %d and %d:\n", path, change.Before, change.Round)
+		printEdit(w, change.Edit, "the calls there are not archived")
 	default:
-		fmt.Fprintf(w, "%s changes in round %d:\n  %v\n", path, change.Round, change.Call)
-	}
-	for _, field := range change.Changes {
-		fmt.Fprintf(w, "  %v\n", field)
-	}
-	if change.More > 0 {
-		fmt.Fprintf(w, "  and %d more\n", change.More)
+		fmt.Fprintf(w, "%s changes in round %d:\n", path, change.Round)
+		for _, edit := range append([]pastcalls.Edit{change.Edit}, change.Later...) {
+			printEdit(w, edit, "a timer, or a call between programs")
+		}
 	}
 
 	for _, caveat := range change.Caveats {
@@ -109,21 +108,37 @@ func (o *replayOptions) printChange(w io.Writer, change *pastcalls.Change, range
 	}
 	if r := ranges[0]; len(change.Caveats) == 0 && r.After < r.To {
 		cli.Printf(w, "it was compared after every call in rounds %d to %d, so no change there was missed\n",
-			r.After+1, cmp.Or(change.Round, r.To))
+			r.After+1, min(cmp.Or(change.Round, r.To), r.To))
 	}
-	if !change.Changed || change.Round == 1 {
-		return
+	if change.Before > 0 {
+		o.printNextSteps(w, change)
 	}
+}
 
+// printEdit prints a call, or else the given cause, and its changes.
+func printEdit(w io.Writer, edit pastcalls.Edit, cause string) {
+	if edit.Call != nil {
+		cause = edit.Call.String()
+	}
+	fmt.Fprintf(w, "  %s\n", cause)
+	for _, field := range edit.Changes {
+		fmt.Fprintf(w, "    %v\n", field)
+	}
+	if edit.More > 0 {
+		fmt.Fprintf(w, "    and %d more\n", edit.More)
+	}
+}
+
+func (o *replayOptions) printNextSteps(w io.Writer, change *pastcalls.Change) {
 	command := "cluster restore " + cli.QuoteArg(change.Source)
-	if ranges[0].Span == nil {
+	if !archive.Is(change.Source) {
 		command = "cluster import " + cli.QuoteArg(change.Source)
 	}
 	if o.from != "" {
 		command += " --from " + cli.QuoteArg(o.from)
 	}
-	cli.Printf(w, "find the next change with --since %d\n", change.Round+1)
-	cli.Printf(w, "restore the state before it with: %s --to %d --data DIR\n", command, change.Round-1)
+	cli.Printf(w, "search the later rounds with --since %d\n", change.Round+1)
+	cli.Printf(w, "restore the state before the change with: %s --to %d --data DIR\n", command, change.Before)
 	if change.Earlier > 0 {
 		cli.Printf(w, "that also leaves out %s of the same round\n",
 			display.Count(uint64(change.Earlier), "earlier call"))
