@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	archives "github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
@@ -96,7 +97,22 @@ func (x *restoration) run() error {
 			return err
 		}
 	}
-	return nil
+	return x.checkOtherBackups()
+}
+
+// checkOtherBackups verifies the backups of an archive, which restores to other moments need. It runs last, since it is
+// no part of a restore's time.
+func (x *restoration) checkOtherBackups() error {
+	if x.state.Archived.IsZero() {
+		return nil
+	}
+	x.progress("verifying the archive's other backups")
+	faults, err := archives.CheckBases(x.ctx, x.cfg.Data)
+	for _, fault := range faults {
+		x.out.Notes = append(x.out.Notes, fault.Error())
+		x.state.Corrupt = true
+	}
+	return err
 }
 
 // verify opens the backup or data folder and verifies all of its contents; corruption is a violation. It then chooses

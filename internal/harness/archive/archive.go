@@ -92,7 +92,8 @@ func (a *Archive) addHistory(ctx context.Context, h history) error {
 	for _, base := range h.bases {
 		a.Bases = append(a.Bases, Base{Path: base.path, Round: base.number})
 		if base.number > end.Round {
-			corruption = cmp.Or(corruption, errMissing(h, end.Round, base))
+			corruption = cmp.Or(corruption,
+				fmt.Errorf("%w; that backup can be restored by itself", errMissing(h, end.Round, base)))
 		}
 	}
 	if corruption != nil {
@@ -122,9 +123,12 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 		}
 	}
 	if len(s.Bases) == 0 {
-		a.Gaps = append(a.Gaps, fmt.Sprintf("%s has no backup for its rounds %d to %d, so they cannot be restored",
-			h.path, first, s.Last.Round))
+		a.addWithoutBase(h, first, s.Last.Round)
 		return nil
+	}
+	// A few rounds precede every first base, but a whole segment does only if a base was lost or has failed.
+	if chain[0].last.Round < s.Bases[0].Round {
+		a.addWithoutBase(h, first, s.Bases[0].Round-1)
 	}
 
 	for r, err := range s.Records(s.Bases[0].Round) {
@@ -140,6 +144,11 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 	a.Spans = append(a.Spans, s)
 	a.EndIsLost = false
 	return nil
+}
+
+func (a *Archive) addWithoutBase(h history, first, last uint64) {
+	a.Gaps = append(a.Gaps, fmt.Sprintf("%s has no backup for its rounds %d to %d, so they cannot be restored",
+		h.path, first, last))
 }
 
 func describeGap(before, after *Span) string {

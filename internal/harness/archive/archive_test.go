@@ -197,6 +197,19 @@ func TestRestartHidesNoCorruption(t *testing.T) {
 	f.flip(f.segments[3], 130)
 	f.restart()
 	f.expect("2-10, end lost")
+	if f.w.Corruption == nil {
+		t.Error("the writer has nothing to report")
+	}
+}
+
+func TestLostBasesAreNoticed(t *testing.T) {
+	f := newFixture(t)
+	must(t, errors.Join(os.Remove(f.bases[0]), os.Remove(f.bases[2])))
+	a, err := archive.Read(t.Context(), f.dir)
+	must(t, err)
+	if !strings.Contains(fmt.Sprint(a.Gaps), "no backup for its rounds 2 to 5") || !f.w.NeedsBase(time.Hour) {
+		t.Errorf("the gaps are %q, or the writer wants no base", a.Gaps)
+	}
 }
 
 // Whatever is done to the segments, a span yields only the cluster's own rounds, and all of them.

@@ -3,6 +3,7 @@ package archive
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -21,12 +23,12 @@ import (
 const minBaseDistance = 32 << 20
 
 // HasBase reports whether the current history has a base.
-func (w *Writer) HasBase() bool { return w.base != nil }
+func (w *Writer) HasBase() bool { return w.base != nil && layout.Has(w.folder, w.base.Name()) }
 
 // NeedsBase reports whether the history has no base, or has advanced since one that is older than maxAge or smaller
 // than the later rounds. That bounds the work of a restore, and bases then take about as much space as rounds.
 func (w *Writer) NeedsBase(maxAge time.Duration) bool {
-	if w.base == nil {
+	if !w.HasBase() {
 		return true
 	}
 	isOutgrown := w.sinceBase >= max(minBaseDistance, w.base.Size())
@@ -143,6 +145,22 @@ func (w *Writer) AddBase(r *Received) (string, error) {
 func (w *Writer) BaseCheck() func() error {
 	base := entry{path: filepath.Join(w.folder, w.base.Name()), number: w.baseRound}
 	return func() error { return checkBase(base) }
+}
+
+// CheckBases returns an error for each base in an archive that is corrupt or unreadable. A restore reads only one.
+func CheckBases(ctx context.Context, dir string) (faults []error, err error) {
+	histories, err := listHistories(dir)
+	for _, h := range histories {
+		for _, base := range h.bases {
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
+			}
+			if err := checkBase(base); err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have expired
+				faults = append(faults, err)
+			}
+		}
+	}
+	return faults, err
 }
 
 // checkBase returns an error unless a base has the bytes that Receive has verified. It needs no disk space.

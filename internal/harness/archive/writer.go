@@ -26,6 +26,9 @@ var ErrRemoved = errors.New("its files were removed")
 // Writer adds to an archive. After an error it is as before the call, which may be repeated. Only Receive and Prune may
 // run concurrently with other methods.
 type Writer struct {
+	// Corruption is what OpenWriter has found wrong at the end of the newest history, or nil.
+	Corruption error
+
 	dir  string
 	lock *fsutil.Lock
 	// histories is the highest number of a history.
@@ -104,6 +107,7 @@ func (w *Writer) resume() error {
 		if err != nil {
 			return err
 		}
+		w.Corruption = cmp.Or(w.Corruption, s.corruption)
 		if s.last != nil {
 			// The old segment stays as it is. Its writer may have been killed before it synced the last mark.
 			w.current = current{folder: h.path, last: *s.last, segment: h.segments[len(h.segments)-1].number,

@@ -60,6 +60,9 @@ type follower struct {
 // or if it ends before the history has a base.
 func Run(ctx context.Context, w *archive.Writer, c Config) error {
 	f := &follower{cluster: cluster{Config: &c}, archive: w}
+	if w.Corruption != nil {
+		c.Warn(fmt.Sprint("continuing after the last valid round: ", w.Corruption))
+	}
 	if err := f.awaitLeader(ctx); err != nil {
 		return err
 	}
