@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // Archive describes the contents of an archive when it was read.
@@ -46,6 +47,10 @@ func read(ctx context.Context, dir string) (*Archive, error) {
 	for _, h := range histories {
 		if err := a.addHistory(ctx, h); err != nil {
 			return nil, err
+		}
+		if layout.Has(h.path, abandonedFile) {
+			a.Gaps = append(a.Gaps, fmt.Sprintf("the cluster later lost or changed the last rounds of %s, "+
+				"so newer states may lack those acknowledged calls", h.path))
 		}
 	}
 	return a, nil

@@ -6,6 +6,7 @@
 //	0001-20270102T140000Z/               a history: one cluster's rounds, without a gap
 //	    000000010803-5f3a09c1.backup     a base: an ordinary backup, named by its round and its CRC-32C
 //	    00000001.rounds                  a segment: rounds and marks (segment.go)
+//	    abandoned                        empty; present if the cluster later lost or changed some of these rounds
 //
 // A mark records the leader's round and root, and promises that the history has every call that was acknowledged before
 // the mark's time. A span is the part of a history that can be restored: from its first base to its last mark.

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	lockFile   = "archive.lock"
-	partialDir = ".partial"
+	lockFile      = "archive.lock"
+	partialDir    = ".partial"
+	abandonedFile = "abandoned"
 )
 
 // The first group of each pattern is the number by which such entries are ordered. No order depends on a clock.

@@ -3,6 +3,7 @@ package archive
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -103,7 +104,12 @@ func remove(parts []history) error {
 				return err
 			}
 		}
-		_ = os.Remove(h.path) // it stays if it has other files
+
+		// Errors are ignored: the marker is optional, and a folder with the user's own files stays.
+		if !isHistory(h.path) {
+			_ = os.Remove(filepath.Join(h.path, abandonedFile))
+			_ = os.Remove(h.path)
+		}
 	}
 	return nil
 }

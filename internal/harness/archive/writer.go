@@ -160,6 +160,15 @@ func (w *Writer) Begin(at Mark) error {
 	return nil
 }
 
+// Abandon records that the cluster has lost or changed rounds of the current history.
+func (w *Writer) Abandon() error {
+	err := fsutil.WriteFile(filepath.Join(w.folder, abandonedFile), nil, 0o600)
+	if errors.Is(err, fs.ErrNotExist) { // the history was removed
+		return nil
+	}
+	return err
+}
+
 // addSegment creates the next segment, with a copy of the last mark.
 func (w *Writer) addSegment() error {
 	head := slices.Concat([]byte(magic), []byte{version}, w.last.record().encode())

@@ -136,6 +136,11 @@ func (f *follower) poll(ctx context.Context) error {
 		return reason
 	}
 
+	if reason == errRewritten {
+		if err := f.archive.Abandon(); err != nil {
+			return err
+		}
+	}
 	f.finishBase()
 	f.dropBase()
 	f.nextBase = time.Time{}

@@ -192,6 +192,11 @@ func TestHistoryContinuesOnlyWithoutABreak(t *testing.T) {
 			if got := r.spans(); got != c.spans {
 				t.Errorf("the spans are %s, want %s", got, c.spans)
 			}
+			a, err := archive.Read(t.Context(), r.dir)
+			must(t, err)
+			if strings.Contains(fmt.Sprint(a.Gaps), "later lost") != (c.warning == errRewritten) {
+				t.Errorf("readers are told %q", a.Gaps)
+			}
 			if (c.warning != nil || r.warnings != "") && !strings.Contains(r.warnings, fmt.Sprint(c.warning)) {
 				t.Errorf("the warnings are %q, want %v", r.warnings, c.warning)
 			}
