@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf16"
+	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
@@ -39,7 +41,7 @@ func jsonText(value []byte) string {
 	}
 
 	var b strings.Builder
-	for _, r := range cut(compact.String(), maxLine) {
+	for _, r := range cut(unescape(compact.String()), maxLine) {
 		if unicode.IsPrint(r) {
 			b.WriteRune(r)
 			continue
@@ -49,4 +51,22 @@ func jsonText(value []byte) string {
 		}
 	}
 	return b.String()
+}
+
+// escapePattern matches one escape in a JSON string, and takes a surrogate pair as one.
+var escapePattern = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\u....|\\.`)
+
+// unescape writes printable characters as they are, so that a name reads the same from every client. Python escapes
+// all letters outside ASCII, and Go escapes < and &.
+func unescape(text string) string {
+	const longestEscape = 6 // for each byte of the result
+	return escapePattern.ReplaceAllStringFunc(cut(text, longestEscape*(maxLine+4)), func(escape string) string {
+		var plain string
+		_ = json.Unmarshal([]byte(`"`+escape+`"`), &plain) // an error leaves no rune
+		r, _ := utf8.DecodeRuneInString(plain)
+		if !unicode.IsPrint(r) || strings.ContainsRune("\"\\\ufffd", r) {
+			return escape
+		}
+		return plain
+	})
 }

@@ -87,8 +87,14 @@ func (p *program) addResult(c *Call, m *fsm.Message, r *fsm.Result) {
 	switch {
 	case r.Status != fsm.StatusReplied:
 		c.Error = r.Text
-		headline, _, _ := strings.Cut(r.Text, "\n")
-		c.text += calltext.Plain(strings.TrimSuffix(c.Status+": "+headline, ": "))
+		c.text += c.Status
+		headline, _, isCut := strings.Cut(strings.TrimPrefix(r.Text, "canister trapped: "), "\n")
+		if headline != "" {
+			c.text += ": " + calltext.Plain(headline)
+		}
+		if isCut {
+			c.text += " …"
+		}
 	case m.Kind != fsm.KindUpdate || len(r.Reply) == 0:
 		c.text += "ok"
 	default:

@@ -111,7 +111,7 @@ func TestListGoCalls(t *testing.T) {
 		c.Round(install, add(long, 7))
 		c.RunTo(5)
 		c.Round(add("", 1), add("bob", -1))
-	}, `3 .* bank.AddTo\("x+….*\) → 7`, `6 .* → error: "no\\naccount"`, `6 .* → trapped: .*overdrawn.*`)
+	}, `3 .* bank.AddTo\("x+….*\) → 7`, `6 .* → error: "no\\naccount"`, `6 .* → trapped: panic: overdrawn.*`)
 
 	if string(calls[0].Args) != `["`+long+`",7]` || string(calls[0].Result) != "7" || calls[1].Error != "no\naccount" {
 		t.Errorf("got %#v and %#v", calls[0], calls[1])
