@@ -146,7 +146,8 @@ func (s *source) rescueRound(scratch string) (Rescued, error) {
 func (s *source) oldestKept() string {
 	for _, c := range s.checkpoints {
 		if c.err == nil && s.first <= c.Index+1 {
-			return fmt.Sprintf(": the log continues from round %d", c.Round)
+			return fmt.Sprintf(": the log continues from round %d. With an older backup, "+
+				"cluster import --from may reach further", c.Round)
 		}
 	}
 	return ""

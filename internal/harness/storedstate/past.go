@@ -131,6 +131,10 @@ func (f *finder) openArchive(dir string) (*Past, error) {
 }
 
 func (f *finder) openReplica(dir string) (_ *Past, err error) {
+	if f.Backup != "" && archive.Is(f.Backup) {
+		return nil, fmt.Errorf("--from %s is an archive: name one of its .backup files, or restore the archive itself",
+			f.Backup)
+	}
 	p := f.newPast()
 	if f.Backup != "" && f.backup == nil { // a pipe can be read only once
 		if f.backup, err = p.Runner.OpenBackup(f.Backup); err != nil {

@@ -13,7 +13,7 @@ import (
 
 // Position describes where a state lies among the rounds of its source. It is part of the JSON of `cluster restore`.
 type Position struct {
-	// Time is the leader's stamp on the state's round. It is zero if the log around that round cannot be read.
+	// Time is the leader's stamp on the state's round. It is zero if the log around that round was not read.
 	Time time.Time `json:"time,omitzero"`
 	// IsVerified reports whether the state's root equals the one that the cluster has recorded.
 	IsVerified bool `json:"verified"`
@@ -31,8 +31,8 @@ func (f *finder) readArchive(dir string) error {
 
 	newest := past.Timelines[len(past.Timelines)-1]
 	if past.Archive.EndIsLost && f.To.IsZero() {
-		return &corruptError{fmt.Sprintf("the newest rounds of %s are corrupt or missing; the last valid one is "+
-			"restored with --to %d", dir, newest.Last)}
+		return &corruptError{fmt.Sprintf("the newest rounds of %s are corrupt or missing; to go on without them, "+
+			"ask for round %d", dir, newest.Last)}
 	}
 	t, round, err := timeline.Locate(past.Timelines, f.To)
 	if err != nil {

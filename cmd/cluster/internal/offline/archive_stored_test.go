@@ -49,7 +49,7 @@ func TestArchive_CorruptParts(t *testing.T) {
 	for _, command := range []string{"verify", "inspect", "replay --calls"} {
 		s.expect(s.run(command+" a"), cli.ExitBad, "00000004.rounds is corrupt")
 	}
-	s.expect(s.intoNew("restore a"), cli.ExitBad, "--to 7")
+	s.expect(s.intoNew("restore a"), cli.ExitBad, "ask for round 7")
 	s.expect(s.intoNew("restore a --to 7"), cli.ExitOK, storedRound7)
 }
 

@@ -152,6 +152,9 @@ func TestImport_FromABackup(t *testing.T) {
 		s.expect(s.intoNew(command+" --to "+at+" --from "+old), cli.ExitFault, "does not reach back")
 		s.expect(s.intoNew(command+" --to "+at+" --from "+recent), cli.ExitOK, pattern, "left out: .*ledger.put")
 
+		s.expect(s.intoNew(command+" --to 5"), cli.ExitFault, "no longer kept.*import --from")
+		s.expect(s.intoNew(command), cli.ExitOK, "the root is unverified")
+
 		time.Sleep(time.Hour)
 		s.expect(s.intoNew(command+" --to '1m ago'"), cli.ExitOK, "warning: the log of .* ends before")
 		s.expect(s.intoNew(command+" --to '2100-01-01 14:03'"), cli.ExitFault, "outside")

@@ -157,6 +157,9 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		}
 		done := imported{Data: o.data, From: source.From, LogRounds: source.LogRounds, Round: state.Round,
 			Root: state.Root.String(), Position: source.Position, isPeriodic: hasPeriodicMethod(state)}
+		if done.Position == nil && done.LogRounds > 0 { // no later round attests the end of a log
+			done.Position = &storedstate.Position{}
+		}
 		if err := state.Close(); err != nil {
 			return err
 		}
@@ -251,7 +254,6 @@ func printPosition(w io.Writer, round uint64, p *storedstate.Position) {
 		cli.Println(w, "the root is unverified: no record of the cluster confirms it")
 	}
 	if p.Time.IsZero() {
-		cli.Println(w, "its time and the later calls are unknown, since the log does not continue from there")
 		return
 	}
 
