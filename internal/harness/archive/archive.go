@@ -44,8 +44,8 @@ func read(ctx context.Context, dir string) (*Archive, error) {
 		return nil, err
 	}
 	a := &Archive{}
-	for _, h := range histories {
-		if err := a.addHistory(ctx, h); err != nil {
+	for i, h := range histories {
+		if err := a.addHistory(ctx, h, i+1 == len(histories)); err != nil {
 			return nil, err
 		}
 		if layout.Has(h.path, abandonedFile) {
@@ -57,10 +57,10 @@ func read(ctx context.Context, dir string) (*Archive, error) {
 }
 
 // addHistory adds a span for each chain of segments that continue each other.
-func (a *Archive) addHistory(ctx context.Context, h history) error {
+func (a *Archive) addHistory(ctx context.Context, h history, isNewest bool) error {
 	var chain []segment
 	var end Mark
-	// Corruption after end is harmless if the next segment continues from there, as it does after a power failure.
+	// Corruption after end is harmless once the writer has fetched those rounds again, as after a power failure.
 	var corruption error
 	for _, file := range h.segments {
 		s, err := scanSegment(file.path)
@@ -84,27 +84,39 @@ func (a *Archive) addHistory(ctx context.Context, h history) error {
 				return err
 			}
 			a.addCorruption(cmp.Or(corruption, errMissing(h, end.Round, file)))
-			chain = nil
+			chain, corruption = nil, nil
 		}
 		chain = append(chain, s)
 		end = *s.last
-		corruption = s.corruption
+		if hasNewMark := s.records > 1; hasNewMark || corruption == nil {
+			corruption = s.corruption
+		}
 	}
 	if err := a.addSpan(h, chain); err != nil {
 		return err
 	}
+	a.addEnd(h, end.Round, corruption, isNewest)
+	return nil
+}
+
+// addEnd lists a history's bases, and reports any loss after its last valid round.
+func (a *Archive) addEnd(h history, last uint64, corruption error, isNewest bool) {
+	// A power failure leaves zeros in place of an unsynced write. That must not fail all drills of the next history.
+	if errors.Is(corruption, errZeroTail) && !isNewest {
+		a.Gaps = append(a.Gaps, corruption.Error())
+		corruption = nil
+	}
 
 	for _, base := range h.bases {
 		a.Bases = append(a.Bases, Base{Path: base.path, Round: base.number})
-		if base.number > end.Round {
+		if base.number > last {
 			corruption = cmp.Or(corruption,
-				fmt.Errorf("%w; that backup can be restored by itself", errMissing(h, end.Round, base)))
+				fmt.Errorf("%w; that backup can be restored by itself", errMissing(h, last, base)))
 		}
 	}
 	if corruption != nil {
 		a.addCorruption(corruption)
 	}
-	return nil
 }
 
 func errMissing(h history, after uint64, next entry) error {
@@ -131,7 +143,7 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 		a.addWithoutBase(h, first, s.Last.Round)
 		return nil
 	}
-	// A few rounds precede every first base, but a whole segment does only if a base was lost or has failed.
+	// A few rounds precede every first base, but a whole segment does only if a base has failed or was removed.
 	if chain[0].last.Round < s.Bases[0].Round {
 		a.addWithoutBase(h, first, s.Bases[0].Round-1)
 	}

@@ -184,7 +184,7 @@ func TestWriterContinuesAfterAPowerFailure(t *testing.T) {
 	must(t, os.Truncate(f.segments[3], 8192)) // the length has reached the disk, and the data has not
 	f.expect("2-12, end lost")
 	f.restart()
-	f.expect("2-12")
+	f.expect("2-12, end lost")
 	f.Archive(f.w, 14)
 	f.expect("2-14")
 	if f.w.NeedsBase(time.Hour) {
@@ -192,10 +192,32 @@ func TestWriterContinuesAfterAPowerFailure(t *testing.T) {
 	}
 }
 
+func TestPowerFailureBeforeANewHistoryOnlyWarns(t *testing.T) {
+	f := newFixture(t)
+	must(t, os.Truncate(f.segments[3], 8192))
+	f.restart()
+	f.RunTo(20)
+	f.Begin(f.w)
+	f.expect("2-12, 20-20")
+}
+
+func TestBaseReplacesAnotherOfItsRound(t *testing.T) {
+	f := newFixture(t)
+	folder, _ := f.w.History()
+	must(t, os.WriteFile(filepath.Join(folder, "000000000012-ffffffff.backup"), nil, 0o600))
+	f.AddBase(f.w)
+	if faults, err := archive.CheckBases(t.Context(), f.dir); faults != nil || err != nil {
+		t.Error(faults, err)
+	}
+}
+
 func TestRestartHidesNoCorruption(t *testing.T) {
 	f := newFixture(t)
 	f.flip(f.segments[3], 130)
 	f.restart()
+	if f.w.Append(f.Mark(), func(func(archive.Record) error) error { return fs.ErrClosed }) == nil {
+		t.Fatal("a failed download was appended")
+	}
 	f.expect("2-10, end lost")
 	if f.w.Corruption == nil {
 		t.Error("the writer has nothing to report")

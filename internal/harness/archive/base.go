@@ -133,6 +133,14 @@ func (w *Writer) AddBase(r *Received) (string, error) {
 		return "", err
 	}
 
+	// A round gets a second base only in place of a corrupt one. If that cannot be removed, readers report it.
+	bases, _ := list(w.folder, basePattern)
+	for _, other := range bases {
+		if other.number == r.Round && other.path != path {
+			_ = os.Remove(other.path)
+		}
+	}
+
 	w.base = info
 	w.baseRound = r.Round
 	w.sinceBase = 0

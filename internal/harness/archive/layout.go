@@ -2,7 +2,9 @@ package archive
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -72,10 +74,13 @@ func listHistories(dir string) (histories []history, err error) {
 	for _, folder := range folders {
 		// The bases come first: a running writer adds a base only after the segment that reaches it.
 		h := history{entry: folder}
-		if h.bases, err = list(h.path, basePattern); err != nil {
-			return nil, err
+		if h.bases, err = list(h.path, basePattern); err == nil {
+			h.segments, err = list(h.path, segmentPattern)
 		}
-		if h.segments, err = list(h.path, segmentPattern); err != nil {
+		if errors.Is(err, fs.ErrNotExist) { // it has expired meanwhile
+			continue
+		}
+		if err != nil {
 			return nil, err
 		}
 		histories = append(histories, h)

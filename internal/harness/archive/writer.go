@@ -112,19 +112,10 @@ func (w *Writer) resume() error {
 			// The old segment stays as it is. Its writer may have been killed before it synced the last mark.
 			w.current = current{folder: h.path, last: *s.last, segment: h.segments[len(h.segments)-1].number,
 				isFull: true}
-			return cmp.Or(syncFile(file.path), w.closeZeroTail(s), w.resumeBase(h))
+			return cmp.Or(syncFile(file.path), w.resumeBase(h))
 		}
 	}
 	return nil
-}
-
-// closeZeroTail adds a segment if s has only zeros where it is corrupt. A power failure leaves those in place of an
-// unsynced write. Without a further segment, they would count as a loss if the history ends here.
-func (w *Writer) closeZeroTail(s segment) error {
-	if !errors.Is(s.corruption, errZeroTail) {
-		return nil
-	}
-	return w.addSegment()
 }
 
 func syncFile(path string) error {
