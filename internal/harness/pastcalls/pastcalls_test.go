@@ -170,6 +170,11 @@ func TestSearch(t *testing.T) {
 		}
 	}
 
+	search := pastcalls.Search{Runner: runner, Path: alice}
+	if _, err := search.Run(t.Context(), []timeline.Range{all, all}); !strings.Contains(fmt.Sprint(err), "went back") {
+		t.Errorf("overlapping ranges: %v", err)
+	}
+
 	// Each pair of numbers is a range.
 	run := func(path string, bounds ...uint64) *pastcalls.Change {
 		var ranges []timeline.Range

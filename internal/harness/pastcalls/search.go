@@ -67,10 +67,16 @@ type Edit struct {
 	More    uint64           `json:"more,omitempty"`
 }
 
-// Run searches the ranges in order. It is an error if no state has the path.
+// Run searches one or more ranges in order. It is an error if no state has the path.
 func (s *Search) Run(ctx context.Context, ranges []timeline.Range) (*Change, error) {
 	if err := gostate.CheckPath(s.Path); err != nil {
 		return nil, err
+	}
+	for i, r := range ranges[1:] {
+		if r.After < ranges[i].To {
+			return nil, fmt.Errorf("the cluster went back, so round numbers repeat: search %s and %s one at a time",
+				ranges[i].Name, r.Name)
+		}
 	}
 	s.field = field{path: s.Path, familiar: s.Familiar, opened: map[canister.ModuleHash]openedModule{}}
 

@@ -107,7 +107,7 @@ func (o *replayOptions) printChange(w io.Writer, change *pastcalls.Change, range
 		cli.Println(w, "caveat:", caveat)
 	}
 	if r := ranges[0]; len(change.Caveats) == 0 && r.After < r.To {
-		cli.Printf(w, "it was compared after every call in rounds %d to %d, so no change there was missed\n",
+		cli.Printf(w, "it was compared after each of the rounds %d to %d, so no change there was missed\n",
 			r.After+1, min(cmp.Or(change.Round, r.To), r.To))
 	}
 	if change.Before > 0 {
