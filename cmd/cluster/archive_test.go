@@ -38,7 +38,7 @@ type archivedCluster struct {
 }
 
 func newArchivedCluster(t *testing.T) *archivedCluster {
-	c := &archivedCluster{reader: newReader(t), held: make(chan string, 1), release: make(chan struct{})}
+	c := &archivedCluster{reader: newReader(t), held: make(chan string, 1), release: make(chan struct{}, 1)}
 	up := c.cluster(`up --module kv="$CLONE"/testdata/canister/kv/kv.wasm --data mine --faults --detach`)
 
 	var addresses []string
@@ -179,7 +179,10 @@ func TestArchiveUnderFaults(t *testing.T) {
 	c.awaitArchive()
 
 	c.await("an isolated leader has had an uncommitted round", func() bool {
+		// After an election, a writer may have found the leader's own address, and bypass the proxies.
+		c.killWriter()
 		c.holdsLog.Store(true)
+		c.startWriter()
 		c.await("the writer asks for a log", func() bool {
 			c.write(1)
 			return len(c.held) > 0
