@@ -92,7 +92,7 @@ func (s *Search) Run(ctx context.Context, ranges []timeline.Range) (*Change, err
 	switch {
 	case s.widest > 1:
 		c.Caveats = append(c.Caveats, fmt.Sprintf("a change that was undone within %d rounds can have been missed; "+
-			"a shorter range is compared more often", s.widest))
+			"to look more closely, narrow the range with --since and --to", s.widest))
 	case s.batched:
 		c.Caveats = append(c.Caveats, "a change that another call of the same round has undone can have been missed")
 	}
