@@ -44,8 +44,8 @@ func read(ctx context.Context, dir string) (*Archive, error) {
 		return nil, err
 	}
 	a := &Archive{}
-	for i, h := range histories {
-		if err := a.addHistory(ctx, h, i+1 == len(histories)); err != nil {
+	for _, h := range histories {
+		if err := a.addHistory(ctx, h); err != nil {
 			return nil, err
 		}
 		if layout.Has(h.path, abandonedFile) {
@@ -57,7 +57,7 @@ func read(ctx context.Context, dir string) (*Archive, error) {
 }
 
 // addHistory adds a span for each chain of segments that continue each other.
-func (a *Archive) addHistory(ctx context.Context, h history, isNewest bool) error {
+func (a *Archive) addHistory(ctx context.Context, h history) error {
 	var chain []segment
 	var end Mark
 	// Corruption after end is harmless once the writer has fetched those rounds again, as after a power failure.
@@ -95,18 +95,12 @@ func (a *Archive) addHistory(ctx context.Context, h history, isNewest bool) erro
 	if err := a.addSpan(h, chain); err != nil {
 		return err
 	}
-	a.addEnd(h, end.Round, corruption, isNewest)
+	a.addEnd(h, end.Round, corruption)
 	return nil
 }
 
 // addEnd lists a history's bases, and reports any loss after its last valid round.
-func (a *Archive) addEnd(h history, last uint64, corruption error, isNewest bool) {
-	// A power failure leaves zeros in place of an unsynced write. That must not fail all drills of the next history.
-	if errors.Is(corruption, errZeroTail) && !isNewest {
-		a.Gaps = append(a.Gaps, corruption.Error())
-		corruption = nil
-	}
-
+func (a *Archive) addEnd(h history, last uint64, corruption error) {
 	for _, base := range h.bases {
 		a.Bases = append(a.Bases, Base{Path: base.path, Round: base.number})
 		if base.number > last {

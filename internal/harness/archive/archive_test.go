@@ -192,12 +192,17 @@ func TestWriterContinuesAfterAPowerFailure(t *testing.T) {
 	}
 }
 
-func TestPowerFailureBeforeANewHistoryOnlyWarns(t *testing.T) {
+// Zeros may stand for one unsynced write or for hours of rounds, so only the user can accept them.
+func TestZerosAtTheEndCountUntilTheyAreTruncated(t *testing.T) {
 	f := newFixture(t)
+	valid := len(f.read(f.segments[3]))
 	must(t, os.Truncate(f.segments[3], 8192))
 	f.restart()
 	f.RunTo(20)
 	f.Begin(f.w)
+	f.expect("2-12, 20-20, corrupt")
+
+	must(t, os.Truncate(f.segments[3], int64(valid)))
 	f.expect("2-12, 20-20")
 }
 

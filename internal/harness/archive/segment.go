@@ -2,7 +2,6 @@ package archive
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -122,7 +121,7 @@ func readSegment(path string) iter.Seq2[Record, error] {
 // decoder reads the records of one segment.
 type decoder struct {
 	path    string
-	from    *bufio.Reader
+	from    io.Reader
 	offset  int    // of the next record
 	round   uint64 // of the previous record
 	hasMark bool
@@ -186,7 +185,7 @@ func (d *decoder) readFrame() (kind byte, payload []byte, err error) {
 	size := binary.BigEndian.Uint32(head[1:])
 	isValid := crc32.Checksum(head[:9], castagnoli) == binary.BigEndian.Uint32(head[9:])
 	if !isValid || size > roundPrefixBytes+fsm.MaxRoundBytes {
-		return 0, nil, d.corruptFrame(head[:], "invalid record header")
+		return 0, nil, d.corrupt("invalid record header")
 	}
 
 	payload = make([]byte, size)
@@ -194,23 +193,9 @@ func (d *decoder) readFrame() (kind byte, payload []byte, err error) {
 		return 0, nil, err
 	}
 	if crc32.Checksum(payload, castagnoli) != binary.BigEndian.Uint32(head[5:]) {
-		return 0, nil, d.corruptFrame(payload, "wrong checksum")
+		return 0, nil, d.corrupt("wrong checksum")
 	}
 	return head[0], payload, nil
-}
-
-var errZeroTail = errors.New("only zeros follow, as after a power failure")
-
-// corruptFrame is like corrupt for bytes that were just read. It notices if the file has only zeros from their end on.
-func (d *decoder) corruptFrame(read []byte, fault string) error {
-	for isZero := bytes.HasSuffix(read, []byte{0}); isZero; {
-		b, err := d.from.ReadByte()
-		if err == io.EOF {
-			return fmt.Errorf("%w; %w", d.corrupt(fault), errZeroTail)
-		}
-		isZero = err == nil && b == 0
-	}
-	return d.corrupt(fault)
 }
 
 // firstMark returns the mark with which a segment begins.
