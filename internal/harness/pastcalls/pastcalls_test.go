@@ -171,7 +171,9 @@ func TestSearch(t *testing.T) {
 	}
 
 	search := pastcalls.Search{Runner: runner, Path: alice}
-	if _, err := search.Run(t.Context(), []timeline.Range{all, all}); !strings.Contains(fmt.Sprint(err), "went back") {
+	overlapping := []timeline.Range{{Timeline: all.Timeline, After: 400, To: 400},
+		{Timeline: &timeline.Timeline{First: 380, Last: 500}, After: 400, To: 500}}
+	if _, err := search.Run(t.Context(), overlapping); !strings.Contains(fmt.Sprint(err), "went back") {
 		t.Errorf("overlapping ranges: %v", err)
 	}
 

@@ -73,7 +73,7 @@ func (s *Search) Run(ctx context.Context, ranges []timeline.Range) (*Change, err
 		return nil, err
 	}
 	for i, r := range ranges[1:] {
-		if r.After < ranges[i].To {
+		if r.Timeline != ranges[i].Timeline && r.First <= ranges[i].Last {
 			return nil, fmt.Errorf("the cluster went back, so round numbers repeat: search %s and %s one at a time",
 				ranges[i].Name, r.Name)
 		}
