@@ -92,7 +92,7 @@ var (
 	clockPattern = regexp.MustCompile(
 		`^(?:(\d{4}[-/]\d\d[-/]\d\d|today|yesterday)[ t])?(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)? ?([ap]m\b)? ?(.*)$`)
 	// offsetPattern allows the name that Go prints after an offset.
-	offsetPattern = regexp.MustCompile(`^([+-])([01]\d)(?::?([0-5]\d))?(?: [a-z]{3,5})?$`)
+	offsetPattern = regexp.MustCompile(`^([+-])(0\d|1[0-4])(?::?([0-5]\d))?(?: [a-z]{3,5})?$`)
 )
 
 // parseClock reads a time of day, with an optional date and zone.
@@ -102,6 +102,10 @@ func parseClock(text string, now time.Time) (Moment, error) {
 		return Moment{}, errSyntax
 	}
 	day, minutes, seconds, half, zoneName := parts[1], parts[2], parts[3], parts[4], parts[5]
+	if day == "" && strings.HasPrefix(zoneName, "-") {
+		return Moment{}, errors.New("that could be a range or a zone: write one time, or add the date, as in " +
+			"'2027-01-02 14:03 -05:00'")
+	}
 	zone, err := parseZone(zoneName, now.Location())
 	if err != nil {
 		return Moment{}, err
@@ -112,7 +116,8 @@ func parseClock(text string, now time.Time) (Moment, error) {
 	case "", "today":
 		day = now.In(zone).Format(time.DateOnly)
 	case "yesterday":
-		day = now.In(zone).AddDate(0, 0, -1).Format(time.DateOnly)
+		year, month, today := now.In(zone).Date() // AddDate could land in a skipped hour, and so on another day
+		day = time.Date(year, month, today-1, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
 	default:
 		day = strings.ReplaceAll(day, "/", "-")
 		m.IsRelative = zoneName == ""

@@ -49,6 +49,17 @@ func TestParseTimes(t *testing.T) {
 	}
 }
 
+func TestYesterdayAfterASkippedMidnight(t *testing.T) {
+	havana, err := time.LoadLocation("America/Havana")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := Parse("yesterday 14:03", time.Date(2024, 3, 11, 0, 30, 0, 0, havana))
+	if err != nil || m.Time.Day() != 10 {
+		t.Errorf("got %v, %v", m, err)
+	}
+}
+
 // Released flags took a round in the syntax of Go's integers.
 func TestParseRounds(t *testing.T) {
 	for text, want := range map[string]uint64{"0": 0, "4711": 4711, "000012": 12, "0x10": 16, "1_000": 1000} {
@@ -62,6 +73,7 @@ func TestParseRefusesWithAnExample(t *testing.T) {
 	const general = "such as 14:03"
 	for text, want := range map[string]string{
 		"2027-01-02":       "'2027-01-02 14:03'",
+		"9:00-10:00":       "a range or a zone",
 		"14:03 CST":        "+01:00",
 		"14:03 UTC+1":      "+01:00",
 		"2026-10-25 02:30": "2026-10-25T02:30:00+02:00 or 2026-10-25T02:30:00+01:00",
