@@ -40,8 +40,14 @@ func newMapper(r *replica) *mapper {
 	if isOff || r.parts.Outcalls == nil {
 		return nil
 	}
+
+	// A simulation must not ask the host. The cgroup's files vary in length, which would move its garbage collections.
+	var hostMemory int64
+	if r.cfg.DataDir != "" {
+		hostMemory = hostlimit.Memory()
+	}
 	return &mapper{cfg: &r.cfg, machine: r.parts.Outcalls, peers: r.peers,
-		policy: newMapPolicy(cmp.Or(r.cfg.MapQuiet, defaultMapQuiet), hostlimit.Memory())}
+		policy: newMapPolicy(cmp.Or(r.cfg.MapQuiet, defaultMapQuiet), hostMemory)}
 }
 
 // threshold returns the size above which a mapping takes a memory.
