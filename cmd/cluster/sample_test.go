@@ -59,6 +59,8 @@ var varyingFigures = anyPhrase(
 	`127\.0\.0\.1:\d+|\b[0-9a-f]{64}\b|\d+ [KM]iB|noraft-[0-9a-f]+|\S*/clustertest-\d+`,
 	// The course of a run before it was shrunk.
 	` \(shrunk from \d+\)|"key\d+"|\d+ with an unknown`,
+	// Stale queries that reach a wiped replica before its program does. A verdict counts them only if there are any.
+	` \(\d+ refused\)`,
 	// The choice of a replica or a client.
 	`nodes=\d|(of|:) n\d\b|client \d`,
 	// The position with which go test begins a message. A page may leave it out.
