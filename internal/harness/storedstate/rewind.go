@@ -84,7 +84,7 @@ func (f *finder) rewindToRound(replica string) error {
 	}
 	past, err := f.openReplica(replica)
 	if err != nil {
-		f.Position = &Position{IsVerified: f.LogRounds == 0}
+		f.Position = &Position{}
 		return nil
 	}
 	defer past.Close()
@@ -155,8 +155,8 @@ func (f *finder) place(t *timeline.Timeline) error {
 		return err
 	}
 
-	// A stored state is the cluster's own record of its root.
-	f.Position = &Position{IsVerified: f.LogRounds == 0}
+	// An archive's base is a leader's own state. Any other stored state may be that of a diverged replica.
+	f.Position = &Position{IsVerified: t.Span != nil && f.LogRounds == 0}
 	if m.Round < t.First || m.Round > t.Last {
 		return nil
 	}
