@@ -102,7 +102,7 @@ func (a *Archive) addHistory(ctx context.Context, h history) error {
 // addEnd lists a history's bases, and reports any loss after its last valid round.
 func (a *Archive) addEnd(h history, last uint64, corruption error) {
 	for _, base := range h.bases {
-		a.Bases = append(a.Bases, Base{Path: base.path, Round: base.number})
+		a.Bases = append(a.Bases, base.asBase())
 		if base.number > last {
 			corruption = cmp.Or(corruption,
 				fmt.Errorf("%w; that backup can be restored by itself", errMissing(h, last, base)))
@@ -130,7 +130,7 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 	s := &Span{History: h.path, Last: *chain[len(chain)-1].last, segments: chain}
 	for _, base := range h.bases {
 		if first <= base.number && base.number <= s.Last.Round {
-			s.Bases = append(s.Bases, Base{Path: base.path, Round: base.number})
+			s.Bases = append(s.Bases, base.asBase())
 		}
 	}
 	if len(s.Bases) == 0 {

@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -151,8 +152,7 @@ func (w *Writer) AddBase(r *Received) (string, error) {
 // BaseCheck returns a function that reports whether the newest base is missing or corrupt. It reads the whole file, and
 // may run concurrently with w. The history must have a base.
 func (w *Writer) BaseCheck() func() error {
-	base := entry{path: filepath.Join(w.folder, w.base.Name()), number: w.baseRound}
-	return func() error { return checkBase(base) }
+	return Base{Path: filepath.Join(w.folder, w.base.Name()), Round: w.baseRound}.Check
 }
 
 // CheckBases returns an error for each base in an archive that is corrupt or unreadable. A restore reads only one.
@@ -163,7 +163,7 @@ func CheckBases(ctx context.Context, dir string) (faults []error, err error) {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			if err := checkBase(base); err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have expired
+			if err := base.asBase().Check(); err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have expired
 				faults = append(faults, err)
 			}
 		}
@@ -171,9 +171,12 @@ func CheckBases(ctx context.Context, dir string) (faults []error, err error) {
 	return faults, err
 }
 
-// checkBase returns an error unless a base has the bytes that Receive has verified. It needs no disk space.
-func checkBase(base entry) error {
-	file, err := os.Open(base.path)
+func (e entry) asBase() Base { return Base{Path: e.path, Round: e.number} }
+
+// Check returns an error unless b has the bytes that Receive has verified. A backup that is valid in itself may have
+// been copied over it. Check needs no disk space.
+func (b Base) Check() error {
+	file, err := os.Open(b.Path)
 	if err != nil {
 		return err
 	}
@@ -183,8 +186,13 @@ func checkBase(base entry) error {
 	if _, err := io.Copy(checksum, file); err != nil {
 		return err
 	}
-	if baseName(base.number, checksum.Sum32()) != filepath.Base(base.path) {
-		return fmt.Errorf("%s is %w: wrong checksum", base.path, ErrCorrupt)
+	if baseName(b.Round, checksum.Sum32()) != filepath.Base(b.Path) {
+		return fmt.Errorf("%s is %w: wrong checksum", b.Path, ErrCorrupt)
 	}
-	return nil
+
+	m, _, err := snapshot.StreamManifest(io.NewSectionReader(file, 0, math.MaxInt64))
+	if err == nil && m.Round != b.Round {
+		return fmt.Errorf("%s is %w: it holds round %d", b.Path, ErrCorrupt, m.Round)
+	}
+	return err
 }

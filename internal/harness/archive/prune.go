@@ -49,7 +49,7 @@ func pruneCluster(histories []history, now time.Time, keep time.Duration) error 
 			if i == 0 && len(obsolete[0].bases)+len(obsolete[0].segments) == 0 {
 				return corruption
 			}
-			if err := checkBase(base); err != nil {
+			if err := base.asBase().Check(); err != nil {
 				corruption = errors.Join(corruption, err)
 				continue
 			}

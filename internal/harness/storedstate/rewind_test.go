@@ -51,6 +51,23 @@ func TestArchiveRestoresEveryRound(t *testing.T) {
 	}
 }
 
+// Both files are valid backups, but not of the round in their name.
+func TestArchiveSkipsAMisplacedBase(t *testing.T) {
+	dir, c := t.TempDir(), archivetest.New(t, 1)
+	w := archivetest.OpenWriter(t, dir)
+	c.Begin(w)
+	c.RunTo(4)
+	overwritten := c.AddBase(w)
+	c.RunTo(7)
+	renamed := c.AddBase(w)
+	archivetest.Must(t, os.WriteFile(overwritten, c.Backup(), 0o600))
+	archivetest.Must(t, os.Rename(renamed, strings.Replace(renamed, "000000000007-", "000000000005-", 1)))
+
+	if s, err := openAt(t, dir, 6); err != nil || s.LogRounds != 4 || len(s.Notes) != 2 || !s.Corrupt {
+		t.Errorf("got %+v, %v", s, err)
+	}
+}
+
 func TestArchiveWithAnotherRoot(t *testing.T) {
 	dir, c := t.TempDir(), archivetest.New(t, 1)
 	w := archivetest.OpenWriter(t, dir)

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -61,7 +62,16 @@ func (r *Runner) load(s *Start) (*Start, error) {
 		_, err := snapshot.Verify(s.Checkpoint, fsm.Hashing())
 		return s, err
 	}
-	return r.OpenBackup(s.Name)
+	return r.OpenBase(archive.Base{Path: s.Name, Round: s.Round})
+}
+
+// OpenBase is like OpenBackup, but also checks that the file is the one which the archive's writer has stored.
+func (r *Runner) OpenBase(base archive.Base) (*Start, error) {
+	r.Progress("verifying " + base.Path)
+	if err := base.Check(); err != nil {
+		return nil, err
+	}
+	return r.OpenBackup(base.Path)
 }
 
 // OpenBackup unpacks a backup into the scratch folder.

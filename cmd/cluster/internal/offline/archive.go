@@ -83,6 +83,9 @@ func verifyArchive(c *cobra.Command, dir string, report func(*checked)) (int, er
 
 	for _, base := range a.Bases {
 		result, err := verifyBackup(c, base.Path)
+		if err == nil {
+			err = base.Check()
+		}
 		switch {
 		case storedstate.IsCorrupt(err):
 			result = &checked{Path: base.Path, Fault: err.Error()}

@@ -58,7 +58,7 @@ func (o *replayOptions) checkSpan(c *cobra.Command, runner *timeline.Runner, t *
 			return nil
 		}
 
-		base, err := runner.OpenBackup(bases[0].Path)
+		base, err := runner.OpenBase(bases[0])
 		if err != nil {
 			return err
 		}
