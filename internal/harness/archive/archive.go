@@ -40,7 +40,7 @@ func Read(ctx context.Context, dir string) (a *Archive, err error) {
 
 func read(ctx context.Context, dir string) (*Archive, error) {
 	histories, err := listHistories(dir)
-	if err != nil {
+	if err := cmp.Or(err, checkVersion(histories)); err != nil {
 		return nil, err
 	}
 	a := &Archive{}

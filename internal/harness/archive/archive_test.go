@@ -154,6 +154,18 @@ func TestEveryFlippedByteIsNoticed(t *testing.T) {
 	}
 }
 
+func TestLaterVersionIsRefused(t *testing.T) {
+	f := newFixture(t)
+	must(t, f.w.Close())
+	f.flip(f.segments[3], 4)
+
+	_, readErr := archive.Read(t.Context(), f.dir)
+	_, writeErr := archive.OpenWriter(f.dir)
+	if !snapshot.IsOtherVersion(readErr) || !snapshot.IsOtherVersion(writeErr) {
+		t.Errorf("got %v and %v", readErr, writeErr)
+	}
+}
+
 func TestHolesAreNoticed(t *testing.T) {
 	for name, c := range map[string]struct {
 		harm func(*fixture) error
@@ -169,6 +181,13 @@ func TestHolesAreNoticed(t *testing.T) {
 		"a base before the start": {func(f *fixture) error {
 			return errors.Join(os.Remove(f.segments[0]), os.Remove(f.segments[1]))
 		}, "6-12, corrupt"},
+		"a flipped version": {func(f *fixture) error {
+			f.flip(f.segments[2], 4)
+			return nil
+		}, "2-6, 10-12, corrupt"},
+		"a bad sector": {func(f *fixture) error { // reading address 0 fails with EIO
+			return errors.Join(os.Remove(f.segments[2]), os.Symlink("/proc/self/mem", f.segments[2]))
+		}, "2-6, 10-12, corrupt"},
 		"a missing later base": {func(f *fixture) error { return os.Remove(f.bases[1]) }, "2-12"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"io"
 	"iter"
 	"os"
+	"slices"
+	"syscall"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -221,10 +223,30 @@ type segment struct {
 	corruption error
 }
 
+// checkVersion returns an error if a later release has written the newest segment. Before that segment, an unknown
+// version is only corruption: the byte has no checksum, and must not lock away all other segments.
+func checkVersion(histories []history) error {
+	for _, h := range slices.Backward(histories) {
+		if n := len(h.segments); n > 0 {
+			if _, err := firstMark(h.segments[n-1].path); snapshot.IsOtherVersion(err) {
+				return err
+			}
+			break
+		}
+	}
+	return nil
+}
+
 func scanSegment(path string) (segment, error) {
 	s := segment{path: path}
 	records := 0
 	for r, err := range readSegment(path) {
+		if snapshot.IsOtherVersion(err) {
+			err = fmt.Errorf("%s is %w: it has an unknown version", path, ErrCorrupt)
+		}
+		if errors.Is(err, syscall.EIO) { // a bad sector
+			err = fmt.Errorf("%s is %w: %w", path, ErrCorrupt, syscall.EIO)
+		}
 		if errors.Is(err, ErrCorrupt) {
 			s.corruption = err
 			break

@@ -96,7 +96,7 @@ func claim(dir string) error {
 // resume finds the last valid mark of the newest history. Without one, the caller must begin a history.
 func (w *Writer) resume() error {
 	histories, err := listHistories(w.dir)
-	if err != nil || len(histories) == 0 {
+	if err := cmp.Or(err, checkVersion(histories)); err != nil || len(histories) == 0 {
 		return err
 	}
 	h := histories[len(histories)-1]
