@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -123,6 +124,17 @@ func TestWriterKilledAtEveryByte(t *testing.T) {
 
 // The limit on a file's size stores a part of the write first, as a full disk does.
 func TestAppendAfterAShortWrite(t *testing.T) {
+	// The limit holds for the whole process, and would also hit the log that go test has it write.
+	const inChild = "LOCKSTEP_TEST_SHORT_WRITE"
+	if os.Getenv(inChild) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), inChild+"=1")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
+	}
+
 	f := newFixture(t)
 	f.RunTo(15)
 	var usual syscall.Rlimit
