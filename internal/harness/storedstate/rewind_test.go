@@ -2,6 +2,7 @@ package storedstate
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,6 +67,24 @@ func TestArchiveSkipsAMisplacedBase(t *testing.T) {
 	if s, err := openAt(t, dir, 6); err != nil || s.LogRounds != 4 || len(s.Notes) != 2 || !s.Corrupt {
 		t.Errorf("got %+v, %v", s, err)
 	}
+}
+
+func TestClosedPlayerLeavesNoState(t *testing.T) {
+	dir, scratch := t.TempDir(), t.TempDir()
+	archivetest.New(t, 1).Begin(archivetest.OpenWriter(t, dir))
+	past, err := OpenPast(t.Context(), dir, Options{Scratch: scratch})
+	archivetest.Must(t, err)
+	defer past.Close()
+
+	p, err := past.Runner.OpenAt(t.Context(), past.Timelines[0], 2)
+	archivetest.Must(t, err)
+	archivetest.Must(t, p.Close())
+	archivetest.Must(t, filepath.WalkDir(scratch, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			t.Errorf("%s is left", path)
+		}
+		return err
+	}))
 }
 
 func TestArchiveWithAnotherRoot(t *testing.T) {

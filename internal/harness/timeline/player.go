@@ -3,7 +3,9 @@ package timeline
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"os"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -17,7 +19,12 @@ type Player struct {
 
 	timeline *Timeline
 	progress func(string)
+	// unpacked is the folder of a base that only this Player uses, or "".
+	unpacked string
 }
+
+// Close frees the machine, and removes its unpacked base. Otherwise each span would leave a copy of the state behind.
+func (p *Player) Close() error { return errors.Join(p.Machine.Close(), os.RemoveAll(p.unpacked)) }
 
 // MismatchError reports a rebuilt state that is not the one which the cluster had.
 type MismatchError struct {

@@ -140,6 +140,9 @@ func (r *Runner) OpenAt(ctx context.Context, t *Timeline, round uint64) (*Player
 	if err != nil {
 		return nil, err
 	}
+	if t.Span != nil {
+		p.unpacked = s.Checkpoint
+	}
 	if err := p.Advance(ctx, round, nil); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
