@@ -75,7 +75,7 @@ func showProgram(c *cobra.Command, canister *statesource.Canister, o *stateOptio
 	shown := shownProgram{Name: canister.Name}
 	state, err := canister.Open()
 	if err == nil {
-		shown.State, err = state.Show(o.path, gostate.Options{Familiar: !o.asJSON, KeepPages: true})
+		shown.State, err = state.Show(o.path, gostate.Options{Familiar: !o.asJSON})
 	}
 
 	if lacksFields(err) {
