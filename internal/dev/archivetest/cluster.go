@@ -38,6 +38,8 @@ type Cluster struct {
 	// Now is the clock of the archive's writer. The leader's is ahead of it by Skew.
 	Now  time.Time
 	Skew time.Duration
+	// IsLive sets Now to the real time for each round.
+	IsLive bool
 	// AttestsNothing leaves the attestation out of new rounds.
 	AttestsNothing bool
 
@@ -67,6 +69,9 @@ func New(t testing.TB, identity byte) *Cluster {
 // Round applies and logs a round.
 func (c *Cluster) Round(messages ...fsm.Message) {
 	c.Now = c.Now.Add(time.Minute)
+	if c.IsLive {
+		c.Now = time.Now()
+	}
 	round := &fsm.Round{Time: c.Now.Add(c.Skew).UnixNano(), Messages: messages}
 	if !c.AttestsNothing {
 		round.Attested = c.Latest()

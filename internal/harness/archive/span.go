@@ -8,6 +8,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 )
 
+// ClockSlack is how far the times of marks and rounds may disagree. A mark's time precedes its request to the leader,
+// and a round's stamp precedes its commit.
+const ClockSlack = 5 * time.Second
+
 // Base is a backup in an archive.
 type Base struct {
 	Path  string `json:"path"`

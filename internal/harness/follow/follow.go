@@ -52,6 +52,8 @@ type follower struct {
 	// isCurrent reports whether the last poll has succeeded. warned is the time of the last warning since one did.
 	isCurrent bool
 	warned    time.Time
+	// clocksWarned is the time of the last warning from checkClocks.
+	clocksWarned time.Time
 	// agreedTime is a time that both this machine's clock and a leader's have reached, or nil before any poll.
 	agreedTime atomic.Pointer[time.Time]
 }
@@ -132,6 +134,9 @@ func (f *follower) poll(ctx context.Context) error {
 		return f.archive.Begin(mark)
 	}
 	reason := f.extend(ctx, mark)
+	if reason == nil {
+		f.checkClocks(last)
+	}
 	if !errors.As(reason, new(discontinuity)) && !errors.Is(reason, archive.ErrRemoved) {
 		return reason
 	}
@@ -150,6 +155,21 @@ func (f *follower) poll(ctx context.Context) error {
 	f.Warn(fmt.Sprintf("%s ends with round %d at %s: %v. A new history begins after round %d", folder, last.Round,
 		moment.Format(time.Unix(0, last.Time)), reason, mark.Round))
 	return nil
+}
+
+// checkClocks warns if the newest round's stamp does not lie between the previous mark and now. The user would otherwise
+// learn of that only from a refused restore.
+func (f *follower) checkClocks(previous archive.Mark) {
+	_, last := f.archive.History()
+	stamp := time.Unix(0, last.Stamp)
+	off := max(time.Until(stamp), time.Unix(0, previous.Time).Sub(stamp))
+	if last.Round == previous.Round || off <= archive.ClockSlack || time.Since(f.clocksWarned) < reminderInterval {
+		return
+	}
+
+	f.clocksWarned = time.Now()
+	f.Warn(fmt.Sprintf("the time of round %d is %v off this machine's clock: the clocks differ, or rounds are slow. "+
+		"A restore to such a time may be refused, and then needs a round", last.Round, off.Round(time.Second)))
 }
 
 // report tells the user when polls begin to fail or to succeed.

@@ -93,6 +93,7 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	state := archivetest.New(t, 1)
+	state.IsLive = true
 	r := &rig{t: t, dir: t.TempDir(), first: &fakeReplica{Cluster: state, role: "leader"},
 		second: &fakeReplica{Cluster: state, role: "follower"}}
 	clients := map[string]*node.Client{}
@@ -242,5 +243,36 @@ func TestCorruptBaseIsReplaced(t *testing.T) {
 	must(t, os.Truncate(valid[0], 100))
 	if bases := basesAfterCheck(); len(valid) != 1 || len(bases) != 2 || !strings.Contains(r.warnings, "corrupt") {
 		t.Errorf("got %v, then %v, with the warnings %q", valid, bases, r.warnings)
+	}
+}
+
+func TestWrongClockIsReported(t *testing.T) {
+	for _, skew := range []time.Duration{-time.Hour, 0, time.Hour} {
+		r := newRig(t)
+		r.change(func(*rig) {
+			r.first.Skew = skew
+			r.first.RunTo(9)
+		})
+		r.step()
+		if strings.Contains(r.warnings, "off this machine's clock") != (skew != 0) {
+			t.Errorf("with a skew of %v, the warnings are %q", skew, r.warnings)
+		}
+	}
+}
+
+// A time between the two clocks would select a state that has later calls.
+func TestSlowWriterDoesNotBackdateAHistory(t *testing.T) {
+	r := newRig(t)
+	r.change(func(*rig) {
+		r.first.Skew = time.Hour
+		r.first.RunTo(9)
+		r.first.compacted, r.second.compacted = 14, 14
+	})
+	r.step()
+
+	a, err := archive.Read(t.Context(), r.dir)
+	must(t, err)
+	if began := a.Spans[1].Began; began.UnixNano() != r.first.Log[8].Stamp {
+		t.Errorf("the history begins at %v", began)
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // statusTimeout bounds the wait for a frozen replica. It also bounds by how much a mark's round can be newer than its
-// time, and so must be below the slack with which package timeline compares the two.
+// time, and so must be below archive.ClockSlack.
 const statusTimeout = 3 * time.Second
 
 // replica is the status that was read at an address.
@@ -149,8 +149,10 @@ func (c *cluster) confirm(ctx context.Context) (mark archive.Mark, err error) {
 		return mark, errors.New("the cluster has no identity yet")
 	}
 
-	// The state's time never goes back, so it may be far ahead of its last round's stamp.
-	mark = archive.Mark{Round: now.Round, Index: now.Index, Stamp: min(now.Time, asked), Time: asked}
+	// The state's time never goes back, so it may be far ahead of its last round's stamp. Only the leader's own clock
+	// may correct that: this machine's could be slow, and would date the state before calls that it has.
+	stamp := now.Time - int64(now.TimeAhead*float64(time.Second))
+	mark = archive.Mark{Round: now.Round, Index: now.Index, Stamp: stamp, Time: asked}
 	root, err := hex.DecodeString(now.Root)
 	copy(mark.Root[:], root)
 

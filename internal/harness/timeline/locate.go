@@ -7,12 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 )
-
-// clockSlack is how far the times of marks and rounds may disagree. A mark's time precedes its request to the leader,
-// and a round's stamp precedes its commit.
-const clockSlack = 5 * time.Second
 
 // ErrAmbiguous is matched by the error for a moment that could mean several states.
 var ErrAmbiguous = errors.New("is ambiguous")
@@ -38,7 +35,7 @@ func (t *Timeline) crossings(m moment.Moment) (found []crossing, err error) {
 	}
 	records := t.records(t.First)
 	if t.Span != nil {
-		records = t.Span.RecordsNear(m.Time, clockSlack)
+		records = t.Span.RecordsNear(m.Time, archive.ClockSlack)
 	}
 
 	round := t.First
@@ -51,7 +48,7 @@ func (t *Timeline) crossings(m moment.Moment) (found []crossing, err error) {
 			return nil, err
 		}
 		ahead := time.Unix(0, r.Time()).Sub(m.Time)
-		if r.Mark == nil || ahead.Abs() > clockSlack {
+		if r.Mark == nil || ahead.Abs() > archive.ClockSlack {
 			if ahead > 0 && !wasAfter {
 				found = append(found, crossing{round: round})
 			}
