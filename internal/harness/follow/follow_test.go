@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -31,8 +32,8 @@ type fakeReplica struct {
 	address string
 	role    string
 	// compacted is the last log index that is gone.
-	compacted              uint64
-	isIsolated, lacksRoots bool
+	compacted                        uint64
+	isIsolated, lacksRoots, failsLog bool
 }
 
 func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
@@ -66,6 +67,10 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 }
 
 func (r *fakeReplica) serveLog(w http.ResponseWriter, after uint64) {
+	if r.failsLog {
+		http.Error(w, `{"outcome": "refused", "error": "busy"}`, http.StatusServiceUnavailable)
+		return
+	}
 	if after < r.compacted {
 		http.Error(w, `{"outcome": "refused", "error": "log not found"}`, http.StatusServiceUnavailable)
 		return
@@ -274,5 +279,27 @@ func TestSlowWriterDoesNotBackdateAHistory(t *testing.T) {
 	must(t, err)
 	if began := a.Spans[1].Began; began.UnixNano() != r.first.Log[8].Stamp {
 		t.Errorf("the history begins at %v", began)
+	}
+}
+
+func TestFollowerWithTheRoundsIsAwaitedForAWhile(t *testing.T) {
+	for recovers, want := range map[bool]string{true: "2-9", false: "2-5 9-9"} {
+		r := newRig(t)
+		r.change(func(*rig) {
+			r.first.RunTo(9)
+			r.first.compacted = 14
+			r.second.failsLog = true
+		})
+		for range maxWaits {
+			if err := r.poll(t.Context()); !errors.Is(err, errMayHaveRounds) {
+				t.Fatalf("got %v", err)
+			}
+		}
+
+		r.change(func(*rig) { r.second.failsLog = !recovers })
+		r.step()
+		if got := r.spans(); got != want {
+			t.Errorf("the spans are %s, want %s", got, want)
+		}
 	}
 }

@@ -21,10 +21,15 @@ func (d discontinuity) Error() string { return string(d) }
 
 const (
 	errOtherCluster discontinuity = "another cluster answers now. The old one's last state stays until you remove it"
-	errCompacted    discontinuity = "no replica has the next rounds any more, which leaves a gap"
+	errCompacted    discontinuity = "no replica can send the next rounds any more, which leaves a gap"
 	errRewritten    discontinuity = "the cluster has lost or changed rounds that it had committed"
 	errUnconfirmed  discontinuity = "the cluster has no record of that round's root"
 )
+
+var errMayHaveRounds = errors.New("only a follower may still have the next rounds")
+
+// maxWaits bounds the polls that fail with errMayHaveRounds before a gap is accepted. The gap grows meanwhile.
+const maxWaits = 5
 
 // extend appends the rounds up to a mark to the current history.
 func (f *follower) extend(ctx context.Context, to archive.Mark) error {
@@ -38,27 +43,52 @@ func (f *follower) extend(ctx context.Context, to archive.Mark) error {
 		return errRewritten
 	}
 
-	appendFrom := func(r *replica) error {
-		return f.archive.Append(to, func(add func(archive.Record) error) error {
-			return f.download(ctx, r.address, to, add)
-		})
+	err := f.appendFrom(ctx, f.leader, to)
+	if err == errCompacted {
+		err = f.appendFromAny(ctx, to)
 	}
-	if err := appendFrom(f.leader); err != errCompacted {
+	if !errors.Is(err, errMayHaveRounds) {
+		f.waits = 0
 		return err
 	}
 
-	// A leader that has joined recently has a shorter log than its followers.
+	if f.waits++; f.waits <= maxWaits {
+		return err
+	}
+	f.waits = 0
+	return errCompacted
+}
+
+func (f *follower) appendFrom(ctx context.Context, r *replica, to archive.Mark) error {
+	return f.archive.Append(to, func(add func(archive.Record) error) error {
+		return f.download(ctx, r.address, to, add)
+	})
+}
+
+// appendFromAny tries all replicas, since a leader that has joined recently has a shorter log than its followers.
+func (f *follower) appendFromAny(ctx context.Context, to archive.Mark) error {
 	replicas, err := f.survey(ctx)
 	if err != nil {
 		return err
 	}
+
+	outcome := error(errCompacted)
 	for _, r := range replicas {
-		hasApplied := r.State == node.StateRunning && r.Identity == f.leader.Identity && r.Index >= to.Index
-		if hasApplied && appendFrom(r) == nil {
+		if r.Identity != "" && r.Identity != f.leader.Identity {
+			continue
+		}
+		err := errors.New("it is behind")
+		if r.State == node.StateRunning && r.Index >= to.Index {
+			err = f.appendFrom(ctx, r, to)
+		}
+		if err == nil {
 			return nil
 		}
+		if err != errCompacted { // not wrapped: a follower that disagrees may have diverged, and proves no loss
+			outcome = fmt.Errorf("%w; %s: %v", errMayHaveRounds, r.Node, err)
+		}
 	}
-	return errCompacted
+	return outcome
 }
 
 // download passes the rounds between the last mark and another to add. The replica must have applied them.
