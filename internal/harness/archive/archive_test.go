@@ -294,6 +294,26 @@ func TestWriterWantsABaseAfterAHole(t *testing.T) {
 	}
 }
 
+// The rounds are never replayed, so they need not be valid.
+func TestLargeRoundsAskForABaseAndASegment(t *testing.T) {
+	f := newFixture(t)
+	mark := f.Mark()
+	addMiB := func(n int) {
+		mark.Round++
+		must(t, f.w.Append(mark, func(add func(archive.Record) error) error {
+			return add(archive.Record{Data: make([]byte, n<<20)})
+		}))
+	}
+
+	for size := 8; size <= 72; size += 8 {
+		addMiB(8)
+		segments := len(fsutil.Glob(f.dir, "*", "*.rounds"))
+		if f.w.NeedsBase(time.Hour) != (size >= 32) || segments > 4 != (size > 64) {
+			t.Fatalf("after %d MiB: NeedsBase is %v, with %d segments", size, f.w.NeedsBase(time.Hour), segments)
+		}
+	}
+}
+
 func TestCorruptBackupIsNotReceived(t *testing.T) {
 	f := newFixture(t)
 	backup := f.Backup()
@@ -320,4 +340,31 @@ func TestOpenWriterRefuses(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", dir, err, want)
 		}
 	}
+}
+
+// FuzzSegment replaces the newest segment. Whatever Read accepts must be readable to its end.
+func FuzzSegment(f *testing.F) {
+	dir, c := f.TempDir(), archivetest.New(f, 1)
+	w := archivetest.OpenWriter(f, dir)
+	c.Begin(w)
+	c.Archive(w, 4)
+	path := fsutil.Glob(dir, "*", "*.rounds")[1]
+	valid, err := os.ReadFile(path)
+	must(f, err)
+	f.Add(valid)
+	f.Add(valid[:len(valid)/2])
+
+	f.Fuzz(func(t *testing.T, data []byte) {
+		must(t, os.WriteFile(path, data, 0o600))
+		a, err := archive.Read(t.Context(), dir)
+		if snapshot.IsOtherVersion(err) {
+			return
+		}
+		must(t, err)
+		for _, s := range a.Spans {
+			for _, err := range s.Records(0) {
+				must(t, err)
+			}
+		}
+	})
 }

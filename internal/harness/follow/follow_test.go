@@ -47,7 +47,8 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	switch m := r.Mark(); request.URL.Path {
 	case "/v1/status":
 		_ = json.NewEncoder(w).Encode(node.StatusReport{Node: r.address, State: node.StateRunning, Role: r.role,
-			Identity: m.Identity.String(), Round: m.Round, Index: m.Index, Root: m.Root.String(), Time: m.Stamp})
+			Identity: m.Identity.String(), Round: m.Round, Index: m.Index, Root: m.Root.String(), Time: m.Stamp,
+			Started: time.Now()})
 	case "/v1/members":
 		if r.isIsolated {
 			w.WriteHeader(http.StatusConflict) // unlike a timeout, it ends the client's retries at once
@@ -302,4 +303,23 @@ func TestFollowerWithTheRoundsIsAwaitedForAWhile(t *testing.T) {
 			t.Errorf("the spans are %s, want %s", got, want)
 		}
 	}
+}
+
+func TestRunReplacesAndDeletesAnExpiredBase(t *testing.T) {
+	r := newRig(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	r.Keep = time.Millisecond
+	r.Warn = func(text string) { t.Log(text) }
+	ended := make(chan error, 1)
+	go func() { ended <- Run(ctx, r.archive, *r.Config) }()
+
+	for deadline := time.Now().Add(time.Minute); r.spans() != "5-5"; time.Sleep(r.Interval) {
+		if time.Now().After(deadline) {
+			t.Errorf("the spans are still %s", r.spans())
+			break
+		}
+	}
+	stop()
+	must(t, <-ended)
 }
