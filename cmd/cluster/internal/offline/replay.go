@@ -208,7 +208,7 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 		return err
 	}
 	defer folder.Close()
-	to, err := o.lastRound(folder)
+	to, isLate, err := o.lastRound(folder)
 	if err != nil {
 		return err
 	}
@@ -227,7 +227,7 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	if err != nil {
 		return corruptionExit(fmt.Errorf("replay %s: %w", dir, err))
 	}
-	return o.conclude(c, dir, &report)
+	return o.conclude(c, dir, &report, isLate || uint64(report.Round) < o.to.Round)
 }
 
 func (o *replayOptions) machineOptions() replay.Options {
@@ -235,15 +235,15 @@ func (o *replayOptions) machineOptions() replay.Options {
 		Workers: o.workers}
 }
 
-// conclude prints a report, and returns the error with its exit code.
-func (o *replayOptions) conclude(c *cobra.Command, dir string, report *replay.Report) error {
+// conclude prints a report, and returns the error with its exit code. isShort is set if the log ends before --to.
+func (o *replayOptions) conclude(c *cobra.Command, dir string, report *replay.Report, isShort bool) error {
 	if err := printReplay(c.OutOrStdout(), dir, report, o.asJSON); err != nil {
 		return err
 	}
 	switch {
 	case report.Finding != nil:
 		return &cli.ExitError{Code: cli.ExitBad}
-	case report.Round < fsm.RoundNumber(o.to.Round):
+	case isShort:
 		return &cli.ExitError{Code: cli.ExitUndecided,
 			Err: fmt.Errorf("%s: %v was not reached: the log ends with round %d", dir, o.to, report.Round)}
 	case compared(report) == 0:

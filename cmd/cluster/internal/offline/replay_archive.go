@@ -17,8 +17,8 @@ import (
 
 // checkArchive replays every span of an archive, or only the span of --to.
 func (o *replayOptions) checkArchive(c *cobra.Command, past *storedstate.Past) error {
-	// As for a replica's log, a round beyond the end is undecided.
-	reaches := func(t *timeline.Timeline) bool { return t.Last >= o.to.Round }
+	// As for a replica's log, a moment beyond the end is undecided.
+	reaches := func(t *timeline.Timeline) bool { return !t.EndsBefore(o.to) }
 	if !slices.ContainsFunc(past.Timelines, reaches) {
 		newest := past.Timelines[len(past.Timelines)-1]
 		return o.checkSpan(c, past.Runner, newest, newest.Last)
@@ -83,5 +83,5 @@ func (o *replayOptions) checkSpan(c *cobra.Command, runner *timeline.Runner, t *
 	r.Attested = p.Compared
 	r.LastAttested = fsm.RoundNumber(p.Confirmed)
 	r.Elapsed = time.Since(began)
-	return o.conclude(c, t.Name, &r)
+	return o.conclude(c, t.Name, &r, t.EndsBefore(o.to))
 }

@@ -55,10 +55,11 @@ func (o *replayOptions) withPast(c *cobra.Command, source string,
 	return err
 }
 
-// lastRound returns the round that --to means in a replica's log, or 0 for all.
-func (o *replayOptions) lastRound(folder *replay.Folder) (uint64, error) {
+// lastRound returns the round that --to means in a replica's log, or 0 for all. It also reports whether --to is a time
+// after the log's end.
+func (o *replayOptions) lastRound(folder *replay.Folder) (round uint64, isLate bool, err error) {
 	if !o.to.IsTime() {
-		return o.to.Round, nil
+		return o.to.Round, false, nil
 	}
 
 	var from *timeline.Start
@@ -67,8 +68,11 @@ func (o *replayOptions) lastRound(folder *replay.Folder) (uint64, error) {
 	}
 	t, err := timeline.OfFolder(folder, from)
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
-	_, round, err := timeline.Locate([]*timeline.Timeline{t}, o.to)
-	return round, err
+	if t.EndsBefore(o.to) {
+		return 0, true, nil
+	}
+	_, round, err = timeline.Locate([]*timeline.Timeline{t}, o.to)
+	return round, false, err
 }
