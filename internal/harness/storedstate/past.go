@@ -141,8 +141,10 @@ func (f *finder) openReplica(dir string) (_ *Past, err error) {
 			return nil, err
 		}
 	}
-	if err := f.checkBackup(dir); err != nil {
-		return nil, err
+	if f.backup != nil {
+		if err := CheckSameCluster(f.backup, dir); err != nil {
+			return nil, err
+		}
 	}
 
 	if p.folder, err = replay.OpenFolder(dir); err != nil {
@@ -157,22 +159,19 @@ func (f *finder) openReplica(dir string) (_ *Past, err error) {
 	return p, nil
 }
 
-// checkBackup returns an error if Options.Backup is of another cluster than a replica. If either has no identity, only
+// CheckSameCluster returns an error if a backup is of another cluster than a replica. If either has no identity, only
 // the roots in the log can tell.
-func (f *finder) checkBackup(replica string) error {
-	if f.backup == nil {
-		return nil
-	}
-	contents, err := f.backup.Contents()
+func CheckSameCluster(backup *timeline.Start, replica string) error {
+	contents, err := backup.Contents()
 	if err != nil {
 		return err
 	}
 	id := readClusterID(replica)
 
 	// A restored cluster's log continues the backup that it began with.
-	isOrigin := id.importedIndex == f.backup.Index
+	isOrigin := id.importedIndex == backup.Index
 	if !isOrigin && !equalOrZero(id.identity, link.Identity(contents.Cluster)) {
-		return fmt.Errorf("%s is of the cluster %.8s, and %s of another, %.8s", f.Backup, contents.Cluster, replica,
+		return fmt.Errorf("%s is of the cluster %.8s, and %s of another, %.8s", backup.Name, contents.Cluster, replica,
 			fsm.ClusterIdentity(id.identity))
 	}
 	return nil

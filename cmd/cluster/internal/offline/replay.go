@@ -17,6 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
@@ -36,6 +38,9 @@ type replayOptions struct {
 	method       string
 	untilChanged string
 	since        moment.Moment
+
+	// backup is set if --from names a backup. from is then its unpacked checkpoint.
+	backup *timeline.Start
 }
 
 func NewReplayCommand() *cobra.Command {
@@ -82,10 +87,7 @@ the log ends before --to, or --until-changed found no change, 3 the replay could
 			case archive.Is(args[0]):
 				return o.withPast(c, args[0], o.checkArchive)
 			case isBackup(o.from):
-				return readBackup(c, o.from, func(checkpoint string) error {
-					o.from = checkpoint
-					return o.runAll(c, args[0])
-				})
+				return o.runFromBackup(c, args[0])
 			}
 			return o.runAll(c, args[0])
 		},
@@ -208,6 +210,11 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 		return err
 	}
 	defer folder.Close()
+	if o.backup != nil {
+		if err := storedstate.CheckSameCluster(o.backup, dir); err != nil {
+			return err
+		}
+	}
 	to, isLate, err := o.lastRound(folder)
 	if err != nil {
 		return err
@@ -226,6 +233,10 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	}
 	if err != nil {
 		return corruptionExit(fmt.Errorf("replay %s: %w", dir, err))
+	}
+
+	if o.backup != nil {
+		report.From = o.backup.Name
 	}
 	return o.conclude(c, dir, &report, isLate || uint64(report.Round) < o.to.Round)
 }

@@ -55,6 +55,21 @@ func (o *replayOptions) withPast(c *cobra.Command, source string,
 	return err
 }
 
+// runFromBackup is like runAll, and starts from the backup of --from.
+func (o *replayOptions) runFromBackup(c *cobra.Command, dir string) error {
+	return cli.WithScratchIn(c, o.scratch, func(scratch string) error {
+		found, err := findState(c, o.from, storedstate.Options{Scratch: scratch})
+		if err != nil {
+			return err
+		}
+		if o.backup, err = timeline.OpenStart(o.from, found.Checkpoint); err != nil {
+			return err
+		}
+		o.from = found.Checkpoint
+		return o.runAll(c, dir)
+	})
+}
+
 // lastRound returns the round that --to means in a replica's log, or 0 for all. It also reports whether --to is a time
 // after the log's end.
 func (o *replayOptions) lastRound(folder *replay.Folder) (round uint64, isLate bool, err error) {
