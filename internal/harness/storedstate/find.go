@@ -48,6 +48,8 @@ type Found struct {
 	Corrupt bool
 	// Position is set for an archive, and for a log with Options.To or Options.Backup.
 	Position *Position
+	// EndsEarly reports that the state is the end of a replica's log, and that Options.To is a later time.
+	EndsEarly bool
 	// Archived is the time up to which an archive has all acknowledged calls, whatever Options.To is. It is zero for
 	// other sources.
 	Archived time.Time

@@ -151,6 +151,11 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		if err != nil {
 			return err
 		}
+		if o.id != "" && source.EndsEarly {
+			return errors.New("all members must restore the same round, and another replica's log may be longer: " +
+				"with --id, give --to a round, or a time within the log")
+		}
+
 		state, err := snapshot.OpenDir(source.Checkpoint)
 		if err != nil {
 			return err
