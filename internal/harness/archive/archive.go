@@ -27,15 +27,16 @@ type Archive struct {
 }
 
 // Read lists an archive, and verifies the checksums of all its rounds. It does not read the bases.
-func Read(ctx context.Context, dir string) (a *Archive, err error) {
-	const attempts = 3
-	for range attempts {
-		// A running writer may delete old files meanwhile.
-		if a, err = read(ctx, dir); !errors.Is(err, fs.ErrNotExist) {
-			break
+func Read(ctx context.Context, dir string) (*Archive, error) {
+	// A running writer may delete a day's files meanwhile, one after the other. Each can end only one attempt.
+	var missing string
+	for {
+		a, err := read(ctx, dir)
+		if !errors.Is(err, fs.ErrNotExist) || err.Error() == missing {
+			return a, err
 		}
+		missing = err.Error()
 	}
-	return a, err
 }
 
 func read(ctx context.Context, dir string) (*Archive, error) {

@@ -2,6 +2,7 @@ package archive_test
 
 import (
 	"errors"
+	"os"
 	"testing"
 	"time"
 
@@ -70,4 +71,13 @@ func TestPruneNeedsBothClocks(t *testing.T) {
 	f.Archive(f.w, 21)
 	must(t, f.prune(15))
 	f.expect("10-21")
+}
+
+// A file that has expired since the listing is a reason to read again. One that stays listed is not.
+func TestDanglingLinkIsAnError(t *testing.T) {
+	f := newFixture(t)
+	must(t, errors.Join(os.Remove(f.segments[1]), os.Symlink("gone", f.segments[1])))
+	if _, err := archive.Read(t.Context(), f.dir); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v", err)
+	}
 }
