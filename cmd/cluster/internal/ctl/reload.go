@@ -29,7 +29,7 @@ type Reloader struct {
 	Nodes []string
 }
 
-// HeldError means that an upgrade was not sent, since it might lose data although it would succeed.
+// HeldError means that an upgrade was not sent, since it might lose data.
 type HeldError struct{ Reasons []string }
 
 func (e *HeldError) Error() string { return strings.Join(e.Reasons, "; ") }

@@ -25,7 +25,7 @@ func NewBuildCommand() *cobra.Command {
 		GroupID: cli.GroupSetUp,
 		Long: `Builds the Go package in DIR, and writes its module. The same source and Go version give the same
 bytes. Commands that take a module also take DIR itself; the file is for keeping a version, or for a
-machine without Go. The build needs ` + goversion.Range() + `, and changes nothing in DIR.
+machine without Go. The build needs ` + goversion.Range() + `, and edits none of your code.
 
   func New() *T                  returns the state; it may take the install argument
   func (t *T) Put(k, v string)   an exported method is an update, here "put"
@@ -36,7 +36,7 @@ machine without Go. The build needs ` + goversion.Range() + `, and changes nothi
 --client writes a typed Go client for the package, as the file client.go in another directory. It
 replaces no file but an earlier client. The module is then written only with --out.
 
-A package with a state machine for hashicorp/raft needs none of these: see docs/raft-fsm.md.
+A package with a state machine for hashicorp/raft needs no New: see docs/raft-fsm.md.
 docs/go-programs.md has the rest. Exit codes: 0 written, 3 nothing was written.`,
 		Example: `  cluster build ./locks
   cluster build ./locks --out locks-v1.wasm
