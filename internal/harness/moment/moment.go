@@ -3,7 +3,9 @@ package moment
 import (
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -141,7 +143,7 @@ func parseClock(text string, now time.Time) (Moment, error) {
 func parseZone(name string, local *time.Location) (*time.Location, error) {
 	switch name {
 	case "":
-		return local, nil
+		return local, checkLocalZone(local)
 	case "z", "utc", "gmt":
 		return time.UTC, nil
 	}
@@ -153,6 +155,20 @@ func parseZone(name string, local *time.Location) (*time.Location, error) {
 	}
 	offset, err := time.ParseDuration(parts[1] + parts[2] + "h0" + parts[3] + "m")
 	return time.FixedZone("", int(offset.Seconds())), err
+}
+
+// utcNames are the values of TZ that mean UTC, even on a machine without a database of zones.
+var utcNames = []string{"", "UTC", "UTC0", "Etc/UTC", "GMT", "GMT0", "Etc/GMT"}
+
+// checkLocalZone returns an error if package time has silently put UTC in place of the zone in TZ. It does so for a
+// POSIX rule such as CET-1, and for any name in a container without tzdata.
+func checkLocalZone(local *time.Location) error {
+	name := strings.TrimPrefix(os.Getenv("TZ"), ":")
+	if local != time.Local || local.String() != "UTC" || slices.Contains(utcNames, name) {
+		return nil
+	}
+	return fmt.Errorf("the local zone TZ=%q cannot be loaded: add UTC or an offset, as in "+
+		"'2027-01-02 14:03 +01:00'", name)
 }
 
 // instant returns the time at which clocks in zone show wall. Where daylight saving time begins or ends, there is none
