@@ -19,7 +19,7 @@ type Archive struct {
 	Spans []*Span
 	// Bases has all bases, including those outside any span.
 	Bases []Base
-	// Gaps describes each break between two spans, and the rounds that cannot be restored for lack of a base.
+	// Gaps describes each break between two spans, the rounds that lack a base, and files that were not read.
 	Gaps []string
 	// Corruption has an error for each corrupt or missing part. EndIsLost reports whether one follows the last span.
 	Corruption []error
@@ -53,6 +53,10 @@ func read(ctx context.Context, dir string) (*Archive, error) {
 			a.Gaps = append(a.Gaps, fmt.Sprintf("the cluster later lost or changed the last rounds of %s, "+
 				"so newer states may lack those acknowledged calls", h.path))
 		}
+	}
+
+	for _, path := range strays(dir, histories) {
+		a.Gaps = append(a.Gaps, fmt.Sprintf("%s was not read, since it is renamed or compressed", path))
 	}
 	return a, nil
 }

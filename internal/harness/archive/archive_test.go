@@ -270,6 +270,24 @@ func TestLostBasesAreNoticed(t *testing.T) {
 	}
 }
 
+func TestRenamedPartsAreNoticed(t *testing.T) {
+	f := newFixture(t)
+	f.RunTo(20)
+	f.Begin(f.w)
+	history, _ := f.w.History()
+	must(t, errors.Join(os.Rename(history, history+".copy"), os.Rename(f.segments[3], f.segments[3]+".gz")))
+
+	// The writer's own temporary file is no cause for a warning.
+	must(t, fsutil.Replace(f.segments[2], 0o600, func(*os.File) error {
+		a, err := archive.Read(t.Context(), f.dir)
+		must(t, err)
+		if len(a.Gaps) != 2 || !strings.Contains(a.Gaps[0], ".copy") || !strings.Contains(a.Gaps[1], ".gz") {
+			t.Errorf("the warnings are %q", a.Gaps)
+		}
+		return nil
+	}))
+}
+
 // Whatever is done to the segments, a span yields only the cluster's own rounds, and all of them.
 func TestRandomEdits(t *testing.T) {
 	f := newFixture(t)

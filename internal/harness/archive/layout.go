@@ -26,6 +26,9 @@ var (
 	basePattern    = regexp.MustCompile(`^(\d{12,18})-[0-9a-f]{8}\.backup$`)
 )
 
+// strayPattern matches the name of a segment or a base, followed by any suffix. Temporary files begin with a dot.
+var strayPattern = regexp.MustCompile(`^[0-9a-f-]+\.(rounds|backup).`)
+
 func historyName(number uint64, began time.Time) string {
 	return fmt.Sprintf("%04d-%s", number, began.UTC().Format("20060102T150405Z"))
 }
@@ -86,6 +89,27 @@ func listHistories(dir string) (histories []history, err error) {
 		histories = append(histories, h)
 	}
 	return histories, nil
+}
+
+// strays returns the renamed histories in dir, and the renamed or compressed files of its histories. They may hold newer
+// rounds than the rest. Errors are ignored: listHistories has reported them.
+func strays(dir string, histories []history) (paths []string) {
+	folders, _ := os.ReadDir(dir)
+	for _, e := range folders {
+		if path := filepath.Join(dir, e.Name()); !historyPattern.MatchString(e.Name()) && isHistory(path) {
+			paths = append(paths, path)
+		}
+	}
+
+	for _, h := range histories {
+		files, _ := os.ReadDir(h.path)
+		for _, e := range files {
+			if strayPattern.MatchString(e.Name()) {
+				paths = append(paths, filepath.Join(h.path, e.Name()))
+			}
+		}
+	}
+	return paths
 }
 
 func isHistory(dir string) bool {
