@@ -55,13 +55,7 @@ type current struct {
 
 // OpenWriter locks the archive in dir, which it creates if dir is missing or empty.
 func OpenWriter(dir string) (*Writer, error) {
-	if err := claim(dir); err != nil {
-		return nil, err
-	}
-	lock, err := fsutil.TryLock(filepath.Join(dir, lockFile), 0o600)
-	if errors.Is(err, fsutil.ErrLocked) {
-		return nil, fmt.Errorf("another process is writing the archive %s", dir)
-	}
+	lock, err := claimAndLock(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -72,25 +66,6 @@ func OpenWriter(dir string) (*Writer, error) {
 	}
 	_ = os.RemoveAll(filepath.Join(dir, partialDir)) // leftovers only take space
 	return w, nil
-}
-
-func claim(dir string) error {
-	if isHistory(dir) {
-		return fmt.Errorf("%s is one history of an archive: name the archive's own folder", dir)
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("create the archive's folder: %w", err)
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	if !Is(dir) && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !fsutil.IsClutter(e.Name()) }) {
-		return fmt.Errorf("%s is neither an archive nor empty: name a new folder", dir)
-	}
-
-	_ = os.Chmod(dir, 0o700) // a mount point may have another owner, and the folders below it are private anyway
-	return fsutil.SyncParents(dir)
 }
 
 // resume finds the last valid mark of the newest history. Without one, the caller must begin a history.
@@ -136,6 +111,9 @@ func (w *Writer) History() (folder string, last Mark) { return w.folder, w.last 
 
 // Begin starts a new history at a mark. It can be restored once it has a base.
 func (w *Writer) Begin(at Mark) error {
+	if err := w.reclaim(); err != nil {
+		return err
+	}
 	folder := filepath.Join(w.dir, historyName(w.histories+1, time.Unix(0, at.Time)))
 	if err := os.Mkdir(folder, 0o700); err != nil {
 		return err

@@ -185,6 +185,8 @@ func TestHistoryContinuesOnlyWithoutABreak(t *testing.T) {
 			r.fork()
 			r.first.AttestsNothing = true
 		}, round: 9, spans: "2-5 9-9", warning: errRewritten},
+		"a rotated archive": {event: func(r *rig) { must(r.t, os.Rename(r.dir, r.dir+".old")) },
+			round: 9, spans: "9-9", warning: archive.ErrRemoved},
 		"a removed history": {event: func(r *rig) {
 			folder, _ := r.archive.History()
 			must(r.t, os.RemoveAll(folder))
