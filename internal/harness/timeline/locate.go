@@ -124,7 +124,7 @@ func Between(all []*Timeline, since, to moment.Moment) (ranges []Range, notes []
 			notes = append(notes, fmt.Sprintf("the clocks in %s disagree about the given time, so all rounds that it "+
 				"could mean are included", t.Name))
 		}
-		if begin.isEarly && t.First > 0 {
+		if begin.isEarly && t.First > 0 && len(ranges) == 0 { // the archive has its own warning for a later gap
 			notes = append(notes, fmt.Sprintf("%s has no calls before round %d", t.Name, t.First+1))
 		}
 		if end.isLate {

@@ -268,7 +268,7 @@ func printPosition(w io.Writer, round uint64, p *storedstate.Position) {
 	}
 	cli.Printf(w, "round %d is of %s\n", round, when)
 	if p.LeftOut == nil {
-		cli.Println(w, "no later call is recorded in that log")
+		cli.Println(w, "no later call is recorded before that log or history ends")
 		return
 	}
 	fmt.Fprintf(w, "the first call left out: %v\n", p.LeftOut)

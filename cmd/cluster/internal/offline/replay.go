@@ -101,7 +101,7 @@ the log ends before --to, or --until-changed found no change, 3 the replay could
 	f.Var(&o.to, "to", "last round or time to replay (default: all)")
 	f.StringVar(&o.from, "from", "",
 		"state to start from: \"empty\", a checkpoint or a backup (default: the oldest state for which the log "+
-			"still holds all later entries)")
+			"still holds all later entries); --calls and --until-changed use it only to reach further back")
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"mechanism that finds dirty pages (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "",
