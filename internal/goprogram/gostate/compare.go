@@ -88,12 +88,9 @@ type pathStep struct {
 // Besides the cached pages, it takes 16 bytes for each entry of a map or list, about 50 for each shared object, and 24
 // for each pointer, slice or map.
 func Compare(a, b *State, path string, o Options) (Changes, error) {
-	parsed, err := parsePath(path)
+	parsed, err := parseComparedPath(path)
 	if err != nil {
 		return Changes{}, err
-	}
-	if parsed.from > 0 {
-		return Changes{}, pathError("invalid path %q: a comparison takes a whole list or map", path)
 	}
 	return newComparison(a, b, false).complete(parsed.labels, o)
 }

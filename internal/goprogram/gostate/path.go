@@ -52,9 +52,18 @@ func parsePath(path string) (p parsedPath, err error) {
 	return p, nil
 }
 
-// CheckPath returns a *PathError if a path is malformed.
+// parseComparedPath is like parsePath, but refuses a last step [N:].
+func parseComparedPath(path string) (parsedPath, error) {
+	p, err := parsePath(path)
+	if err == nil && p.from > 0 {
+		err = pathError("invalid path %q: a comparison takes a whole list or map", path)
+	}
+	return p, err
+}
+
+// CheckPath returns a *PathError if Compare would refuse a path for any state.
 func CheckPath(path string) error {
-	_, err := parsePath(path)
+	_, err := parseComparedPath(path)
 	return err
 }
 

@@ -152,6 +152,7 @@ func TestSearch(t *testing.T) {
 		"an undone change": {path: "balances[carol]", after: 303, want: `^304 .*"carol", -5`},
 		"a large round":    {path: "balances[carol]", after: 304, want: `^305 .*"carol", 3.* earlier 17 `},
 		"a typo":           {path: "balance", after: 390, want: `^no state .* no field balance, but balances`},
+		"a part of a map":  {path: "balances[2:]", after: 2, want: `^invalid path`},
 		"a malformed path": {path: "balances[", after: 2, want: `^invalid path`},
 	} {
 		search := pastcalls.Search{Runner: runner, Path: c.path, Warn: func(string) {}}
