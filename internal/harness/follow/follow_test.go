@@ -31,6 +31,8 @@ type fakeReplica struct {
 	*archivetest.Cluster
 	address string
 	role    string
+	// timeAhead is how far the state's time is ahead of the replica's clock.
+	timeAhead time.Duration
 	// compacted is the last log index that is gone.
 	compacted                        uint64
 	isIsolated, lacksRoots, failsLog bool
@@ -48,7 +50,7 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case "/v1/status":
 		_ = json.NewEncoder(w).Encode(node.StatusReport{Node: r.address, State: node.StateRunning, Role: r.role,
 			Identity: m.Identity.String(), Round: m.Round, Index: m.Index, Root: m.Root.String(), Time: m.Stamp,
-			Started: time.Now()})
+			TimeAhead: r.timeAhead.Seconds(), Started: time.Now()})
 	case "/v1/members":
 		if r.isIsolated {
 			w.WriteHeader(http.StatusConflict) // unlike a timeout, it ends the client's retries at once
@@ -268,20 +270,30 @@ func TestWrongClockIsReported(t *testing.T) {
 	}
 }
 
-// A time between the two clocks would select a state that has later calls.
-func TestSlowWriterDoesNotBackdateAHistory(t *testing.T) {
-	r := newRig(t)
-	r.change(func(*rig) {
-		r.first.Skew = time.Hour
-		r.first.RunTo(9)
-		r.first.compacted, r.second.compacted = 14, 14
-	})
-	r.step()
+// An earlier start would let a time select a state that has later calls.
+func TestOnlyBothClocksBackdateAHistory(t *testing.T) {
+	for name, c := range map[string]struct {
+		skew, ahead time.Duration
+		isBackdated bool
+	}{
+		"a slow writer":         {skew: time.Hour},
+		"a slow leader":         {ahead: time.Hour},
+		"a stamp in the future": {skew: time.Hour, ahead: time.Hour, isBackdated: true},
+	} {
+		r := newRig(t)
+		r.change(func(*rig) {
+			r.first.Skew = c.skew
+			r.first.timeAhead = c.ahead
+			r.first.RunTo(9)
+			r.first.compacted, r.second.compacted = 14, 14
+		})
+		r.step()
 
-	a, err := archive.Read(t.Context(), r.dir)
-	must(t, err)
-	if began := a.Spans[1].Began; began.UnixNano() != r.first.Log[8].Stamp {
-		t.Errorf("the history begins at %v", began)
+		a, err := archive.Read(t.Context(), r.dir)
+		must(t, err)
+		if began := a.Spans[1].Began; began.UnixNano() < r.first.Log[8].Stamp != c.isBackdated {
+			t.Errorf("%s: the history begins at %v", name, began)
+		}
 	}
 }
 

@@ -149,9 +149,10 @@ func (c *cluster) confirm(ctx context.Context) (mark archive.Mark, err error) {
 		return mark, errors.New("the cluster has no identity yet")
 	}
 
-	// The state's time never goes back, so it may be far ahead of its last round's stamp. Only the leader's own clock
-	// may correct that: this machine's could be slow, and would date the state before calls that it has.
-	stamp := now.Time - int64(now.TimeAhead*float64(time.Second))
+	// The state's time never goes back, so it may be far ahead of its last round's stamp. The later of the two clocks
+	// corrects that: one alone could be slow, and would date the state before calls that it has.
+	leaderTime := now.Time - int64(now.TimeAhead*float64(time.Second))
+	stamp := min(now.Time, max(asked, leaderTime))
 	mark = archive.Mark{Round: now.Round, Index: now.Index, Stamp: stamp, Time: asked}
 	root, err := hex.DecodeString(now.Root)
 	copy(mark.Root[:], root)
