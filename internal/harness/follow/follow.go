@@ -49,8 +49,6 @@ type follower struct {
 	// baseChecked is when the newest base was last known to be valid.
 	baseChecked time.Time
 
-	// waits counts the consecutive polls that have failed with errMayHaveRounds.
-	waits int
 	// isCurrent reports whether the last poll has succeeded. warned is the time of the last warning since one did.
 	isCurrent bool
 	warned    time.Time

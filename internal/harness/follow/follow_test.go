@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -34,8 +33,11 @@ type fakeReplica struct {
 	// timeAhead is how far the state's time is ahead of the replica's clock.
 	timeAhead time.Duration
 	// compacted is the last log index that is gone.
-	compacted                        uint64
-	isIsolated, lacksRoots, failsLog bool
+	compacted              uint64
+	isIsolated, lacksRoots bool
+	// failures counts the next requests of a path that fail, and lags the next statuses that are a round behind.
+	failures map[string]int
+	lags     int
 }
 
 func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
@@ -46,8 +48,18 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return n
 	}
 
+	if r.failures[request.URL.Path] > 0 {
+		r.failures[request.URL.Path]--
+		http.Error(w, `{"outcome": "refused", "error": "busy"}`, http.StatusConflict)
+		return
+	}
+
 	switch m := r.Mark(); request.URL.Path {
 	case "/v1/status":
+		if r.lags > 0 {
+			r.lags--
+			m.Index--
+		}
 		_ = json.NewEncoder(w).Encode(node.StatusReport{Node: r.address, State: node.StateRunning, Role: r.role,
 			Identity: m.Identity.String(), Round: m.Round, Index: m.Index, Root: m.Root.String(), Time: m.Stamp,
 			TimeAhead: r.timeAhead.Seconds(), Started: time.Now()})
@@ -70,10 +82,6 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 }
 
 func (r *fakeReplica) serveLog(w http.ResponseWriter, after uint64) {
-	if r.failsLog {
-		http.Error(w, `{"outcome": "refused", "error": "busy"}`, http.StatusServiceUnavailable)
-		return
-	}
 	if after < r.compacted {
 		http.Error(w, `{"outcome": "refused", "error": "log not found"}`, http.StatusServiceUnavailable)
 		return
@@ -174,8 +182,24 @@ func TestHistoryContinuesOnlyWithoutABreak(t *testing.T) {
 			round: 9, spans: "2-9"},
 		"only a follower has the log": {event: func(r *rig) { r.first.compacted = 14 }, round: 9, spans: "2-9"},
 		"no attestation":              {event: func(r *rig) { r.first.AttestsNothing = true }, round: 9, spans: "2-9"},
-		"no record of the root": {event: func(r *rig) { r.first.AttestsNothing, r.first.lacksRoots = true, true },
-			round: 9, spans: "2-5 9-9", warning: errUnconfirmed},
+		"a follower that lags": {event: func(r *rig) {
+			r.first.compacted = 14
+			r.second.lags = maxAttempts - 1
+		}, round: 9, spans: "2-9"},
+		"a follower that fails briefly": {event: func(r *rig) {
+			r.first.compacted = 14
+			r.second.failures = map[string]int{"/v1/status": 2, "/v1/backup/log": 2}
+		}, round: 9, spans: "2-9"},
+		"a follower that fails for long": {event: func(r *rig) {
+			r.first.compacted = 14
+			r.second.failures = map[string]int{"/v1/backup/log": maxAttempts}
+		}, round: 9, spans: "2-5 9-9", warning: errCompacted},
+		"only a follower has the root": {event: func(r *rig) { r.first.AttestsNothing, r.first.lacksRoots = true, true },
+			round: 9, spans: "2-9"},
+		"no record of the root": {event: func(r *rig) {
+			r.first.AttestsNothing = true
+			r.first.lacksRoots, r.second.lacksRoots = true, true
+		}, round: 9, spans: "2-5 9-9", warning: errUnconfirmed},
 		"compaction": {event: func(r *rig) { r.first.compacted, r.second.compacted = 14, 14 },
 			round: 9, spans: "2-5 9-9", warning: errCompacted},
 		"another cluster": {event: func(r *rig) { r.first.Cluster = archivetest.New(r.t, 2) },
@@ -293,28 +317,6 @@ func TestOnlyBothClocksBackdateAHistory(t *testing.T) {
 		must(t, err)
 		if began := a.Spans[1].Began; began.UnixNano() < r.first.Log[8].Stamp != c.isBackdated {
 			t.Errorf("%s: the history begins at %v", name, began)
-		}
-	}
-}
-
-func TestFollowerWithTheRoundsIsAwaitedForAWhile(t *testing.T) {
-	for recovers, want := range map[bool]string{true: "2-9", false: "2-5 9-9"} {
-		r := newRig(t)
-		r.change(func(*rig) {
-			r.first.RunTo(9)
-			r.first.compacted = 14
-			r.second.failsLog = true
-		})
-		for range maxWaits {
-			if err := r.poll(t.Context()); !errors.Is(err, errMayHaveRounds) {
-				t.Fatalf("got %v", err)
-			}
-		}
-
-		r.change(func(*rig) { r.second.failsLog = !recovers })
-		r.step()
-		if got := r.spans(); got != want {
-			t.Errorf("the spans are %s, want %s", got, want)
 		}
 	}
 }

@@ -52,15 +52,20 @@ func (c *Config) status(ctx context.Context, address string) (*replica, error) {
 	return &replica{address: address, StatusReport: status}, err
 }
 
-// survey returns the replicas that answer, with the configured ones first. It fails if none does.
-func (c *cluster) survey(ctx context.Context) (found []*replica, err error) {
+// knownAddresses returns the configured addresses, and then those of the other members.
+func (c *cluster) knownAddresses() []string {
 	addresses := slices.Clone(c.Addresses())
 	for _, address := range c.members {
 		if !slices.Contains(addresses, address) {
 			addresses = append(addresses, address)
 		}
 	}
+	return addresses
+}
 
+// survey returns the replicas that answer, in the order of knownAddresses. It fails if none does.
+func (c *cluster) survey(ctx context.Context) (found []*replica, err error) {
+	addresses := c.knownAddresses()
 	replicas := make([]*replica, len(addresses))
 	errs := make([]error, len(addresses))
 	var asking sync.WaitGroup

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -26,10 +28,14 @@ const (
 	errUnconfirmed  discontinuity = "the cluster has no record of that round's root"
 )
 
-var errMayHaveRounds = errors.New("only a follower may still have the next rounds")
+// These are the results of appendFromAny if no replica has sent the rounds.
+var (
+	errNoneHasRounds     = errors.New("no replica has the next rounds")
+	errSomeMayHaveRounds = errors.New("a replica is behind, or has not answered")
+)
 
-// maxWaits bounds the polls that fail with errMayHaveRounds before a gap is accepted. The gap grows meanwhile.
-const maxWaits = 5
+// maxAttempts bounds the wait for a follower before a gap is accepted. The gap grows meanwhile.
+const maxAttempts = 5
 
 // extend appends the rounds up to a mark to the current history.
 func (f *follower) extend(ctx context.Context, to archive.Mark) error {
@@ -43,21 +49,27 @@ func (f *follower) extend(ctx context.Context, to archive.Mark) error {
 		return errRewritten
 	}
 
-	err := f.appendFrom(ctx, f.leader, to)
-	if err == errCompacted {
-		err = f.appendFromAny(ctx, to)
-	}
-	if !errors.Is(err, errMayHaveRounds) {
-		f.waits = 0
-		return err
+	reason := f.appendFrom(ctx, f.leader, to)
+	if !lacksPast(reason) {
+		return reason
 	}
 
-	if f.waits++; f.waits <= maxWaits {
-		return err
+	// A leader that has joined recently has a shorter log than its followers. They may need a moment to reach the mark.
+	for attempt := 1; ; attempt++ {
+		err := f.appendFromAny(ctx, to)
+		switch {
+		case err == errNoneHasRounds, err == errSomeMayHaveRounds && attempt == maxAttempts:
+			return reason
+		case err != errSomeMayHaveRounds:
+			return err
+		case !ctxwait.Sleep(ctx, f.Interval):
+			return ctx.Err()
+		}
 	}
-	f.waits = 0
-	return errCompacted
 }
+
+// lacksPast reports whether an error means that a replica's records do not reach back to the last mark.
+func lacksPast(err error) bool { return err == errCompacted || err == errUnconfirmed }
 
 func (f *follower) appendFrom(ctx context.Context, r *replica, to archive.Mark) error {
 	return f.archive.Append(to, func(add func(archive.Record) error) error {
@@ -65,27 +77,31 @@ func (f *follower) appendFrom(ctx context.Context, r *replica, to archive.Mark) 
 	})
 }
 
-// appendFromAny tries all replicas, since a leader that has joined recently has a shorter log than its followers.
+// appendFromAny tries each replica once.
 func (f *follower) appendFromAny(ctx context.Context, to archive.Mark) error {
 	replicas, err := f.survey(ctx)
 	if err != nil {
 		return err
 	}
 
-	outcome := error(errCompacted)
+	outcome := errNoneHasRounds
+	if len(replicas) < len(f.knownAddresses()) {
+		outcome = errSomeMayHaveRounds
+	}
 	for _, r := range replicas {
-		if r.Identity != "" && r.Identity != f.leader.Identity {
+		hasApplied := r.State == node.StateRunning && r.Identity == f.leader.Identity && r.Index >= to.Index
+		if !hasApplied {
+			outcome = errSomeMayHaveRounds
 			continue
 		}
-		err := errors.New("it is behind")
-		if r.State == node.StateRunning && r.Index >= to.Index {
-			err = f.appendFrom(ctx, r, to)
+
+		// A follower that disagrees with the archive may have diverged, and so proves no loss.
+		err := f.appendFrom(ctx, r, to)
+		if isLocal := errors.As(err, new(*fs.PathError)); err == nil || isLocal {
+			return err
 		}
-		if err == nil {
-			return nil
-		}
-		if err != errCompacted { // not wrapped: a follower that disagrees may have diverged, and proves no loss
-			outcome = fmt.Errorf("%w; %s: %v", errMayHaveRounds, r.Node, err)
+		if !lacksPast(err) {
+			outcome = errSomeMayHaveRounds
 		}
 	}
 	return outcome
