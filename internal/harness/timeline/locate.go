@@ -62,6 +62,12 @@ func (t *Timeline) crossings(m moment.Moment) (found []crossing, err error) {
 	return slices.Compact(found), nil
 }
 
+// EndsBefore reports whether m lies after everything that t has recorded, by all clocks.
+func (t *Timeline) EndsBefore(m moment.Moment) bool {
+	found, err := t.crossings(m)
+	return err == nil && found[0].isLate // Locate reports the error
+}
+
 // Locate returns the timeline and the round of a moment. For a time, that is the last round before the first one with a
 // later stamp. For the zero Moment, it is the newest round. all must not be empty.
 func Locate(all []*Timeline, m moment.Moment) (*Timeline, uint64, error) {

@@ -110,6 +110,16 @@ func TestLocateWithASkewedLeader(t *testing.T) {
 	}
 }
 
+func TestEndsBefore(t *testing.T) {
+	plain, jump := record(t, withGap)[0], record(t, withJump(time.Hour))[0]
+	if plain.EndsBefore(moment.Moment{}) || plain.EndsBefore(at(10)) || !plain.EndsBefore(at(11)) {
+		t.Error("the end is not at round 10")
+	}
+	if jump.EndsBefore(at(30)) || !jump.EndsBefore(at(99)) {
+		t.Error("the end is not after the stamp of round 11")
+	}
+}
+
 func TestBetween(t *testing.T) {
 	gap, jump := record(t, withGap), record(t, withJump(time.Hour))
 	for _, c := range []struct {

@@ -65,9 +65,6 @@ func (t *Timeline) String() string {
 		moment.Format(t.began.Add(time.Millisecond-1)), moment.Format(t.ended))
 }
 
-// EndsBefore reports whether m lies after everything that t has recorded.
-func (t *Timeline) EndsBefore(m moment.Moment) bool { return m.Round > t.Last || m.Time.After(t.ended) }
-
 // Point is what a timeline has recorded about one round.
 type Point struct {
 	// Time is the leader's stamp.
