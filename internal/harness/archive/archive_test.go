@@ -178,6 +178,22 @@ func TestLaterVersionIsRefused(t *testing.T) {
 	}
 }
 
+// makeUnreadable replaces a file with one whose first read fails with EIO.
+func makeUnreadable(path string) error {
+	return errors.Join(os.Remove(path), os.Symlink("/proc/self/mem", path))
+}
+
+func TestBadSectors(t *testing.T) {
+	f := newFixture(t)
+	must(t, errors.Join(f.w.Close(), makeUnreadable(f.bases[2]), makeUnreadable(f.segments[3])))
+	if err := (archive.Base{Path: f.bases[2], Round: 10}).Check(); !errors.Is(err, archive.ErrCorrupt) {
+		t.Errorf("the base: %v", err)
+	}
+	if _, err := archive.OpenWriter(f.dir); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the writer: %v", err)
+	}
+}
+
 func TestHolesAreNoticed(t *testing.T) {
 	for name, c := range map[string]struct {
 		harm func(*fixture) error
@@ -197,9 +213,7 @@ func TestHolesAreNoticed(t *testing.T) {
 			f.flip(f.segments[2], 4)
 			return nil
 		}, "2-6, 10-12, corrupt"},
-		"a bad sector": {func(f *fixture) error { // reading address 0 fails with EIO
-			return errors.Join(os.Remove(f.segments[2]), os.Symlink("/proc/self/mem", f.segments[2]))
-		}, "2-6, 10-12, corrupt"},
+		"a bad sector":         {func(f *fixture) error { return makeUnreadable(f.segments[2]) }, "2-6, 10-12, corrupt"},
 		"a missing later base": {func(f *fixture) error { return os.Remove(f.bases[1]) }, "2-12"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -184,7 +184,7 @@ func (b Base) Check() error {
 
 	checksum := crc32.New(castagnoli)
 	if _, err := io.Copy(checksum, file); err != nil {
-		return err
+		return badSectorAsCorrupt(b.Path, err)
 	}
 	if baseName(b.Round, checksum.Sum32()) != filepath.Base(b.Path) {
 		return fmt.Errorf("%s is %w: wrong checksum", b.Path, ErrCorrupt)

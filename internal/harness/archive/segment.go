@@ -92,6 +92,14 @@ func (r Record) encode() []byte {
 // ErrCorrupt is matched by the errors for corrupt or missing parts of an archive.
 var ErrCorrupt = errors.New("corrupt")
 
+// badSectorAsCorrupt returns err, or an error that also matches ErrCorrupt if the disk could not read a file.
+func badSectorAsCorrupt(path string, err error) error {
+	if errors.Is(err, syscall.EIO) {
+		return fmt.Errorf("%s is %w: %w", path, ErrCorrupt, syscall.EIO)
+	}
+	return err
+}
+
 // readSegment yields a segment's records, including any rounds after its last mark. A record that the file's end cuts
 // off is no error, unless it is the first.
 func readSegment(path string) iter.Seq2[Record, error] {
@@ -244,10 +252,7 @@ func scanSegment(path string) (segment, error) {
 		if snapshot.IsOtherVersion(err) {
 			err = fmt.Errorf("%s is %w: it has an unknown version", path, ErrCorrupt)
 		}
-		if errors.Is(err, syscall.EIO) { // a bad sector
-			err = fmt.Errorf("%s is %w: %w", path, ErrCorrupt, syscall.EIO)
-		}
-		if errors.Is(err, ErrCorrupt) {
+		if err := badSectorAsCorrupt(path, err); errors.Is(err, ErrCorrupt) {
 			s.corruption = err
 			break
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
@@ -81,6 +82,9 @@ func (w *Writer) resume() error {
 		s, err := scanSegment(file.path)
 		if err != nil {
 			return err
+		}
+		if errors.Is(s.corruption, syscall.EIO) { // it may be readable later, and would then overlap the new segment
+			return s.corruption
 		}
 		w.Corruption = cmp.Or(w.Corruption, s.corruption)
 		if s.last != nil {

@@ -82,9 +82,10 @@ func verifyArchive(c *cobra.Command, dir string, report func(*checked)) (int, er
 	printWarnings(c, a.Gaps)
 
 	for _, base := range a.Bases {
-		result, err := verifyBackup(c, base.Path)
+		var result *checked
+		err := base.Check()
 		if err == nil {
-			err = base.Check()
+			result, err = verifyBackup(c, base.Path)
 		}
 		switch {
 		case storedstate.IsCorrupt(err):
