@@ -49,16 +49,23 @@ func read(ctx context.Context, dir string) (*Archive, error) {
 		if err := a.addHistory(ctx, h); err != nil {
 			return nil, err
 		}
+		a.addStrays(h.path)
 		if layout.Has(h.path, abandonedFile) {
 			a.Gaps = append(a.Gaps, fmt.Sprintf("the cluster later lost or changed the last rounds of %s, "+
 				"so newer states may lack those acknowledged calls", h.path))
 		}
 	}
 
-	for _, path := range strays(dir, histories) {
-		a.Gaps = append(a.Gaps, fmt.Sprintf("%s was not read, since it is renamed or compressed", path))
+	if !isHistory(dir) {
+		a.addStrays(dir)
 	}
 	return a, nil
+}
+
+func (a *Archive) addStrays(dir string) {
+	for _, path := range strays(dir) {
+		a.Gaps = append(a.Gaps, fmt.Sprintf("%s was not read, since it is renamed or compressed", path))
+	}
 }
 
 // addHistory adds a span for each chain of segments that continue each other.

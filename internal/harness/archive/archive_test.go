@@ -289,17 +289,22 @@ func TestRenamedPartsAreNoticed(t *testing.T) {
 	f.RunTo(20)
 	f.Begin(f.w)
 	history, _ := f.w.History()
-	must(t, errors.Join(os.Rename(history, history+".copy"), os.Rename(f.segments[3], f.segments[3]+".gz")))
+	must(t, os.WriteFile(f.bases[0]+".sha256", nil, 0o600))
+	must(t, os.WriteFile(filepath.Join(f.dir, "2027-notes.txt"), nil, 0o600))
 
-	// The writer's own temporary file is no cause for a warning.
-	must(t, fsutil.Replace(f.segments[2], 0o600, func(*os.File) error {
+	for _, c := range []struct{ path, renamed string }{
+		{path: history, renamed: history + ".tar.gz"},
+		{path: history, renamed: filepath.Join(f.dir, "incident")},
+		{path: f.segments[3], renamed: f.segments[3] + ".gz"},
+		{path: f.segments[3], renamed: strings.TrimSuffix(f.segments[3], "rounds") + "bak"},
+	} {
+		must(t, os.Rename(c.path, c.renamed))
 		a, err := archive.Read(t.Context(), f.dir)
-		must(t, err)
-		if len(a.Gaps) != 2 || !strings.Contains(a.Gaps[0], ".copy") || !strings.Contains(a.Gaps[1], ".gz") {
-			t.Errorf("the warnings are %q", a.Gaps)
+		must(t, errors.Join(err, os.Rename(c.renamed, c.path)))
+		if text := fmt.Sprint(a.Gaps); strings.Count(text, "was not read") != 1 || !strings.Contains(text, c.renamed) {
+			t.Errorf("%s: the warnings are %q", c.renamed, a.Gaps)
 		}
-		return nil
-	}))
+	}
 }
 
 // Whatever is done to the segments, a span yields only the cluster's own rounds, and all of them.

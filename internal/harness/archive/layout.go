@@ -26,9 +26,6 @@ var (
 	basePattern    = regexp.MustCompile(`^(\d{12,18})-[0-9a-f]{8}\.backup$`)
 )
 
-// strayPattern matches the name of a segment or a base, followed by any suffix. Temporary files begin with a dot.
-var strayPattern = regexp.MustCompile(`^[0-9a-f-]+\.(rounds|backup).`)
-
 func historyName(number uint64, began time.Time) string {
 	return fmt.Sprintf("%04d-%s", number, began.UTC().Format("20060102T150405Z"))
 }
@@ -91,22 +88,28 @@ func listHistories(dir string) (histories []history, err error) {
 	return histories, nil
 }
 
-// strays returns the renamed histories in dir, and the renamed or compressed files of its histories. They may hold newer
-// rounds than the rest. Errors are ignored: listHistories has reported them.
-func strays(dir string, histories []history) (paths []string) {
-	folders, _ := os.ReadDir(dir)
-	for _, e := range folders {
-		if path := filepath.Join(dir, e.Name()); !historyPattern.MatchString(e.Name()) && isHistory(path) {
-			paths = append(paths, path)
+// numberPattern matches the start of the name of a history, a segment or a base, whatever was done to the rest.
+var numberPattern = regexp.MustCompile(`^(\d{4,18}-\d{8}T|0\d{7,17}[.-])`)
+
+// strays returns the renamed or compressed parts in the folder of an archive or a history, unless their original is
+// there too. They may hold newer rounds than the rest.
+func strays(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir) // listHistories has reported any error
+	isOriginal := func(name string) bool {
+		return historyPattern.MatchString(name) || segmentPattern.MatchString(name) || basePattern.MatchString(name)
+	}
+	hasOriginal := map[string]bool{}
+	for _, e := range entries {
+		if isOriginal(e.Name()) {
+			hasOriginal[numberPattern.FindString(e.Name())] = true
 		}
 	}
 
-	for _, h := range histories {
-		files, _ := os.ReadDir(h.path)
-		for _, e := range files {
-			if strayPattern.MatchString(e.Name()) {
-				paths = append(paths, filepath.Join(h.path, e.Name()))
-			}
+	for _, e := range entries {
+		path, number := filepath.Join(dir, e.Name()), numberPattern.FindString(e.Name())
+		isPart := number != "" || e.IsDir() && isHistory(path)
+		if isPart && !hasOriginal[number] {
+			paths = append(paths, path)
 		}
 	}
 	return paths
