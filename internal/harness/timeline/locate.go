@@ -116,6 +116,7 @@ type Range struct {
 // any requested part that is not covered.
 func Between(all []*Timeline, since, to moment.Moment) (ranges []Range, notes []string, err error) {
 	var used []*Timeline
+	endsEarly := false
 	for _, t := range all {
 		first, last, err := t.bounds(since, to)
 		if err != nil {
@@ -133,15 +134,16 @@ func Between(all []*Timeline, since, to moment.Moment) (ranges []Range, notes []
 		if begin.isEarly && t.First > 0 && len(ranges) == 0 { // the archive has its own warning for a later gap
 			notes = append(notes, fmt.Sprintf("%s has no calls before round %d", t.Name, t.First+1))
 		}
-		if end.isLate {
-			notes = append(notes, fmt.Sprintf("%s ends with round %d, before %v", t.Name, t.Last, to))
-		}
+		endsEarly = end.isLate
 		ranges = append(ranges, Range{Timeline: t, After: begin.round, To: end.round})
 		used = append(used, t)
 	}
 
 	if len(ranges) == 0 {
 		return nil, nil, errOutside(all, "that range")
+	}
+	if t := used[len(used)-1]; endsEarly {
+		notes = append(notes, fmt.Sprintf("%s ends with round %d, before %v", t.Name, t.Last, to))
 	}
 	return ranges, notes, checkOneCluster(used, "that range")
 }

@@ -130,7 +130,7 @@ func TestBetween(t *testing.T) {
 	}{
 		{all: gap, want: "3-10 21-25 "},
 		{all: gap, since: at(4), to: at(7), want: "4-7 "},
-		{all: gap, since: at(4), want: "4-10 21-25 "},
+		{all: gap, since: at(4), to: at(22), want: "4-10 21-22 "},
 		{all: gap, since: number(22), to: number(22), want: "22-22 "},
 		{all: gap, since: at(15), to: at(99), want: "21-25 ", notes: 2},
 		{all: gap, since: at(12), to: at(15)},
