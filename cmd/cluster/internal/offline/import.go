@@ -146,7 +146,9 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 	if o.id != "" {
 		copies = 1
 	}
-	return withScratchAt(c, o.data, copies, func(scratch string) error {
+
+	var done imported
+	err := withScratchAt(c, o.data, copies, func(scratch string) error {
 		source, err := findState(c, from, storedstate.Options{Scratch: scratch, To: o.to, Backup: o.backup})
 		if err != nil {
 			return err
@@ -160,7 +162,7 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		if err != nil {
 			return err
 		}
-		done := imported{Data: o.data, From: source.From, LogRounds: source.LogRounds, Round: state.Round,
+		done = imported{Data: o.data, From: source.From, LogRounds: source.LogRounds, Round: state.Round,
 			Root: state.Root.String(), Position: source.Position, isPeriodic: hasPeriodicMethod(state)}
 		if done.Position == nil && done.LogRounds > 0 { // no later round attests the end of a log
 			done.Position = &storedstate.Position{}
@@ -168,11 +170,14 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		if err := state.Close(); err != nil {
 			return err
 		}
-		if err := o.fill(c, source.Checkpoint); err != nil {
-			return err
-		}
-		return o.print(c, done)
+		return o.fill(c, source.Checkpoint)
 	})
+	if err != nil {
+		return err
+	}
+
+	// A closed pipe ends the process, so the temporary copy of the state must be gone by now.
+	return o.print(c, done)
 }
 
 // hasPeriodicMethod reports whether a leader would change the state by itself. It ignores corruption, which fill
