@@ -31,7 +31,7 @@ func (w *Writer) reclaim() error {
 	if err != nil {
 		return err
 	}
-	_ = w.lock.Close() // its file is no longer this archive's
+	_ = w.lock.Close() // it locks the moved or removed folder
 	w.lock = lock
 
 	histories, err := list(w.dir, historyPattern)
