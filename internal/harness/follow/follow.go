@@ -146,6 +146,15 @@ func (f *follower) poll(ctx context.Context) error {
 			return err
 		}
 	}
+
+	// The wait for followers may have lasted longer than a busy leader keeps its log. This also fails if ctx has ended,
+	// which may be why no follower has answered.
+	if lacksPast(reason) {
+		if mark, err = f.position(ctx); err != nil {
+			return err
+		}
+	}
+
 	f.finishBase()
 	f.dropBase()
 	f.nextBase = time.Time{}

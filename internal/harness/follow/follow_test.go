@@ -38,6 +38,8 @@ type fakeReplica struct {
 	// failures counts the next requests of a path that fail, and lags the next statuses that are a round behind.
 	failures map[string]int
 	lags     int
+	// onFailure, unless it is nil, runs during each request that fails.
+	onFailure func()
 }
 
 func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
@@ -50,6 +52,9 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 
 	if r.failures[request.URL.Path] > 0 {
 		r.failures[request.URL.Path]--
+		if r.onFailure != nil {
+			r.onFailure()
+		}
 		http.Error(w, `{"outcome": "refused", "error": "busy"}`, http.StatusConflict)
 		return
 	}
@@ -194,6 +199,11 @@ func TestHistoryContinuesOnlyWithoutABreak(t *testing.T) {
 			r.first.compacted = 14
 			r.second.failures = map[string]int{"/v1/backup/log": maxAttempts}
 		}, round: 9, spans: "2-5 9-9", warning: errCompacted},
+		"load during the wait": {event: func(r *rig) {
+			r.first.compacted = 14
+			r.second.failures = map[string]int{"/v1/backup/log": maxAttempts}
+			r.second.onFailure = func() { r.second.Round() }
+		}, round: 9, spans: "2-5 14-14", warning: errCompacted},
 		"only a follower has the root": {event: func(r *rig) { r.first.AttestsNothing, r.first.lacksRoots = true, true },
 			round: 9, spans: "2-9"},
 		"no record of the root": {event: func(r *rig) {
@@ -338,4 +348,28 @@ func TestRunReplacesAndDeletesAnExpiredBase(t *testing.T) {
 	}
 	stop()
 	must(t, <-ended)
+}
+
+func TestStopDuringTheLastAttemptIsNoGap(t *testing.T) {
+	r := newRig(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	r.change(func(*rig) {
+		r.first.RunTo(9)
+		r.first.compacted = 14
+		r.second.failures = map[string]int{"/v1/backup/log": maxAttempts}
+		r.second.onFailure = func() {
+			if r.second.failures["/v1/backup/log"] == 0 {
+				stop()
+			}
+		}
+	})
+
+	if err := r.poll(ctx); err == nil {
+		t.Error("the canceled poll has succeeded")
+	}
+	r.step()
+	if got := r.spans(); got != "2-9" {
+		t.Errorf("the spans are %s", got)
+	}
 }
