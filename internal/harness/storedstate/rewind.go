@@ -67,7 +67,7 @@ func (f *finder) rewind(replica string, isFurthest bool) error {
 		f.note("the log of %s ends before %v: if its cluster ran on, later writes are left out", replica, f.To)
 	}
 
-	f.EndsEarly = t.EndsBefore(f.To)
+	f.EndsEarly = round == t.Last && t.EndsBefore(f.To) // EndsBefore reads the whole log
 	if f.Backup != "" {
 		f.replica = replica
 		return f.rebuild(past.Runner, t, round)
