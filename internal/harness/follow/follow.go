@@ -140,7 +140,12 @@ func (f *follower) poll(ctx context.Context) error {
 	if !errors.As(reason, new(discontinuity)) && !errors.Is(reason, archive.ErrRemoved) {
 		return reason
 	}
+	return f.beginAfterBreak(ctx, mark, reason)
+}
 
+// beginAfterBreak ends the current history for a reason, and begins another at mark or later.
+func (f *follower) beginAfterBreak(ctx context.Context, mark archive.Mark, reason error) (err error) {
+	folder, last := f.archive.History()
 	if reason == errRewritten {
 		if err := f.archive.Abandon(); err != nil {
 			return err
