@@ -9,6 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -67,7 +69,7 @@ func TestFaults(t *testing.T) {
 	}
 	built, err := fsmbuild.Build(t.Context(), "testdata/meter", fsmbuild.Options{Scratch: t.TempDir()})
 	Check(t, nil, err)
-	logs := []fsmcheck.Log{Log("add a", "add b", "delete a", "own b")}
+	logs := []fsmlog.Log{Log("add a", "add b", "delete a", "own b")}
 
 	for _, c := range faultCases {
 		t.Run(c.traits, func(t *testing.T) {
@@ -101,7 +103,7 @@ func TestFaults(t *testing.T) {
 	t.Run("both starts fail", func(t *testing.T) {
 		p, o := Run(t, built.Program.Binary, "needs-restore refuses-restore")
 		p.Blocks = built.Program.Blocks
-		p.SkipsRestoreOnStart = fsmcheck.ServerLine{At: "server.go:1", Doubt: fsmcheck.NotConstant}
+		p.SkipsRestoreOnStart = fsmprogram.ServerLine{At: "server.go:1", Doubt: fsmprogram.NotConstant}
 		o.NoCrashes = true
 		o.KeepGoing = true // the first violation would end the replay
 		result, err := fsmcheck.Replay(t.Context(), p, logs, o)
@@ -112,10 +114,10 @@ func TestFaults(t *testing.T) {
 }
 
 // replayFault checks that the first fault of a replay repeats a violation.
-func replayFault(t *testing.T, p *fsmcheck.Program, v *fsmcheck.Violation, o fsmcheck.Options) {
+func replayFault(t *testing.T, p *fsmprogram.Program, v *fsmcheck.Violation, o fsmcheck.Options) {
 	t.Helper()
 	o.NoCrashes = v.Log.Fault == nil
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{v.Log}, o)
 	_, text := Text(Check(t, result, err))
 	if len(result.Violations) != 1 || result.Violations[0].Key != v.Key || v.Log.Fault != nil && result.Stats.Kills > 2 {
 		t.Fatalf("a replay of %s gave, after %d kills:\n%s", v.Key, result.Stats.Kills, text)
@@ -125,7 +127,7 @@ func replayFault(t *testing.T, p *fsmcheck.Program, v *fsmcheck.Violation, o fsm
 	}
 
 	v.Log.Fault.At.Nth += 100 // as after an edit
-	result, err = fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+	result, err = fsmcheck.Replay(t.Context(), p, []fsmlog.Log{v.Log}, o)
 	if word, text := Text(Check(t, result, err)); word != "1 of crashes" {
 		t.Errorf("a replay with a point that has moved gave %s:\n%s", word, text)
 	}

@@ -11,27 +11,29 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 // Log returns the log of a test.
-func Log(commands ...string) fsmcheck.Log {
-	log := fsmcheck.Log{Name: "a test"}
+func Log(commands ...string) fsmlog.Log {
+	log := fsmlog.Log{Name: "a test"}
 	for _, c := range commands {
-		log.Entries = append(log.Entries, fsmcheck.Entry{Data: []byte(c)})
+		log.Entries = append(log.Entries, fsmlog.Entry{Data: []byte(c)})
 	}
 	return log
 }
 
 // Run returns the arguments for judging a binary. Its machine takes its traits from the name of its working directory.
-func Run(t *testing.T, binary, traits string) (*fsmcheck.Program, fsmcheck.Options) {
+func Run(t *testing.T, binary, traits string) (*fsmprogram.Program, fsmcheck.Options) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), traits)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	return &fsmcheck.Program{Binary: binary, Dir: dir, PersistMayLock: true},
+	return &fsmprogram.Program{Binary: binary, Dir: dir, PersistMayLock: true},
 		fsmcheck.Options{Seed: 1, Steps: 30, Jobs: 1, Scratch: t.TempDir()}
 }
 
@@ -77,12 +79,12 @@ func Directives(t *testing.T, v *fsmcheck.Violation) (directives []accept.Direct
 }
 
 // ServerLine returns the line that the trait NAME, NAME-elsewhere or NAME-at-times stands for, or the zero line.
-func ServerLine(traits, name string) fsmcheck.ServerLine {
-	doubts := map[string]fsmcheck.Doubt{"-elsewhere": fsmcheck.Elsewhere, "-at-times": fsmcheck.NotConstant}
+func ServerLine(traits, name string) fsmprogram.ServerLine {
+	doubts := map[string]fsmprogram.Doubt{"-elsewhere": fsmprogram.Elsewhere, "-at-times": fsmprogram.NotConstant}
 	for trait := range strings.FieldsSeq(traits) {
 		if suffix, ok := strings.CutPrefix(trait, name); ok {
-			return fsmcheck.ServerLine{At: "server.go:1", Doubt: doubts[suffix]}
+			return fsmprogram.ServerLine{At: "server.go:1", Doubt: doubts[suffix]}
 		}
 	}
-	return fsmcheck.ServerLine{}
+	return fsmprogram.ServerLine{}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -49,7 +51,7 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 	}
 	built, err := fsmbuild.Build(t.Context(), "testdata/tally", fsmbuild.Options{Scratch: t.TempDir()})
 	Check(t, nil, err)
-	logs := []fsmcheck.Log{Log("apples")}
+	logs := []fsmlog.Log{Log("apples")}
 	unrelated, err := accept.Parse(" clock: rows.Units // it must hide no loss")
 	Check(t, nil, err)
 	ofCrashes, err := accept.Parse(" crash: rows.Units // nor must this one")
@@ -61,7 +63,7 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 		t.Run(c.traits, func(t *testing.T) {
 			old, _ := Run(t, built.Program.Binary, strings.ReplaceAll(c.traits, "clears-first", ""))
 			newer, o := Run(t, built.Program.Binary, "new "+c.traits)
-			for _, p := range []*fsmcheck.Program{old, newer} {
+			for _, p := range []*fsmprogram.Program{old, newer} {
 				p.Blocks = built.Program.Blocks
 			}
 			newer.SkipsRestoreOnStart = ServerLine(c.traits, "-skips-restore")
@@ -92,11 +94,11 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 }
 
 // replayStart checks that a saved start fails again, unless it is accepted. Without its kill, it is undecided.
-func replayStart(t *testing.T, u *fsmcheck.Upgrade, p *fsmcheck.Program, v *fsmcheck.Violation, o fsmcheck.Options) {
+func replayStart(t *testing.T, u *fsmcheck.Upgrade, p *fsmprogram.Program, v *fsmcheck.Violation, o fsmcheck.Options) {
 	t.Helper()
 	want := func(verdict string) {
 		t.Helper()
-		result, err := u.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+		result, err := u.Replay(t.Context(), p, []fsmlog.Log{v.Log}, o)
 		if word, text := Text(Check(t, result, err)); word != verdict || result.Stats.Kills > 1 {
 			t.Errorf("got %s after %d kills, want %s:\n%s", word, result.Stats.Kills, verdict, text)
 		}

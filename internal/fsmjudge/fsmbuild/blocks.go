@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
@@ -69,7 +69,7 @@ type divider struct {
 	// values is the result of namedValues.
 	values map[place]string
 
-	blocks       []fsmcheck.Block
+	blocks       []fsmprogram.Block
 	fingerprints []string
 	probes       insertions
 
@@ -267,7 +267,7 @@ func (d *divider) addList(start token.Pos, list []ast.Stmt, before string, faile
 func (d *divider) addBlock(start, end token.Pos, statements int, failed bool) {
 	id := len(d.blocks)
 	d.insert(start, fmt.Sprintf("lockstep_probe.Block(%d); ", id))
-	d.blocks = append(d.blocks, fsmcheck.Block{Statements: statements, HandlesError: failed})
+	d.blocks = append(d.blocks, fsmprogram.Block{Statements: statements, HandlesError: failed})
 	d.spans = append(d.spans, gobuild.Block{ID: id, Start: d.file.Offset(start), End: d.file.Offset(end),
 		Statements: statements, Function: d.function})
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
@@ -48,7 +48,7 @@ func (o Options) reportsCoverage() bool { return o.Module == nil && !o.Discover 
 
 // Built is a test binary that serves the user's machine.
 type Built struct {
-	Program fsmcheck.Program
+	Program fsmprogram.Program
 	// Sources has the files with Program.Blocks, whose indexes are the IDs.
 	Sources []gobuild.File
 	// NoGenerator says why Program.NewGenerator is nil, or is "".

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 )
 
-// describe is fsmcheck.Program.Describe. Unless the forms are complete, they may hide a payload, so JSON is then shown
+// describe is fsmprogram.Program.Describe. Unless the forms are complete, they may hide a payload, so JSON is then shown
 // as it is.
 func describe(entries *command.Entries, isComplete bool, data []byte) string {
 	_, text := entries.Read(data)

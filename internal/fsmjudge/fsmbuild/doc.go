@@ -1,9 +1,9 @@
 // Package fsmbuild builds the test binary in which a raft.FSM is judged natively, and records the entries that the
 // user's tests apply.
 //
-//	gobuild.Inspect ─▶ facts for the judge (facts.go, describe.go) ─▶ fsmcheck.Program
+//	gobuild.Inspect ─▶ facts for the judge (facts.go, describe.go) ─▶ fsmprogram.Program
 //	       ╰─▶ overlay: copies of package machine, glue (glue.go), probes (overlay.go), taps ─▶ go test -c ─▶ binary
-//	                                                    fsmcheck.Log ◀── cache ◀── its tests (recording.go) ◀──╯
+//	                                                    fsmlog.Log ◀── cache ◀── its tests (recording.go) ◀──╯
 //
 // Probes report the kinds of command, and the blocks of code below Apply (blocks.go). Only a search has the latter.
 //

@@ -7,7 +7,7 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
@@ -24,11 +24,11 @@ type setting struct {
 	value string
 	// aliases has the result of aliasesOf, and uses all that those flow to. Both are nil in an unrelated package.
 	aliases, uses []value
-	doubt         fsmcheck.Doubt
+	doubt         fsmprogram.Doubt
 }
 
 // findSkipOption returns the least doubtful line that gives the option any value but the constant false.
-func (s *server) findSkipOption() (best fsmcheck.ServerLine) {
+func (s *server) findSkipOption() (best fsmprogram.ServerLine) {
 	var all []setting
 	for _, m := range s.mentionsOf(skipOption) {
 		if one, ok := s.settingAt(m); ok {
@@ -42,7 +42,7 @@ func (s *server) findSkipOption() (best fsmcheck.ServerLine) {
 		}
 		varies := one.value != "true" || slices.ContainsFunc(all, one.isOverriddenBy) || s.isConditional(one, all)
 		if one.doubt == "" && varies {
-			one.doubt = fsmcheck.NotConstant
+			one.doubt = fsmprogram.NotConstant
 		}
 		best = weightier(best, s.lineOf(one.mention, one.doubt))
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/sources"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -15,7 +15,7 @@ import (
 // findRaceFacts sets Program.Race.
 func (b *Built) findRaceFacts(in *gobuild.Inspection) {
 	modules := modulesOf(in)
-	race := &fsmcheck.RaceBuild{Binary: filepath.Join(b.options.Scratch, "race.test"),
+	race := &fsmprogram.RaceBuild{Binary: filepath.Join(b.options.Scratch, "race.test"),
 		UserFile: func(file string) string { return sources.UserFile(modules, file) }}
 	b.Program.Race = race
 

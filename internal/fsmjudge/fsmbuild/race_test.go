@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
@@ -135,10 +136,10 @@ func TestRaces(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			log := fsmcheck.Log{Clock: time.Date(2020, 6, 1, 0, 0, 0, 0, time.UTC),
-				Entries: []fsmcheck.Entry{{Data: []byte("a")}, {Data: []byte("b")}}}
+			log := fsmlog.Log{Clock: time.Date(2020, 6, 1, 0, 0, 0, 0, time.UTC),
+				Entries: []fsmlog.Entry{{Data: []byte("a")}, {Data: []byte("b")}}}
 			p.NewGenerator = nil
-			r, err := fsmcheck.Search(t.Context(), &p, []fsmcheck.Log{log}, fsmcheck.Options{Steps: 2, Race: true,
+			r, err := fsmcheck.Search(t.Context(), &p, []fsmlog.Log{log}, fsmcheck.Options{Steps: 2, Race: true,
 				FailOnRaces: c.failOn, RepeatsRace: c.undecided != "", Accepted: b.Accepted, Scratch: t.TempDir()})
 			if err != nil {
 				t.Fatal(err)
@@ -165,7 +166,7 @@ func TestRaces(t *testing.T) {
 func racesOf(t *testing.T, list []*fsmcheck.Violation, needsFailOn bool) string {
 	var headlines []string
 	for _, v := range list {
-		if v.Problem != fsmcheck.Races {
+		if v.Problem != fsmlog.Races {
 			continue
 		}
 		headlines = append(headlines, v.Headline)

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
@@ -20,7 +20,7 @@ type RecordOptions = record.Options
 // Recording has the entries that the user's code has applied.
 type Recording struct {
 	// Stale has the logs that count as generated.
-	Logs, Stale []fsmcheck.Log
+	Logs, Stale []fsmlog.Log
 	// Tests counts the tests that have applied entries.
 	Tests int
 	// Problems are clauses about entries that may be missing.
@@ -36,12 +36,12 @@ func newRecording(applied *record.Applied) *Recording {
 		Tests: applied.Tests, Problems: applied.Problems, NeedsRefresh: applied.NeedsRefresh, Failure: applied.Failure}
 }
 
-func convertLogs(recorded []record.Log, isStale bool) (logs []fsmcheck.Log) {
+func convertLogs(recorded []record.Log, isStale bool) (logs []fsmlog.Log) {
 	for _, log := range recorded {
-		converted := fsmcheck.Log{Name: log.Test, Clock: log.Clock, IsStale: isStale}
+		converted := fsmlog.Log{Name: log.Test, Clock: log.Clock, IsStale: isStale}
 		for _, e := range log.Entries {
 			converted.Entries = append(converted.Entries,
-				fsmcheck.Entry{Index: e.Index, Term: e.Term, Data: e.Data, Extensions: e.Extensions})
+				fsmlog.Entry{Index: e.Index, Term: e.Term, Data: e.Data, Extensions: e.Extensions})
 		}
 		logs = append(logs, converted)
 	}

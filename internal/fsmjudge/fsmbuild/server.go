@@ -11,7 +11,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
@@ -58,7 +58,7 @@ func (b *Built) findServerFacts(in *gobuild.Inspection) {
 }
 
 // findCall returns the least doubtful line that uses a method of raft.Raft, directly or through an interface.
-func (s *server) findCall(name string) (best fsmcheck.ServerLine) {
+func (s *server) findCall(name string) (best fsmprogram.ServerLine) {
 	method := s.raftMethod(name)
 	if method == nil {
 		return best
@@ -121,28 +121,28 @@ func (s *server) mentionsOf(name string) (all []mention) {
 }
 
 // doubtOf returns "" if a line is about the machine. If the source does not show its owner, its package decides.
-func (s *server) doubtOf(m mention, findOwner func() owner) fsmcheck.Doubt {
+func (s *server) doubtOf(m mention, findOwner func() owner) fsmprogram.Doubt {
 	if !slices.Contains(s.related, m.in.path) {
-		return fsmcheck.Elsewhere
+		return fsmprogram.Elsewhere
 	}
 	if o := findOwner(); o&ownMachine != 0 || o != otherMachine && slices.Contains(s.nearest(), m.in.path) {
 		return ""
 	}
-	return fsmcheck.OtherMachine
+	return fsmprogram.OtherMachine
 }
 
 // lineOf names the file with its folder, since each service may have a server.go.
-func (s *server) lineOf(m mention, doubt fsmcheck.Doubt) fsmcheck.ServerLine {
+func (s *server) lineOf(m mention, doubt fsmprogram.Doubt) fsmprogram.ServerLine {
 	at := s.in.Source.Fset.PositionFor(m.name.Pos(), false)
 	if name, err := filepath.Rel(s.in.Package.Module.Dir, at.Filename); err == nil {
 		at.Filename = filepath.ToSlash(name)
 	}
-	return fsmcheck.ServerLine{At: fmt.Sprintf("%s:%d", at.Filename, at.Line), Doubt: doubt}
+	return fsmprogram.ServerLine{At: fmt.Sprintf("%s:%d", at.Filename, at.Line), Doubt: doubt}
 }
 
 // weightier returns the line that says more about the machine's server. a may be zero.
-func weightier(a, b fsmcheck.ServerLine) fsmcheck.ServerLine {
-	order := []fsmcheck.Doubt{fsmcheck.Elsewhere, fsmcheck.OtherMachine, fsmcheck.NotConstant, ""}
+func weightier(a, b fsmprogram.ServerLine) fsmprogram.ServerLine {
+	order := []fsmprogram.Doubt{fsmprogram.Elsewhere, fsmprogram.OtherMachine, fsmprogram.NotConstant, ""}
 	if a.At == "" || slices.Index(order, b.Doubt) > slices.Index(order, a.Doubt) {
 		return b
 	}

@@ -10,7 +10,7 @@ import (
 	"testing/fstest"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
@@ -217,10 +217,10 @@ func f() { r, _ := raft.NewRaft(nil, b.M(0)); d.Load(r); d.Load(a.R()) }`}},
 			var built Built
 			built.findServerFacts(in)
 			p := built.Program
-			doubts := map[fsmcheck.Doubt]string{fsmcheck.Elsewhere: " elsewhere",
-				fsmcheck.OtherMachine: " for another", fsmcheck.NotConstant: " at times"}
+			doubts := map[fsmprogram.Doubt]string{fsmprogram.Elsewhere: " elsewhere",
+				fsmprogram.OtherMachine: " for another", fsmprogram.NotConstant: " at times"}
 			got := ""
-			for name, line := range map[string]fsmcheck.ServerLine{"skips": p.SkipsRestoreOnStart,
+			for name, line := range map[string]fsmprogram.ServerLine{"skips": p.SkipsRestoreOnStart,
 				"barrier": p.CallsBarrier, "restore": p.CallsRestore} {
 				if line.At != "" {
 					got += name + doubts[line.Doubt]

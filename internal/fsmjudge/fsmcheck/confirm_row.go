@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -73,7 +74,7 @@ func revealingScripts(c *check.Check, s script) []script {
 
 	// A Snapshot that changes memory may reuse its work. One entry can forget to discard that, and the next hide it.
 	for n := 2; c.Accept == accept.Snapshot && n <= min(len(s.Entries), generatedSteps); n++ {
-		scripts = append(scripts, placed(s.Entries[:n:n], Places{Snapshot: n - 1}))
+		scripts = append(scripts, placed(s.Entries[:n:n], fsmlog.Places{Snapshot: n - 1}))
 	}
 	return scripts
 }

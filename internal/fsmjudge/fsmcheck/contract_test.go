@@ -9,13 +9,15 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
-var shelfLogs = []fsmcheck.Log{logOf("put a", "use a", "use a", "remove a", "put b"), logOf("use c", "put c")}
+var shelfLogs = []fsmlog.Log{logOf("put a", "use a", "use a", "remove a", "put b"), logOf("use c", "put c")}
 
 // shelfRun is like toyRun, for a shelf that a module's search has judged.
-func shelfRun(t *testing.T, trait string) (*fsmcheck.Program, fsmcheck.Options) {
+func shelfRun(t *testing.T, trait string) (*fsmprogram.Program, fsmcheck.Options) {
 	t.Helper()
 	p, o := toyRun(t, "shelf-"+trait)
 	p.Kinds = nil
@@ -79,7 +81,7 @@ func TestRaftsContract(t *testing.T) {
 			}
 
 			for _, v := range result.Violations {
-				replayed, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+				replayed, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{v.Log}, o)
 				isSame := func(other *fsmcheck.Violation) bool { return other.Key == v.Key }
 				if _, text := textOf(check(t, replayed, err)); !slices.ContainsFunc(replayed.Violations, isSame) {
 					t.Errorf("the replay lacks %q:\n%.3000s", v.Key, text)
@@ -119,7 +121,7 @@ func TestAPanicOfSnapshotAfterAGeneratedEntryWarns(t *testing.T) {
 		log := logOf("put a", "put odd")
 		log.Entries[1].IsGenerated = isGenerated
 
-		result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{shelfLogs[1], log}, o)
+		result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{shelfLogs[1], log}, o)
 		word, text := textOf(check(t, result, err))
 		found := slices.Concat(result.Violations, result.Warnings)
 		if word != want || len(found) != 1 || (len(found[0].Generated) == 1) != isGenerated {
@@ -147,7 +149,7 @@ func TestAnAcceptedFindingHidesNoOther(t *testing.T) {
 
 func TestTheCommandsOfOneTestCanOvertakeEachOther(t *testing.T) {
 	p, o := shelfRun(t, "overtaken")
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("put a", "use a", "remove a")}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{logOf("put a", "use a", "remove a")}, o)
 	if word, text := textOf(check(t, result, err)); word != "1 of traps" || result.Violations[0].NeedsFailOn {
 		t.Errorf("got %s, want a violation without a flag:\n%s", word, text)
 	}
@@ -155,7 +157,7 @@ func TestTheCommandsOfOneTestCanOvertakeEachOther(t *testing.T) {
 
 func TestAFailedRestoreWarnsOnceForAllFields(t *testing.T) {
 	p, o := shelfRun(t, "wipes-first")
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("use a"), logOf("put a")}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{logOf("use a"), logOf("put a")}, o)
 	if word, text := textOf(check(t, result, err)); word != "held" || len(result.Warnings) != 1 {
 		t.Errorf("got %s, want a pass with one warning:\n%s", word, text)
 	}

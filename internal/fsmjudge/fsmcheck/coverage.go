@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -101,7 +102,7 @@ func (j *judge) noteRepetition(s script, plain *result) {
 
 	// The changes of members stay, since a machine may store them.
 	isRepeat := func(e entry) bool { return !e.IsConfiguration() && e.Index != s.Entries[first].Index }
-	once := j.play(placed(slices.DeleteFunc(slices.Clone(s.Entries), isRepeat), Places{}), check.Uninterrupted)
+	once := j.play(placed(slices.DeleteFunc(slices.Clone(s.Entries), isRepeat), fsmlog.Places{}), check.Uninterrupted)
 	if j.resume() || !once.isComplete() {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -22,7 +23,7 @@ var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
 
 // continued returns commands as the entries that follow before. It inserts changes of members, and leaves gaps for
 // barriers and for the no-op entries of new leaders, which never reach a machine.
-func continued(before []entry, commands []Entry, clock time.Time, random *rand.Rand) (entries []entry) {
+func continued(before []entry, commands []fsmlog.Entry, clock time.Time, random *rand.Rand) (entries []entry) {
 	last := entry{AppendedAt: clock}
 	if len(before) > 0 {
 		last = before[len(before)-1]

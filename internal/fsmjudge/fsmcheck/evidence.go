@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -31,7 +32,7 @@ func (c *comparison) isSaved(d image.Difference) bool {
 
 	if s := c.script; c.roundTrips == nil {
 		for n := 1; n < 2*s.Cut && n <= longestMix; n *= 2 {
-			beginning := placed(s.Entries[:min(n, s.Cut)], Places{Snapshot: n})
+			beginning := placed(s.Entries[:min(n, s.Cut)], fsmlog.Places{Snapshot: n})
 			if beginning.Commands() > 0 { // or it has no snapshot
 				c.roundTrips = append(c.roundTrips, roundTrip{original: c.play(beginning, check.Uninterrupted).Cut,
 					restored: c.play(beginning, check.Restore.Other).Cut})
@@ -98,7 +99,7 @@ func (rn *runner) worksOnSomeData(s script) bool {
 
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
 	for n := 1; n < 2*len(s.Entries) && n <= longestMix && !rn.isAbandoned(); n *= 2 {
-		beginning := placed(s.Entries[:min(n, len(s.Entries))], Places{Snapshot: n})
+		beginning := placed(s.Entries[:min(n, len(s.Entries))], fsmlog.Places{Snapshot: n})
 		run := rn.play(beginning, roundTrip)
 		last := beginning.Cut - 1
 		if rn.resume() || run.Final == nil {
@@ -159,7 +160,7 @@ func eachPart(root *image.Image, path string, visit func(path string, m *image.I
 // up. Every cluster's log has such an entry.
 func (c *comparison) panicsWithoutMembers(f *finding) bool {
 	at := f.failure.At
-	s := placed(slices.Clone(f.script.Entries[:at+1]), Places{})
+	s := placed(slices.Clone(f.script.Entries[:at+1]), fsmlog.Places{})
 	s.Entries[at] = inPlaceOf(s.Entries[at], configuration(0))
 
 	again := c.play(s, check.Uninterrupted).failure

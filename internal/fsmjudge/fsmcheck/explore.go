@@ -4,6 +4,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 )
 
 // An entry costs one call in a walk, and dozens in the checks. So a job walks far, and judges only the best logs.
@@ -25,7 +28,7 @@ const (
 type explorer struct {
 	*runner
 	recovery
-	generator Generator
+	generator fsmprogram.Generator
 	// examples is the number of given logs that it knows, and renewsAt the work at which it is replaced.
 	examples, renewsAt int
 
@@ -119,7 +122,7 @@ func (x *explorer) earn(began time.Time) {
 
 // walkSeed applies the next of the saved and stale logs, unless there is none. Stale ones take turns with new walks.
 func (x *explorer) walkSeed(callsProperties bool, random *rand.Rand) (ok bool) {
-	var log Log
+	var log fsmlog.Log
 	f := x.ledger.frontier
 	f.update(func() {
 		if ok = len(f.seeds) > 0; ok {

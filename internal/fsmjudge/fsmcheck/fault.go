@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
@@ -214,18 +215,18 @@ func (in injector) list(log *faultpool.Log, s script) {
 	if s.UpTo(s.Cut).Commands() == 0 {
 		s.Cut = len(s.Entries)
 	}
-	in.listCall(log, check.InStart, Places{})
-	in.listCall(log, check.InSnapshot, Places{Snapshot: s.Cut})
-	in.listCall(log, check.InSnapshot, Places{Snapshot: s.Cut, Lagging: s.Cut})
-	in.listCall(log, check.InInstall, Places{Snapshot: s.Cut, Lagging: min(s.Lag, s.Cut-1)})
-	in.listCall(log, check.InRestart, Places{Snapshot: s.Cut, Persist: s.Late})
-	in.listCall(log, check.InRestart, Places{Persist: s.Late}) // Restore would repair what a start has lost
+	in.listCall(log, check.InStart, fsmlog.Places{})
+	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.Cut})
+	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.Cut, Lagging: s.Cut})
+	in.listCall(log, check.InInstall, fsmlog.Places{Snapshot: s.Cut, Lagging: min(s.Lag, s.Cut-1)})
+	in.listCall(log, check.InRestart, fsmlog.Places{Snapshot: s.Cut, Persist: s.Late})
+	in.listCall(log, check.InRestart, fsmlog.Places{Persist: s.Late}) // Restore would repair what a start has lost
 }
 
 func (in injector) listEntries(log *faultpool.Log, batch int) {
 	size := max(1, batch)
 	for i, seen := range in.play(log.Script, check.EachEntry(size)).Interruptions {
-		s := placed(log.Entries, Places{Persist: (i + 1) * size})
+		s := placed(log.Entries, fsmlog.Places{Persist: (i + 1) * size})
 		if size > 1 || !s.Entries[i].IsConfiguration() || in.facts.TakesConfigurations() {
 			t := faultpool.Trial{Log: log, Script: s, Fault: check.Fault{In: check.InApply, Batch: batch}}
 			in.pool.Add(t, seen.Points)
@@ -233,7 +234,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) {
 	}
 }
 
-func (in injector) listCall(log *faultpool.Log, call check.Call, at Places) {
+func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Places) {
 	t := faultpool.Trial{Log: log, Script: placed(log.Entries, at), Fault: check.Fault{In: call}}
 	in.with(log, func() {
 		if points, ok := in.pointsOf(in.planOf(t), t.Script); ok {
@@ -321,6 +322,6 @@ func (in injector) recheck(s script) {
 	in.host.Stop()
 	if plain := in.play(s, check.Uninterrupted); plain.failure == nil {
 		in.runStages(s, plain)
-		in.examine(check.TwoRestarts, placed(s.Entries, Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
+		in.examine(check.TwoRestarts, placed(s.Entries, fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
 	}
 }

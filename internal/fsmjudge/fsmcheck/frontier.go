@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -45,7 +47,7 @@ type frontier struct {
 	waypoints
 
 	// seeds has the saved and stale logs that no walk has applied yet, and stale those that wait for checks then.
-	seeds []Log
+	seeds []fsmlog.Log
 	stale []route
 	// candidates reach goals that are owed.
 	candidates []*candidate
@@ -92,7 +94,7 @@ type failureLog struct {
 	isUrgent, dependsOnLog bool
 }
 
-func newFrontier(p *Program) *frontier {
+func newFrontier(p *fsmprogram.Program) *frontier {
 	return &frontier{goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks), known: map[string]int{},
 		waypoints: waypoints{features: map[uint64]int{}, uses: map[uint64]int{}, ends: map[uint64]int{}}}
 }

@@ -3,13 +3,15 @@ package fsmcheck
 import (
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 )
 
 // spentLedger returns the ledger of a search whose steps are used up, with one block and one kind.
 func spentLedger() *ledger {
-	p := &Program{Blocks: make([]Block, 1), Kinds: []string{"put"},
-		NewGenerator: func([]Log) Generator { return noGenerator{} }}
+	p := &fsmprogram.Program{Blocks: make([]fsmprogram.Block, 1), Kinds: []string{"put"},
+		NewGenerator: func([]fsmlog.Log) fsmprogram.Generator { return noGenerator{} }}
 	l := newLedger(p, nil, Options{Steps: 1}, true)
 	l.generated.steps = 1
 	return l

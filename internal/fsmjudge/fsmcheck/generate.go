@@ -3,46 +3,8 @@ package fsmcheck
 import (
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-)
-
-// Generator generates the commands of one log after another, and learns from their effects. One goroutine uses it.
-type Generator interface {
-	// Begin starts a log on a new machine.
-	Begin(seed uint64)
-	// Next returns the command for an entry with the given time, unless it has none.
-	Next(now time.Time) (data []byte, ok bool)
-	// Observe gets each command of the log, recorded or generated, once it has been applied.
-	Observe(Entry, Observation)
-	// Position returns what it knows of the current log. After Begin, Resume stands for observing those commands again.
-	Position() any
-	Resume(position any)
-	// Renewed returns one with these examples that has learned only which kinds to avoid. It knows no earlier Position.
-	Renewed(recorded []Log) Generator
-}
-
-// Observation is what a command has done.
-type Observation struct {
-	Effect Effect
-	// Reply may be nil.
-	Reply *image.Image
-	// Depth is the number of blocks that it has run. MetError is set if one handles an error, which a reply may hide.
-	Depth    int
-	MetError bool
-}
-
-// Effect says how the application of a command has ended.
-type Effect int
-
-const (
-	Succeeded Effect = iota
-	Rejected
-	Panicked
-	// Crashed means that the process has ended.
-	Crashed
-	Hung
-	// Denied means that the sandbox has denied an action.
-	Denied
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 )
 
 func (l *ledger) canGenerate() bool { return l.program.NewGenerator != nil }
@@ -50,9 +12,9 @@ func (l *ledger) canGenerate() bool { return l.program.NewGenerator != nil }
 // noGenerator lets walks apply saved and stale logs whose format is unknown.
 type noGenerator struct{}
 
-func (noGenerator) Begin(uint64)                  {}
-func (noGenerator) Next(time.Time) ([]byte, bool) { return nil, false }
-func (noGenerator) Observe(Entry, Observation)    {}
-func (noGenerator) Position() any                 { return nil }
-func (noGenerator) Resume(any)                    {}
-func (g noGenerator) Renewed([]Log) Generator     { return g }
+func (noGenerator) Begin(uint64)                                 {}
+func (noGenerator) Next(time.Time) ([]byte, bool)                { return nil, false }
+func (noGenerator) Observe(fsmlog.Entry, fsmprogram.Observation) {}
+func (noGenerator) Position() any                                { return nil }
+func (noGenerator) Resume(any)                                   {}
+func (g noGenerator) Renewed([]fsmlog.Log) fsmprogram.Generator  { return g }

@@ -7,12 +7,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmgen"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // toyGenerator returns the generator for the toy's commands, such as "add KEY".
-func toyGenerator() func([]fsmcheck.Log) fsmcheck.Generator {
+func toyGenerator() func([]fsmlog.Log) fsmprogram.Generator {
 	m := &command.Method{}
 	for _, kind := range toyKinds {
 		key := command.Field{Name: "key", Shape: &command.Shape{Kind: command.String}}
@@ -25,10 +27,10 @@ func toyGenerator() func([]fsmcheck.Log) fsmcheck.Generator {
 }
 
 func TestGeneratedEntries(t *testing.T) {
-	onlyAdds := []fsmcheck.Log{logOf("add a", "add b")}
+	onlyAdds := []fsmlog.Log{logOf("add a", "add b")}
 	for _, c := range []struct {
 		trait      string
-		logs       []fsmcheck.Log
+		logs       []fsmlog.Log
 		word, text string
 	}{
 		{trait: "correct", word: "held"},

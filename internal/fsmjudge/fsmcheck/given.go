@@ -4,14 +4,16 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 )
 
 // addLogs enters recorded and saved logs. No job is running.
 //
 // Those that the server may never send are only seeds for walks. So they take nothing from the budget of the others,
 // and cannot make the search undecided.
-func (l *ledger) addLogs(logs []Log) {
-	logs = slices.DeleteFunc(slices.Clone(logs), Log.lacksCommands)
+func (l *ledger) addLogs(logs []fsmlog.Log) {
+	logs = slices.DeleteFunc(slices.Clone(logs), fsmlog.Log.LacksCommands)
 	if !l.options.Supplements { // the module's search knows best which logs matter
 		logs = byNovelty(logs)
 	}
@@ -25,7 +27,7 @@ func (l *ledger) addLogs(logs []Log) {
 		}
 
 		isGenerated := log.Places == nil &&
-			slices.ContainsFunc(log.Entries, func(e Entry) bool { return e.IsGenerated })
+			slices.ContainsFunc(log.Entries, func(e fsmlog.Entry) bool { return e.IsGenerated })
 		if log.IsStale || isGenerated && l.searches && !l.options.Supplements {
 			l.frontier.seeds = append(l.frontier.seeds, log)
 		} else {
@@ -43,7 +45,7 @@ func (l *ledger) addLogs(logs []Log) {
 // takeRecording waits for Options.Recording, and enters its logs. It waits for the running jobs too, since an entry
 // must not cease to be generated while its finding is confirmed.
 func (l *ledger) takeRecording(ctx context.Context) {
-	var logs []Log
+	var logs []fsmlog.Log
 	select {
 	case logs = <-l.options.Recording:
 	case <-ctx.Done():
@@ -56,7 +58,7 @@ func (l *ledger) takeRecording(ctx context.Context) {
 	defer l.mu.Unlock()
 
 	f := l.frontier
-	f.seeds = slices.DeleteFunc(f.seeds, func(log Log) bool { return log.IsStale })
+	f.seeds = slices.DeleteFunc(f.seeds, func(log fsmlog.Log) bool { return log.IsStale })
 	f.stale, l.stale = nil, nil
 	l.addLogs(logs)
 

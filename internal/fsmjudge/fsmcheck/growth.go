@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -103,7 +104,7 @@ func (g *grower) script(n, tail int) script {
 	if cut == len(entries) && tail > 0 { // Persist needs an entry to overlap
 		cut--
 	}
-	return placed(entries, Places{Snapshot: cut, Persist: cut + maxOverlap, Lagging: cut / 2})
+	return placed(entries, fsmlog.Places{Snapshot: cut, Persist: cut + maxOverlap, Lagging: cut / 2})
 }
 
 // growth is the job that grows large states.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
@@ -27,7 +29,7 @@ const (
 
 // ledger is what the jobs of a search share: the logs, the findings so far, and the counts for the verdict.
 type ledger struct {
-	program *Program
+	program *fsmprogram.Program
 	options Options
 	output  io.Writer
 	began   time.Time
@@ -43,7 +45,7 @@ type ledger struct {
 
 	// running is locked for reading during each job. It guards the logs, which only Options.Recording changes.
 	running      sync.RWMutex
-	given, stale []Log
+	given, stale []fsmlog.Log
 	// recorded has the data of the commands that are not generated.
 	recorded        map[string]bool
 	awaitsRecording bool
@@ -106,7 +108,7 @@ type ledger struct {
 	noise        []string
 }
 
-func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
+func newLedger(p *fsmprogram.Program, logs []fsmlog.Log, o Options, searches bool) *ledger {
 	l := &ledger{program: p, options: o, began: time.Now(), frontier: newFrontier(p), known: map[defectKey]bool{},
 		earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}

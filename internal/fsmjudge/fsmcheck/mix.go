@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -46,7 +47,7 @@ type job struct {
 const maxOverlap = 8
 
 // entriesOf returns the entries of a log as raft could deliver them. Tests often give all entries one index, or none.
-func entriesOf(log Log) (entries []entry) {
+func entriesOf(log fsmlog.Log) (entries []entry) {
 	last := raft.Log{Term: 1}
 	for i, e := range log.Entries {
 		last = raft.Log{Index: max(last.Index+1, e.Index), Term: max(last.Term, e.Term), Data: e.Data,
@@ -63,17 +64,17 @@ func entriesOf(log Log) (entries []entry) {
 }
 
 // logOf is the reverse of givenJob.
-func logOf(s script, clock time.Time) Log {
-	log := Log{Clock: clock, Places: &Places{Snapshot: s.Cut, Persist: s.Late, Lagging: s.Lag}}
+func logOf(s script, clock time.Time) fsmlog.Log {
+	log := fsmlog.Log{Clock: clock, Places: &fsmlog.Places{Snapshot: s.Cut, Persist: s.Late, Lagging: s.Lag}}
 	for _, e := range s.Entries {
-		log.Entries = append(log.Entries, Entry{Index: e.Index, Term: e.Term, Data: e.Data, Extensions: e.Extensions,
+		log.Entries = append(log.Entries, fsmlog.Entry{Index: e.Index, Term: e.Term, Data: e.Data, Extensions: e.Extensions,
 			IsConfiguration: e.IsConfiguration(), AppendedAt: e.AppendedAt})
 	}
 	return log
 }
 
 // givenJob returns the job for a recorded or saved log.
-func givenJob(log Log, random *rand.Rand) job {
+func givenJob(log fsmlog.Log, random *rand.Rand) job {
 	entries := entriesOf(log)
 	j := job{name: log.Name, isGiven: true, clock: log.Clock, isSaved: log.Places != nil, fault: log.Fault}
 	if p := log.Places; p != nil {
@@ -88,19 +89,19 @@ func givenJob(log Log, random *rand.Rand) job {
 	return j
 }
 
-func placed(entries []entry, p Places) script {
+func placed(entries []entry, p fsmlog.Places) script {
 	return script{Entries: entries, Cut: p.Snapshot, Late: p.Persist, Lag: p.Lagging}.Clamped()
 }
 
 // snapshotAt returns a script whose snapshot follows cut entries. The lagging instance has some of them, but not all.
 func snapshotAt(entries []entry, cut int, random *rand.Rand) script {
-	return placed(entries, Places{Snapshot: cut, Persist: cut + 1 + random.IntN(maxOverlap),
+	return placed(entries, fsmlog.Places{Snapshot: cut, Persist: cut + 1 + random.IntN(maxOverlap),
 		Lagging: 1 + random.IntN(max(1, cut-1))})
 }
 
 // mixer combines pieces of the given logs, so that the commands of different tests meet.
 type mixer struct {
-	logs []Log
+	logs []fsmlog.Log
 	// avoided has the data of the commands that have hung or ended the process.
 	avoided map[string]bool
 	// avoidsMembers is set if a change of members has.
@@ -143,7 +144,7 @@ func (m *mixer) next(random *rand.Rand) (job, bool) {
 }
 
 // beginning returns up to n of the first entries of a log.
-func (m *mixer) beginning(log Log, n int, random *rand.Rand) []entry {
+func (m *mixer) beginning(log fsmlog.Log, n int, random *rand.Rand) []entry {
 	all := entriesOf(log)
 	entries := all[:min(1+random.IntN(len(all)), n)]
 	return slices.DeleteFunc(entries, func(e entry) bool { return m.avoided[string(e.Data)] })
@@ -151,7 +152,7 @@ func (m *mixer) beginning(log Log, n int, random *rand.Rand) []entry {
 
 // pieces returns up to n commands, as runs of the given logs. Most runs begin where their log does, since later
 // commands may need earlier ones.
-func (m *mixer) pieces(random *rand.Rand, n int) (commands []Entry) {
+func (m *mixer) pieces(random *rand.Rand, n int) (commands []fsmlog.Entry) {
 	for tries := 0; len(commands) < n && tries < 100*n; tries++ {
 		log := m.logs[random.IntN(len(m.logs))].Entries
 		if random.IntN(2) == 0 {
@@ -167,13 +168,13 @@ func (m *mixer) pieces(random *rand.Rand, n int) (commands []Entry) {
 }
 
 // withRepeats replaces some commands by earlier ones of the mix, as when a client retries or two race.
-func withRepeats(commands []Entry, before []entry, random *rand.Rand) []Entry {
+func withRepeats(commands []fsmlog.Entry, before []entry, random *rand.Rand) []fsmlog.Entry {
 	for i := 1; i < len(commands); i++ {
 		switch n := random.IntN(3 * (len(before) + i)); {
 		case n < i:
 			commands[i] = commands[n]
 		case n < i+len(before) && !before[n-i].IsConfiguration():
-			commands[i] = Entry{Data: before[n-i].Data, Extensions: before[n-i].Extensions}
+			commands[i] = fsmlog.Entry{Data: before[n-i].Data, Extensions: before[n-i].Extensions}
 		}
 	}
 	return commands
@@ -222,12 +223,12 @@ func (m *mixer) avoid(s script, lost *protocol.Entry) {
 
 // byNovelty orders logs so that a search that ends early has met as many kinds of command as it can. The kinds are
 // not known yet, so the shapes of entries stand for them.
-func byNovelty(logs []Log) (ordered []Log) {
+func byNovelty(logs []fsmlog.Log) (ordered []fsmlog.Log) {
 	// A load test may take all the time.
 	logs = slices.Clone(logs)
-	slices.SortStableFunc(logs, func(a, b Log) int { return len(a.Entries) - len(b.Entries) })
+	slices.SortStableFunc(logs, func(a, b fsmlog.Log) int { return len(a.Entries) - len(b.Entries) })
 
-	var later []Log
+	var later []fsmlog.Log
 	seen := map[string]bool{}
 	for _, log := range logs {
 		known := len(seen)
@@ -249,12 +250,8 @@ func shapeOf(data []byte) string {
 	return string(data[:min(prefix, len(data))])
 }
 
-func (log Log) lacksCommands() bool {
-	return !slices.ContainsFunc(log.Entries, func(e Entry) bool { return !e.IsConfiguration })
-}
-
 // checkConfigurations returns an error if a change of members in a log, as in an edited file, cannot be decoded.
-func checkConfigurations(log Log) (err error) {
+func checkConfigurations(log fsmlog.Log) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s has an invalid change of members: %v", log.Name, p)

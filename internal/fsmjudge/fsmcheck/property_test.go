@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 )
 
 // drainingToy has properties that destroy what they check.
@@ -177,8 +178,8 @@ func TestALaterHangHidesNoProperty(t *testing.T) {
 	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "stale")
 	log := logOf("add a", "add a", "add a")
-	log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2, Lagging: 1}
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+	log.Places = &fsmlog.Places{Snapshot: 2, Persist: 2, Lagging: 1}
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{log}, o)
 	if word, text := textOf(check(t, result, err)); word != "1 of invariant" {
 		t.Errorf("got %s:\n%s", word, text)
 	}
@@ -206,8 +207,8 @@ func TestPropertiesThatWrite(t *testing.T) {
 			}
 			p, o := toyRun(t, c.trait)
 			log := logOf("add a", "add a", "add a")
-			log.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
-			result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+			log.Places = &fsmlog.Places{Snapshot: 1, Persist: 1}
+			result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{log}, o)
 			if word, text := textOf(check(t, result, err)); word != c.word || !strings.Contains(text, c.text) {
 				t.Errorf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
 			}
@@ -221,8 +222,8 @@ func TestNoPropertyRemembersBesideAModule(t *testing.T) {
 	p, o := toyRun(t, "scratch")
 	p.IsAdapted = true
 	log := logOf("add a", "add a", "add a")
-	log.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+	log.Places = &fsmlog.Places{Snapshot: 1, Persist: 1}
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{log}, o)
 	if word, text := textOf(check(t, result, err)); word != "held" || !strings.Contains(text, "only after earlier") {
 		t.Errorf("got %s:\n%s", word, text)
 	}

@@ -1,12 +1,16 @@
 package fsmcheck
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+)
 
 // A generated entry may be one that the server never sends. An entry is generated unless a given log has the same data
 // without IsGenerated.
 
 // recordedData returns the set of the commands that tests or the user have given.
-func recordedData(logs []Log) map[string]bool {
+func recordedData(logs []fsmlog.Log) map[string]bool {
 	recorded := map[string]bool{}
 	for _, log := range logs {
 		for _, e := range log.Entries {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -27,14 +28,6 @@ const (
 	// A timed search races for another half of its time, but at least for leastRaceTime.
 	leastRaceTime = 10 * time.Second
 )
-
-// RaceBuild is a second binary of a Program, with the race detector.
-type RaceBuild struct {
-	Binary  string
-	Getters []protocol.Getter
-	// UserFile returns the name of a stack's file from the root of its module, or "" if it is not the user's.
-	UserFile func(file string) string
-}
 
 func named(name string) func(protocol.Getter) bool {
 	return func(g protocol.Getter) bool { return g.Name == name }
@@ -250,8 +243,8 @@ func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
 	}
 	r.host.Stop()
 
-	build := RaceBuild{Getters: p.Getters, UserFile: r.program.Race.UserFile}
-	t.races = build.racesIn(string(output.text))
+	build := fsmprogram.RaceBuild{Getters: p.Getters, UserFile: r.program.Race.UserFile}
+	t.races = racesIn(&build, string(output.text))
 	if f := t.failure; f != nil && f.Response.Overlapped.Panicked != "" {
 		t.races = append(t.races, race{{method: f.Response.Overlapped.Panicked, verb: f.Text, isGetter: true,
 			frames: strings.Split(f.Response.Stack, ", ")}, {method: "Restore"}})

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 )
 
 const (
@@ -62,7 +64,7 @@ var (
 )
 
 // racesIn returns the races in the text of a raceOutput that involve a call of the machine.
-func (b *RaceBuild) racesIn(text string) (races []race) {
+func racesIn(b *fsmprogram.RaceBuild, text string) (races []race) {
 	add := func(x, y access) {
 		isOwn := x.method == "" || y.method == ""
 		if y.precedes(x) {
@@ -78,7 +80,7 @@ func (b *RaceBuild) racesIn(text string) (races []race) {
 		for _, m := range accessPattern.FindAllStringSubmatch(report, 2) {
 			_, creation, _ := strings.Cut(report, "\nGoroutine "+m[2]+" (")
 			creation, _, _ = strings.Cut(creation, "\n\n")
-			sides = append(sides, b.accessOf(strings.ToLower(m[1]), m[3], creation))
+			sides = append(sides, accessOf(b, strings.ToLower(m[1]), m[3], creation))
 		}
 		if len(sides) == 2 {
 			add(sides[0], sides[1])
@@ -90,8 +92,8 @@ func (b *RaceBuild) racesIn(text string) (races []race) {
 		first, other := access{}, access{method: someGoroutine}
 		for i, stack := range strings.Split(dump, "\ngoroutine ")[1:] {
 			if i == 0 {
-				first = b.accessOf("fatal use of a map", stack, "")
-			} else if a := b.accessOf("call", stack, ""); racedPattern.MatchString(stack) && !other.isWriter() {
+				first = accessOf(b, "fatal use of a map", stack, "")
+			} else if a := accessOf(b, "call", stack, ""); racedPattern.MatchString(stack) && !other.isWriter() {
 				other = a
 			}
 		}
@@ -111,7 +113,7 @@ func (a access) precedes(other access) bool {
 }
 
 // accessOf describes a stack. A goroutine belongs to the call that has started it, which creation shows.
-func (b *RaceBuild) accessOf(verb, stack, creation string) access {
+func accessOf(b *fsmprogram.RaceBuild, verb, stack, creation string) access {
 	a := access{verb: verb, method: someGoroutine}
 	if m := racedPattern.FindStringSubmatch(stack + creation); m != nil {
 		a.method = m[1]

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 )
 
@@ -21,7 +22,7 @@ func TestRaceReports(t *testing.T) {
 	getter := frame("m.(*Store[go.shape.*a/b.T]).Get", "user/a.go") + in("Getter")
 	const violation = "Persist races with Apply: violation"
 
-	b := &RaceBuild{Getters: []protocol.Getter{{Name: "Store.Get"}, {}}, UserFile: func(file string) string {
+	b := &fsmprogram.RaceBuild{Getters: []protocol.Getter{{Name: "Store.Get"}, {}}, UserFile: func(file string) string {
 		_, name, _ := strings.Cut(file, "user/")
 		return name
 	}}
@@ -45,7 +46,7 @@ func TestRaceReports(t *testing.T) {
 		}
 
 		got := ""
-		for _, found := range b.racesIn(string(output.text)) {
+		for _, found := range racesIn(b, string(output.text)) {
 			got += fmt.Sprintf("%s: %v", found.headline(), found.severity(false))
 		}
 		if got != c.want {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -125,7 +126,7 @@ func (r *racer) describe(s script, p protocol.Pairing, c race) *Violation {
 	story.Print(s.Apply(0, len(s.Entries))...)
 	story.Add("at each step: %s", pairingText(p))
 
-	v := &Violation{Problem: Races, Key: c.headline(), Headline: c.headline(), Findings: []accept.Finding{c.name()},
+	v := &Violation{Problem: fsmlog.Races, Key: c.headline(), Headline: c.headline(), Findings: []accept.Finding{c.name()},
 		Steps: story.Steps, Log: logOf(s, r.job.clock), Generated: generatedNumbers(s, r.ledger.isGeneratedAt),
 		NeedsFailOn: c.severity(r.ledger.options.FailOnRaces) != c.severity(false)}
 	v.Log.Name = r.job.name

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 )
 
@@ -69,7 +70,7 @@ func TestShrinkingRelinksIDs(t *testing.T) {
 			log.Entries[6].IsGenerated = c.isGenerated
 
 			for _, name := range []string{"given", "saved"} {
-				result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+				result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{log}, o)
 				word, text := textOf(check(t, result, err))
 				if word != "1 of invariant" || len(result.Violations[0].Log.Entries) != c.want {
 					t.Fatalf("the %s log gives %s, want a violation with %d entries:\n%s", name, word, c.want, text)

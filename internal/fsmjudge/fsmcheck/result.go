@@ -3,6 +3,7 @@ package fsmcheck
 import (
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -57,29 +58,10 @@ type Stats struct {
 	Elapsed time.Duration
 }
 
-// Problem is the class of a Violation. The values are the names that --fail-on and the JSON of cluster fuzz use.
-type Problem string
-
-const (
-	Nondeterminism Problem = "nondeterminism"
-	Snapshots      Problem = "snapshots"
-	Invariant      Problem = "invariant"
-	AtRest         Problem = "at-rest"
-	Traps          Problem = "traps"
-	Upgrades       Problem = "upgrade"
-	Rollbacks      Problem = "rollback"
-	Crashes        Problem = "crashes"
-	DiskErrors     Problem = "disk-errors"
-	Races          Problem = "races"
-)
-
-// UpgradeDifferences is a name only for --fail-on. Its findings have the Problem Upgrades.
-const UpgradeDifferences Problem = "upgrade-differences"
-
 // Violation is one defect, with the shortest log that was found to show it. Its texts may have any bytes of the
 // machine's, so they need escaping.
 type Violation struct {
-	Problem Problem
+	Problem fsmlog.Problem
 	// Key is the same for each occurrence of the defect. It has no keys of maps.
 	Key string
 	// Findings has its names, one for each field that differs. Directives for all of them accept it.
@@ -105,7 +87,7 @@ type Violation struct {
 	// Advice has whole sentences, and lines of code that begin with two spaces.
 	Advice []string
 	// Log repeats the defect in a replay. ShrunkFrom is the number of commands with which it was found.
-	Log        Log
+	Log        fsmlog.Log
 	ShrunkFrom int
 
 	// Field is set if only memory has shown the defect. Such violations follow the others.

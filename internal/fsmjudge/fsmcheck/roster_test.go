@@ -11,6 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -22,23 +24,23 @@ type rosterCase struct {
 	// traits are those of the roster, and the facts about its source that arguments knows.
 	traits string
 	// log is nil for rosterLog(3).
-	log *fsmcheck.Log
+	log *fsmlog.Log
 	// accepted is the subject of a directive "accept Restore:", or "".
 	accepted   string
 	want, text string
 }
 
 // rosterLog returns four commands from an index on, with a snapshot in the middle.
-func rosterLog(first uint64) *fsmcheck.Log {
+func rosterLog(first uint64) *fsmlog.Log {
 	log := logOf("a", "b", "c", "d")
 	for i := range log.Entries {
 		log.Entries[i].Index, log.Entries[i].Term = first+uint64(i), 1
 	}
-	log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 3, Lagging: 1}
+	log.Places = &fsmlog.Places{Snapshot: 2, Persist: 3, Lagging: 1}
 	return &log
 }
 
-func (c rosterCase) arguments(t *testing.T) (*fsmcheck.Program, fsmcheck.Options) {
+func (c rosterCase) arguments(t *testing.T) (*fsmprogram.Program, fsmcheck.Options) {
 	p, o := toyRun(t, "roster "+c.traits)
 	p.Kinds = nil
 	p.CallsBarrier = serverLine(c.traits, "CallsBarrier")
@@ -57,7 +59,7 @@ func (c rosterCase) arguments(t *testing.T) (*fsmcheck.Program, fsmcheck.Options
 
 func (c rosterCase) run(t *testing.T) {
 	p, o := c.arguments(t)
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{*cmp.Or(c.log, rosterLog(3))}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{*cmp.Or(c.log, rosterLog(3))}, o)
 	word, text := textOf(check(t, result, err))
 	if word == passes && len(result.Warnings) > 0 {
 		word = warns
@@ -67,7 +69,7 @@ func (c rosterCase) run(t *testing.T) {
 	}
 
 	for _, v := range result.Violations {
-		replayed, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+		replayed, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{v.Log}, o)
 		isSame := func(other *fsmcheck.Violation) bool { return other.Key == v.Key }
 		if _, text := textOf(check(t, replayed, err)); !slices.ContainsFunc(replayed.Violations, isSame) {
 			t.Errorf("the replay lacks %q:\n%s", v.Key, text)
@@ -85,7 +87,7 @@ func runRosters(t *testing.T, cases []rosterCase) {
 func TestASnapshotBeforeTheFirstCommand(t *testing.T) {
 	members := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}})
 	configured := rosterLog(3)
-	configured.Entries[0] = fsmcheck.Entry{Index: 1, Term: 1, IsConfiguration: true, Data: members}
+	configured.Entries[0] = fsmlog.Entry{Index: 1, Term: 1, IsConfiguration: true, Data: members}
 
 	const advice = "Raft can take a snapshot before the first command"
 	runRosters(t, []rosterCase{
@@ -142,7 +144,7 @@ func TestALogBeginsWithAConfiguration(t *testing.T) {
 
 	// Shrinking must keep this configuration, although the added one would show the same.
 	changed := rosterLog(1)
-	changed.Entries[1] = fsmcheck.Entry{IsConfiguration: true,
+	changed.Entries[1] = fsmlog.Entry{IsConfiguration: true,
 		Data: raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}})}
 
 	runRosters(t, []rosterCase{
@@ -198,7 +200,7 @@ func TestALayoutMayDifferBetweenProcesses(t *testing.T) {
 			return []func(int) []byte{func(n int) []byte { return fmt.Append(nil, n) }}
 		}
 
-		result, err := fsmcheck.Search(t.Context(), p, []fsmcheck.Log{*rosterLog(3)}, o)
+		result, err := fsmcheck.Search(t.Context(), p, []fsmlog.Log{*rosterLog(3)}, o)
 		if word, text := textOf(check(t, result, err)); word != want {
 			t.Errorf("%s: got %s, want %s:\n%s", traits, word, want, text)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -23,7 +24,7 @@ const (
 // runner makes the runs of one job, and remembers what they show of the machine in general.
 type runner struct {
 	ctx     context.Context
-	program *Program
+	program *fsmprogram.Program
 	ledger  *ledger
 	host    session.Host
 	baseline

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 )
 
 // overtime is how long Options.FinishRecorded may extend a search.
@@ -18,12 +21,12 @@ const overtime = 10 * time.Minute
 // Search judges the given logs, mixes of them and generated logs, until a limit of o or a violation ends it.
 //
 // Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
-func Search(ctx context.Context, p *Program, logs []Log, o Options) (*Result, error) {
+func Search(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
 	return judgeAll(ctx, newLedger(p, logs, o, true))
 }
 
 // Replay is like Search, but judges only the given logs, without a limit of steps or time.
-func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, error) {
+func Replay(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
 	o.Steps, o.Duration = 0, 0
 	return judgeAll(ctx, newLedger(p, logs, o, false))
 }
@@ -45,7 +48,7 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 }
 
 // runJobs validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
-func (l *ledger) runJobs(ctx context.Context, logs []Log, work func(ctx context.Context, name string) error) error {
+func (l *ledger) runJobs(ctx context.Context, logs []fsmlog.Log, work func(ctx context.Context, name string) error) error {
 	for _, log := range logs {
 		if err := checkConfigurations(log); err != nil {
 			return err

@@ -12,6 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/judgetest"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -23,7 +25,7 @@ var (
 	serverLine   = judgetest.ServerLine
 )
 
-var recorded = []fsmcheck.Log{logOf("add a", "add b", "delete a", "own b"), logOf("add a", "add a", "freeze")}
+var recorded = []fsmlog.Log{logOf("add a", "add b", "delete a", "own b"), logOf("add a", "add a", "freeze")}
 
 // recordedSteps ends a search after those logs, which meet every check.
 const recordedSteps = 7
@@ -32,7 +34,7 @@ const recordedSteps = 7
 var mixedTraits = []string{"correct", "loses-field", "live-with-index", "panics", "exits", "invariant"}
 
 // toyRun returns the arguments for judging the toy with a trait.
-func toyRun(t *testing.T, trait string) (*fsmcheck.Program, fsmcheck.Options) {
+func toyRun(t *testing.T, trait string) (*fsmprogram.Program, fsmcheck.Options) {
 	t.Helper()
 	binary, err := os.Executable()
 	check(t, nil, err)
@@ -100,7 +102,7 @@ func TestVerdicts(t *testing.T) {
 			}
 
 			for _, v := range result.Violations {
-				replayed, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+				replayed, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{v.Log}, o)
 				isSame := func(other *fsmcheck.Violation) bool { return other.Key == v.Key }
 				if _, text := textOf(check(t, replayed, err)); !slices.ContainsFunc(replayed.Violations, isSame) {
 					t.Errorf("the replay lacks %q:\n%s", v.Key, text)
@@ -111,9 +113,9 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestAnUntriedSkipOptionIsNamed(t *testing.T) {
-	for doubt, isNamed := range map[fsmcheck.Doubt]bool{"": true, fsmcheck.OtherMachine: false} {
+	for doubt, isNamed := range map[fsmprogram.Doubt]bool{"": true, fsmprogram.OtherMachine: false} {
 		p, o := toyRun(t, "correct")
-		p.SkipsRestoreOnStart = fsmcheck.ServerLine{At: "server.go:12", Doubt: doubt}
+		p.SkipsRestoreOnStart = fsmprogram.ServerLine{At: "server.go:12", Doubt: doubt}
 		result, err := fsmcheck.Replay(t.Context(), p, recorded[:1], o)
 		word, text := textOf(check(t, result, err))
 		if word != "held" || strings.Contains(text, "was not tried: with server.go:12") != isNamed {
@@ -136,7 +138,7 @@ func TestAFailedConstructorIsAnError(t *testing.T) {
 func TestAPanicFailsOnRequest(t *testing.T) {
 	p, o := toyRun(t, "panics")
 	o.FailOnPanics = true
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("add a", "delete b")}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{logOf("add a", "delete b")}, o)
 	if word, text := textOf(check(t, result, err)); word != "1 of traps" ||
 		len(result.Violations[0].Log.Entries) != 1 || !result.Violations[0].NeedsFailOn {
 		t.Errorf("got %s, want one entry that traps:\n%s", word, text)
@@ -157,7 +159,7 @@ func TestExtensionsReachTheMachine(t *testing.T) {
 	p, o := toyRun(t, "invariant")
 	log := logOf("add a")
 	log.Entries[0].Extensions = []byte("yz")
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{log}, o)
 	if word, text := textOf(check(t, result, err)); word != "1 of invariant" {
 		t.Errorf("got %s, want the invariant to see them:\n%s", word, text)
 	}
@@ -177,7 +179,7 @@ func TestAnInterruptIsUndecided(t *testing.T) {
 
 func TestTheFirstEntriesShareABatch(t *testing.T) {
 	p, o := toyRun(t, "batch-size")
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("add a", "add b")}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{logOf("add a", "add b")}, o)
 	if word, text := textOf(check(t, result, err)); word != "1 of nondeterminism" {
 		t.Errorf("got %s, want a violation:\n%s", word, text)
 	}

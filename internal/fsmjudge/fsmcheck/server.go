@@ -5,36 +5,14 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 )
 
-// ServerLine is a line outside of tests that configures or calls raft. It is zero if the user's modules have none.
-type ServerLine struct {
-	// At is "dir/file.go:LINE".
-	At string
-	// Doubt is "" if the line counts as a fact about the machine's server.
-	Doubt Doubt
-}
-
-// Doubt is the reason for which a ServerLine only warns, as a clause.
-type Doubt string
-
-const (
-	Elsewhere    Doubt = "that line is outside of the machine's package, its importers and their imports"
-	OtherMachine Doubt = "that line's Raft seems to get another machine, or none"
-	NotConstant  Doubt = "the option is not constant"
-)
-
-// Counts reports whether the machine's server is taken to do what the line says.
-func (l ServerLine) Counts() bool { return l.At != "" && l.Doubt == "" }
-
-// IsOwn reports whether the line belongs to the machine's server, which may still decide at each start.
-func (l ServerLine) IsOwn() bool { return l.Counts() || l.Doubt == NotConstant }
-
 const setsSkipOption = "sets NoSnapshotRestoreOnStart"
 
-// advice names the line in a finding, or returns nil. The finding onlyWarns if the doubt has limited its severity.
-func (l ServerLine) advice(action string, onlyWarns bool) []string {
+// lineAdvice names a line of the server in a finding, or returns nil. The finding onlyWarns if the doubt has limited its severity.
+func lineAdvice(l fsmprogram.ServerLine, action string, onlyWarns bool) []string {
 	if l.At == "" {
 		return nil
 	}
@@ -47,7 +25,7 @@ func (l ServerLine) advice(action string, onlyWarns bool) []string {
 
 // untriedCaveat returns the caveat for a machine that starts empty, although its server sets NoSnapshotRestoreOnStart.
 // That is no finding, since a server may load a snapshot itself.
-func (l ServerLine) untriedCaveat(hasFolder bool) string {
+func untriedCaveat(l fsmprogram.ServerLine, hasFolder bool) string {
 	cause := "the machine is in memory"
 	if hasFolder {
 		cause = "the machine seems to start empty on its own disk"
@@ -115,11 +93,11 @@ func (nr narrator) serverAdvice(f *finding) []string {
 	p, warns := nr.program, f.severity == policy.Warning
 	switch {
 	case f.check.Has(policy.NeedsRaftRestore):
-		return p.CallsRestore.advice("calls Raft.Restore", warns)
+		return lineAdvice(p.CallsRestore, "calls Raft.Restore", warns)
 	case f.check.Has(policy.NeedsBarrier) && !nr.facts.TakesConfigurations():
-		return p.CallsBarrier.advice("calls Raft.Barrier", warns)
+		return lineAdvice(p.CallsBarrier, "calls Raft.Barrier", warns)
 	case dependsOnSkipOption(f.check, f.other) && (f.check.SkipsRestore() || nr.skipsRestore()):
-		return p.SkipsRestoreOnStart.advice(setsSkipOption, warns)
+		return lineAdvice(p.SkipsRestoreOnStart, setsSkipOption, warns)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -53,7 +54,7 @@ func TestUpgradeReportsOpenTransactions(t *testing.T) {
 		"pending in the old version": {older: pending, caveat: true},
 		"read through":               {newer: image.Survey{Uncommitted: pending.Pending}, caveat: true},
 	} {
-		l := (&Upgrade{Old: &Program{}}).newLedger(&Program{}, nil, Options{}, false)
+		l := (&Upgrade{Old: &fsmprogram.Program{}}).newLedger(&fsmprogram.Program{}, nil, Options{}, false)
 		l.addFacts(&baseline{survey: c.older})
 		l.newer.addFacts(&baseline{survey: c.newer})
 

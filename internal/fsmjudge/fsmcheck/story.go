@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
@@ -95,26 +96,26 @@ func (nr narrator) causesAndEffects(causes, effects []*finding) []string {
 	return append(lines, nr.differenceLines(others)...)
 }
 
-func (f *finding) problem() Problem {
+func (f *finding) problem() fsmlog.Problem {
 	switch {
 	case f.check.Has(policy.AfterKill):
-		return Crashes
+		return fsmlog.Crashes
 	case f.check.Has(policy.AfterFailedWrite):
-		return DiskErrors
+		return fsmlog.DiskErrors
 	case f.check.Other != nil && f.check.Stage == check.Snapshots:
-		return Snapshots
+		return fsmlog.Snapshots
 	case f.check.Other != nil:
-		return Nondeterminism
+		return fsmlog.Nondeterminism
 	case f.failure.Op == protocol.Invariants:
-		return Invariant
+		return fsmlog.Invariant
 	case f.failure.Op == protocol.AtRest:
-		return AtRest
+		return fsmlog.AtRest
 	case f.failure.IsAtEntry() && f.failure.Is(session.Panic, session.Hang):
-		return Traps
+		return fsmlog.Traps
 	case f.failure.IsAtEntry(), f.failure.Is(session.ChangedEntry):
-		return Nondeterminism
+		return fsmlog.Nondeterminism
 	}
-	return Snapshots
+	return fsmlog.Snapshots
 }
 
 func (nr narrator) headline(f *finding) string {
@@ -281,9 +282,9 @@ func (nr narrator) advice(f *finding) (advice []string) {
 		return []string{metadata.UnsetAdvice(nr.program.UnsetField(&f.failure.Response))}
 	case f.check.Plan != nil:
 		return f.faultAdvice()
-	case f.problem() == Traps && f.failure.Is(session.Hang):
+	case f.problem() == fsmlog.Traps && f.failure.Is(session.Hang):
 		return []string{"Every replica would stop at such an entry. An earlier call may have returned with a lock held."}
-	case f.problem() == Traps:
+	case f.problem() == fsmlog.Traps:
 		return []string{"Every replica would stop at such an entry, and again at each start. " + f.panicAdvice()}
 	case f.failure.Is(session.StartFailed):
 		return []string{"The machine starts on an empty folder, but not on its own files. " +

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -27,7 +28,7 @@ var clutterLines = []string{
 type gateSearch struct {
 	traits string
 	lines  []string
-	logs   []fsmcheck.Log
+	logs   []fsmlog.Log
 	// seed is 0 for a replay.
 	seed      uint64
 	keepGoing bool
@@ -56,7 +57,7 @@ func (s gateSearch) run(t *testing.T) (_ *fsmcheck.Result, lines []string) {
 		judge = fsmcheck.Replay
 	}
 	if s.logs == nil {
-		s.logs = []fsmcheck.Log{gateLog}
+		s.logs = []fsmlog.Log{gateLog}
 	}
 
 	result, err := judge(t.Context(), p, s.logs, o)
@@ -118,10 +119,10 @@ func TestLinesWithoutShapesTakePathsAndDeclarations(t *testing.T) {
 
 func TestAConsequenceComesFirstAndNamesItsField(t *testing.T) {
 	for name, s := range map[string]gateSearch{
-		"in no given log": {traits: "forgets-tickets", logs: []fsmcheck.Log{logOf("enter a")}},
-		"behind its line": {traits: "forgets-tickets", logs: []fsmcheck.Log{logOf("enter a")},
+		"in no given log": {traits: "forgets-tickets", logs: []fsmlog.Log{logOf("enter a")}},
+		"behind its line": {traits: "forgets-tickets", logs: []fsmlog.Log{logOf("enter a")},
 			lines: []string{"Restore: lost gate.used"}},
-		"beside a loss": {traits: "forgets-tickets drops-notes", logs: []fsmcheck.Log{logOf("enter a")},
+		"beside a loss": {traits: "forgets-tickets drops-notes", logs: []fsmlog.Log{logOf("enter a")},
 			lines: []string{"Restore: lost gate.used"}},
 		"beside clutter": {traits: "forgets-tickets clutter"},
 	} {
@@ -141,7 +142,7 @@ func TestAConsequenceComesFirstAndNamesItsField(t *testing.T) {
 
 func TestOneCauseIsOneFinding(t *testing.T) {
 	s := gateSearch{traits: "merges", keepGoing: true,
-		logs: []fsmcheck.Log{logOf("enter a", "leave a"), logOf("grant a", "revoke a")}}
+		logs: []fsmlog.Log{logOf("enter a", "leave a"), logOf("grant a", "revoke a")}}
 	result, lines := s.run(t)
 	if len(result.Violations) != 1 || !slices.Equal(lines, []string{"Restore: Data.Badges", "Restore: Data.Guests"}) {
 		_, text := textOf(result)
@@ -157,7 +158,7 @@ func TestOneCauseIsOneFinding(t *testing.T) {
 func TestAnAcceptedCacheOfSnapshotsMustNotBeStale(t *testing.T) {
 	for defect, want := range map[string][]string{"": nil, "stale-snapshot": {"Snapshot: Data.Badges"}} {
 		_, lines := gateSearch{traits: "reuses-snapshot " + defect, lines: []string{"Snapshot: gained gate.encoded"},
-			logs: []fsmcheck.Log{logOf("grant a", "revoke a", "enter b")}}.run(t)
+			logs: []fsmlog.Log{logOf("grant a", "revoke a", "enter b")}}.run(t)
 		if !slices.Equal(lines, want) {
 			t.Errorf("%q: got %q, want %q", defect, lines, want)
 		}
@@ -167,7 +168,7 @@ func TestAnAcceptedCacheOfSnapshotsMustNotBeStale(t *testing.T) {
 func TestRowsHideNoReasonToBeUndecided(t *testing.T) {
 	p, o := toyRun(t, "counts")
 	o.Steps = 1
-	result, err := fsmcheck.Search(t.Context(), p, []fsmcheck.Log{logOf("add a")}, o)
+	result, err := fsmcheck.Search(t.Context(), p, []fsmlog.Log{logOf("add a")}, o)
 	if word, text := textOf(check(t, result, err)); word != "1 of snapshots" || !strings.Contains(text, "only 1 of 4") {
 		t.Errorf("got %s:\n%s", word, text)
 	}

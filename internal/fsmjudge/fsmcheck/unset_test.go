@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/sources"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
@@ -52,7 +53,7 @@ func TestAFieldThatTheServerSets(t *testing.T) {
 	use := metadata.NilUse{Lines: []string{fmt.Sprintf("%s:%d", path.Base(file), line)}}
 	log := logOf("add a")
 	log.Entries = append(log.Entries,
-		fsmcheck.Entry{IsConfiguration: true, Data: raft.EncodeConfiguration(raft.Configuration{})})
+		fsmlog.Entry{IsConfiguration: true, Data: raft.EncodeConfiguration(raft.Configuration{})})
 
 	for _, c := range []struct {
 		name, trait, word, text string
@@ -68,14 +69,14 @@ func TestAFieldThatTheServerSets(t *testing.T) {
 			p.ServerFields = []metadata.ServerField{{Path: "hook", Uses: []metadata.NilUse{use}}}
 			o.FailOnPanics = c.failOnPanics
 			replay := fsmcheck.Replay
-			log.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
+			log.Places = &fsmlog.Places{Snapshot: 1, Persist: 1}
 			if c.upgrades {
 				old, _ := toyRun(t, "correct")
 				replay = (&fsmcheck.Upgrade{Old: old}).Replay
-				log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2}
+				log.Places = &fsmlog.Places{Snapshot: 2, Persist: 2}
 			}
 
-			result, err := replay(t.Context(), p, []fsmcheck.Log{log}, o)
+			result, err := replay(t.Context(), p, []fsmlog.Log{log}, o)
 			if word, text := textOf(check(t, result, err)); word != c.word || !strings.Contains(text, c.text) {
 				t.Errorf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
 			}

@@ -9,15 +9,17 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Upgrade is the older version of a machine. It exchanges only logs, snapshots and its folder with the newer one.
 type Upgrade struct {
-	Old *Program
+	Old *fsmprogram.Program
 	// OldLogs are those of the old version's tests.
-	OldLogs []Log
+	OldLogs []fsmlog.Log
 	// SkipsTests is set if those tests were not run. Generated entries then count as they do beside tests.
 	SkipsTests bool
 	// FailOnRollback makes it a violation if the old version cannot go on from a snapshot of the new one.
@@ -28,12 +30,12 @@ type Upgrade struct {
 
 // Search is like the function Search, but runs only the checks between the versions. newLogs has entries that may
 // follow the upgrade. The Kinds and Stats of the result are those of the old version's logs.
-func (u *Upgrade) Search(ctx context.Context, newer *Program, newLogs []Log, o Options) (*Result, error) {
+func (u *Upgrade) Search(ctx context.Context, newer *fsmprogram.Program, newLogs []fsmlog.Log, o Options) (*Result, error) {
 	return u.newLedger(newer, newLogs, o, true).judgeAll(ctx)
 }
 
 // Replay judges the logs of violations again. The upgrade is at their Places.Snapshot.
-func (u *Upgrade) Replay(ctx context.Context, newer *Program, saved []Log, o Options) (*Result, error) {
+func (u *Upgrade) Replay(ctx context.Context, newer *fsmprogram.Program, saved []fsmlog.Log, o Options) (*Result, error) {
 	o.Steps, o.Duration = 0, 0
 	replay := *u
 	replay.OldLogs = saved
@@ -64,7 +66,7 @@ type upgradeLedger struct {
 	disks          diskTrials
 }
 
-func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches bool) *upgradeLedger {
+func (u *Upgrade) newLedger(newer *fsmprogram.Program, newLogs []fsmlog.Log, o Options, searches bool) *upgradeLedger {
 	o.Supplements = false
 	o.Recording = nil
 	o.Keep = nil // a corpus is of the new version
@@ -83,11 +85,11 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 
 // asGiven gives places to the logs with generated entries, which would otherwise only be seeds for walks. They come
 // from a module's search, and may be all that a version has.
-func asGiven(logs []Log) []Log {
+func asGiven(logs []fsmlog.Log) []fsmlog.Log {
 	logs = slices.Clone(logs)
 	for i, log := range logs {
-		if log.Places == nil && slices.ContainsFunc(log.Entries, func(e Entry) bool { return e.IsGenerated }) {
-			logs[i].Places = &Places{Snapshot: len(log.Entries)}
+		if log.Places == nil && slices.ContainsFunc(log.Entries, func(e fsmlog.Entry) bool { return e.IsGenerated }) {
+			logs[i].Places = &fsmlog.Places{Snapshot: len(log.Entries)}
 		}
 	}
 	return logs
@@ -282,7 +284,7 @@ func (l *upgradeLedger) isOpen(m *mismatch) (is bool) {
 func (l *upgradeLedger) isOpenLocked(m *mismatch) bool {
 	// A rollback that fails the test must not hide a defect of the upgrade in the same field.
 	v := cmp.Or(l.violationOf(m.cause), l.violationOf(m.alias))
-	isExplained := v != nil && (v.Problem == Upgrades || !m.failsUpgrade()) ||
+	isExplained := v != nil && (v.Problem == fsmlog.Upgrades || !m.failsUpgrade()) ||
 		m.isUnusual && slices.Contains(l.changedEffects, m.subject)
 	return !l.isDecidedLocked() && !l.known[m.key()] && !isExplained
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -17,7 +18,7 @@ import (
 const maxPreviewed = 8
 
 // changedBlocks returns the blocks of p that another version lacks or has another number of, in ascending order.
-func changedBlocks(p, other *Program) (changed []int) {
+func changedBlocks(p, other *fsmprogram.Program) (changed []int) {
 	if len(p.Blocks) == 0 || len(other.Fingerprints) == 0 {
 		return nil
 	}

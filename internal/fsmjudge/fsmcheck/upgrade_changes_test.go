@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 )
 
 // The old version has no block for the alarm, and the next entry clears it.
@@ -15,7 +16,7 @@ func TestWalksFindAChangeThatIsErased(t *testing.T) {
 	newer.Fingerprints = strings.Fields("0 1 2 3 4 5 6 7 changed changed")
 	o.Steps = 400
 
-	u := &fsmcheck.Upgrade{Old: old, OldLogs: []fsmcheck.Log{logOf("add a")}}
+	u := &fsmcheck.Upgrade{Old: old, OldLogs: []fsmlog.Log{logOf("add a")}}
 	result, err := u.Search(t.Context(), newer, nil, o)
 	word, text := textOf(check(t, result, err))
 	if word != "held" || !strings.Contains(text, "unusual entry: Data.Alarm") {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -174,7 +175,7 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 	}
 
 	// Each log of the new version's tests follows one upgrade as a whole.
-	var commands []Entry
+	var commands []fsmlog.Entry
 	l.update(func() {
 		if l.usedNewLogs < len(l.newer.given) {
 			commands = slices.Clone(l.newer.given[l.usedNewLogs].Entries)
@@ -185,7 +186,7 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 	if commands == nil && !generates {
 		commands = l.newer.somePieces(random)
 	}
-	commands = slices.DeleteFunc(append(commands, l.somePieces(random)...), func(e Entry) bool { return e.IsConfiguration })
+	commands = slices.DeleteFunc(append(commands, l.somePieces(random)...), func(e fsmlog.Entry) bool { return e.IsConfiguration })
 	s.Entries = slices.Concat(s.Entries, continued(s.Entries, commands, p.old.job.clock.UTC(), random))
 
 	if generates {
@@ -200,7 +201,7 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 }
 
 // somePieces returns a few commands of the given logs, if there are any.
-func (l *ledger) somePieces(random *rand.Rand) (commands []Entry) {
+func (l *ledger) somePieces(random *rand.Rand) (commands []fsmlog.Entry) {
 	if len(l.given) > 0 {
 		l.update(func() { commands = l.mixer.pieces(random, longestPiece) })
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -12,11 +13,11 @@ import (
 // describe tells mismatches with one cause to the user.
 func (p *pair) describe(all []*mismatch) *Violation {
 	m := all[0]
-	v := &Violation{Problem: Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
+	v := &Violation{Problem: fsmlog.Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
 		Advice: m.advice(), Log: p.savedLog(m), IsUpgradeDifference: m.isDifference}
 	v.IsCrash = m.call != nil && !m.call.HasReturned()
 	if m.rule.stage == inRollback {
-		v.Problem = Rollbacks
+		v.Problem = fsmlog.Rollbacks
 	}
 
 	// Each field gets a line before any gets its second.
@@ -47,7 +48,7 @@ func (m *mismatch) advice() []string {
 		advice = append(advice, m.hint)
 	}
 	if x := m.exchange; x.start != nil && x.start.snapshot != nil && (x.start.skipsRestore || x.new.skipsRestore()) {
-		advice = append(advice, x.new.program.SkipsRestoreOnStart.advice(setsSkipOption, x.start.isDoubtful)...)
+		advice = append(advice, lineAdvice(x.new.program.SkipsRestoreOnStart, setsSkipOption, x.start.isDoubtful)...)
 	}
 	advice = append(advice, m.exchange.denials.advice(m.call)...)
 
@@ -62,10 +63,10 @@ func (m *mismatch) advice() []string {
 }
 
 // savedLog returns the log that repeats m.
-func (p *pair) savedLog(m *mismatch) Log {
+func (p *pair) savedLog(m *mismatch) fsmlog.Log {
 	log := logOf(m.script, p.old.job.clock)
 	log.Name = p.old.job.name
-	log.Places = &Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
+	log.Places = &fsmlog.Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
 	if start := m.exchange.start; start != nil {
 		log.Places.Lagging = m.script.Lag
 		log.Fault = start.kill

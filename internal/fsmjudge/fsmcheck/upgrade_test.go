@@ -9,6 +9,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -18,8 +20,8 @@ const (
 )
 
 var (
-	oldLogs = []fsmcheck.Log{logOf(putEmma, putKim, putEmma, "delete c", "burn a")}
-	newLogs = []fsmcheck.Log{logOf("count", "lend a")}
+	oldLogs = []fsmlog.Log{logOf(putEmma, putKim, putEmma, "delete c", "burn a")}
+	newLogs = []fsmlog.Log{logOf("count", "lend a")}
 )
 
 // keylessPuts generates entries that no test has.
@@ -27,17 +29,17 @@ type keylessPuts struct{}
 
 func (keylessPuts) Begin(uint64)                                 {}
 func (keylessPuts) Next(time.Time) ([]byte, bool)                { return []byte("put  {}"), true }
-func (keylessPuts) Observe(fsmcheck.Entry, fsmcheck.Observation) {}
+func (keylessPuts) Observe(fsmlog.Entry, fsmprogram.Observation) {}
 func (keylessPuts) Position() any                                { return nil }
 func (keylessPuts) Resume(any)                                   {}
-func (g keylessPuts) Renewed([]fsmcheck.Log) fsmcheck.Generator  { return g }
+func (g keylessPuts) Renewed([]fsmlog.Log) fsmprogram.Generator  { return g }
 
 type upgradeCase struct {
 	// old and new are the traits of the versions.
 	name, old, new string
 	dropped        []string
 	// oldLogs replaces the usual ones.
-	oldLogs                                                  []fsmcheck.Log
+	oldLogs                                                  []fsmlog.Log
 	generates, skipsTests, failOnRollback, failOnDifferences bool
 
 	// word is "held" unless it is set. text is a part of the report; without it, there must be no warning.
@@ -69,7 +71,7 @@ var upgradeCases = []upgradeCase{
 
 	{name: "a new command", new: "lends", text: "entries of the new one (lend)"},
 	{name: "a fatal new command", old: "exits-at-unknown", new: "lends", text: "entries of the new one (lend)"},
-	{name: "a test's unknown command", new: "lends", oldLogs: []fsmcheck.Log{logOf(putKim, "lend b")},
+	{name: "a test's unknown command", new: "lends", oldLogs: []fsmlog.Log{logOf(putKim, "lend b")},
 		failOnDifferences: true, text: "that it has always refused"},
 	{name: "a nil map", new: "lends+nil-map", word: oneViolation, text: "assignment to entry in nil map"},
 	{name: "an invariant", new: "lends+nil-map+has-invariant", word: oneViolation, text: "InvariantLoans failed"},
@@ -90,9 +92,9 @@ var upgradeCases = []upgradeCase{
 	{name: "an untested effect", new: "ignores-empty", generates: true, text: "--fail-on upgrade-differences makes"},
 	{name: "that effect on request", new: "ignores-empty", generates: true, failOnDifferences: true,
 		word: oneViolation, text: "unusual entry: "},
-	{name: "a refusal with skipped tests", new: "needs-key", generates: true, oldLogs: []fsmcheck.Log{},
+	{name: "a refusal with skipped tests", new: "needs-key", generates: true, oldLogs: []fsmlog.Log{},
 		skipsTests: true, text: "the old version's tests lack", word: "undecided"},
-	{name: "a refusal without tests", new: "needs-key", generates: true, oldLogs: []fsmcheck.Log{},
+	{name: "a refusal without tests", new: "needs-key", generates: true, oldLogs: []fsmlog.Log{},
 		word: oneViolation, text: "refuses an old entry"},
 
 	{name: "nondeterminism", old: "noisy", new: "noisy", text: "differs from itself there: Data.Stamp"},
@@ -105,15 +107,15 @@ var upgradeCases = []upgradeCase{
 	{name: "late snapshots", old: "saves-late", new: "header+needs-header", word: "undecided", text: "restored no"},
 	{name: "no new snapshots", new: "no-snapshots", word: "undecided", text: "restored no data"},
 	{name: "borrowed entries", new: "doubles", text: "the old version's tests lack",
-		oldLogs: []fsmcheck.Log{{Entries: []fsmcheck.Entry{{Data: []byte(putKim), IsGenerated: true}}}}},
-	{name: "no entries", oldLogs: []fsmcheck.Log{}, word: "undecided", text: "the old version has no entries"},
+		oldLogs: []fsmlog.Log{{Entries: []fsmlog.Entry{{Data: []byte(putKim), IsGenerated: true}}}}},
+	{name: "no entries", oldLogs: []fsmlog.Log{}, word: "undecided", text: "the old version has no entries"},
 }
 
 func neverSnapshots(traits string) bool {
 	return strings.Contains(traits, "no-snapshots") || strings.Contains(traits, "nil-snapshots")
 }
 
-func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmcheck.Program, fsmcheck.Options) {
+func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmprogram.Program, fsmcheck.Options) {
 	old, _ := toyRun(t, "library-"+c.old)
 	newer, o := toyRun(t, "library-"+c.new)
 	old.Kinds, newer.Kinds = libraryKinds[:3], libraryKinds
@@ -131,7 +133,7 @@ func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmcheck.Program, 
 		u.OldLogs = c.oldLogs
 	}
 	if c.generates {
-		old.NewGenerator = func([]fsmcheck.Log) fsmcheck.Generator { return keylessPuts{} }
+		old.NewGenerator = func([]fsmlog.Log) fsmprogram.Generator { return keylessPuts{} }
 	}
 	return u, newer, o
 }
@@ -155,7 +157,7 @@ func TestUpgrades(t *testing.T) {
 			for _, v := range result.Violations {
 				recurs := func(directives []accept.Directive) bool {
 					o.Accepted = accept.NewSet(directives)
-					replayed, err := u.Replay(t.Context(), newer, []fsmcheck.Log{v.Log}, o)
+					replayed, err := u.Replay(t.Context(), newer, []fsmlog.Log{v.Log}, o)
 					isSame := func(other *fsmcheck.Violation) bool { return other.Key == v.Key }
 					return slices.ContainsFunc(check(t, replayed, err).Violations, isSame)
 				}
@@ -174,8 +176,8 @@ func TestUpgrades(t *testing.T) {
 func (c upgradeCase) checkOnce(t *testing.T) {
 	u, newer, o := c.setUp(t)
 	log := logOf(putEmma, putKim, "count")
-	log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2}
-	result, err := u.Replay(t.Context(), newer, []fsmcheck.Log{log}, o)
+	log.Places = &fsmlog.Places{Snapshot: 2, Persist: 2}
+	result, err := u.Replay(t.Context(), newer, []fsmlog.Log{log}, o)
 	c.checkResult(t, check(t, result, err))
 }
 
@@ -215,17 +217,17 @@ func TestADeclinedSnapshotHidesNoViolation(t *testing.T) {
 	c := upgradeCase{old: "saves-books", new: "doubles", word: oneViolation, text: "Data.Total"}
 	u, newer, o := c.setUp(t)
 	declined, saved := logOf(putEmma), logOf(putEmma, putKim)
-	declined.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
-	saved.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2}
+	declined.Places = &fsmlog.Places{Snapshot: 1, Persist: 1}
+	saved.Places = &fsmlog.Places{Snapshot: 2, Persist: 2}
 
-	result, err := u.Replay(t.Context(), newer, []fsmcheck.Log{declined, saved}, o)
+	result, err := u.Replay(t.Context(), newer, []fsmlog.Log{declined, saved}, o)
 	c.checkResult(t, check(t, result, err))
 }
 
 func TestLostLogsDoNotCountAgainstTheirCommands(t *testing.T) {
 	// No snapshot can be restored, so only the log whose entry is left out counts as judged.
 	u, newer, o := upgradeCase{old: "needs-header+exits-at-unknown", new: "needs-header",
-		oldLogs: []fsmcheck.Log{logOf("burn a"), logOf(putKim), logOf(putEmma)}}.setUp(t)
+		oldLogs: []fsmlog.Log{logOf("burn a"), logOf(putKim), logOf(putEmma)}}.setUp(t)
 	result, err := u.Search(t.Context(), newer, newLogs, o)
 	word, text := textOf(check(t, result, err))
 	if word != "undecided" || result.Stats.Judged == 0 || strings.Contains(text, "never succeeded") {

@@ -166,7 +166,7 @@ func (l *ledger) searchCaveats() []string {
 	isInMemory := l.facts.Type != "" && !l.facts.HasFolder && !isOnDisk
 	startsEmpty := isInMemory || l.facts.HasFolder && !l.hasKeptState
 	if option := l.program.SkipsRestoreOnStart; option.IsOwn() && startsEmpty {
-		caveats = append(caveats, option.untriedCaveat(l.facts.HasFolder))
+		caveats = append(caveats, untriedCaveat(option, l.facts.HasFolder))
 	}
 	if isOnDisk && l.program.Uncontrolled != "" {
 		caveats = append(caveats, "no restart was tried with this version of Go")

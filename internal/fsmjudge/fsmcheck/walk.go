@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -153,7 +155,7 @@ func (w *walk) replay() {
 
 // addCommands applies the planned number of commands, with the events of a cluster between them.
 func (w *walk) addCommands(random *rand.Rand) {
-	var recorded []Entry
+	var recorded []fsmlog.Entry
 	var avoidsMembers bool
 	var longest int
 	l := w.ledger
@@ -163,7 +165,7 @@ func (w *walk) addCommands(random *rand.Rand) {
 			recorded = l.mixer.pieces(random, w.commands)
 		}
 	})
-	commands := append(recorded, make([]Entry, w.commands-len(recorded))...)
+	commands := append(recorded, make([]fsmlog.Entry, w.commands-len(recorded))...)
 
 	tried := uint64(0)
 	for i, e := range continued(w.applied, commands, w.clock.UTC(), random) {
@@ -206,23 +208,23 @@ func (w *walk) apply(e entry) {
 	w.work++
 	w.do(session.Apply{Entries: []entry{e}, At: at, Delivery: session.Delivery{CallsInvariants: w.callsProperties}})
 
-	reply, effect := s.Replies[at], Succeeded
+	reply, effect := s.Replies[at], fsmprogram.Succeeded
 	switch f := w.run.failure; {
 	case s.Denied != "" && w.ledger.hasGenerated(script{Entries: append(slices.Clip(w.applied), e)}):
 		// A made-up path or address must not make the search undecided, as the denial of a recorded one does.
 		w.ledger.caveat("some generated entries were left out, since the sandbox denied their actions")
-		effect, w.hasEnded = Denied, true
+		effect, w.hasEnded = fsmprogram.Denied, true
 	case f != nil:
 		reply.Blocks = f.Response.Blocks
 		effect = w.noteFailure([]entry{e})
 	case reply.IsRejected:
-		effect = Rejected
+		effect = fsmprogram.Rejected
 	}
 
 	if !e.IsConfiguration() {
 		handlesError := func(block int) bool { return w.program.Blocks[block].HandlesError }
-		w.generator.Observe(Entry{Index: e.Index, Data: e.Data, IsGenerated: w.ledger.isGenerated(e)},
-			Observation{Effect: effect, Reply: reply.Value, Depth: len(reply.Blocks),
+		w.generator.Observe(fsmlog.Entry{Index: e.Index, Data: e.Data, IsGenerated: w.ledger.isGenerated(e)},
+			fsmprogram.Observation{Effect: effect, Reply: reply.Value, Depth: len(reply.Blocks),
 				MetError: slices.ContainsFunc(reply.Blocks, handlesError)})
 	}
 	if w.run.failure == nil && !w.hasEnded {

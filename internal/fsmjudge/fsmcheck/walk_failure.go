@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
@@ -63,10 +64,10 @@ func (w *walk) close() {
 
 // noteFailure proposes the log of the walk's failure, and lets the walk go on if it can. last has the entry that has
 // failed, if any. It returns what the generator is to learn.
-func (w *walk) noteFailure(last []entry) Effect {
+func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 	f := w.run.failure
 	if f.Is(session.HostError) {
-		return Rejected
+		return fsmprogram.Rejected
 	}
 
 	// The checks will tell whether the machine fails without a panic too.
@@ -75,31 +76,31 @@ func (w *walk) noteFailure(last []entry) Effect {
 	switch {
 	case f.HasEnded() && w.lastPanic != "":
 		w.harmful = append(w.harmful, w.lastPanic)
-		return Rejected
+		return fsmprogram.Rejected
 	case f.Is(session.Hang, session.OutOfMemory) && w.host.IsTainted():
 		w.needsProcess = true
-		return Rejected
+		return fsmprogram.Rejected
 	}
 
 	if place := f.Method + f.Response.Stack; f.Is(session.Panic) && !f.IsProperty() && !w.stopsAtPanic &&
 		w.isHarmless(place) {
 		w.lastPanic, w.hasEnded = place, false
 		w.session.Limit = untilBlocked.limit()
-		return Rejected
+		return fsmprogram.Rejected
 	}
 
 	w.failed = last
 	switch {
 	case f.IsProperty():
-		return Succeeded
+		return fsmprogram.Succeeded
 	case f.HasEnded() && (last == nil || w.ledger.avoidInWalks(f, last[0], len(w.applied))):
-		return Rejected
+		return fsmprogram.Rejected
 	case f.Is(session.Crash, session.OutOfMemory):
-		return Crashed
+		return fsmprogram.Crashed
 	case f.Is(session.Hang, session.Unreadable):
-		return Hung
+		return fsmprogram.Hung
 	}
-	return Panicked
+	return fsmprogram.Panicked
 }
 
 // proposeFailure gives the frontier the log of a failure, with all entries: a rejected one may have caused it.

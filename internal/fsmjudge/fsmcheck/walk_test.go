@@ -8,19 +8,21 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 )
 
-func safeRun(t *testing.T, traits string) (*fsmcheck.Program, fsmcheck.Options) {
+func safeRun(t *testing.T, traits string) (*fsmprogram.Program, fsmcheck.Options) {
 	t.Helper()
 	longtest.Require(t, "starts many processes")
 	p, o := toyRun(t, "safe "+traits)
-	p.Blocks = slices.Repeat([]fsmcheck.Block{{Statements: 1}}, safeBlocks)
+	p.Blocks = slices.Repeat([]fsmprogram.Block{{Statements: 1}}, safeBlocks)
 	p.NewGenerator = toyGenerator()
 	return p, o
 }
 
 // expect searches, and demands the word of a verdict and a part of its text.
-func expect(t *testing.T, p *fsmcheck.Program, logs []fsmcheck.Log, o fsmcheck.Options,
+func expect(t *testing.T, p *fsmprogram.Program, logs []fsmlog.Log, o fsmcheck.Options,
 	word, part string) *fsmcheck.Result {
 	t.Helper()
 	result, err := fsmcheck.Search(t.Context(), p, logs, o)
@@ -54,7 +56,7 @@ func TestTheLibertiesOfWalksAccuseNobody(t *testing.T) {
 			if traits == "notifies" {
 				o.Steps = 400
 			}
-			expect(t, p, []fsmcheck.Log{logOf("add a", "own a")}, o, "held", "")
+			expect(t, p, []fsmlog.Log{logOf("add a", "own a")}, o, "held", "")
 		})
 	}
 }
@@ -62,8 +64,8 @@ func TestTheLibertiesOfWalksAccuseNobody(t *testing.T) {
 func TestASeedRepeatsASearchAndTheCorpusKeepsIt(t *testing.T) {
 	p, o := safeRun(t, "")
 	o.Steps = 200
-	var kept []fsmcheck.Log
-	o.Keep = func(log fsmcheck.Log) { kept = append(kept, log) }
+	var kept []fsmlog.Log
+	o.Keep = func(log fsmlog.Log) { kept = append(kept, log) }
 
 	first := expect(t, p, nil, o, "held", "")
 	corpus := kept
@@ -96,7 +98,7 @@ func TestGenerationComesOnTopOfRecordedLogs(t *testing.T) {
 	p, o := toyRun(t, "loses-field")
 	p.NewGenerator = toyGenerator()
 	o.Steps, o.KeepGoing = 8, true
-	logs := slices.Repeat([]fsmcheck.Log{logOf("add a")}, 10)
+	logs := slices.Repeat([]fsmlog.Log{logOf("add a")}, 10)
 	if result := expect(t, p, logs, o, "1 of snapshots", `Apply("own `); result.Stats.Reached != 8 {
 		t.Errorf("%d recorded logs were judged, want one for each step", result.Stats.Reached)
 	}
@@ -104,18 +106,18 @@ func TestGenerationComesOnTopOfRecordedLogs(t *testing.T) {
 
 func TestStaleLogs(t *testing.T) {
 	longtest.Require(t, "starts many processes")
-	staleOf := func(commands ...string) []fsmcheck.Log {
+	staleOf := func(commands ...string) []fsmlog.Log {
 		log := logOf(commands...)
 		log.IsStale = true
-		return []fsmcheck.Log{log}
+		return []fsmlog.Log{log}
 	}
 	// The recording ends once the stale log has been judged.
-	recordLater := func(o *fsmcheck.Options, fresh fsmcheck.Log) {
-		recording, isSent := make(chan []fsmcheck.Log, 1), false
+	recordLater := func(o *fsmcheck.Options, fresh fsmlog.Log) {
+		recording, isSent := make(chan []fsmlog.Log, 1), false
 		o.Recording = recording
 		o.Progress = func(s fsmcheck.Stats) {
 			if s.Judged > 0 && !isSent {
-				recording <- []fsmcheck.Log{fresh}
+				recording <- []fsmlog.Log{fresh}
 				isSent = true
 			}
 		}
@@ -123,7 +125,7 @@ func TestStaleLogs(t *testing.T) {
 
 	t.Run("a violation does not wait", func(t *testing.T) {
 		p, o := toyRun(t, "invariant")
-		o.Recording, o.Jobs = make(chan []fsmcheck.Log), 2
+		o.Recording, o.Jobs = make(chan []fsmlog.Log), 2
 		v := expect(t, p, staleOf("add a", "add a", "add a"), o, "1 of invariant", "").Violations[0]
 		if v.Generated == nil {
 			t.Error("the entries pass for recorded")
@@ -148,7 +150,7 @@ func TestOneRepeatedEntry(t *testing.T) {
 	for _, c := range []struct {
 		name, trait string
 		kinds       int
-		log         fsmcheck.Log
+		log         fsmlog.Log
 		word, text  string
 	}{
 		{"has no further effect", "sets", 2, logOf("add a"), "undecided", "all logs repeat one entry"},
@@ -159,9 +161,9 @@ func TestOneRepeatedEntry(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p, o := toyRun(t, c.trait)
 			p.Kinds, o.Steps = toyKinds[:c.kinds], 3
-			expect(t, p, []fsmcheck.Log{c.log}, o, c.word, c.text)
+			expect(t, p, []fsmlog.Log{c.log}, o, c.word, c.text)
 
-			result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{c.log}, o)
+			result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{c.log}, o)
 			if word, text := textOf(check(t, result, err)); word != "held" {
 				t.Errorf("the replay is %s:\n%s", word, text)
 			}
@@ -171,7 +173,7 @@ func TestOneRepeatedEntry(t *testing.T) {
 
 func TestAnEntryThatPanicsCountsForItsKind(t *testing.T) {
 	p, o := toyRun(t, "panics")
-	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("add a", "delete b")}, o)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{logOf("add a", "delete b")}, o)
 	if got := check(t, result, err).Kinds[1]; got != (fsmcheck.Kind{Name: "delete", Applied: 1}) {
 		t.Errorf("got %+v, want one entry without success", got)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
@@ -33,7 +34,7 @@ type waypoint struct {
 }
 
 // positionOf returns that of a generator. p may be nil.
-func (p *waypoint) positionOf(g Generator) (position any, isKnown bool) {
+func (p *waypoint) positionOf(g fsmprogram.Generator) (position any, isKnown bool) {
 	if p == nil {
 		return nil, false
 	}

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/typed"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
@@ -31,7 +32,7 @@ const (
 	never = math.MaxInt
 )
 
-// generator implements fsmcheck.Generator.
+// generator implements fsmprogram.Generator.
 type generator struct {
 	entries *command.Entries
 	hints   *hints.Hints
@@ -65,17 +66,17 @@ type kind struct {
 	stops, resumesAt int
 }
 
-// Constructor returns fsmcheck.Program.NewGenerator, which is nil if no form gives well-formed commands.
-func Constructor(entries *command.Entries, h *hints.Hints) func(recorded []fsmcheck.Log) fsmcheck.Generator {
+// Constructor returns fsmprogram.Program.NewGenerator, which is nil if no form gives well-formed commands.
+func Constructor(entries *command.Entries, h *hints.Hints) func(recorded []fsmlog.Log) fsmprogram.Generator {
 	for form := range entries.Forms {
 		if entries.IsWhole(form) {
-			return func(recorded []fsmcheck.Log) fsmcheck.Generator { return newGenerator(entries, h, recorded) }
+			return func(recorded []fsmlog.Log) fsmprogram.Generator { return newGenerator(entries, h, recorded) }
 		}
 	}
 	return nil
 }
 
-func newGenerator(entries *command.Entries, h *hints.Hints, recorded []fsmcheck.Log) *generator {
+func newGenerator(entries *command.Entries, h *hints.Hints, recorded []fsmlog.Log) *generator {
 	g := &generator{entries: entries, hints: h, source: rand.NewPCG(0, 0), cache: value.Cache{}}
 	g.values = generate.New(rand.New(g.source), generate.Environment{
 		Messages: func() *value.List { return g.messages }, Now: func() int64 { return g.now.UnixNano() }})
@@ -103,8 +104,8 @@ func newGenerator(entries *command.Entries, h *hints.Hints, recorded []fsmcheck.
 	return g
 }
 
-// Renewed implements fsmcheck.Generator.
-func (g *generator) Renewed(recorded []fsmcheck.Log) fsmcheck.Generator {
+// Renewed implements fsmprogram.Generator.
+func (g *generator) Renewed(recorded []fsmlog.Log) fsmprogram.Generator {
 	next := newGenerator(g.entries, g.hints, recorded)
 	next.logs, next.hangs = g.logs, g.hangs
 	for form, old := range g.kinds {
@@ -115,7 +116,7 @@ func (g *generator) Renewed(recorded []fsmcheck.Log) fsmcheck.Generator {
 }
 
 // addExample offers the values of a recorded entry to all logs.
-func (g *generator) addExample(e fsmcheck.Entry) {
+func (g *generator) addExample(e fsmlog.Entry) {
 	form, arg := g.entries.Typed(e.Data)
 	if form < 0 || e.IsConfiguration {
 		return
@@ -129,7 +130,7 @@ func (g *generator) addExample(e fsmcheck.Entry) {
 	}
 }
 
-// Begin implements fsmcheck.Generator.
+// Begin implements fsmprogram.Generator.
 func (g *generator) Begin(seed uint64) {
 	g.source.Seed(seed, 0)
 	g.logs++
@@ -140,7 +141,7 @@ func (g *generator) Begin(seed uint64) {
 	g.typed.NewStyle()
 }
 
-// Next implements fsmcheck.Generator.
+// Next implements fsmprogram.Generator.
 func (g *generator) Next(now time.Time) (data []byte, ok bool) {
 	g.now = now
 	if form := g.values.IntN(len(g.kinds)); g.values.WithProbability(variedPercent) && g.isReady(form) {
@@ -195,9 +196,9 @@ func (g *generator) isReady(form int) bool {
 
 var indexHeader = candid.Header([]*candid.Type{{Kind: candid.Nat64}})
 
-// Observe implements fsmcheck.Generator.
-func (g *generator) Observe(e fsmcheck.Entry, o fsmcheck.Observation) {
-	succeeded := o.Effect == fsmcheck.Succeeded
+// Observe implements fsmprogram.Generator.
+func (g *generator) Observe(e fsmlog.Entry, o fsmprogram.Observation) {
+	succeeded := o.Effect == fsmprogram.Succeeded
 	var c value.Call
 	if g.pending != nil {
 		c, g.pending = *g.pending, nil
@@ -217,7 +218,7 @@ func (g *generator) Observe(e fsmcheck.Entry, o fsmcheck.Observation) {
 
 // isTrueSuccess guesses whether a command that was not refused has done its work. Many machines only log an error. But
 // a kind that always meets one may expect it, as when it looks for the key that it is about to create.
-func (k *kind) isTrueSuccess(o fsmcheck.Observation) bool {
+func (k *kind) isTrueSuccess(o fsmprogram.Observation) bool {
 	k.isClean = k.isClean || !o.MetError
 	return !o.MetError || !k.isClean && k.tries > 8*firstTries
 }
@@ -228,10 +229,10 @@ type position struct {
 	messages *value.List
 }
 
-// Position implements fsmcheck.Generator.
+// Position implements fsmprogram.Generator.
 func (g *generator) Position() any { return position{calls: g.calls, messages: g.messages} }
 
-// Resume implements fsmcheck.Generator.
+// Resume implements fsmprogram.Generator.
 func (g *generator) Resume(at any) { g.calls, g.messages = at.(position).calls, at.(position).messages }
 
 // remember offers the values of a successful entry to the rest of the log. Its Center is -1 if it has no form.
@@ -244,20 +245,20 @@ func (g *generator) remember(c value.Call) {
 }
 
 // pause keeps a kind from ending most logs. A crash also loses its log, and a hang costs many seconds.
-func (g *generator) pause(k *kind, effect fsmcheck.Effect) {
+func (g *generator) pause(k *kind, effect fsmprogram.Effect) {
 	const crashFactor = 16
 	if k.resumesAt == never {
 		return
 	}
 
 	switch effect {
-	case fsmcheck.Panicked, fsmcheck.Denied:
+	case fsmprogram.Panicked, fsmprogram.Denied:
 		k.stops++
 		k.resumesAt = g.logs + 1 + min(k.stops, maxPause)
-	case fsmcheck.Crashed:
+	case fsmprogram.Crashed:
 		k.stops++
 		k.resumesAt = g.logs + crashFactor*k.stops
-	case fsmcheck.Hung:
+	case fsmprogram.Hung:
 		g.hangs++
 		k.resumesAt = never
 	}

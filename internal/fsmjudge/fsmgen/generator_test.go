@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
@@ -30,22 +31,22 @@ func formOf(op, field string, kind command.Kind) *command.Form {
 }
 
 // effectOf applies a request to a machine whose kinds each need a value from another source.
-func effectOf(r request, index uint64, issued map[any]bool) (fsmcheck.Effect, *image.Image) {
+func effectOf(r request, index uint64, issued map[any]bool) (fsmprogram.Effect, *image.Image) {
 	switch {
 	case r.Op == "open":
 		token := fmt.Sprint("token-", index*index)
 		issued[token], issued[index] = true, true
 		field := image.Part{Name: ".Token", Image: image.NewLeaf(image.Quoted, token, false)}
-		return fsmcheck.Succeeded, image.Join([]image.Part{field})
+		return fsmprogram.Succeeded, image.Join([]image.Part{field})
 	case r.Op == "reply" && issued[r.Token], r.Op == "index" && issued[r.SessionID],
 		r.Op == "recorded" && r.Name == "from a test", r.Op == "constant" && r.Name == "from the source":
-		return fsmcheck.Succeeded, nil
+		return fsmprogram.Succeeded, nil
 	case r.Op == "hangs":
-		return fsmcheck.Hung, nil
+		return fsmprogram.Hung, nil
 	case r.Op == "panics":
-		return fsmcheck.Panicked, nil
+		return fsmprogram.Panicked, nil
 	}
-	return fsmcheck.Rejected, nil
+	return fsmprogram.Rejected, nil
 }
 
 const logs = 100
@@ -57,7 +58,7 @@ func run(t *testing.T) (commands []string, counts map[string]int) {
 	for _, op := range strings.Fields("open recorded constant hangs panics other") {
 		m.Forms = append(m.Forms, formOf(op, "Name", command.String))
 	}
-	recorded := []fsmcheck.Log{{Entries: []fsmcheck.Entry{{Data: []byte(`{"Name": "from a test", "Op": "open"}`)}}}}
+	recorded := []fsmlog.Log{{Entries: []fsmlog.Entry{{Data: []byte(`{"Name": "from a test", "Op": "open"}`)}}}}
 	g := Constructor(command.NewEntries(m),
 		&hints.Hints{Source: hints.Constants{Strings: []string{"from the source"}}})(recorded)
 
@@ -68,8 +69,8 @@ func run(t *testing.T) (commands []string, counts map[string]int) {
 		}
 		g.Begin(seed)
 		issued := map[any]bool{}
-		effect := fsmcheck.Succeeded
-		for index := uint64(7_000_001); index < 7_000_030 && effect <= fsmcheck.Rejected; index++ {
+		effect := fsmprogram.Succeeded
+		for index := uint64(7_000_001); index < 7_000_030 && effect <= fsmprogram.Rejected; index++ {
 			data, _ := g.Next(time.Unix(1e9, 0))
 			var r request
 			if err := json.Unmarshal(data, &r); err != nil || r.Op == "other" {
@@ -78,10 +79,10 @@ func run(t *testing.T) (commands []string, counts map[string]int) {
 
 			var reply *image.Image
 			effect, reply = effectOf(r, index, issued)
-			g.Observe(fsmcheck.Entry{Index: index, Data: data, IsGenerated: true},
-				fsmcheck.Observation{Effect: effect, Reply: reply})
+			g.Observe(fsmlog.Entry{Index: index, Data: data, IsGenerated: true},
+				fsmprogram.Observation{Effect: effect, Reply: reply})
 			commands = append(commands, string(data))
-			if effect != fsmcheck.Rejected {
+			if effect != fsmprogram.Rejected {
 				counts[r.Op]++
 			}
 		}

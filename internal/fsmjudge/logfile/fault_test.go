@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -15,13 +15,13 @@ import (
 func TestStoredFaultsParse(t *testing.T) {
 	for name, want := range map[string]struct {
 		fault  check.Fault
-		failOn fsmcheck.Problem
+		failOn fsmlog.Problem
 	}{
 		"version3.txt": {fault: check.Fault{In: check.InApply, At: session.Point{Verb: sandbox.Write, Nth: 3},
 			Tears: true, Batch: 2, Again: session.Point{Verb: sandbox.Rename, Nth: 1}, RestartsLater: true}},
-		"version3-disk-errors.txt": {failOn: fsmcheck.DiskErrors,
+		"version3-disk-errors.txt": {failOn: fsmlog.DiskErrors,
 			fault: check.Fault{In: check.InInstall, At: session.Point{Verb: sandbox.Create, Nth: 1}, FailsWrite: true}},
-		"version3-upgrade.txt": {failOn: fsmcheck.UpgradeDifferences, fault: check.Fault{In: check.InShutdown}},
+		"version3-upgrade.txt": {failOn: fsmlog.UpgradeDifferences, fault: check.Fault{In: check.InShutdown}},
 	} {
 		text, _ := os.ReadFile("testdata/" + name)
 		f, err := Parse(name, text)

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -23,11 +23,11 @@ const (
 
 // File is a stored log.
 type File struct {
-	fsmcheck.Log
+	fsmlog.Log
 	// Problem is that of a saved violation, and otherwise "".
-	Problem fsmcheck.Problem
+	Problem fsmlog.Problem
 	// FailOn is DiskErrors, Races or UpgradeDifferences if that warning is a violation in this log, and otherwise "".
-	FailOn fsmcheck.Problem
+	FailOn fsmlog.Problem
 	// FromSequence is set if the file is a module's sequence, of which the log has only the entries.
 	FromSequence bool
 }
@@ -35,13 +35,13 @@ type File struct {
 // HasGenerated reports whether a command is marked as generated.
 func (f *File) HasGenerated() bool { return slices.ContainsFunc(f.Entries, isMarked) }
 
-func isMarked(e fsmcheck.Entry) bool { return e.IsGenerated && !e.IsConfiguration }
+func isMarked(e fsmlog.Entry) bool { return e.IsGenerated && !e.IsConfiguration }
 
 func (f *File) needsFaultVersion() bool {
 	return f.Fault != nil || f.FailOn != "" || faultProblems.Has(f.Problem)
 }
 
-// Format returns the text of f, with a comment at its head. describe is as in fsmcheck.Program, and may be nil.
+// Format returns the text of f, with a comment at its head. describe is as in fsmprogram.Program, and may be nil.
 func (f *File) Format(comment string, describe func(data []byte) string) []byte {
 	version := plainVersion
 	if f.needsFaultVersion() {
@@ -84,7 +84,7 @@ func writeComment(b *bytes.Buffer, text string) {
 }
 
 // EntryLine returns the line of an entry. It leaves out the fields that are zero.
-func EntryLine(e fsmcheck.Entry) string {
+func EntryLine(e fsmlog.Entry) string {
 	line := "command"
 	if e.IsConfiguration {
 		line = "configuration"

@@ -11,17 +11,17 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 const storedPath = "testdata/version1.txt"
 
-var stored = &File{Problem: fsmcheck.Snapshots, Log: fsmcheck.Log{
+var stored = &File{Problem: fsmlog.Snapshots, Log: fsmlog.Log{
 	Name:   storedPath,
 	Clock:  time.Date(2026, 3, 1, 12, 0, 0, 5, time.UTC),
-	Places: &fsmcheck.Places{Snapshot: 2, Persist: 3, Lagging: 1},
-	Entries: []fsmcheck.Entry{
+	Places: &fsmlog.Places{Snapshot: 2, Persist: 3, Lagging: 1},
+	Entries: []fsmlog.Entry{
 		{Index: 3, Term: 2, Data: []byte(`{"Op":"set","Key":"ä # b"}`)},
 		{Index: 4, Term: 2, Data: []byte("\x81\xa7Servers\x90"), IsConfiguration: true,
 			AppendedAt: time.Date(2026, 3, 1, 12, 0, 1, 0, time.UTC)},
@@ -39,7 +39,7 @@ func storedText(t testing.TB) string {
 }
 
 func TestStoredLogsOfVersionsParse(t *testing.T) {
-	for _, problem := range []fsmcheck.Problem{fsmcheck.Upgrades, fsmcheck.Rollbacks} {
+	for _, problem := range []fsmlog.Problem{fsmlog.Upgrades, fsmlog.Rollbacks} {
 		f, err := ReadFile("testdata/version1-" + string(problem) + ".txt")
 		if err != nil || f.Problem != problem || f.Places.Snapshot != 1 || len(f.Entries) != 2 {
 			t.Errorf("%s: got %+v, %v", problem, f, err)
@@ -135,8 +135,8 @@ option fail-on traps,snapshots
 6 owner calls kv.skip_to_index (10)
 7 owner calls kv.apply hex 4449444c016d7b01000163
 `))
-	want := &File{Problem: fsmcheck.Traps, FromSequence: true, Log: fsmcheck.Log{Name: "f", Clock: defaultClock,
-		Entries: []fsmcheck.Entry{
+	want := &File{Problem: fsmlog.Traps, FromSequence: true, Log: fsmlog.Log{Name: "f", Clock: defaultClock,
+		Entries: []fsmlog.Entry{
 			{Index: 3, Term: 2, Data: []byte("a\xff")},
 			{Index: 9, Term: 2, Data: []byte("b")},
 			{Index: 10, Term: 2, Data: []byte("b")},
@@ -166,9 +166,9 @@ func TestFormattedLogsParseTheSame(t *testing.T) {
 			return data
 		}
 
-		want := &File{Log: fsmcheck.Log{Name: "f", Clock: time.Unix(0, r.Int64()).UTC()}}
+		want := &File{Log: fsmlog.Log{Name: "f", Clock: time.Unix(0, r.Int64()).UTC()}}
 		for range r.IntN(5) {
-			want.Entries = append(want.Entries, fsmcheck.Entry{Index: r.Uint64(), Term: r.Uint64N(3), Data: generate(),
+			want.Entries = append(want.Entries, fsmlog.Entry{Index: r.Uint64(), Term: r.Uint64N(3), Data: generate(),
 				Extensions: generate(), IsConfiguration: r.IntN(4) == 0})
 		}
 

@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -31,10 +31,10 @@ var errTooManyEntries = fmt.Errorf("the log has more than %d entries", maxEntrie
 var defaultClock = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // faultProblems need faultVersion.
-var faultProblems = sequence.Set[fsmcheck.Problem]{fsmcheck.Crashes, fsmcheck.DiskErrors, fsmcheck.Races}
+var faultProblems = sequence.Set[fsmlog.Problem]{fsmlog.Crashes, fsmlog.DiskErrors, fsmlog.Races}
 
-var problems = append(sequence.Set[fsmcheck.Problem]{fsmcheck.Nondeterminism, fsmcheck.Snapshots, fsmcheck.Invariant,
-	fsmcheck.AtRest, fsmcheck.Traps, fsmcheck.Upgrades, fsmcheck.Rollbacks}, faultProblems...)
+var problems = append(sequence.Set[fsmlog.Problem]{fsmlog.Nondeterminism, fsmlog.Snapshots, fsmlog.Invariant,
+	fsmlog.AtRest, fsmlog.Traps, fsmlog.Upgrades, fsmlog.Rollbacks}, faultProblems...)
 
 // ReadFile reads and parses a file.
 func ReadFile(path string) (*File, error) {
@@ -71,7 +71,7 @@ func Parse(name string, file []byte) (*File, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 
-	p := &parser{file: File{Log: fsmcheck.Log{Name: name, Clock: defaultClock}}, given: map[string]int{}}
+	p := &parser{file: File{Log: fsmlog.Log{Name: name, Clock: defaultClock}}, given: map[string]int{}}
 	for line := range strings.Lines(string(text)) {
 		p.number++
 		p.rest = strings.TrimSpace(line)
@@ -122,13 +122,13 @@ func (p *parser) line(keyword string) (err error) {
 				display.Shortened(p.version), plainVersion, faultVersion)
 		}
 	case "problem":
-		p.file.Problem = fsmcheck.Problem(p.keyword())
+		p.file.Problem = fsmlog.Problem(p.keyword())
 		if !problems.Has(p.file.Problem) {
 			err = fmt.Errorf("unknown problem %q: want one of %s", display.Shortened(string(p.file.Problem)), problems)
 		}
 	case "fail-on":
-		p.file.FailOn = fsmcheck.Problem(p.keyword())
-		warnings := []fsmcheck.Problem{fsmcheck.DiskErrors, fsmcheck.Races, fsmcheck.UpgradeDifferences}
+		p.file.FailOn = fsmlog.Problem(p.keyword())
+		warnings := []fsmlog.Problem{fsmlog.DiskErrors, fsmlog.Races, fsmlog.UpgradeDifferences}
 		if !slices.Contains(warnings, p.file.FailOn) {
 			err = errors.New(`want "fail-on disk-errors", "fail-on races" or "fail-on upgrade-differences"`)
 		}
@@ -152,7 +152,7 @@ func (p *parser) line(keyword string) (err error) {
 	return err
 }
 
-func (p *parser) places() (*fsmcheck.Places, error) {
+func (p *parser) places() (*fsmlog.Places, error) {
 	var counts [3]int
 	for i, name := range []string{"snapshot", "persist", "lagging"} {
 		if p.keyword() != name {
@@ -164,7 +164,7 @@ func (p *parser) places() (*fsmcheck.Places, error) {
 		}
 		counts[i] = int(n)
 	}
-	return &fsmcheck.Places{Snapshot: counts[0], Persist: counts[1], Lagging: counts[2]}, nil
+	return &fsmlog.Places{Snapshot: counts[0], Persist: counts[1], Lagging: counts[2]}, nil
 }
 
 func (p *parser) entry(isConfiguration bool) (err error) {
@@ -172,7 +172,7 @@ func (p *parser) entry(isConfiguration bool) (err error) {
 		return errTooManyEntries
 	}
 
-	e := fsmcheck.Entry{IsConfiguration: isConfiguration}
+	e := fsmlog.Entry{IsConfiguration: isConfiguration}
 	var seen []string
 	for err == nil && !p.atEnd() {
 		field := p.keyword()

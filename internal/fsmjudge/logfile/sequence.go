@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
@@ -18,9 +18,9 @@ func parseSequence(name string, text []byte) (*File, error) {
 		return nil, err
 	}
 
-	f := &File{Log: fsmcheck.Log{Name: name, Clock: defaultClock}, FromSequence: true}
+	f := &File{Log: fsmlog.Log{Name: name, Clock: defaultClock}, FromSequence: true}
 	if s.FailOn.Has(sequence.ProblemTrap) {
-		f.Problem = fsmcheck.Traps
+		f.Problem = fsmlog.Traps
 	}
 	if f.Entries, err = entriesOf(s.Steps); err != nil {
 		return nil, fmt.Errorf("%s: this sequence was saved for WebAssembly, and is no log of a raft.FSM: %w", name, err)
@@ -28,7 +28,7 @@ func parseSequence(name string, text []byte) (*File, error) {
 	return f, nil
 }
 
-func entriesOf(steps []sequence.Step) (entries []fsmcheck.Entry, _ error) {
+func entriesOf(steps []sequence.Step) (entries []fsmlog.Entry, _ error) {
 	var machine string
 	var last uint64
 	next := uint64(metadata.FirstIndex)
@@ -63,7 +63,7 @@ func entriesOf(steps []sequence.Step) (entries []fsmcheck.Entry, _ error) {
 			return nil, errTooManyEntries
 		}
 		for range max(s.Times, 1) {
-			entries = append(entries, fsmcheck.Entry{Index: next, Term: metadata.Term, Data: data})
+			entries = append(entries, fsmlog.Entry{Index: next, Term: metadata.Term, Data: data})
 			last = next
 			next++
 		}

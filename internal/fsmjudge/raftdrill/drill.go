@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
@@ -36,7 +36,7 @@ type drill struct {
 	Options
 	Result
 	ctx     context.Context
-	program *fsmcheck.Program
+	program *fsmprogram.Program
 	cluster *raftfolder.Cluster
 	nodes   map[*raftfolder.Node]*Node
 
@@ -89,7 +89,7 @@ type drill struct {
 }
 
 // Run judges the folders of a cluster. If ctx ends, the result is undecided, and has the violations so far.
-func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Cluster, o Options) (*Result, error) {
+func Run(ctx context.Context, program *fsmprogram.Program, cluster *raftfolder.Cluster, o Options) (*Result, error) {
 	d := &drill{Options: o, ctx: ctx, program: program, cluster: cluster, nodes: map[*raftfolder.Node]*Node{},
 		noisy: map[string]bool{}, restored: map[*raftfolder.Snapshot]bool{}, states: map[route]*state{},
 		varied: map[route]bool{}, nondeterministic: map[fieldKey]bool{}, failures: map[string]*Finding{},

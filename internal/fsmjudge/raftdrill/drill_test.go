@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/raftfiles"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -169,7 +169,7 @@ func (s scenario) run(t *testing.T) *raftdrill.Result {
 	}
 
 	binary, err := os.Executable()
-	program := &fsmcheck.Program{Binary: binary, Dir: filepath.Join(root, cmp.Or(s.judged, s.trait, "correct"))}
+	program := &fsmprogram.Program{Binary: binary, Dir: filepath.Join(root, cmp.Or(s.judged, s.trait, "correct"))}
 	must(t, cmp.Or(err, os.Mkdir(program.Dir, 0o700)))
 	result, err := raftdrill.Run(t.Context(), program, cluster, o)
 	must(t, err)

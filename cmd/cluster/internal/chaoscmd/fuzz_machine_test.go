@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -98,12 +99,12 @@ func endMachine(t *testing.T, r fsmcheck.Result, asJSON bool) (text string, code
 
 func TestViolationOfANativeMachine(t *testing.T) {
 	r := fsmcheck.Result{Caveats: []string{"files were not read"}, Violations: []*fsmcheck.Violation{{
-		Problem: fsmcheck.Nondeterminism, Key: "clock kv.go:12", ShrunkFrom: 3,
+		Problem: fsmlog.Nondeterminism, Key: "clock kv.go:12", ShrunkFrom: 3,
 		Headline:    "Apply depends on the clock, which kv.go:12 reads",
 		Steps:       []session.Step{{Number: 1, Text: "Apply(<b>\x1b) → nil"}, {Text: "Snapshot()"}},
 		Differences: []string{"at: 1\nHELD"},
 		Advice:      []string{"Use the entry's time:", "  at = log.AppendedAt"},
-		Log:         fsmcheck.Log{Entries: []fsmcheck.Entry{{Index: 3, Data: []byte("<b>\x1b")}}},
+		Log:         fsmlog.Log{Entries: []fsmlog.Entry{{Index: 3, Data: []byte("<b>\x1b")}}},
 	}}}
 
 	text, code := endMachine(t, r, false)
@@ -123,7 +124,7 @@ report out/report.html
 	}
 
 	saved, err := logfile.ReadFile(filepath.Join("out", "kv-nondeterminism.txt"))
-	if err != nil || saved.Problem != fsmcheck.Nondeterminism || len(saved.Entries) != 1 {
+	if err != nil || saved.Problem != fsmlog.Nondeterminism || len(saved.Entries) != 1 {
 		t.Errorf("saved %+v, %v", saved, err)
 	}
 	wantInFile(t, "out/report.html", `Apply(&lt;b&gt;\x1b)`, "log.AppendedAt", "--replay")

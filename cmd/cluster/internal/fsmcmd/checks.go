@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -18,8 +19,8 @@ import (
 
 // These are the words of --fail-on for the optional checks of the native judge. No sequence can name them.
 const (
-	ProblemRaces      = sequence.Problem(fsmcheck.Races)
-	ProblemDiskErrors = sequence.Problem(fsmcheck.DiskErrors)
+	ProblemRaces      = sequence.Problem(fsmlog.Races)
+	ProblemDiskErrors = sequence.Problem(fsmlog.DiskErrors)
 )
 
 const noRacedLog = "no log ran under the race detector"
@@ -84,16 +85,16 @@ func replayOptions(flags fsmcheck.Options, f *logfile.File) fsmcheck.Options {
 		NoCrashes:        flags.NoCrashes,
 		Race:             flags.Race || isRace(f),
 		RepeatsRace:      isRace(f),
-		FailOnPanics:     flags.FailOnPanics || f.Problem == fsmcheck.Traps,
-		FailOnDiskErrors: flags.FailOnDiskErrors || f.FailOn == fsmcheck.DiskErrors,
-		FailOnRaces:      flags.FailOnRaces || f.FailOn == fsmcheck.Races,
+		FailOnPanics:     flags.FailOnPanics || f.Problem == fsmlog.Traps,
+		FailOnDiskErrors: flags.FailOnDiskErrors || f.FailOn == fsmlog.DiskErrors,
+		FailOnRaces:      flags.FailOnRaces || f.FailOn == fsmlog.Races,
 	}
 }
 
-func isRace(f *logfile.File) bool { return f.Problem == fsmcheck.Races || f.FailOn == fsmcheck.Races }
+func isRace(f *logfile.File) bool { return f.Problem == fsmlog.Races || f.FailOn == fsmlog.Races }
 
 func needsFault(f *logfile.File) bool {
-	return f.Fault != nil || f.Problem == fsmcheck.Crashes || f.Problem == fsmcheck.DiskErrors
+	return f.Fault != nil || f.Problem == fsmlog.Crashes || f.Problem == fsmlog.DiskErrors
 }
 
 // skipRaces leaves the saved races out of a corpus if the package in dir cannot be built with the race detector.

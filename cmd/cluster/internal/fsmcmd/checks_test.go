@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -16,14 +17,14 @@ func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {
 		found fsmcheck.Violation
 		want  fsmcheck.Options
 	}{
-		{found: fsmcheck.Violation{Problem: fsmcheck.Crashes}},
-		{found: fsmcheck.Violation{Problem: fsmcheck.DiskErrors}},
-		{found: fsmcheck.Violation{Problem: fsmcheck.DiskErrors, NeedsFailOn: true},
+		{found: fsmcheck.Violation{Problem: fsmlog.Crashes}},
+		{found: fsmcheck.Violation{Problem: fsmlog.DiskErrors}},
+		{found: fsmcheck.Violation{Problem: fsmlog.DiskErrors, NeedsFailOn: true},
 			want: fsmcheck.Options{FailOnDiskErrors: true}},
-		{found: fsmcheck.Violation{Problem: fsmcheck.Races}, want: fsmcheck.Options{Race: true, RepeatsRace: true}},
-		{found: fsmcheck.Violation{Problem: fsmcheck.Races, NeedsFailOn: true},
+		{found: fsmcheck.Violation{Problem: fsmlog.Races}, want: fsmcheck.Options{Race: true, RepeatsRace: true}},
+		{found: fsmcheck.Violation{Problem: fsmlog.Races, NeedsFailOn: true},
 			want: fsmcheck.Options{Race: true, RepeatsRace: true, FailOnRaces: true}},
-		{found: fsmcheck.Violation{Problem: fsmcheck.Traps, NeedsFailOn: true},
+		{found: fsmcheck.Violation{Problem: fsmlog.Traps, NeedsFailOn: true},
 			want: fsmcheck.Options{FailOnPanics: true}},
 	} {
 		f, err := logfile.Parse("f", new(Outcome).failure(&c.found).Text)

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
@@ -62,13 +62,13 @@ const (
 )
 
 // hasRecorded reports whether log has a command that a test or the user has given.
-func hasRecorded(log fsmcheck.Log) bool {
-	isRecorded := func(e fsmcheck.Entry) bool { return !e.IsGenerated && !e.IsConfiguration }
+func hasRecorded(log fsmlog.Log) bool {
+	isRecorded := func(e fsmlog.Entry) bool { return !e.IsGenerated && !e.IsConfiguration }
 	return slices.ContainsFunc(log.Entries, isRecorded)
 }
 
 // withoutMarks returns a copy of log in which no entry is marked as generated.
-func withoutMarks(log fsmcheck.Log) fsmcheck.Log {
+func withoutMarks(log fsmlog.Log) fsmlog.Log {
 	log.Entries = slices.Clone(log.Entries)
 	for i := range log.Entries {
 		log.Entries[i].IsGenerated = false
@@ -78,7 +78,7 @@ func withoutMarks(log fsmcheck.Log) fsmcheck.Log {
 
 // saveInCorpus writes a log to the folder, and reports whether it is new there. The name does not depend on times, so
 // the same entries are saved once, however often they are recorded.
-func saveInCorpus(dir, prefix string, log fsmcheck.Log, describe func([]byte) string) (isNew bool, _ error) {
+func saveInCorpus(dir, prefix string, log fsmlog.Log, describe func([]byte) string) (isNew bool, _ error) {
 	file := logfile.File{Log: log}
 	comment := "Recorded entries, which may hold secrets."
 	if file.HasGenerated() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 )
 
 func TestCorpusKeepsEachLogOnce(t *testing.T) {
@@ -17,7 +18,7 @@ func TestCorpusKeepsEachLogOnce(t *testing.T) {
 		isNew bool
 	}{{"a", true}, {"a", false}, {"b", true}} {
 		now := time.Unix(int64(i), 0)
-		log := fsmcheck.Log{Clock: now, Entries: []fsmcheck.Entry{{Data: []byte(tc.data), AppendedAt: now}}}
+		log := fsmlog.Log{Clock: now, Entries: []fsmlog.Entry{{Data: []byte(tc.data), AppendedAt: now}}}
 		if isNew, err := saveInCorpus(dir, recordedPrefix, log, nil); err != nil || isNew != tc.isNew {
 			t.Errorf("log %d: new is %t, error %v", i, isNew, err)
 		}
@@ -60,7 +61,7 @@ func TestOtherFilesAreSkippedInACorpusAndRefusedInAReplay(t *testing.T) {
 
 func TestGeneratedEntriesDoNotPassForRecorded(t *testing.T) {
 	dir := t.TempDir()
-	log := fsmcheck.Log{Entries: []fsmcheck.Entry{{IsConfiguration: true}, {Data: []byte("a"), IsGenerated: true}}}
+	log := fsmlog.Log{Entries: []fsmlog.Entry{{IsConfiguration: true}, {Data: []byte("a"), IsGenerated: true}}}
 	if _, err := saveInCorpus(dir, "", log, nil); err != nil {
 		t.Fatal(err)
 	}

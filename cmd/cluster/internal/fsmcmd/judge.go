@@ -9,6 +9,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -16,7 +18,7 @@ import (
 )
 
 // search judges the files of the corpus and the recorded logs, mixes of them, and generated logs.
-func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmcheck.Log) error {
+func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmlog.Log) error {
 	r.outcome.Seed = r.Options.Seed
 	r.outcome.Jobs = r.Options.Jobs
 	if !r.checkEntries(append(logsOf(files), recorded...)) {
@@ -26,12 +28,12 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 }
 
 // searchWith is search for logs that may be stale. refreshed is fsmcheck.Options.Recording.
-func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []fsmcheck.Log,
-	refreshed <-chan []fsmcheck.Log) error {
+func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []fsmlog.Log,
+	refreshed <-chan []fsmlog.Log) error {
 	// A saved violation fails without its flag, as in a replay. One that --no leaves out gets a caveat.
 	r.Phase(fuzzer.PhaseSearching)
 	for _, f := range files {
-		needsOtherFlags := f.Problem == fsmcheck.Traps && !r.Options.FailOnPanics || f.FailOn != "" || isRace(f) ||
+		needsOtherFlags := f.Problem == fsmlog.Traps && !r.Options.FailOnPanics || f.FailOn != "" || isRace(f) ||
 			needsFault(f) && r.Options.NoCrashes
 		if !needsOtherFlags {
 			continue
@@ -99,7 +101,7 @@ func (r *run) followed(o fsmcheck.Options, outcome *Outcome) fsmcheck.Options {
 func (r *run) searchOptions() fsmcheck.Options {
 	o := r.followed(r.Options, &r.outcome)
 	if r.Corpus != "" {
-		o.Keep = func(log fsmcheck.Log) {
+		o.Keep = func(log fsmlog.Log) {
 			isNew, err := saveInCorpus(r.Corpus, "", log, r.outcome.Describe)
 			if err != nil { // the verdict does not depend on it
 				cli.Println(r.c.ErrOrStderr(), "warning: --corpus:", err)
@@ -166,10 +168,10 @@ func (r *run) replayTogether(ctx context.Context, files []*logfile.File, flags f
 }
 
 // judgeFunc is Search or Replay, of package fsmcheck or of its Upgrade.
-type judgeFunc func(context.Context, *fsmcheck.Program, []fsmcheck.Log, fsmcheck.Options) (*fsmcheck.Result, error)
+type judgeFunc func(context.Context, *fsmprogram.Program, []fsmlog.Log, fsmcheck.Options) (*fsmcheck.Result, error)
 
 // judge calls f with a new folder.
-func (r *run) judge(ctx context.Context, f judgeFunc, logs []fsmcheck.Log, o fsmcheck.Options) (
+func (r *run) judge(ctx context.Context, f judgeFunc, logs []fsmlog.Log, o fsmcheck.Options) (
 	_ *fsmcheck.Result, err error) {
 	if o.Scratch, err = os.MkdirTemp(r.scratch, "run-"); err != nil {
 		return nil, err
@@ -179,7 +181,7 @@ func (r *run) judge(ctx context.Context, f judgeFunc, logs []fsmcheck.Log, o fsm
 	return f(ctx, &r.built.Program, logs, o)
 }
 
-func logsOf(files []*logfile.File) (logs []fsmcheck.Log) {
+func logsOf(files []*logfile.File) (logs []fsmlog.Log) {
 	for _, f := range files {
 		logs = append(logs, f.Log)
 	}
@@ -188,7 +190,7 @@ func logsOf(files []*logfile.File) (logs []fsmcheck.Log) {
 
 // plainLogs is logsOf without saved violations. Their entries may be generated, and would pass for recorded. It also
 // leaves out the logs of walks, which would use up the limits of a judge that has no walks.
-func plainLogs(files []*logfile.File) []fsmcheck.Log {
+func plainLogs(files []*logfile.File) []fsmlog.Log {
 	mayBeGenerated := func(f *logfile.File) bool { return f.Problem != "" || f.Places != nil || f.HasGenerated() }
 	return logsOf(slices.DeleteFunc(slices.Clone(files), mayBeGenerated))
 }

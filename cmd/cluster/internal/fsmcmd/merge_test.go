@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -28,7 +29,7 @@ func TestSupplementOnlyAdds(t *testing.T) {
 	clock := []*fsmcheck.Violation{{Headline: "Apply reads the clock", Key: "clock",
 		Findings: names(accept.Clock, "a.b")}}
 	panicAt := func(check accept.Check, stack string) []*fsmcheck.Violation {
-		return []*fsmcheck.Violation{{Headline: "Apply panics", Problem: fsmcheck.Traps,
+		return []*fsmcheck.Violation{{Headline: "Apply panics", Problem: fsmlog.Traps,
 			Key: "failure: Apply at " + stack, Frames: strings.Split(stack, ", "), Findings: names(check, "Apply")}}
 	}
 	panics := panicAt(accept.Panic, "kv/a.go:7, kv/a.go:3")

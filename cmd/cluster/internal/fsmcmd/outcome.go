@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -17,7 +18,7 @@ import (
 // Outcome is the sum of the judge's results in one command, with the facts that only the command knows.
 type Outcome struct {
 	fsmcheck.Result
-	// Name is that of the --module. Describe is as in fsmcheck.Program.
+	// Name is that of the --module. Describe is as in fsmprogram.Program.
 	Name     string
 	Describe func(data []byte) string
 
@@ -119,7 +120,7 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 }
 
 // addReplay adds the result of a replay of logs, whose names are their files.
-func (o *Outcome) addReplay(logs []fsmcheck.Log, r *fsmcheck.Result, interrupted bool) {
+func (o *Outcome) addReplay(logs []fsmlog.Log, r *fsmcheck.Result, interrupted bool) {
 	if !o.isReplay {
 		o.isReplay = true
 		o.replayed = map[*fsmcheck.Violation]string{}

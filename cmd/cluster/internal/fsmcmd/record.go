@@ -9,13 +9,13 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // withTests records the unit tests, and appends their logs.
-func (r *run) withTests(ctx context.Context, logs []fsmcheck.Log) ([]fsmcheck.Log, error) {
+func (r *run) withTests(ctx context.Context, logs []fsmlog.Log) ([]fsmlog.Log, error) {
 	if r.NoUnitTests {
 		return logs, nil
 	}
@@ -50,7 +50,7 @@ func recordingProgress(done, all int) string {
 }
 
 // recordCommand runs the user's command, saves its logs in the corpus, and returns those that are new there.
-func (r *run) recordCommand(ctx context.Context) (added []fsmcheck.Log, err error) {
+func (r *run) recordCommand(ctx context.Context) (added []fsmlog.Log, err error) {
 	if r.Command == nil {
 		return nil, nil
 	}
@@ -83,7 +83,7 @@ func (r *run) recordCommand(ctx context.Context) (added []fsmcheck.Log, err erro
 }
 
 // saveRecording writes a command's logs to the corpus, and says what they hold. It returns an error if there are none.
-func (r *run) saveRecording(recording *fsmbuild.Recording) (added []fsmcheck.Log, _ error) {
+func (r *run) saveRecording(recording *fsmbuild.Recording) (added []fsmlog.Log, _ error) {
 	if len(recording.Logs) == 0 {
 		return nil, fmt.Errorf("no entry was recorded: %s", whyNoEntries(recording))
 	}
@@ -118,7 +118,7 @@ func whyNoEntries(recording *fsmbuild.Recording) string {
 	return "the command must build the package with go, as go test and go run do, and reach the machine's Apply"
 }
 
-func countEntries(logs []fsmcheck.Log) (n int) {
+func countEntries(logs []fsmlog.Log) (n int) {
 	for _, log := range logs {
 		n += len(log.Entries)
 	}
@@ -126,7 +126,7 @@ func countEntries(logs []fsmcheck.Log) (n int) {
 }
 
 // checkEntries notes in the outcome if logs have no entry, and reports whether a search can pass all the same.
-func (r *run) checkEntries(logs []fsmcheck.Log) bool {
+func (r *run) checkEntries(logs []fsmlog.Log) bool {
 	switch {
 	case slices.ContainsFunc(logs, hasRecorded):
 	case r.built.Program.NewGenerator == nil:

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 )
@@ -50,13 +50,13 @@ func (r *run) recordAndSearch(ctx context.Context, files []*logfile.File) error 
 
 // searchWhileRecording starts the search with the kept logs. Meanwhile it records the tests that a pass waits for, and
 // then the others, for the next search.
-func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, logs []fsmcheck.Log,
+func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, logs []fsmlog.Log,
 	kept *fsmbuild.Recording) error {
 	r.outcome.Seed = r.Options.Seed
 	r.outcome.Jobs = r.Options.Jobs
-	var refreshed chan []fsmcheck.Log
+	var refreshed chan []fsmlog.Log
 	if kept.NeedsRefresh {
-		refreshed = make(chan []fsmcheck.Log, 1)
+		refreshed = make(chan []fsmlog.Log, 1)
 	}
 
 	tests, testsErr := kept, error(nil)

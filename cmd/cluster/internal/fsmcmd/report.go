@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -215,14 +216,14 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 
 	// In a file, traps makes any panic a violation. A replay must judge this one by the rule that has found it.
 	file := logfile.File{Log: log, Problem: v.Problem}
-	if v.Problem == fsmcheck.Traps && !v.NeedsFailOn {
+	if v.Problem == fsmlog.Traps && !v.NeedsFailOn {
 		file.Problem = ""
 	}
-	if v.NeedsFailOn && (v.Problem == fsmcheck.DiskErrors || v.Problem == fsmcheck.Races) {
+	if v.NeedsFailOn && (v.Problem == fsmlog.DiskErrors || v.Problem == fsmlog.Races) {
 		file.FailOn = v.Problem
 	}
 	if v.IsUpgradeDifference {
-		file.FailOn = fsmcheck.UpgradeDifferences
+		file.FailOn = fsmlog.UpgradeDifferences
 	}
 	f.Text = file.Format(f.Sentence(), o.Describe)
 	return f
@@ -230,7 +231,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 
 // causeOf returns the runner.Failure.Cause of v.
 func causeOf(v *fsmcheck.Violation) string {
-	if v.Problem != fsmcheck.Traps {
+	if v.Problem != fsmlog.Traps {
 		return v.Line
 	}
 	return strings.Join(v.Frames, " ")
@@ -268,7 +269,7 @@ func escaped(texts []string) (lines []string) {
 	return lines
 }
 
-func entryLines(log fsmcheck.Log) []string {
+func entryLines(log fsmlog.Log) []string {
 	lines := []string{}
 	for _, e := range log.Entries {
 		lines = append(lines, logfile.EntryLine(e))
@@ -276,7 +277,7 @@ func entryLines(log fsmcheck.Log) []string {
 	return lines
 }
 
-func countCommands(log fsmcheck.Log) (n int) {
+func countCommands(log fsmlog.Log) (n int) {
 	for _, e := range log.Entries {
 		if !e.IsConfiguration {
 			n++

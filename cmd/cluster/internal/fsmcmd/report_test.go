@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
@@ -52,16 +53,16 @@ func TestTheBuildQualifiesTheVerdict(t *testing.T) {
 func TestEachReplayedFileGetsItsAnswer(t *testing.T) {
 	var o Outcome
 	replay := func(r fsmcheck.Result, names ...string) *runner.Result {
-		var logs []fsmcheck.Log
+		var logs []fsmlog.Log
 		for _, name := range names {
-			logs = append(logs, fsmcheck.Log{Name: name})
+			logs = append(logs, fsmlog.Log{Name: name})
 		}
 		r.Stats = judged
 		o.addReplay(logs, &r, false)
 		return o.Report()
 	}
 	failing := func(name string) fsmcheck.Result {
-		return fsmcheck.Result{Violations: []*fsmcheck.Violation{{Key: "same", Log: fsmcheck.Log{Name: name}}}}
+		return fsmcheck.Result{Violations: []*fsmcheck.Violation{{Key: "same", Log: fsmlog.Log{Name: name}}}}
 	}
 
 	if r := replay(fsmcheck.Result{}, "a", "b"); !strings.Contains(r.Summary, "failed in 2 replayed sequences") {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -38,7 +39,7 @@ type Supplement struct {
 	Interrupted bool
 
 	// logs and files have those of the search, and those of --corpus or --replay, by the names of the modules.
-	logs     map[string][]fsmcheck.Log
+	logs     map[string][]fsmlog.Log
 	files    map[string][]*logfile.File
 	isReplay bool
 	// skipped has an error for each log of --corpus that cannot be used.
@@ -55,14 +56,14 @@ func (s *Supplement) machines() []*runner.App {
 // SetLogs is fuzzer.Listener.Logs.
 func (s *Supplement) SetLogs(name string, logs []fuzzer.Log) {
 	if s.logs == nil {
-		s.logs = map[string][]fsmcheck.Log{}
+		s.logs = map[string][]fsmlog.Log{}
 	}
 
 	s.logs[name] = nil
 	for _, from := range logs {
-		log := fsmcheck.Log{Name: from.Name, Clock: from.Start}
+		log := fsmlog.Log{Name: from.Name, Clock: from.Start}
 		for _, e := range from.Entries {
-			log.Entries = append(log.Entries, fsmcheck.Entry{Index: e.Index, Term: metadata.Term, Data: e.Data,
+			log.Entries = append(log.Entries, fsmlog.Entry{Index: e.Index, Term: metadata.Term, Data: e.Data,
 				AppendedAt: e.At, IsGenerated: e.IsGenerated})
 		}
 		s.logs[name] = append(s.logs[name], log)
@@ -303,7 +304,7 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error
 }
 
 // supplementSearch is like search. It replays each file of the corpus first, since its limits would not reach them all.
-func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs []fsmcheck.Log) error {
+func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs []fsmlog.Log) error {
 	o := &r.outcome
 	for _, f := range files {
 		r.Phase("replaying the logs of the corpus")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -20,8 +21,8 @@ import (
 
 // These are the words of --fail-on that need an old version. No sequence can name them.
 const (
-	ProblemRollback           = sequence.Problem(fsmcheck.Rollbacks)
-	ProblemUpgradeDifferences = sequence.Problem(fsmcheck.UpgradeDifferences)
+	ProblemRollback           = sequence.Problem(fsmlog.Rollbacks)
+	ProblemUpgradeDifferences = sequence.Problem(fsmlog.UpgradeDifferences)
 )
 
 // Upgrade is the --upgrade-from of a machine.
@@ -85,8 +86,8 @@ func halved(o fsmcheck.Options) fsmcheck.Options {
 	return o
 }
 
-func crossesVersions(p fsmcheck.Problem) bool {
-	return p == fsmcheck.Upgrades || p == fsmcheck.Rollbacks
+func crossesVersions(p fsmlog.Problem) bool {
+	return p == fsmlog.Upgrades || p == fsmlog.Rollbacks
 }
 
 // splitUpgrades separates the saved violations of upgrades and rollbacks from the other files.
@@ -172,7 +173,7 @@ func (u *upgradeRun) addOldWarnings(warnings []string) {
 }
 
 // searchUpgrade replays the saved violations of a corpus, and then searches. logs are those of the new version.
-func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []fsmcheck.Log) error {
+func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []fsmlog.Log) error {
 	u := r.upgrade
 	o := &u.outcome
 	r.Phase("trying the upgrade from " + u.From.Given)
@@ -221,9 +222,9 @@ func (r *run) replayUpgrade(ctx context.Context, f *logfile.File) (*fsmcheck.Res
 
 	// A saved rollback or difference is a violation without --fail-on, like a saved panic.
 	checks := *u.checks
-	checks.FailOnRollback = checks.FailOnRollback || f.Problem == fsmcheck.Rollbacks
-	checks.FailOnDifferences = checks.FailOnDifferences || f.FailOn == fsmcheck.UpgradeDifferences
-	result, err := r.judge(ctx, checks.Replay, []fsmcheck.Log{f.Log},
+	checks.FailOnRollback = checks.FailOnRollback || f.Problem == fsmlog.Rollbacks
+	checks.FailOnDifferences = checks.FailOnDifferences || f.FailOn == fsmlog.UpgradeDifferences
+	result, err := r.judge(ctx, checks.Replay, []fsmlog.Log{f.Log},
 		fsmcheck.Options{Jobs: 1, FailOnPanics: u.limits.FailOnPanics, NoCrashes: u.limits.NoCrashes})
 	if err != nil {
 		return nil, fmt.Errorf("replay %s: %w", f.Name, err)

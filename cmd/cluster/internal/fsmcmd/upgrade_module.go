@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -145,7 +145,7 @@ func (u *upgradeRun) widenLimits() {
 
 // shareLogs gives the new version's logs to an old one that has no entries, as the search of the modules does. They
 // count as generated, since no old server may have sent them.
-func (u *upgradeRun) shareLogs(logs []fsmcheck.Log) {
+func (u *upgradeRun) shareLogs(logs []fsmlog.Log) {
 	if countEntries(u.checks.OldLogs) > 0 || u.checks.Old.NewGenerator != nil || len(logs) == 0 {
 		return
 	}
@@ -164,9 +164,9 @@ func (u *upgradeRun) shareLogs(logs []fsmcheck.Log) {
 
 // withSearched appends to logs those of the module's search that have a further entry, as from --call or a recording.
 // Generated entries count only if the judge cannot generate its own.
-func withSearched(logs, searched []fsmcheck.Log, canGenerate bool) []fsmcheck.Log {
+func withSearched(logs, searched []fsmlog.Log, canGenerate bool) []fsmlog.Log {
 	known := map[string]bool{}
-	learn := func(log fsmcheck.Log) {
+	learn := func(log fsmlog.Log) {
 		for _, e := range log.Entries {
 			known[string(e.Data)] = true
 		}
@@ -175,7 +175,7 @@ func withSearched(logs, searched []fsmcheck.Log, canGenerate bool) []fsmcheck.Lo
 		learn(log)
 	}
 
-	isNew := func(e fsmcheck.Entry) bool { return !known[string(e.Data)] && !(e.IsGenerated && canGenerate) }
+	isNew := func(e fsmlog.Entry) bool { return !known[string(e.Data)] && !(e.IsGenerated && canGenerate) }
 	for _, log := range searched {
 		if slices.ContainsFunc(log.Entries, isNew) {
 			learn(log)

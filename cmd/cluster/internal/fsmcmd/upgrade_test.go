@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -16,7 +17,7 @@ import (
 
 func TestUpgradeHasItsOwnVerdict(t *testing.T) {
 	lost := fsmcheck.Result{Violations: []*fsmcheck.Violation{
-		{Problem: fsmcheck.Upgrades, Key: "lost", Headline: "values are lost", Generated: []int{1}}}}
+		{Problem: fsmlog.Upgrades, Key: "lost", Headline: "values are lost", Generated: []int{1}}}}
 	clock := fsmcheck.Result{Violations: []*fsmcheck.Violation{{Key: "clock", Headline: "Apply reads the clock"}}}
 	open := fsmcheck.Result{Undecided: []string{"no entry succeeded"}}
 	warnings := []*fsmcheck.Violation{{Key: "a", Headline: "a"}, {Key: "b", Headline: "b"}, {Key: "c", Headline: "c"},
@@ -126,10 +127,10 @@ func TestUndecidedUpgradeOfAModule(t *testing.T) {
 }
 
 func TestSavedDifferenceNeedsNoFlag(t *testing.T) {
-	f := new(Outcome).failure(&fsmcheck.Violation{Problem: fsmcheck.Upgrades, IsUpgradeDifference: true,
-		Log: fsmcheck.Log{Entries: []fsmcheck.Entry{{Index: 1, Term: 1, Data: []byte("a"), IsGenerated: true}}}})
+	f := new(Outcome).failure(&fsmcheck.Violation{Problem: fsmlog.Upgrades, IsUpgradeDifference: true,
+		Log: fsmlog.Log{Entries: []fsmlog.Entry{{Index: 1, Term: 1, Data: []byte("a"), IsGenerated: true}}}})
 	saved, err := logfile.ReadFile(testfiles.Write(t, map[string]string{"log.txt": string(f.Text)}) + "/log.txt")
-	if err != nil || saved.FailOn != fsmcheck.UpgradeDifferences || !saved.HasGenerated() || !f.IsUpgradeDifference {
+	if err != nil || saved.FailOn != fsmlog.UpgradeDifferences || !saved.HasGenerated() || !f.IsUpgradeDifference {
 		t.Errorf("got %v for:\n%s", err, f.Text)
 	}
 }
@@ -165,9 +166,9 @@ func TestCorpusSkipsAnUpgradeWithoutTheOldVersion(t *testing.T) {
 }
 
 func TestUpgradeGetsTheSearchsFurtherEntries(t *testing.T) {
-	tests := []fsmcheck.Log{{Name: "test", Entries: []fsmcheck.Entry{{Data: []byte("a")}}}}
-	searched := []fsmcheck.Log{tests[0], {Name: "call", Entries: []fsmcheck.Entry{{Data: []byte("b")}}},
-		{Name: "generated", Entries: []fsmcheck.Entry{{Data: []byte("c"), IsGenerated: true}}}}
+	tests := []fsmlog.Log{{Name: "test", Entries: []fsmlog.Entry{{Data: []byte("a")}}}}
+	searched := []fsmlog.Log{tests[0], {Name: "call", Entries: []fsmlog.Entry{{Data: []byte("b")}}},
+		{Name: "generated", Entries: []fsmlog.Entry{{Data: []byte("c"), IsGenerated: true}}}}
 
 	for canGenerate, want := range map[bool]string{true: "test call ", false: "test call generated "} {
 		got := ""

@@ -1,15 +1,12 @@
-package fsmcheck
+package fsmprogram
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -36,7 +33,7 @@ type Program struct {
 	// Rewrite returns a command with the texts that replace returns for its strings and integers. It may be nil.
 	Rewrite func(data []byte, replace func(field, text string) string) []byte
 	// NewGenerator returns the generator of one job. It is nil if no kind of command has a usable form.
-	NewGenerator func(recorded []Log) Generator
+	NewGenerator func(recorded []fsmlog.Log) Generator
 	// Blocks has the code below Apply, by the numbers that its probes report. It is empty if there are none.
 	Blocks []Block
 	// Fingerprints has a hash of each block's code, for comparing versions. A build without probes may have them too.
@@ -90,78 +87,18 @@ func (p *Program) OwnStoreClause(op protocol.Op) string {
 		"let lockstepFSM return an adapter that wraps the sink and the reader", op, p.OwnStore(op))
 }
 
-// Entry is a log entry that reaches a machine.
-type Entry struct {
-	// Index and Term may be 0 in a recorded log, since tests often leave them so.
-	Index, Term      uint64
-	Data, Extensions []byte
-	// IsConfiguration is set for a change of members. Data then is an encoded raft.Configuration.
-	IsConfiguration bool
-	// AppendedAt is zero if the entry has the time of the log's clock.
-	AppendedAt time.Time
-	// IsGenerated is set for a command that neither a test nor the user has given.
-	IsGenerated bool
+// Block is a series of the user's statements below Apply, with a probe at its beginning.
+type Block struct {
+	// Statements is their number, without those of inner blocks. It may be 0.
+	Statements int
+	// HandlesError is set if the block runs only after an error, as the body of "if err != nil" does.
+	HandlesError bool
 }
 
-// Log is the entries of one machine.
-type Log struct {
-	// Name says where the log comes from: a test or a file.
-	Name string
-	// Clock is the time at which the log was recorded. The machine's clock begins there, so that the deadlines in
-	// entries keep their meaning.
-	Clock   time.Time
-	Entries []Entry
-	// Places is set in the log of a violation. Without it, the judge chooses.
-	Places *Places
-	// Fault is set, with Places, if that violation needs a kill or a failing write.
-	Fault *check.Fault
-	// IsStale is set if an earlier version of the tests has applied the entries. They count as generated.
-	IsStale bool
-}
-
-// Places are the positions in a log at which the checks of snapshots act, as numbers of entries.
-type Places struct {
-	// Snapshot is called after so many entries, and Persist after so many if it is delayed. An instance that lags has
-	// applied Lagging entries before it restores the snapshot.
-	Snapshot, Persist, Lagging int
-}
-
-// Options control a search.
-type Options struct {
-	Seed uint64
-	// Steps ends the search after so many judged entries, and Duration after that time. 0 means no limit.
-	Steps    uint64
-	Duration time.Duration
-	// FinishRecorded lets the search outlast Duration, by up to ten minutes, until it has judged all given logs.
-	FinishRecorded bool
-	// Recording, unless it is nil, delivers once the logs that replace the stale ones. A pass waits for them.
-	Recording <-chan []Log
-	// Jobs is the number of machines that run at a time, from 1 on.
-	Jobs      int
-	KeepGoing bool
-	// FailOnPanics makes a panic of Apply a violation, and NeedAllKinds makes the search undecided unless each kind of
-	// command has succeeded.
-	FailOnPanics, NeedAllKinds bool
-	// NoCrashes leaves out kills and failing writes. FailOnDiskErrors makes a finding of the latter a violation.
-	NoCrashes, FailOnDiskErrors bool
-	// Race replays the logs under the race detector. FailOnRaces, which needs it, makes a getter's race a violation.
-	Race, FailOnRaces bool
-	// RepeatsRace is set for the replay of a saved race, which is undecided if its calls may not have overlapped.
-	RepeatsRace bool
-	// Accepted has the findings that are not reported. It may be nil.
-	Accepted *accept.Set
-	// Supplements is set if the machine has been judged as a module, and the logs are of that search. A difference in
-	// fields that no snapshot holds is then a warning.
-	Supplements bool
-
-	// Scratch is the absolute path of an empty directory for the machines' folders.
-	Scratch string
-	// Output receives what the machines print, from one goroutine at a time.
-	Output io.Writer
-
-	// These functions may be nil. One is called at a time. Progress is called after each check, Found for each
-	// violation, and Keep for each mixed or generated log that has reached something new.
-	Progress func(Stats)
-	Found    func(*Violation)
-	Keep     func(Log)
+// RaceBuild is a second binary of a Program, with the race detector.
+type RaceBuild struct {
+	Binary  string
+	Getters []protocol.Getter
+	// UserFile returns the name of a stack's file from the root of its module, or "" if it is not the user's.
+	UserFile func(file string) string
 }

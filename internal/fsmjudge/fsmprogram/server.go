@@ -1,0 +1,24 @@
+package fsmprogram
+
+// ServerLine is a line outside of tests that configures or calls raft. It is zero if the user's modules have none.
+type ServerLine struct {
+	// At is "dir/file.go:LINE".
+	At string
+	// Doubt is "" if the line counts as a fact about the machine's server.
+	Doubt Doubt
+}
+
+// Doubt is the reason for which a ServerLine only warns, as a clause.
+type Doubt string
+
+const (
+	Elsewhere    Doubt = "that line is outside of the machine's package, its importers and their imports"
+	OtherMachine Doubt = "that line's Raft seems to get another machine, or none"
+	NotConstant  Doubt = "the option is not constant"
+)
+
+// Counts reports whether the machine's server is taken to do what the line says.
+func (l ServerLine) Counts() bool { return l.At != "" && l.Doubt == "" }
+
+// IsOwn reports whether the line belongs to the machine's server, which may still decide at each start.
+func (l ServerLine) IsOwn() bool { return l.Counts() || l.Doubt == NotConstant }
