@@ -2,6 +2,7 @@ package fsmcheck
 
 import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 )
 
@@ -14,9 +15,9 @@ func (rn *runner) learnBootstrap() {
 		return
 	}
 
-	e := configuration(1)
+	e := fsmlog.Configuration(1)
 	accepts := func(index uint64) (ok bool) {
-		s := script{Entries: []entry{inPlaceOf(entry{Index: index, Term: 1, AppendedAt: rn.job.clock}, e)}}
+		s := script{Entries: []entry{fsmlog.InPlaceOf(entry{Index: index, Term: 1, AppendedAt: rn.job.clock}, e)}}
 		rn.whileWaiting(untilBlocked, func() {
 			run := rn.play(s, check.Uninterrupted)
 			ok = !rn.resume() && run.failure == nil && run.Denied == ""

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -25,7 +26,7 @@ func (j *judge) reportAll(findings []*finding) {
 		if isOpen(f) {
 			j.catchUp()
 		}
-		if isOpen(f) && j.ledger.hasGenerated(f.script) {
+		if isOpen(f) && j.ledger.inputs.HasGenerated(f.script) {
 			j.examineRecorded(f)
 		}
 		if isOpen(f) {
@@ -36,7 +37,7 @@ func (j *judge) reportAll(findings []*finding) {
 
 // examineRecorded runs the check of f without the generated entries, which a finding must not seem to need.
 func (j *judge) examineRecorded(f *finding) {
-	if s := withoutGenerated(f.script, j.ledger.isGeneratedAt); s.Commands() > 0 && f.check.Fits(s) {
+	if s := withoutGenerated(f.script, j.ledger.inputs.IsGeneratedAt); s.Commands() > 0 && f.check.Fits(s) {
 		j.examine(f.check, s, nil)
 		j.resume() // an entry may have needed the others
 	}
@@ -225,11 +226,11 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 		return s, true
 	}}
 
-	isGrown := j.job.seeds != nil || !j.ledger.searches && k.length() > longestMix // or it may be
+	isGrown := j.job.seeds != nil || !j.ledger.searches && k.length() > fsmlog.LongestMix // or it may be
 	if isGrown {
 		k.removeBlocks()
 	}
-	if !isGrown || k.length() <= longestMix/3 {
+	if !isGrown || k.length() <= fsmlog.LongestMix/3 {
 		relinker{runner: j.runner, k: &k, base: func() *result { return shortest.base }}.removeRanges(f.check.Retries)
 	}
 	if isViolation(f) || isRowOfData(f) {
@@ -290,7 +291,7 @@ func (j *judge) examinePools(f *finding) {
 
 	twice := f.script.UpTo(len(f.script.Entries))
 	for _, e := range f.script.Entries {
-		twice.Entries = appendAgain(twice.Entries, e, time.Millisecond)
+		twice.Entries = fsmlog.AppendAgain(twice.Entries, e, time.Millisecond)
 	}
 
 	// Other nondeterminism would fail that check too.

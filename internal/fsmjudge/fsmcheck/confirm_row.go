@@ -47,7 +47,7 @@ const consequenceTries = 2
 
 // seekConsequence tries further scripts in a check, if memory has differed in its run. That may be nil.
 func (j *judge) seekConsequence(c *check.Check, s script, run *result) {
-	if run == nil || c.Stage != check.Snapshots || s.Cut > longestMix || j.isDone() || !j.ledger.maySeek(run.suspects) {
+	if run == nil || c.Stage != check.Snapshots || s.Cut > fsmlog.LongestMix || j.isDone() || !j.ledger.maySeek(run.suspects) {
 		return
 	}
 
@@ -68,13 +68,13 @@ func revealingScripts(c *check.Check, s script) []script {
 	// The entries that have written a field often read it too.
 	twice := s.UpTo(s.Cut)
 	for _, e := range twice.Entries {
-		twice.Entries = appendAgain(twice.Entries, e, time.Millisecond)
+		twice.Entries = fsmlog.AppendAgain(twice.Entries, e, time.Millisecond)
 	}
 	scripts := []script{twice}
 
 	// A Snapshot that changes memory may reuse its work. One entry can forget to discard that, and the next hide it.
 	for n := 2; c.Accept == accept.Snapshot && n <= min(len(s.Entries), generatedSteps); n++ {
-		scripts = append(scripts, placed(s.Entries[:n:n], fsmlog.Places{Snapshot: n - 1}))
+		scripts = append(scripts, fsmlog.Placed(s.Entries[:n:n], fsmlog.Places{Snapshot: n - 1}))
 	}
 	return scripts
 }

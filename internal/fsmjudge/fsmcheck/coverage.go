@@ -44,7 +44,7 @@ func (l *ledger) countEntry(e entry, reply session.Reply) {
 		l.firstCommand = new(string(e.Data))
 	}
 	l.isVaried = l.isVaried || *l.firstCommand != string(e.Data)
-	l.hasGeneratedEntry = l.hasGeneratedEntry || l.isGenerated(e)
+	l.hasGeneratedEntry = l.hasGeneratedEntry || l.inputs.IsGenerated(e)
 
 	succeeded := uint64(1)
 	if reply.IsRejected {
@@ -52,7 +52,7 @@ func (l *ledger) countEntry(e entry, reply session.Reply) {
 	}
 	l.stats.Entries++
 	l.stats.Succeeded += succeeded
-	for _, k := range l.kindsOf(e, reply) {
+	for _, k := range l.program.KindsOf(e, reply.Kinds) {
 		l.kinds[k].Applied++
 		l.kinds[k].Succeeded += succeeded
 	}
@@ -73,10 +73,10 @@ func (l *ledger) settle(j job, s script, run *result) {
 		return
 	}
 
-	log := logOf(s, j.clock)
+	log := fsmlog.FromScript(s, j.clock)
 	log.Name, log.Places = j.name, nil
 	for i, e := range s.Entries {
-		log.Entries[i].IsGenerated = l.isGenerated(e)
+		log.Entries[i].IsGenerated = l.inputs.IsGenerated(e)
 	}
 	l.update(func() { l.options.Keep(log) })
 }
@@ -102,7 +102,7 @@ func (j *judge) noteRepetition(s script, plain *result) {
 
 	// The changes of members stay, since a machine may store them.
 	isRepeat := func(e entry) bool { return !e.IsConfiguration() && e.Index != s.Entries[first].Index }
-	once := j.play(placed(slices.DeleteFunc(slices.Clone(s.Entries), isRepeat), fsmlog.Places{}), check.Uninterrupted)
+	once := j.play(fsmlog.Placed(slices.DeleteFunc(slices.Clone(s.Entries), isRepeat), fsmlog.Places{}), check.Uninterrupted)
 	if j.resume() || !once.isComplete() {
 		return
 	}
@@ -117,7 +117,7 @@ func (j *judge) noteRepetition(s script, plain *result) {
 // whyNotGenerated returns Result.NotGenerated. All jobs have ended.
 func (l *ledger) whyNotGenerated() string {
 	switch {
-	case !l.searches, l.options.Supplements, !l.canGenerate(), l.hasGeneratedEntry, l.isDecidedLocked():
+	case !l.searches, l.options.Supplements, !l.program.CanGenerate(), l.hasGeneratedEntry, l.isDecidedLocked():
 		return ""
 	case l.generated.logs == 0, l.judgedWalks == 0 && l.lostGenerated == 0:
 		return "the search ended before a generated log was judged"

@@ -31,8 +31,8 @@ func (c *comparison) isSaved(d image.Difference) bool {
 	}
 
 	if s := c.script; c.roundTrips == nil {
-		for n := 1; n < 2*s.Cut && n <= longestMix; n *= 2 {
-			beginning := placed(s.Entries[:min(n, s.Cut)], fsmlog.Places{Snapshot: n})
+		for n := 1; n < 2*s.Cut && n <= fsmlog.LongestMix; n *= 2 {
+			beginning := fsmlog.Placed(s.Entries[:min(n, s.Cut)], fsmlog.Places{Snapshot: n})
 			if beginning.Commands() > 0 { // or it has no snapshot
 				c.roundTrips = append(c.roundTrips, roundTrip{original: c.play(beginning, check.Uninterrupted).Cut,
 					restored: c.play(beginning, check.Restore.Other).Cut})
@@ -98,8 +98,8 @@ func (rn *runner) worksOnSomeData(s script) bool {
 		!rn.hasData(whole.Cut) && !rn.hasData(whole.End)
 
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
-	for n := 1; n < 2*len(s.Entries) && n <= longestMix && !rn.isAbandoned(); n *= 2 {
-		beginning := placed(s.Entries[:min(n, len(s.Entries))], fsmlog.Places{Snapshot: n})
+	for n := 1; n < 2*len(s.Entries) && n <= fsmlog.LongestMix && !rn.isAbandoned(); n *= 2 {
+		beginning := fsmlog.Placed(s.Entries[:min(n, len(s.Entries))], fsmlog.Places{Snapshot: n})
 		run := rn.play(beginning, roundTrip)
 		last := beginning.Cut - 1
 		if rn.resume() || run.Final == nil {
@@ -160,8 +160,8 @@ func eachPart(root *image.Image, path string, visit func(path string, m *image.I
 // up. Every cluster's log has such an entry.
 func (c *comparison) panicsWithoutMembers(f *finding) bool {
 	at := f.failure.At
-	s := placed(slices.Clone(f.script.Entries[:at+1]), fsmlog.Places{})
-	s.Entries[at] = inPlaceOf(s.Entries[at], configuration(0))
+	s := fsmlog.Placed(slices.Clone(f.script.Entries[:at+1]), fsmlog.Places{})
+	s.Entries[at] = fsmlog.InPlaceOf(s.Entries[at], fsmlog.Configuration(0))
 
 	again := c.play(s, check.Uninterrupted).failure
 	if c.resume() || again == nil || again.At != at || again.Response.Stack != f.failure.Response.Stack {
@@ -197,7 +197,7 @@ func (c *comparison) earlierSuccess(f *finding) (after int, ok bool) {
 			break
 		}
 
-		run := c.play(script{Entries: append(entries[:n:n], inPlaceOf(entries[n], failed))}, check.Uninterrupted)
+		run := c.play(script{Entries: append(entries[:n:n], fsmlog.InPlaceOf(entries[n], failed))}, check.Uninterrupted)
 		if !c.resume() && run.succeeded(n) {
 			return n, true
 		}
@@ -233,7 +233,7 @@ func (c *comparison) waitsForServer() (waits bool) {
 		repeated = s.Entries[hang.At]
 	}
 	for range further {
-		s.Entries = appendAgain(s.Entries, repeated, 0)
+		s.Entries = fsmlog.AppendAgain(s.Entries, repeated, 0)
 	}
 
 	c.whileWaiting(untilBlocked, func() {

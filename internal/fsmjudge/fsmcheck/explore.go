@@ -24,6 +24,9 @@ const (
 	longestBurst = time.Second
 )
 
+// epoch is the clock of a generated log if none is given.
+var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
+
 // explorer makes the walks of one job.
 type explorer struct {
 	*runner
@@ -47,9 +50,9 @@ type explorer struct {
 // exploring returns the runner's explorer, which it creates at first.
 func (rn *runner) exploring() *explorer {
 	if l := rn.ledger; rn.explorer == nil {
-		rn.explorer = &explorer{runner: rn, generator: noGenerator{}, examples: len(l.given), renewsAt: firstRenewal}
-		if l.canGenerate() {
-			rn.explorer.generator = rn.program.NewGenerator(slices.Concat(l.given, l.stale))
+		rn.explorer = &explorer{runner: rn, generator: noGenerator{}, examples: len(l.inputs.Given), renewsAt: firstRenewal}
+		if l.program.CanGenerate() {
+			rn.explorer.generator = rn.program.NewGenerator(l.inputs.Examples())
 		}
 	}
 	return rn.explorer
@@ -58,8 +61,8 @@ func (rn *runner) exploring() *explorer {
 // renewIfDue replaces the generator once Options.Recording has brought examples, and at growing intervals. Early
 // results can teach it to avoid the very order of commands that a defect needs. The waypoints keep what it has reached.
 func (x *explorer) renewIfDue() {
-	if l := x.ledger; x.work >= x.renewsAt || x.examples != len(l.given) {
-		x.generator, x.examples = x.generator.Renewed(slices.Concat(l.given, l.stale)), len(l.given)
+	if l := x.ledger; x.work >= x.renewsAt || x.examples != len(l.inputs.Given) {
+		x.generator, x.examples = x.generator.Renewed(l.inputs.Examples()), len(l.inputs.Given)
 		x.renewsAt = x.work + max(firstRenewal, x.work/4)
 	}
 }
@@ -134,8 +137,8 @@ func (x *explorer) walkSeed(callsProperties bool, random *rand.Rand) (ok bool) {
 	}
 
 	// The corpus takes no steps from new walks.
-	entries, work := entriesOf(log), x.work
-	w := x.walk(walkPlan{route: route{entries: entries[:min(len(entries), longestWalk)], clock: log.Clock},
+	entries, work := fsmlog.EntriesOf(log), x.work
+	w := x.walk(walkPlan{route: route{entries: entries[:min(len(entries), fsmlog.LongestWalk)], clock: log.Clock},
 		isSaved: !log.IsStale, callsProperties: callsProperties}, random)
 	x.work = work
 
@@ -148,7 +151,7 @@ func (x *explorer) walkSeed(callsProperties bool, random *rand.Rand) (ok bool) {
 
 // walkOn makes a walk with new commands, unless none can be generated. Three in four continue a waypoint.
 func (x *explorer) walkOn(callsProperties bool, random *rand.Rand) bool {
-	if !x.ledger.canGenerate() || x.isAbandoned() {
+	if !x.ledger.program.CanGenerate() || x.isAbandoned() {
 		return false
 	}
 
@@ -166,7 +169,7 @@ func (x *explorer) walkOn(callsProperties bool, random *rand.Rand) bool {
 	if x.preview != nil && (w.changed != nil || random.IntN(8) == 0) { // a type or a library may have changed
 		x.preview(w, random)
 	}
-	if len(w.applied) > 2*longestMix {
+	if len(w.applied) > 2*fsmlog.LongestMix {
 		x.longWork += x.work - before
 	}
 	return true
@@ -175,28 +178,27 @@ func (x *explorer) walkOn(callsProperties bool, random *rand.Rand) bool {
 // plan returns the beginning of a walk: a waypoint if it continues one, or else mostly that of a given log.
 func (x *explorer) plan(continues bool, choose func(int, *rand.Rand) *waypoint, random *rand.Rand) walkPlan {
 	l := x.ledger
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	longest, _ := l.mixer.WalkLimits()
 	if continues {
-		if from := choose(l.mixer.maxWalk, random); from != nil {
+		if from := choose(longest, random); from != nil {
 			return walkPlan{route: from.route, from: from}
 		}
 	}
-	if len(l.given) == 0 {
+	if len(l.inputs.Given) == 0 {
 		return walkPlan{route: route{clock: epoch}}
 	}
 
-	log := l.given[random.IntN(len(l.given))]
+	log := l.inputs.Given[random.IntN(len(l.inputs.Given))]
 	p := walkPlan{route: route{clock: log.Clock}}
 	if random.IntN(3) > 0 {
-		p.entries = l.mixer.beginning(log, min(longestMix, l.mixer.maxWalk)/2, random)
+		p.entries = l.mixer.Beginning(log, min(fsmlog.LongestMix, longest)/2, random)
 	}
 	return p
 }
 
 // ordinaryLog returns a log for a turn in which nothing is new. Many defects depend on values, and not on new code.
 func (x *explorer) ordinaryLog(random *rand.Rand) proposal {
-	if !x.ledger.canGenerate() || x.isAbandoned() {
+	if !x.ledger.program.CanGenerate() || x.isAbandoned() {
 		return proposal{}
 	}
 

@@ -40,7 +40,7 @@ func (l *ledger) hasFaultsDue() bool {
 	}
 	switch {
 	case !l.searches:
-		return l.stats.Reached == len(l.given) && l.faulted.steps < replayedFaults
+		return l.stats.Reached == len(l.inputs.Given) && l.faulted.steps < replayedFaults
 	case l.options.Steps > 0:
 		return l.faulted.steps < firstFaults+min(l.steps(), l.options.Steps)/stepsPerFault
 	}
@@ -106,7 +106,7 @@ func (j *judge) offerForFaults(s script, plain *result) error {
 	s = s.UpTo(min(len(s.Entries), longestFaulted))
 	log := &faultpool.Log{Name: j.job.name, Clock: j.job.clock, Script: s, Goals: l.goalsIn(s, plain)}
 	for at, e := range s.Entries {
-		log.Kinds = append(log.Kinds, fmt.Sprint(l.kindsOf(e, plain.Replies[at]), e.IsConfiguration()))
+		log.Kinds = append(log.Kinds, fmt.Sprint(l.program.KindsOf(e, plain.Replies[at].Kinds), e.IsConfiguration()))
 	}
 	l.faults.Offer(log)
 	if saved != nil {
@@ -140,7 +140,7 @@ func (j *judge) injectFaults(next job) error {
 	for range logsPerJob {
 		if log := in.pool.NextLog(); log != nil {
 			n := len(log.Entries)
-			in.list(log, snapshotAt(log.Entries, n-random.IntN((n+1)/2), random))
+			in.list(log, fsmlog.SnapshotAt(log.Entries, n-random.IntN((n+1)/2), random))
 		}
 	}
 	return in.trySome(faultsPerJob)
@@ -226,7 +226,7 @@ func (in injector) list(log *faultpool.Log, s script) {
 func (in injector) listEntries(log *faultpool.Log, batch int) {
 	size := max(1, batch)
 	for i, seen := range in.play(log.Script, check.EachEntry(size)).Interruptions {
-		s := placed(log.Entries, fsmlog.Places{Persist: (i + 1) * size})
+		s := fsmlog.Placed(log.Entries, fsmlog.Places{Persist: (i + 1) * size})
 		if size > 1 || !s.Entries[i].IsConfiguration() || in.facts.TakesConfigurations() {
 			t := faultpool.Trial{Log: log, Script: s, Fault: check.Fault{In: check.InApply, Batch: batch}}
 			in.pool.Add(t, seen.Points)
@@ -235,7 +235,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) {
 }
 
 func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Places) {
-	t := faultpool.Trial{Log: log, Script: placed(log.Entries, at), Fault: check.Fault{In: call}}
+	t := faultpool.Trial{Log: log, Script: fsmlog.Placed(log.Entries, at), Fault: check.Fault{In: call}}
 	in.with(log, func() {
 		if points, ok := in.pointsOf(in.planOf(t), t.Script); ok {
 			in.pool.Add(t, points)
@@ -322,6 +322,6 @@ func (in injector) recheck(s script) {
 	in.host.Stop()
 	if plain := in.play(s, check.Uninterrupted); plain.failure == nil {
 		in.runStages(s, plain)
-		in.examine(check.TwoRestarts, placed(s.Entries, fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
+		in.examine(check.TwoRestarts, fsmlog.Placed(s.Entries, fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
 	}
 }

@@ -109,7 +109,7 @@ func (f *frontier) update(change func()) {
 func (l *ledger) goalsOf(e entry, reply session.Reply) []int {
 	goals := slices.Clip(reply.Blocks)
 	if !reply.IsRejected {
-		for _, kind := range l.kindsOf(e, reply) {
+		for _, kind := range l.program.KindsOf(e, reply.Kinds) {
 			goals = append(goals, l.frontier.firstKind+kind)
 		}
 	}
@@ -177,7 +177,7 @@ func (f *frontier) addReads(log route, sites []protocol.Site, kinds []int) {
 	}
 	if isNew {
 		f.suspects = append(f.suspects, log)
-	} else if isDue && len(log.entries) <= longestMix {
+	} else if isDue && len(log.entries) <= fsmlog.LongestMix {
 		f.rereads = append(f.rereads, log)
 	}
 }
@@ -199,7 +199,7 @@ func (f *frontier) addFailure(key string, log failureLog) {
 		f.suspects = append(f.suspects, log.route)
 	case n == 1:
 		f.failures = append(f.failures, log.route)
-	case log.dependsOnLog && len(log.entries) <= longestMix:
+	case log.dependsOnLog && len(log.entries) <= fsmlog.LongestMix:
 		f.recurring = []route{log.route}
 	}
 }

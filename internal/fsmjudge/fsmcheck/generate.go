@@ -7,8 +7,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 )
 
-func (l *ledger) canGenerate() bool { return l.program.NewGenerator != nil }
-
 // noGenerator lets walks apply saved and stale logs whose format is unknown.
 type noGenerator struct{}
 

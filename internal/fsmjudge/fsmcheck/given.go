@@ -15,7 +15,7 @@ import (
 func (l *ledger) addLogs(logs []fsmlog.Log) {
 	logs = slices.DeleteFunc(slices.Clone(logs), fsmlog.Log.LacksCommands)
 	if !l.options.Supplements { // the module's search knows best which logs matter
-		logs = byNovelty(logs)
+		logs = fsmlog.ByNovelty(logs)
 	}
 
 	for _, log := range logs {
@@ -23,7 +23,7 @@ func (l *ledger) addLogs(logs []fsmlog.Log) {
 			log.Clock = l.began.Round(0)
 		}
 		if log.IsStale {
-			l.stale = append(l.stale, log)
+			l.inputs.Stale = append(l.inputs.Stale, log)
 		}
 
 		isGenerated := log.Places == nil &&
@@ -31,15 +31,11 @@ func (l *ledger) addLogs(logs []fsmlog.Log) {
 		if log.IsStale || isGenerated && l.searches && !l.options.Supplements {
 			l.frontier.seeds = append(l.frontier.seeds, log)
 		} else {
-			l.given = append(l.given, log)
+			l.inputs.AddGiven(log)
 		}
 	}
 
-	l.recorded = recordedData(l.given)
-	l.stats.Given = len(l.given)
-	if l.searches {
-		l.mixer.logs = l.given
-	}
+	l.stats.Given = len(l.inputs.Given)
 }
 
 // takeRecording waits for Options.Recording, and enters its logs. It waits for the running jobs too, since an entry
@@ -59,7 +55,7 @@ func (l *ledger) takeRecording(ctx context.Context) {
 
 	f := l.frontier
 	f.seeds = slices.DeleteFunc(f.seeds, func(log fsmlog.Log) bool { return log.IsStale })
-	f.stale, l.stale = nil, nil
+	f.stale, l.inputs.Stale = nil, nil
 	l.addLogs(logs)
 
 	l.awaitsRecording = false

@@ -53,10 +53,10 @@ type grower struct {
 // so the logs take turns. The caller holds the lock.
 func (l *ledger) addSeeds(j job, s script, run *result) {
 	seen := map[string]bool{}
-	for i, e := range s.Entries[:min(len(s.Entries), longestMix)] {
-		kind := fmt.Sprint(l.kindsOf(e, run.Replies[i]))
+	for i, e := range s.Entries[:min(len(s.Entries), fsmlog.LongestMix)] {
+		kind := fmt.Sprint(l.program.KindsOf(e, run.Replies[i].Kinds))
 		if len(l.kinds) == 0 {
-			kind = shapeOf(e.Data)
+			kind = fsmlog.ShapeOf(e.Data)
 		}
 		if e.IsConfiguration() || run.Replies[i].IsRejected || seen[kind] {
 			continue
@@ -92,7 +92,7 @@ func (g *grower) script(n, tail int) script {
 	for i := range n {
 		e := g.entries[g.at]
 		e.Data = g.copyOf(i)
-		entries = appendAgain(entries, e, time.Millisecond)
+		entries = fsmlog.AppendAgain(entries, e, time.Millisecond)
 	}
 
 	cut := len(entries)
@@ -104,7 +104,7 @@ func (g *grower) script(n, tail int) script {
 	if cut == len(entries) && tail > 0 { // Persist needs an entry to overlap
 		cut--
 	}
-	return placed(entries, fsmlog.Places{Snapshot: cut, Persist: cut + maxOverlap, Lagging: cut / 2})
+	return fsmlog.Placed(entries, fsmlog.Places{Snapshot: cut, Persist: cut + fsmlog.MaxOverlap, Lagging: cut / 2})
 }
 
 // growth is the job that grows large states.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -340,7 +341,7 @@ func (j *judge) tryRetries(s script, base *result) {
 	entries := slices.Clone(s.Entries)
 	for at := len(s.Entries) - 1; at >= max(0, len(s.Entries)-most); at-- {
 		if e := s.Entries[at]; base.succeeded(at) && !e.IsConfiguration() {
-			entries = appendAgain(entries, e, time.Millisecond)
+			entries = fsmlog.AppendAgain(entries, e, time.Millisecond)
 		}
 	}
 	retried := script{Entries: entries, Cut: len(entries)}.Clamped()

@@ -44,14 +44,12 @@ type ledger struct {
 	faults   *faultpool.Pool
 
 	// running is locked for reading during each job. It guards the logs, which only Options.Recording changes.
-	running      sync.RWMutex
-	given, stale []fsmlog.Log
-	// recorded has the data of the commands that are not generated.
-	recorded        map[string]bool
+	running         sync.RWMutex
+	inputs          *fsmlog.Inputs
+	mixer           *fsmlog.Mixer
 	awaitsRecording bool
 
-	mu    sync.Mutex
-	mixer mixer
+	mu sync.Mutex
 	accounts
 	// givenDelay is when Options.Recording has delivered, and givenTime when a given log last ran.
 	givenDelay, givenTime time.Duration
@@ -116,10 +114,8 @@ func newLedger(p *fsmprogram.Program, logs []fsmlog.Log, o Options, searches boo
 	l.faults = faultpool.New(o.Seed)
 	l.searches = searches
 	l.reached = make([]bool, len(p.Blocks))
-	l.mixer = mixer{avoided: map[string]bool{}, maxLength: longestMix, maxWalk: longestWalk}
-	if o.Steps > 0 { // one log must not take all of them
-		l.mixer.maxWalk = int(min(longestWalk, max(longestMix, o.Steps/2)))
-	}
+	l.inputs = &fsmlog.Inputs{}
+	l.mixer = fsmlog.NewMixer(l.inputs, o.Steps)
 	l.awaitsRecording = o.Recording != nil
 	l.addLogs(logs)
 
@@ -349,7 +345,7 @@ func (l *ledger) addAbandoned(j job, a *abandonment) {
 
 	// The server may never send what has ended a generated log, so that does not make the search undecided.
 	isExpected := j.proposal.queue == &l.frontier.failures && l.frontier.hasWaypoints()
-	if j.generates && (l.stats.Judged > 0 || len(l.given) > 0 || l.awaitsRecording || isExpected) {
+	if j.generates && (l.stats.Judged > 0 || len(l.inputs.Given) > 0 || l.awaitsRecording || isExpected) {
 		if !isExpected { // the generator avoids that cause already
 			l.lostGenerated++
 		}
@@ -366,20 +362,9 @@ func (l *ledger) addAbandoned(j job, a *abandonment) {
 		l.abandonments = append(l.abandonments, fmt.Sprintf("%s, in %s", a.reason, j.name))
 	}
 	if a.entry != nil && !j.generates {
-		l.mixer.avoid(j.scripts[0], a.entry)
+		l.mixer.AvoidLoss(j.scripts[0], *a.entry)
 	}
 	l.reportProgress()
-}
-
-// kindsOf returns the kinds of a command.
-func (l *ledger) kindsOf(e entry, reply session.Reply) []int {
-	kinds := reply.Kinds
-	if l.program.KindOf != nil {
-		kinds = []int{l.program.KindOf(e.Data)}
-	}
-	return slices.DeleteFunc(slices.Clone(kinds), func(k int) bool {
-		return k < 0 || k >= len(l.kinds) || e.IsConfiguration()
-	})
 }
 
 // hasNewKind reports whether a kind of command has first succeeded in a run.
@@ -388,7 +373,7 @@ func (l *ledger) hasNewKind(s script, run *result) (has bool) {
 	defer l.mu.Unlock()
 	for i, e := range s.Entries {
 		isNew := func(k int) bool { return l.kinds[k].Succeeded == 0 && !run.Replies[i].IsRejected }
-		has = has || slices.ContainsFunc(l.kindsOf(e, run.Replies[i]), isNew)
+		has = has || slices.ContainsFunc(l.program.KindsOf(e, run.Replies[i].Kinds), isNew)
 	}
 	return has
 }
@@ -428,7 +413,7 @@ func (l *ledger) finish(j job, s script, run *result) {
 	for i, e := range s.Entries {
 		reply := run.Replies[i]
 		l.countEntry(e, reply)
-		if reply.IsRejected && reply.Denied != "" && !e.IsConfiguration() && !(j.generates && l.hasGenerated(s)) {
+		if reply.IsRejected && reply.Denied != "" && !e.IsConfiguration() && !(j.generates && l.inputs.HasGenerated(s)) {
 			l.reasons = ordered.Add(l.reasons, "an entry failed"+deniedClause(reply.Denied))
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 )
 
 // proposal is a log of a walk that is worth the checks.
@@ -22,12 +24,12 @@ type proposal struct {
 
 // scripts returns those of its job.
 func (p proposal) scripts(random *rand.Rand) []script {
-	after := snapshotAt(p.entries, p.to, random)
+	after := fsmlog.SnapshotAt(p.entries, p.to, random)
 	if p.claims == nil && p.to > 1 && random.IntN(2) == 0 { // a lagging instance still has what the entry removes
 		after.Lag = p.to - 1
 	}
 
-	before := snapshotAt(p.entries, p.from, random)
+	before := fsmlog.SnapshotAt(p.entries, p.from, random)
 	for before.Cut < p.to && before.UpTo(before.Cut).Commands() == 0 { // a snapshot needs one
 		before.Cut++
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
@@ -147,7 +148,7 @@ func (rn *runner) play(s script, r *check.Run) *result {
 }
 
 func (rn *runner) playWith(s script, r *check.Run, how settings) *result {
-	how.mayBeInvalid = !rn.ledger.options.Supplements && rn.ledger.hasGenerated(s)
+	how.mayBeInvalid = !rn.ledger.options.Supplements && rn.ledger.inputs.HasGenerated(s)
 	return rn.withProperties(r.Ops(s), how.properties, func(ops check.Ops) *result {
 		return rn.excuseEmptyState(rn.execute(how, ops...))
 	})
@@ -193,7 +194,7 @@ func (rn *runner) begin(run *result) *session.Session {
 	case rn.acceptsEntries && !rn.isolated:
 		o.MinPipeline = 1
 	case rn.job.seeds != nil:
-		o.MinPipeline = longestMix + 1
+		o.MinPipeline = fsmlog.LongestMix + 1
 	}
 	return session.New(rn.ctx, &rn.host, o)
 }

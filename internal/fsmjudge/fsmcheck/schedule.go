@@ -95,7 +95,7 @@ func (l *ledger) endJob(j job) { l.update(func() { l.accountOf(j).addRunning(-1)
 
 func (l *ledger) chooseJob() (j job, ok bool) {
 	number := l.ofGiven.logs + l.mixed.logs
-	isGiven := l.stats.Reached < len(l.given) && (!l.options.Supplements || !l.searches || number%2 == 0)
+	isGiven := l.stats.Reached < len(l.inputs.Given) && (!l.options.Supplements || !l.searches || number%2 == 0)
 	generated := job{number: l.generated.logs, name: "a generated log", generates: true}
 
 	// If most logs are lost, the search is undecided however long it goes on.
@@ -128,12 +128,11 @@ func (l *ledger) chooseJob() (j job, ok bool) {
 func (l *ledger) recordedJob(isGiven bool, number int) (j job, ok bool) {
 	random := rand.New(rand.NewPCG(l.options.Seed, uint64(number)))
 	if !isGiven {
-		j, ok = l.mixer.next(random)
-		j.number = number
-		return j, ok
+		s, clock, ok := l.mixer.Mix(random)
+		return job{number: number, name: "a mix", clock: clock, scripts: []script{s}}, ok && l.searches
 	}
 
-	j = givenJob(l.given[l.stats.Reached], random)
+	j = givenJob(l.inputs.Given[l.stats.Reached], random)
 	j.number = number
 	l.stats.Reached++
 	if l.options.Supplements && l.searches {
@@ -191,14 +190,14 @@ func (l *ledger) spent() (share float64) {
 // isTimeToGrow reports whether half of the search is over, by which time most kinds of command have succeeded.
 func (l *ledger) isTimeToGrow() bool {
 	const enough = 200
-	isReady := l.options.Supplements || l.stats.Reached == len(l.given) && !l.awaitsRecording
+	isReady := l.options.Supplements || l.stats.Reached == len(l.inputs.Given) && !l.awaitsRecording
 	logs := l.ofGiven.logs + l.mixed.logs + l.generated.logs
 	return l.searches && !l.hasGrown && l.seeds != nil && isReady && (l.spent() >= 0.5 || logs > enough)
 }
 
 // hasWalks reports whether walks can lead to further logs.
 func (l *ledger) hasWalks() bool {
-	return l.searches && !l.options.Supplements && (l.canGenerate() || l.frontier.hasLogs()) &&
+	return l.searches && !l.options.Supplements && (l.program.CanGenerate() || l.frontier.hasLogs()) &&
 		l.lostGenerated <= maxLostGenerated+l.stats.Judged/10
 }
 

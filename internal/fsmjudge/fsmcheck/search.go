@@ -34,7 +34,7 @@ func Replay(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Opt
 func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	l.probeFixtures(ctx, l.options.Scratch)
 
-	if err := l.runJobs(ctx, slices.Concat(l.given, l.frontier.seeds), func(ctx context.Context, name string) error {
+	if err := l.runJobs(ctx, slices.Concat(l.inputs.Given, l.frontier.seeds), func(ctx context.Context, name string) error {
 		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[stuckCheck]bool{}}
 		defer j.close()
 		if err := j.learnBaseline(); err != nil {
@@ -50,7 +50,7 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 // runJobs validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
 func (l *ledger) runJobs(ctx context.Context, logs []fsmlog.Log, work func(ctx context.Context, name string) error) error {
 	for _, log := range logs {
-		if err := checkConfigurations(log); err != nil {
+		if err := fsmlog.CheckConfigurations(log); err != nil {
 			return err
 		}
 	}

@@ -27,7 +27,7 @@ type narrator struct{ *runner }
 // describe tells a finding to the user.
 func (nr narrator) describe(f *finding) *Violation {
 	v := &Violation{Problem: f.problem(), Key: f.key().String(), Headline: nr.headline(f), Line: f.check.Site.Line,
-		Steps: nr.steps(f), Advice: nr.advice(f), Log: logOf(f.script, nr.job.clock), ShrunkFrom: f.shrunkFrom}
+		Steps: nr.steps(f), Advice: nr.advice(f), Log: fsmlog.FromScript(f.script, nr.job.clock), ShrunkFrom: f.shrunkFrom}
 	v.Advice = slices.Concat(nr.serverAdvice(f), v.Advice, f.denials().advice(f.failure))
 	v.Log.Name = nr.job.name
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.ledger.options.FailOnPanics
@@ -35,7 +35,7 @@ func (nr narrator) describe(f *finding) *Violation {
 		v.Log.Fault = &p.Fault
 		v.NeedsFailOn = p.FailsWrite && isViolation(f)
 	}
-	v.Generated = generatedNumbers(f.script, nr.ledger.isGeneratedAt)
+	v.Generated = generatedNumbers(f.script, nr.ledger.inputs.IsGeneratedAt)
 
 	all := append([]*finding{f}, f.related...)
 	v.Differences = nr.differenceLines(all)

@@ -100,7 +100,7 @@ func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {
 	l.newer.probeFixtures(ctx, l.options.Scratch)
 	l.probeFixtures(ctx, l.options.Scratch)
 
-	if err := l.runJobs(ctx, slices.Concat(l.given, l.newer.given), func(ctx context.Context, job string) error {
+	if err := l.runJobs(ctx, slices.Concat(l.inputs.Given, l.newer.inputs.Given), func(ctx context.Context, job string) error {
 		// The last element of the folder selects the constructor's random numbers, which both versions share.
 		versionOf := func(name string, own *ledger) *version {
 			rn := own.newRunner(ctx, filepath.Join(l.options.Scratch, name, job))
@@ -156,7 +156,7 @@ func (l *upgradeLedger) vacuity() []string {
 	switch s := l.stats; {
 	case len(l.violations) > 0, len(l.reasons) > 0 && s.Judged == 0:
 		return nil
-	case s.Given == 0 && !(l.searches && l.canGenerate()):
+	case s.Given == 0 && !(l.searches && l.program.CanGenerate()):
 		reason = "the old version has no entries: its tests apply none, and the format of its commands is unknown. " +
 			"Add such a test to a checkout of it, and give that directory to --upgrade-from"
 	case s.Lost > 0 && (s.Lost >= s.Judged || 2*l.lostGiven > s.Reached):
@@ -222,7 +222,7 @@ func (l *upgradeLedger) allCaveats() []string {
 			lackingLater = append(lackingLater, k.Name)
 		}
 	}
-	unused := s.Given - s.Reached + len(l.newer.given) - l.usedNewLogs
+	unused := s.Given - s.Reached + len(l.newer.inputs.Given) - l.usedNewLogs
 	mostWereJudged := s.Lost < s.Judged // successes in the other logs are not counted
 	add(mostWereJudged && lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
 	add(mostWereJudged && lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
@@ -231,7 +231,7 @@ func (l *upgradeLedger) allCaveats() []string {
 		" in which the versions seemed to differ, or read the clock or random numbers")
 	add(s.Given == 0, "all old entries were generated")
 	add(unused > 0, fmt.Sprintf("%d of the recorded logs met no upgrade in time", unused))
-	add(len(l.newer.given) == 0 && !l.newer.canGenerate(), "no entry of the new version followed the upgrade")
+	add(len(l.newer.inputs.Given) == 0 && !l.newer.program.CanGenerate(), "no entry of the new version followed the upgrade")
 	return caveats
 }
 
@@ -258,7 +258,7 @@ func (l *upgradeLedger) countLater(s script, run *result) {
 	l.newer.mu.Lock()
 	defer l.newer.mu.Unlock()
 	for i, e := range s.Entries {
-		for _, k := range l.newer.kindsOf(e, run.Replies[i]) {
+		for _, k := range l.newer.program.KindsOf(e, run.Replies[i].Kinds) {
 			if i >= s.Cut && !run.Replies[i].IsRejected {
 				l.newer.kinds[k].Succeeded++
 			}

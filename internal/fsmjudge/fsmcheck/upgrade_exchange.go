@@ -126,15 +126,9 @@ func (x *exchange) removeFailed(v *version, f *session.Failure, times int) {
 	if f.Is(session.Hang) {
 		times = maxDropped
 		x.ledger.caveat(fmt.Sprintf("some logs ended early, since %s of the %s version hung", f.Method, v.name))
-		v.ledger.avoid(x.script, &x.script.Entries[f.At])
+		v.ledger.mixer.AvoidLoss(x.script, x.script.Entries[f.At])
 	}
 	x.remove(f.At, times)
-}
-
-func (l *ledger) avoid(s script, e *protocol.Entry) {
-	if l.searches {
-		l.update(func() { l.mixer.avoid(s, e) })
-	}
 }
 
 // abandonAt ends the log at a failure that the other version has no part in.
@@ -198,8 +192,8 @@ func (x *exchange) blameOldEntry(f *session.Failure) {
 
 // hasUntested reports whether the old version has tests, and the old log of s has an entry that they lack.
 func (x *exchange) hasUntested(s script) bool {
-	hasTests := len(x.ledger.given) > 0 || x.ledger.skipsTests
-	return hasTests && slices.ContainsFunc(s.Entries[:s.Cut], x.ledger.isGenerated)
+	hasTests := len(x.ledger.inputs.Given) > 0 || x.ledger.skipsTests
+	return hasTests && slices.ContainsFunc(s.Entries[:s.Cut], x.ledger.inputs.IsGenerated)
 }
 
 func (x *exchange) haveBothSaved() bool {

@@ -111,7 +111,7 @@ func upgradesIn(j job, random *rand.Rand) []script {
 	case p.claims != nil: // its new code also runs on an old snapshot
 		return j.scripts
 	case j.number%2 == 0:
-		return []script{snapshotAt(p.entries, len(p.entries), random)}
+		return []script{fsmlog.SnapshotAt(p.entries, len(p.entries), random)}
 	}
 	return j.scripts[:1]
 }
@@ -146,11 +146,11 @@ func (p *pair) judgeScript(s script) *exchange {
 // success. A slow machine has no time for all, and learns of the others as they are judged.
 func (p *pair) learnValid() {
 	const share = 0.2
-	for _, log := range p.ledger.given {
+	for _, log := range p.ledger.inputs.Given {
 		if !p.ledger.searches || p.ledger.spent() > share {
 			return
 		}
-		s := script{Entries: entriesOf(log)}
+		s := script{Entries: fsmlog.EntriesOf(log)}
 		p.old.job.clock = log.Clock
 		p.ledger.learnValid(s.Entries, p.old.play(s, check.Uninterrupted))
 		p.resume()
@@ -177,17 +177,17 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 	// Each log of the new version's tests follows one upgrade as a whole.
 	var commands []fsmlog.Entry
 	l.update(func() {
-		if l.usedNewLogs < len(l.newer.given) {
-			commands = slices.Clone(l.newer.given[l.usedNewLogs].Entries)
+		if l.usedNewLogs < len(l.newer.inputs.Given) {
+			commands = slices.Clone(l.newer.inputs.Given[l.usedNewLogs].Entries)
 			l.usedNewLogs++
 		}
 	})
-	generates := commands == nil && l.newer.canGenerate() && (len(l.newer.given) == 0 || random.IntN(2) == 0)
+	generates := commands == nil && l.newer.program.CanGenerate() && (len(l.newer.inputs.Given) == 0 || random.IntN(2) == 0)
 	if commands == nil && !generates {
-		commands = l.newer.somePieces(random)
+		commands = l.newer.mixer.Pieces(fsmlog.LongestPiece, random)
 	}
-	commands = slices.DeleteFunc(append(commands, l.somePieces(random)...), func(e fsmlog.Entry) bool { return e.IsConfiguration })
-	s.Entries = slices.Concat(s.Entries, continued(s.Entries, commands, p.old.job.clock.UTC(), random))
+	commands = slices.DeleteFunc(append(commands, l.mixer.Pieces(fsmlog.LongestPiece, random)...), func(e fsmlog.Entry) bool { return e.IsConfiguration })
+	s.Entries = slices.Concat(s.Entries, fsmlog.Continued(s.Entries, commands, p.old.job.clock.UTC(), random))
 
 	if generates {
 		// The walk ends at a failure, which may come before the new entries.
@@ -198,14 +198,6 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 		p.resume()
 	}
 	return s
-}
-
-// somePieces returns a few commands of the given logs, if there are any.
-func (l *ledger) somePieces(random *rand.Rand) (commands []fsmlog.Entry) {
-	if len(l.given) > 0 {
-		l.update(func() { commands = l.mixer.pieces(random, longestPiece) })
-	}
-	return commands
 }
 
 // attempt returns the result of a run, in which a crash or a hang is a failure like any other. The caller has the other
@@ -231,7 +223,7 @@ func (v *version) attempt(how settings, ops check.Ops) *result {
 
 // kindOf names the kind of a command.
 func (v *version) kindOf(e entry, reply session.Reply) string {
-	if kinds := v.ledger.kindsOf(e, reply); len(kinds) > 0 {
+	if kinds := v.program.KindsOf(e, reply.Kinds); len(kinds) > 0 {
 		return v.program.Kinds[kinds[0]]
 	}
 	return "Apply"

@@ -23,7 +23,7 @@ func (x *exchange) compareOutcomes() int {
 
 		// A generator also tries unknown numbers and names. No old server has sent one that has a meaning now.
 		isNew := x.isNewCommand(i, x.replayed.Replies[i])
-		if isNew && x.ledger.isGenerated(e) {
+		if isNew && x.ledger.inputs.IsGenerated(e) {
 			if !x.original.Replies[i].IsRejected {
 				x.ledger.caveat("generated old logs had no " + x.new.kindOf(e, x.replayed.Replies[i]) +
 					", which seems to be a new kind of command")
@@ -61,8 +61,8 @@ func (x *exchange) failsOnUnusual(at int) bool {
 func (x *exchange) isNewCommand(at int, reply session.Reply) bool {
 	e, oldKinds := x.script.Entries[at], x.old.program.Kinds
 	isNew := func(k int) bool { return !slices.Contains(oldKinds, x.new.program.Kinds[k]) }
-	return len(oldKinds) > 0 && len(x.ledger.kindsOf(e, x.original.Replies[at])) == 0 &&
-		slices.ContainsFunc(x.ledger.newer.kindsOf(e, reply), isNew)
+	return len(oldKinds) > 0 && len(x.ledger.program.KindsOf(e, x.original.Replies[at].Kinds)) == 0 &&
+		slices.ContainsFunc(x.ledger.newer.program.KindsOf(e, reply.Kinds), isNew)
 }
 
 func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.Index) }

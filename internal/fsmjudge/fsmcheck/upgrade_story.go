@@ -64,7 +64,7 @@ func (m *mismatch) advice() []string {
 
 // savedLog returns the log that repeats m.
 func (p *pair) savedLog(m *mismatch) fsmlog.Log {
-	log := logOf(m.script, p.old.job.clock)
+	log := fsmlog.FromScript(m.script, p.old.job.clock)
 	log.Name = p.old.job.name
 	log.Places = &fsmlog.Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
 	if start := m.exchange.start; start != nil {
@@ -74,7 +74,7 @@ func (p *pair) savedLog(m *mismatch) fsmlog.Log {
 
 	// A replay must find it unusual too, or its directive would not match there.
 	for i, e := range m.script.Entries {
-		isUnusual := p.ledger.isGenerated(e) || !e.IsConfiguration() && !p.ledger.isValid(e)
+		isUnusual := p.ledger.inputs.IsGenerated(e) || !e.IsConfiguration() && !p.ledger.isValid(e)
 		log.Entries[i].IsGenerated = m.isUnusual && isUnusual
 	}
 	return log
@@ -83,7 +83,7 @@ func (p *pair) savedLog(m *mismatch) fsmlog.Log {
 // isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.
 func (p *pair) isGenerated(s script, at int) bool {
 	e := s.Entries[at]
-	return p.ledger.isGenerated(e) && (at < s.Cut || p.ledger.newer.isGenerated(e))
+	return p.ledger.inputs.IsGenerated(e) && (at < s.Cut || p.ledger.newer.inputs.IsGenerated(e))
 }
 
 func headlineOf(all []*mismatch) string {

@@ -55,7 +55,7 @@ func (l *ledger) vacuity() (reasons []string) {
 	switch {
 	case len(l.violations) > 0, l.facts.Type == "":
 		return nil
-	case s.Given == 0 && !(l.searches && l.canGenerate()):
+	case s.Given == 0 && !(l.searches && l.program.CanGenerate()):
 		return []string{"there are no entries to apply"}
 	case s.Lost >= s.Judged && s.Lost > 0:
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", s.Lost,

@@ -18,8 +18,6 @@ import (
 const (
 	// walkLength is the usual number of commands that a walk adds to its beginning.
 	walkLength = 48
-	// longestWalk limits its entries in all. Larger states are for growth.go.
-	longestWalk = 512
 	// recordedPercent is the share of recorded commands among those that it adds.
 	recordedPercent = 10
 	// repeatedPercent is that of repeats, once a command has run changed code. A changed limit needs many on one key.
@@ -155,20 +153,14 @@ func (w *walk) replay() {
 
 // addCommands applies the planned number of commands, with the events of a cluster between them.
 func (w *walk) addCommands(random *rand.Rand) {
-	var recorded []fsmlog.Entry
-	var avoidsMembers bool
-	var longest int
 	l := w.ledger
-	l.update(func() {
-		avoidsMembers, longest = l.mixer.avoidsMembers, max(l.mixer.maxWalk, len(w.entries)+1)
-		if len(l.mixer.logs) > 0 {
-			recorded = l.mixer.pieces(random, w.commands)
-		}
-	})
+	longest, avoidsMembers := l.mixer.WalkLimits()
+	longest = max(longest, len(w.entries)+1)
+	recorded := l.mixer.Pieces(w.commands, random)
 	commands := append(recorded, make([]fsmlog.Entry, w.commands-len(recorded))...)
 
 	tried := uint64(0)
-	for i, e := range continued(w.applied, commands, w.clock.UTC(), random) {
+	for i, e := range fsmlog.Continued(w.applied, commands, w.clock.UTC(), random) {
 		if w.hasEnded || tried > 0 && len(w.applied) >= longest {
 			break
 		}
@@ -210,7 +202,7 @@ func (w *walk) apply(e entry) {
 
 	reply, effect := s.Replies[at], fsmprogram.Succeeded
 	switch f := w.run.failure; {
-	case s.Denied != "" && w.ledger.hasGenerated(script{Entries: append(slices.Clip(w.applied), e)}):
+	case s.Denied != "" && w.ledger.inputs.HasGenerated(script{Entries: append(slices.Clip(w.applied), e)}):
 		// A made-up path or address must not make the search undecided, as the denial of a recorded one does.
 		w.ledger.caveat("some generated entries were left out, since the sandbox denied their actions")
 		effect, w.hasEnded = fsmprogram.Denied, true
@@ -223,7 +215,7 @@ func (w *walk) apply(e entry) {
 
 	if !e.IsConfiguration() {
 		handlesError := func(block int) bool { return w.program.Blocks[block].HandlesError }
-		w.generator.Observe(fsmlog.Entry{Index: e.Index, Data: e.Data, IsGenerated: w.ledger.isGenerated(e)},
+		w.generator.Observe(fsmlog.Entry{Index: e.Index, Data: e.Data, IsGenerated: w.ledger.inputs.IsGenerated(e)},
 			fsmprogram.Observation{Effect: effect, Reply: reply.Value, Depth: len(reply.Blocks),
 				MetError: slices.ContainsFunc(reply.Blocks, handlesError)})
 	}
@@ -260,7 +252,7 @@ func (w *walk) noteReturned(e entry, reply session.Reply) {
 	w.repeats[path]++
 
 	log := route{entries: slices.Clip(w.kept), clock: w.clock}
-	front.addReads(log, w.session.Sites[session.InApply], w.ledger.kindsOf(e, reply))
+	front.addReads(log, w.session.Sites[session.InApply], w.program.KindsOf(e, reply.Kinds))
 	if p := front.addWaypoint(log, w.paths, w.repeats[path], goals); p != nil {
 		p.positions.Store(w.generator, w.generator.Position())
 		w.hasClimbed = w.hasClimbed || w.repeats[path] >= manyRepeats

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
@@ -120,9 +121,9 @@ func (w *walk) proposeFailure(f *session.Failure, last []entry) {
 			key += "members"
 			log.dependsOnLog = !f.HasEnded()
 		case f.Is(session.Hang): // no response tells its kind
-			key += shapeOf(e.Data)
+			key += fsmlog.ShapeOf(e.Data)
 		case !log.isUrgent: // all kinds may panic at one line, and each is to be counted
-			key += fmt.Sprint(w.ledger.kindsOf(e, session.Reply{Kinds: f.Response.Kinds}))
+			key += fmt.Sprint(w.program.KindsOf(e, f.Response.Kinds))
 		}
 	}
 
@@ -135,15 +136,13 @@ func (w *walk) proposeFailure(f *session.Failure, last []entry) {
 // avoidInWalks keeps walks from an end of the process that is not the fault of a kind of command, and reports whether f
 // is one. A long log may fill a channel that only the server reads, or the memory.
 func (l *ledger) avoidInWalks(f *session.Failure, e entry, at int) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	switch {
 	case e.IsConfiguration():
-		l.mixer.avoidsMembers = true
+		l.mixer.Avoid(e)
 	case at >= walkLength && (f.WaitsOnChannel() || f.Is(session.OutOfMemory)):
-		l.mixer.maxWalk = min(l.mixer.maxWalk, at/2)
-	case !l.isGenerated(e):
-		l.mixer.avoided[string(e.Data)] = true
+		l.mixer.ShortenWalks(at / 2)
+	case !l.inputs.IsGenerated(e):
+		l.mixer.Avoid(e)
 	default:
 		return false
 	}

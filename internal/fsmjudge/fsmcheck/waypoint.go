@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
@@ -71,7 +72,7 @@ func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int
 	switch length, isKnown := f.features[feature]; {
 	case !isKnown, times == 1 && 2*len(log.entries) <= length:
 		f.features[feature] = len(log.entries)
-	case times > 1, !isEarlyPowerOfTwo(f.uses[path]), len(log.entries) > longestMix:
+	case times > 1, !isEarlyPowerOfTwo(f.uses[path]), len(log.entries) > fsmlog.LongestMix:
 		return nil
 	}
 

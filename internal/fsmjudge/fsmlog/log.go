@@ -1,8 +1,11 @@
 package fsmlog
 
 import (
+	"fmt"
 	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 )
@@ -46,4 +49,19 @@ type Places struct {
 // LacksCommands reports whether the log has only changes of members, or nothing.
 func (log Log) LacksCommands() bool {
 	return !slices.ContainsFunc(log.Entries, func(e Entry) bool { return !e.IsConfiguration })
+}
+
+// CheckConfigurations returns an error if a change of members in a log, as in an edited file, cannot be decoded.
+func CheckConfigurations(log Log) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%s has an invalid change of members: %v", log.Name, p)
+		}
+	}()
+	for _, e := range log.Entries {
+		if e.IsConfiguration {
+			raft.DecodeConfiguration(e.Data) // it panics
+		}
+	}
+	return nil
 }

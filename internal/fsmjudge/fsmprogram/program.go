@@ -65,6 +65,19 @@ type Program struct {
 	Uncontrolled string
 }
 
+// CanGenerate reports whether some kind of command can be generated.
+func (p *Program) CanGenerate() bool { return p.NewGenerator != nil }
+
+// KindsOf returns the positions in Kinds of an entry's kinds. reported has those that the binary has seen run.
+func (p *Program) KindsOf(e protocol.Entry, reported []int) []int {
+	if p.KindOf != nil {
+		reported = []int{p.KindOf(e.Data)}
+	}
+	return slices.DeleteFunc(slices.Clone(reported), func(k int) bool {
+		return k < 0 || k >= len(p.Kinds) || e.IsConfiguration()
+	})
+}
+
 // UnsetField returns the path of the field that has caused the panic in a response, if that is nil only because the
 // machine's creation was guessed. Otherwise it returns "".
 func (p *Program) UnsetField(out *protocol.Response) string {
