@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -73,7 +74,7 @@ func revealingScripts(c *check.Check, s script) []script {
 	scripts := []script{twice}
 
 	// A Snapshot that changes memory may reuse its work. One entry can forget to discard that, and the next hide it.
-	for n := 2; c.Accept == accept.Snapshot && n <= min(len(s.Entries), generatedSteps); n++ {
+	for n := 2; c.Accept == accept.Snapshot && n <= min(len(s.Entries), walk.UsualSteps); n++ {
 		scripts = append(scripts, fsmlog.Placed(s.Entries[:n:n], fsmlog.Places{Snapshot: n - 1}))
 	}
 	return scripts

@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
@@ -9,7 +8,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // coverage is what the judged entries have reached.
@@ -65,11 +63,11 @@ func (l *ledger) countEntry(e entry, reply session.Reply) {
 
 // settle tells the frontier what a judged log has reached, and gives it to the corpus if that is new.
 func (l *ledger) settle(j job, s script, run *result) {
-	goals := l.goalsIn(s, run)
+	goals := l.frontier.GoalsIn(s.Entries, run.Replies)
 	if run.covers {
-		l.frontier.release(j.proposal, goals)
+		l.frontier.Release(j.proposal, goals)
 	}
-	if isUnsaved := l.frontier.settle(goals, j.depth); !isUnsaved || j.isGiven || l.options.Keep == nil {
+	if isUnsaved := l.frontier.Settle(goals, j.depth); !isUnsaved || j.isGiven || l.options.Keep == nil {
 		return
 	}
 
@@ -128,29 +126,9 @@ func (l *ledger) whyNotGenerated() string {
 }
 
 // walkCaveats says what walks have found, and the checks have had no time for. All jobs have ended.
-func (l *ledger) walkCaveats() (caveats []string) {
+func (l *ledger) walkCaveats() []string {
 	if l.isDecidedLocked() {
 		return nil
 	}
-
-	statements := 0
-	for n, b := range l.program.Blocks {
-		if l.frontier.goals[n].judged == basicChecks {
-			statements += b.Statements
-		}
-	}
-	if statements > 0 {
-		caveats = append(caveats, fmt.Sprintf("the search ended before %s had met every check",
-			display.Count(uint64(statements), "reached statement")))
-	}
-	if n := len(l.frontier.suspects) + len(l.frontier.failures); n > 0 {
-		caveats = append(caveats, fmt.Sprintf("the search ended before it had judged %s in which Apply "+
-			"failed, or read the clock or random numbers",
-			display.Count(uint64(n), "generated log")))
-	}
-	if n := len(l.frontier.seeds) + len(l.frontier.stale); n > 0 {
-		caveats = append(caveats, fmt.Sprintf("the search ended before it had used %s of earlier searches",
-			display.Count(uint64(n), "log")))
-	}
-	return caveats
+	return l.frontier.Caveats()
 }

@@ -104,7 +104,7 @@ func (j *judge) offerForFaults(s script, plain *result) error {
 	}
 
 	s = s.UpTo(min(len(s.Entries), longestFaulted))
-	log := &faultpool.Log{Name: j.job.name, Clock: j.job.clock, Script: s, Goals: l.goalsIn(s, plain)}
+	log := &faultpool.Log{Name: j.job.name, Clock: j.job.clock, Script: s, Goals: l.frontier.GoalsIn(s.Entries, plain.Replies)}
 	for at, e := range s.Entries {
 		log.Kinds = append(log.Kinds, fmt.Sprint(l.program.KindsOf(e, plain.Replies[at].Kinds), e.IsConfiguration()))
 	}

@@ -29,7 +29,7 @@ func (l *ledger) addLogs(logs []fsmlog.Log) {
 		isGenerated := log.Places == nil &&
 			slices.ContainsFunc(log.Entries, func(e fsmlog.Entry) bool { return e.IsGenerated })
 		if log.IsStale || isGenerated && l.searches && !l.options.Supplements {
-			l.frontier.seeds = append(l.frontier.seeds, log)
+			l.frontier.AddSeed(log)
 		} else {
 			l.inputs.AddGiven(log)
 		}
@@ -53,9 +53,8 @@ func (l *ledger) takeRecording(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	f := l.frontier
-	f.seeds = slices.DeleteFunc(f.seeds, func(log fsmlog.Log) bool { return log.IsStale })
-	f.stale, l.inputs.Stale = nil, nil
+	l.frontier.DropStale()
+	l.inputs.Stale = nil
 	l.addLogs(logs)
 
 	l.awaitsRecording = false

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 )
 
 type (
@@ -23,9 +24,9 @@ type job struct {
 	kind    check.Logs
 	// generates is set if the runner finds the log by walks. It then sets the proposal, the clock and the scripts.
 	generates bool
-	proposal  proposal
+	proposal  walk.Proposal
 	// depth is that of the checks that the log has met, and dropped has the entries that it has lost by panics.
-	depth   depth
+	depth   walk.Depth
 	dropped []dropped
 	// avoidsIndexZero is set if a log without room for a first configuration gets none.
 	avoidsIndexZero bool

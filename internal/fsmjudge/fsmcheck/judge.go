@@ -59,10 +59,10 @@ func (j *judge) judgeLog(next job) error {
 	if next.generates {
 		// The schedule uses the stream next.number.
 		random := rand.New(rand.NewPCG(j.ledger.options.Seed, ^uint64(next.number)))
-		if err := j.exploring().generate(j.hasProperties(), random); err != nil {
+		if err := j.generate(j.exploring(j.hasProperties()), random); err != nil {
 			return err
 		}
-		defer j.explorer.earn(time.Now())
+		defer j.explorer.Earn(time.Now())
 	}
 
 	var s script

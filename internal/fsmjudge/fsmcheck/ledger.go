@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -40,7 +41,7 @@ type ledger struct {
 	// fixtures is set by probeFixtures.
 	fixtures session.Fixtures
 
-	frontier *frontier
+	frontier *walk.Frontier
 	faults   *faultpool.Pool
 
 	// running is locked for reading during each job. It guards the logs, which only Options.Recording changes.
@@ -107,7 +108,7 @@ type ledger struct {
 }
 
 func newLedger(p *fsmprogram.Program, logs []fsmlog.Log, o Options, searches bool) *ledger {
-	l := &ledger{program: p, options: o, began: time.Now(), frontier: newFrontier(p), known: map[defectKey]bool{},
+	l := &ledger{program: p, options: o, began: time.Now(), frontier: walk.NewFrontier(p), known: map[defectKey]bool{},
 		earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.sought = map[defectKey]int{}
@@ -339,12 +340,12 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 }
 
 func (l *ledger) addAbandoned(j job, a *abandonment) {
-	l.frontier.release(j.proposal, nil)
+	l.frontier.Release(j.proposal, nil)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	// The server may never send what has ended a generated log, so that does not make the search undecided.
-	isExpected := j.proposal.queue == &l.frontier.failures && l.frontier.hasWaypoints()
+	isExpected := j.proposal.IsFailure && l.frontier.HasWaypoints()
 	if j.generates && (l.stats.Judged > 0 || len(l.inputs.Given) > 0 || l.awaitsRecording || isExpected) {
 		if !isExpected { // the generator avoids that cause already
 			l.lostGenerated++
@@ -386,12 +387,12 @@ func (l *ledger) finish(j job, s script, run *result) {
 			l.countEntry(d.entry, session.Reply{Kinds: d.kinds, IsRejected: true})
 		}
 		// A walk may propose a log for its panic alone.
-		isLost = isLost && !l.isDecidedLocked() && (!j.generates || l.stats.Judged == 0 && !l.frontier.hasWaypoints())
+		isLost = isLost && !l.isDecidedLocked() && (!j.generates || l.stats.Judged == 0 && !l.frontier.HasWaypoints())
 	})
 	if isLost {
 		l.addAbandoned(j, &abandonment{reason: "Apply failed at too many entries"})
 	} else if run == nil {
-		l.frontier.release(j.proposal, nil)
+		l.frontier.Release(j.proposal, nil)
 	}
 	if run == nil {
 		return

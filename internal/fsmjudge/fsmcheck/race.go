@@ -48,7 +48,7 @@ func (j *judge) offerToRace(s script, plain *result) {
 	if !l.options.Race || plain == nil {
 		return
 	}
-	next, goals := j.job, l.goalsIn(s, plain)
+	next, goals := j.job, l.frontier.GoalsIn(s.Entries, plain.Replies)
 	next.scripts = []script{s}
 
 	l.mu.Lock()

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -38,7 +39,7 @@ type runner struct {
 	// crashes counts the calls at which a process has ended by itself.
 	crashes int
 	// explorer is nil until the first generated log.
-	explorer *explorer
+	explorer *walk.Explorer
 
 	// job is the current log, and logs its number among this runner's generated logs, or else among the others.
 	job                            job

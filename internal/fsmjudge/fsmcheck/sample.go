@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 )
 
 // A generated log that reaches nothing new meets the basic checks, and a sample of the others. One that shows anything
@@ -30,25 +31,25 @@ type sample struct {
 }
 
 // depth returns that of the checks so far.
-func (x *sample) depth() depth {
+func (x *sample) depth() walk.Depth {
 	switch {
 	case x.isPartial:
-		return basicChecks
+		return walk.BasicChecks
 	case x.hasNewGoal:
-		return allChecks
+		return walk.AllChecks
 	}
-	return usualChecks
+	return walk.UsualChecks
 }
 
 // chooseChecks begins the sample of the current log, from its plain run. Without probes, any log may reach new code.
 func (j *judge) chooseChecks(s script, plain *result) {
 	l := j.ledger
 	j.sample = sample{hasNewGoal: l.searches && !l.options.Supplements &&
-		l.frontier.hasUnchecked(l.goalsIn(s, plain), j.job.isGiven)}
+		l.frontier.HasUnchecked(l.frontier.GoalsIn(s.Entries, plain.Replies), j.job.isGiven)}
 
-	switch d := j.job.proposal.depth; {
-	case !j.job.generates, len(j.program.Blocks) == 0, d == allChecks:
-	case d == basicChecks:
+	switch d := j.job.proposal.Depth; {
+	case !j.job.generates, len(j.program.Blocks) == 0, d == walk.AllChecks:
+	case d == walk.BasicChecks:
 		j.sample.isPartial = true
 	case !j.sample.hasNewGoal && j.logs > check.FirstLogs:
 		j.sample.isPartial = true

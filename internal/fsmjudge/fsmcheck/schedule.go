@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 )
 
 // A search has three sources of logs: the given ones, mixes of those, and walks. It begins with given logs, so that a
@@ -16,8 +17,6 @@ import (
 const (
 	// firstMixes is the number of mixes that have the share of the given logs, unless both take a third of the search.
 	firstMixes = 24
-	// generatedSteps is about the number of commands of a generated log that reaches nothing new.
-	generatedSteps = 24
 	// leastGenerated is the share of the budget that walks and their logs get, if need be on top of it.
 	leastGenerated = 0.5
 	// mixShare is about that of mixes, beside walks.
@@ -104,7 +103,7 @@ func (l *ledger) chooseJob() (j job, ok bool) {
 	switch {
 	case l.isDecidedLocked():
 		return j, false
-	case l.frontier.hasUrgent():
+	case l.frontier.HasUrgent():
 		return generated, true
 	case isHopeless:
 		return j, false
@@ -121,7 +120,7 @@ func (l *ledger) chooseJob() (j job, ok bool) {
 			return j, true
 		}
 	}
-	return generated, mayGenerate || l.frontier.promote()
+	return generated, mayGenerate || l.frontier.CanPromote() && l.frontier.Promote()
 }
 
 // recordedJob returns the next given log or a mix, unless there is none.
@@ -157,7 +156,7 @@ func (l *ledger) hasBudget(j job) bool {
 
 // needsKinds reports whether the search would be undecided for a lack of kinds, though walks have found more.
 func (l *ledger) needsKinds() bool {
-	return l.hasTooFewKinds(len(l.kinds)-len(l.kindsWithoutSuccess())) && l.frontier.owesKind()
+	return l.hasTooFewKinds(len(l.kinds)-len(l.kindsWithoutSuccess())) && l.frontier.OwesKind()
 }
 
 // cost returns the number of steps that a job counts as. A module's log meets few checks, and must leave steps for mixes.
@@ -165,7 +164,7 @@ func (j job) cost() uint64 {
 	const share, most = 4, 25
 	switch {
 	case j.generates: // until its log is known
-		return generatedSteps
+		return walk.UsualSteps
 	case j.injectsFaults: // they count only in their own account
 		return faultsPerJob
 	case j.kind == check.LargeStates:
@@ -197,7 +196,7 @@ func (l *ledger) isTimeToGrow() bool {
 
 // hasWalks reports whether walks can lead to further logs.
 func (l *ledger) hasWalks() bool {
-	return l.searches && !l.options.Supplements && (l.program.CanGenerate() || l.frontier.hasLogs()) &&
+	return l.searches && !l.options.Supplements && (l.program.CanGenerate() || l.frontier.HasLogs()) &&
 		l.lostGenerated <= maxLostGenerated+l.stats.Judged/10
 }
 
@@ -210,7 +209,7 @@ func (l *ledger) isTurnOfWalks(isGiven bool) bool {
 		return false
 	case isGiven:
 		return generated < min(recorded/2, 1)
-	case l.mixed.logs > 0 && l.frontier.hasDebts() && (l.options.Steps == 0 || generated < 2.0/3):
+	case l.mixed.logs > 0 && l.frontier.HasDebts() && (l.options.Steps == 0 || generated < 2.0/3):
 		return true // a mix mostly reaches old goals
 	case l.mixed.logs < firstMixes && recorded < 1.0/3 && (l.options.Steps > 0 || mixed < mixShare):
 		return generated < recorded/2
@@ -223,7 +222,7 @@ func (l *ledger) isLate(j job) bool {
 	o := l.options
 	deadline := o.Duration
 	switch {
-	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.queue == &l.frontier.urgent, j.injectsFaults:
+	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0, j.proposal.IsUrgent, j.injectsFaults:
 		return false
 	case j.isGiven && l.stats.Judged+l.stats.Lost == l.endedBeforeGiven: // a stale log is not that one
 		return false
@@ -268,7 +267,7 @@ func (l *ledger) isOver(j job) bool {
 
 // giveBack notes that a job was cut short.
 func (l *ledger) giveBack(j job) {
-	l.frontier.giveBack(j.proposal)
+	l.frontier.GiveBack(j.proposal)
 	if j.isGiven {
 		l.update(func() { l.cutGiven++ })
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 
@@ -22,19 +21,19 @@ const overtime = 10 * time.Minute
 //
 // Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
 func Search(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
-	return judgeAll(ctx, newLedger(p, logs, o, true))
+	return judgeAll(ctx, newLedger(p, logs, o, true), logs)
 }
 
 // Replay is like Search, but judges only the given logs, without a limit of steps or time.
 func Replay(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
 	o.Steps, o.Duration = 0, 0
-	return judgeAll(ctx, newLedger(p, logs, o, false))
+	return judgeAll(ctx, newLedger(p, logs, o, false), logs)
 }
 
-func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
+func judgeAll(ctx context.Context, l *ledger, logs []fsmlog.Log) (*Result, error) {
 	l.probeFixtures(ctx, l.options.Scratch)
 
-	if err := l.runJobs(ctx, slices.Concat(l.inputs.Given, l.frontier.seeds), func(ctx context.Context, name string) error {
+	if err := l.runJobs(ctx, logs, func(ctx context.Context, name string) error {
 		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[stuckCheck]bool{}}
 		defer j.close()
 		if err := j.learnBaseline(); err != nil {

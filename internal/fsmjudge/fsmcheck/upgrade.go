@@ -76,8 +76,8 @@ func (u *Upgrade) newLedger(newer *fsmprogram.Program, newLogs []fsmlog.Log, o O
 	l.failOnDifferences = u.FailOnDifferences
 	l.disks = diskTrials{kinds: map[string]bool{}, kills: map[killClass]int{}}
 	l.newer.output = l.output
-	l.frontier.changed = changedBlocks(u.Old, newer)
-	l.newer.frontier.changed = changedBlocks(newer, u.Old)
+	l.frontier.Changed = changedBlocks(u.Old, newer)
+	l.newer.frontier.Changed = changedBlocks(newer, u.Old)
 	l.hasGrown = true // so no job grows a large state
 	l.skipsTests = u.SkipsTests
 	return l
@@ -117,6 +117,7 @@ func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {
 
 // result returns the verdict. All jobs have ended.
 func (l *upgradeLedger) result() *Result {
+	l.stats.Walked = l.frontier.Walked()
 	l.stats.Elapsed = time.Since(l.began)
 	r := &Result{Machine: l.newer.facts.Type, Violations: l.violations, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.newer.facts.Invariants, l.newer.facts.AtRest),
@@ -143,7 +144,7 @@ func (l *upgradeLedger) notes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("the new version had %s on the old one's disk, with %s",
 			display.Count(uint64(l.disks.judged), "start"), display.Count(uint64(l.stats.Kills), "kill")))
 	}
-	if n := l.unreachedChanges(); n > 0 {
+	if n := l.frontier.UnreachedChanges(); n > 0 {
 		notes = append(notes, "no old log reached "+display.Count(uint64(n), "statement")+
 			" in or beside changed code: a longer search may")
 	}
@@ -226,7 +227,7 @@ func (l *upgradeLedger) allCaveats() []string {
 	mostWereJudged := s.Lost < s.Judged // successes in the other logs are not counted
 	add(mostWereJudged && lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
 	add(mostWereJudged && lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
-	suspects := uint64(len(l.frontier.suspects))
+	suspects := uint64(l.frontier.Suspects())
 	add(suspects > 0, "the search ended before it had judged "+display.Count(suspects, "generated log")+
 		" in which the versions seemed to differ, or read the clock or random numbers")
 	add(s.Given == 0, "all old entries were generated")

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 )
 
 // pair is one job of an Upgrade.
@@ -70,12 +71,12 @@ func (p *pair) judgeLog(j job) error {
 	random := rand.New(rand.NewPCG(p.ledger.options.Seed, ^uint64(j.number)))
 	if j.generates {
 		if p.old.explorer == nil {
-			p.old.exploring().preview = p.preview
+			p.old.exploring(false).Preview = p.preview
 		}
-		if err := p.old.explorer.generate(false, random); err != nil {
+		if err := p.old.generate(p.old.explorer, random); err != nil {
 			return err
 		}
-		defer p.old.explorer.earn(time.Now())
+		defer p.old.explorer.Earn(time.Now())
 		j = p.old.job
 		j.scripts = upgradesIn(j, random)
 	}
@@ -95,7 +96,7 @@ func (p *pair) judgeLog(j job) error {
 
 	switch a := p.abandoned(); {
 	case a == nil:
-		j.depth = allChecks
+		j.depth = walk.AllChecks
 		p.ledger.finish(j, x.oldLog(), x.original)
 	case a.err != nil:
 		return a.err
@@ -108,10 +109,10 @@ func (p *pair) judgeLog(j job) error {
 // upgradesIn returns the scripts of a generated log. Only the entries before a cut are compared between the versions.
 func upgradesIn(j job, random *rand.Rand) []script {
 	switch p := j.proposal; {
-	case p.claims != nil: // its new code also runs on an old snapshot
+	case p.HasClaims(): // its new code also runs on an old snapshot
 		return j.scripts
 	case j.number%2 == 0:
-		return []script{fsmlog.SnapshotAt(p.entries, len(p.entries), random)}
+		return []script{fsmlog.SnapshotAt(p.Entries, len(p.Entries), random)}
 	}
 	return j.scripts[:1]
 }
@@ -191,7 +192,7 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 
 	if generates {
 		// The walk ends at a failure, which may come before the new entries.
-		entries := p.new.exploring().extended(route{entries: s.Entries, clock: p.old.job.clock}, random)
+		entries := p.new.exploring(false).Extended(walk.Route{Entries: s.Entries, Clock: p.old.job.clock}, random)
 		if len(entries) > len(s.Entries) {
 			s.Entries = entries
 		}

@@ -28,6 +28,7 @@ func (l *ledger) result() *Result {
 	for _, r := range l.reports {
 		r.finish()
 	}
+	l.stats.Walked = l.frontier.Walked()
 	l.stats.Elapsed = time.Since(l.began)
 	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats(), l.walkCaveats(), l.faultCaveats())
 

@@ -1,4 +1,4 @@
-package fsmcheck
+package walk
 
 import (
 	"math"
@@ -24,17 +24,17 @@ const (
 // waypoint is a log whose last entry has taken a new path, or a known one more often or much sooner than before.
 // A path also has a few with other histories, since its first may be a special case.
 type waypoint struct {
-	route
-	// paths has that of each successful command, and goals those of the last.
+	Route
+	// paths has the path of each successful command, and goals has the goals of the last command.
 	paths []uint64
 	goals []int
-	// visits counts the walks from it.
+	// visits counts the walks that have begun here.
 	visits int
 	// positions has the Position at its end for each Generator that has been there.
 	positions sync.Map
 }
 
-// positionOf returns that of a generator. p may be nil.
+// positionOf returns a generator's Position at the waypoint. p may be nil.
 func (p *waypoint) positionOf(g fsmprogram.Generator) (position any, isKnown bool) {
 	if p == nil {
 		return nil, false
@@ -56,7 +56,7 @@ type waypoints struct {
 }
 
 // addWaypoint counts the last of the paths of a log, which has it so many times. It returns nil unless that is new.
-func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int) *waypoint {
+func (f *Frontier) addWaypoint(log Route, paths []uint64, times int, goals []int) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.features) == maxFeatures {
@@ -70,13 +70,13 @@ func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int
 	feature := image.Mix(path, uint64(2*math.Log2(float64(times)))+uint64(times/4))
 	f.uses[path]++
 	switch length, isKnown := f.features[feature]; {
-	case !isKnown, times == 1 && 2*len(log.entries) <= length:
-		f.features[feature] = len(log.entries)
-	case times > 1, !isEarlyPowerOfTwo(f.uses[path]), len(log.entries) > fsmlog.LongestMix:
+	case !isKnown, times == 1 && 2*len(log.Entries) <= length:
+		f.features[feature] = len(log.Entries)
+	case times > 1, !isEarlyPowerOfTwo(f.uses[path]), len(log.Entries) > fsmlog.LongestMix:
 		return nil
 	}
 
-	p := &waypoint{route: log, paths: slices.Clip(paths), goals: goals}
+	p := &waypoint{Route: log, paths: slices.Clip(paths), goals: goals}
 	if len(f.points) == maxWaypoints {
 		n := int(feature % maxWaypoints)
 		f.points = slices.Delete(f.points, n, n+1)
@@ -91,13 +91,14 @@ func (f *frontier) addWaypoint(log route, paths []uint64, times int, goals []int
 	return p
 }
 
-func (f *frontier) hasWaypoints() (has bool) {
+// HasWaypoints reports whether any command has succeeded in a walk.
+func (f *Frontier) HasWaypoints() (has bool) {
 	f.update(func() { has = len(f.points) > 0 })
 	return has
 }
 
 // forget removes a waypoint whose entries do not lead to it.
-func (f *frontier) forget(p *waypoint) {
+func (f *Frontier) forget(p *waypoint) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.points = slices.DeleteFunc(f.points, func(other *waypoint) bool { return other == p })
@@ -106,11 +107,11 @@ func (f *frontier) forget(p *waypoint) {
 
 // toContinue returns a waypoint of fewer than so many entries for a walk, or nil. It prefers short ones that end in a
 // rare path, and have had few visits.
-func (f *frontier) toContinue(longest int, random *rand.Rand) *waypoint {
+func (f *Frontier) toContinue(longest int, random *rand.Rand) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	chosen := f.draw(longest, random, func(p *waypoint) float64 {
-		return 1 / math.Sqrt(float64((1+f.uses[p.lastPath()])*(8+len(p.entries)))) / float64(1+p.visits)
+	chosen := f.choose(longest, random, func(p *waypoint) float64 {
+		return 1 / math.Sqrt(float64((1+f.uses[p.lastPath()])*(8+len(p.Entries)))) / float64(1+p.visits)
 	})
 	if chosen == nil {
 		return nil
@@ -119,7 +120,7 @@ func (f *frontier) toContinue(longest int, random *rand.Rand) *waypoint {
 	// A ring or a quota needs one path many times. Of a path's waypoints, the last has it most often.
 	if random.IntN(8) == 0 {
 		for _, p := range f.points {
-			if p.lastPath() == chosen.lastPath() && len(p.entries) < longest {
+			if p.lastPath() == chosen.lastPath() && len(p.Entries) < longest {
 				chosen = p
 			}
 		}
@@ -130,16 +131,16 @@ func (f *frontier) toContinue(longest int, random *rand.Rand) *waypoint {
 
 // toJudge is like toContinue, for a log whose state is compared at the waypoint. It prefers goals and paths that have
 // seldom been last, since a later entry may undo what they have done.
-func (f *frontier) toJudge(longest int, random *rand.Rand) *waypoint {
+func (f *Frontier) toJudge(longest int, random *rand.Rand) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	chosen := f.draw(longest, random, func(p *waypoint) float64 {
+	chosen := f.choose(longest, random, func(p *waypoint) float64 {
 		fewest := math.MaxInt32
 		for _, n := range p.goals {
 			fewest = min(fewest, f.goals[n].ends)
 		}
 		return math.Pow(float64(1+fewest), -2) * math.Pow(float64(1+f.ends[p.lastPath()]), -4) *
-			math.Pow(float64(16+len(p.entries)), -2)
+			math.Pow(float64(16+len(p.Entries)), -2)
 	})
 	if chosen != nil {
 		f.ends[chosen.lastPath()]++
@@ -150,9 +151,9 @@ func (f *frontier) toJudge(longest int, random *rand.Rand) *waypoint {
 	return chosen
 }
 
-// draw returns a waypoint of fewer than so many entries, with a probability in proportion to its weight, or nil.
-// Half of the draws of an Upgrade favour those that end in one of the changed blocks.
-func (f *frontier) draw(longest int, random *rand.Rand, weightOf func(*waypoint) float64) (chosen *waypoint) {
+// choose returns a waypoint of fewer than so many entries, with a probability in proportion to its weight, or nil.
+// Half of the choices of an upgrade favour those that end in one of the changed blocks.
+func (f *Frontier) choose(longest int, random *rand.Rand, weightOf func(*waypoint) float64) (chosen *waypoint) {
 	const favour = 1000
 	favoured := -1
 	if len(f.changedEnds) > 0 && random.IntN(2) == 0 {
@@ -161,7 +162,7 @@ func (f *frontier) draw(longest int, random *rand.Rand, weightOf func(*waypoint)
 
 	sum := 0.0
 	for _, p := range f.points {
-		if len(p.entries) >= longest {
+		if len(p.Entries) >= longest {
 			continue
 		}
 		weight := weightOf(p)

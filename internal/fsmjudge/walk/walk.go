@@ -1,4 +1,4 @@
-package fsmcheck
+package walk
 
 import (
 	"math/rand/v2"
@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
@@ -18,52 +19,56 @@ import (
 const (
 	// walkLength is the usual number of commands that a walk adds to its beginning.
 	walkLength = 48
-	// recordedPercent is the share of recorded commands among those that it adds.
+	// recordedPercent is the share of recorded commands among those that a walk adds.
 	recordedPercent = 10
-	// repeatedPercent is that of repeats, once a command has run changed code. A changed limit needs many on one key.
+	// repeatedPercent is the share of repeats, once a command has run changed code. A changed limit needs many on one key.
 	repeatedPercent = 25
 )
 
-// route is a log, with its machine's first time.
-type route struct {
-	entries []entry
-	clock   time.Time
+type entry = protocol.Entry
+
+// Route is a log, with its machine's first time.
+type Route struct {
+	Entries []entry
+	Clock   time.Time
 }
 
 // walkPlan describes a walk.
 type walkPlan struct {
-	// route is its beginning. If from is set, that has the same.
-	route
+	// Route is the walk's beginning. from is the waypoint with that route, or nil.
+	Route
 	from *waypoint
-	// commands is the number that it adds. With climbs, it goes on for as long as some path repeats more than ever.
+	// commands is the number that the walk adds. With climbs, it goes on while some path repeats more than ever.
 	commands int
 	climbs   bool
-	// keepsRejected leaves rejected entries in the logs that it proposes. They may have changed the state.
+	// keepsRejected leaves rejected entries in the proposed logs. They may have changed the state.
 	keepsRejected   bool
 	callsProperties bool
-	// stopsAtPanic ends it at any failure.
+	// stopsAtPanic ends the walk at any failure.
 	stopsAtPanic bool
 	// isSaved is set if the beginning is a file of the corpus.
 	isSaved bool
 }
 
-// walk is the state of one.
+// walk is the state of a walk in progress.
 type walk struct {
-	*explorer
+	*Explorer
 	walkPlan
-	run     *result
 	session *session.Session
+	// ops has the operations so far, and failure has ended the last of them, or is nil.
+	ops     []session.Op
+	failure *session.Failure
 
 	// applied has the entries that have returned, and kept those of them that a log needs.
 	applied, kept []entry
 	// failed has the entry that has ended the walk with a failure, if there is one.
 	failed []entry
-	// paths has that of each successful command, and repeats their numbers.
+	// paths has the path of each successful command, and repeats counts the commands of each path.
 	paths   []uint64
 	repeats map[uint64]int
 	// owed has the goals that still need checks, in the order in which kept reaches them.
 	owed []reach
-	// changed has the changed blocks that it has run, and inChanged the positions in applied that have run each.
+	// changed has the changed blocks that have run, and inChanged the positions in applied that have run each.
 	changed   []int
 	inChanged map[int][]int
 	// lastPanic is the place of the last panic after which the walk has gone on, or "".
@@ -72,16 +77,13 @@ type walk struct {
 	hasClimbed, hasEnded bool
 }
 
-// walk carries out a plan. Afterwards, the log is abandoned only if the search cannot go on.
-func (x *explorer) walk(p walkPlan, random *rand.Rand) *walk {
+// walk carries out a plan.
+func (x *Explorer) walk(p walkPlan, random *rand.Rand) *walk {
 	x.renewIfDue()
 	x.generator.Begin(random.Uint64())
-	x.job.clock = p.clock
-	x.acceptsEntries = false
 	x.work += machineWork
-	x.host.Recycle()
 
-	w := &walk{explorer: x, walkPlan: p, run: &result{settings: settings{covers: true}}, repeats: map[uint64]int{},
+	w := &walk{Explorer: x, walkPlan: p, repeats: map[uint64]int{},
 		inChanged: map[int][]int{}}
 	w.open()
 	w.applyBeginning()
@@ -89,20 +91,20 @@ func (x *explorer) walk(p walkPlan, random *rand.Rand) *walk {
 		w.hasClimbed = false
 		w.addCommands(random)
 	}
-	if p.callsProperties && len(x.facts.AtRest) > 0 && !w.hasEnded && !w.do(session.Properties{AtRest: true}) {
+	if p.callsProperties && x.HasAtRest && !w.hasEnded && !w.do(session.Properties{AtRest: true}) {
 		w.noteFailure(nil)
 	}
 
 	w.close()
-	x.ledger.frontier.addWalk(w)
+	x.Frontier.addWalk(w)
 	return w
 }
 
 // do runs operations, and reports whether they have succeeded. Otherwise the walk has ended.
 func (w *walk) do(ops ...session.Op) bool {
-	w.run.ops = append(w.run.ops[:w.session.Done], ops...)
-	w.run.failure = w.session.Do(ops...)
-	w.hasEnded = w.run.failure != nil
+	w.ops = append(w.ops[:w.session.Done], ops...)
+	w.failure = w.session.Do(ops...)
+	w.hasEnded = w.failure != nil
 	return !w.hasEnded
 }
 
@@ -118,7 +120,7 @@ func (w *walk) applyBeginning() {
 		w.replay()
 		return
 	}
-	for _, e := range w.entries {
+	for _, e := range w.Entries {
 		if w.apply(e); w.hasEnded {
 			return
 		}
@@ -130,21 +132,21 @@ func (w *walk) applyBeginning() {
 
 // replay applies the entries of the waypoint with few requests.
 func (w *walk) replay() {
-	ops := make(check.Ops, len(w.entries))
+	ops := make(check.Ops, len(w.Entries))
 	for at := range ops {
-		ops[at] = session.Apply{Entries: w.entries[at : at+1], At: at, Delivery: session.Delivery{IsSilent: true}}
+		ops[at] = session.Apply{Entries: w.Entries[at : at+1], At: at, Delivery: session.Delivery{IsSilent: true}}
 	}
 	w.work += len(ops) / replaysPerWork
 
 	w.session.Covers, w.session.MinPipeline = false, 1
 	if !w.do(ops...) || w.session.Denied != "" { // it has needed an entry that was left out
 		w.hasEnded = true
-		w.ledger.frontier.forget(w.from)
+		w.Frontier.forget(w.from)
 		return
 	}
 	w.session.Covers, w.session.MinPipeline = true, 0
 
-	w.applied, w.kept, w.paths = slices.Clip(w.entries), slices.Clip(w.entries), slices.Clip(w.from.paths)
+	w.applied, w.kept, w.paths = slices.Clip(w.Entries), slices.Clip(w.Entries), slices.Clip(w.from.paths)
 	w.noteChanged(w.from.goals)
 	for _, path := range w.paths {
 		w.repeats[path]++
@@ -153,14 +155,13 @@ func (w *walk) replay() {
 
 // addCommands applies the planned number of commands, with the events of a cluster between them.
 func (w *walk) addCommands(random *rand.Rand) {
-	l := w.ledger
-	longest, avoidsMembers := l.mixer.WalkLimits()
-	longest = max(longest, len(w.entries)+1)
-	recorded := l.mixer.Pieces(w.commands, random)
+	longest, avoidsMembers := w.Mixer.WalkLimits()
+	longest = max(longest, len(w.Entries)+1)
+	recorded := w.Mixer.Pieces(w.commands, random)
 	commands := append(recorded, make([]fsmlog.Entry, w.commands-len(recorded))...)
 
 	tried := uint64(0)
-	for i, e := range fsmlog.Continued(w.applied, commands, w.clock.UTC(), random) {
+	for i, e := range fsmlog.Continued(w.applied, commands, w.Clock.UTC(), random) {
 		if w.hasEnded || tried > 0 && len(w.applied) >= longest {
 			break
 		}
@@ -187,8 +188,8 @@ func (w *walk) addCommands(random *rand.Rand) {
 		}
 	}
 
-	l.update(func() { l.stats.Walked += tried })
-	w.hasClimbed = w.hasClimbed && len(w.applied) < longest && !l.isOver(w.job)
+	w.Frontier.update(func() { w.Frontier.walked += tried })
+	w.hasClimbed = w.hasClimbed && len(w.applied) < longest && !w.Job.IsOver()
 }
 
 // apply applies an entry, and tells the generator and the frontier what it has done.
@@ -201,10 +202,10 @@ func (w *walk) apply(e entry) {
 	w.do(session.Apply{Entries: []entry{e}, At: at, Delivery: session.Delivery{CallsInvariants: w.callsProperties}})
 
 	reply, effect := s.Replies[at], fsmprogram.Succeeded
-	switch f := w.run.failure; {
-	case s.Denied != "" && w.ledger.inputs.HasGenerated(script{Entries: append(slices.Clip(w.applied), e)}):
+	switch f := w.failure; {
+	case s.Denied != "" && w.Inputs.HasGenerated(check.Script{Entries: append(slices.Clip(w.applied), e)}):
 		// A made-up path or address must not make the search undecided, as the denial of a recorded one does.
-		w.ledger.caveat("some generated entries were left out, since the sandbox denied their actions")
+		w.Job.Caveat("some generated entries were left out, since the sandbox denied their actions")
 		effect, w.hasEnded = fsmprogram.Denied, true
 	case f != nil:
 		reply.Blocks = f.Response.Blocks
@@ -215,11 +216,11 @@ func (w *walk) apply(e entry) {
 
 	if !e.IsConfiguration() {
 		handlesError := func(block int) bool { return w.program.Blocks[block].HandlesError }
-		w.generator.Observe(fsmlog.Entry{Index: e.Index, Data: e.Data, IsGenerated: w.ledger.inputs.IsGenerated(e)},
+		w.generator.Observe(fsmlog.Entry{Index: e.Index, Data: e.Data, IsGenerated: w.Inputs.IsGenerated(e)},
 			fsmprogram.Observation{Effect: effect, Reply: reply.Value, Depth: len(reply.Blocks),
 				MetError: slices.ContainsFunc(reply.Blocks, handlesError)})
 	}
-	if w.run.failure == nil && !w.hasEnded {
+	if w.failure == nil && !w.hasEnded {
 		w.applied = append(w.applied, e)
 		w.noteReturned(e, reply)
 	}
@@ -227,7 +228,7 @@ func (w *walk) apply(e entry) {
 
 // noteReturned keeps an entry that has succeeded or reached a goal that is owed, and offers the log as a waypoint.
 func (w *walk) noteReturned(e entry, reply session.Reply) {
-	front, goals := w.ledger.frontier, w.ledger.goalsOf(e, reply)
+	front, goals := w.Frontier, w.Frontier.goalsOf(e, reply)
 	w.noteChanged(goals)
 	before := len(w.owed)
 	for _, goal := range front.see(goals, w.isSaved) {
@@ -236,7 +237,7 @@ func (w *walk) noteReturned(e entry, reply session.Reply) {
 		}
 	}
 
-	isGiven := len(w.applied) <= len(w.entries)
+	isGiven := len(w.applied) <= len(w.Entries)
 	if !reply.IsRejected || w.keepsRejected || isGiven || e.IsConfiguration() || len(w.owed) > before {
 		w.kept = append(w.kept, e)
 	}
@@ -251,7 +252,7 @@ func (w *walk) noteReturned(e entry, reply session.Reply) {
 	w.paths = append(w.paths, path)
 	w.repeats[path]++
 
-	log := route{entries: slices.Clip(w.kept), clock: w.clock}
+	log := Route{Entries: slices.Clip(w.kept), Clock: w.Clock}
 	front.addReads(log, w.session.Sites[session.InApply], w.program.KindsOf(e, reply.Kinds))
 	if p := front.addWaypoint(log, w.paths, w.repeats[path], goals); p != nil {
 		p.positions.Store(w.generator, w.generator.Position())

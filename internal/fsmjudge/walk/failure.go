@@ -1,4 +1,4 @@
-package fsmcheck
+package walk
 
 import (
 	"fmt"
@@ -25,7 +25,7 @@ const maxHarmful = 4
 type recovery struct {
 	// harmful has the places of the panics after which a machine has hung or crashed.
 	harmful []string
-	// needsProcess is set once a later machine in the same process has.
+	// needsProcess is set once a later machine in the same process has hung or crashed.
 	needsProcess bool
 	// hasLostProcess is set once a walk has hung or crashed. Only the generator learns to avoid such commands.
 	hasLostProcess bool
@@ -37,8 +37,8 @@ func (r *recovery) isHarmless(place string) bool {
 
 // open creates the walk's machine.
 func (w *walk) open() {
-	w.session = w.begin(w.run)
-	wasTainted := w.host.IsTainted()
+	w.session = w.Job.Begin(w.Clock)
+	wasTainted := w.Host.IsTainted()
 	w.do(session.Open{})
 
 	// The machines of checks may still be able to share a process.
@@ -46,27 +46,26 @@ func (w *walk) open() {
 		w.session.Isolation = ""
 		w.needsProcess = true
 	}
-	if w.host.IsTainted() {
-		w.session.Limit = untilBlocked.limit()
+	if w.Host.IsTainted() {
+		w.session.Limit = w.BriefWait
 	}
 }
 
 // close ends the walk's machine.
 func (w *walk) close() {
-	f := w.run.failure
+	f := w.failure
 	if (w.lastPanic != "" || f.Is(session.Panic)) && !f.HasEnded() && !w.needsProcess {
 		w.session.Discard()
 	} else if w.lastPanic != "" || f != nil {
 		w.work += processWork
 	}
-	w.finish(w.run, w.session)
-	w.resume()
+	w.Job.End(w.session, w.ops, f)
 }
 
 // noteFailure proposes the log of the walk's failure, and lets the walk go on if it can. last has the entry that has
 // failed, if any. It returns what the generator is to learn.
 func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
-	f := w.run.failure
+	f := w.failure
 	if f.Is(session.HostError) {
 		return fsmprogram.Rejected
 	}
@@ -78,7 +77,7 @@ func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 	case f.HasEnded() && w.lastPanic != "":
 		w.harmful = append(w.harmful, w.lastPanic)
 		return fsmprogram.Rejected
-	case f.Is(session.Hang, session.OutOfMemory) && w.host.IsTainted():
+	case f.Is(session.Hang, session.OutOfMemory) && w.Host.IsTainted():
 		w.needsProcess = true
 		return fsmprogram.Rejected
 	}
@@ -86,7 +85,7 @@ func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 	if place := f.Method + f.Response.Stack; f.Is(session.Panic) && !f.IsProperty() && !w.stopsAtPanic &&
 		w.isHarmless(place) {
 		w.lastPanic, w.hasEnded = place, false
-		w.session.Limit = untilBlocked.limit()
+		w.session.Limit = w.BriefWait
 		return fsmprogram.Rejected
 	}
 
@@ -94,7 +93,7 @@ func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 	switch {
 	case f.IsProperty():
 		return fsmprogram.Succeeded
-	case f.HasEnded() && (last == nil || w.ledger.avoidInWalks(f, last[0], len(w.applied))):
+	case f.HasEnded() && (last == nil || w.avoid(f, last[0])):
 		return fsmprogram.Rejected
 	case f.Is(session.Crash, session.OutOfMemory):
 		return fsmprogram.Crashed
@@ -107,12 +106,12 @@ func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 // proposeFailure gives the frontier the log of a failure, with all entries: a rejected one may have caused it.
 func (w *walk) proposeFailure(f *session.Failure, last []entry) {
 	isTolerated := f.HasEnded() || f.Is(session.Unreadable, session.Goexit) ||
-		f.Is(session.Panic) && !w.ledger.options.FailOnPanics
-	log := failureLog{route: route{entries: slices.Concat(w.applied, last), clock: w.clock},
+		f.Is(session.Panic) && !w.FailOnPanics
+	log := failureLog{Route: Route{Entries: slices.Concat(w.applied, last), Clock: w.Clock},
 		isUrgent: f.IsProperty() || !isTolerated, dependsOnLog: f.IsProperty() || f.Response.IsRuntimeError}
 
 	// A failure that only an earlier panic has caused must not stand for a real one.
-	followsPanic := w.lastPanic != "" || w.host.IsTainted()
+	followsPanic := w.lastPanic != "" || w.Host.IsTainted()
 	key := fmt.Sprint(f.Kind, f.Method, f.Response.Stack, followsPanic && (log.isUrgent || f.HasEnded()),
 		log.dependsOnLog && w.lastPanic != "")
 	for _, e := range last {
@@ -127,22 +126,22 @@ func (w *walk) proposeFailure(f *session.Failure, last []entry) {
 		}
 	}
 
-	w.ledger.frontier.addFailure(key, log)
+	w.Frontier.addFailure(key, log)
 	if f.IsProperty() {
 		w.brokenProperties++
 	}
 }
 
-// avoidInWalks keeps walks from an end of the process that is not the fault of a kind of command, and reports whether f
-// is one. A long log may fill a channel that only the server reads, or the memory.
-func (l *ledger) avoidInWalks(f *session.Failure, e entry, at int) bool {
-	switch {
+// avoid keeps further walks from an end of the process at e that is not the fault of a kind of command, and reports
+// whether f is such an end. A long log may fill a channel that only the server reads, or the memory.
+func (w *walk) avoid(f *session.Failure, e entry) bool {
+	switch at := len(w.applied); {
 	case e.IsConfiguration():
-		l.mixer.Avoid(e)
+		w.Mixer.Avoid(e)
 	case at >= walkLength && (f.WaitsOnChannel() || f.Is(session.OutOfMemory)):
-		l.mixer.ShortenWalks(at / 2)
-	case !l.inputs.IsGenerated(e):
-		l.mixer.Avoid(e)
+		w.Mixer.ShortenWalks(at / 2)
+	case !w.Inputs.IsGenerated(e):
+		w.Mixer.Avoid(e)
 	default:
 		return false
 	}

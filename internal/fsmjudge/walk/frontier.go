@@ -1,4 +1,4 @@
-package fsmcheck
+package walk
 
 import (
 	"fmt"
@@ -14,16 +14,16 @@ import (
 // A goal is a block of code, or the success of a kind of command. Blocks have their own numbers, and kinds follow them.
 // Once a walk has reached a goal, the search owes it a log that meets every check.
 
-// depth says which checks a log meets.
-type depth int
+// Depth says which checks a log meets.
+type Depth int
 
 const (
-	noChecks depth = iota
-	// basicChecks are those with IsBasic, and a twin for each source.
-	basicChecks
-	// usualChecks lack the costly ones, which a given log gets only now and then.
-	usualChecks
-	allChecks
+	NoChecks Depth = iota
+	// BasicChecks are the checks with IsBasic, and a twin for each source.
+	BasicChecks
+	// UsualChecks lack the costly ones, which a given log gets only now and then.
+	UsualChecks
+	AllChecks
 )
 
 const (
@@ -35,46 +35,51 @@ const (
 	maxPromoted = 4
 )
 
-// frontier is what the walks of all jobs have reached, and which logs are worth judging therefore. Its methods take its
+// Frontier is what the walks of all jobs have reached, and which logs are worth judging therefore. Its methods take its
 // lock, and no other.
-type frontier struct {
-	mu    sync.Mutex
-	goals []goal
+type Frontier struct {
+	// Changed has the blocks that differ in the other version of an upgrade, in ascending order. It is set before use.
+	Changed []int
+	program *fsmprogram.Program
 	// firstKind is the number of the first goal that is a kind.
 	firstKind int
-	// changed has the blocks that differ in the other version of an Upgrade, in ascending order. It is constant.
-	changed []int
+
+	mu    sync.Mutex
+	goals []goal
 	waypoints
 
 	// seeds has the saved and stale logs that no walk has applied yet, and stale those that wait for checks then.
 	seeds []fsmlog.Log
-	stale []route
+	stale []Route
 	// candidates reach goals that are owed.
 	candidates []*candidate
 	// urgent logs end with a likely violation. suspects end with a new read of the clock or of random numbers, or with
 	// a new failure that may be one, or with a new difference between versions. failures end with any other failure,
 	// and recurring has the last that was not new.
-	urgent, suspects, failures, recurring []route
+	urgent, suspects, failures, recurring []Route
 	// rereads end with a known read, in another state.
-	rereads []route
+	rereads []Route
 	// known counts the reads and failures by their keys.
 	known map[string]int
 
-	// turns counts the proposals, and promoted the successes of promote.
+	// turns counts the proposals, and promoted the successes of Promote.
 	turns, promoted int
 	// hasDiverged is set once a log has done something else than its walk.
 	hasDiverged bool
+	// walked counts the commands that walks have tried.
+	walked uint64
 }
 
-// goal is the state of one.
+// goal says how far the search has got with one block or kind.
 type goal struct {
-	// judged is the depth of the checks that it has met. claimed includes those that a job has begun.
-	judged, claimed depth
+	// judged is the depth of the checks that the goal has met. claimed includes the checks that a job has begun.
+	judged, claimed Depth
 	hasCandidate    bool
-	// isSaved is set if a later search reaches it without generating, by a recorded log or the corpus.
+	// isSaved is set if a later search reaches the goal without generating, by a recorded log or the corpus.
 	isSaved bool
-	misses  int
-	// ends counts the judged waypoints whose last entry reaches it.
+	// misses counts the logs that were to reach the goal, and have not.
+	misses int
+	// ends counts the judged waypoints whose last entry reaches the goal.
 	ends int
 }
 
@@ -83,58 +88,71 @@ type reach struct{ goal, at int }
 
 // candidate is a log with the goals that were owed when a walk applied it.
 type candidate struct {
-	route
+	Route
 	owed []reach
 }
 
 // failureLog is a log whose walk has ended with a failure.
 type failureLog struct {
-	route
-	// isUrgent is set if it is likely a violation, and dependsOnLog if it may be one in another log but not in this.
+	Route
+	// isUrgent is set if the failure is likely a violation, and dependsOnLog if it may be one only in another log.
 	isUrgent, dependsOnLog bool
 }
 
-func newFrontier(p *fsmprogram.Program) *frontier {
-	return &frontier{goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks), known: map[string]int{},
+// NewFrontier returns the frontier of a search that has reached nothing yet.
+func NewFrontier(p *fsmprogram.Program) *Frontier {
+	return &Frontier{program: p, goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks),
+		known:     map[string]int{},
 		waypoints: waypoints{features: map[uint64]int{}, uses: map[uint64]int{}, ends: map[uint64]int{}}}
 }
 
-func (f *frontier) update(change func()) {
+func (f *Frontier) update(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
 }
 
 // goalsOf returns the goals that an entry has reached.
-func (l *ledger) goalsOf(e entry, reply session.Reply) []int {
+func (f *Frontier) goalsOf(e entry, reply session.Reply) []int {
 	goals := slices.Clip(reply.Blocks)
 	if !reply.IsRejected {
-		for _, kind := range l.program.KindsOf(e, reply.Kinds) {
-			goals = append(goals, l.frontier.firstKind+kind)
+		for _, kind := range f.program.KindsOf(e, reply.Kinds) {
+			goals = append(goals, f.firstKind+kind)
 		}
 	}
 	return goals
 }
 
-// goalsIn returns the set of the goals that a run of a script has reached.
-func (l *ledger) goalsIn(s script, run *result) map[int]bool {
+// GoalsIn returns the set of the goals that entries have reached, by their replies.
+func (f *Frontier) GoalsIn(entries []entry, replies map[int]session.Reply) map[int]bool {
 	goals := map[int]bool{}
-	for at, e := range s.Entries {
-		for _, goal := range l.goalsOf(e, run.Replies[at]) {
+	for at, e := range entries {
+		for _, goal := range f.goalsOf(e, replies[at]) {
 			goals[goal] = true
 		}
 	}
 	return goals
 }
 
+// AddSeed takes a saved or stale log, which a walk is to apply before it meets any check.
+func (f *Frontier) AddSeed(log fsmlog.Log) { f.update(func() { f.seeds = append(f.seeds, log) }) }
+
+// DropStale forgets the stale logs, once a recording has replaced them.
+func (f *Frontier) DropStale() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.seeds = slices.DeleteFunc(f.seeds, func(log fsmlog.Log) bool { return log.IsStale })
+	f.stale = nil
+}
+
 // see takes the goals of a walk's entry, and returns those that are owed.
-func (f *frontier) see(goals []int, isSaved bool) (owed []int) {
+func (f *Frontier) see(goals []int, isSaved bool) (owed []int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, n := range goals {
 		g := &f.goals[n]
 		g.isSaved = g.isSaved || isSaved
-		if g.claimed < allChecks {
+		if g.claimed < AllChecks {
 			owed = append(owed, n)
 		}
 	}
@@ -142,7 +160,7 @@ func (f *frontier) see(goals []int, isSaved bool) (owed []int) {
 }
 
 // addWalk makes the log of a walk that has ended a candidate, if it is needed.
-func (f *frontier) addWalk(w *walk) {
+func (f *Frontier) addWalk(w *walk) {
 	if session.Commands(w.kept) == 0 {
 		return
 	}
@@ -155,12 +173,12 @@ func (f *frontier) addWalk(w *walk) {
 		f.goals[r.goal].hasCandidate = true
 	}
 	if isNeeded {
-		f.candidates = append(f.candidates, &candidate{route: route{entries: w.kept, clock: w.clock}, owed: w.owed})
+		f.candidates = append(f.candidates, &candidate{Route: Route{Entries: w.kept, Clock: w.Clock}, owed: w.owed})
 	}
 }
 
 // addReads takes the sites that the last entry of a log has read. A later entry may overwrite what it has stored.
-func (f *frontier) addReads(log route, sites []protocol.Site, kinds []int) {
+func (f *Frontier) addReads(log Route, sites []protocol.Site, kinds []int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	isNew, isDue := false, false
@@ -177,7 +195,7 @@ func (f *frontier) addReads(log route, sites []protocol.Site, kinds []int) {
 	}
 	if isNew {
 		f.suspects = append(f.suspects, log)
-	} else if isDue && len(log.entries) <= fsmlog.LongestMix {
+	} else if isDue && len(log.Entries) <= fsmlog.LongestMix {
 		f.rereads = append(f.rereads, log)
 	}
 }
@@ -186,7 +204,7 @@ func (f *frontier) addReads(log route, sites []protocol.Site, kinds []int) {
 func isEarlyPowerOfTwo(n int) bool { return n <= 64 && n&(n-1) == 0 }
 
 // addFailure takes the log of a failure, which a key identifies.
-func (f *frontier) addFailure(key string, log failureLog) {
+func (f *Frontier) addFailure(key string, log failureLog) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.known[key]++
@@ -194,21 +212,27 @@ func (f *frontier) addFailure(key string, log failureLog) {
 	// The first log may not fail in the checks, as when a property that writes has caused it.
 	switch n := f.known[key]; {
 	case log.isUrgent && (n == 1 || n == 4 || n == 16 || n == 64):
-		f.urgent = append(f.urgent, log.route)
+		f.urgent = append(f.urgent, log.Route)
 	case n == 1 && log.dependsOnLog:
-		f.suspects = append(f.suspects, log.route)
+		f.suspects = append(f.suspects, log.Route)
 	case n == 1:
-		f.failures = append(f.failures, log.route)
-	case log.dependsOnLog && len(log.entries) <= fsmlog.LongestMix:
-		f.recurring = []route{log.route}
+		f.failures = append(f.failures, log.Route)
+	case log.dependsOnLog && len(log.Entries) <= fsmlog.LongestMix:
+		f.recurring = []Route{log.Route}
 	}
 }
 
-// promote makes a suspect urgent at the end of the search, and reports whether it has.
-func (f *frontier) promote() bool {
+// CanPromote reports whether a suspect may be judged beyond the budget.
+func (f *Frontier) CanPromote() (can bool) {
+	f.update(func() { can = len(f.suspects) > 0 && f.promoted < maxPromoted })
+	return can
+}
+
+// Promote makes a suspect urgent, and reports whether it has. Another job may have taken the last one.
+func (f *Frontier) Promote() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.suspects) == 0 || f.promoted == maxPromoted {
+	if len(f.suspects) == 0 {
 		return false
 	}
 	f.promoted++
@@ -216,42 +240,42 @@ func (f *frontier) promote() bool {
 	return true
 }
 
-// hasUrgent reports whether a likely violation waits for the checks. No limit ends the search before those.
-func (f *frontier) hasUrgent() (has bool) {
+// HasUrgent reports whether a likely violation waits for the checks. No limit ends the search before those.
+func (f *Frontier) HasUrgent() (has bool) {
 	f.update(func() { has = len(f.urgent) > 0 })
 	return has
 }
 
-// hasDebts reports whether walks have reached goals that no job has taken to all checks.
-func (f *frontier) hasDebts() bool {
+// HasDebts reports whether walks have reached goals that no job has taken to all checks.
+func (f *Frontier) HasDebts() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.candidates = slices.DeleteFunc(f.candidates, func(c *candidate) bool {
-		return !slices.ContainsFunc(c.owed, func(r reach) bool { return f.goals[r.goal].claimed < allChecks })
+		return !slices.ContainsFunc(c.owed, func(r reach) bool { return f.goals[r.goal].claimed < AllChecks })
 	})
 	return len(f.candidates) > 0
 }
 
-// hasLogs reports whether there is something to judge without a generator.
-func (f *frontier) hasLogs() (has bool) {
+// HasLogs reports whether there is something to judge without a generator.
+func (f *Frontier) HasLogs() (has bool) {
 	f.update(func() { has = len(f.seeds)+len(f.stale)+len(f.suspects)+len(f.failures) > 0 })
-	return has || f.hasDebts()
+	return has || f.HasDebts()
 }
 
-// hasUnchecked reports whether one of some goals has not met every check. It may look only at kinds.
-func (f *frontier) hasUnchecked(goals map[int]bool, onlyKinds bool) bool {
+// HasUnchecked reports whether one of some goals has not met every check. It may look only at kinds.
+func (f *Frontier) HasUnchecked(goals map[int]bool, onlyKinds bool) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for n := range goals {
-		if f.goals[n].judged < allChecks && (n >= f.firstKind || !onlyKinds) {
+		if f.goals[n].judged < AllChecks && (n >= f.firstKind || !onlyKinds) {
 			return true
 		}
 	}
 	return false
 }
 
-// settle enters the goals of a judged log. It reports whether the corpus lacks one of them, and must get the log.
-func (f *frontier) settle(goals map[int]bool, d depth) (isUnsaved bool) {
+// Settle enters the goals of a judged log. It reports whether the corpus lacks one of them, and must get the log.
+func (f *Frontier) Settle(goals map[int]bool, d Depth) (isUnsaved bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for n := range goals {
@@ -262,8 +286,8 @@ func (f *frontier) settle(goals map[int]bool, d depth) (isUnsaved bool) {
 	return isUnsaved
 }
 
-// release gives back the goals that the log of a proposal was to reach, and has not.
-func (f *frontier) release(p proposal, reached map[int]bool) {
+// Release gives back the goals that the log of a proposal was to reach, and has not.
+func (f *Frontier) Release(p Proposal, reached map[int]bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range p.claims {
@@ -276,7 +300,7 @@ func (f *frontier) release(p proposal, reached map[int]bool) {
 		g := &f.goals[r.goal]
 		g.claimed, g.hasCandidate = g.judged, false
 		if g.misses++; g.misses >= maxMisses {
-			g.claimed = allChecks
+			g.claimed = AllChecks
 		}
 	}
 }
