@@ -193,11 +193,11 @@ func (rn *runner) noteChanges(run *result) {
 			// A machine in files may still count its entries in memory.
 			rn.changesMemory = rn.changesMemory || !rn.noise.has(d) && !d.Scalar
 			if !rn.noise.has(d) {
-				rn.ledger.changed.Store(true)
+				rn.search.tally.changed.Store(true)
 			}
 		}
 	}
-	if rn.ledger.changed.Load() || run.Final == nil {
+	if rn.search.tally.changed.Load() || run.Final == nil {
 		return
 	}
 
@@ -207,7 +207,7 @@ func (rn *runner) noteChanges(run *result) {
 	differs := isLonger || sameContents(a, b) && !sameContents(a, run)
 	isNoLongerRefused := a.failure != nil
 	if isNoLongerRefused || a.Final != nil && differs {
-		rn.ledger.changed.Store(true)
+		rn.search.tally.changed.Store(true)
 	}
 }
 

@@ -92,9 +92,9 @@ type evidence = map[policy.Fact]func() bool
 
 // classify adds the facts about the search and the check to those of an observation, and asks the policy.
 func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly evidence) policy.Severity {
-	facts[policy.AfterModule] = c.ledger.options.Supplements
-	facts[policy.FailOnPanics] = c.ledger.options.FailOnPanics
-	facts[policy.FailOnDiskErrors] = c.ledger.options.FailOnDiskErrors
+	facts[policy.AfterModule] = c.options.Supplements
+	facts[policy.FailOnPanics] = c.options.FailOnPanics
+	facts[policy.FailOnDiskErrors] = c.options.FailOnDiskErrors
 	facts[policy.PersistMayLock] = c.program.PersistMayLock
 	facts[policy.CallsBarrier] = c.program.CallsBarrier.Counts()
 	facts[policy.CallsRestore] = c.program.CallsRestore.Counts()
@@ -187,7 +187,7 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		return f
 	}
 
-	f.isAccepted = f.isCoveredBy(c.ledger.options.Accepted.Accepts)
+	f.isAccepted = f.isCoveredBy(c.options.Accepted.Accepts)
 	if !f.isAccepted {
 		c.found = append(c.found, f)
 	}

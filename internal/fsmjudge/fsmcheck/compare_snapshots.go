@@ -28,7 +28,7 @@ func (c *comparison) compareSnapshots() {
 	// Both must be restored in one process, since each may lay the state out by its own seed.
 	if c.check.Other.OtherInit || c.check.Plan != nil {
 		defer func(was bool) { c.isolated = was }(c.isolated)
-		c.isolated = c.ledger.needsIsolation.Load()
+		c.isolated = c.search.needsIsolation.Load()
 		clear(c.resaved)
 	}
 

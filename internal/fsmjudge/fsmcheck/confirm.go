@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -26,7 +27,7 @@ func (j *judge) reportAll(findings []*finding) {
 		if isOpen(f) {
 			j.catchUp()
 		}
-		if isOpen(f) && j.ledger.inputs.HasGenerated(f.script) {
+		if isOpen(f) && j.inputs.HasGenerated(f.script) {
 			j.examineRecorded(f)
 		}
 		if isOpen(f) {
@@ -37,7 +38,7 @@ func (j *judge) reportAll(findings []*finding) {
 
 // examineRecorded runs the check of f without the generated entries, which a finding must not seem to need.
 func (j *judge) examineRecorded(f *finding) {
-	if s := withoutGenerated(f.script, j.ledger.inputs.IsGeneratedAt); s.Commands() > 0 && f.check.Fits(s) {
+	if s := withoutGenerated(f.script, j.inputs.IsGeneratedAt); s.Commands() > 0 && f.check.Fits(s) {
 		j.examine(f.check, s, nil)
 		j.resume() // an entry may have needed the others
 	}
@@ -131,7 +132,7 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 // between processes. That is allowed for a layout, but not for replies and rows.
 func (j *judge) needsTwoProcesses(f *finding) bool {
 	mayBeLayout := f.failure == nil && f.where != inReplies && !f.differences[0].IsData()
-	if !mayBeLayout || j.job.sharesProcess || j.ledger.needsIsolation.Load() {
+	if !mayBeLayout || j.job.sharesProcess || j.search.needsIsolation.Load() {
 		return false
 	}
 
@@ -226,7 +227,7 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 		return s, true
 	}}
 
-	isGrown := j.job.seeds != nil || !j.ledger.searches && k.length() > fsmlog.LongestMix // or it may be
+	isGrown := j.job.source == schedule.Grown || j.options.isReplay && k.length() > fsmlog.LongestMix // or it may be
 	if isGrown {
 		k.removeBlocks()
 	}
@@ -285,7 +286,7 @@ func (j *judge) explainUnconfirmed(f *finding) {
 // A machine that gets the log twice then shows that by itself.
 func (j *judge) examinePools(f *finding) {
 	c := check.NewProcess
-	if j.isolated || j.isStuck(c.IfStuck) || j.ledger.options.Supplements || f.severity <= policy.Warning {
+	if j.isolated || j.isStuck(c.IfStuck) || j.options.Supplements || f.severity <= policy.Warning {
 		return
 	}
 

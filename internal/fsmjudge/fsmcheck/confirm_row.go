@@ -48,7 +48,8 @@ const consequenceTries = 2
 
 // seekConsequence tries further scripts in a check, if memory has differed in its run. That may be nil.
 func (j *judge) seekConsequence(c *check.Check, s script, run *result) {
-	if run == nil || c.Stage != check.Snapshots || s.Cut > fsmlog.LongestMix || j.isDone() || !j.ledger.maySeek(run.suspects) {
+	isShortRestore := run != nil && c.Stage == check.Snapshots && s.Cut <= fsmlog.LongestMix
+	if !isShortRestore || j.isDone() || !j.ledger.maySeek(run.suspects) {
 		return
 	}
 

@@ -193,7 +193,7 @@ func (c *comparison) earlierSuccess(f *finding) (after int, ok bool) {
 	}
 
 	for _, n := range earlierPlaces(at) {
-		if c.repeated == nil && !c.ledger.mayTryEarlier(f.area) {
+		if c.repeated == nil && !c.search.mayTryEarlier(f.area) {
 			break
 		}
 
@@ -215,12 +215,12 @@ func earlierPlaces(n int) (places []int) {
 
 // mayTryEarlier counts a run of earlierSuccess, and reports whether it is within the limit. Each panic costs a process,
 // and most logs of a correct machine may have one.
-func (l *ledger) mayTryEarlier(area string) (may bool) {
-	l.update(func() {
-		l.earlierTries[area]++
-		may = !l.searches || l.earlierTries[area] <= firstEarlierTries+earlierTriesPerLog*l.stats.Judged
-	})
-	return may
+func (s *search) mayTryEarlier(area string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := s.tally
+	t.earlierTries[area]++
+	return s.options.isReplay || t.earlierTries[area] <= firstEarlierTries+earlierTriesPerLog*t.stats.Judged
 }
 
 // waitsForServer reports whether the other run, which drops snapshots, may hang on a channel that the server reads.

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -19,10 +20,6 @@ import (
 const (
 	// faultsPerJob follow the listing of up to logsPerJob logs.
 	faultsPerJob, logsPerJob = 14, 2
-	// stepsPerFault gives faults about a quarter of a search with Options.Steps. firstFaults come on top of that.
-	stepsPerFault, firstFaults = 8, 28
-	// replayedFaults limits the faults of a replay, besides those of repeatFault.
-	replayedFaults = 56
 	// longestFaulted limits the entries before a fault, each of which is applied up to four times.
 	longestFaulted = 512
 	// faultedBatch is the size of the batches in which a machine is killed.
@@ -33,38 +30,53 @@ const (
 	maxRechecks = 3
 )
 
-// hasFaultsDue reports whether the next job is one of faults. The caller holds the lock.
-func (l *ledger) hasFaultsDue() bool {
-	if !l.mayInjectFault() || !l.faults.HasWork() {
-		return false
-	}
-	switch {
-	case !l.searches:
-		return l.stats.Reached == len(l.inputs.Given) && l.faulted.steps < replayedFaults
-	case l.options.Steps > 0:
-		return l.faulted.steps < firstFaults+min(l.steps(), l.options.Steps)/stepsPerFault
-	}
-	return 4*l.timeOf(&l.faulted) < time.Since(l.began)
+// faults is the source of kills and failing writes.
+type faults struct {
+	search *search
+	pool   *faultpool.Pool
+	// hangs counts the calls that have hung after a kill.
+	hangs int
 }
 
-// mayInjectFault reports whether faults have time left: they get about a quarter of a timed search.
-// The caller holds the lock.
-func (l *ledger) mayInjectFault() bool {
-	hasTime := l.options.Duration == 0 || 4*l.timeOf(&l.faulted) < max(l.options.Duration, l.givenTime)
-	return hasTime && l.faultHangs < maxFaultHangs
+func (fs *faults) isReady() bool { return fs.hangs < maxFaultHangs && fs.pool.HasWork() }
+
+func (fs *faults) next() (j job, steps int, ok bool) {
+	return job{source: schedule.Faults, number: fs.search.schedule.Begun(schedule.Faults)}, faultsPerJob, true
 }
 
-// faultCaveats says which kills were left out.
-func (l *ledger) faultCaveats() (caveats []string) {
-	if l.faultHangs >= maxFaultHangs {
-		caveats = append(caveats, fmt.Sprintf("no further crash was tried after %d had led to a hang", l.faultHangs))
+func (fs *faults) run(j *judge, next job) error {
+	in := injector{judge: j, pool: fs.pool}
+	random := rand.New(rand.NewPCG(j.options.Seed+1, uint64(next.number)))
+	j.abandoned = nil
+	for range logsPerJob {
+		if log := in.pool.NextLog(); log != nil {
+			n := len(log.Entries)
+			in.list(log, fsmlog.SnapshotAt(log.Entries, n-random.IntN((n+1)/2), random))
+		}
 	}
-	if tried, all := l.faults.Coverage(); tried < all && len(l.violations) == 0 {
+	return in.trySome(faultsPerJob)
+}
+
+// goesOn reports progress after a fault, and whether there is time for another.
+func (fs *faults) goesOn() bool {
+	s := fs.search
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reportProgress()
+	return fs.hangs < maxFaultHangs && s.schedule.HasTimeForFaults(time.Now())
+}
+
+func (fs *faults) caveats() (caveats []string) {
+	s := fs.search
+	if fs.hangs >= maxFaultHangs {
+		caveats = append(caveats, fmt.Sprintf("no further crash was tried after %d had led to a hang", fs.hangs))
+	}
+	if tried, all := fs.pool.Coverage(); tried < all && len(s.ledger.violations) == 0 {
 		caveats = append(caveats, fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all))
 	}
 
-	switch line := l.program.SkipsRestoreOnStart; {
-	case !l.hasKeptState || l.stats.Kills == 0:
+	switch line := s.program.SkipsRestoreOnStart; {
+	case !s.observed.hasKeptState || s.tally.stats.Kills == 0:
 	case line.IsOwn():
 		caveats = append(caveats, "your server is assumed to repeat a Restore that a crash interrupts, "+
 			"despite NoSnapshotRestoreOnStart")
@@ -78,9 +90,9 @@ func (l *ledger) faultCaveats() (caveats []string) {
 // whyNoFaults returns the reason for which the machine gets none, or "".
 func (rn *runner) whyNoFaults() string {
 	switch {
-	case !rn.facts.HasFolder, rn.ledger.options.Supplements:
+	case !rn.facts.HasFolder, rn.options.Supplements:
 		return "the machine has no folder that outlasts a restart"
-	case rn.ledger.options.NoCrashes:
+	case rn.options.NoCrashes:
 		return "--no crashes is set"
 	case sandbox.CanWatch() != nil:
 		return sandbox.CanWatch().Error()
@@ -88,13 +100,13 @@ func (rn *runner) whyNoFaults() string {
 	return ""
 }
 
-// offerForFaults gives the current log, which has met its checks, to the pool. plain is its run, or nil.
-func (j *judge) offerForFaults(s script, plain *result) error {
+// offer gives a judge's current log, which has met its checks, to the pool. plain is its run, or nil.
+func (fs *faults) offer(j *judge, s script, plain *result) error {
 	l, saved := j.ledger, j.job.fault
 	if why := j.whyNoFaults(); why != "" {
-		if l.options.FailOnDiskErrors || saved != nil && !l.searches {
+		if j.options.FailOnDiskErrors || saved != nil && j.options.isReplay {
 			l.undecided("no crash or failing write was tried, since " + why)
-		} else if j.facts.HasFolder && !l.options.Supplements {
+		} else if j.facts.HasFolder && !j.options.Supplements {
 			l.caveat("no crash was tried, since " + why)
 		}
 		return nil
@@ -104,45 +116,32 @@ func (j *judge) offerForFaults(s script, plain *result) error {
 	}
 
 	s = s.UpTo(min(len(s.Entries), longestFaulted))
-	log := &faultpool.Log{Name: j.job.name, Clock: j.job.clock, Script: s, Goals: l.frontier.GoalsIn(s.Entries, plain.Replies)}
+	log := &faultpool.Log{Name: j.job.name, Clock: j.job.clock, Script: s,
+		Goals: j.search.frontier.GoalsIn(s.Entries, plain.Replies)}
 	for at, e := range s.Entries {
-		log.Kinds = append(log.Kinds, fmt.Sprint(l.program.KindsOf(e, plain.Replies[at].Kinds), e.IsConfiguration()))
+		log.Kinds = append(log.Kinds, fmt.Sprint(j.program.KindsOf(e, plain.Replies[at].Kinds), e.IsConfiguration()))
 	}
-	l.faults.Offer(log)
+	fs.pool.Offer(log)
 	if saved != nil {
-		return j.repeatFault(faultpool.Trial{Log: log, Script: s, Fault: *saved})
+		in := injector{judge: j, pool: faultpool.New(j.options.Seed)}
+		return in.repeatSaved(faultpool.Trial{Log: log, Script: s, Fault: *saved})
 	}
 	return nil
 }
 
-// repeatFault tries a saved fault, and others like it: an edit may have moved its point.
-func (j *judge) repeatFault(t faultpool.Trial) error {
-	in := injector{judge: j, pool: faultpool.New(j.ledger.options.Seed)}
+// repeatSaved tries a saved fault, and others like it: an edit may have moved its point.
+func (in injector) repeatSaved(t faultpool.Trial) error {
 	in.pool.Prefer(t.Fault)
 
 	isJudged := false
 	for range 1 + check.Again.Retries { // so may the goroutines of a store
 		isJudged = in.try(t) || isJudged
 	}
-	if !isJudged && !j.ledger.searches && !in.isDone() {
-		j.ledger.undecided("the saved crash or failing write could not be judged")
+	if !isJudged && in.options.isReplay && !in.isDone() {
+		in.ledger.undecided("the saved crash or failing write could not be judged")
 	}
 
 	in.list(t.Log, t.Script)
-	return in.trySome(faultsPerJob)
-}
-
-// injectFaults is the job of that sort.
-func (j *judge) injectFaults(next job) error {
-	in := injector{judge: j, pool: j.ledger.faults}
-	random := rand.New(rand.NewPCG(j.ledger.options.Seed+1, uint64(next.number)))
-	j.abandoned = nil
-	for range logsPerJob {
-		if log := in.pool.NextLog(); log != nil {
-			n := len(log.Entries)
-			in.list(log, fsmlog.SnapshotAt(log.Entries, n-random.IntN((n+1)/2), random))
-		}
-	}
 	return in.trySome(faultsPerJob)
 }
 
@@ -161,10 +160,7 @@ func (in injector) trySome(n int) error {
 			break
 		}
 		in.try(t)
-		in.ledger.update(func() {
-			in.ledger.reportProgress()
-			goesOn = in.ledger.mayInjectFault()
-		})
+		goesOn = in.search.faults.goesOn()
 	}
 
 	if in.abandoned.is(fatal) {
@@ -178,8 +174,8 @@ func (in injector) with(log *faultpool.Log, runs func()) {
 	if in.isDone() {
 		return
 	}
-	in.job = job{name: log.Name, clock: log.Clock, injectsFaults: true}
-	in.isolated = in.isolated || in.ledger.needsIsolation.Load()
+	in.job = job{source: schedule.Faults, name: log.Name, clock: log.Clock}
+	in.isolated = in.isolated || in.search.needsIsolation.Load()
 	in.acceptsEntries = true
 	clear(in.resaved)
 
@@ -291,22 +287,22 @@ func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOth
 	return isJudged, hasOtherStart
 }
 
-// count enters the faults of a run into the ledger, if it was judged.
+// count enters the faults of a run into the tally, if it was judged.
 func (in injector) count(run *result) {
-	l := in.ledger
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	s := in.search
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if run.failure.HasHung() && !run.failsWrite() {
-		l.faultHangs++
+		s.faults.hangs++
 	}
 
 	for _, seen := range run.Interruptions {
 		switch {
 		case in.isAbandoned(), run.unjudged != "":
 		case seen.IsKill:
-			l.stats.Kills++
+			s.tally.stats.Kills++
 		case seen.IsFault():
-			l.stats.FailedWrites++
+			s.tally.stats.FailedWrites++
 		}
 	}
 }

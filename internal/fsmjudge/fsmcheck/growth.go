@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -45,17 +46,47 @@ type seed struct {
 type grower struct {
 	seed
 	copyOf func(n int) []byte
-	// collections has the paths of those that grow.
+	// collections has the paths of the collections that the copies grow.
 	collections []string
+}
+
+// largeStates is the source of the one job that grows large states.
+type largeStates struct {
+	search *search
+	// seeds are the commands that may grow a state. They do not change once the job has begun.
+	seeds    []seed
+	hasBegun bool
+}
+
+func (ls *largeStates) isReady() bool {
+	return !ls.search.options.isReplay && !ls.hasBegun && ls.seeds != nil
+}
+
+func (ls *largeStates) next() (j job, steps int, ok bool) {
+	ls.hasBegun = true
+	return job{source: schedule.Grown, name: "a grown log", kind: check.LargeStates}, 0, true
+}
+
+func (ls *largeStates) run(j *judge, next job) error { return growth{j}.judgeAll(next, ls.seeds) }
+
+func (ls *largeStates) caveats() []string {
+	if ls.hasBegun || ls.search.options.isReplay || ls.search.ledger.isDecided() {
+		return nil
+	}
+	return []string{"no large state was tried"}
 }
 
 // addSeeds keeps the earliest commands of each kind that have succeeded. One of a kind may be unable to grow anything,
 // so the logs take turns. The caller holds the lock.
-func (l *ledger) addSeeds(j job, s script, run *result) {
-	seen := map[string]bool{}
+func (ls *largeStates) addSeeds(j job, s script, run *result) {
+	if ls.hasBegun {
+		return
+	}
+
+	p, seen := ls.search.program, map[string]bool{}
 	for i, e := range s.Entries[:min(len(s.Entries), fsmlog.LongestMix)] {
-		kind := fmt.Sprint(l.program.KindsOf(e, run.Replies[i].Kinds))
-		if len(l.kinds) == 0 {
+		kind := fmt.Sprint(p.KindsOf(e, run.Replies[i].Kinds))
+		if len(p.Kinds) == 0 {
 			kind = fsmlog.ShapeOf(e.Data)
 		}
 		if e.IsConfiguration() || run.Replies[i].IsRejected || seen[kind] {
@@ -63,7 +94,8 @@ func (l *ledger) addSeeds(j job, s script, run *result) {
 		}
 
 		seen[kind] = true
-		l.seeds = withSeed(l.seeds, seed{entries: s.Entries, at: i, clock: j.clock, kind: kind, isOfWalk: j.generates})
+		ls.seeds = withSeed(ls.seeds, seed{entries: s.Entries, at: i, clock: j.clock, kind: kind,
+			isOfWalk: j.isGenerated()})
 	}
 }
 
@@ -111,23 +143,23 @@ func (g *grower) script(n, tail int) script {
 type growth struct{ *judge }
 
 // judgeAll judges a large state of each collection that a command can grow.
-func (gr growth) judgeAll(j job) error {
+func (gr growth) judgeAll(j job, seeds []seed) error {
 	size := largestGrowth
-	if steps := gr.ledger.options.Steps; steps > 0 {
+	if steps := gr.options.Steps; steps > 0 {
 		size = int(min(largestGrowth, growthPerStep*min(steps, largestGrowth)))
 	}
 
 	gr.job = j
 	gr.abandoned = nil
-	for i, g := range gr.findGrowers(j.seeds) {
+	for i, g := range gr.findGrowers(seeds) {
 		// With a limit of steps, only the first collection gets the full size.
-		if i == 1 && gr.ledger.options.Steps > 0 {
+		if i == 1 && gr.options.Steps > 0 {
 			size /= growthStep
 		}
 		gr.job.clock = g.clock
 
 		// In a process of its own, a crash is the machine's.
-		gr.withIsolation(!gr.job.sharesProcess || gr.ledger.needsIsolation.Load(), func() { gr.grow(g, size) })
+		gr.withIsolation(!gr.job.sharesProcess || gr.search.needsIsolation.Load(), func() { gr.grow(g, size) })
 		if gr.abandoned.is(sharedProcessCrashed) {
 			gr.ledger.undecided("in a large state, and after other machines, " + gr.abandoned.reason)
 		}
@@ -141,7 +173,7 @@ func (gr growth) judgeAll(j job) error {
 
 	a := cmp.Or(gr.abandoned, &abandonment{})
 	if a.is(mustRepeat) {
-		return gr.judgeAll(gr.job)
+		return gr.judgeAll(gr.job, seeds)
 	}
 	if a.is(outOfTime) {
 		gr.ledger.caveat("the time ended before all large states were judged")

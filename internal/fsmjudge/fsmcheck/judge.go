@@ -1,13 +1,13 @@
 package fsmcheck
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
@@ -38,33 +38,21 @@ type stuckCheck struct {
 const retries = "retries"
 
 func (j *judge) isStuck(name string) bool {
-	return j.stuck[stuckCheck{name: name}] || j.stuck[stuckCheck{name: name, inGenerated: j.job.generates}]
+	return j.stuck[stuckCheck{name: name}] || j.stuck[stuckCheck{name: name, inGenerated: j.job.isGenerated()}]
 }
 
 func (j *judge) noteStuck(name string) {
-	j.stuck[stuckCheck{name: name, inGenerated: j.job.generates}] = true
+	j.stuck[stuckCheck{name: name, inGenerated: j.job.isGenerated()}] = true
 }
 
-// judgeLog runs the checks on a log, and enters the outcome into the ledger.
-func (j *judge) judgeLog(next job) error {
+// runJob does a job in the way of its source.
+func (j *judge) runJob(next job) error {
 	j.sample = sample{}
-	if next.kind == check.LargeStates {
-		return growth{j}.judgeAll(next)
-	}
-	if next.injectsFaults {
-		return j.injectFaults(next)
-	}
+	return j.search.sources.all[next.source].run(j, next)
+}
 
-	j.take(next)
-	if next.generates {
-		// The schedule uses the stream next.number.
-		random := rand.New(rand.NewPCG(j.ledger.options.Seed, ^uint64(next.number)))
-		if err := j.generate(j.exploring(j.hasProperties()), random); err != nil {
-			return err
-		}
-		defer j.explorer.Earn(time.Now())
-	}
-
+// judgeLog runs the checks on the current log, and enters the outcome into the search.
+func (j *judge) judgeLog() error {
 	var s script
 	var base *result
 	attempt := func() {
@@ -82,7 +70,7 @@ func (j *judge) judgeLog(next job) error {
 		case fatal:
 			return j.abandoned.err
 		case outOfTime:
-			j.ledger.giveBack(j.job)
+			j.search.giveBack(j.job)
 			return nil
 		case mustRepeat:
 			attempt()
@@ -93,13 +81,13 @@ func (j *judge) judgeLog(next job) error {
 				j.isolate("a process with several has crashed")
 			}
 		default:
-			j.ledger.addAbandoned(j.job, j.abandoned)
+			j.search.lose(j.job, j.abandoned)
 			return nil
 		}
 	}
-	j.ledger.finish(j.job, s, base)
-	j.offerToRace(s, base)
-	return j.offerForFaults(s, base)
+	j.search.finish(j.job, s, base)
+	j.search.offerToRace(j.runner, s, base)
+	return j.search.faults.offer(j, s, base)
 }
 
 // isDone reports whether the current log needs no further checks.
@@ -108,7 +96,7 @@ func (j *judge) isDone() bool { return j.isAbandoned() || j.ledger.isDecided() }
 // mayBeginCheck is the opposite of isDone, but first ends the log if the time is over. One log of a large machine can
 // outlast a whole search. A check that has begun is not cut, since it may have seen a difference.
 func (j *judge) mayBeginCheck() bool {
-	if j.ledger.isOver(j.job) && !j.sample.isCatchingUp {
+	if j.search.isOver(j.job) && !j.sample.isCatchingUp {
 		j.abandon(&abandonment{kind: outOfTime})
 	}
 	return !j.isDone()
@@ -131,16 +119,16 @@ func (j *judge) runChecks() (script, *result) {
 	j.chooseChecks(s, base)
 	j.runStages(s, base)
 	if j.job.depth = j.sample.depth(); !j.sample.isPartial && !j.isDone() {
-		j.ledger.noteFullChecks(time.Since(began))
+		j.search.generated.noteFullChecks(time.Since(began))
 	}
 
-	if j.job.isSaved && j.facts.HasFolder && !j.ledger.options.Supplements && j.mayBeginCheck() {
+	if j.job.isSaved && j.facts.HasFolder && !j.options.Supplements && j.mayBeginCheck() {
 		j.examine(check.TwoRestarts, s, nil)
 	}
 
 	for _, moved := range j.job.scripts[1:] {
 		// With entries after its first snapshot, a log has met every check. But a restart applies only those again.
-		if j.job.generates && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.facts.HasFolder {
+		if j.job.isGenerated() && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.facts.HasFolder {
 			j.sample = sample{isPartial: true}
 		}
 		moved.Entries = s.Entries
@@ -225,13 +213,16 @@ func (j *judge) inCurrentProcess(s script, r *check.Run, earlier *result) *resul
 }
 
 func (j *judge) context(s script, plain *result) check.Context {
+	hasNewKind := j.sample.hasNewGoal
+	j.search.update(func() { hasNewKind = hasNewKind || j.search.tally.hasNewKind(s, plain) })
+
 	return check.Context{Machine: j.facts, HasOwnClock: hasOwnClock(&j.survey),
-		AfterModule: j.ledger.options.Supplements, CallsRestore: j.program.CallsRestore.Counts(),
+		AfterModule: j.options.Supplements, CallsRestore: j.program.CallsRestore.Counts(),
 		RemovesFolders: j.program.RemovesFolders,
 		Kind:           j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
-		IsEarly:    j.logs <= check.FirstLogs || !j.ledger.searches || j.sample.hasNewGoal,
-		IsSampled:  j.job.isGiven || j.job.number%4 == 0 || j.sample.hasNewGoal,
-		HasNewKind: j.sample.hasNewGoal || j.ledger.hasNewKind(s, plain)}
+		IsEarly:    j.logs <= check.FirstLogs || j.options.isReplay || j.sample.hasNewGoal,
+		IsSampled:  j.job.source == schedule.Given || j.job.number%4 == 0 || j.sample.hasNewGoal,
+		HasNewKind: hasNewKind}
 }
 
 func (j *judge) runStage(stage check.Stage, s script, plain *result) {
@@ -296,7 +287,7 @@ func (j *judge) runsOf(c *check.Check, s script, base *result) (_, other *result
 func (j *judge) examineRestore(x check.Context, s script, plain *result) *result {
 	restored := j.play(s, check.Restored)
 	if restored.isComplete() {
-		j.ledger.restored.Store(true)
+		j.search.tally.restored.Store(true)
 	}
 	found := j.compare(check.Restore, s, plain, restored)
 

@@ -1,23 +1,15 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -28,113 +20,38 @@ const (
 	maxUnconfirmed = 5
 )
 
-// ledger is what the jobs of a search share: the logs, the findings so far, and the counts for the verdict.
+// ledger has the findings of a search, and the clauses of its verdict. Its methods take its lock, unless they say that
+// the caller holds it.
 type ledger struct {
 	program *fsmprogram.Program
-	options Options
-	output  io.Writer
-	began   time.Time
-	// searches is set unless only the given logs are judged.
-	searches bool
-	// needsIsolation is set once a job has found that machines cannot share a process.
-	needsIsolation atomic.Bool
-	// fixtures is set by probeFixtures.
-	fixtures session.Fixtures
-
-	frontier *walk.Frontier
-	faults   *faultpool.Pool
-
-	// running is locked for reading during each job. It guards the logs, which only Options.Recording changes.
-	running         sync.RWMutex
-	inputs          *fsmlog.Inputs
-	mixer           *fsmlog.Mixer
-	awaitsRecording bool
+	options *Options
 
 	mu sync.Mutex
-	accounts
-	// givenDelay is when Options.Recording has delivered, and givenTime when a given log last ran.
-	givenDelay, givenTime time.Duration
-	// endedBeforeGiven counts the logs that had ended at givenDelay.
-	endedBeforeGiven int
-	// quickestChecks is the least time in which a log has met all checks.
-	quickestChecks time.Duration
-	// lostGiven and cutGiven count the given logs that were lost, and that the end of the search has cut short.
-	lostGiven, cutGiven int
-	// lostGenerated counts the generated logs that were lost. Stats.Lost does not. judgedWalks counts the others.
-	lostGenerated, judgedWalks int
-	// faultHangs counts the calls that have hung after a kill.
-	faultHangs int
-
-	races raceQueue
-
-	// seeds are the commands that may grow a large state.
-	seeds    []seed
-	hasGrown bool
-	// earlierTries counts the runs of earlierSuccess for each place of a panic.
-	earlierTries map[string]int
-	// liveResults has the methods whose results are known to change.
-	liveResults []string
-
 	// known has the keys of the findings that need no further report, and accepted those that a directive covers.
 	known, accepted map[defectKey]bool
 	reports         []*report
 	table           table
-	// tableTime is the time that all jobs have taken to confirm and shrink its rows.
+	// tableTime is the time that all jobs have taken to confirm and shrink the table's rows.
 	tableTime time.Duration
-	// sought is for maySeek.
+	// sought counts the searches for a consequence of each check's difference in a field.
 	sought map[defectKey]int
 	// unconfirmed counts the findings of each check and area that have not recurred.
-	unconfirmed          map[defectKey]int
+	unconfirmed map[defectKey]int
+	// liveResults has the methods whose results are known to change.
+	liveResults []string
+
 	violations, warnings []*Violation
-	reasons, caveats     []string
+	// reasons make the search undecided, and caveats say what it has skipped or guessed.
+	reasons, caveats []string
 	// minorCaveats is Result.MinorCaveats.
 	minorCaveats []string
-	// abandonments has the reasons for which logs were abandoned, each with its first log.
-	abandonments []string
 	// unstable has the places whose differences did not recur.
 	unstable []string
-
-	stats Stats
-	kinds []Kind
-	coverage
-	// changed is set once entries have changed something, and restored once a snapshot has been restored.
-	changed, restored atomic.Bool
-	// hasMixed is set once a log with new terms, gaps and changes of members has been judged.
-	hasMixed     bool
-	hasKeptState bool
-	facts        protocol.Machine
-	survey       image.Survey
-	noise        []string
 }
 
-func newLedger(p *fsmprogram.Program, logs []fsmlog.Log, o Options, searches bool) *ledger {
-	l := &ledger{program: p, options: o, began: time.Now(), frontier: walk.NewFrontier(p), known: map[defectKey]bool{},
-		earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
-		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
-	l.sought = map[defectKey]int{}
-	l.faults = faultpool.New(o.Seed)
-	l.searches = searches
-	l.reached = make([]bool, len(p.Blocks))
-	l.inputs = &fsmlog.Inputs{}
-	l.mixer = fsmlog.NewMixer(l.inputs, o.Steps)
-	l.awaitsRecording = o.Recording != nil
-	l.addLogs(logs)
-
-	for _, name := range p.Kinds {
-		l.kinds = append(l.kinds, Kind{Name: name})
-	}
-	return l
-}
-
-type lockedWriter struct {
-	mu   sync.Mutex
-	next io.Writer
-}
-
-func (w *lockedWriter) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.next.Write(p)
+func newLedger(p *fsmprogram.Program, o *Options) *ledger {
+	return &ledger{program: p, options: o, known: map[defectKey]bool{}, accepted: map[defectKey]bool{},
+		sought: map[defectKey]int{}, unconfirmed: map[defectKey]int{}}
 }
 
 func (l *ledger) update(change func()) {
@@ -183,10 +100,12 @@ func (l *ledger) needsStory(f *finding, log string) bool {
 	return l.reportOfCause(f, log) == nil
 }
 
-// reportOfCause returns the report to which a finding in a log belongs, or nil. Each replayed file keeps its own. The
-// caller holds the lock.
+// reportOfCause returns the report to which a finding in a log belongs, or nil. Each replayed file has its own report.
+// The caller holds the lock.
 func (l *ledger) reportOfCause(f *finding, log string) *report {
-	return ordered.Find(l.reports, func(r *report) bool { return (l.searches || r.Log.Name == log) && r.sharesCause(f) })
+	return ordered.Find(l.reports, func(r *report) bool {
+		return (!l.options.isReplay || r.Log.Name == log) && r.sharesCause(f)
+	})
 }
 
 func (l *ledger) knows(key defectKey) (is bool) {
@@ -194,7 +113,7 @@ func (l *ledger) knows(key defectKey) (is bool) {
 	return is
 }
 
-// isDecided reports whether the search has found all the violations that it is to.
+// isDecided reports whether the search has found as many violations as it was asked for.
 func (l *ledger) isDecided() (is bool) {
 	l.update(func() { is = l.isDecidedLocked() })
 	return is
@@ -288,9 +207,7 @@ func (l *ledger) add(f *finding, v *Violation) {
 
 func (l *ledger) addViolation(v *Violation) {
 	l.violations = append(l.violations, v)
-	if l.options.Found != nil {
-		l.options.Found(v)
-	}
+	l.options.Found(v)
 }
 
 // addRow enters a confirmed difference in memory. It announces each new field, since the search goes on.
@@ -301,7 +218,7 @@ func (l *ledger) addRow(f *finding, example *Violation) {
 		return
 	}
 
-	if !l.table.has(f.field.name) && l.options.Found != nil {
+	if !l.table.has(f.field.name) {
 		l.options.Found(example)
 	}
 	l.table = append(l.table, newTableEntry(f, example))
@@ -339,105 +256,11 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	}
 }
 
-func (l *ledger) addAbandoned(j job, a *abandonment) {
-	l.frontier.Release(j.proposal, nil)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-
-	// The server may never send what has ended a generated log, so that does not make the search undecided.
-	isExpected := j.proposal.IsFailure && l.frontier.HasWaypoints()
-	if j.generates && (l.stats.Judged > 0 || len(l.inputs.Given) > 0 || l.awaitsRecording || isExpected) {
-		if !isExpected { // the generator avoids that cause already
-			l.lostGenerated++
-		}
-		l.caveats = ordered.Add(l.caveats, "some generated logs could not be judged: "+a.reason)
-		return
+// whyUndecided returns the reason for a finding with that severity.
+func (l *ledger) whyUndecided(f *finding) string {
+	if f.failure != nil {
+		return l.program.OwnStoreClause(f.failure.Op)
 	}
-
-	l.stats.Lost++
-	if j.isGiven {
-		l.lostGiven++
-	}
-	if key := (defectKey{check: "abandoned", area: a.reason}); !l.known[key] {
-		l.known[key] = true
-		l.abandonments = append(l.abandonments, fmt.Sprintf("%s, in %s", a.reason, j.name))
-	}
-	if a.entry != nil && !j.generates {
-		l.mixer.AvoidLoss(j.scripts[0], *a.entry)
-	}
-	l.reportProgress()
-}
-
-// hasNewKind reports whether a kind of command has first succeeded in a run.
-func (l *ledger) hasNewKind(s script, run *result) (has bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i, e := range s.Entries {
-		isNew := func(k int) bool { return l.kinds[k].Succeeded == 0 && !run.Replies[i].IsRejected }
-		has = has || slices.ContainsFunc(l.program.KindsOf(e, run.Replies[i].Kinds), isNew)
-	}
-	return has
-}
-
-// finish counts a log that has met its checks. run is its plain run, or nil if it had no command that could be applied.
-func (l *ledger) finish(j job, s script, run *result) {
-	isLost := run == nil
-	l.update(func() {
-		for _, d := range j.dropped {
-			l.countEntry(d.entry, session.Reply{Kinds: d.kinds, IsRejected: true})
-		}
-		// A walk may propose a log for its panic alone.
-		isLost = isLost && !l.isDecidedLocked() && (!j.generates || l.stats.Judged == 0 && !l.frontier.HasWaypoints())
-	})
-	if isLost {
-		l.addAbandoned(j, &abandonment{reason: "Apply failed at too many entries"})
-	} else if run == nil {
-		l.frontier.Release(j.proposal, nil)
-	}
-	if run == nil {
-		return
-	}
-
-	l.settle(j, s, run)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.stats.Judged++
-	if j.generates {
-		l.judgedWalks++
-	}
-	l.hasMixed = l.hasMixed || !j.isGiven
-	l.addSeeds(j, s, run)
-	if run.Denied != "" {
-		l.caveats = ordered.Add(l.caveats, "the sandbox did not let the machine "+run.Denied)
-	}
-
-	for i, e := range s.Entries {
-		reply := run.Replies[i]
-		l.countEntry(e, reply)
-		if reply.IsRejected && reply.Denied != "" && !e.IsConfiguration() && !(j.generates && l.inputs.HasGenerated(s)) {
-			l.reasons = ordered.Add(l.reasons, "an entry failed"+deniedClause(reply.Denied))
-		}
-	}
-	l.reportProgress()
-}
-
-func (l *ledger) reportProgress() {
-	l.stats.Elapsed = time.Since(l.began)
-	if l.options.Progress != nil {
-		l.options.Progress(l.stats)
-	}
-}
-
-// addFacts enters what a job has learned of the machine.
-func (l *ledger) addFacts(b *baseline) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if b.facts.Type != "" {
-		l.facts = b.facts
-	}
-	mergeSurvey(&l.survey, b.survey)
-	l.hasKeptState = l.hasKeptState || b.hasKeptState
-	for _, path := range slices.Concat(b.noise.paths, b.noise.kinds) {
-		l.noise = ordered.Add(l.noise, PathText(path))
-	}
+	return fmt.Sprintf("the package variable %s differs after Restore: save it in snapshots, or name it in "+
+		"//lockstep:local", variableOf(f.differences[0]))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
@@ -36,7 +37,7 @@ func (j *judge) varySources(in session.Phase, s script, base *result) {
 			_, _, together := j.varyTogether(in, source, variant, s, base)
 			if j.hasUnknown(together) {
 				j.varyAll(in, sites, variant, s, base)
-			} else if j.job.isGiven || variant == 1+len(s.Entries)%source.Variants() {
+			} else if j.job.source == schedule.Given || variant == 1+len(s.Entries)%source.Variants() {
 				j.varyEach(in, sites, variant, s, together)
 			}
 		}

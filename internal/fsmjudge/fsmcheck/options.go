@@ -1,7 +1,9 @@
 package fsmcheck
 
 import (
+	"cmp"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
@@ -46,4 +48,50 @@ type Options struct {
 	Progress func(Stats)
 	Found    func(*Violation)
 	Keep     func(fsmlog.Log)
+
+	// isReplay is set if only the given logs are judged.
+	isReplay bool
+}
+
+// hasWalks reports whether the search looks for new code itself. Otherwise it judges what others have found.
+func (o *Options) hasWalks() bool { return !o.isReplay && !o.Supplements }
+
+// forReplay returns o for judging only the given logs.
+func (o Options) forReplay() Options {
+	o.Steps, o.Duration = 0, 0
+	o.isReplay = true
+	return o
+}
+
+// forJobs returns a copy of o whose Output and functions are safe for concurrent use.
+func (o Options) forJobs() *Options {
+	o.Output = &lockedWriter{next: cmp.Or(o.Output, io.Discard)}
+
+	var mu sync.Mutex
+	o.Progress = locked(&mu, o.Progress)
+	o.Found = locked(&mu, o.Found)
+	o.Keep = locked(&mu, o.Keep)
+	return &o
+}
+
+// locked returns a function that calls f, unless that is nil, while it holds a lock.
+func locked[T any](mu *sync.Mutex, f func(T)) func(T) {
+	return func(arg T) {
+		if f != nil {
+			mu.Lock()
+			defer mu.Unlock()
+			f(arg)
+		}
+	}
+}
+
+type lockedWriter struct {
+	mu   sync.Mutex
+	next io.Writer
+}
+
+func (w *lockedWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.next.Write(p)
 }

@@ -58,7 +58,7 @@ func hasUnreadStorage(s *image.Survey) bool { return s.Store || s.Files && !s.Da
 
 // noteUnclear makes the search undecided for a failure that writes may have caused, unless it is accepted.
 func (p propertyRuns) noteUnclear(f *session.Failure) {
-	if !p.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.Method)) {
+	if !p.options.Accepted.Accepts(accept.In(accept.Property, f.Method)) {
 		p.ledger.undecided(f.Method + " fails only after earlier calls of properties. Either it has found a " +
 			"defect, such as a stale cache, or those calls have damaged the state: let them drain only copies")
 	}

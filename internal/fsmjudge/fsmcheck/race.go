@@ -38,25 +38,25 @@ type raceQueue struct {
 	// novel has those that have added to goals.
 	novel, others []job
 	goals         map[int]bool
-	// baseline is that of any job. It may be read once all have ended.
+	// baseline belongs to any one job. It may be read once all jobs have ended.
 	baseline *baseline
 }
 
-// offerToRace queues the current log. plain is its uninterrupted run, or nil.
-func (j *judge) offerToRace(s script, plain *result) {
-	l, q := j.ledger, &j.ledger.races
-	if !l.options.Race || plain == nil {
+// offerToRace queues a runner's current log. plain is its uninterrupted run, or nil.
+func (s *search) offerToRace(rn *runner, judged script, plain *result) {
+	if !s.options.Race || plain == nil {
 		return
 	}
-	next, goals := j.job, l.frontier.GoalsIn(s.Entries, plain.Replies)
-	next.scripts = []script{s}
+	next, goals := rn.job, s.frontier.GoalsIn(judged.Entries, plain.Replies)
+	next.scripts = []script{judged}
 
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q := &s.races
 	for goal := range q.goals {
 		goals[goal] = true
 	}
-	if len(goals) > len(q.goals) && len(q.novel) < maxRaced || !l.searches {
+	if len(goals) > len(q.goals) && len(q.novel) < maxRaced || s.options.isReplay {
 		q.novel = append(q.novel, next)
 	} else { // a longer log has more pairs of states and entries
 		q.others = append(q.others, next)
@@ -64,7 +64,7 @@ func (j *judge) offerToRace(s script, plain *result) {
 		q.others = q.others[:min(len(q.others), minRaced)]
 	}
 	q.goals = goals
-	q.baseline = &j.baseline
+	q.baseline = &rn.baseline
 }
 
 // racer runs logs under the race detector.
@@ -85,33 +85,33 @@ type racer struct {
 }
 
 // raceAndConclude returns the result, with that of the race detector. All jobs have ended.
-func (l *ledger) raceAndConclude(ctx context.Context) *Result {
-	before := len(l.caveats)
-	l.race(ctx)
-	added := slices.Clone(l.caveats[before:])
+func (s *search) raceAndConclude(ctx context.Context) *Result {
+	before := len(s.ledger.caveats)
+	s.race(ctx)
+	added := slices.Clone(s.ledger.caveats[before:])
 
-	result := l.result()
+	result := s.result()
 	result.RaceCaveats = added
-	if l.options.Race && l.stats.Raced == 0 && len(result.Violations)+len(result.Undecided) == 0 {
+	if s.options.Race && s.tally.stats.Raced == 0 && len(result.Violations)+len(result.Undecided) == 0 {
 		result.Undecided = []string{"no log could be run under the race detector"}
 	}
 	return result
 }
 
 // race runs the queued logs under the race detector.
-func (l *ledger) race(ctx context.Context) {
-	q := l.races
-	if q.baseline == nil || l.isDecided() {
+func (s *search) race(ctx context.Context) {
+	q := s.races
+	if q.baseline == nil || s.ledger.isDecided() {
 		return
 	}
 
-	r := &racer{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, "race")), passes: searchPasses,
-		getters: l.program.Race.Getters, called: map[string]bool{}, reported: map[string]bool{},
+	r := &racer{runner: s.newRunner(ctx, filepath.Join(s.options.Scratch, "race")), passes: searchPasses,
+		getters: s.program.Race.Getters, called: map[string]bool{}, reported: map[string]bool{},
 		hung: map[string]bool{}, began: time.Now()}
 	defer r.close()
 	r.baseline = *q.baseline
-	r.host.Binary = l.program.Race.Binary
-	if !l.searches && len(q.novel) == 1 {
+	r.host.Binary = s.program.Race.Binary
+	if s.options.isReplay && len(q.novel) == 1 {
 		r.passes = replayPasses
 	}
 
@@ -121,9 +121,9 @@ func (l *ledger) race(ctx context.Context) {
 		}
 		r.take(next)
 		if r.raceLog(next.scripts[0]) {
-			l.stats.Raced++
+			s.tally.stats.Raced++
 		}
-		l.update(l.reportProgress)
+		s.update(s.reportProgress)
 	}
 	r.conclude()
 }
@@ -132,8 +132,8 @@ func (r *racer) isDone() bool { return r.ctx.Err() != nil || r.ledger.isDecided(
 
 // isLate reports whether the time is over. The first log has no limit, since the verdict needs one.
 func (r *racer) isLate() bool {
-	limit := r.ledger.options.Duration
-	return limit > 0 && r.ledger.stats.Raced > 0 && time.Since(r.began) > max(limit/2, leastRaceTime)
+	limit := r.options.Duration
+	return limit > 0 && r.search.tally.stats.Raced > 0 && time.Since(r.began) > max(limit/2, leastRaceTime)
 }
 
 // conclude enters what was not raced.
@@ -152,11 +152,11 @@ func (r *racer) conclude() {
 
 	for _, text := range []string{withApply, withRestore} {
 		// A saved log that is too short for a pairing has not raced in it.
-		if hasRun, wasTried := r.called[text]; !hasRun && !r.reported[text] && (wasTried || !l.options.RepeatsRace) {
+		if hasRun, wasTried := r.called[text]; !hasRun && !r.reported[text] && (wasTried || !r.options.RepeatsRace) {
 			l.caveat("the race detector never saw " + text)
 		}
 	}
-	if len(r.program.Race.Getters) == 0 && (!l.options.RepeatsRace || l.options.FailOnRaces) {
+	if len(r.program.Race.Getters) == 0 && (!r.options.RepeatsRace || r.options.FailOnRaces) {
 		l.caveat("no getter was raced, since none was found")
 	}
 
@@ -237,7 +237,7 @@ type raceTrial struct {
 func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
 	t.snapshots = map[int][]byte{}
 	var output raceOutput
-	r.host.Output = io.MultiWriter(&output, r.ledger.output)
+	r.host.Output = io.MultiWriter(&output, r.options.Output)
 	for p.Pass = 0; p.Pass < passes && t.failure == nil && !r.isDone(); p.Pass++ {
 		r.runPass(s, p, &t)
 	}
@@ -322,7 +322,7 @@ func (r *racer) noteFailure(p protocol.Pairing, f *session.Failure) {
 	if text := pairingText(p); !r.reported[text] {
 		r.reported[text] = true
 		enter := r.ledger.caveat
-		if o := r.ledger.options; o.RepeatsRace && (p.Persists || o.FailOnRaces) { // a file does not name its pairing
+		if o := r.options; o.RepeatsRace && (p.Persists || o.FailOnRaces) { // a file does not name its pairing
 			enter = r.ledger.undecided
 		}
 		enter(fmt.Sprintf("a run of %s ended early (%s)", text, narrator{r.runner}.failureText(f)))

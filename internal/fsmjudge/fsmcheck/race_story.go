@@ -127,8 +127,8 @@ func (r *racer) describe(s script, p protocol.Pairing, c race) *Violation {
 	story.Add("at each step: %s", pairingText(p))
 
 	v := &Violation{Problem: fsmlog.Races, Key: c.headline(), Headline: c.headline(), Findings: []accept.Finding{c.name()},
-		Steps: story.Steps, Log: fsmlog.FromScript(s, r.job.clock), Generated: generatedNumbers(s, r.ledger.inputs.IsGeneratedAt),
-		NeedsFailOn: c.severity(r.ledger.options.FailOnRaces) != c.severity(false)}
+		Steps: story.Steps, Log: fsmlog.FromScript(s, r.job.clock), Generated: generatedNumbers(s, r.inputs.IsGeneratedAt),
+		NeedsFailOn: c.severity(r.options.FailOnRaces) != c.severity(false)}
 	v.Log.Name = r.job.name
 
 	const shownFrames = 8

@@ -142,7 +142,7 @@ func upgradeTable(t *testing.T) [][]string {
 	rows := [][]string{{"name", "finding", "result"}}
 	for _, r := range rules {
 		result := conditionalText(func(condition policy.Fact) policy.Severity {
-			x := exchange{pair: &pair{ledger: &upgradeLedger{failOnRollback: condition == policy.FailOnRollback}}}
+			x := exchange{pair: &pair{search: &upgradeSearch{failOnRollback: condition == policy.FailOnRollback}}}
 			return x.severityOf(&mismatch{rule: r}, condition == policy.FailOnDifferences)
 		})
 		finding := r.headline

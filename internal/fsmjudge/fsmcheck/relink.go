@@ -41,7 +41,7 @@ var counterName = regexp.MustCompile(`(?i)(ids?|rev|revision|version|seq|number)
 // mayRewrite is false for a script of recorded entries. A rewritten one counts as generated, which weakens a finding.
 func (r relinker) mayRewrite() bool {
 	mayRun := !r.isAbandoned() && time.Now().Before(r.k.until)
-	return mayRun && r.program.Rewrite != nil && r.ledger.inputs.HasGenerated(r.k.best)
+	return mayRun && r.program.Rewrite != nil && r.inputs.HasGenerated(r.k.best)
 }
 
 func (r relinker) Steps() []relink.Step {
@@ -55,7 +55,7 @@ func (r relinker) Steps() []relink.Step {
 		if r.program.KindOf != nil {
 			step.Kind = fmt.Sprint(r.program.KindOf(e.Data))
 		}
-		if r.isCautious && !r.ledger.inputs.IsGenerated(e) {
+		if r.isCautious && !r.inputs.IsGenerated(e) {
 			continue
 		}
 		r.program.Rewrite(e.Data, func(field, text string) string {

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -25,10 +26,15 @@ const (
 
 // runner makes the runs of one job, and remembers what they show of the machine in general.
 type runner struct {
-	ctx     context.Context
+	ctx    context.Context
+	search *search
+	// These four are the search's.
 	program *fsmprogram.Program
+	options *Options
+	inputs  *fsmlog.Inputs
 	ledger  *ledger
-	host    session.Host
+
+	host session.Host
 	baseline
 
 	// isolated gives each machine a process of its own.
@@ -71,7 +77,7 @@ type result struct {
 	ops check.Ops
 	// failure has ended the run early, or is nil.
 	failure *session.Failure
-	// suspects is that of its last comparison with a base run.
+	// suspects has the differences in memory that the run's last comparison with a base run has shown.
 	suspects []*finding
 	// refusal is the error of Snapshot that excuseEmptyState has taken out of failure, or nil.
 	refusal *session.Failure
@@ -102,43 +108,45 @@ func count[T session.Op](ops check.Ops) (n int) {
 	return n
 }
 
-func (l *ledger) processConfig(dir string) process.Config {
-	return process.Config{Binary: l.program.Binary, WorkDir: l.program.Dir,
-		Dir: dir, Folder: filepath.Join(dir, "machine"), Output: l.output, VariesFixtures: l.fixtures.Varies}
+func (s *search) processConfig(dir string) process.Config {
+	return process.Config{Binary: s.program.Binary, WorkDir: s.program.Dir,
+		Dir: dir, Folder: filepath.Join(dir, "machine"),
+		Output: s.options.Output, VariesFixtures: s.fixtures.Varies}
 }
 
 // probeFixtures decides how test files are initialized. It must precede all jobs.
-func (l *ledger) probeFixtures(ctx context.Context, scratch string) {
-	fixtures, caveats := session.ProbeFixtures(ctx, l.processConfig(filepath.Join(scratch, "job0")), startLimit)
-	l.fixtures = fixtures
-	l.caveats = append(l.caveats, caveats...)
+func (s *search) probeFixtures(ctx context.Context, scratch string) {
+	fixtures, caveats := session.ProbeFixtures(ctx, s.processConfig(filepath.Join(scratch, "job0")), startLimit)
+	s.fixtures = fixtures
+	s.ledger.caveats = append(s.ledger.caveats, caveats...)
 
 	// The probe may run a slow TestMain several times, which must not use up Options.Duration.
-	l.began = time.Now()
+	s.schedule.Began = time.Now()
 }
 
-func (l *ledger) newRunner(ctx context.Context, dir string) *runner {
-	return &runner{ctx: ctx, program: l.program, ledger: l, job: job{clock: l.began.Round(0)},
-		resaved: map[string]*result{}, host: session.Host{Config: l.processConfig(dir)}}
+func (s *search) newRunner(ctx context.Context, dir string) *runner {
+	return &runner{ctx: ctx, search: s, program: s.program, options: s.options, inputs: s.inputs, ledger: s.ledger,
+		job: job{clock: s.schedule.Began.Round(0)}, resaved: map[string]*result{},
+		host: session.Host{Config: s.processConfig(dir)}}
 }
 
 func (rn *runner) close() {
 	rn.host.Stop()
 	_ = session.RemoveAll(rn.host.Dir) // the caller removes the scratch directory
-	rn.ledger.addFacts(&rn.baseline)
+	rn.search.update(func() { rn.search.observed.add(&rn.baseline) })
 }
 
 // take makes a log the current one.
 func (rn *runner) take(next job) {
 	rn.job = next
 	counter := &rn.otherLogs
-	if next.generates {
+	if next.isGenerated() {
 		counter = &rn.generatedLogs
 	}
 	*counter++
 	rn.logs = *counter
 
-	rn.isolated = rn.isolated || rn.ledger.needsIsolation.Load()
+	rn.isolated = rn.isolated || rn.search.needsIsolation.Load()
 	rn.abandoned = nil
 	rn.host.Recycle()
 }
@@ -149,7 +157,7 @@ func (rn *runner) play(s script, r *check.Run) *result {
 }
 
 func (rn *runner) playWith(s script, r *check.Run, how settings) *result {
-	how.mayBeInvalid = !rn.ledger.options.Supplements && rn.ledger.inputs.HasGenerated(s)
+	how.mayBeInvalid = !rn.options.Supplements && rn.inputs.HasGenerated(s)
 	return rn.withProperties(r.Ops(s), how.properties, func(ops check.Ops) *result {
 		return rn.excuseEmptyState(rn.execute(how, ops...))
 	})
@@ -174,7 +182,7 @@ func (rn *runner) begin(run *result) *session.Session {
 	o := session.Options{Environment: run.Environment, WatchesFiles: run.watchesFiles, Isolated: rn.isolated,
 		Clock: rn.job.clock, Limit: rn.waiting.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
 		Bootstrap: rn.bootstrap, BootstrapsAtZero: rn.bootstrapsAtZero(), Covers: run.covers,
-		MayChangeEntries: func() bool { return rn.ledger.options.Accepted.Accepts(changedEntry) }}
+		MayChangeEntries: func() bool { return rn.options.Accepted.Accepts(changedEntry) }}
 
 	// The constructor may choose a port, so each job has other random numbers.
 	o.Seed = uint64(crc32.ChecksumIEEE([]byte(filepath.Base(rn.host.Dir))))
@@ -194,7 +202,7 @@ func (rn *runner) begin(run *result) *session.Session {
 	case run.dropsSnapshots(), run.properties == check.AfterEachCall:
 	case rn.acceptsEntries && !rn.isolated:
 		o.MinPipeline = 1
-	case rn.job.seeds != nil:
+	case rn.job.source == schedule.Grown:
 		o.MinPipeline = fsmlog.LongestMix + 1
 	}
 	return session.New(rn.ctx, &rn.host, o)
@@ -261,7 +269,7 @@ func (rn *runner) isolate(reason string) {
 		rn.ledger.minorCaveat("each machine had a process of its own, since " + reason)
 	}
 	rn.isolated = true
-	rn.ledger.needsIsolation.Store(true)
+	rn.search.needsIsolation.Store(true)
 	clear(rn.resaved)
 }
 

@@ -2,21 +2,17 @@ package fsmcheck
 
 import (
 	"math/rand/v2"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 )
 
 // A generated log that reaches nothing new meets the basic checks, and a sample of the others. One that shows anything
 // meets those that it has skipped before that is reported, since an earlier check may name the cause.
 
-const (
-	// sampleShare says that such a log meets one in so many of the other checks.
-	sampleShare = 4
-	// slowShare says that a machine is slow if all checks of a log take more than one in so many parts of the search.
-	slowShare = 40
-)
+// sampleShare says that such a log meets one in so many of the other checks.
+const sampleShare = 4
 
 // sample is the state of the checks of one log.
 type sample struct {
@@ -30,7 +26,7 @@ type sample struct {
 	isCatchingUp bool
 }
 
-// depth returns that of the checks so far.
+// depth says which checks the log has met so far.
 func (x *sample) depth() walk.Depth {
 	switch {
 	case x.isPartial:
@@ -43,17 +39,17 @@ func (x *sample) depth() walk.Depth {
 
 // chooseChecks begins the sample of the current log, from its plain run. Without probes, any log may reach new code.
 func (j *judge) chooseChecks(s script, plain *result) {
-	l := j.ledger
-	j.sample = sample{hasNewGoal: l.searches && !l.options.Supplements &&
-		l.frontier.HasUnchecked(l.frontier.GoalsIn(s.Entries, plain.Replies), j.job.isGiven)}
+	frontier := j.search.frontier
+	j.sample = sample{hasNewGoal: j.options.hasWalks() &&
+		frontier.HasUnchecked(frontier.GoalsIn(s.Entries, plain.Replies), j.job.source == schedule.Given)}
 
 	switch d := j.job.proposal.Depth; {
-	case !j.job.generates, len(j.program.Blocks) == 0, d == walk.AllChecks:
+	case !j.job.isGenerated(), len(j.program.Blocks) == 0, d == walk.AllChecks:
 	case d == walk.BasicChecks:
 		j.sample.isPartial = true
 	case !j.sample.hasNewGoal && j.logs > check.FirstLogs:
 		j.sample.isPartial = true
-		j.sample.random = rand.New(rand.NewPCG(^l.options.Seed, uint64(j.job.number)))
+		j.sample.random = rand.New(rand.NewPCG(^j.options.Seed, uint64(j.job.number)))
 	}
 }
 
@@ -84,21 +80,4 @@ func (j *judge) catchUp() {
 		}
 	}
 	j.sample.isCatchingUp, j.acceptsEntries = false, accepted
-}
-
-// noteFullChecks enters the time that all checks of a log have taken.
-func (l *ledger) noteFullChecks(took time.Duration) {
-	l.update(func() {
-		if l.quickestChecks == 0 || took < l.quickestChecks {
-			l.quickestChecks = took
-		}
-	})
-}
-
-// isSlow reports whether the search has time to take only a few logs to all checks. One with Options.Steps never asks
-// the clock.
-func (l *ledger) isSlow() (is bool) {
-	o := l.options
-	l.update(func() { is = o.Steps == 0 && o.Duration > 0 && l.quickestChecks > o.Duration/slowShare })
-	return is
 }

@@ -6,48 +6,91 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
 )
-
-// overtime is how long Options.FinishRecorded may extend a search.
-const overtime = 10 * time.Minute
 
 // Search judges the given logs, mixes of them and generated logs, until a limit of o or a violation ends it.
 //
 // Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
 func Search(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
-	return judgeAll(ctx, newLedger(p, logs, o, true), logs)
+	s := newSearch(p, logs, o)
+	s.probeFixtures(ctx, o.Scratch)
+
+	if err := s.runJobs(ctx, logs, func(ctx context.Context, name string) error {
+		j := &judge{runner: s.newRunner(ctx, filepath.Join(o.Scratch, name)), stuck: map[stuckCheck]bool{}}
+		defer j.close()
+		if err := j.learnBaseline(); err != nil {
+			return s.unlessDenied(j.abandoned, err)
+		}
+		return s.eachJob(ctx, j.runJob)
+	}); err != nil {
+		return nil, err
+	}
+	return s.raceAndConclude(ctx), nil
 }
 
 // Replay is like Search, but judges only the given logs, without a limit of steps or time.
 func Replay(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
-	o.Steps, o.Duration = 0, 0
-	return judgeAll(ctx, newLedger(p, logs, o, false), logs)
+	return Search(ctx, p, logs, o.forReplay())
 }
 
-func judgeAll(ctx context.Context, l *ledger, logs []fsmlog.Log) (*Result, error) {
-	l.probeFixtures(ctx, l.options.Scratch)
+// search is what the jobs of a search share.
+type search struct {
+	program *fsmprogram.Program
+	options *Options
+	// fixtures says how test files are initialized. It is set before the first job.
+	fixtures session.Fixtures
+	// needsIsolation is set once a job has found that machines cannot share a process.
+	needsIsolation atomic.Bool
 
-	if err := l.runJobs(ctx, logs, func(ctx context.Context, name string) error {
-		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[stuckCheck]bool{}}
-		defer j.close()
-		if err := j.learnBaseline(); err != nil {
-			return l.unlessDenied(j.abandoned, err)
-		}
-		return l.eachJob(ctx, j.judgeLog)
-	}); err != nil {
-		return nil, err
-	}
-	return l.raceAndConclude(ctx), nil
+	// These have locks of their own, and call nothing of the search.
+	ledger   *ledger
+	frontier *walk.Frontier
+	mixer    *fsmlog.Mixer
+
+	// running is locked for reading during each job. It guards inputs, which only Options.Recording changes.
+	running sync.RWMutex
+	inputs  *fsmlog.Inputs
+
+	// mu guards the remaining fields.
+	mu       sync.Mutex
+	schedule schedule.Schedule
+	sources
+	tally    *tally
+	observed observations
+	races    raceQueue
+}
+
+func newSearch(p *fsmprogram.Program, logs []fsmlog.Log, o Options) *search {
+	s := &search{program: p, options: o.forJobs(), frontier: walk.NewFrontier(p), inputs: &fsmlog.Inputs{}}
+	s.ledger = newLedger(p, s.options)
+	s.mixer = fsmlog.NewMixer(s.inputs, o.Steps)
+	s.schedule = schedule.Schedule{Began: time.Now(), Limits: schedule.Limits{Steps: o.Steps, Duration: o.Duration,
+		Jobs: o.Jobs, IsReplay: o.isReplay, FinishRecorded: o.FinishRecorded, Supplements: o.Supplements}}
+	s.sources = newSources(s)
+	s.tally = newTally(p, s.options, s.inputs)
+	s.given.add(logs)
+	return s
+}
+
+func (s *search) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
 }
 
 // runJobs validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
-func (l *ledger) runJobs(ctx context.Context, logs []fsmlog.Log, work func(ctx context.Context, name string) error) error {
+func (s *search) runJobs(ctx context.Context, logs []fsmlog.Log,
+	work func(ctx context.Context, name string) error) error {
 	for _, log := range logs {
 		if err := fsmlog.CheckConfigurations(log); err != nil {
 			return err
@@ -60,19 +103,20 @@ func (l *ledger) runJobs(ctx context.Context, logs []fsmlog.Log, work func(ctx c
 	defer runtime.KeepAlive(make([]byte, ballast))
 
 	group, jobs := errgroup.WithContext(ctx)
-	for n := range max(1, l.options.Jobs) {
+	for n := range max(1, s.options.Jobs) {
 		group.Go(func() error { return work(jobs, fmt.Sprint("job", n+1)) })
 	}
 	var recording sync.WaitGroup
-	recording.Go(func() { l.takeRecording(jobs) })
+	recording.Go(func() { s.given.takeRecording(jobs) })
 	err := group.Wait()
 	recording.Wait()
 
-	l.stats.Reached -= l.cutGiven
+	stats, l := &s.tally.stats, s.ledger
+	stats.Reached -= s.given.cut
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
-		if l.stats.Judged+l.stats.Lost < l.stats.Given { // the other logs may have any kind
-			l.kinds = nil
+		if stats.Judged+stats.Lost < stats.Given { // the other logs may have any kind
+			s.tally.kinds = nil
 		}
 	} else if err != nil && len(l.violations)+len(l.table) == 0 {
 		return err
@@ -84,36 +128,10 @@ func (l *ledger) runJobs(ctx context.Context, logs []fsmlog.Log, work func(ctx c
 
 // unlessDenied returns the error of a first machine. What the sandbox has denied may work outside of it, so that only
 // makes the search undecided.
-func (l *ledger) unlessDenied(a *abandonment, err error) error {
+func (s *search) unlessDenied(a *abandonment, err error) error {
 	if !a.is(startDenied) {
 		return err
 	}
-	l.undecided(err.Error())
+	s.ledger.undecided(err.Error())
 	return nil
-}
-
-// eachJob judges logs until there are no more, and none is being recorded.
-func (l *ledger) eachJob(ctx context.Context, judge func(job) error) (err error) {
-	const pause = 20 * time.Millisecond
-	for err == nil {
-		l.running.RLock()
-		mayGetMore := l.awaitsRecording
-		j, ok := l.nextJob()
-		if ok {
-			err = judge(j)
-			l.endJob(j)
-		}
-		l.running.RUnlock()
-
-		if ok {
-			continue
-		}
-		if !mayGetMore || l.isDecided() {
-			return nil
-		}
-		l.update(l.reportProgress)
-		time.Sleep(pause)
-		err = ctx.Err()
-	}
-	return err
 }

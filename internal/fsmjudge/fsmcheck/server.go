@@ -11,7 +11,8 @@ import (
 
 const setsSkipOption = "sets NoSnapshotRestoreOnStart"
 
-// lineAdvice names a line of the server in a finding, or returns nil. The finding onlyWarns if the doubt has limited its severity.
+// lineAdvice names a line of the server in a finding, or returns nil. The finding onlyWarns if the doubt has limited
+// its severity.
 func lineAdvice(l fsmprogram.ServerLine, action string, onlyWarns bool) []string {
 	if l.At == "" {
 		return nil

@@ -52,34 +52,16 @@ func (c *comparison) provisionalFindings() []*finding {
 	return slices.DeleteFunc(slices.Clone(c.found), isOther)
 }
 
-// pendingWrites returns a reason to be undecided if a database could not be read with all its writes.
-func (l *ledger) pendingWrites() []string {
-	if len(l.survey.Pending) == 0 || len(l.violations) > 0 {
+// pendingWrites is like observations.pendingWrites. The old version cannot be fixed, so it counts only if no snapshot
+// shows its state.
+func (us *upgradeSearch) pendingWrites() []string {
+	if len(us.ledger.violations) > 0 {
 		return nil
 	}
-	return []string{"writes were pending in a " + listOf(l.survey.Pending) + ", so its database could not be read: " +
-		"commit them before Apply returns, or name its field in //lockstep:local if they are never committed"}
-}
-
-// uncommittedRows returns a caveat if rows were read through a transaction. No state shows if it will commit.
-func (l *ledger) uncommittedRows() []string {
-	if len(l.survey.Uncommitted) == 0 {
-		return nil
-	}
-	return []string{"rows were read through an open " + listOf(l.survey.Uncommitted) +
-		": if its writes are never committed, name its field in //lockstep:local"}
-}
-
-// pendingWrites is like that of a ledger. The old version cannot be fixed, so it counts only if no snapshot shows its
-// state.
-func (l *upgradeLedger) pendingWrites() []string {
-	if len(l.violations) > 0 {
-		return nil
-	}
-	if len(l.survey.Pending) > 0 && l.hasOnlyLogs() {
+	if len(us.observed.survey.Pending) > 0 && us.hasOnlyLogs() {
 		return []string{"the old version's database could not be read, and no snapshot shows it"}
 	}
-	return l.newer.pendingWrites()
+	return us.newer.observed.pendingWrites()
 }
 
 // withoutProvisional returns the differences that may decide about others.

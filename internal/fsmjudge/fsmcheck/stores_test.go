@@ -23,9 +23,9 @@ func TestPendingWritesLeaveTheSearchUndecided(t *testing.T) {
 	} {
 		var b baseline
 		b.noteState(session.State{OnlyApplied: c.onlyApplied, Surveys: []image.Survey{{Pending: c.pending}}})
-		var l ledger
-		l.addFacts(&b)
-		if got := l.pendingWrites(); (got != nil) != c.want {
+		var o observations
+		o.add(&b)
+		if got := o.pendingWrites(); (got != nil) != c.want {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
@@ -54,9 +54,9 @@ func TestUpgradeReportsOpenTransactions(t *testing.T) {
 		"pending in the old version": {older: pending, caveat: true},
 		"read through":               {newer: image.Survey{Uncommitted: pending.Pending}, caveat: true},
 	} {
-		l := (&Upgrade{Old: &fsmprogram.Program{}}).newLedger(&fsmprogram.Program{}, nil, Options{}, false)
-		l.addFacts(&baseline{survey: c.older})
-		l.newer.addFacts(&baseline{survey: c.newer})
+		l := (&Upgrade{Old: &fsmprogram.Program{}}).newSearch(&fsmprogram.Program{}, nil, Options{isReplay: true})
+		l.observed.add(&baseline{survey: c.older})
+		l.newer.observed.add(&baseline{survey: c.newer})
 
 		r := l.result()
 		if slices.ContainsFunc(r.Undecided, namesBatch) != c.undecided ||
@@ -67,7 +67,7 @@ func TestUpgradeReportsOpenTransactions(t *testing.T) {
 }
 
 func TestACounterExcusesNoBytesBesideProvisionalRows(t *testing.T) {
-	rn := &runner{ledger: &ledger{}, baseline: baseline{survey: image.Survey{Store: true}}}
+	rn := &runner{options: &Options{}, ledger: &ledger{}, baseline: baseline{survey: image.Survey{Store: true}}}
 	for _, rowsDiffer := range []bool{false, true} {
 		c := comparison{judge: &judge{runner: rn}, check: check.Restore, base: &result{}, other: &result{},
 			suspects: []*finding{{area: "applied"}},

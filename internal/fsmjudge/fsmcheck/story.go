@@ -30,12 +30,12 @@ func (nr narrator) describe(f *finding) *Violation {
 		Steps: nr.steps(f), Advice: nr.advice(f), Log: fsmlog.FromScript(f.script, nr.job.clock), ShrunkFrom: f.shrunkFrom}
 	v.Advice = slices.Concat(nr.serverAdvice(f), v.Advice, f.denials().advice(f.failure))
 	v.Log.Name = nr.job.name
-	v.NeedsFailOn = f.isPanicOfEntry() && nr.ledger.options.FailOnPanics
+	v.NeedsFailOn = f.isPanicOfEntry() && nr.options.FailOnPanics
 	if p := f.check.Plan; p != nil {
 		v.Log.Fault = &p.Fault
 		v.NeedsFailOn = p.FailsWrite && isViolation(f)
 	}
-	v.Generated = generatedNumbers(f.script, nr.ledger.inputs.IsGeneratedAt)
+	v.Generated = generatedNumbers(f.script, nr.inputs.IsGeneratedAt)
 
 	all := append([]*finding{f}, f.related...)
 	v.Differences = nr.differenceLines(all)
@@ -331,7 +331,7 @@ func (nr narrator) advice(f *finding) (advice []string) {
 	if len(names) > 0 {
 		// Being a cache is no excuse: Restore may have left it stale.
 		advice = append(advice, "If it may differ between replicas, and no client can tell, write "+
-			nr.ledger.placeOfDirectives()+":", "  //lockstep:local "+strings.Join(names, " "))
+			nr.placeOfDirectives()+":", "  //lockstep:local "+strings.Join(names, " "))
 	}
 	return advice
 }
@@ -351,8 +351,8 @@ func (f *finding) panicAdvice() string {
 	return "It succeeds " + place + ", so other entries can overtake a check before proposing. Return an error."
 }
 
-func (l *ledger) placeOfDirectives() string {
-	if l.options.Supplements {
+func (nr narrator) placeOfDirectives() string {
+	if nr.options.Supplements {
 		return "in a file with //go:build lockstep"
 	}
 	return "beside lockstepFSM"

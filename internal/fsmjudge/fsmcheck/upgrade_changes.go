@@ -53,7 +53,7 @@ func (p *pair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
 	}
 	old, newer := runOn(p.old), runOn(p.new)
 	if n := p.untilNewDifference(s, captures, old, newer); n > 0 {
-		p.ledger.frontier.AddDifference(walk.Route{Entries: s.UpTo(n).Entries, Clock: log.Clock})
+		p.search.frontier.AddDifference(walk.Route{Entries: s.UpTo(n).Entries, Clock: log.Clock})
 	}
 	return !old.failure.HasEnded() && !newer.failure.HasEnded() // each further hang would cost seconds
 }
@@ -66,7 +66,7 @@ func (p *pair) untilNewDifference(s script, captures map[int]bool, old, newer *r
 	note := func(key string) {
 		if !seen[key] {
 			seen[key] = true
-			n := p.ledger.frontier.CountDifference(key)
+			n := p.search.frontier.CountDifference(key)
 			isNew = isNew || n == 1 || n == again
 		}
 	}

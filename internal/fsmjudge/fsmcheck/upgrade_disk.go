@@ -205,7 +205,7 @@ func (v *version) countFolders() int {
 // writeFolder applies the old log in the folder of the new version, since files may hold their own paths.
 func (d *oldDisk) writeFolder(v *version, stop check.Ops) (snapshot []byte, obstacle string) {
 	d.new.host.Stop()
-	writer := v.ledger.newRunner(v.ctx, d.new.host.Dir)
+	writer := v.search.newRunner(v.ctx, d.new.host.Dir)
 	writer.baseline = v.baseline
 	writer.job = v.job
 	defer writer.host.Stop()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -23,7 +24,7 @@ const (
 
 // diskTrials is what the jobs of an upgrade have tried on the old disk.
 type diskTrials struct {
-	// judged counts the starts, and obstacle is that of the first that could not be judged.
+	// judged counts the starts, and obstacle says why the first unjudged one could not be judged.
 	judged   int
 	obstacle string
 	// hasHadNoFiles is set once the old machine has left none.
@@ -62,12 +63,12 @@ func (k diskKill) rarity() int {
 
 // tryOldDisks judges starts on the old disk with the script of an exchange, if it is their turn. It loses no log.
 func (p *pair) tryOldDisks(x *exchange) {
-	l, s := p.ledger, x.script
+	us, s := p.search, x.script
 	hasPassed := p.abandoned() == nil && x.original.isComplete() && !slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
-	if !p.new.facts.HasFolder || !hasPassed || !l.takesDiskTurn(x) {
+	if !p.new.facts.HasFolder || !hasPassed || !us.takesDiskTurn(x) {
 		return
 	}
-	defer l.update(func() { l.faulted.addRunning(-1) })
+	defer us.update(func() { us.schedule.End(time.Now(), schedule.Faults) })
 	defer p.new.host.Stop() // other runs need a process whose writes do not wait
 
 	for _, v := range p.both() {
@@ -83,7 +84,7 @@ func (p *pair) tryOldDisks(x *exchange) {
 		scripts = append(scripts, plain)
 	}
 	if x.original.Final != nil {
-		if s.UpTo(s.Lag).Commands() == 0 || l.searches && p.old.logs%2 == 1 {
+		if s.UpTo(s.Lag).Commands() == 0 || !us.options.isReplay && p.old.logs%2 == 1 {
 			s.Lag = s.Cut
 		}
 		scripts = append(scripts, s)
@@ -101,47 +102,41 @@ func (p *pair) tryOldDisks(x *exchange) {
 }
 
 // takesDiskTurn reports whether an exchange gets starts on the old disk. If so, their account is running.
-func (l *upgradeLedger) takesDiskTurn(x *exchange) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (us *upgradeSearch) takesDiskTurn(x *exchange) bool {
+	us.mu.Lock()
+	defer us.mu.Unlock()
 
 	// A migration may forget the data of one kind of command.
-	known := len(l.disks.kinds)
+	known := len(us.disks.kinds)
 	for at, e := range x.oldLog().Entries {
 		if x.original.succeeded(at) {
-			l.disks.kinds[x.old.kindOf(e, x.original.Replies[at])] = true
+			us.disks.kinds[x.old.kindOf(e, x.original.Replies[at])] = true
 		}
 	}
 
-	isDue := len(l.disks.kinds) > known || l.hasDiskBudget()
-	if !isDue || l.isDecidedLocked() || l.faultHangs >= maxFaultHangs {
+	isDue := len(us.disks.kinds) > known || us.schedule.IsTurnOfOldDisk(time.Now())
+	if !isDue || us.hasEndedStarts() {
 		return false
 	}
-	l.faulted.addRunning(1)
+	us.schedule.Begin(time.Now(), schedule.Faults, 0)
 	return true
 }
 
-// hasDiskBudget gives the starts about a third of a search. The caller holds the lock.
-func (l *upgradeLedger) hasDiskBudget() bool {
-	switch {
-	case !l.searches, l.faulted.steps < firstFaults/2:
-		return true
-	case l.options.Steps > 0:
-		return l.faulted.steps < firstFaults+min(l.steps(), l.options.Steps)/stepsPerFault
-	}
-	return 3*l.timeOf(&l.faulted) < time.Since(l.began)
+// hasEndedStarts reports whether no further start is tried, whatever the budget. The caller holds the lock.
+func (us *upgradeSearch) hasEndedStarts() bool {
+	return us.ledger.isDecided() || us.faults.hangs >= maxFaultHangs
 }
 
 // try judges and reports one start, and reports whether the node has worked. kill may be nil.
 func (d *oldDisk) try(kill *check.Fault) bool {
-	l := d.ledger
+	us := d.search
 	defer d.resume()
-	if l.isDecided() {
+	if us.ledger.isDecided() {
 		return false
 	}
 
 	start := d.judge(kill).start
-	l.countStart(start)
+	us.countStart(start)
 	d.resume()
 
 	// The report may find that the mismatches were only noise.
@@ -154,25 +149,25 @@ func (d *oldDisk) try(kill *check.Fault) bool {
 	return hasAppliedAll && !d.has(start.rule())
 }
 
-func (l *upgradeLedger) countStart(start *diskStart) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	defer l.reportProgress()
+func (us *upgradeSearch) countStart(start *diskStart) {
+	us.mu.Lock()
+	defer us.mu.Unlock()
+	defer us.reportProgress()
 
-	l.faulted.steps++
+	us.schedule.AddSteps(schedule.Faults, 1)
 	if start.run != nil && start.run.failure.HasHung() {
-		l.faultHangs++
+		us.faults.hangs++
 	}
 	switch start.obstacle {
 	case noOldFiles:
-		l.disks.hasHadNoFiles = true
+		us.disks.hasHadNoFiles = true
 	case "":
-		l.disks.judged++
+		us.disks.judged++
 		if start.run.hasFault() || killsOld(start.kill) {
-			l.stats.Kills++
+			us.tally.stats.Kills++
 		}
 	default:
-		l.disks.obstacle = cmp.Or(l.disks.obstacle, start.obstacle)
+		us.disks.obstacle = cmp.Or(us.disks.obstacle, start.obstacle)
 	}
 }
 
@@ -204,13 +199,13 @@ func (d *oldDisk) listKills() (kills []diskKill) {
 
 // tryKills tries the saved kill of a script, and those whose classes have had the fewest.
 func (p *pair) tryKills(s script, kills []diskKill) {
-	l, saved := p.ledger, p.old.job.fault
+	us, saved := p.search, p.old.job.fault
 	if why := p.new.whyNoFaults(); why != "" {
 		reason := "no crash was tried on the old disk, since " + why
 		if saved != nil {
-			l.undecided(reason)
+			us.ledger.undecided(reason)
 		} else {
-			l.caveat(reason)
+			us.ledger.caveat(reason)
 		}
 		return
 	}
@@ -223,14 +218,14 @@ func (p *pair) tryKills(s script, kills []diskKill) {
 			}
 		}
 		if unjudged == len(disks) {
-			l.undecided("the saved crash could not be judged: " + disks[0].start.obstacle)
+			us.ledger.undecided("the saved crash could not be judged: " + disks[0].start.obstacle)
 		}
 	}
 
-	random := rand.New(rand.NewPCG(l.options.Seed+1, uint64(p.old.job.number)))
+	random := rand.New(rand.NewPCG(us.options.Seed+1, uint64(p.old.job.number)))
 	random.Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
-	for n := 0; n < killsPerScript || !l.searches && n < killsPerReplay; n++ {
-		i := l.takeKill(kills)
+	for n := 0; n < killsPerScript || us.options.isReplay && n < killsPerReplay; n++ {
+		i := us.takeKill(kills)
 		if i < 0 {
 			return
 		}
@@ -243,51 +238,52 @@ func (p *pair) tryKills(s script, kills []diskKill) {
 }
 
 // takeKill returns the position of the next kill to try, or -1.
-func (l *upgradeLedger) takeKill(kills []diskKill) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (us *upgradeSearch) takeKill(kills []diskKill) int {
+	us.mu.Lock()
+	defer us.mu.Unlock()
 	for _, k := range kills {
-		if _, isListed := l.disks.kills[k.class]; !isListed {
-			l.disks.kills[k.class] = 0
+		if _, isListed := us.disks.kills[k.class]; !isListed {
+			us.disks.kills[k.class] = 0
 		}
 	}
-	if len(kills) == 0 || !l.hasDiskBudget() || l.isDecidedLocked() || l.faultHangs >= maxFaultHangs {
+	if len(kills) == 0 || !us.schedule.IsTurnOfOldDisk(time.Now()) || us.hasEndedStarts() {
 		return -1
 	}
 
-	cost := func(k diskKill) int { return (1 + l.disks.kills[k.class]) * k.rarity() }
+	cost := func(k diskKill) int { return (1 + us.disks.kills[k.class]) * k.rarity() }
 	next := slices.MinFunc(kills, func(a, b diskKill) int { return cmp.Compare(cost(a), cost(b)) })
-	l.disks.kills[next.class]++
+	us.disks.kills[next.class]++
 	return slices.Index(kills, next)
 }
 
 // diskCaveats says which starts on the old disk were left out.
-func (l *upgradeLedger) diskCaveats() (caveats []string) {
+func (us *upgradeSearch) diskCaveats() (caveats []string) {
 	const untried = "no start of the new version on the old one's disk was tried"
-	switch t := l.disks; {
+	switch t := us.disks; {
 	case t.obstacle != "":
 		caveats = append(caveats, "some starts on the old disk could not be judged: "+t.obstacle)
 	case t.judged > 0:
 	case t.hasHadNoFiles:
 		caveats = append(caveats, untried+", since "+noOldFiles)
-	case l.facts.HasFolder:
+	case us.observed.facts.HasFolder:
 		caveats = append(caveats, untried)
-	case l.survey.Files, l.survey.Database, l.survey.Store:
+	case us.observed.survey.Files, us.observed.survey.Database, us.observed.survey.Store:
 		caveats = append(caveats, untried+", since the machine has no folder from t.TempDir")
 	}
 
-	if l.disks.judged > 0 && l.newer.program.NeverSnapshots {
+	if us.disks.judged > 0 && us.newer.program.NeverSnapshots {
 		caveats = append(caveats, "on the old disk, only failures and replies were judged, for lack of snapshots")
 	}
-	if l.faultHangs >= maxFaultHangs {
-		caveats = append(caveats, fmt.Sprintf("no further start on the old disk was tried after %d had hung", l.faultHangs))
+	if us.faults.hangs >= maxFaultHangs {
+		caveats = append(caveats,
+			fmt.Sprintf("no further start on the old disk was tried after %d had hung", us.faults.hangs))
 	}
 
 	tried := 0
-	for _, n := range l.disks.kills {
+	for _, n := range us.disks.kills {
 		tried += min(n, 1)
 	}
-	if all := len(l.disks.kills); tried < all && len(l.violations) == 0 {
+	if all := len(us.disks.kills); tried < all && len(us.ledger.violations) == 0 {
 		caveats = append(caveats, fmt.Sprintf("on the old disk, the process was killed at only %d of %d distinct points",
 			tried, all))
 	}

@@ -126,7 +126,7 @@ func (x *exchange) removeFailed(v *version, f *session.Failure, times int) {
 	if f.Is(session.Hang) {
 		times = maxDropped
 		x.ledger.caveat(fmt.Sprintf("some logs ended early, since %s of the %s version hung", f.Method, v.name))
-		v.ledger.mixer.AvoidLoss(x.script, x.script.Entries[f.At])
+		v.search.mixer.AvoidLoss(x.script, x.script.Entries[f.At])
 	}
 	x.remove(f.At, times)
 }
@@ -144,7 +144,7 @@ func (x *exchange) replayOldLog() bool {
 		if x.abandoned() != nil {
 			return false
 		}
-		x.ledger.learnValid(x.oldLog().Entries, x.original)
+		x.search.learnValid(x.oldLog().Entries, x.original)
 		if f := x.original.failure; f.IsAtEntry() {
 			x.removeFailed(x.old, f, times)
 			continue
@@ -187,20 +187,20 @@ func (x *exchange) blameOldEntry(f *session.Failure) {
 	m.script = x.script.UpTo(f.At + 1)
 	m.isAtNewCommand = x.isNewCommand(f.At, session.Reply{Kinds: f.Response.Kinds})
 	e := x.script.Entries[f.At]
-	x.add(m.unusualIf(!e.IsConfiguration() && !x.ledger.isValid(e) || x.hasUntested(m.script)))
+	x.add(m.unusualIf(!e.IsConfiguration() && !x.search.isValid(e) || x.hasUntested(m.script)))
 }
 
 // hasUntested reports whether the old version has tests, and the old log of s has an entry that they lack.
 func (x *exchange) hasUntested(s script) bool {
-	hasTests := len(x.ledger.inputs.Given) > 0 || x.ledger.skipsTests
-	return hasTests && slices.ContainsFunc(s.Entries[:s.Cut], x.ledger.inputs.IsGenerated)
+	hasTests := len(x.inputs.Given) > 0 || x.search.skipsTests
+	return hasTests && slices.ContainsFunc(s.Entries[:s.Cut], x.inputs.IsGenerated)
 }
 
 func (x *exchange) haveBothSaved() bool {
 	x.old.noteChanges(x.original)
 	x.new.noteChanges(x.replayed)
 
-	x.hasOnlyLog = x.ledger.hasOnlyLogs() && x.original.isComplete() && x.original.Final == nil
+	x.hasOnlyLog = x.search.hasOnlyLogs() && x.original.isComplete() && x.original.Final == nil
 
 	switch f := x.replayed.failure; {
 	case x.original.failure != nil && !x.hasOnlyLog:
@@ -246,7 +246,7 @@ func (x *exchange) restoreSnapshots() *states {
 	default:
 		// Two machines that have restored nothing would always agree.
 		if x.new.mayHaveData(s.fromOld) || x.new.mayHaveData(s.fromNew) && x.old.mayHaveData(s.own) {
-			x.ledger.restored.Store(true)
+			x.search.tally.restored.Store(true)
 		}
 		s.back = x.restore(x.old, newSnapshot, cut)
 		s.roundTrip = x.restore(x.old, s.fromOld.saved, cut)

@@ -84,7 +84,7 @@ func (p *pair) withoutFolders(text string) string {
 func (p *pair) isDropped(field string) bool {
 	for _, name := range p.new.program.Dropped {
 		if field != "" && namesField(path.Base(name), field) {
-			p.ledger.update(func() { p.ledger.dropped = ordered.Add(p.ledger.dropped, name) })
+			p.search.update(func() { p.search.dropped = ordered.Add(p.search.dropped, name) })
 			return true
 		}
 	}

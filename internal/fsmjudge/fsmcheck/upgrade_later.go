@@ -24,7 +24,7 @@ func (x *exchange) goOn(s *states) {
 		x.blameOldSnapshot(upgraded, control)
 		return
 	}
-	x.ledger.countLater(x.script, upgraded)
+	x.search.countLater(x.script, upgraded)
 	if s.own.state != nil {
 		x.checkRollback(x.script, x.restore(x.old, upgraded.Final, len(x.script.Entries)))
 	}
@@ -56,7 +56,7 @@ func (x *exchange) applyLaterEntries() (upgraded, control *result) {
 // suspectOldLog warns of a bug at a new entry if that needs the old log, or the Restore after it. It is no
 // violation, since new entries may lead to the same state.
 func (x *exchange) suspectOldLog(f *session.Failure) {
-	if !f.Response.IsRuntimeError && !f.IsProperty() || x.ledger.isValid(x.script.Entries[f.At]) {
+	if !f.Response.IsRuntimeError && !f.IsProperty() || x.search.isValid(x.script.Entries[f.At]) {
 		return
 	}
 	if alone := x.runFrom(x.new, nil, x.script.Cut, f.At+1); alone.failure == nil {
@@ -79,7 +79,7 @@ func (x *exchange) blameOldSnapshot(upgraded, control *result) {
 }
 
 func (x *exchange) acceptsProperty(f *session.Failure) bool {
-	return x.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.Method))
+	return x.options.Accepted.Accepts(accept.In(accept.Property, f.Method))
 }
 
 // laterFailureOf returns the mismatch for a failure of the new version after the upgrade.

@@ -11,7 +11,7 @@ import (
 
 // hasOnlyLogs reports whether the old version writes no snapshots. Only its source can show that: one that declines
 // them in every test may be waiting for a larger state, or for its server.
-func (l *upgradeLedger) hasOnlyLogs() bool { return l.program.NeverSnapshots }
+func (us *upgradeSearch) hasOnlyLogs() bool { return us.program.NeverSnapshots }
 
 // judgeByLog replaces the stages of an exchange that need an old snapshot.
 func (x *exchange) judgeByLog(last upgradeStage) {
@@ -39,7 +39,7 @@ func (x *exchange) judgeByLog(last upgradeStage) {
 		upgraded = x.replayWithProperties(len(x.script.Entries))
 	}
 	if upgraded.isComplete() {
-		x.ledger.countLater(x.script, upgraded)
+		x.search.countLater(x.script, upgraded)
 		x.tryOnOld(upgraded)
 	}
 }

@@ -101,7 +101,7 @@ func (x *exchange) failureOf(v *version, r *upgradeRule, f *session.Failure) *mi
 // add adds a mismatch, and reports whether it counts.
 func (x *exchange) add(m *mismatch) bool {
 	// The directive for a violation also covers that change at an unusual entry.
-	accepted := x.ledger.options.Accepted
+	accepted := x.options.Accepted
 	isAcceptedIn := func(c accept.Check) bool {
 		isNamed := func(area string) bool { return accepted.Accepts(accept.In(c, subjectOf(area))) }
 		return isNamed(m.subject) || slices.ContainsFunc(aliasesOf(m.difference), isNamed) ||
@@ -114,7 +114,7 @@ func (x *exchange) add(m *mismatch) bool {
 		return false
 	}
 
-	m.severity = x.severityOf(m, x.ledger.failOnDifferences)
+	m.severity = x.severityOf(m, x.search.failOnDifferences)
 	m.isDifference = x.severityOf(m, true) == policy.Violation && x.severityOf(m, false) == policy.Warning
 	if m.severity == policy.Undecided && m.unsetField != "" {
 		x.ledger.undecided("in a rollback, " + metadata.UnsetCaveat(m.unsetField))
@@ -132,7 +132,7 @@ func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severi
 		policy.InRollback:        m.rule.stage == inRollback,
 		policy.OnOldDisk:         m.rule.stage == onOldDisk,
 		policy.DoubtfulStart:     x.start != nil && x.start.isDoubtful,
-		policy.FailOnRollback:    x.ledger.failOnRollback,
+		policy.FailOnRollback:    x.search.failOnRollback,
 		policy.FailOnDifferences: failOnDifferences,
 		policy.Provisional:       m.difference.Provisional,
 		policy.UnusualEntry:      m.isUnusual,

@@ -63,7 +63,7 @@ func (p *pair) isNoise(group string, d image.Difference) bool {
 	} else if group == bytesArea {
 		place = bytesArea
 	}
-	p.ledger.update(func() { p.ledger.noisy = ordered.Add(p.ledger.noisy, place) })
+	p.search.update(func() { p.search.noisy = ordered.Add(p.search.noisy, place) })
 	return true
 }
 
@@ -103,7 +103,7 @@ func (p *pair) learnNoise(m *mismatch) {
 	p.resume()
 
 	// If each version's test files have generated another key, whatever follows from it differs between the versions.
-	if p.old.ledger.fixtures.MayDiffer(p.new.ledger.fixtures) {
+	if p.old.search.fixtures.MayDiffer(p.new.search.fixtures) {
 		found = append(found, base.variesIn(p.exchangeWithOtherFixtures(m))...)
 		p.resume()
 	}
@@ -120,7 +120,7 @@ func (p *pair) exchangeWithOtherFixtures(m *mismatch) *exchange {
 		v.host.VariesFixtures = true
 		defer func() {
 			v.host.Stop()
-			v.host.VariesFixtures = v.ledger.fixtures.Varies
+			v.host.VariesFixtures = v.search.fixtures.Varies
 		}()
 	}
 	return p.exchangeFor(m, m.script, settings{})

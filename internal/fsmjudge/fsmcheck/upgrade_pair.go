@@ -17,7 +17,12 @@ import (
 
 // pair is one job of an Upgrade.
 type pair struct {
-	ledger   *upgradeLedger
+	search *upgradeSearch
+	// These three are the search's.
+	options *Options
+	inputs  *fsmlog.Inputs
+	ledger  *upgradeLedger
+
 	old, new *version
 	// noise has the places of the current log in which a version differs from itself.
 	noise map[noisyPlace]bool
@@ -41,18 +46,18 @@ type version struct {
 
 func (p *pair) both() []*version { return []*version{p.old, p.new} }
 
-// work judges logs until the ledger has no more.
+// work judges logs until the search has no more.
 func (p *pair) work() error {
 	for _, v := range p.both() {
 		defer v.close()
 		if err := v.learnBaseline(); err != nil {
-			return p.ledger.unlessDenied(v.abandoned, fmt.Errorf("the %s version: %w", v.name, err))
+			return p.search.unlessDenied(v.abandoned, fmt.Errorf("the %s version: %w", v.name, err))
 		}
 	}
 	p.shareBootstrap()
 	p.learnStamps()
-	p.ledger.learnsValid.Do(p.learnValid)
-	return p.ledger.eachJob(p.old.ctx, p.judgeLog)
+	p.search.learnsValid.Do(p.learnValid)
+	return p.search.eachJob(p.old.ctx, p.judgeLog)
 }
 
 // abandoned returns the reason for which the current log cannot be judged, or nil.
@@ -63,17 +68,16 @@ func (p *pair) resume() {
 	p.new.resume()
 }
 
-// judgeLog judges upgrades in a log of the old version, and enters the outcome into the ledger.
+// judgeLog judges upgrades in a log of the old version, and enters the outcome into the search.
 func (p *pair) judgeLog(j job) error {
 	p.old.take(j)
 
-	// The schedule has used the stream j.number.
-	random := rand.New(rand.NewPCG(p.ledger.options.Seed, ^uint64(j.number)))
-	if j.generates {
+	random := j.laterRandom(p.options.Seed)
+	if j.isGenerated() {
 		if p.old.explorer == nil {
 			p.old.exploring(false).Preview = p.preview
 		}
-		if err := p.old.generate(p.old.explorer, random); err != nil {
+		if err := p.search.generated.propose(p.old.runner, p.old.explorer, random); err != nil {
 			return err
 		}
 		defer p.old.explorer.Earn(time.Now())
@@ -81,14 +85,14 @@ func (p *pair) judgeLog(j job) error {
 		j.scripts = upgradesIn(j, random)
 	}
 	p.new.take(j)
-	if !p.ledger.searches {
+	if p.options.isReplay {
 		j.scripts = j.scripts[:1]
 	}
 
 	// The log counts by its first script, which has the most entries before the upgrade.
 	x := p.judgeScript(p.withNewEntries(j.scripts[0], random))
 	for _, s := range j.scripts[1:] {
-		if p.abandoned() == nil && !p.ledger.isDecided() && !p.ledger.isOver(j) {
+		if p.abandoned() == nil && !p.ledger.isDecided() && !p.search.isOver(j) {
 			p.judgeScript(p.withNewEntries(s, random))
 			p.resume()
 		}
@@ -97,11 +101,11 @@ func (p *pair) judgeLog(j job) error {
 	switch a := p.abandoned(); {
 	case a == nil:
 		j.depth = walk.AllChecks
-		p.ledger.finish(j, x.oldLog(), x.original)
+		p.search.finish(j, x.oldLog(), x.original)
 	case a.err != nil:
 		return a.err
 	default:
-		p.ledger.addAbandoned(j, a)
+		p.search.lose(j, a)
 	}
 	return nil
 }
@@ -147,13 +151,15 @@ func (p *pair) judgeScript(s script) *exchange {
 // success. A slow machine has no time for all, and learns of the others as they are judged.
 func (p *pair) learnValid() {
 	const share = 0.2
-	for _, log := range p.ledger.inputs.Given {
-		if !p.ledger.searches || p.ledger.spent() > share {
+	for _, log := range p.inputs.Given {
+		var spent float64
+		p.search.update(func() { spent = p.search.schedule.Spent(time.Now()) })
+		if p.options.isReplay || spent > share {
 			return
 		}
 		s := script{Entries: fsmlog.EntriesOf(log)}
 		p.old.job.clock = log.Clock
-		p.ledger.learnValid(s.Entries, p.old.play(s, check.Uninterrupted))
+		p.search.learnValid(s.Entries, p.old.play(s, check.Uninterrupted))
 		p.resume()
 	}
 }
@@ -170,24 +176,25 @@ func (p *pair) isolateIfShared() (found bool) {
 // withNewEntries returns s with further entries of both versions. Old commands read what the snapshot has brought, and
 // new ones write what it lacks.
 func (p *pair) withNewEntries(s script, random *rand.Rand) script {
-	l := p.ledger
-	if !l.searches {
+	us := p.search
+	if us.options.isReplay {
 		return s
 	}
 
 	// Each log of the new version's tests follows one upgrade as a whole.
 	var commands []fsmlog.Entry
-	l.update(func() {
-		if l.usedNewLogs < len(l.newer.inputs.Given) {
-			commands = slices.Clone(l.newer.inputs.Given[l.usedNewLogs].Entries)
-			l.usedNewLogs++
+	us.update(func() {
+		if us.usedNewLogs < len(us.newer.inputs.Given) {
+			commands = slices.Clone(us.newer.inputs.Given[us.usedNewLogs].Entries)
+			us.usedNewLogs++
 		}
 	})
-	generates := commands == nil && l.newer.program.CanGenerate() && (len(l.newer.inputs.Given) == 0 || random.IntN(2) == 0)
+	generates := commands == nil && p.new.program.CanGenerate() && (len(p.new.inputs.Given) == 0 || random.IntN(2) == 0)
 	if commands == nil && !generates {
-		commands = l.newer.mixer.Pieces(fsmlog.LongestPiece, random)
+		commands = us.newer.mixer.Pieces(fsmlog.LongestPiece, random)
 	}
-	commands = slices.DeleteFunc(append(commands, l.mixer.Pieces(fsmlog.LongestPiece, random)...), func(e fsmlog.Entry) bool { return e.IsConfiguration })
+	commands = append(commands, us.mixer.Pieces(fsmlog.LongestPiece, random)...)
+	commands = slices.DeleteFunc(commands, func(e fsmlog.Entry) bool { return e.IsConfiguration })
 	s.Entries = slices.Concat(s.Entries, fsmlog.Continued(s.Entries, commands, p.old.job.clock.UTC(), random))
 
 	if generates {

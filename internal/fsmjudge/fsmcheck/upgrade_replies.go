@@ -23,7 +23,7 @@ func (x *exchange) compareOutcomes() int {
 
 		// A generator also tries unknown numbers and names. No old server has sent one that has a meaning now.
 		isNew := x.isNewCommand(i, x.replayed.Replies[i])
-		if isNew && x.ledger.inputs.IsGenerated(e) {
+		if isNew && x.inputs.IsGenerated(e) {
 			if !x.original.Replies[i].IsRejected {
 				x.ledger.caveat("generated old logs had no " + x.new.kindOf(e, x.replayed.Replies[i]) +
 					", which seems to be a new kind of command")
@@ -32,7 +32,7 @@ func (x *exchange) compareOutcomes() int {
 		}
 
 		refusal := x.onlyRefusal(i, x.original, x.replayed)
-		isValid := x.ledger.isValid(e)
+		isValid := x.search.isValid(e)
 
 		// A refusal that is only guessed is no evidence for a violation. If it is real, the states differ.
 		if refusal == nil || !statesError(refusal) && (isValid || !isNew && x.failsOnUnusual(i)) {
@@ -53,7 +53,7 @@ func (x *exchange) compareOutcomes() int {
 // failsOnUnusual reports whether another outcome of an old entry is a violation, even if that entry is unusual.
 func (x *exchange) failsOnUnusual(at int) bool {
 	kind := x.old.kindOf(x.script.Entries[at], x.original.Replies[at])
-	return x.ledger.failOnDifferences && !x.ledger.options.Accepted.Accepts(accept.In(accept.UnusualEntry, kind))
+	return x.search.failOnDifferences && !x.options.Accepted.Accepts(accept.In(accept.UnusualEntry, kind))
 }
 
 // isNewCommand reports whether an entry of the old log is of a kind that only the new version knows. reply is that of
@@ -61,8 +61,8 @@ func (x *exchange) failsOnUnusual(at int) bool {
 func (x *exchange) isNewCommand(at int, reply session.Reply) bool {
 	e, oldKinds := x.script.Entries[at], x.old.program.Kinds
 	isNew := func(k int) bool { return !slices.Contains(oldKinds, x.new.program.Kinds[k]) }
-	return len(oldKinds) > 0 && len(x.ledger.program.KindsOf(e, x.original.Replies[at].Kinds)) == 0 &&
-		slices.ContainsFunc(x.ledger.newer.program.KindsOf(e, reply.Kinds), isNew)
+	return len(oldKinds) > 0 && len(x.old.program.KindsOf(e, x.original.Replies[at].Kinds)) == 0 &&
+		slices.ContainsFunc(x.new.program.KindsOf(e, reply.Kinds), isNew)
 }
 
 func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.Index) }
@@ -165,11 +165,11 @@ func (x *exchange) tryOnOld(upgraded *result) {
 			continue
 		}
 
-		switch l := x.ledger; {
-		case l.isValid(e): // compareOutcomes judges old entries
+		switch us := x.search; {
+		case us.isValid(e): // compareOutcomes judges old entries
 		case !upgraded.Replies[i].IsRejected:
 			kind := x.new.kindOf(e, upgraded.Replies[i])
-			l.update(func() { l.refusedByOld = ordered.Add(l.refusedByOld, kind) })
+			us.update(func() { us.refusedByOld = ordered.Add(us.refusedByOld, kind) })
 		case !hasFailed && statesError(upgraded.Replies[i].Value):
 			m := x.outcomeAt(i, old, upgraded)
 			m.rule = newIsStricter

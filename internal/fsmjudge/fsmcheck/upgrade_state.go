@@ -89,7 +89,7 @@ func (x *exchange) seenByOld(role string, own, other *restoration) []image.Diffe
 // acceptsLoss reports whether the owner has accepted that a field of the old version is gone.
 func (x *exchange) acceptsLoss(d image.Difference) bool {
 	return slices.ContainsFunc([]accept.Check{accept.LostData, accept.LostValue}, func(c accept.Check) bool {
-		return x.ledger.options.Accepted.Accepts(NameOf(c, d)) || AcceptsDeclared(x.ledger.options.Accepted, c, d)
+		return x.options.Accepted.Accepts(NameOf(c, d)) || AcceptsDeclared(x.options.Accepted, c, d)
 	})
 }
 

@@ -74,7 +74,7 @@ func (p *pair) savedLog(m *mismatch) fsmlog.Log {
 
 	// A replay must find it unusual too, or its directive would not match there.
 	for i, e := range m.script.Entries {
-		isUnusual := p.ledger.inputs.IsGenerated(e) || !e.IsConfiguration() && !p.ledger.isValid(e)
+		isUnusual := p.inputs.IsGenerated(e) || !e.IsConfiguration() && !p.search.isValid(e)
 		log.Entries[i].IsGenerated = m.isUnusual && isUnusual
 	}
 	return log
@@ -83,7 +83,7 @@ func (p *pair) savedLog(m *mismatch) fsmlog.Log {
 // isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.
 func (p *pair) isGenerated(s script, at int) bool {
 	e := s.Entries[at]
-	return p.ledger.inputs.IsGenerated(e) && (at < s.Cut || p.ledger.newer.inputs.IsGenerated(e))
+	return p.inputs.IsGenerated(e) && (at < s.Cut || p.search.newer.inputs.IsGenerated(e))
 }
 
 func headlineOf(all []*mismatch) string {

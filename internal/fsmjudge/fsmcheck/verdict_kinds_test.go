@@ -16,9 +16,12 @@ func TestEitherGuessAtKindsSuffices(t *testing.T) {
 		{succeeded: 2, others: 3, othersSucceeded: 2},
 		{succeeded: 3, others: 3},
 	} {
-		l := &ledger{program: &fsmprogram.Program{OtherBranches: c.others}, kinds: make([]Kind, 5),
-			coverage: coverage{otherBranches: make([]int, c.othersSucceeded)}}
-		if got := l.hasTooFewKinds(c.succeeded); got != c.tooFew {
+		tl := &tally{program: &fsmprogram.Program{OtherBranches: c.others}, options: &Options{}, kinds: make([]Kind, 5),
+			otherBranches: make([]int, c.othersSucceeded)}
+		for k := range c.succeeded {
+			tl.kinds[k].Succeeded = 1
+		}
+		if got := tl.hasTooFewKinds(); got != c.tooFew {
 			t.Errorf("%+v: got %t", c, got)
 		}
 	}
