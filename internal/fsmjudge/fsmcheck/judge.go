@@ -181,12 +181,14 @@ func (j *judge) runStages(s script, plain *result) {
 
 	x := j.context(s, plain)
 	vary := func(in session.Phase) bool {
-		return j.maybe(func() { j.varySources(in, s, j.inCurrentProcess(s, check.Uninterrupted, plain)) })
+		return j.maybe(func() {
+			twins{judge: j, in: in, script: s, base: j.inCurrentProcess(s, check.Uninterrupted, plain)}.varySources()
+		})
 	}
 	switch {
 	case x.Kind == 0 && vary(session.InApply):
 	case x.Kind != check.ModuleLogs, x.IsBatching: // or a source would be blamed on batches
-		j.varyFirst(s, plain)
+		twins{judge: j, in: session.InApply, script: s, base: plain}.varyFirst()
 	}
 	if x.Kind == 0 && x.IsSampled && !x.AfterModule { // its reads are the same in each log, and in a module
 		vary(session.InConstructor)
@@ -198,18 +200,6 @@ func (j *judge) runStages(s script, plain *result) {
 	}
 	j.runStage(check.Snapshots, s, plain)
 	j.runStage(check.Processes, s, plain)
-}
-
-// inCurrentProcess returns an earlier result of a run, which may be nil, and repeats the run if its process has ended.
-// Only check.NewProcess knows what may differ between processes.
-func (j *judge) inCurrentProcess(s script, r *check.Run, earlier *result) *result {
-	if earlier == nil || earlier.failure != nil || j.isolated || j.host.StillRuns(&earlier.Outcome) {
-		return earlier
-	}
-	if again := j.play(s, r); again.failure == nil {
-		return again
-	}
-	return earlier
 }
 
 func (j *judge) context(s script, plain *result) check.Context {
@@ -293,7 +283,10 @@ func (j *judge) examineRestore(x check.Context, s script, plain *result) *result
 
 	mayRelyOnModule := x.AfterModule && !x.IsEarly && x.InJob%3 != 0
 	if x.Kind == 0 && (len(found) > 0 || !mayRelyOnModule) {
-		j.maybe(func() { j.varySources(session.InSnapshots, s, j.inCurrentProcess(s, check.Restored, restored)) })
+		j.maybe(func() {
+			base := j.inCurrentProcess(s, check.Restored, restored)
+			twins{judge: j, in: session.InSnapshots, script: s, base: base}.varySources()
+		})
 	}
 	j.reportAll(found)
 	j.seekConsequence(check.Restore, s, restored)

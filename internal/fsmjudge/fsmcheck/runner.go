@@ -163,6 +163,18 @@ func (rn *runner) playWith(s script, r *check.Run, how settings) *result {
 	})
 }
 
+// inCurrentProcess returns an earlier result of a run, which may be nil, and repeats the run if its process has ended.
+// Only check.NewProcess knows what may differ between processes.
+func (rn *runner) inCurrentProcess(s script, r *check.Run, earlier *result) *result {
+	if earlier == nil || earlier.failure != nil || rn.isolated || rn.host.StillRuns(&earlier.Outcome) {
+		return earlier
+	}
+	if again := rn.play(s, r); again.failure == nil {
+		return again
+	}
+	return earlier
+}
+
 // execute runs operations in a session of their own.
 func (rn *runner) execute(how settings, ops ...session.Op) *result {
 	run := &result{settings: how, ops: ops}
