@@ -8,6 +8,9 @@
 //	session, process ◀────────────▶ machine/protocol      the requests and responses
 //	   ▲
 //	fsmcheck, raftdrill ─▶ check, policy, faultpool
+//	   ╰─▶ schedule, walk
+//
+// Packages fsmlog and fsmprogram have the types that the build, the generator, the file format and the search share.
 //
 // # Invariants
 //

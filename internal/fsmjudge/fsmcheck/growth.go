@@ -99,8 +99,8 @@ func (ls *largeStates) addSeeds(j job, s script, run *result) {
 	}
 }
 
-// withSeed returns a new list with another seed, if there is room. Those of walks give way to the others, whose
-// findings need no generated entry.
+// withSeed returns a new list with another seed, if there is room. The seeds of walks give way to the others,
+// whose findings need no generated entry.
 func withSeed(seeds []seed, next seed) (kept []seed) {
 	const perKind = 2
 	at := slices.IndexFunc(seeds, func(s seed) bool { return s.isOfWalk })

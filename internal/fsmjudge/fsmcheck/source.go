@@ -21,7 +21,7 @@ type source interface {
 	caveats() []string
 }
 
-// sources has those of a search.
+// sources has the sources of a search, by their types and by their names in the schedule.
 type sources struct {
 	given     *givenLogs
 	mixes     *mixes
@@ -50,7 +50,7 @@ func newSources(s *search) sources {
 		}}
 }
 
-// caveats returns those of all sources, in a fixed order.
+// caveats returns the caveats of all sources, in a fixed order.
 func (s sources) caveats() (caveats []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.all)) {
 		caveats = append(caveats, s.all[name].caveats()...)

@@ -24,7 +24,7 @@ type tally struct {
 	// kinds is Result.Kinds, and reached is Result.Reached.
 	kinds   []Kind
 	reached []bool
-	// otherBranches has those of Program.OtherBranches that have succeeded.
+	// otherBranches has the branches among Program.OtherBranches that have succeeded.
 	otherBranches []int
 	// hasGeneratedEntry is set once a judged entry was generated.
 	hasGeneratedEntry bool

@@ -59,7 +59,7 @@ type walk struct {
 	ops     []session.Op
 	failure *session.Failure
 
-	// applied has the entries that have returned, and kept those of them that a log needs.
+	// applied has the entries that have returned, and kept the applied entries that a log needs.
 	applied, kept []entry
 	// failed has the entry that has ended the walk with a failure, if there is one.
 	failed []entry
