@@ -139,8 +139,7 @@ func (r *Result) CountAccepted(complete bool) string {
 
 	text := fmt.Sprintf("//lockstep:accept: %d of %s used", len(used),
 		display.Count(uint64(len(used)+len(unused)), "directive"))
-	lacksJudge := slices.ContainsFunc(r.supplements, func(s Supplement) bool { return !s.Ran })
-	if complete && !lacksJudge && len(unused) > 0 {
+	if complete && !r.lacksJudge && len(unused) > 0 {
 		var names []string
 		for _, d := range unused {
 			names = append(names, fmt.Sprintf("%q (%s)", d.Finding.String(), d.Place))
@@ -153,8 +152,8 @@ func (r *Result) CountAccepted(complete bool) string {
 	if r.Verdict == Violation {
 		r.Notes = append(r.Notes, "note: "+text)
 	} else {
-		r.onAccepted = ". " + text
-		r.Summary += r.onAccepted
+		r.onAccepted = Clauses(Sentence, text)
+		r.Summary = r.Summary.And(r.onAccepted)
 	}
 	return text
 }

@@ -46,11 +46,10 @@ func (r *Result) Arrange() {
 		}
 	}
 
-	// The summary is that of the first violation.
+	// The summary describes the first violation.
 	first := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed })
 	if r.Verdict == Violation && first >= 0 && !slices.Equal(before, r.Violations) {
-		r.summary = r.Violations[first].Wording()
-		r.Summary = r.summary.String()
+		r.ConcludeViolation(r.Violations[first])
 	}
 }
 

@@ -61,14 +61,14 @@ func TestOnlyACompleteSearchNamesStaleDirectives(t *testing.T) {
 
 	const count = "held. //lockstep:accept: 1 of 2 directives used"
 	for complete, want := range map[bool]string{false: count, true: count + `; nothing matches "clock: gone" (f.go:3)`} {
-		r := &Result{Verdict: Held, Summary: "held", Accepted: []*accept.Set{nil, set}}
+		r := &Result{Verdict: Held, Summary: Say("held"), Accepted: []*accept.Set{nil, set}}
 		if r.CountAccepted(complete); r.Headline().String() != want {
 			t.Errorf("got %s, want %s", r.Headline(), want)
 		}
 	}
 
 	r := &Result{Verdict: Held, Accepted: []*accept.Set{set}}
-	r.AddSupplement(Supplement{Text: "batches were not tried"})
+	r.AddUntried("batches were not tried")
 	if got := r.CountAccepted(true); strings.Contains(got, "nothing matches") {
 		t.Errorf("without the native judge: %s", got)
 	}

@@ -10,6 +10,7 @@
 //	            ▼
 //	          Target.Replay (replay.go), Target.Summarize (verdict.go) ─▶ Result
 //
+// summary.go keeps the reason for a verdict as clauses, which are joined only for output.
 // decoded.go tests whether a program has decoded the bytes of its successful calls, or skipped them.
 // raftfsm.go, entries.go, kinds.go and getters.go have the defaults, the counts and the verdict of a raft.FSM.
 // clientjson.go has what calls in JSON need: their translation, and the warning of a result that JSON lacks.

@@ -121,7 +121,7 @@ func (r *Result) missedKindsClause() (text string) {
 }
 
 // tooFewKinds returns the reason why a search has not tested a raft.FSM, or nothing.
-func (r *Result) tooFewKinds() wording.Text {
+func (r *Result) tooFewKinds() Summary {
 	for _, c := range r.Canisters {
 		apply := c.applyCounts()
 		if apply == nil || r.Replays != nil {
@@ -132,10 +132,10 @@ func (r *Result) tooFewKinds() wording.Text {
 		missed, names := apply.missedKinds()
 		switch {
 		case apply.missesMostKinds():
-			return wording.Format("only %d of %d kinds of command succeeded in %s, in %s: %s. %s", all-missed, all,
-				c.applyTitle(), steps, names, c.recordingAdvice())
+			return Say("only %d of %d kinds of command succeeded in %s, in %s: %s", all-missed, all,
+				c.applyTitle(), steps, names).Then("%s", c.recordingAdvice())
 		case apply.Succeeded == 0 || apply.Passed() == apply.invalidPassed:
-			return wording.Format("no command succeeded in %s, in %s. %s", c.applyTitle(), steps, c.recordingAdvice())
+			return Say("no command succeeded in %s, in %s", c.applyTitle(), steps).Then("%s", c.recordingAdvice())
 		}
 	}
 	return nil
@@ -162,28 +162,27 @@ func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 	}
 
 	m := a.Last.ByName[metadata.ApplyExport]
+	title := c.applyTitle()
 	switch {
 	case m.recorded:
-		r.fsmGaps = append(r.fsmGaps,
-			wording.Format("%s got only recorded entries, since the type of its commands was not found", c.applyTitle()))
+		r.fsmGaps = r.fsmGaps.But("%s got only recorded entries, since the type of its commands was not found", title)
 	case a.Last.Commands[m.Name] == nil && len(m.Args) == 0: // addUnknownCommands names those with a known reason
-		r.fsmGaps = append(r.fsmGaps,
-			wording.Format("%s got random bytes, since the type of its commands was not found", c.applyTitle()))
+		r.fsmGaps = r.fsmGaps.But("%s got random bytes, since the type of its commands was not found", title)
 	}
 
 	allInferred := m.kinds != nil && a.Last.Commands[m.Name].Unknown == "" && !apply.decoded
 	if !allInferred && !apply.byBranch {
-		r.fsmGaps = append(r.fsmGaps, wording.Format("the kinds of command of %s could not be counted", c.applyTitle()))
+		r.fsmGaps = r.fsmGaps.But("the kinds of command of %s could not be counted", title)
 	}
 	if apply.panicked > 0 {
-		r.fsmGaps = append(r.fsmGaps, wording.Format("%s panicked or blocked in %s, which would stop your replicas",
-			c.applyTitle(), display.Count(apply.panicked, "call")))
+		r.fsmGaps = r.fsmGaps.But("%s panicked or blocked in %s, which would stop your replicas",
+			title, display.Count(apply.panicked, "call"))
 	}
 	if apply.unsetField != "" {
-		r.fsmGaps = append(r.fsmGaps, wording.Verbatim(metadata.UnsetCaveat(apply.unsetField)).Escaped())
+		r.fsmGaps = r.fsmGaps.But("%s", metadata.UnsetCaveat(apply.unsetField))
 	}
 	if apply.excused > 0 {
 		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid.",
-			c.applyTitle(), display.Count(apply.excused, "call")))
+			title, display.Count(apply.excused, "call")))
 	}
 }

@@ -37,7 +37,7 @@ func TestAdviceNamesTheObstacle(t *testing.T) {
 			}
 
 			r := Result{Canisters: []CanisterResult{c}}
-			if got := r.failingAdvice().String(); !strings.Contains(got, tc.want) {
+			if got := r.failingAdvice("").String(); !strings.Contains(got, tc.want) {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})

@@ -9,7 +9,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -62,19 +61,16 @@ func (a *App) twins() *metadata.Twins {
 // addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM or its package has one.
 func (t *Target) addFSMGaps(r *Result, a *App) {
 	for _, name := range a.twins().OtherFSMs {
-		r.fsmGaps = append(r.fsmGaps,
-			wording.Format("the raft.FSM %s was not tested (func lockstepFSM selects it)", display.OneLine(name)))
+		r.fsmGaps = r.fsmGaps.But("the raft.FSM %s was not tested (func lockstepFSM selects it)", name)
 	}
 	if a.FSM == nil {
 		return
 	}
 
 	if gap := t.whyNoTwins(a); gap != nil {
-		r.fsmGaps = append(r.fsmGaps, gap)
+		r.fsmGaps = r.fsmGaps.But("%s", gap)
 	}
-	for _, clause := range a.FSM.Untested {
-		r.fsmGaps = append(r.fsmGaps, wording.Verbatim(clause).Escaped())
-	}
+	r.fsmGaps = r.fsmGaps.And(Clauses(Caveat, a.FSM.Untested...))
 }
 
 // whyNoTwins returns a clause for a raft.FSM that twins cannot judge, and nothing for any other canister.
@@ -93,13 +89,13 @@ func (t *Target) whyNoTwins(a *App) wording.Text {
 }
 
 // unjudgedFSM returns the reason why nothing of a raft.FSM was judged, or nothing if each had some check.
-func (t *Target) unjudgedFSM(r *Result) wording.Text {
+func (t *Target) unjudgedFSM(r *Result) Summary {
 	if t.Config.judgesCalls() {
 		return nil
 	}
 	for i, c := range r.Canisters {
 		if gap := t.whyNoTwins(t.Apps[i]); gap != nil && len(c.Properties) == 0 && c.Upgrades.Succeeded == 0 {
-			return wording.Format("%s, and it has no property", gap)
+			return Say("%s, and it has no property", gap)
 		}
 	}
 	return nil

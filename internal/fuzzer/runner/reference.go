@@ -42,18 +42,6 @@ func (r *Runner) Adopt(issued value.Issued, s sequence.Step, reply []byte) []val
 	return r.Stats.Messages.Adopt(issued, call)
 }
 
-// unresolvedClause returns the reservation about the first replay with a reference that did not resolve, or "". Such a
-// replay may have missed the failure that it was saved for.
-func (r *Result) unresolvedClause() string {
-	for _, p := range r.Replays {
-		if len(p.Unresolved) > 0 {
-			return fmt.Sprintf("a reference in step %d of %s did not resolve, so the call used the saved value",
-				p.Unresolved[0], display.OneLine(p.File))
-		}
-	}
-	return ""
-}
-
 // noteSuccess offers the values of a successful call of a Go package to later calls. Those of a failed call would mostly
 // make these fail too.
 func (r *Runner) noteSuccess(s *sequence.Step, m *Method, reply []byte) {

@@ -41,25 +41,29 @@ func (t *Target) refusalText(center int, result *fsm.Result) wording.Text {
 	return wording.Words("a call of a created canister")
 }
 
-// replayReservations returns the end of the summary of a replay that held, which says what weakens that verdict.
-func (r *Result) replayReservations() wording.Text {
+// replayCaveats returns the caveats of a replay that held.
+func (r *Result) replayCaveats() Summary {
 	var skipped, refused uint64
 	for _, p := range r.Replays {
 		skipped += uint64(p.Skipped)
 		refused += uint64(len(p.Refused))
 	}
 
-	all := slices.Clone(r.fsmGaps)
-	if clause := r.unresolvedClause(); clause != "" {
-		all = append(all, wording.Verbatim(clause))
+	s := r.fsmGaps
+
+	// A replay with an unresolved reference may have missed the failure that it was saved for.
+	if i := slices.IndexFunc(r.Replays, func(p Replay) bool { return len(p.Unresolved) > 0 }); i >= 0 {
+		p := &r.Replays[i]
+		s = s.But("a reference in step %d of %s did not resolve, so the call used the saved value",
+			p.Unresolved[0], p.File)
 	}
 	if skipped > 0 {
-		all = append(all, wording.Format("%s did not apply", display.Count(skipped, "step")))
+		s = s.But("%s did not apply", display.Count(skipped, "step"))
 	}
 	if i := slices.IndexFunc(r.Replays, func(p Replay) bool { return len(p.Refused) > 0 }); i >= 0 {
 		p := &r.Replays[i]
-		all = append(all, wording.Format("the program refused %s, first %s in step %d of %s",
-			display.Count(refused, "step"), p.firstRefusal, p.Refused[0], display.OneLine(p.File)))
+		s = s.But("the program refused %s, first %s in step %d of %s",
+			display.Count(refused, "step"), p.firstRefusal, p.Refused[0], p.File)
 	}
-	return butClause(all)
+	return s
 }

@@ -32,8 +32,8 @@ const (
 // Result describes a finished search or replay.
 type Result struct {
 	Verdict Verdict `json:"verdict"`
-	// Summary is a sentence with the reason for the verdict.
-	Summary     string  `json:"summary"`
+	// Summary is the reason for the verdict.
+	Summary     Summary `json:"summary"`
 	Seed        uint64  `json:"seed,omitempty"`
 	Jobs        int     `json:"jobs,omitempty"`
 	Steps       uint64  `json:"steps"`
@@ -80,17 +80,17 @@ type Result struct {
 	// Accepted has the directives //lockstep:accept of each raft.FSM.
 	Accepted []*accept.Set `json:"-"`
 
-	summary    wording.Text   // the parts of Summary
-	notes      wording.Book   // those of Notes
-	onTwins    string         // the end of Summary that AddTwinSummary has added
-	onAccepted string         // and that of CountAccepted
-	leftOut    []string       // the methods of Go packages that no message can call
-	uncalled   []wording.Text // those for Go values, and Snapshot and Restore unless these were tested
-	unknown    []wording.Text // those whose commands have a type that was not found
-	onlyGiven  []wording.Text // those that accepted the user's commands, but no generated one
-	fsmGaps    []wording.Text // what was not judged of a raft.FSM
+	notes     wording.Book   // the parts of Notes
+	leftOut   []string       // the methods of Go packages that no message can call
+	uncalled  []wording.Text // the methods for Go values, and Snapshot and Restore unless these were tested
+	unknown   []wording.Text // the methods whose commands have a type that was not found
+	onlyGiven []wording.Text // the methods that accepted the user's commands, but no generated one
+	fsmGaps   Summary        // a caveat for each part of a raft.FSM that was not judged
 
-	supplements []Supplement
+	// These are the sentences of AddTwinSummary, AddSupplement and CountAccepted.
+	onTwins, onSupplements, onAccepted Summary
+	notices                            []string // see SupplementNotice
+	lacksJudge                         bool     // a native judge has no verdict
 
 	// Outline is the advice for a lockstepFSM, if the search has called only the server around a machine. Its lines come
 	// from the module, and need escaping.
@@ -106,8 +106,14 @@ type CorpusFiles struct {
 	NotReached int `json:"not_reached"`
 }
 
-// Wording returns Summary with its parts. What was appended to Summary is verbatim.
-func (r *Result) Wording() wording.Text { return r.summary.Edited(r.Summary) }
+// Wording returns the joined Summary with its parts.
+func (r *Result) Wording() wording.Text { return r.Summary.Wording() }
+
+// Conclude sets the verdict and its reason, in the place of any earlier ones.
+func (r *Result) Conclude(v Verdict, reason Summary) { r.Verdict, r.Summary = v, reason }
+
+// ConcludeViolation makes f the reason for the verdict Violation.
+func (r *Result) ConcludeViolation(f *Failure) { r.Conclude(Violation, Say("%s", f.Wording())) }
 
 // NoteWording returns one of Notes with its parts.
 func (r *Result) NoteWording(note string) wording.Text { return wording.Of(&r.notes, note) }

@@ -160,15 +160,8 @@ func (t *Target) annotated(saved *sequence.Sequence, v *Failure) []byte {
 	return t.Format(saved, append(comments, ""))
 }
 
-// Decide gives r its verdict again, after violations were added.
-func (t *Target) Decide(r *Result) {
-	r.Verdict, r.summary = t.decide(r)
-	r.Summary = r.summary.String()
-}
-
-// AddTwinSummary ends the summary and the headline of a result that held with what twins have compared.
-func (r *Result) AddTwinSummary(text string) {
-	r.onTwins = display.OneLine(text)
-	r.summary = r.heldSummary()
-	r.Summary = r.summary.String()
+// AddTwinSummary adds to a result that held the sentences about the comparisons of twins.
+func (r *Result) AddTwinSummary(sentences Summary) {
+	r.onTwins = sentences
+	r.extendPass(sentences)
 }

@@ -129,41 +129,31 @@ func clauses(list []string) string {
 	return strings.Join(shown, "; ")
 }
 
-// unitTestReservations returns what weakens a verdict that held, among the results of the native search.
-func (r *Result) unitTestReservations() (all []wording.Text) {
-	for _, f := range r.Warnings {
-		if f.Problem == sequence.ProblemNativeOnly {
-			all = append(all, wording.Format("%s failed in the native search only", f.SubjectWording()))
-		}
-	}
-	return append(all, r.UncheckedTests()...)
-}
-
-// UncheckedTests returns clauses about the tests that were not recorded, or not judged as they ran.
-func (r *Result) UncheckedTests() (all []wording.Text) {
+// UncheckedTests returns caveats about the tests that were not recorded, or not judged as they ran.
+func (r *Result) UncheckedTests() (s Summary) {
 	for _, u := range r.UnitTests {
 		if u.Unstarted > 0 {
-			all = append(all, wording.Format("the recording was cut short before %s of %s",
-				display.Count(uint64(u.Unstarted), "unit test"), u.Canister))
+			s = s.But("the recording was cut short before %s of %s",
+				display.Count(uint64(u.Unstarted), "unit test"), u.Canister)
 		}
 		if len(u.OtherArgs) > 0 {
-			all = append(all,
-				wording.Format("the tests of %s give New arguments that the search did not use", u.Canister))
+			s = s.But("the tests of %s give New arguments that the search did not use", u.Canister)
 		}
 		if u.Unchecked > 0 {
-			all = append(all, wording.Format("the checks did not finish %s of the unit tests of %s",
-				display.Count(uint64(u.Unchecked), "sequence"), u.Canister))
+			s = s.But("the checks did not finish %s of the unit tests of %s",
+				display.Count(uint64(u.Unchecked), "sequence"), u.Canister)
 		}
 	}
-	return all
+	return s
 }
 
-// gateAdvice is the advice of a search that is undecided because updates never succeeded.
-func (r *Result) gateAdvice() wording.Text {
-	if len(r.Recordable) > 0 {
-		return r.failingAdvice()
+// gateAdvice is failingAdvice for a search that is undecided. It gives advice only if one update is the likely
+// obstacle, or if unit tests could help.
+func (r *Result) gateAdvice(failing string) Summary {
+	if len(r.Recordable) == 0 && obstacle(r.NeverSucceeded()) < 0 {
+		return Say("%s", failing)
 	}
-	return r.obstacleAdvice()
+	return r.failingAdvice(failing)
 }
 
 // argumentsAdvice says how to make an update succeed. Its title is that in NeverSucceeded.

@@ -96,13 +96,3 @@ func (f *Failure) AsWarning(clause wording.Text) *Failure {
 	w.Reason = w.reason.String()
 	return w
 }
-
-// refusedValueReservations returns a clause for each failure that has become a warning.
-func (r *Result) refusedValueReservations() (all []wording.Text) {
-	for _, f := range r.Warnings {
-		if f.Problem == sequence.ProblemRefusedValue {
-			all = append(all, wording.Format("%s fails with a value that an unmarshaler refuses", f.SubjectWording()))
-		}
-	}
-	return all
-}

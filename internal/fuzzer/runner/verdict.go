@@ -47,7 +47,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
 	}
 	if total.missing != "" && r.Verdict != Violation {
-		r.Verdict, r.Summary = Undecided, total.missing
+		r.Conclude(Undecided, Say("%s", total.missing))
 	}
 }
 
@@ -155,109 +155,94 @@ func (r *Result) failingUpdates() string {
 		clause(", and ", r.failingCommands())
 }
 
-// obstacleAdvice is like failingAdvice, but returns nothing unless one update stands out as the cause.
-func (r *Result) obstacleAdvice() wording.Text {
-	failing := r.NeverSucceeded()
-	i := obstacle(failing)
-	if i < 0 {
-		return nil
-	}
-	return wording.Format(". The likely obstacle is %s (%s). %s",
-		wording.Titled(failing[i].Name), wording.Answer(failing[i].progress.text), r.argumentsAdvice(failing[i].Name))
-}
-
-// failingAdvice returns the end of a sentence about updates that never succeeded: the likely cause or else their
-// commonest error, and what to try.
-func (r *Result) failingAdvice() wording.Text {
-	if advice := r.obstacleAdvice(); advice != nil {
-		return advice
+// failingAdvice returns failing, which is a clause about updates that never succeeded, followed by their likely cause
+// or else their commonest error, and by advice.
+func (r *Result) failingAdvice(failing string) Summary {
+	s := Say("%s", failing)
+	methods := r.NeverSucceeded()
+	if i := obstacle(methods); i >= 0 {
+		m := methods[i]
+		s = s.Then("The likely obstacle is %s (%s)", wording.Titled(m.Name), wording.Answer(m.progress.text))
+		return s.Then("%s", r.argumentsAdvice(m.Name))
 	}
 
 	var commonest ErrorCount
 	var method string
-	for _, m := range r.NeverSucceeded() {
+	for _, m := range methods {
 		if !m.Query && len(m.Errors) > 0 && m.Errors[0].Calls > commonest.Calls {
 			commonest, method = m.Errors[0], m.Name
 		}
 	}
+	if method != "" {
+		s = Say("%s, most often %s (%s)", failing, wording.Titled(method), wording.Answer(commonest.Text))
+		return s.Then("%s", r.argumentsAdvice(method))
+	}
 
 	for _, c := range r.Canisters {
-		if apply := c.applyCounts(); method == "" && apply != nil && apply.byBranch {
-			return wording.Format(". %s", c.recordingAdvice())
+		if apply := c.applyCounts(); apply != nil && apply.byBranch {
+			return s.Then("%s", c.recordingAdvice())
 		}
 	}
-	if method == "" {
-		return wording.Words(". Search for longer, or name the calls with --call")
-	}
-	return wording.Format(", most often %s (%s). %s",
-		wording.Titled(method), wording.Answer(commonest.Text), r.argumentsAdvice(method))
+	return s.Then("Search for longer, or name the calls with --call")
 }
 
-// reservations returns the end of the summary of a search that held, which says what weakens that verdict.
-// It ends with last, which may be empty.
-func (r *Result) reservations(last wording.Text) wording.Text {
-	all := slices.Clone(r.fsmGaps)
+// searchCaveats returns the caveats of a search that held, except for updates that never succeeded.
+func (r *Result) searchCaveats() Summary {
+	s := r.fsmGaps
 	if len(r.leftOut) > 0 {
-		all = append(all, wording.Format("no message can call %s", strings.Join(r.leftOut, ", ")))
+		s = s.But("no message can call %s", strings.Join(r.leftOut, ", "))
 	}
 
 	changedAnswer := func(f *Failure) bool {
 		return f.Problem == sequence.ProblemState && !f.isRefusal() && !f.isChangedField()
 	}
 	if slices.ContainsFunc(r.Warnings, changedAnswer) {
-		all = append(all, wording.Words("an upgrade changed the answer of a query"))
+		s = s.But("an upgrade changed the answer of a query")
 	} else if slices.ContainsFunc(r.Warnings, (*Failure).isChangedField) {
-		all = append(all, wording.Words("an upgrade changed the state"))
+		s = s.But("an upgrade changed the state")
 	}
 	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
-		all = append(all, wording.Words("an upgrade was refused"))
+		s = s.But("an upgrade was refused")
 	}
 
-	for _, f := range r.Warnings {
-		if f.Problem == sequence.ProblemSlowProperty {
-			all = append(all, wording.Format("%s was too slow in some states", f.SubjectWording()))
-		}
-	}
+	s = s.And(r.warningCaveats(sequence.ProblemSlowProperty, "was too slow in some states"))
 	for _, c := range r.Canisters {
 		for _, p := range c.Properties {
 			if p.outOfTime {
-				title := wording.Method(c.Name + "." + p.Name).Escaped()
-				all = append(all, wording.Format("%s was not judged at the end of the simulated clock", title))
+				s = s.But("%s was not judged at the end of the simulated clock", wording.Method(c.Name+"."+p.Name))
 			}
 		}
 	}
 
 	if c := r.CorpusFiles; c.NotRunnable > 0 {
-		all = append(all, wording.Format("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total))
+		s = s.But("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total)
 	}
 	if c := r.CorpusFiles; c.NotReached > 0 {
-		all = append(all,
-			wording.Format("the checks did not finish %d of %d files of the corpus", c.NotReached, c.Total))
+		s = s.But("the checks did not finish %d of %d files of the corpus", c.NotReached, c.Total)
 	}
 
-	all = append(all, r.refusedValueReservations()...)
-	all = append(all, r.unitTestReservations()...)
+	s = s.And(r.warningCaveats(sequence.ProblemRefusedValue, "fails with a value that an unmarshaler refuses"),
+		r.warningCaveats(sequence.ProblemNativeOnly, "failed in the native search only"), r.UncheckedTests())
 	if len(r.uncalled) > 0 {
-		all = append(all, wording.Format("no call of %s was generated", wording.Join(r.uncalled, " or ")))
+		s = s.But("no call of %s was generated", wording.Join(r.uncalled, " or "))
 	}
 	if len(r.unknown) > 0 {
-		all = append(all, wording.Format("%s got random bytes for commands", wording.Join(r.unknown, ", ")))
+		s = s.But("%s got random bytes for commands", wording.Join(r.unknown, ", "))
 	}
 	if len(r.onlyGiven) > 0 {
-		all = append(all, wording.Format("only your own commands succeeded in %s", wording.Join(r.onlyGiven, ", ")))
+		s = s.But("only your own commands succeeded in %s", wording.Join(r.onlyGiven, ", "))
 	}
-	if len(last) > 0 {
-		all = append(all, last)
-	}
-	return butClause(all)
+	return s
 }
 
-// butClause joins reservations to the end of a sentence.
-func butClause(all []wording.Text) wording.Text {
-	if len(all) == 0 {
-		return nil
+// warningCaveats returns a caveat for each warning of a problem: its subject, followed by predicate.
+func (r *Result) warningCaveats(p sequence.Problem, predicate string) (s Summary) {
+	for _, f := range r.Warnings {
+		if f.Problem == p {
+			s = s.But("%s %s", f.SubjectWording(), predicate)
+		}
 	}
-	return wording.Format(", but %s", wording.Join(all, ", and "))
+	return s
 }
 
 // isRefusal reports whether f is the warning of a refused upgrade.
@@ -341,74 +326,77 @@ func (m *Method) guessed() bool { return !m.Described && len(m.Args) == 0 }
 
 func (n NamedCounts) called() bool { return n.Calls > 0 }
 
-func (t *Target) decide(r *Result) (Verdict, wording.Text) {
+// Decide sets the verdict of r. It may be called again after violations were added.
+func (t *Target) Decide(r *Result) {
 	if i := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed }); i >= 0 {
-		return Violation, r.Violations[i].Wording()
+		r.ConcludeViolation(r.Violations[i])
+	} else if reason := t.undecided(r); reason != nil {
+		r.Conclude(Undecided, reason)
+	} else {
+		r.Conclude(Held, r.heldSummary())
 	}
-	if reason := t.undecided(r); len(reason) > 0 {
-		return Undecided, reason
-	}
-	return Held, r.heldSummary()
 }
 
-func (r *Result) heldSummary() wording.Text {
+// extendPass adds sentences to the summary of a result that held. For modules, the caller must have stored them in r:
+// their summary has a fixed order, so it is built anew.
+func (r *Result) extendPass(sentences Summary) {
+	if r.Verdict == Held && r.WithoutModule {
+		r.Summary = r.Summary.And(sentences)
+	} else if r.Verdict == Held {
+		r.Summary = r.heldSummary()
+	}
+}
+
+func (r *Result) heldSummary() Summary {
 	if failing := r.failingUpdates(); failing != "" {
-		return r.held(wording.Format("%s%s", failing, r.failingAdvice()))
+		return r.held(r.failingAdvice(failing).As(Caveat))
 	}
 	return r.held(nil)
 }
 
-// held returns the summary of a result that held. failing is its last reservation, and may be empty.
-func (r *Result) held(failing wording.Text) wording.Text {
+// held returns the summary of modules that held. failing follows their other caveats, and may be empty.
+func (r *Result) held(failing Summary) Summary {
+	work, caveats := display.Count(r.Steps, "step"), r.searchCaveats().And(failing)
+	if r.Replays != nil {
+		work, caveats = display.Count(uint64(len(r.Replays)), "replayed sequence"), r.replayCaveats()
+	}
+
 	properties := uint64(0)
 	for _, c := range r.Canisters {
 		properties += uint64(len(c.Properties))
 	}
-	work := wording.Format("%s%s", display.Count(r.Steps, "step"), r.reservations(failing))
-	if r.Replays != nil {
-		work = wording.Format("%s%s", display.Count(uint64(len(r.Replays)), "replayed sequence"),
-			r.replayReservations())
-	}
-	work = wording.Format("%s%s", work, wording.Verbatim(r.upgradeSentences()))
-	if r.onTwins != "" {
-		work = wording.Format("%s. %s", work, wording.Verbatim(r.onTwins))
-	} else if properties == 0 {
-		work = wording.Format("%s. The application was not judged: it has no property", work)
-	}
-
-	for _, s := range r.supplements {
-		if s.Ran {
-			work = wording.Format("%s. %s", work, wording.Verbatim(s.Text))
-		}
-	}
-
 	testsUpgrades := func(c CanisterResult) bool { return c.FSM == nil || c.Upgrades.Calls > 0 }
-	if properties == 0 && !slices.ContainsFunc(r.Canisters, testsUpgrades) {
-		return wording.Format("no check failed in %s", work)
+	passed := "no check failed"
+	if properties > 0 {
+		passed = display.Count(properties, "property") + " held"
+	} else if slices.ContainsFunc(r.Canisters, testsUpgrades) {
+		passed = "no upgrade failed"
 	}
-	if properties == 0 {
-		return wording.Format("no upgrade failed in %s", work)
+
+	s := Say("%s in %s", passed, work).And(caveats, r.upgradeSentences(), r.onTwins)
+	if r.onTwins == nil && properties == 0 {
+		s = s.Then("The application was not judged: it has no property")
 	}
-	return wording.Format("%s held in %s", display.Count(properties, "property"), work)
+	return s.And(r.onSupplements, r.onAccepted)
 }
 
-// Headline is like Summary, whose beginning scripts match, but for a reader. It names updates that never succeeded
+// Headline is like Wording, whose beginning scripts match, but for a reader. It names updates that never succeeded
 // before the good news, since the code behind them was not tested.
 func (r *Result) Headline() wording.Text {
 	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held && !r.WithoutModule {
-		return wording.Format("%s%s. Otherwise %s%s", failing, r.failingAdvice(), r.held(nil), r.onAccepted)
+		return r.failingAdvice(failing).Then("Otherwise %s", r.held(nil).Wording()).Wording()
 	}
 	return r.Wording()
 }
 
 // undecided returns the reason why the result r, which has no confirmed violation, cannot count as a pass. It returns
 // nothing if it can.
-func (t *Target) undecided(r *Result) wording.Text {
+func (t *Target) undecided(r *Result) Summary {
 	if len(r.Violations) > 0 {
-		return wording.Format("%s, but a new machine without probes did not repeat it", r.Violations[0].Wording())
+		return Say("%s, but a new machine without probes did not repeat it", r.Violations[0].Wording())
 	}
 	if i := slices.IndexFunc(r.Replays, func(p Replay) bool { return p.OutOfTime }); i >= 0 {
-		return wording.Format("%s %s", display.OneLine(r.Replays[i].File), outOfTime)
+		return Say("%s %s", r.Replays[i].File, outOfTime)
 	}
 
 	var updates, succeeded, invalid, upgrades, properties uint64
@@ -425,11 +413,10 @@ func (t *Target) undecided(r *Result) wording.Text {
 		}
 		for _, p := range c.Properties {
 			if p.unsetField != "" {
-				return wording.Format("%s panics: %s", wording.Method(c.Name+"."+p.Name).Escaped(),
-					display.OneLine(metadata.UnsetCaveat(p.unsetField)))
+				return Say("%s panics: %s", wording.Method(c.Name+"."+p.Name), metadata.UnsetCaveat(p.unsetField))
 			}
 			if p.Calls == 0 || p.Unknown > p.Calls {
-				unanswered = append(unanswered, wording.Method(c.Name+"."+p.Name).Escaped())
+				unanswered = append(unanswered, wording.Method(c.Name+"."+p.Name))
 				slow = slow || p.slow
 			}
 		}
@@ -441,57 +428,55 @@ func (t *Target) undecided(r *Result) wording.Text {
 	refusingServer, _ := t.mistakenServer(r, t.proposalsFail)
 	switch {
 	case r.Interrupted:
-		return wording.Format("interrupted after %s without a violation", steps)
+		return Say("interrupted after %s without a violation", steps)
 	case r.tooFewKinds() != nil:
 		return r.tooFewKinds()
 	case panickingServer != nil:
-		return panickingServer
+		return Say("%s", panickingServer)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
-		return wording.Format("no update succeeded in %s%s", steps, r.gateAdvice())
+		return r.gateAdvice("no update succeeded in " + steps)
 	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
-		return wording.Format("no command was decoded in %s: %s got random bytes, and their contents had no effect. "+
-			"Give commands with --call or --workload", steps, wording.Join(r.unknown, ", "))
+		return Say("no command was decoded in %s: %s got random bytes, and their contents had no effect",
+			steps, wording.Join(r.unknown, ", ")).Then("Give commands with --call or --workload")
 	case onlyInvalid:
-		return wording.Format("no kind of command succeeded in %s%s", steps, r.failingAdvice())
+		return r.failingAdvice("no kind of command succeeded in " + steps)
 	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
-		return wording.Words("no step of a sequence applied")
+		return Say("no step of a sequence applied")
 	case len(unanswered) > 0 && slow:
-		return wording.Format("%s seldom or never answered: too slow", wording.Join(unanswered, ", "))
+		return Say("%s seldom or never answered: too slow", wording.Join(unanswered, ", "))
 	case len(unanswered) > 0:
-		return wording.Format("%s seldom or never answered: a canister was not running, or the application never "+
+		return Say("%s seldom or never answered: a canister was not running, or the application never "+
 			"came to rest", wording.Join(unanswered, ", "))
 	case t.unjudgedFSM(r) != nil:
 		return t.unjudgedFSM(r)
 	case r.Replays == nil && properties == 0 && upgrades == 0 && !t.Config.judgesCalls() && !t.Config.UsesTwins():
-		return wording.Words("nothing was judged: the application has no property, and no upgrade succeeded")
+		return Say("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):
-		return wording.Words("--fail-on state judged nothing: no query was asked before and after an upgrade to the " +
-			"same module")
+		return Say("--fail-on state judged nothing: no query was asked before and after an upgrade to the same module")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
-		return wording.Format("%s in %s%s", r.failingUpdates(), steps, r.gateAdvice())
+		return r.gateAdvice(r.failingUpdates() + " in " + steps)
 	case refusingServer != nil:
-		return refusingServer
+		return Say("%s", refusingServer)
 	}
 	return t.unjudgedState(r)
 }
 
 // unjudgedState returns the reason why properties were left unchecked: a query gave no answer at the end of a replay,
 // or endless calls kept the at_rest_* properties from being checked. It returns nothing if neither did.
-func (t *Target) unjudgedState(r *Result) wording.Text {
+func (t *Target) unjudgedState(r *Result) Summary {
 	for _, p := range r.Replays {
 		var titles []wording.Text
 		for _, title := range p.Unanswered {
 			titles = append(titles, wording.Method(title))
 		}
 		if len(titles) > 0 {
-			return wording.Format("%s had no answer at the end of %s", wording.Join(titles, ", "),
-				display.OneLine(p.File))
+			return Say("%s had no answer at the end of %s", wording.Join(titles, ", "), p.File)
 		}
 	}
 	i := slices.IndexFunc(r.Warnings, func(f *Failure) bool { return f.Problem == sequence.ProblemCalls })
 	if i >= 0 && slices.ContainsFunc(t.Apps, func(a *App) bool { return len(a.Last.atRest) > 0 }) {
-		return wording.Format("%s, so the properties at rest could not be judged", r.Warnings[i].Wording())
+		return Say("%s, so the properties at rest could not be judged", r.Warnings[i].Wording())
 	}
 	return nil
 }

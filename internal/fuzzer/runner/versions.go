@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -17,9 +16,9 @@ type FSMUpgrade struct {
 	// From names the old version.
 	From    string  `json:"from"`
 	Verdict Verdict `json:"verdict"`
-	// Summary is a clause that names both, and gives the reason for the verdict.
-	Summary string `json:"summary"`
-	Steps   uint64 `json:"steps"`
+	// Summary names the machine and its old version, and gives the reason for the verdict.
+	Summary Summary `json:"summary"`
+	Steps   uint64  `json:"steps"`
 	// Obstacle says why a search could not test the upgrade, or is "".
 	Obstacle string `json:"-"`
 }
@@ -28,49 +27,43 @@ type FSMUpgrade struct {
 // called once, after all judges have added their failures.
 func (r *Result) AddFSMUpgrades(upgrades []FSMUpgrade) {
 	r.FSMUpgrades = upgrades
-	var open []wording.Text
-	for i := range upgrades {
-		u := &upgrades[i]
-		u.Summary = display.OneLine(u.Summary)
+	var open Summary
+	for _, u := range upgrades {
 		if u.Verdict == Undecided {
-			open = append(open, wording.Verbatim(u.Summary))
+			open = open.And(u.Summary)
 		}
 	}
 
 	// A violation outranks an undecided upgrade.
 	if open != nil && r.Verdict != Violation {
 		if r.Verdict == Undecided {
-			open = append(open, r.Wording())
+			open = open.And(r.Summary)
 		} else {
 			r.addNote(wording.Format("note: apart from the upgrade, %s", r.Wording()))
 		}
-		r.Overrule(Undecided, wording.Join(open, "; "))
+		r.Conclude(Undecided, open)
 	}
 
 	var notes []string
 	for _, u := range upgrades {
 		if r.Verdict != Held && u.Verdict != r.Verdict {
-			notes = append(notes, "note: "+u.Summary)
+			notes = append(notes, "note: "+u.Summary.String())
 		}
 	}
 	r.Notes = append(notes, r.Notes...)
 
-	switch {
-	case r.Verdict != Held || len(upgrades) == 0:
-	case r.WithoutModule:
-		r.Summary += r.upgradeSentences()
-	default:
-		r.summary = r.heldSummary()
-		r.Summary = r.summary.String()
+	if len(upgrades) > 0 {
+		r.extendPass(r.upgradeSentences())
 	}
 }
 
-// upgradeSentences returns the part of a summary that is about FSMUpgrades. Each sentence begins with ". ".
-func (r *Result) upgradeSentences() (text string) {
+// upgradeSentences returns the summaries of FSMUpgrades, each as a sentence.
+func (r *Result) upgradeSentences() (s Summary) {
 	for _, u := range r.FSMUpgrades {
-		text += ". " + strings.ToUpper(u.Summary[:1]) + u.Summary[1:]
+		first := u.Summary[0].Text.String()
+		s = s.Then("%s", strings.ToUpper(first[:1])+first[1:]).And(u.Summary[1:])
 	}
-	return text
+	return s
 }
 
 // WithoutOld returns a new target in which the named canister has no old release.

@@ -195,17 +195,9 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	}
 
 	if r.Verdict == runner.Held && undecided != "" {
-		r.Verdict = runner.Undecided
-		r.Summary = display.OneLine(strings.Join(append([]string{undecided}, gaps...), "; "))
+		r.Conclude(runner.Undecided, runner.Say("%s", undecided).And(runner.Clauses(runner.Reason, gaps...)))
 	}
-	if r.Verdict != runner.Held {
-		return
-	}
-	summary := strings.Join(passed, ". ")
-	if len(gaps) > 0 {
-		summary += "; but " + strings.Join(gaps, "; ")
-	}
-	r.AddTwinSummary(summary)
+	r.AddTwinSummary(runner.Clauses(runner.Sentence, passed...).And(runner.Clauses(runner.TwinCaveat, gaps...)))
 }
 
 // warned returns a clause for each warning of the program's nondeterminism.

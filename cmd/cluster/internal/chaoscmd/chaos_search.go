@@ -111,8 +111,8 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 	if r.Verdict != runner.Violation && !r.Interrupted {
 		b.out.say(fmt.Sprintf("the search went on for %s with seed %d, and found no violation",
 			display.Count(r.Steps, "step"), r.Seed))
-		for _, reservation := range r.UncheckedTests() {
-			b.out.say("warning: " + r.Terms.Render(reservation))
+		for _, caveat := range r.UncheckedTests() {
+			b.out.say("warning: " + r.Terms.Render(caveat.Text))
 		}
 	}
 	return r, nil

@@ -3,7 +3,6 @@ package chaoscmd
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -15,7 +14,7 @@ import (
 )
 
 // shortVerdict returns the end of the output about a raft.FSM on a terminal: a line for each clause of the summary, and
-// then a verdict that fits in one line. It splits the text that a pipe gets, so it cannot miss a source of caveats.
+// then a verdict that fits in one line.
 func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 	const labelWidth = 10
 	var b strings.Builder
@@ -31,31 +30,30 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 	width := lineWidth - len(end)
 
 	accepted := acceptedNames(r)
-	clauses := splitSummary(r.Terms.Render(r.Wording()), r.Verdict == runner.Held)
+	var clauses runner.Summary
 	verdict := strings.ToUpper(string(r.Verdict)) + ": "
-	switch r.Verdict {
-	case runner.Violation:
+	if r.Verdict == runner.Violation {
 		verdict += findingCounts(r)
-		clauses = nil
-	case runner.Held:
-		verdict += clauses[0].text
-		if end == "" { // the line has no room for both
-			verdict += heldCounts(r, clauses, len(accepted))
-		}
-		clauses = clauses[1:]
-	default:
-		verdict += clauses[0].text
-		if utf8.RuneCountInString(verdict) <= width {
-			clauses = clauses[1:]
-		}
+	} else {
+		verdict += r.Terms.Render(r.Summary[0].Text)
+		clauses = r.Summary[1:]
+	}
+	if r.Verdict == runner.Held && end == "" { // the line has no room for both
+		verdict += heldCounts(r, len(accepted))
+	}
+	if r.Verdict == runner.Undecided && utf8.RuneCountInString(verdict) > width {
+		clauses = r.Summary
 	}
 
 	for _, c := range clauses {
-		// A note stays whole: it may have advice, or a reason why the search is undecided.
-		if report != "" && c.label == caveatLabel {
-			c.text = clipped(c.text, lineWidth-labelWidth)
+		switch text := r.Terms.Render(c.Text); {
+		case !c.IsCaveat(): // it stays whole: it may have advice, or a reason why the search is undecided
+			row("note", text)
+		case report != "":
+			row("caveat", clipped(text, lineWidth-labelWidth))
+		default:
+			row("caveat", text)
 		}
-		row(c.label, c.text)
 	}
 	if accepted != nil {
 		row("accepted", strings.Join(accepted, ", "))
@@ -90,7 +88,7 @@ func acceptedNames(r *runner.Result) (names []string) {
 }
 
 // heldCounts returns the end of a passing verdict, which counts what weakens it.
-func heldCounts(r *runner.Result, clauses []summaryClause, accepted int) (text string) {
+func heldCounts(r *runner.Result, accepted int) (text string) {
 	if succeeded, all := r.Kinds(); all > 0 && r.Replays == nil {
 		text += fmt.Sprintf(", %d of %s", succeeded, display.Count(uint64(all), "kind"))
 	}
@@ -99,8 +97,8 @@ func heldCounts(r *runner.Result, clauses []summaryClause, accepted int) (text s
 	}
 
 	var caveats uint64
-	for _, c := range clauses {
-		if c.label == caveatLabel {
+	for _, c := range r.Summary {
+		if c.IsCaveat() {
 			caveats++
 		}
 	}
@@ -129,37 +127,4 @@ func findingCounts(r *runner.Result) string {
 		counts = append(counts, display.Count(uint64(rows), "field")+" to fix or accept")
 	}
 	return strings.Join(counts, ", and ")
-}
-
-// summaryClause is a part of a summary. Those from a "but" to the end of its sentence are caveats.
-type summaryClause struct{ label, text string }
-
-const (
-	noteLabel   = "note"
-	caveatLabel = "caveat"
-)
-
-// clauseBreak matches the words between two clauses, in its group. It also matches text that must stay together: a
-// remark in parentheses, and the end of an abridged list.
-var clauseBreak = regexp.MustCompile(`\((?:[^()]|\([^()]*\))*\)|[,;] and \d+ more\b|([,;] but |, and |[.;] )`)
-
-// splitSummary returns at least one clause. Unless the search has held, a comma belongs to the reason.
-func splitSummary(summary string, hasHeld bool) (clauses []summaryClause) {
-	start, label := 0, noteLabel
-	for _, match := range clauseBreak.FindAllStringSubmatchIndex(summary, -1) {
-		separator := summary[match[0]:match[1]]
-		isInside := separator[0] == ',' && !hasHeld || separator == ", and " && label != caveatLabel
-		if match[2] < 0 || isInside {
-			continue
-		}
-
-		clauses = append(clauses, summaryClause{label: label, text: summary[start:match[0]]})
-		start = match[1]
-		if separator == ". " {
-			label = noteLabel
-		} else if strings.HasSuffix(separator, "but ") {
-			label = caveatLabel
-		}
-	}
-	return append(clauses, summaryClause{label: label, text: summary[start:]})
 }

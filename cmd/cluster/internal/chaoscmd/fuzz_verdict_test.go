@@ -17,16 +17,21 @@ func TestShortVerdict(t *testing.T) {
 	kinds := []runner.NamedCounts{{Name: "put", Counts: runner.Counts{Calls: 1, Succeeded: 1}}, {Name: "drop"}}
 	gate := runner.CanisterResult{Methods: []runner.NamedCounts{{Commands: kinds}}}
 
+	// The punctuation inside a clause does not split it.
+	held := runner.Say("no check failed in 9 steps").But("(%s", long).But("local: a, and b; c. d").
+		Then("It ran, and agreed").And(runner.Clauses(runner.TwinCaveat, "no files (a; b)", "no clock")).
+		Then("The upgrade held").But("it has 1 warning")
+	result := func(v runner.Verdict, s runner.Summary) *runner.Result { return &runner.Result{Verdict: v, Summary: s} }
+
 	for _, c := range []struct {
 		name, report, want string
 		result             *runner.Result
 	}{
 		{name: "held", report: "r.html", result: &runner.Result{Verdict: runner.Held, Accepted: []*accept.Set{set},
 			WithoutModule: true, Canisters: []runner.CanisterResult{gate},
-			Summary: "no check failed in 9 steps, but (" + long + ", and local: a, and 2 more. It ran, and agreed; " +
-				"but no files (a; b); no clock. The upgrade held, but it has 1 warning"}, want: `
+			Summary: held}, want: `
 caveat    (` + strings.Repeat("é", 88) + `…
-caveat    local: a, and 2 more
+caveat    local: a, and b; c. d
 note      It ran, and agreed
 caveat    no files (a; b)
 caveat    no clock
@@ -36,11 +41,11 @@ accepted  Gate.scans
 report    r.html
 HELD: no check failed in 9 steps, 1 of 2 kinds, 5 caveats, 1 finding accepted
 `},
-		{name: "no report has the rest", result: &runner.Result{Verdict: runner.Held, Summary: "ok, but " + long},
+		{name: "no report has the rest", result: result(runner.Held, runner.Say("ok").But("%s", long)),
 			want: "\ncaveat    " + long + "\nHELD: ok, 1 caveat\n"},
-		{name: "two reasons", result: &runner.Result{Verdict: runner.Undecided, Summary: "a, but b; c"},
+		{name: "two reasons", result: result(runner.Undecided, runner.Clauses(runner.Reason, "a, but b", "c")),
 			want: "\nnote      c\nUNDECIDED: a, but b\n"},
-		{name: "a long reason", result: &runner.Result{Verdict: runner.Undecided, Summary: long},
+		{name: "a long reason", result: result(runner.Undecided, runner.Say("%s", long)),
 			want: "\nnote      " + long + "\nUNDECIDED: " + strings.Repeat("é", 88) + "…\n"},
 		{name: "both tiers", want: "\nVIOLATION: 1 finding, and 1 field to fix or accept\n",
 			result: gateResult(gateFailure("replies", accept.Clock, 0),

@@ -13,8 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
-	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // These are the words of --fail-on for the optional checks of the native judge. No sequence can name them.
@@ -73,8 +71,7 @@ func (m *merger) requireRace() {
 	m.outcome.requireChecks(fsmcheck.Options{Race: true})
 	why := cmp.Or(m.obstacle, cmp.Or(m.outcome.whyUndecided()...))
 	if why != "" && m.result.Verdict == runner.Held {
-		m.result.Overrule(runner.Undecided, wording.Verbatim(display.OneLine(
-			fmt.Sprintf("--race has no verdict on %s: %s", m.app.Name, why))))
+		m.result.Conclude(runner.Undecided, runner.Say("--race has no verdict on %s: %s", m.app.Name, why))
 	}
 }
 

@@ -1,7 +1,6 @@
 package fsmcmd
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
-	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // merger adds the outcome of one machine's native judge to the result of the modules.
@@ -61,7 +59,7 @@ func (m *merger) addSearch(keepGoing bool) {
 
 	r.Interrupted = r.Interrupted || o.Interrupted
 	if o.Interrupted && r.Verdict == runner.Held {
-		r.Overrule(runner.Undecided, wording.Format("interrupted after %s without a violation",
+		r.Conclude(runner.Undecided, runner.Say("interrupted after %s without a violation",
 			display.Count(r.Steps, "step")))
 	}
 
@@ -72,11 +70,10 @@ func (m *merger) addSearch(keepGoing bool) {
 	tested := slices.DeleteFunc(slices.Clone(m.app.FSM.Untested), func(clause string) bool {
 		return !slices.Contains(onlyInModules, clause)
 	})
-	s := runner.Supplement{Ran: true, Text: m.sentence(), Tested: tested}
-	if but := m.caveats(); but != "" {
-		s.Caveat = m.app.Name + " also ran natively" + but
+	r.AddSupplement(m.sentence(), tested)
+	if caveats := m.caveats(); len(caveats) > 0 {
+		r.AddNotice(runner.Say("%s also ran natively", m.app.Name).And(caveats).String())
 	}
-	r.AddSupplement(s)
 }
 
 // addUntried says that the judge has no verdict. reasons are its own.
@@ -94,8 +91,7 @@ func (m *merger) addUntried(reasons []string) {
 	if m.isOneOfSeveral {
 		of = " for " + m.app.Name
 	}
-	m.result.AddSupplement(runner.Supplement{
-		Text: fmt.Sprintf("batches, new terms, dropped snapshots and large states were not tried%s (%s)", of, why)})
+	m.result.AddUntried("batches, new terms, dropped snapshots and large states were not tried" + of + " (" + why + ")")
 }
 
 // addCause notes the beginning of m.cause.
@@ -126,18 +122,14 @@ func (m *merger) addLogNote() {
 }
 
 // sentence returns the end of a verdict for which the judge has run.
-func (m *merger) sentence() string {
-	return fmt.Sprintf("%s also ran natively, on %s%s", m.app.Name, m.outcome.work(), m.caveats())
+func (m *merger) sentence() runner.Summary {
+	return runner.Say("%s also ran natively, on %s", m.app.Name, m.outcome.work()).And(m.caveats())
 }
 
-// caveats returns the end of that sentence, from ", but" on, or "".
-func (m *merger) caveats() string {
+// caveats returns the judge's caveats, without the minor ones.
+func (m *merger) caveats() runner.Summary {
 	isMinor := func(caveat string) bool { return slices.Contains(m.outcome.MinorCaveats, caveat) }
-	caveats := slices.DeleteFunc(slices.Clone(m.outcome.Caveats), isMinor)
-	if len(caveats) == 0 {
-		return ""
-	}
-	return ", but " + strings.Join(caveats, ", and ")
+	return runner.Clauses(runner.Caveat, slices.DeleteFunc(slices.Clone(m.outcome.Caveats), isMinor)...)
 }
 
 // addReplay adds the outcome of a replay, and returns the result. A file that was not judged never counts as a pass.
@@ -163,11 +155,15 @@ func (m *merger) addReplay() *runner.Result {
 	m.addFailures(own.Violations, own.Warnings)
 	m.addBuildNotes()
 	m.addCause()
-	if own.Verdict == runner.Undecided && r.Verdict == runner.Held {
-		r.Overrule(runner.Undecided, own.Wording())
+	if own.Verdict != runner.Undecided {
+		r.AddSupplement(m.sentence(), nil)
+		return r
 	}
-	r.AddSupplement(runner.Supplement{Ran: own.Verdict != runner.Undecided,
-		Text: cmp.Or(strings.Join(o.whyUndecided(), "; "), m.sentence())})
+
+	if r.Verdict == runner.Held {
+		r.Conclude(runner.Undecided, own.Summary)
+	}
+	r.AddUntried(own.Summary.String())
 	return r
 }
 
@@ -183,7 +179,7 @@ func (m *merger) addFailures(violations, warnings []*runner.Failure) {
 	r.Warnings = append(r.Warnings, warnings...)
 	r.Violations = append(r.Violations, violations...)
 	if len(violations) > 0 && r.Verdict != runner.Violation {
-		r.Overrule(runner.Violation, violations[0].Wording())
+		r.ConcludeViolation(violations[0])
 	}
 }
 

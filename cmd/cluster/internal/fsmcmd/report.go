@@ -38,24 +38,22 @@ func (o *Outcome) Report() *runner.Result {
 		r.Terms = goterms.Terms{o.Name: {}}
 	}
 
-	notes := slices.Clone(o.notes)
-	undecided := o.whyUndecided()
-	switch {
+	// Only a pass has its caveats in the summary.
+	var remarks []string
+	switch undecided := o.whyUndecided(); {
 	case len(r.Violations) > 0:
-		r.Verdict = runner.Violation
-		r.Summary = r.Violations[0].Sentence()
-		for _, clause := range slices.Concat(undecided, o.Caveats) {
-			notes = append(notes, "note: "+clause)
-		}
+		r.ConcludeViolation(r.Violations[0])
+		remarks = slices.Concat(undecided, o.Caveats)
 	case len(undecided) > 0:
-		r.Verdict = runner.Undecided
-		r.Summary = strings.Join(undecided, "; ")
-		for _, clause := range o.Caveats {
-			notes = append(notes, "note: "+clause)
-		}
+		r.Conclude(runner.Undecided, runner.Clauses(runner.Reason, undecided...))
+		remarks = o.Caveats
 	default:
-		r.Verdict = runner.Held
-		r.Summary = o.heldSummary()
+		r.Conclude(runner.Held, o.heldSummary())
+	}
+
+	notes := slices.Clone(o.notes)
+	for _, clause := range remarks {
+		notes = append(notes, "note: "+clause)
 	}
 
 	// A violation ends a search before it has seen all kinds, and a replay is not meant to have all.
@@ -66,7 +64,6 @@ func (o *Outcome) Report() *runner.Result {
 		notes = append(notes, o.LogNote)
 	}
 
-	r.Summary = display.OneLine(r.Summary)
 	r.Notes = escaped(notes)
 	return r
 }
@@ -92,21 +89,18 @@ func (o *Outcome) whyUndecided() []string {
 }
 
 // heldSummary begins like the summary of a module, which scripts match.
-func (o *Outcome) heldSummary() string {
-	text := "no check failed in "
+func (o *Outcome) heldSummary() runner.Summary {
+	passed := "no check failed"
 	if len(o.Properties) > 0 {
-		text = display.Count(uint64(len(o.Properties)), "property") + " held in "
+		passed = display.Count(uint64(len(o.Properties)), "property") + " held"
+	}
+	work := display.Count(o.Stats.Entries, "step")
+	if o.isReplay {
+		work = display.Count(uint64(len(o.replays)), "replayed sequence")
 	}
 
-	if o.isReplay {
-		text += display.Count(uint64(len(o.replays)), "replayed sequence")
-	} else {
-		text += display.Count(o.Stats.Entries, "step")
-	}
-	if len(o.Caveats) > 0 {
-		text += ", but " + strings.Join(o.Caveats, ", and ")
-	}
-	return fmt.Sprintf("%s. %s ran natively, on %s", text, cmp.Or(o.Machine, o.Name), o.work())
+	s := runner.Say("%s in %s", passed, work).And(runner.Clauses(runner.Caveat, o.Caveats...))
+	return s.Then("%s ran natively, on %s", cmp.Or(o.Machine, o.Name), o.work())
 }
 
 // work counts the judged logs, and the faults and races that were tried with them.

@@ -38,7 +38,7 @@ func (u *upgradeRun) addFailures(r *runner.Result) {
 	if r.Verdict == runner.Undecided {
 		r.Notes = append(r.Notes, "note: apart from the upgrade, "+r.Terms.Render(r.Wording()))
 	}
-	r.Overrule(runner.Violation, violations[0].Wording())
+	r.ConcludeViolation(violations[0])
 }
 
 func (u *upgradeRun) verdict() runner.FSMUpgrade {
@@ -49,43 +49,54 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 	switch reasons := o.whyUndecided(); {
 	case len(o.Violations) > 0:
 		v.Verdict = runner.Violation
-		v.Summary = subject + " has " + display.Count(uint64(len(o.Violations)), "violation")
+		v.Summary = runner.Say("%s has %s", subject, display.Count(uint64(len(o.Violations)), "violation"))
 	case !u.isJudged:
 		v.Verdict = runner.NotTried
-		v.Summary = fmt.Sprintf("no old snapshot was tried in %s (%s)", subject, u.obstacle)
+		need := u.whyNeeded()
+		if need != "" {
+			v.Verdict = runner.Undecided
+		}
+		v.Summary = runner.Say("no old snapshot was tried in %s (%s)%s", subject, u.obstacle, need)
 		if !o.isReplay {
 			v.Obstacle = display.OneLine(u.obstacle)
 		}
-		if len(u.FailOn) > 0 {
-			v.Verdict = runner.Undecided
-			v.Summary += fmt.Sprintf(", so --fail-on %s judged nothing", u.FailOn)
-		} else if u.From.Unbuilt != nil && !o.isReplay {
-			v.Verdict = runner.Undecided
-			v.Summary += ", and the old version cannot run as a module"
-		} else if u.isCopyRefused {
-			v.Verdict = runner.Undecided
-			v.Summary += ", and the upgrade that copies fields is refused"
-		}
 	case len(reasons) > 0:
 		v.Verdict = runner.Undecided
-		v.Summary = subject + " is undecided: " + strings.Join(reasons, "; ")
+		v.Summary = runner.Say("%s is undecided: %s", subject, reasons[0]).
+			And(runner.Clauses(runner.Reason, reasons[1:]...))
 	default:
 		v.Verdict = runner.Held
 		data := "snapshots and logs"
 		if o.HasOnlyOldLogs {
 			data = "logs"
 		}
-		v.Summary = fmt.Sprintf("%s held with old %s, in %s%s", subject, data,
-			display.Count(o.Stats.Entries, "step"), u.reservations())
+		v.Summary = runner.Say("%s held with old %s, in %s", subject, data, display.Count(o.Stats.Entries, "step"))
+		if len(o.Warnings) > 0 {
+			v.Summary = v.Summary.But("it has %s", u.warningSummary())
+		}
+		v.Summary = v.Summary.And(runner.Clauses(runner.Caveat, o.Caveats...))
 	}
 
 	if v.Verdict != runner.Held && len(o.Warnings) > 0 {
-		v.Summary += "; it also has " + u.warningSummary()
+		v.Summary = v.Summary.And(runner.Say("it also has %s", u.warningSummary()))
 	}
 	if v.Verdict == runner.Undecided && u.creationAdvice != "" && !o.Interrupted {
-		v.Summary += ". The old machine may lack the setup of the new one. " + u.creationAdvice
+		v.Summary = v.Summary.Then("The old machine may lack the setup of the new one").Then("%s", u.creationAdvice)
 	}
 	return v
+}
+
+// whyNeeded returns the end of a clause that says why an upgrade that was not tried is undecided, or "".
+func (u *upgradeRun) whyNeeded() string {
+	switch {
+	case len(u.FailOn) > 0:
+		return fmt.Sprintf(", so --fail-on %s judged nothing", u.FailOn)
+	case u.From.Unbuilt != nil && !u.outcome.isReplay:
+		return ", and the old version cannot run as a module"
+	case u.isCopyRefused:
+		return ", and the upgrade that copies fields is refused"
+	}
+	return ""
 }
 
 // warningSummary counts the warnings and names a few, crashes first. Beside a violation, only the report lists them.
@@ -106,18 +117,6 @@ func (u *upgradeRun) warningSummary() string {
 		headlines = append(headlines[:shown], fmt.Sprintf("and %d more", n-shown))
 	}
 	return fmt.Sprintf("%s (%s)", display.Count(uint64(n), "warning"), strings.Join(headlines, "; "))
-}
-
-// reservations returns the end of the summary of an upgrade that held, from ", but" on, or "".
-func (u *upgradeRun) reservations() string {
-	clauses := slices.Clone(u.outcome.Caveats)
-	if len(u.outcome.Warnings) > 0 {
-		clauses = slices.Insert(clauses, 0, "it has "+u.warningSummary())
-	}
-	if len(clauses) == 0 {
-		return ""
-	}
-	return ", but " + strings.Join(clauses, ", and ")
 }
 
 // notes returns the lines for what the verdict on the upgrade leaves out.
