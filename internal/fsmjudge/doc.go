@@ -16,5 +16,5 @@
 //
 //   - The user's code runs only in the sandbox.
 //   - Nothing is written to the user's module or toolchain: fsmbuild uses an overlay, and stdlib edits a mirror.
-//   - The packages on the right may use Go 1.26. Package image keeps to Go 1.22, for fsmtest.
+//   - The packages on the right may use Go 1.26.
 package fsmjudge

@@ -15,7 +15,7 @@ const (
 	Logger Kind = iota + 1
 	Metrics
 	Tracer
-	// Network is for connections and gossip, and Concurrency for coordinating goroutines. fsmtest skips their types.
+	// Network is for connections and gossip, and Concurrency for coordinating goroutines. Package image skips them.
 	Network
 	Concurrency
 
@@ -40,7 +40,7 @@ const (
 // Library is a row of the table.
 //
 // To add a library, give it a row in table.go with its Path and Kind. Set another field only if the library's source
-// shows that it applies. Then run go generate ./chaos/ground, which updates fsmtest's copy.
+// shows that it applies.
 //
 // Lists of names are separated by spaces. A function is named Func or Type.Method.
 type Library struct {

@@ -4,10 +4,7 @@
 //	chaos/ground ──────► fsmtest/internal/ground
 //	chaos/plan ────────► fsmtest/internal/plan
 //	exact ─────────────► fsmtest/internal/exact
-//	fsmjudge/image ────► fsmtest/internal/image
-//	internal/library ──► fsmtest/internal/library
 //	raftguard ─────────► fsmtest/internal/raftguard
 //
-// `go generate ./chaos/ground` runs it in the module's root. The copies of the first three and of raftguard need
-// Go 1.25, for testing/synctest.
+// `go generate ./chaos/ground` runs it in the module's root. The copies need Go 1.25, for testing/synctest.
 package main

@@ -9,18 +9,17 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 const modulePath = "github.com/lockstep-raft/lockstep/"
 
-// home is the directory that holds the copies.
+// home is the directory that holds the copies. Its other packages are ordinary source.
 const home = "fsmtest/internal"
 
 // copied lists the directories of the packages to copy.
-var copied = []string{"chaos/ground", "chaos/plan", "exact", "internal/fsmjudge/image", "internal/library", "raftguard"}
+var copied = []string{"chaos/ground", "chaos/plan", "exact", "raftguard"}
 
 // skipped matches the files that are not copied: tests, and the parts of package plan that fsmtest does not use.
 var skipped = regexp.MustCompile(`_test\.go$|^chaos/plan/(generate.*|shrink|settled|describe)\.go$`)
@@ -38,9 +37,12 @@ func write(root string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.RemoveAll(filepath.Join(root, home)); err != nil {
-		return err
+	for _, folder := range copied {
+		if err := os.RemoveAll(filepath.Join(root, home, path.Base(folder))); err != nil {
+			return err
+		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		to := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
@@ -75,9 +77,6 @@ func copies(root string) (map[string][]byte, error) {
 // copyOf returns a source file rewritten for fsmtest. The package documentation is not copied.
 func copyOf(folder, name string, text []byte) []byte {
 	builds := "go1.25"
-	if strings.HasPrefix(folder, "internal/") { // the comparison of memory needs these with every version of Go
-		builds = "go1.22"
-	}
 	if rest, ok := bytes.CutPrefix(text, []byte("//go:build ")); ok {
 		own, body, _ := bytes.Cut(rest, []byte("\n\n"))
 		if bytes.Contains(own, []byte("||")) {

@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -23,6 +25,8 @@ func TestCopiesAreCurrent(t *testing.T) {
 			t.Errorf("%s is not what its source gives (%v). Run: go generate ./chaos/ground", name, err)
 		}
 	}
+
+	// A package that is no longer copied must not stay behind.
 	there, err := filepath.Glob(filepath.Join(root, home, "*", "*"))
 	if err != nil {
 		t.Fatal(err)
@@ -32,8 +36,29 @@ func TestCopiesAreCurrent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if files[filepath.ToSlash(name)] == nil {
+		isOrdinary := slices.Contains([]string{"image", "library"}, filepath.Base(filepath.Dir(name)))
+		if files[filepath.ToSlash(name)] == nil && !isOrdinary {
 			t.Errorf("%s has no source. Run: go generate ./chaos/ground", name)
 		}
+	}
+}
+
+func TestWriteRemovesOnlyCopies(t *testing.T) {
+	root := t.TempDir()
+	stale, ordinary := filepath.Join(root, home, "plan", "a.go"), filepath.Join(root, home, "image", "a.go")
+	for _, name := range []string{stale, ordinary} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, nil, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := write(root); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(stale); err == nil {
+		t.Error("a copy without a source is still there")
+	}
+	if _, err := os.Stat(ordinary); err != nil {
+		t.Errorf("ordinary source was removed: %v", err)
 	}
 }

@@ -13,8 +13,7 @@
 //
 //   - An image has no addresses, capacities or map order, so equal states have equal images, in every process.
 //   - Reading a machine does not change its state.
-//   - The package imports only the standard library and package library. fsmtest has a generated copy, and users'
-//     test binaries get one.
+//   - The package imports only the standard library and package library. Users' test binaries get a copy.
 //
 // The package starts no goroutines. A walk holds the mutexes of the structs that it has entered.
 package image
