@@ -41,6 +41,9 @@ long-rest: ## the long tests of the other packages
 long-fsmtest: ## all tests of fsmtest
 	@cd fsmtest && $(JOBTEST) ./...
 
+long-stores: ## the reader of SQLite against modernc's driver
+	@cd $(STORES) && $(JOBTEST) $(STORE_TAGS),modernc -run '^TestModernc' .
+
 # Uninstrumented code, such as raft's in race-node, would call allocators that bypass the race detector, which would then
 # report races with an earlier object at the same address. Instrumented code never calls them, so all jobs share this build.
 RACE_TEST = export GOEXPERIMENT=nosizespecializedmalloc && $(JOBTEST) -race
