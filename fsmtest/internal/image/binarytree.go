@@ -66,9 +66,9 @@ func (n *normalizer) findCycle(m *Image, isOnPath map[*Image]bool) {
 
 // tree returns the whole tree that the node m belongs to: its elements in order.
 func (n *normalizer) tree(m *Image) *Image {
-	// For fsmtest, a pointer into a tree still has to point to the same element.
+	// A pointer into a tree still has to point to the same element.
 	root := n.rootOf(m)
-	if root != m && !n.fuzz {
+	if root != m {
 		return n.build(n.rewritten, m, func() *Image {
 			return join(List, []Part{{Image: n.element(m)}, {Image: n.tree(root)}})
 		})
@@ -84,10 +84,8 @@ func (n *normalizer) tree(m *Image) *Image {
 		if slices.ContainsFunc(nodes, n.hasOrphan) {
 			parts = append(parts, Part{Image: NewLeaf(Leaf, "a node that does not point to its parent", false)})
 		}
-		if len(nodes) > 1 && (areAllAlike(nodes) || !n.fuzz && hasRepeatsApart(nodes)) {
-			parts = append(parts, Part{Image: n.text(fmt.Sprint("nodes at the depths ", depths), false)})
-		} else if len(nodes) > 1 {
-			n.note("the shape of a binary tree")
+		if len(nodes) > 1 && (areAllAlike(nodes) || hasRepeatsApart(nodes)) {
+			parts = append(parts, Part{Image: textImage(fmt.Sprint("nodes at the depths ", depths))})
 		}
 		return join(List, parts)
 	})
@@ -137,7 +135,6 @@ func (n *normalizer) inOrder(root *Image) (nodes []*Image, depths []int) {
 }
 
 // areAllAlike reports whether nothing tells the nodes of a tree apart, as in a trie. Their paths are then its data.
-// A local field may tell them apart: the priorities of a treap explain its shape even if all of its keys are equal.
 func areAllAlike(nodes []*Image) bool {
 	first := nodes[0]
 	for i, f := range first.how.fields {
@@ -146,12 +143,12 @@ func areAllAlike(nodes []*Image) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(first.how.marked, func(f field) bool { return isNumber(f.Type) })
+	return true
 }
 
-// hasRepeatsApart reports whether equal nodes have another between them, as the operators of an expression and the
-// inner nodes of a trie do. A search tree keeps equal keys together. Only fsmtest asks, since it cannot name a guess in
-// its verdict. That errs towards a failure for a tree that holds a sequence.
+// hasRepeatsApart reports whether equal nodes have another node between them, as the operators of an expression and the
+// inner nodes of a trie do. A search tree keeps equal keys together. That errs towards a failure for a tree that
+// holds a sequence.
 func hasRepeatsApart(nodes []*Image) bool {
 	last := map[uint64]int{}
 	for at, m := range nodes {
@@ -199,7 +196,7 @@ func (b balancing) formulas(node *Image) formulas {
 		n == b.height(left, -1)-b.height(right, -1))
 }
 
-// height returns that of an AVL tree in which a node's number has the given sign if its right side is taller.
+// height returns the height of an AVL tree in which a node's number has the given sign if its right side is taller.
 func (b balancing) height(node *Image, sign int) (height int) {
 	for ; node != nil && height < maxTreeDepth; height++ {
 		side := 0

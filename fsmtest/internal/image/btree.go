@@ -1,7 +1,5 @@
 package image
 
-import "github.com/lockstep-raft/lockstep/fsmtest/internal/library"
-
 // Where a B-tree splits its nodes follows from the order of insertion. An ordinary tree may have the same type of node,
 // so a tree is read by its items only if it keeps the rules of a B-tree in every node. An ordinary tree that happens to
 // keep them errs towards a pass, and a B+ tree, whose separators count as items, towards a violation.
@@ -9,7 +7,7 @@ import "github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 // bTreeReader is a tree that is being read.
 type bTreeReader struct {
 	root *Image
-	// leafDepth is that of all leaves. The root has the depth 1.
+	// leafDepth is the depth of all leaves. The root has the depth 1.
 	leafDepth int
 	// items has the values in order for each field of items. others has, for each other field, the formulas that have
 	// held in all nodes.
@@ -33,9 +31,6 @@ func (n *normalizer) bTree(m *Image) *Image {
 	}
 	if _, ok := t.read(m, nil, 1); !ok {
 		return nil
-	}
-	if t.leafDepth > 1 {
-		n.note("the nodes of a B-tree")
 	}
 
 	parts := make([]Part, len(m.Parts))
@@ -104,7 +99,7 @@ func (t *bTreeReader) read(node, parent *Image, depth int) (total int, ok bool) 
 		value, inRoot := resolve(node.Parts[i].Image), resolve(t.root.Parts[i].Image)
 		number := integer(value)
 		isConstant := value == inRoot || !value.is(pending) && value.Sum == inRoot.Sum
-		isParent := f.isLink && library.ParentName.MatchString(f.Name) // a Restore may leave them all nil
+		isParent := f.isLink && parentName.MatchString(f.Name) // a Restore may leave them all nil
 		t.others[i] &= formulasOf(isConstant && !isParent,
 			f.isLink && (parent == nil || value == parent),
 			number == n, number == total, number == 1-inner, number == inner)

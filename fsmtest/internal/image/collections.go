@@ -2,7 +2,6 @@ package image
 
 import (
 	"fmt"
-	"math"
 	"reflect"
 	"slices"
 	"strconv"
@@ -13,45 +12,21 @@ import (
 func (w *walker) elements(v reflect.Value) *Image {
 	elem := v.Type().Elem()
 	if elem.Kind() == reflect.Uint8 && elem.PkgPath() == "" {
-		return w.text(string(v.Bytes()), v.Len() == 0)
+		return textImage(string(v.Bytes()))
 	}
 	if v.Len() == 0 {
 		return emptyList
-	}
-	isHeap := w.layoutOf(v.Type()).isHeap
-	if w.fuzz && v.Len() >= maxShown && isNumber(elem) && !isHeap {
-		return numbersImage(v)
 	}
 
 	parts := make([]Part, v.Len())
 	for i := range parts {
 		parts[i].Image = w.walk(v.Index(i))
 	}
-	if isHeap { // the order of a heap's elements depends on the insertion order
+	if w.layoutOf(v.Type()).isHeap { // the order of a heap's elements depends on the insertion order
 		w.heaps = append(w.heaps, slices.Clone(parts))
-		return joinUnordered(parts).with(heaped | pending)
+		return joinUnordered(parts).with(pending)
 	}
 	return join(List, parts)
-}
-
-// numbersImage returns a hash of a long list of numbers or flags.
-func numbersImage(v reflect.Value) *Image {
-	var sum uint64
-	for i := range v.Len() {
-		var bits uint64
-		switch n := v.Index(i); {
-		case n.CanInt():
-			bits = uint64(n.Int())
-		case n.CanUint():
-			bits = n.Uint()
-		case n.CanFloat():
-			bits = math.Float64bits(n.Float())
-		case n.Bool():
-			bits = 1
-		}
-		sum = Mix(sum, bits)
-	}
-	return NewLeaf(Leaf, fmt.Sprintf("%d numbers with the hash %016x", v.Len(), sum), false)
 }
 
 // entries returns the image of a map.
@@ -68,9 +43,7 @@ func (w *walker) entries(v reflect.Value) *Image {
 
 // mapEntry is a map entry whose value has not been walked yet.
 type mapEntry struct {
-	name string // as a path shows it
-	// key is nil for a string or an integer.
-	key   *Image
+	name  string // as a path shows it
 	value reflect.Value
 }
 
@@ -84,18 +57,15 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 	case key.CanUint() && key.Kind() != reflect.Uintptr:
 		e.name = "[" + strconv.FormatUint(key.Uint(), 10) + "]"
 	case key.Kind() == reflect.Slice && key.Type().Elem().Kind() == reflect.Uint8:
-		e.name = w.bytesName(key.Bytes())
+		e.name = bytesName(key.Bytes())
 	case !key.IsValid(): // nil in a sync.Map
 		e.name = "[nil]"
 	default:
-		e.key = w.walkCopy(key)
-		text := e.key.format(3)
+		m := w.walkCopy(key)
+		text := m.format(3)
 		isCut := strings.Contains(text, "...") || strings.Contains(text, " entries")
-		if len(text) >= 80 || isCut || w.fuzz && strings.Contains(text, "1 entry") {
-			text = fmt.Sprintf("%s #%x", key.Type(), e.key.Sum)
-		}
-		if w.fuzz && e.key.typ != "string" { // a snapshot may turn the key 5 into 5.0
-			text = typed(e.key, text)
+		if len(text) >= 80 || isCut {
+			text = fmt.Sprintf("%s #%x", key.Type(), m.Sum)
 		}
 		e.name = "[" + text + "]"
 	}
@@ -105,46 +75,21 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 func keyName(key string) string { return "[" + strconv.Quote(key) + "]" }
 
 // bytesName returns the name of a key in a radix tree or a store. Such keys often end in a zero, which the patterns of
-// fsmtest's Options.Ignore leave out.
-func (w *walker) bytesName(key []byte) string {
-	if w.fuzz {
-		return keyName(string(key))
-	}
-	return keyName(strings.TrimRight(string(key), "\x00"))
-}
+// Options.Ignore leave out.
+func bytesName(key []byte) string { return keyName(strings.TrimRight(string(key), "\x00")) }
 
 // table returns the image of a map with the given entries. It walks them sorted by name, because the image of a cycle
 // depends on where the walk enters it.
 func (w *walker) table(entries []mapEntry) *Image {
 	slices.SortStableFunc(entries, func(a, b mapEntry) int { return strings.Compare(a.name, b.name) })
 	parts := make([]Part, len(entries))
-	lacksNames := false
 	for i, e := range entries {
 		parts[i] = Part{e.name, w.walkCopy(e.value)}
 
 		// Distinct keys can have one name, such as pointers to equal values.
-		isRepeated := i > 0 && entries[i-1].name == e.name
-		if isRepeated && !w.fuzz {
+		if i > 0 && entries[i-1].name == e.name {
 			parts[i].Name = parts[i-1].Name + "'"
 		}
-		lacksNames = lacksNames || isRepeated || e.key.is(pending)
 	}
-	if !w.fuzz || !lacksNames {
-		return join(Table, parts)
-	}
-
-	// These names would depend on the order in which the map has listed its keys.
-	for i, e := range entries {
-		key := e.key
-		if key == nil {
-			key = NewLeaf(Leaf, strings.Trim(e.name, "[]"), false)
-		}
-		parts[i] = pair(key, parts[i].Image)
-	}
-	return joinUnordered(parts)
-}
-
-// pair returns an entry of a map as an element of a list.
-func pair(key, value *Image) Part {
-	return Part{Image: join(Record, []Part{{".key", key}, {".value", value}})}
+	return join(Table, parts)
 }

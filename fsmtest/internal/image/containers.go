@@ -4,8 +4,6 @@ import (
 	"container/heap"
 	"reflect"
 	"strings"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // containerOf returns a function that reads a third-party container, such as a B-tree, through its methods. Its memory
@@ -15,12 +13,13 @@ import (
 // No list of containers is complete, so any struct of another module counts that has a length and an iteration method
 // with a usual name. That errs towards a pass, since its other fields are not compared. A container with other methods,
 // or in the machine's own module, is compared by its fields, without the layouts of shape.go.
-func (r *rules) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image {
+func (m *module) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	from := t.PkgPath()
-	if from == library.MemDB && t.Name() == "MemDB" {
+	if from == "github.com/hashicorp/go-memdb" && t.Name() == "MemDB" {
 		return memDBImage
 	}
-	if r.isInModules(from) || reflect.PointerTo(t).NumMethod() == 0 {
+	isOwn := from == m.path || strings.HasPrefix(from, m.path+"/")
+	if isOwn || reflect.PointerTo(t).NumMethod() == 0 {
 		return nil
 	}
 
@@ -31,10 +30,7 @@ func (r *rules) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image 
 		return func(w *walker, v reflect.Value) *Image { return w.visit(radixWalk(v.Addr()), true) }
 	}
 
-	// A container around a Go map has no layout. Its methods would list a set in map order, lose the order of an
-	// ordered map, and hide the entries of a cache that have expired.
-	isMap := func(f reflect.StructField) bool { return f.PkgPath == from && f.Type.Kind() == reflect.Map }
-	if !hasLenMethod(self) || !iteratorOf(self).IsValid() || r.fuzz && (r.isOwn(from) || anyField(t, 2, isMap)) {
+	if !hasLenMethod(self) || !iteratorOf(self).IsValid() {
 		return nil
 	}
 	return func(w *walker, v reflect.Value) *Image { return w.visit(iteratorOf(v.Addr()), radix) }

@@ -21,6 +21,9 @@ type unfolder struct {
 // merged then, which errs towards a violation if one machine has a copy where the other shares an object.
 const maxRounds = 64
 
+// maxDepth bounds the nesting of an image, so that unfold stays within a goroutine's stack.
+const maxDepth = 250_000
+
 // newUnfolder returns an unfolder for the pending nodes of a graph. It changes their sums.
 func newUnfolder(nodes []*Image) *unfolder {
 	for _, m := range nodes {

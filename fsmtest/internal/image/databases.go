@@ -1,130 +1,36 @@
 package image
 
-import (
-	"cmp"
-	"reflect"
-	"strings"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
-)
+import "reflect"
 
 // memDBImage captures the contents of a go-memdb database, which has a radix tree for each index of each table. It uses
 // a single read transaction.
 func memDBImage(w *walker, v reflect.Value) *Image {
 	txn := v.Addr().MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
-	root := open(txn.Elem().FieldByName("rootTxn"))
-	if !w.fuzz {
-		return w.walk(root)
-	}
-
-	// A write transaction has a tree of its own for each index that it has changed.
-	modified := map[string]any{}
-	for _, writer := range w.transactionsOn(library.GoMemDB, v) {
-		for it := open(writer.Elem().FieldByName("modified")).MapRange(); it.Next(); {
-			modified[it.Key().Field(0).String()+"."+it.Key().Field(1).String()] = it.Value().Interface()
-		}
-	}
-
-	// Each table has the index "id".
-	indexes := map[string][]Part{}
-	var tables []Part
-	eachInRadix(root, func(key string, index any) {
-		table, name := splitIndexKey(v, key)
-		rows := w.memDBIndex(cmp.Or(modified[key], index))
-		if name == "id" {
-			tables = append(tables, Part{"." + table, rows})
-		} else {
-			indexes[table] = append(indexes[table], Part{".index(" + name + ")", rows})
-		}
-	})
-	for i, t := range tables {
-		tables[i].Image = join(Table, append([]Part{{"", t.Image}}, indexes[t.Name[1:]]...)).with(named | indexed)
-	}
-	return w.contents(library.GoMemDB, join(Table, tables).with(named))
+	return w.walk(open(txn.Elem().FieldByName("rootTxn")))
 }
 
-// splitIndexKey splits a key of the root of go-memdb, which is "table.index". Both names may have dots.
-func splitIndexKey(db reflect.Value, key string) (table, index string) {
-	tables := db.FieldByName("schema").Elem().FieldByName("Tables")
-	for dot := strings.LastIndexByte(key, '.'); dot >= 0; dot = strings.LastIndexByte(table, '.') {
-		table, index = key[:dot], key[dot+1:]
-		schema := tables.MapIndex(reflect.ValueOf(table))
-		if schema.IsValid() && schema.Elem().FieldByName("Indexes").MapIndex(reflect.ValueOf(index)).IsValid() {
-			break
-		}
-	}
-	return table, index
-}
-
-// memDBTxnImage captures a transaction of go-memdb. One that only reads is a version that the machine keeps.
-func memDBTxnImage(w *walker, v reflect.Value) *Image {
-	if v.FieldByName("write").Bool() {
-		return w.transactionBeside(v.FieldByName("db"), v)
-	}
-	return w.fields(v, w.layoutOf(v.Type()))
-}
-
-func (w *walker) memDBIndex(index any) *Image {
-	var rows []Part
-	eachInRadix(reflect.ValueOf(index), func(key string, row any) {
-		rows = append(rows, Part{keyName(strings.TrimSuffix(key, "\x00")), w.walkAny(row)})
-	})
-	return join(Table, rows)
-}
-
-func eachInRadix(tree reflect.Value, visit func(key string, value any)) {
-	each := radixWalk(tree)
-	each.Call([]reflect.Value{reflect.ValueOf(func(key []byte, value any) (stop bool) {
-		visit(string(key), value)
-		return false
-	})})
-}
-
-// store is like contents, for a database that may have files.
-func (w *walker) store(kind string, rows *Image) *Image {
-	isProvisional := kind == library.LevelDB
-	if isProvisional {
-		rows = rows.with(provisional)
-	}
-	if s := w.survey; s != nil {
-		s.Provisional = s.Provisional || isProvisional
-		s.Database = s.Database || !isProvisional
-	}
-	return w.contents(kind, rows)
-}
-
-// contents returns the image of a database with the given rows, and records that it was read.
-func (w *walker) contents(kind string, rows *Image) *Image {
-	if w.survey != nil {
-		w.survey.Read = append(w.survey.Read, kind)
-	}
-	return rows.with(stored | holdsStore)
-}
-
-// closedImage is that of a closed database, which differs from any open one.
+// closedImage stands for a closed database, which differs from any open database.
 var closedImage = NewLeaf(Leaf, "a closed database", false)
 
 // boltImage captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid
 // importing bbolt.
 func boltImage(w *walker, v reflect.Value) *Image {
-	if writers := w.transactionsOn(library.Bolt, v); writers != nil { // there is at most one
-		return w.store(library.Bolt, w.buckets(writers[0]))
-	}
+	w.survey.recordRead()
 
 	out := closedImage
 	view := v.Addr().MethodByName("View")
 	view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(tx []reflect.Value) { out = w.buckets(tx[0]) })})
-	return w.store(library.Bolt, out)
+	return out
 }
 
-// buckets returns the image of all that a transaction of bbolt sees.
+// buckets returns the image of the top-level buckets in a transaction of bbolt.
 func (w *walker) buckets(tx reflect.Value) *Image {
 	var buckets []Part
 	each := tx.MethodByName("ForEach")
 	each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
-		buckets = append(buckets, Part{w.bytesName(args[0].Bytes()), w.bucket(args[1])})
+		buckets = append(buckets, Part{bytesName(args[0].Bytes()), w.bucket(args[1])})
 	})})
-	return join(Table, buckets).with(named)
+	return join(Table, buckets)
 }
 
 // bucket returns the image of a bucket of bbolt, with all nested buckets.
@@ -140,138 +46,14 @@ func (w *walker) bucket(in reflect.Value) *Image {
 	_ = in.Interface().(bucket).ForEach(func(key, value []byte) error { // it fails only if the callback does
 		if value == nil { // a bucket, or an empty value that is not yet committed
 			if nested := in.MethodByName("Bucket").Call([]reflect.Value{reflect.ValueOf(key)})[0]; !nested.IsNil() {
-				parts = append(parts, Part{w.bytesName(key), w.bucket(nested)})
+				parts = append(parts, Part{bytesName(key), w.bucket(nested)})
 				return nil
 			}
 		}
-		parts = append(parts, w.row(key, value))
+		parts = append(parts, Part{bytesName(key), NewLeaf(Quoted, string(value), false)})
 		return nil
 	})
 	return join(Table, parts)
-}
-
-// row returns an entry of a store of keys and values.
-func (w *walker) row(key, value []byte) Part {
-	if w.fuzz {
-		w.count()
-	}
-	return Part{w.bytesName(key), w.text(string(value), false)}
-}
-
-// badgerImage captures the current value of each key in Badger, without its version.
-func badgerImage(w *walker, v reflect.Value) *Image {
-	out := closedImage
-	if db, ok := v.Addr().Interface().(interface{ IsClosed() bool }); ok && db.IsClosed() {
-		return w.store(library.Badger, out)
-	}
-
-	// A WriteBatch commits parts of itself in the background.
-	writers := w.transactionsOn(library.Badger, v)
-	if len(writers) > 1 || writers != nil && writers[0].Type().Elem().Name() == "WriteBatch" {
-		return w.unsettled(library.Badger, writers[0])
-	}
-
-	view := v.Addr().MethodByName("View")
-	failure := view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(txn []reflect.Value) {
-		// The machine's own transaction would count these reads for conflicts, so this one borrows its writes.
-		if writers != nil {
-			w.survey.Uncommitted = append(w.survey.Uncommitted, "badger.Txn")
-			for _, name := range []string{"update", "pendingWrites"} {
-				open(txn[0].Elem().FieldByName(name)).Set(open(writers[0].Elem().FieldByName(name)))
-			}
-		}
-		out = w.badgerRows(callWithZeros(txn[0].MethodByName("NewIterator"))[0])
-	})})[0]
-	if !failure.IsNil() {
-		panic(failure.Interface())
-	}
-	return w.store(library.Badger, out)
-}
-
-func (w *walker) badgerRows(iterator reflect.Value) *Image {
-	it := iterator.Interface().(interface {
-		Rewind()
-		Valid() bool
-		Next()
-		Close()
-	})
-	defer it.Close()
-
-	var rows []Part
-	current := iterator.MethodByName("Item")
-	for it.Rewind(); it.Valid(); it.Next() {
-		item := current.Call(nil)[0].Interface().(interface {
-			Key() []byte
-			ValueCopy([]byte) ([]byte, error)
-			UserMeta() byte
-			ExpiresAt() uint64
-		})
-		value, err := item.ValueCopy(nil)
-		if err != nil {
-			panic(err)
-		}
-
-		row := w.row(item.Key(), value)
-		if item.UserMeta() != 0 || item.ExpiresAt() != 0 {
-			row.Image = join(Record, []Part{{".Value", row.Image},
-				{".UserMeta", w.walkAny(item.UserMeta())}, {".ExpiresAt", w.walkAny(item.ExpiresAt())}})
-		}
-		rows = append(rows, row)
-	}
-	return join(Table, rows)
-}
-
-// pebbleImage captures the point keys of pebble.
-func pebbleImage(w *walker, v reflect.Value) (out *Image) {
-	defer func() { // a closed database panics, and has no method that tells
-		p := recover()
-		if err, ok := p.(error); ok && strings.Contains(err.Error(), "pebble: closed") {
-			out = w.store(library.Pebble, closedImage)
-		} else if p != nil {
-			panic(p)
-		}
-	}()
-
-	from := v.Addr()
-	if batches := w.transactionsOn(library.Pebble, v); batches != nil {
-		from = batches[0]
-		if len(batches) > 1 || !from.Interface().(interface{ Indexed() bool }).Indexed() {
-			return w.unsettled(library.Pebble, from)
-		}
-		w.survey.Uncommitted = append(w.survey.Uncommitted, "pebble.Batch")
-	}
-
-	results := callWithZeros(from.MethodByName("NewIter"))
-	if len(results) > 1 && !results[1].IsNil() { // since version 1.1
-		panic(results[1].Interface())
-	}
-	it := results[0].Interface().(interface {
-		First() bool
-		Next() bool
-		Key() []byte
-		Value() []byte
-		Error() error
-		Close() error
-	})
-	defer it.Close()
-
-	var rows []Part
-	for ok := it.First(); ok; ok = it.Next() {
-		rows = append(rows, w.row(it.Key(), it.Value()))
-	}
-	if err := it.Error(); err != nil {
-		panic(err)
-	}
-	return w.store(library.Pebble, join(Table, rows))
-}
-
-// callWithZeros calls a function with the zero value of each parameter.
-func callWithZeros(f reflect.Value) []reflect.Value {
-	arguments := make([]reflect.Value, f.Type().NumIn())
-	for i := range arguments {
-		arguments[i] = reflect.Zero(f.Type().In(i))
-	}
-	return f.Call(arguments)
 }
 
 // makeCallback returns a function value of type t that passes its arguments to f and returns a nil error.

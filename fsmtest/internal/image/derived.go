@@ -17,7 +17,7 @@ func formulasOf(holds ...bool) (set formulas) {
 
 // derived returns the image of a number that follows from its container by a set of formulas, which may be empty.
 //
-// In the user's own types a name proves nothing: a priority may be a deadline, and a level a player's. So two numbers
+// A name proves nothing: a priority may be a deadline, and a level a player's. So two numbers
 // that differ are layout only if one formula gives both. The sum stands for the first formula.
 func derived(number *Image, set formulas) *Image {
 	out := number.with(candidate)
@@ -27,7 +27,7 @@ func derived(number *Image, set formulas) *Image {
 	return out
 }
 
-// integer returns the value of a number or a flag. For any other image it returns one that no formula gives.
+// integer returns the value of a number or a flag. For any other image it returns a value that no formula gives.
 func integer(m *Image) int {
 	switch m.Text {
 	case "false":

@@ -1,56 +1,15 @@
 package image
 
-import (
-	"cmp"
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // Difference is a path at which two images differ.
 type Difference struct {
 	Path          string // the fields and keys that lead here from the machine
 	Kind          string // path with [*] in place of every key and index
 	Before, After *Image // nil if the value is absent
-
-	// Field is the innermost struct field of the user's around the difference, or else the innermost of any struct. It
-	// is named as in //lockstep:local: "fsm.cache", "cache.Entry.stamp", or "counter" for a package variable. It is ""
-	// if there is none, or if it holds a database.
-	Field string
-	// Declared is the field as a directive with shapes names it: "fsm.cache", "fsm.stats.hits" in a struct without a
-	// name, or "fsm.cache/lru.Cache.size" inside a library. It is "" outside of any struct.
-	Declared string
-	// Scalar is set for a number, a flag or a time in a struct of the user's that lies in no collection.
-	Scalar bool
-	// Stored is set inside a database.
-	Stored bool
-	// Provisional is set inside goleveldb, whose rows only warn unless a reply or a snapshot shows them.
-	Provisional bool
-	// Resident is set inside BuntDB, which machines also use like a map, for caches and notes.
-	Resident bool
-	// Keyed is set if the path has a key or an index.
-	Keyed bool
-	// KindKeyed is like Keyed for Kind, which may omit the steps between nested values of one type.
-	KindKeyed bool
-
-	isOwnField, inCollection bool
-	// atStore is set if the last name in Kind is that of a database, or of a value that leads to one.
-	atStore bool
-	// root is the machine, whose fields begin a path. around has the fields on the path, each once.
-	root      *Image
-	around    []declaration
-	innermost declaration
 }
 
-// IsData reports whether d lies in a database that has none of the excuses of memory.
-func (d Difference) IsData() bool { return d.Stored && !d.Resident }
-
-// NamesDatabase reports whether Kind without its keys names all rows of a database, and not one table or column.
-func (d Difference) NamesDatabase() bool {
-	isRowOfBunt := d.Resident && strings.HasSuffix(strings.TrimSuffix(d.Kind, ".val"), ".keys[*]")
-	return d.atStore || isRowOfBunt
-}
-
-// Sides returns the two values for a report. Long ones are cut around their first difference.
+// Sides returns the two values for a report. Long values are cut around their first difference.
 func (d Difference) Sides() (before, after string) {
 	if d.Before == nil || d.After == nil {
 		return d.Before.String(), d.After.String()
@@ -76,50 +35,13 @@ func typed(m *Image, text string) string {
 // Below returns the difference at a part of d's values, which have the form f.
 func (d Difference) Below(name string, f Form, before, after *Image) Difference {
 	d.Path += name
-	d.descend(name, f == Record, before, after)
-	return d
-}
-
-// descend moves all of d but its Path to a part of its values.
-func (d *Difference) descend(name string, keepName bool, before, after *Image) {
-	outer := cmp.Or(d.Before, d.After)
-	if d.Kind == "" {
-		d.root = outer
-	}
-	d.Before, d.After = before, after
-	if keepName {
+	if f == Record {
 		d.Kind += name
-		d.atStore = before.is(holdsStore) || after.is(holdsStore)
 	} else {
 		d.Kind += "[*]"
-		d.atStore = d.atStore || outer.is(holdsStore)
 	}
-
-	if outer != nil && outer.Form != Record {
-		d.Keyed, d.KindKeyed = true, true
-	} else if outer != nil {
-		d.enterField(outer, name)
-	}
-	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
-	d.Provisional = d.Provisional || outer.is(provisional) || before.is(provisional) || after.is(provisional)
-	d.Resident = d.Resident || outer.is(resident) || before.is(resident) || after.is(resident)
-	d.inCollection = d.inCollection || !outer.is(single)
-	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
-	d.Scalar = areScalars && !d.inCollection
-
-	if outer == nil || !outer.is(own) && (outer.owner == "" || d.isOwnField) {
-		return
-	}
-	d.isOwnField = outer.is(own)
-	switch {
-	case before.is(holdsStore) || after.is(holdsStore):
-		d.Field = ""
-		d.isOwnField = false
-	case outer.owner == "":
-		d.Field = strings.TrimPrefix(name, ".")
-	default:
-		d.Field = outer.owner + name
-	}
+	d.Before, d.After = before, after
+	return d
 }
 
 func isNil(m *Image) bool { return m != nil && m.Form == Leaf && m.Text == "nil" }
@@ -145,7 +67,7 @@ func (c *comparison) compare(at Difference) {
 		return
 	}
 
-	// Containers whose elements differ are reported by their fields, since patterns of Options.Ignore name those.
+	// Containers whose elements differ are reported by their fields, since patterns of Options.Ignore name fields.
 	if a != nil && b != nil && a.contents != nil && b.contents != nil && c.areAlike(a.contents, b.contents) {
 		return
 	}
@@ -186,6 +108,12 @@ func (c *comparison) areAlike(a, b *Image) bool {
 		c.alike[[2]*Image{a, b}] = alike
 	}
 	return alike
+}
+
+// isSameNumber reports whether two numbers follow from their containers by one formula, or are equal although one
+// number does.
+func isSameNumber(a, b *Image) bool {
+	return a.formulas|b.formulas != 0 && (a.formulas&b.formulas != 0 || a.Text == b.Text)
 }
 
 func haveOneSum(a, b *Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }

@@ -13,7 +13,7 @@ import (
 type Image struct {
 	Form Form
 	Zero bool // holds only zero values and empty containers
-	// Unread marks a database or a table that could not be read, a transaction, or memory outside Go's heap.
+	// Unread marks a table of a database that could not be read.
 	Unread bool
 	traits traits
 	// formulas has the ways in which a number follows from the container around it.
@@ -21,43 +21,30 @@ type Image struct {
 
 	Text  string // the value of a leaf, as a report shows it
 	Parts []Part
-	// Sum is a hash of the whole subtree, and the same in every process. Images with equal sums have no differences.
-	// The converse fails only for unread parts, and for numbers that follow from a container's layout.
+	// Sum is a hash of the whole subtree. Images with equal sums have no differences.
+	// The converse fails only for containers that differ in their layout.
 	Sum uint64
 
 	typ   string // the dynamic type of an interface's value; "" elsewhere
-	owner string // the type of a struct, as a directive names it
-
-	// The other fields are not encoded.
+	owner string // the name of a struct's type
 
 	// how describes the fields of a struct.
 	how *layout
 	// link is the target of a back edge, or the value in a box.
 	link *Image
-	// contents is set by Of in and above containers. It is the image without their layout.
+	// contents is set in and above containers. It is the image without their layout.
 	contents *Image
 }
 
 // traits are the facts about an image that a comparison needs, besides its contents.
-type traits uint32
+type traits uint8
 
 const (
-	scalar      traits = 1 << iota // a number, a flag or a time
-	own                            // a struct of the user's, or the package variables
-	single                         // a struct that is no node of a list or a tree
-	stored                         // a database
-	holdsStore                     // a database, or a value that leads to one
-	provisional                    // a database as in Difference.Provisional
-	resident                       // a database as in Difference.Resident
-	optional                       // an expired row or an unused table, which may as well be absent
-	named                          // its keys are the names of tables or buckets
-	indexed                        // its first part has rows, and the others have indexes of them
-	unordered                      // a list whose order means nothing
-	heaped                         // such a list that is a heap
-	candidate                      // a number that may follow from its container
-	errorValue                     // an error, of which only the text is kept
+	scalar    traits = 1 << iota // a number, a flag or a time
+	unordered                    // a list whose order means nothing
+	candidate                    // a number that may follow from its container
 
-	// The others mark what normalize must rewrite.
+	// The other traits mark the images that normalize must rewrite.
 
 	pending // it leads to a cycle or to a container with a layout
 	back    // a pointer that closes a cycle
@@ -98,7 +85,7 @@ func Mix(a, b uint64) uint64 {
 	return hi ^ lo ^ bits.RotateLeft64(a, 23)
 }
 
-// hashOf returns a hash of a text. Package maphash would give another one in each process.
+// hashOf returns a hash of a text.
 func hashOf(text string) uint64 {
 	sum := Mix(uint64(len(text)), 0)
 	for ; len(text) >= 8; text = text[8:] {
@@ -117,15 +104,12 @@ func NewLeaf(f Form, text string, zero bool) *Image {
 	return &Image{Form: f, Text: text, Zero: zero, Sum: hashOf(text) + uint64(f)}
 }
 
-// Join returns a record of package variables, whose names are such as ".counter".
-func Join(parts []Part) *Image { return join(Record, parts).with(own | single) }
-
 // join builds an image from its parts. An empty container, or a struct whose fields are all zero, is marked as zero, so
 // a nil map equals an empty one.
 func join(f Form, parts []Part) *Image {
 	out := &Image{Form: f, Parts: parts, Zero: f == Record || len(parts) == 0}
 	for i, p := range parts {
-		out.traits |= p.traits & (holdsStore | pending)
+		out.traits |= p.traits & pending
 		if f == Record {
 			out.Zero = out.Zero && p.Zero
 		}

@@ -4,179 +4,93 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // layout describes how to walk values of a type. It is computed once per type.
 type layout struct {
-	stateless bool // the type holds nothing to compare, or only process-local values
-	special   func(*walker, reflect.Value) *Image
-	// mark is the entry of Rule.Local that names the type, or the type that it points to.
-	mark            string
+	stateless       bool // the type holds nothing to compare, or only process-local values
+	special         func(*walker, reflect.Value) *Image
 	isHeap, isError bool
-	// skipped has what the walk misses in a value of the type, or is nil.
-	skipped *Survey
-	// hasTransactions is set if a value may lead to one. transactions has the indexes of such fields without state.
-	hasTransactions bool
-	transactions    []int
+	// skipped has the types that the walk misses in a value of this type.
+	skipped Survey
 
-	// fields has one for each part of a struct's image. marked has those that the user has declared local.
-	fields, marked []field
-	locks          []*lockField
-	owner          string
-	traits         traits
+	// fields has one entry for each part of a struct's image, and locks the indexes of the struct's mutexes.
+	fields []field
+	locks  []int
+	// owner is the name of a struct's type, without its type arguments. It is "" for a struct without a name.
+	owner string
 	shape
 }
 
 type field struct {
 	reflect.StructField
 	name string // as a path shows it
-	mark string // the entry of Rule.Local; "" for the tag lockstep:"-"
 	role role
 	// isLink is set if the field points to a struct of the type that has it.
 	isLink bool
 }
 
-func (r *rules) layoutOf(t reflect.Type) *layout {
-	if known, ok := r.layouts.Load(t); ok {
+func (m *module) layoutOf(t reflect.Type) *layout {
+	if known, ok := m.layouts.Load(t); ok {
 		return known.(*layout)
 	}
 
-	how := &layout{special: r.specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
+	how := &layout{special: specialOf(t), stateless: !HoldsState(t), isHeap: isHeap(t),
 		isError: t.Implements(reflect.TypeFor[error]())}
-	how.hasTransactions = r.leadsToTransaction(t, map[reflect.Type]bool{})
-	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
-		if isLock(t.Field(i).Type) {
-			how.locks = append(how.locks, &lockField{index: i})
-		}
-	}
-
-	var skipped Survey
 	switch {
 	case how.stateless:
-		r.skip(&skipped, t, map[reflect.Type]bool{})
+		how.skipped.skip(t, map[reflect.Type]bool{})
 	case t.Kind() == reflect.Struct && how.special == nil:
-		r.describeStruct(how, t, &skipped)
-	}
-	if !reflect.ValueOf(skipped).IsZero() {
-		how.skipped = &skipped
+		how.special = m.containerOf(t)
+		how.describeStruct(t)
 	}
 
-	known, _ := r.layouts.LoadOrStore(t, how)
+	known, _ := m.layouts.LoadOrStore(t, how)
 	return known.(*layout)
 }
 
-func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
-	if how.special = r.containerOf(t); how.special != nil && r.fuzz {
-		how.special = guarded(how.special)
-		return
+func (how *layout) describeStruct(t reflect.Type) {
+	if t.Name() != "" {
+		how.owner, _, _ = strings.Cut(t.String(), "[")
 	}
-	if r.readsAsBolt(t) {
-		how.special = guarded(boltImage)
-		return
-	}
-	how.owner = r.nameOf(t)
-	how.traits = r.traitsOf(t)
 
 	for i := range t.NumField() {
-		f := field{StructField: t.Field(i)}
-		f.name = "." + f.Name
-		f.isLink = pointsTo(f.Type, t)
-		f.mark = r.markOfField(t, f.StructField)
-
-		switch {
+		switch f := t.Field(i); {
 		case isLock(f.Type):
-		case f.mark != "" || r.fuzz && f.Tag.Get("lockstep") == "-":
-			how.marked = append(how.marked, f)
-		case r.fuzz && isMapperInternal(t, f.StructField):
-		case r.isStateless(f.Type), r.isScratch(t, f.StructField):
-			if r.leadsToTransaction(f.Type, map[reflect.Type]bool{}) {
-				how.transactions = append(how.transactions, i)
-			}
-			r.skip(skipped, f.Type, map[reflect.Type]bool{})
-			if r.fuzz && isGenerator(f.Type) {
-				skipped.Layouts = append(skipped.Layouts, "the state of a random number generator in "+how.owner+f.name)
-			}
-		case !r.isSkippedField(t, f.StructField):
-			how.fields = append(how.fields, f)
+			how.locks = append(how.locks, i)
+		case !HoldsState(f.Type):
+			how.skipped.skip(f.Type, map[reflect.Type]bool{})
+		case !isSkippedField(f):
+			how.fields = append(how.fields, field{StructField: f, name: "." + f.Name, isLink: pointsTo(f.Type, t)})
 		}
 	}
-	r.findShape(how, t)
-
-	// These may be transactions, although their fields lead to state.
-	switch {
-	case r.fuzz && isOfGorm(t, "DB"):
-		how.special = gormImage
-	case r.fuzz && isOfGorm(t, "PreparedStmtTX"):
-		how.special = onlyTransactions
-	case r.storeOfTransaction(t) == library.GoMemDB:
-		how.special = memDBTxnImage
-	}
-}
-
-// traitsOf returns the traits of the images of the struct t.
-func (r *rules) traitsOf(t reflect.Type) traits {
-	switch {
-	case t.Name() == "" && r.holdsOnlyScalars(t):
-		return single // a directive can name only the field that holds it, which must not hide other data
-	case !r.isOwn(t.PkgPath()):
-		return 0
-	case anyField(t, 0, func(f reflect.StructField) bool { return pointsTo(f.Type, t) }):
-		return own
-	}
-	return own | single
-}
-
-// holdsOnlyScalars reports whether a value of t has no other state than numbers, flags and times.
-func (r *rules) holdsOnlyScalars(t reflect.Type) bool {
-	if isNumber(t) || t == reflect.TypeFor[time.Time]() || r.isStateless(t) {
-		return true
-	}
-	isOther := func(f reflect.StructField) bool { return !r.holdsOnlyScalars(f.Type) }
-	return t.Kind() == reflect.Struct && !anyField(t, 0, isOther)
+	findShape(how, t)
 }
 
 // HoldsState reports whether an image of a value of type t can have contents.
-func HoldsState(t reflect.Type) bool { return !rulesOfTests("").isStateless(t) }
+func HoldsState(t reflect.Type) bool { return holdsState(t, map[reflect.Type]bool{}) }
 
-func (r *rules) isStateless(t reflect.Type) bool { return !r.holdsState(t, map[reflect.Type]bool{}) }
-
-// isSkippedField reports whether the walk skips the field f of t: it is named _, or is bookkeeping in generated code,
-// such as protobuf's size cache.
-// Encoding a message fills that cache. Generated code lies in any package, so this goes by names, and errs towards a
-// pass for a user's field with such a name.
-func (r *rules) isSkippedField(t reflect.Type, f reflect.StructField) bool {
-	if f.Name == "sizeCache" {
-		return !r.fuzz || isMessage(reflect.PointerTo(t))
-	}
-	return f.Name == "_" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
-}
-
-// isMessage reports whether t is a message of protobuf, or an interface for those.
-func isMessage(t reflect.Type) bool {
-	_, isNew := t.MethodByName("ProtoReflect")
-	_, isOld := t.MethodByName("ProtoMessage")
-	return isNew || isOld
+// isSkippedField reports whether the walk skips the field f: it is named _, or is bookkeeping in generated code, such as
+// protobuf's size cache, which encoding a message fills. Generated code lies in any package, so this goes by names, and
+// errs towards a pass for a user's field with such a name.
+func isSkippedField(f reflect.StructField) bool {
+	return f.Name == "_" || f.Name == "sizeCache" ||
+		strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
 
 // holdsState reports whether a value of type t can hold replicated state. seen has the types that were entered.
 //
 // Functions, channels and addresses cannot be compared between machines, so a type with nothing else holds none. That
-// errs towards a pass: it skips the length of a slice of functions, and for fsmtest the keys of a map of channels.
-func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
+// errs towards a pass: it skips the length of a slice of functions, and the keys of a map of channels.
+func holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
-		return r.fuzz // the links of a trie may be all its data
+		return false
 	}
 	seen[t] = true
-	if r.fuzz {
-		defer delete(seen, t)
-	}
-	if r.specialOf(t) != nil {
+	if specialOf(t) != nil {
 		return true
 	}
-	if r.isProcessLocal(t) {
+	if isProcessLocal(t) {
 		return false
 	}
 
@@ -184,38 +98,15 @@ func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer, reflect.Uintptr:
 		return false
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return !(r.fuzz && t.Kind() == reflect.Pointer && isOfC(t.Elem())) && r.holdsState(t.Elem(), seen)
+		return holdsState(t.Elem(), seen)
 	case reflect.Map:
 		isSet := t.Elem().Kind() == reflect.Struct && t.Elem().NumField() == 0
-		return isSet || r.holdsState(t.Elem(), seen) || r.fuzz && r.holdsState(t.Key(), seen)
+		return isSet || holdsState(t.Elem(), seen)
 	case reflect.Struct:
-		return anyField(t, 0, func(f reflect.StructField) bool {
-			isSkipped := r.isSkippedField(t, f) || r.fuzz && isMapperInternal(t, f)
-			return !isSkipped && r.holdsState(f.Type, seen)
-		})
+		return anyField(t, 0, func(f reflect.StructField) bool { return !isSkippedField(f) && holdsState(f.Type, seen) })
 	}
 	return true
 }
-
-// isOfC reports whether cgo has declared t. The memory behind a pointer to it may have been freed.
-func isOfC(t reflect.Type) bool { return strings.HasPrefix(t.Name(), "_Ctype_") }
-
-// isGenerator reports whether t is a generator of random numbers, or points to one.
-func isGenerator(t reflect.Type) bool {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	return t.PkgPath() != "hash/maphash" && library.Of(t.PkgPath()).Kind == library.Random
-}
-
-// localPackages lists the packages with process-local types, besides the libraries that isLocalPackage finds by their
-// kind. "..." matches all subpackages. Prometheus and OpenTelemetry have exporters and plug-ins in many modules, so all
-// their packages count, also those with data.
-var localPackages = strings.Fields(`
-bufio context crypto/tls database/sql/driver html/template internal... io net net/http... os... plugin reflect
-runtime... sync... syscall testing... text/template time unique
-github.com/prometheus... go.opentelemetry.io...
-google.golang.org/protobuf/internal... google.golang.org/protobuf/reflect... google.golang.org/protobuf/runtime...`)
 
 // localRaftTypes lists the hashicorp/raft types that a machine may reference but that are not part of its state.
 var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore InmemStore InmemTransport LogCache NetworkTransport Observer Raft Transport")
@@ -225,41 +116,13 @@ var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore
 //
 // The name is the only sign of an unknown logger, whose buffers and counters differ between correct machines. The
 // rules err towards a pass, since state in such a type is not compared. So the summary lists what they have skipped.
-//
-// For cluster fuzz, only a directive makes a type of the user's local, and libraries count as under WebAssembly.
-func (r *rules) isProcessLocal(t reflect.Type) bool {
+func isProcessLocal(t reflect.Type) bool {
 	path := t.PkgPath()
 	if path == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
 		return false
 	}
-	if path == library.HashicorpRaft {
+	if path == "github.com/hashicorp/raft" {
 		return slices.Contains(localRaftTypes, t.Name())
 	}
-
-	if r.fuzz {
-		switch l := library.Of(path); {
-		case isStore(path):
-			return path != "database/sql" || !strings.HasPrefix(t.Name(), "Null")
-		case isOfC(t), l.Store != library.GoMemDB && r.storeOfTransaction(t) != "":
-			return true
-		case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
-			return false
-		case l.IsLocal(t.Name()), l.Kind == library.Random:
-			return true
-		case l.Is(library.Logger, library.Metrics, library.Tracer): // a plain value, such as a slog.Attr
-			return false
-		}
-	}
 	return strings.HasSuffix(t.Name(), "Logger") || isLocalPackage(path)
-}
-
-// isLocalPackage reports whether the types of a package belong to one process. Those of a database do, since only its
-// contents matter. A library.Mapper is walked, to reach the database in it.
-func isLocalPackage(path string) bool {
-	isListed := slices.ContainsFunc(localPackages, func(p string) bool {
-		above, tree := strings.CutSuffix(p, "...")
-		return path == above || tree && strings.HasPrefix(path, above+"/")
-	})
-	return isListed || isStore(path) ||
-		library.Of(path).Is(library.Logger, library.Metrics, library.Tracer, library.Network, library.Concurrency)
 }

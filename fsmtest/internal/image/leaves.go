@@ -1,12 +1,11 @@
 package image
 
 import (
-	"fmt"
 	"reflect"
 	"strconv"
 )
 
-// Most fields of a large machine are zero, so they share these.
+// Most fields of a large machine are zero, so they share these images.
 var (
 	nilImage     = NewLeaf(Leaf, "nil", true)
 	skippedImage = NewLeaf(Leaf, "", true)
@@ -23,24 +22,15 @@ func newScalar(text string, zero bool) *Image {
 	return out
 }
 
-func newUnread(text string) *Image {
-	out := NewLeaf(Leaf, text, false)
-	out.Unread = true
-	return out
-}
-
 // errorImage returns the image of an error's text. It returns nil if v is a nil pointer, or if its method Error
-// panics, as that of a struct which embeds a nil error does.
+// panics, as it does in a struct that embeds a nil error.
 func errorImage(v reflect.Value) *Image {
 	if v.Kind() == reflect.Pointer && v.IsNil() {
 		return nil
 	}
 	defer func() { _ = recover() }()
-	return NewLeaf(Leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false).with(errorValue)
+	return NewLeaf(Leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
 }
-
-// IsError reports whether m is the image of an error.
-func (m *Image) IsError() bool { return m.Form == Leaf && m.is(errorValue) }
 
 func numberImage(text string) *Image {
 	if text == "0" {
@@ -49,18 +39,10 @@ func numberImage(text string) *Image {
 	return newScalar(text, false)
 }
 
-// maxShown is the length from which Rule keeps only a hash of a text or of a list of numbers.
-const maxShown = 1 << 16
-
-// text returns the image of a string or of bytes.
-func (w *walker) text(s string, zero bool) *Image {
-	switch {
-	case s == "" && zero:
+// textImage returns the image of a string or of bytes.
+func textImage(s string) *Image {
+	if s == "" {
 		return emptyText
-	case w.fuzz && len(s) >= maxShown:
-		return NewLeaf(Leaf, fmt.Sprintf("%d bytes with the hash %016x", len(s), hashOf(s)), false)
 	}
-	return NewLeaf(Quoted, s, zero)
+	return NewLeaf(Quoted, s, false)
 }
-
-var foreignImage = newUnread("(mapped memory)")

@@ -3,25 +3,15 @@ package image
 import (
 	"reflect"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
 // locks holds the mutexes that a memory walk has locked. A machine may have background goroutines that write between
 // commands, so the walk must hold their locks to read safely.
 type locks struct {
-	// ignore is set to take no mutex, and giveUp to take only those that become free.
-	ignore, giveUp bool
-	held           map[any]bool
-	undo           []func()
-}
-
-// lockField is a field of a struct that is a mutex.
-type lockField struct {
-	index int
-	// stuck is set once a walk has given up on it, as for a lock that is held from Snapshot to Release. Later walks
-	// wait only briefly, since a search takes thousands.
-	stuck atomic.Bool
+	ignore bool // take no mutex
+	held   map[any]bool
+	undo   []func()
 }
 
 // lockBusy is the panic value that aborts a memory walk when a mutex stays locked. The walk must release its locks and
@@ -29,18 +19,19 @@ type lockField struct {
 type lockBusy struct{}
 
 const (
-	lockTries = 20 // attempts at a walk; the last one does without a mutex that stays locked
+	lockTries = 20 // attempts at a walk; the last one takes no mutex
 	lockWait  = 50 // attempts at one mutex, 0.2 ms apart
 )
 
-// take locks the mutex v, the value of f, until release is called. It may panic with lockBusy if v stays locked.
-func (l *locks) take(v reflect.Value, f *lockField) {
+// take locks the mutex v until release is called. It panics with lockBusy if v stays locked.
+func (l *locks) take(v reflect.Value) {
 	if v.Kind() != reflect.Pointer {
 		v = v.Addr()
 	}
 	if l.ignore || v.IsNil() || l.held[v.Interface()] {
 		return
 	}
+
 	try, undo := func() bool { return true }, func() {}
 	switch mu := v.Interface().(type) {
 	case *sync.Mutex:
@@ -49,16 +40,12 @@ func (l *locks) take(v reflect.Value, f *lockField) {
 		try, undo = mu.TryRLock, mu.RUnlock
 	}
 	for n := 0; !try(); n++ {
-		switch {
-		case n < lockWait:
-			time.Sleep(200 * time.Microsecond)
-		case l.giveUp || f.stuck.Load():
-			f.stuck.Store(true)
-			return
-		default:
+		if n == lockWait {
 			panic(lockBusy{})
 		}
+		time.Sleep(200 * time.Microsecond)
 	}
+
 	if l.held == nil {
 		l.held = map[any]bool{}
 	}

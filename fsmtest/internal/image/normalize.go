@@ -6,7 +6,7 @@ import "slices"
 // be reached before its container. Its result is a graph, in which pointers that close cycles lead to their targets.
 type normalizer struct {
 	*walker
-	// rewritten has the result for each pending image, and elements that for a tree's node without its links.
+	// rewritten has the result for each pending image, and elements the result for a tree's node without its links.
 	rewritten, elements map[*Image]*Image
 	// cyclic has the results that lead to a cycle.
 	cyclic []*Image
@@ -16,57 +16,34 @@ type normalizer struct {
 	sentinels map[*Image]bool
 	// graphs has the types that look like the nodes of a binary tree, but whose links form a cycle.
 	graphs map[*layout]bool
-	// field is the innermost field around the current value, and guesses has what was taken for layout.
-	field   fieldOf
-	guesses map[guess]bool
 	// steps is the number of nodes that may still be visited. Versions of a tree may share most of them, and each node
 	// of a graph that looks like a skip list may lead through all others.
 	steps int
 }
 
-type fieldOf struct{ owner, name string }
-
-type guess struct {
-	layout string
-	fieldOf
-}
-
-// normalize returns the final image of a walk. It reports false if the walk must be repeated.
-func (w *walker) normalize(root *Image) (_ *Image, ok bool) {
-	if !root.is(pending) || !w.fuzz && len(w.shaped) == 0 && len(w.heaps) == 0 {
-		return root, true
+// normalize gives the pending images of a walk their contents. It reports false if the walk must be repeated.
+func (w *walker) normalize(root *Image) bool {
+	if !root.is(pending) || len(w.shaped) == 0 && len(w.heaps) == 0 {
+		return true
 	}
+
 	n := normalizer{walker: w, rewritten: map[*Image]*Image{}, elements: map[*Image]*Image{}, places: map[*Image]int{},
-		sentinels: map[*Image]bool{}, graphs: map[*layout]bool{}, guesses: map[guess]bool{}, steps: MaxParts}
+		sentinels: map[*Image]bool{}, graphs: map[*layout]bool{}, steps: 10 * w.parts}
 	if !n.prepare() {
-		return nil, false
+		return false
 	}
-	if !w.fuzz {
-		n.setContents(root)
-		return root, true
-	}
-
-	graph := n.rewrite(root)
-	for g := range n.guesses {
-		if g.owner != "" {
-			g.layout += " in " + g.owner + g.name
-		}
-		if w.survey != nil {
-			w.survey.Layouts = append(w.survey.Layouts, g.layout)
-		}
-	}
-	return newUnfolder(n.cyclic).unfold(graph), true
+	n.setContents(root)
+	return true
 }
 
-// setContents gives the pending images of fsmtest their contents. Those only excuse, so it gives up if they would take
-// much longer than the walk.
+// setContents sets the contents of the images below root. Contents only excuse differences, so it gives up if they would
+// take much longer than the walk.
 func (n *normalizer) setContents(root *Image) {
 	defer func() {
 		if p := recover(); p != nil && p != (TooLarge{}) {
 			panic(p)
 		}
 	}()
-	n.steps = 10 * n.parts
 
 	graph := n.rewrite(root)
 	u := newUnfolder(n.cyclic)
@@ -92,7 +69,7 @@ func (n *normalizer) prepare() (ok bool) {
 			n.findSentinel(m)
 		}
 		if i := m.how.find(heapRole); i >= 0 {
-			heaps = append(heaps, heapList(m.Parts[i].Image).Parts)
+			heaps = append(heaps, resolve(m.Parts[i].Image).Parts)
 		}
 	}
 
@@ -199,9 +176,6 @@ func (n *normalizer) join(like *Image, parts []Part) *Image {
 
 // collection returns an image like m of the given parts without their layout.
 func (n *normalizer) collection(m *Image, parts []Part) *Image {
-	if m.is(heaped) && len(parts) > 1 {
-		n.note("the order of a heap")
-	}
 	out := make([]Part, len(parts))
 	for i, p := range parts {
 		out[i] = Part{p.Name, n.rewrite(p.Image)}
@@ -209,32 +183,16 @@ func (n *normalizer) collection(m *Image, parts []Part) *Image {
 	return n.join(m, out)
 }
 
-func (n *normalizer) note(layout string) { n.guesses[guess{layout, n.field}] = true }
-
-// enter makes the i-th field of the struct m the current one, unless a library's field would hide the user's.
-func (n *normalizer) enter(m *Image, i int, outer fieldOf) {
-	n.field = outer
-	if m.is(own) || outer.owner == "" {
-		n.field = fieldOf{m.owner, m.Parts[i].Name}
-	}
-}
-
 // record returns the struct m without layout. For the node of a binary tree, that is its element.
 func (n *normalizer) record(m *Image) *Image {
-	outer := n.field
 	parts := make([]Part, 0, len(m.Parts))
 	for i, p := range m.Parts {
-		n.enter(m, i, outer)
-
 		switch m.how.fields[i].role {
 		case leftRole, rightRole, sidesRole, parentRole:
 			if !n.graphs[m.how] {
 				continue
 			}
 			p.Image = n.rewrite(p.Image)
-		case layoutRole:
-			n.note("the bookkeeping of a container")
-			continue
 		case balanceRole:
 			p.Image = derived(p.Image, balancing{n, i}.formulas(m))
 		case colorRole:
@@ -249,47 +207,18 @@ func (n *normalizer) record(m *Image) *Image {
 			place, inHeap := n.places[m]
 			index := integer(p.Image)
 			p.Image = derived(p.Image, formulasOf(inHeap && index == place, inHeap && index == place+1))
-		case bucketsRole:
-			n.note("the buckets of a hash table")
-			p.Image = n.join(bagImage, n.gather(nil, p.Image, map[*Image]bool{}))
 		default:
 			p.Image = n.rewrite(p.Image)
 		}
 		parts = append(parts, p)
 	}
-	n.field = outer
 	return rejoin(m, parts)
 }
 
-// These stand for the results that collection and join build.
-var (
-	bagImage  = emptyList.with(unordered)
-	heapImage = emptyList.with(unordered | heaped)
-)
-
-// heap returns the elements in the field of a struct that is a heap.
+// heap returns the elements in the field of a struct that is a heap, without their order.
 func (n *normalizer) heap(field *Image) *Image {
-	if list := heapList(field); list.Form == List {
-		return n.collection(heapImage, list.Parts)
+	if list := resolve(field); list.Form == List {
+		return n.collection(emptyList.with(unordered), list.Parts)
 	}
-	return n.rewrite(field) // bytes, or a hash of many numbers
-}
-
-// heapList returns the list of elements in the field of a struct that is a heap.
-func heapList(field *Image) *Image {
-	field = resolve(field)
-	if field.Form == Table { // a library's list, whose iteration method passes an index with each element
-		elements := make([]Part, len(field.Parts))
-		for i, p := range field.Parts {
-			elements[i].Image = p.Image
-		}
-		return join(List, elements)
-	}
-
-	for _, p := range field.Parts {
-		if field.Form == Record && p.Form == List {
-			return p.Image
-		}
-	}
-	return field
+	return n.rewrite(field) // bytes
 }

@@ -11,29 +11,6 @@ func open(v reflect.Value) reflect.Value {
 	return reflect.NewAt(v.Type(), unsafe.Pointer(v.UnsafeAddr())).Elem()
 }
 
-// address is that of an object. It keeps the object alive, so that no other takes its place during a walk.
+// address is the address of an object. It keeps the object alive, so that no other object takes
+// its place during a walk.
 type address = unsafe.Pointer
-
-// inData lies among the program's constants and variables.
-var inData byte
-
-// isForeign reports whether a pointer, a slice or a string refers to memory that Go does not manage, such as a mapped
-// file. That may be huge, and after munmap it may fault or belong to something else.
-//
-// The runtime has no function that tells. But its heap is contiguous, and Linux puts other mappings terabytes from it.
-// Where they are nearer, this errs towards reading them.
-func isForeign(v reflect.Value) bool {
-	var at uintptr
-	if v.Kind() == reflect.String {
-		at = uintptr(unsafe.Pointer(unsafe.StringData(v.String())))
-	} else {
-		at = v.Pointer()
-	}
-
-	isNear := func(known *byte, distance uint64) bool {
-		other := uintptr(unsafe.Pointer(known))
-		return uint64(max(at, other)-min(at, other)) < distance
-	}
-	var inHeap byte // stacks lie in the heap
-	return !isNear(&inHeap, 1<<36) && !isNear(&inData, 1<<31)
-}

@@ -2,19 +2,34 @@ package image
 
 import (
 	"reflect"
+	"regexp"
 	"slices"
-	"strings"
 	"sync/atomic"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // Machines may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a
-// tree's rotations follow the order of insertion. This file recognizes such containers by their types, as package
-// gostate does for twins under WebAssembly. A wrong guess hides a defect, so in the user's own types a name only makes
-// a field a candidate, which the links must confirm. fsmtest treats all types so.
+// tree's rotations follow the order of insertion. This file recognizes such containers by their types. A wrong
+// guess hides a defect, so a name only makes a field a candidate, which the links must confirm.
 
-// shape is what a struct's type says about its layout.
+// The usual names of the fields in containers.
+var (
+	// towerName names the links of a skip list's node.
+	towerName = regexp.MustCompile(`(?i)next|forward|fwd|level|tower|link|succ|skip|head|lane`)
+
+	// These name numbers in a container or its nodes.
+	levelName = regexp.MustCompile(`(?i)^(cur|curr|current|max|top|highest|num|n)?_?(level|height|lvl)s?$`)
+	shapeName = regexp.MustCompile(`(?i)^(heap)?(pri|prio|priority|weight|colou?r|(is)?(red|black)|` +
+		`bal|balance|bf|b|h|rank|depth|size|sz)$`)
+	colorName     = regexp.MustCompile(`(?i)^(colou?r|(is)?(red|black))$`)
+	heapIndexName = regexp.MustCompile(`(?i)^(heap)?_?(i|idx|index|pos|position)$`)
+
+	// These name the links of a binary tree's node.
+	leftName   = regexp.MustCompile(`(?i)^(l|left|lchild|leftchild|leftnode)$`)
+	rightName  = regexp.MustCompile(`(?i)^(r|right|rchild|rightchild|rightnode)$`)
+	parentName = regexp.MustCompile(`(?i)^(p|parent|up)$`)
+)
+
+// shape has the facts about a struct's layout that follow from its type.
 type shape struct {
 	// hasLayout is set if a field has a role other than data or an index.
 	hasLayout       bool
@@ -23,12 +38,11 @@ type shape struct {
 	inHeap atomic.Bool
 }
 
-// role is what a field is for.
+// role is the purpose of a field in a container.
 type role uint8
 
 const (
-	dataRole   role = iota
-	layoutRole      // a library's bookkeeping
+	dataRole role = iota
 
 	leftRole // the links of a binary tree
 	rightRole
@@ -45,8 +59,6 @@ const (
 
 	heapRole  // the elements of a struct that is a heap
 	indexRole // layout if it is the position in a heap
-
-	bucketsRole // of a hash table with a random seed
 )
 
 // find returns the position of the first field with a role, or -1. how may be nil.
@@ -60,37 +72,31 @@ func (how *layout) find(r role) int {
 }
 
 // findShape gives the fields of the struct t their roles.
-func (r *rules) findShape(how *layout, t reflect.Type) {
-	isLibrary := r.fuzz && t.Name() != "" && !r.isOwn(t.PkgPath())
+func findShape(how *layout, t reflect.Type) {
 	how.isNode = findLinks(how, t)
 	how.isBTree = !how.isNode && findChildren(how, t)
-	heap := heapField(t, isLibrary)
-	hasSeed := r.fuzz && anyField(t, 0, func(f reflect.StructField) bool { return f.Type.PkgPath() == "hash/maphash" })
+	heap := heapField(t)
 
 	for i := range how.fields {
 		f := &how.fields[i]
 		number := isNumber(f.Type)
-		isLevel := number && library.LevelName.MatchString(f.Name)
-		balances := how.isNode && (isLevel || number && library.ShapeName.MatchString(f.Name))
+		isLevel := number && levelName.MatchString(f.Name)
+		balances := how.isNode && (isLevel || number && shapeName.MatchString(f.Name))
 
 		switch {
 		case f.role != dataRole:
 		case isTower(f.StructField):
 			f.role = towerRole
-		case isLibrary && (balances || isBookkeeping(t, f.StructField)):
-			f.role = layoutRole
-		case balances && library.ColorName.MatchString(f.Name):
+		case balances && colorName.MatchString(f.Name):
 			f.role = colorRole
 		case balances:
 			f.role = balanceRole
 		case isLevel && anyField(t, 1, isTower):
 			f.role = levelRole
-		case number && library.IndexName.MatchString(f.Name):
+		case number && heapIndexName.MatchString(f.Name):
 			f.role = indexRole
 		case f.Name == heap:
 			f.role = heapRole
-		case hasSeed && isList(f.Type) && !isNumber(f.Type.Elem()) && f.Type.Elem().Kind() != reflect.String:
-			f.role = bucketsRole // any such list may be, which errs towards a pass if only its order differs
 		}
 		how.hasLayout = how.hasLayout || f.role != dataRole && f.role != indexRole
 	}
@@ -124,11 +130,11 @@ func linkRole(t reflect.Type, f reflect.StructField) role {
 	case f.Type.Kind() == reflect.Array && f.Type.Len() == 2 && pointsTo(f.Type.Elem(), t):
 		return sidesRole
 	case !pointsTo(f.Type, t):
-	case library.LeftName.MatchString(f.Name):
+	case leftName.MatchString(f.Name):
 		return leftRole
-	case library.RightName.MatchString(f.Name):
+	case rightName.MatchString(f.Name):
 		return rightRole
-	case library.ParentName.MatchString(f.Name):
+	case parentName.MatchString(f.Name):
 		return parentRole
 	}
 	return dataRole
@@ -166,54 +172,21 @@ func findChildren(how *layout, t reflect.Type) bool {
 // A tower with an unusual name is compared in full, which errs towards a violation.
 func isTower(f reflect.StructField) bool {
 	hasType := func(other reflect.StructField) bool { return other.Type == f.Type }
-	return isList(f.Type) && library.TowerName.MatchString(f.Name) && anyField(f.Type, 2, hasType)
+	return isList(f.Type) && towerName.MatchString(f.Name) && anyField(f.Type, 2, hasType)
 }
 
-// isBookkeeping reports whether the field f of a library's struct t is a level, a seed or a scratch pointer of a skip
-// list or a tree. Those follow from no links, so the name is enough. That errs towards a pass if the field holds data.
-func isBookkeeping(t reflect.Type, f reflect.StructField) bool {
-	if isNumber(f.Type) && library.LevelName.MatchString(f.Name) || library.GeneratorName.MatchString(f.Name) {
-		return anyField(t, 2, isTower) || anyField(t, 0, isTree)
-	}
-	isScratch := (isList(f.Type) || strings.Contains(f.Name, "Level")) && library.ScratchName.MatchString(f.Name)
-	return isScratch && anyField(f.Type, 2, isTower) && anyField(t, 2, isTower)
-}
-
-// isTree reports whether f points to the node of a binary tree.
-func isTree(f reflect.StructField) bool {
-	if f.Type.Kind() != reflect.Pointer || f.Type.Elem().Kind() != reflect.Struct {
-		return false
-	}
-	node := f.Type.Elem()
-	roles := make([]role, node.NumField())
-	for i := range roles {
-		roles[i] = linkRole(node, node.Field(i))
-	}
-	return areLinks(roles)
-}
-
-// heapField returns the name of the field with the elements, if the struct t implements heap.Interface, or is a
-// library's type that is called a heap and holds a function to order them. Otherwise it returns "".
-func heapField(t reflect.Type, isLibrary bool) string {
-	isCalledHeap := isLibrary && strings.HasSuffix(strings.ToLower(withoutArguments(t.Name())), "heap") &&
-		onlyField(t, reflect.Func) != ""
+// heapField returns the name of the field with the elements, if the struct t implements heap.Interface itself and has
+// exactly one slice. Otherwise it returns "".
+func heapField(t reflect.Type) (name string) {
 	embedsHeap := func(f reflect.StructField) bool {
 		return f.Anonymous && (isHeap(f.Type) || f.Type.Kind() == reflect.Pointer && isHeap(f.Type.Elem()))
 	}
-
-	switch {
-	case isCalledHeap && onlyField(t, reflect.Slice) == "": // it points to a list, as in github.com/emirpasic/gods
-		return onlyField(t, reflect.Pointer)
-	case isCalledHeap, isHeap(t) && !anyField(t, 0, embedsHeap):
-		return onlyField(t, reflect.Slice)
+	if !isHeap(t) || anyField(t, 0, embedsHeap) {
+		return ""
 	}
-	return ""
-}
 
-// onlyField returns the name of the field of a kind, if the struct t has exactly one.
-func onlyField(t reflect.Type, kind reflect.Kind) (name string) {
 	for i := range t.NumField() {
-		if f := t.Field(i); f.Type.Kind() == kind {
+		if f := t.Field(i); f.Type.Kind() == reflect.Slice {
 			if name != "" {
 				return ""
 			}
@@ -223,7 +196,7 @@ func onlyField(t reflect.Type, kind reflect.Kind) (name string) {
 	return name
 }
 
-// anyField reports whether a field of the struct behind t matches, or one of a struct up to depth fields further.
+// anyField reports whether a field of the struct behind t matches, or a field up to depth structs further.
 func anyField(t reflect.Type, depth int, matches func(reflect.StructField) bool) bool {
 	for range 2 {
 		if isList(t) || t.Kind() == reflect.Pointer {

@@ -27,7 +27,7 @@ const linkDepth = 2
 // lowestLink returns the first link of the tower in the struct m. It returns the tower itself if another link leads to
 // a node that the first does not, as in a trie or a graph.
 func (n *normalizer) lowestLink(m, tower *Image) *Image {
-	if len(tower.Parts) == 0 && !tower.Unread {
+	if len(tower.Parts) == 0 {
 		return nilImage
 	}
 	ahead := map[*Image]bool{}
@@ -51,12 +51,8 @@ func (n *normalizer) lowestLink(m, tower *Image) *Image {
 		delete(ahead, next)
 		links = linksOf(next)
 	}
-	if len(ahead) > 0 || tower.Unread {
+	if len(ahead) > 0 {
 		return tower
-	}
-
-	if len(tower.Parts) > 1 {
-		n.note("the levels of a skip list")
 	}
 	return tower.Parts[0].Image
 }

@@ -5,7 +5,6 @@ import (
 	clist "container/list"
 	"database/sql"
 	"fmt"
-	"log/slog"
 	"math/big"
 	"net"
 	"net/netip"
@@ -15,8 +14,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // stringerTypes lists the standard library types that are fully described by their String method.
@@ -30,13 +27,7 @@ var stringerTypes = []reflect.Type{
 
 // specialOf returns a function that builds the image of a value of type t, if t's fields do not represent its value, as
 // with time.Time, sync.Map or a database. For other types it returns nil.
-func (r *rules) specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
-	if r.fuzz && t.Kind() == reflect.Struct {
-		if special := fuzzSpecialOf(t); special != nil {
-			return special
-		}
-	}
-
+func specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		return timeImage
@@ -64,88 +55,15 @@ func (r *rules) specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	return nil
 }
 
-// fuzzSpecialOf is specialOf for the structs that only cluster fuzz reads, or reads more exactly.
-func fuzzSpecialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
-	switch {
-	case t.ConvertibleTo(reflect.TypeFor[time.Time]()):
-		return zonedTimeImage
-	case t == reflect.TypeFor[time.Location]():
-		return stringerImage
-	case t == reflect.TypeFor[big.Float](): // String rounds to ten digits
-		return func(_ *walker, v reflect.Value) *Image {
-			return NewLeaf(Leaf, v.Addr().Interface().(*big.Float).Text('g', -1), v.IsZero())
-		}
-	case t == reflect.TypeFor[slog.Value]():
-		return func(w *walker, v reflect.Value) *Image { return w.walkAny(v.Interface().(slog.Value).Any()) }
-	case t.NumField() == 2 && t.Field(0).PkgPath == library.Decimal && t.Field(1).Name == "exp":
-		return decimalImage
-	case t == reflect.TypeFor[sql.DB]():
-		return guarded(sqliteImage)
-	case t.Name() != "DB":
-		return nil
-	}
-
-	switch library.OfMain(t.PkgPath()).Store {
-	case library.Bolt:
-		return guarded(boltImage)
-	case library.Badger:
-		return guarded(badgerImage)
-	case library.BuntDB:
-		return guarded(buntImage)
-	case library.LevelDB:
-		return guarded(levelImage)
-	case library.Pebble:
-		return guarded(pebbleImage)
-	}
-	return nil
-}
-
 func timeImage(_ *walker, v reflect.Value) *Image {
 	at := v.Addr().Interface().(*time.Time)
 	return newScalar(at.UTC().Format(time.RFC3339Nano), at.IsZero())
 }
 
-// zonedTimeImage is like timeImage, but keeps an offset, and the name of a zone with rules. A time in time.Local reads
-// as in UTC: time.Unix and time.Now give one also to programs that use only the instant. That errs towards a pass.
-func zonedTimeImage(_ *walker, v reflect.Value) *Image {
-	at := *v.Addr().Convert(reflect.TypeFor[*time.Time]()).Interface().(*time.Time)
-	if at.Location() == time.Local || at.Location().String() == "Local" {
-		at = at.UTC()
-	}
-
-	text := at.Format(time.RFC3339Nano)
-	if start, end := at.ZoneBounds(); !start.IsZero() || !end.IsZero() {
-		text += " in " + at.Location().String()
-	}
-	return newScalar(text, at.IsZero())
-}
-
-// decimalImage captures a decimal of shopspring/decimal without its trailing zeros, which its encodings drop.
-func decimalImage(_ *walker, v reflect.Value) *Image {
-	value := open(v.Field(0)).Interface().(*big.Int)
-	if value == nil || value.Sign() == 0 {
-		return NewLeaf(Leaf, "0", true)
-	}
-
-	all := value.String()
-	digits := strings.TrimRight(all, "0")
-	exponent := v.Field(1).Int() + int64(len(all)-len(digits))
-	text := fmt.Sprintf("%se%d", digits, exponent)
-	if -20 <= exponent && exponent <= 20 {
-		number, _ := new(big.Rat).SetString(text)
-		text = number.FloatString(int(max(-exponent, 0)))
-	}
-	return NewLeaf(Leaf, text, false)
-}
-
 func syncMapImage(w *walker, v reflect.Value) *Image {
 	var parts []mapEntry
 	v.Addr().Interface().(*sync.Map).Range(func(key, value any) bool {
-		k := reflect.ValueOf(key)
-		if _, isText := key.(string); w.fuzz && !isText {
-			k = reflect.ValueOf(&key).Elem() // its type counts
-		}
-		parts = append(parts, w.entry(k, reflect.ValueOf(&value).Elem()))
+		parts = append(parts, w.entry(reflect.ValueOf(key), reflect.ValueOf(&value).Elem()))
 		return true
 	})
 	return w.table(parts)
@@ -159,9 +77,8 @@ func listImage(w *walker, v reflect.Value) *Image {
 	return join(List, parts)
 }
 
-func bufferImage(w *walker, v reflect.Value) *Image {
-	b := v.Addr().Interface().(*bytes.Buffer)
-	return w.text(b.String(), b.Len() == 0)
+func bufferImage(_ *walker, v reflect.Value) *Image {
+	return textImage(v.Addr().Interface().(*bytes.Buffer).String())
 }
 
 func stringerImage(_ *walker, v reflect.Value) *Image {

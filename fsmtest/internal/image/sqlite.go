@@ -3,25 +3,17 @@ package image
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
-const (
-	// queryTime is the limit on reading an SQL database. The machine may hold its only connection.
-	queryTime = 2 * time.Second
-	// connectionTime is how long Rule waits for a connection, if the machine holds all that the pool allows.
-	connectionTime = 5 * time.Millisecond
-)
+// queryTime is the limit on reading an SQL database. The machine may hold its only connection.
+const queryTime = 2 * time.Second
 
-// sqlImage captures the schema and rows of an SQLite database for fsmtest. Other databases, and closed ones, are not
-// read.
+// sqlImage captures the schema and rows of an SQLite database. Other databases, and closed ones, are not read.
 func sqlImage(w *walker, v reflect.Value) *Image {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
 	defer cancel()
@@ -37,139 +29,21 @@ func sqlImage(w *walker, v reflect.Value) *Image {
 	for _, row := range schema.Parts {
 		parts = append(parts, w.sqlTable(ctx, db, row.Parts[0].Text))
 	}
-	return w.store(library.SQLite, join(Table, parts))
+	w.survey.recordRead()
+	return join(Table, parts)
 }
 
-// sqliteImage is sqlImage for Rule, which sends nothing to another driver, and waits for no lock.
-func sqliteImage(w *walker, v reflect.Value) *Image {
-	db := v.Addr().Interface().(*sql.DB)
-	if !hasSQLiteDriver(db) {
-		panic("its driver is not for SQLite")
-	}
-
-	if w.survey != nil && !w.isSecond && db.Stats().InUse > 0 { // a transaction may have locked it
-		w.needsSecond = true
-		return skippedImage
-	}
-	if w.isSecond && w.pools == nil {
-		w.readHeld()
-	}
-	if known := w.pools[db]; known != nil {
-		return known
-	}
-	return w.sqlite(db)
-}
-
-func hasSQLiteDriver(db *sql.DB) bool { return isSQLite(reflect.ValueOf(db.Driver()), 2) }
-
-// isSQLite reports whether v is a driver for SQLite, or wraps one within the given depth.
-func isSQLite(v reflect.Value, depth int) bool {
-	if v.Kind() == reflect.Interface {
-		v = v.Elem()
-	}
-	if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
-		return false
-	}
-
-	found := library.Of(v.Type().PkgPath()).Store == library.SQLite
-	for i := 0; i < v.NumField() && depth > 0 && !found; i++ {
-		found = isSQLite(v.Field(i), depth-1)
-	}
-	return found
-}
-
-// sqlite returns the image of an SQLite database, and leaves its pool as it was. It panics if it cannot read it.
-func (w *walker) sqlite(db *sql.DB) *Image {
-	pool, wait := db.Stats(), queryTime
-	if pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections {
-		wait = connectionTime
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	timer := time.AfterFunc(wait, cancel) // a deadline would read the machine's clock
-	conn, err := db.Conn(ctx)
-	timer.Stop()
-	switch {
-	case err != nil && err.Error() == "sql: database is closed":
-		return w.store(library.SQLite, closedImage)
-	case err != nil:
-		panic(err)
-	}
-	defer conn.Close()
-
-	// A new connection to ":memory:" has a new database, which the machine must not get from the pool.
-	isNew := pool.Idle == 0 && wait == queryTime
-	if isNew {
-		defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
-	}
-
-	// Behind a wrapped driver, an exclusive lock may make each read wait for the busy timeout.
-	return w.sqliteFile(conn, isNew && pool.InUse > 0)
-}
-
-// sqliteFile returns the image of a connection's main database. Two handles of one file share it. isExtra is set for a
-// new connection beside one that the machine holds.
-func (w *walker) sqliteFile(conn querier, isExtra bool) *Image {
-	defer w.suspendWaiting(conn)()
-
-	file, err := w.fileOf(conn)
+func (w *walker) sqlTable(ctx context.Context, db *sql.DB, name string) Part {
+	rows, err := w.rows(ctx, db, `SELECT * FROM "`+strings.ReplaceAll(name, `"`, `""`)+`"`)
 	if err != nil {
-		panic(err)
+		rows = NewLeaf(Leaf, "error "+err.Error(), false)
+		rows.Unread = true
 	}
-	if known := w.files[file]; known != nil && file != "" {
-		return known
-	}
-
-	parts := w.sqliteTables(conn)
-	if isExtra && file == "" && len(parts[0].Parts) == 0 {
-		panic("the machine holds the connection with its database")
-	}
-	w.files[file] = w.store(library.SQLite, join(Table, parts).with(named))
-	return w.files[file]
-}
-
-// suspendWaiting makes the statements of conn fail at a lock, until resume is called.
-func (w *walker) suspendWaiting(conn querier) (resume func()) {
-	timeout := w.query(conn, "PRAGMA busy_timeout").Parts[0].Parts[0].Text
-	w.query(conn, "PRAGMA busy_timeout = 0")
-	return func() { w.query(conn, "PRAGMA busy_timeout = "+timeout) }
-}
-
-// fileOf returns the file of a connection's main database, or "" for one in memory. Unlike a SELECT, the pragma leaves
-// a transaction without a lock.
-func (w *walker) fileOf(conn querier) (string, error) {
-	databases, err := w.rows(context.Background(), conn, "PRAGMA database_list")
-	if err != nil {
-		return "", err
-	}
-	main := slices.IndexFunc(databases.Parts, func(row Part) bool { return row.Parts[1].Text == "main" })
-	return databases.Parts[main].Parts[2].Text, nil
-}
-
-// query is like rows, but panics at an error. It has no deadline: no statement waits, and the walk counts the rows.
-func (w *walker) query(conn querier, text string) *Image {
-	rows, err := w.rows(context.Background(), conn, text)
-	if err != nil {
-		panic(err)
-	}
-	return rows
-}
-
-// querier is an sql.DB, an sql.Conn or an sql.Tx.
-type querier interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
-}
-
-func (w *walker) sqlTable(ctx context.Context, db querier, name string) Part {
-	held, err := w.rows(ctx, db, "SELECT * FROM "+quoteName(name))
-	if err != nil {
-		held = newUnread("error " + err.Error())
-	}
-	return Part{"." + name, held}
+	return Part{"." + name, rows}
 }
 
 // rows returns the result of a query. A table has no order.
-func (w *walker) rows(ctx context.Context, db querier, query string) (out *Image, err error) {
+func (w *walker) rows(ctx context.Context, db *sql.DB, query string) (out *Image, err error) {
 	rows, err := db.QueryContext(ctx, query)
 	if err != nil {
 		return nil, err

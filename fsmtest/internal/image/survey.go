@@ -4,8 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // Survey records which kinds of storage a walk through a state machine's memory has found. The summary uses it to
@@ -15,37 +13,12 @@ type Survey struct {
 	Skipped []string
 	// Local names the other types that the walk does not enter, such as loggers, connections and channels.
 	Local []string
-	// Database reports whether the walk has read the contents of a database that may have files, except goleveldb.
+	// Database reports whether the walk has read the contents of a database that may have files.
 	Database bool
 	// Store reports whether the walk has skipped a database, or could not read one.
 	Store bool
 	// Files reports whether commands have changed files in the machine's directories, other than database files.
 	Files bool
-
-	// The other fields are for Rule.Read.
-
-	// Read names the kinds of store that were read, such as "bbolt". SQL reports whether one is an SQL database.
-	Read []string
-	SQL  bool
-	// Provisional reports whether one is goleveldb. See Difference.Provisional.
-	Provisional bool
-	// Pending names the types of the transactions whose writes have kept a database from being read.
-	Pending []string
-	// Uncommitted names the types of those whose writes were read as rows, if they hold no lock and so may be scratch.
-	Uncommitted []string
-	// RawMemory reports whether Skipped has unsafe.Pointer or a type of C, which likely hold data.
-	RawMemory bool
-	// Layouts has a phrase for each field whose layout was ignored, such as "the order of a heap in fsm.timers".
-	Layouts []string
-	// Marked has the entries of Rule.Local that were met. MarkedSum is a hash of the plain data in those fields, and in
-	// those with the tag lockstep:"-". If it differs, two machines' snapshots may differ for a declared reason.
-	Marked    []string
-	MarkedSum uint64
-	// MarkedSums has such a hash for each of those fields and types that is not zero.
-	MarkedSums map[string]uint64
-
-	// stores has the skipped types of databases' packages, until the walk has ended.
-	stores []reflect.Type
 }
 
 // OnlyDatabase reports whether the walk has read a database, and the machine has no other files or stores.
@@ -53,18 +26,28 @@ func (s *Survey) OnlyDatabase() bool {
 	return s.Database && !s.Files && !s.Store
 }
 
-// recordUnread records that the walk could not read a database or a container of type t. It does nothing if s is nil.
+// recordRead records that the walk has read a database. It does nothing if s is nil.
+func (s *Survey) recordRead() {
+	if s != nil {
+		s.Database = true
+	}
+}
+
+// recordUnread records that the walk has not read a database's type t. It does nothing if s is nil.
 func (s *Survey) recordUnread(t reflect.Type) {
 	if s != nil {
-		isKnown := isStore(t.PkgPath()) || library.Of(t.PkgPath()).Store != ""
-		s.Store = s.Store || isKnown || isForkOfBolt(t)
+		s.Store = true
 		s.Skipped = append(s.Skipped, t.String())
 	}
 }
 
 // SurveyOf walks a machine's memory and returns the survey.
 func SurveyOf(machine any, modulePath string) (s Survey) {
-	rulesOfTests(modulePath).read(&s, func(w *walker) *Image { return w.walkAny(machine) })
+	moduleOf(modulePath).read(machine, &s)
+	for _, list := range []*[]string{&s.Skipped, &s.Local} {
+		slices.Sort(*list)
+		*list = slices.Compact(*list)
+	}
 	return s
 }
 
@@ -72,36 +55,7 @@ func SurveyOf(machine any, modulePath string) (s Survey) {
 func (s *Survey) add(other *Survey) {
 	s.Skipped = append(s.Skipped, other.Skipped...)
 	s.Local = append(s.Local, other.Local...)
-	s.Layouts = append(s.Layouts, other.Layouts...)
-	s.stores = append(s.stores, other.stores...)
-	s.RawMemory = s.RawMemory || other.RawMemory
-}
-
-// finish sorts the lists at the end of a walk.
-func (s *Survey) finish(r *rules) {
-	s.SQL = slices.Contains(s.Read, library.SQLite)
-
-	// Beside a database that was read, its library's other types are options, statements and transactions.
-	for _, t := range s.stores {
-		isSQL := strings.HasPrefix(t.PkgPath(), "database/sql")
-		if r.fuzz && (isSQL && s.SQL || slices.Contains(s.Read, library.Of(t.PkgPath()).Store)) {
-			s.Local = append(s.Local, t.String())
-		} else {
-			s.recordUnread(t)
-		}
-	}
-	s.stores = nil
-
-	for _, list := range []*[]string{&s.Skipped, &s.Local, &s.Read, &s.Layouts, &s.Marked, &s.Pending} {
-		slices.Sort(*list)
-		*list = slices.Compact(*list)
-	}
-}
-
-// isStore reports whether the package at path belongs to a database. The packages below a database's main one may be
-// plain containers, as those of nutsdb are.
-func isStore(path string) bool {
-	return library.OfMain(path).Is(library.Database) || library.Of(path).OnlyStorage || path == "database/sql/driver"
+	s.Store = s.Store || other.Store
 }
 
 // isPlumbing reports whether the package at path has only types that are not worth listing as skipped: locks, and the
@@ -113,7 +67,7 @@ func isPlumbing(path string) bool {
 // skip records in s which kinds of values the memory walk misses by not entering the type t. Files, storage engines and
 // functions may hold state, and go in s.Skipped. Channels and other process-local types go in s.Local. seen holds the
 // types already visited.
-func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
+func (s *Survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		if seen[t] {
 			return
@@ -122,28 +76,22 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 		t = t.Elem()
 	}
 
-	path, isLocal := t.PkgPath(), r.isProcessLocal(t)
+	path, isLocal := t.PkgPath(), isProcessLocal(t)
 	switch {
 	case t.Kind() == reflect.Func:
 		s.Skipped = append(s.Skipped, "functions' captured variables")
-	case isLocal && (isStore(path) || library.Of(path).Store == library.BuntDB):
-		s.stores = append(s.stores, t)
-	case isLocal && (path == "os" || path == "io" || path == "bufio" || isOfC(t)):
+	case isLocal && isStore(path):
+		s.recordUnread(t)
+	case isLocal && (path == "os" || path == "io" || path == "bufio" || strings.HasPrefix(t.Name(), "_Ctype_")):
 		s.Skipped = append(s.Skipped, t.String())
-		s.RawMemory = s.RawMemory || isOfC(t)
 	case t.Kind() == reflect.Chan:
 		s.Local = append(s.Local, "channels")
-	case r.fuzz && t.Kind() == reflect.UnsafePointer:
-		s.Skipped = append(s.Skipped, "unsafe.Pointer")
-		s.RawMemory = true
 	case isLocal && !isPlumbing(path):
 		s.Local = append(s.Local, t.String())
 	case t.Kind() == reflect.Struct && !isLocal && !seen[t]:
 		seen[t] = true
 		for i := range t.NumField() {
-			if f := t.Field(i); !r.fuzz || !isMapperInternal(t, f) {
-				r.skip(s, f.Type, seen)
-			}
+			s.skip(t.Field(i).Type, seen)
 		}
 	}
 }

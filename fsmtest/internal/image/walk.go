@@ -1,7 +1,6 @@
 package image
 
 import (
-	"database/sql"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -12,50 +11,20 @@ import (
 // walker builds one image. It follows unexported fields, pointers and cycles, and skips process-local values:
 // functions, channels, locks, loggers and connections.
 type walker struct {
-	*rules
-	// seen has the image of each object. That is nil or a back edge while the walk is inside the object.
-	seen         map[place]*Image
-	locks        *locks
-	parts, depth int
-	inReply      bool
+	*module
+	// seen has the image of each object. The image is nil or a back edge while the walk is inside the object.
+	seen  map[place]*Image
+	locks locks
+	// parts counts the values that were walked.
+	parts int
 
-	// survey, if not nil, receives what the walk skips. surveyed has the types that it has received.
+	// survey, if not nil, receives the types that the walk skips. surveyed has the layouts that it has received.
 	survey   *Survey
 	surveyed map[*layout]bool
-	// marked walks the values that the user has declared local. It has this walker as outer.
-	marked, outer *walker
-	// files has the image of each SQLite file that was read, and pools those of readHeld.
-	files map[string]*Image
-	pools map[*sql.DB]*Image
-	// now is the machine's time, or zero.
-	now time.Time
-
-	// needsSecond asks for a second walk, which gets the transactions that the first has found, and in reached its
-	// objects. searched has the pointers that findTransactions has followed.
-	needsSecond, isSecond bool
-	transactions          []transaction
-	reached               map[place]*Image
-	searched              map[place]bool
 
 	// shaped has the structs that may have a layout, and heaps the elements of each heap in their order.
 	shaped []*Image
 	heaps  [][]Part
-}
-
-func (r *rules) newWalker(l *locks) *walker {
-	return &walker{rules: r, locks: l, seen: map[place]*Image{}, surveyed: map[*layout]bool{},
-		files: map[string]*Image{}, searched: map[place]bool{}}
-}
-
-// second returns the walker for a second walk. It keeps the locks, so that the transactions stay open.
-func (w *walker) second() *walker {
-	next := w.newWalker(w.locks)
-	next.isSecond = true
-	next.transactions = w.transactions
-	next.reached = w.seen
-	next.survey = w.survey
-	*next.survey = Survey{}
-	return next
 }
 
 // place identifies an object in memory by address and type, since a struct and its first field share an address.
@@ -68,64 +37,30 @@ type place struct {
 const MaxParts = 3_000_000
 
 // TooLarge is the panic value that aborts a walk after MaxParts values: the state machine is too large to compare.
-// Rule also uses it for a chain of over 100,000 pointers.
 type TooLarge struct{}
-
-// walkRoot is like walkCopy, but also reads a value whose type is marked.
-func (w *walker) walkRoot(v reflect.Value) *Image {
-	switch {
-	case !v.IsValid():
-		return nilImage
-	case v.Kind() != reflect.Pointer || v.IsNil():
-		return w.walkAs(addressable(v), w.layoutOf(v.Type()))
-	}
-	return w.once(place{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), func(v reflect.Value) *Image {
-		return w.walkAs(v, w.layoutOf(v.Type()))
-	})
-}
 
 // walk returns the image of v, which must be addressable and free of reflect's read-only flag; see open.
 func (w *walker) walk(v reflect.Value) *Image {
-	how := w.layoutOf(v.Type())
-	if how.mark != "" && w.outer == nil {
-		w.noteMarked(how.mark, "", v)
-		return nilImage
-	}
-	return w.walkAs(v, how)
-}
-
-func (w *walker) walkAs(v reflect.Value, how *layout) *Image {
-	if w.outer != nil && w.parts >= maxMarkedParts {
-		return skippedImage
-	}
-	w.count()
-	if how.skipped != nil && w.survey != nil && !w.surveyed[how] {
-		w.surveyed[how] = true
-		w.survey.add(how.skipped)
-	}
-
-	var out *Image
-	w.depth++
-	switch {
-	case how.stateless:
-		w.findTransactions(v)
-		out = skippedImage
-	case how.special != nil:
-		out = how.special(w, v)
-	case v.Kind() == reflect.Struct:
-		out = w.fields(v, how)
-	default:
-		out = w.value(v)
-	}
-	w.depth--
-	return out
-}
-
-// count counts one more value.
-func (w *walker) count() {
-	if w.parts++; w.parts > MaxParts || w.fuzz && w.depth > maxDepth {
+	w.parts++
+	if w.parts > MaxParts {
 		panic(TooLarge{})
 	}
+
+	how := w.layoutOf(v.Type())
+	if w.survey != nil && !w.surveyed[how] {
+		w.surveyed[how] = true
+		w.survey.add(&how.skipped)
+	}
+
+	switch {
+	case how.stateless:
+		return skippedImage
+	case how.special != nil:
+		return how.special(w, v)
+	case v.Kind() == reflect.Struct:
+		return w.fields(v, how)
+	}
+	return w.value(v)
 }
 
 func (w *walker) value(v reflect.Value) *Image {
@@ -147,10 +82,7 @@ func (w *walker) value(v reflect.Value) *Image {
 	case reflect.Complex64, reflect.Complex128:
 		return newScalar(strconv.FormatComplex(v.Complex(), 'g', -1, 128), v.Complex() == 0)
 	case reflect.String:
-		if v.Len() > 0 && w.isForeign(v) {
-			return foreignImage
-		}
-		return w.text(strings.Clone(v.String()), v.Len() == 0)
+		return textImage(strings.Clone(v.String()))
 	case reflect.Pointer:
 		return w.walkPointer(v)
 	case reflect.Interface:
@@ -161,9 +93,6 @@ func (w *walker) value(v reflect.Value) *Image {
 	case reflect.Array:
 		return w.elements(v)
 	case reflect.Slice:
-		if v.Len() > 0 && w.isForeign(v) {
-			return foreignImage
-		}
 		return w.acyclic(v, w.elements)
 	case reflect.Map:
 		return w.acyclic(v, w.entries)
@@ -171,42 +100,10 @@ func (w *walker) value(v reflect.Value) *Image {
 	panic(fmt.Sprintf("fsmtest: cannot look into a %s", v.Type()))
 }
 
-// isForeign reports whether the walk leaves out the memory that v refers to, and records that.
-func (w *walker) isForeign(v reflect.Value) bool {
-	if !w.fuzz || !isForeign(v) {
-		return false
-	}
-	if w.survey != nil {
-		w.survey.Skipped = append(w.survey.Skipped, "mapped memory")
-	}
-	return true
-}
-
-// guarded returns a function like read whose image is Unread if read panics, as a method of a library may.
-func guarded(read func(*walker, reflect.Value) *Image) func(*walker, reflect.Value) *Image {
-	return func(w *walker, v reflect.Value) (out *Image) {
-		defer func(depth int) {
-			switch p := recover().(type) {
-			case nil:
-			case TooLarge, lockBusy:
-				panic(p)
-			default:
-				w.depth = depth
-				w.survey.recordUnread(v.Type())
-				out = newUnread(fmt.Sprint("unread: ", p)).with(holdsStore)
-			}
-		}(w.depth)
-		return read(w, v)
-	}
-}
-
 // walkDynamic captures the value in an interface. Errors are compared by text, since they may carry stack traces that
 // snapshots do not restore.
 func (w *walker) walkDynamic(v reflect.Value) *Image {
 	how := w.layoutOf(v.Type())
-	if how.mark != "" {
-		return w.walkCopy(v)
-	}
 	if how.isError {
 		if text := errorImage(v); text != nil {
 			return text
@@ -215,8 +112,6 @@ func (w *walker) walkDynamic(v reflect.Value) *Image {
 
 	in := w.walkCopy(v)
 	switch {
-	case how.stateless && how.hasTransactions:
-		return transactionImage
 	case how.stateless:
 		return in
 	case v.Kind() != reflect.Pointer || in.is(pending):
@@ -245,25 +140,10 @@ func addressable(v reflect.Value) reflect.Value {
 
 // walkPointer returns the image of a pointer's target.
 func (w *walker) walkPointer(v reflect.Value) *Image {
-	switch {
-	case v.IsNil():
+	if v.IsNil() {
 		return nilImage
-	case w.isForeign(v):
-		return foreignImage
-	case w.outer != nil && !w.isPlain(v.Type()):
-		return skippedImage
-	case w.inReply && isMachine(v.Type()):
-		return NewLeaf(Leaf, "(the machine)", false)
 	}
 	return w.once(place{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), w.walk)
-}
-
-// isMachine reports whether t has the methods of raft.FSM.
-func isMachine(t reflect.Type) bool {
-	_, applies := t.MethodByName("Apply")
-	_, saves := t.MethodByName("Snapshot")
-	_, restores := t.MethodByName("Restore")
-	return applies && saves && restores
 }
 
 // once returns look(v), the image of the object at a place, and visits each object once. If the walk is already inside
@@ -292,8 +172,6 @@ func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *Image) *Imag
 	switch v.Type().Elem().Kind() {
 	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:
 		mayRecur = true
-	case reflect.Pointer: // each element may hold the whole collection. The paths of fsmtest lead through it again
-		mayRecur = w.fuzz
 	}
 	if !mayRecur || v.Len() == 0 {
 		return look(v)
@@ -307,15 +185,8 @@ func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *Image) *Imag
 }
 
 func (w *walker) fields(v reflect.Value, how *layout) *Image {
-	for _, f := range how.locks {
-		w.locks.take(open(v.Field(f.index)), f)
-	}
-	for i := range how.marked {
-		f := &how.marked[i]
-		w.noteMarked(f.mark, f.Name, open(v.Field(f.Index[0])))
-	}
-	for _, i := range how.transactions {
-		w.findInField(v, i)
+	for _, i := range how.locks {
+		w.locks.take(open(v.Field(i)))
 	}
 
 	parts := make([]Part, len(how.fields))
@@ -331,7 +202,6 @@ func (w *walker) fields(v reflect.Value, how *layout) *Image {
 	out := join(Record, parts)
 	out.how = how
 	out.owner = how.owner
-	out.traits |= how.traits
 	if how.hasLayout || how.inHeap.Load() {
 		out.traits |= pending
 		w.shaped = append(w.shaped, out)

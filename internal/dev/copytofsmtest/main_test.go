@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 )
 
@@ -36,7 +35,7 @@ func TestCopiesAreCurrent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		isOrdinary := slices.Contains([]string{"image", "library"}, filepath.Base(filepath.Dir(name)))
+		isOrdinary := filepath.Base(filepath.Dir(name)) == "image"
 		if files[filepath.ToSlash(name)] == nil && !isOrdinary {
 			t.Errorf("%s has no source. Run: go generate ./chaos/ground", name)
 		}

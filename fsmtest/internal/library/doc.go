@@ -1,2 +1,0 @@
-// Package library is a copy of github.com/lockstep-raft/lockstep/internal/library.
-package library
