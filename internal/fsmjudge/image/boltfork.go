@@ -13,7 +13,7 @@ import (
 // Any other unknown engine is compared by its fields. That may accuse it, but a wrong guess would hide state.
 func (r *rules) readsAsBolt(t reflect.Type) bool {
 	isUnknown := t.PkgPath() != "" && !r.isOwn(t.PkgPath()) && library.Of(t.PkgPath()).Path == ""
-	return r.fuzz && isUnknown && isForkOfBolt(t) && !isMachine(reflect.PointerTo(t))
+	return isUnknown && isForkOfBolt(t) && !isMachine(reflect.PointerTo(t))
 }
 
 // isForkOfBolt reports whether t itself declares the file, the two meta pages and the freelist of Bolt's DB.

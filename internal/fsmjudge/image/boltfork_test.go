@@ -63,9 +63,6 @@ func TestUnreadableForkOfBoltIsNamed(t *testing.T) {
 	if len(distinct(t, ownRule(), a, b)) == 0 {
 		t.Error("it is skipped although it is the user's")
 	}
-	if Of(a, "go/token").Sum == Of(b, "go/token").Sum {
-		t.Error("fsmtest skips it")
-	}
 }
 
 func TestForkOfBoltIsRead(t *testing.T) {

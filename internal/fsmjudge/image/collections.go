@@ -19,7 +19,7 @@ func (w *walker) elements(v reflect.Value) *Image {
 		return emptyList
 	}
 	isHeap := w.layoutOf(v.Type()).isHeap
-	if w.fuzz && v.Len() >= maxShown && isNumber(elem) && !isHeap {
+	if v.Len() >= maxShown && isNumber(elem) && !isHeap {
 		return numbersImage(v)
 	}
 
@@ -84,17 +84,17 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 	case key.CanUint() && key.Kind() != reflect.Uintptr:
 		e.name = "[" + strconv.FormatUint(key.Uint(), 10) + "]"
 	case key.Kind() == reflect.Slice && key.Type().Elem().Kind() == reflect.Uint8:
-		e.name = w.bytesName(key.Bytes())
+		e.name = keyName(string(key.Bytes()))
 	case !key.IsValid(): // nil in a sync.Map
 		e.name = "[nil]"
 	default:
 		e.key = w.walkCopy(key)
 		text := e.key.format(3)
 		isCut := strings.Contains(text, "...") || strings.Contains(text, " entries")
-		if len(text) >= 80 || isCut || w.fuzz && strings.Contains(text, "1 entry") {
+		if len(text) >= 80 || isCut || strings.Contains(text, "1 entry") {
 			text = fmt.Sprintf("%s #%x", key.Type(), e.key.Sum)
 		}
-		if w.fuzz && e.key.typ != "string" { // a snapshot may turn the key 5 into 5.0
+		if e.key.typ != "string" { // a snapshot may turn the key 5 into 5.0
 			text = typed(e.key, text)
 		}
 		e.name = "[" + text + "]"
@@ -103,15 +103,6 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 }
 
 func keyName(key string) string { return "[" + strconv.Quote(key) + "]" }
-
-// bytesName returns the name of a key in a radix tree or a store. Such keys often end in a zero, which the patterns of
-// fsmtest's Options.Ignore leave out.
-func (w *walker) bytesName(key []byte) string {
-	if w.fuzz {
-		return keyName(string(key))
-	}
-	return keyName(strings.TrimRight(string(key), "\x00"))
-}
 
 // table returns the image of a map with the given entries. It walks them sorted by name, because the image of a cycle
 // depends on where the walk enters it.
@@ -124,12 +115,9 @@ func (w *walker) table(entries []mapEntry) *Image {
 
 		// Distinct keys can have one name, such as pointers to equal values.
 		isRepeated := i > 0 && entries[i-1].name == e.name
-		if isRepeated && !w.fuzz {
-			parts[i].Name = parts[i-1].Name + "'"
-		}
 		lacksNames = lacksNames || isRepeated || e.key.is(pending)
 	}
-	if !w.fuzz || !lacksNames {
+	if !lacksNames {
 		return join(Table, parts)
 	}
 

@@ -34,7 +34,7 @@ func (r *rules) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image 
 	// A container around a Go map has no layout. Its methods would list a set in map order, lose the order of an
 	// ordered map, and hide the entries of a cache that have expired.
 	isMap := func(f reflect.StructField) bool { return f.PkgPath == from && f.Type.Kind() == reflect.Map }
-	if !hasLenMethod(self) || !iteratorOf(self).IsValid() || r.fuzz && (r.isOwn(from) || anyField(t, 2, isMap)) {
+	if !hasLenMethod(self) || !iteratorOf(self).IsValid() || r.isOwn(from) || anyField(t, 2, isMap) {
 		return nil
 	}
 	return func(w *walker, v reflect.Value) *Image { return w.visit(iteratorOf(v.Addr()), radix) }

@@ -100,16 +100,3 @@ func (u *unfolder) unfold(m *Image) *Image {
 	}
 	return u.done[class]
 }
-
-// result returns the image that unfold has made for a node, or nil.
-func (u *unfolder) result(m *Image) *Image {
-	if !m.is(pending) {
-		return m
-	}
-	if m.is(boxed) && !m.Parts[0].is(boxed) {
-		if in := u.result(m.Parts[0].Image); in != nil {
-			return withType(in, m.typ)
-		}
-	}
-	return u.done[u.classes[m]]
-}

@@ -13,9 +13,6 @@ import (
 func memDBImage(w *walker, v reflect.Value) *Image {
 	txn := v.Addr().MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
 	root := open(txn.Elem().FieldByName("rootTxn"))
-	if !w.fuzz {
-		return w.walk(root)
-	}
 
 	// A write transaction has a tree of its own for each index that it has changed.
 	modified := map[string]any{}
@@ -101,7 +98,7 @@ func (w *walker) contents(kind string, rows *Image) *Image {
 	return rows.with(stored | holdsStore)
 }
 
-// closedImage is that of a closed database, which differs from any open one.
+// closedImage stands for a closed database, which differs from any open database.
 var closedImage = NewLeaf(Leaf, "a closed database", false)
 
 // boltImage captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid
@@ -122,7 +119,7 @@ func (w *walker) buckets(tx reflect.Value) *Image {
 	var buckets []Part
 	each := tx.MethodByName("ForEach")
 	each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
-		buckets = append(buckets, Part{w.bytesName(args[0].Bytes()), w.bucket(args[1])})
+		buckets = append(buckets, Part{keyName(string(args[0].Bytes())), w.bucket(args[1])})
 	})})
 	return join(Table, buckets).with(named)
 }
@@ -140,7 +137,7 @@ func (w *walker) bucket(in reflect.Value) *Image {
 	_ = in.Interface().(bucket).ForEach(func(key, value []byte) error { // it fails only if the callback does
 		if value == nil { // a bucket, or an empty value that is not yet committed
 			if nested := in.MethodByName("Bucket").Call([]reflect.Value{reflect.ValueOf(key)})[0]; !nested.IsNil() {
-				parts = append(parts, Part{w.bytesName(key), w.bucket(nested)})
+				parts = append(parts, Part{keyName(string(key)), w.bucket(nested)})
 				return nil
 			}
 		}
@@ -152,10 +149,8 @@ func (w *walker) bucket(in reflect.Value) *Image {
 
 // row returns an entry of a store of keys and values.
 func (w *walker) row(key, value []byte) Part {
-	if w.fuzz {
-		w.count()
-	}
-	return Part{w.bytesName(key), w.text(string(value), false)}
+	w.count()
+	return Part{keyName(string(key)), w.text(string(value), false)}
 }
 
 // badgerImage captures the current value of each key in Badger, without its version.

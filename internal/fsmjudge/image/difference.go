@@ -73,13 +73,6 @@ func typed(m *Image, text string) string {
 	return fmt.Sprintf("%s (%s)", text, m.typ)
 }
 
-// Below returns the difference at a part of d's values, which have the form f.
-func (d Difference) Below(name string, f Form, before, after *Image) Difference {
-	d.Path += name
-	d.descend(name, f == Record, before, after)
-	return d
-}
-
 // descend moves all of d but its Path to a part of its values.
 func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	outer := cmp.Or(d.Before, d.After)
@@ -123,70 +116,6 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 }
 
 func isNil(m *Image) bool { return m != nil && m.Form == Leaf && m.Text == "nil" }
-
-const maxDifferences = 200
-
-// Differences lists the deepest paths at which a and b differ, at most maxDifferences.
-func Differences(a, b *Image) []Difference {
-	c := comparison{alike: map[[2]*Image]bool{}}
-	c.compare(Difference{Before: a, After: b})
-	return c.list
-}
-
-// comparison is a running call of Differences.
-type comparison struct {
-	list  []Difference
-	alike map[[2]*Image]bool
-}
-
-func (c *comparison) compare(at Difference) {
-	a, b := at.Before, at.After
-	if len(c.list) >= maxDifferences || haveOneSum(a, b) {
-		return
-	}
-
-	// Containers whose elements differ are reported by their fields, since patterns of Options.Ignore name those.
-	if a != nil && b != nil && a.contents != nil && b.contents != nil && c.areAlike(a.contents, b.contents) {
-		return
-	}
-	if !haveOneForm(a, b) || a.Form != Record && (len(a.Parts) == 0 || len(b.Parts) == 0) || reordered(a, b) {
-		c.list = append(c.list, at)
-		return
-	}
-
-	pairParts(a, b, func(name string, before, after *Image) {
-		x, y := numberIn(a.contents, name), numberIn(b.contents, name)
-		if x == nil || y == nil || !isSameNumber(x, y) {
-			c.compare(at.Below(name, a.Form, before, after))
-		}
-	})
-}
-
-// numberIn returns the field of a struct without layout, if it is a number that may follow from its container.
-// Otherwise it returns nil.
-func numberIn(contents *Image, name string) *Image {
-	for i := 0; contents != nil && contents.Form == Record && i < len(contents.Parts); i++ {
-		if p := contents.Parts[i]; p.Name == name && p.is(candidate) {
-			return p.Image
-		}
-	}
-	return nil
-}
-
-// areAlike reports whether a and b differ at most in numbers that follow from their containers.
-func (c *comparison) areAlike(a, b *Image) bool {
-	if !haveOneForm(a, b) {
-		return haveOneSum(a, b) || a != nil && b != nil && isSameNumber(a, b)
-	}
-
-	alike, known := c.alike[[2]*Image{a, b}]
-	if !known {
-		alike = true
-		pairParts(a, b, func(_ string, before, after *Image) { alike = alike && c.areAlike(before, after) })
-		c.alike[[2]*Image{a, b}] = alike
-	}
-	return alike
-}
 
 func haveOneSum(a, b *Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
 

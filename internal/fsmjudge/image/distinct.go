@@ -13,7 +13,8 @@ const (
 	shownSteps = 24
 )
 
-// Distinct is like Differences, but lists a few differences of each Kind, so that a long queue cannot hide a database.
+// Distinct lists the deepest paths at which a and b differ. It lists only a few differences of each Kind, so that a long
+// queue cannot hide a database.
 //
 // A Kind keeps the names of tables and of top-level buckets. It leaves out the steps from a struct to another of its
 // type, so all nodes of a list or a tree have the same Kinds. The elements of a collection are listed even if it is

@@ -3,8 +3,7 @@
 //	a machine or a reply ──walk.go──▶ fields ──normalize.go──▶ no layout ──cycles.go──▶ Image
 //	Image ──Encode, Decode──▶ another process ──Distinct──▶ paths, with the value on each side
 //
-// There are two rules. Rule and Distinct are for cluster fuzz, and follow package gostate, which compares twins under
-// WebAssembly. Of and Differences are for fsmtest. They compare less, and keep the fields of containers in their paths.
+// Its Rule follows package gostate, which compares twins under WebAssembly.
 //
 // A known store is read by its rows, and Rule reads it through the machine's open transactions. The module storetest
 // tests each reader against its library.

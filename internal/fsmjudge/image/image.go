@@ -34,8 +34,6 @@ type Image struct {
 	how *layout
 	// link is the target of a back edge, or the value in a box.
 	link *Image
-	// contents is set by Of in and above containers. It is the image without their layout.
-	contents *Image
 }
 
 // traits are the facts about an image that a comparison needs, besides its contents.

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 )
 
 type thing struct {
@@ -57,7 +56,6 @@ func TestWhatIsEqual(t *testing.T) {
 	a, b := "a", "b"
 	one.Store(&a)
 	other.Store(&b)
-	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for _, c := range []struct {
 		name string
 		a, b any
@@ -67,13 +65,12 @@ func TestWhatIsEqual(t *testing.T) {
 		{"rings that differ", ring("a", "b", "c"), ring("a", "b", "x"), ".next.next.name"},
 		{"nil and empty", map[string][]int{"a": nil}, map[string][]int{"a": {}}, "-"},
 		{"nil and an empty map", map[string]int(nil), map[string]int{}, "-"},
-		{"a zero and nothing", map[string]int{"a": 0}, map[string]int{}, ""},
+		{"a zero and nothing", map[string]int{"a": 0}, map[string]int{}, `["a"]`},
 		{"keys", map[string]int{"a": 1, "b": 2}, map[string]int{"a": 1, "b": 3}, `["b"]`},
 		{"types in interfaces", &thing{held: 5}, &thing{held: 5.0}, ".held"},
-		{"errors", errors.New("a"), errors.New("b"), ""},
+		{"errors", &thing{held: errors.New("a")}, &thing{held: errors.New("b")}, ".held"},
 		{"a nil error that is embedded", response{n: 1}, response{n: 2}, ".n"},
 		{"that in an interface", &thing{held: response{n: 1}}, &thing{held: response{n: 2}}, ".held.n"},
-		{"time zones", now, now.In(time.FixedZone("X", 3600)), "-"},
 		{"sync.Map", syncMap("a", 1, "b", 2), syncMap("b", 2, "a", 1), "-"},
 		{"sync.Map that differs", syncMap("a", 1), syncMap("a", 2), `["a"]`},
 		{"lists", linkedList(1, 2), linkedList(1, 3), "[1]"},
@@ -81,7 +78,7 @@ func TestWhatIsEqual(t *testing.T) {
 		{"nothing", nil, nil, "-"},
 		{"an order", []int{1, 2, 3}, []int{3, 2, 1}, ""},
 	} {
-		found := Differences(Of(c.a, "x"), Of(c.b, "x"))
+		found := distinct(t, ownRule(), c.a, c.b)
 		switch {
 		case c.path == "-" && len(found) > 0:
 			t.Errorf("%s: %q differs: %v, %v", c.name, found[0].Path, found[0].Before, found[0].After)
@@ -89,7 +86,7 @@ func TestWhatIsEqual(t *testing.T) {
 			t.Errorf("%s: found %v, want one difference at %q", c.name, found, c.path)
 		}
 	}
-	if found := Differences(nil, nil); len(found) > 0 {
+	if found := Distinct(nil, nil); len(found) > 0 {
 		t.Errorf("nothing differs from nothing: %v", found)
 	}
 }

@@ -44,7 +44,7 @@ func (r *rules) layoutOf(t reflect.Type) *layout {
 		return known.(*layout)
 	}
 
-	how := &layout{special: r.specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
+	how := &layout{special: specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
 		isError: t.Implements(reflect.TypeFor[error]())}
 	how.hasTransactions = r.leadsToTransaction(t, map[reflect.Type]bool{})
 	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
@@ -69,7 +69,7 @@ func (r *rules) layoutOf(t reflect.Type) *layout {
 }
 
 func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
-	if how.special = r.containerOf(t); how.special != nil && r.fuzz {
+	if how.special = r.containerOf(t); how.special != nil {
 		how.special = guarded(how.special)
 		return
 	}
@@ -88,18 +88,18 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 
 		switch {
 		case isLock(f.Type):
-		case f.mark != "" || r.fuzz && f.Tag.Get("lockstep") == "-":
+		case f.mark != "" || f.Tag.Get("lockstep") == "-":
 			how.marked = append(how.marked, f)
-		case r.fuzz && isMapperInternal(t, f.StructField):
+		case isMapperInternal(t, f.StructField):
 		case r.isStateless(f.Type), r.isScratch(t, f.StructField):
 			if r.leadsToTransaction(f.Type, map[reflect.Type]bool{}) {
 				how.transactions = append(how.transactions, i)
 			}
 			r.skip(skipped, f.Type, map[reflect.Type]bool{})
-			if r.fuzz && isGenerator(f.Type) {
+			if isGenerator(f.Type) {
 				skipped.Layouts = append(skipped.Layouts, "the state of a random number generator in "+how.owner+f.name)
 			}
-		case !r.isSkippedField(t, f.StructField):
+		case !isSkippedField(t, f.StructField):
 			how.fields = append(how.fields, f)
 		}
 	}
@@ -107,9 +107,9 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 
 	// These may be transactions, although their fields lead to state.
 	switch {
-	case r.fuzz && isOfGorm(t, "DB"):
+	case isOfGorm(t, "DB"):
 		how.special = gormImage
-	case r.fuzz && isOfGorm(t, "PreparedStmtTX"):
+	case isOfGorm(t, "PreparedStmtTX"):
 		how.special = onlyTransactions
 	case r.storeOfTransaction(t) == library.GoMemDB:
 		how.special = memDBTxnImage
@@ -138,18 +138,15 @@ func (r *rules) holdsOnlyScalars(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && !anyField(t, 0, isOther)
 }
 
-// HoldsState reports whether an image of a value of type t can have contents.
-func HoldsState(t reflect.Type) bool { return !rulesOfTests("").isStateless(t) }
-
 func (r *rules) isStateless(t reflect.Type) bool { return !r.holdsState(t, map[reflect.Type]bool{}) }
 
 // isSkippedField reports whether the walk skips the field f of t: it is named _, or is bookkeeping in generated code,
 // such as protobuf's size cache.
 // Encoding a message fills that cache. Generated code lies in any package, so this goes by names, and errs towards a
 // pass for a user's field with such a name.
-func (r *rules) isSkippedField(t reflect.Type, f reflect.StructField) bool {
+func isSkippedField(t reflect.Type, f reflect.StructField) bool {
 	if f.Name == "sizeCache" {
-		return !r.fuzz || isMessage(reflect.PointerTo(t))
+		return isMessage(reflect.PointerTo(t))
 	}
 	return f.Name == "_" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
@@ -164,16 +161,14 @@ func isMessage(t reflect.Type) bool {
 // holdsState reports whether a value of type t can hold replicated state. seen has the types that were entered.
 //
 // Functions, channels and addresses cannot be compared between machines, so a type with nothing else holds none. That
-// errs towards a pass: it skips the length of a slice of functions, and for fsmtest the keys of a map of channels.
+// errs towards a pass: it skips the length of a slice of functions.
 func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
-		return r.fuzz // the links of a trie may be all its data
+		return true // the links of a trie may be all its data
 	}
 	seen[t] = true
-	if r.fuzz {
-		defer delete(seen, t)
-	}
-	if r.specialOf(t) != nil {
+	defer delete(seen, t)
+	if specialOf(t) != nil {
 		return true
 	}
 	if r.isProcessLocal(t) {
@@ -184,13 +179,13 @@ func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer, reflect.Uintptr:
 		return false
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return !(r.fuzz && t.Kind() == reflect.Pointer && isOfC(t.Elem())) && r.holdsState(t.Elem(), seen)
+		return !(t.Kind() == reflect.Pointer && isOfC(t.Elem())) && r.holdsState(t.Elem(), seen)
 	case reflect.Map:
 		isSet := t.Elem().Kind() == reflect.Struct && t.Elem().NumField() == 0
-		return isSet || r.holdsState(t.Elem(), seen) || r.fuzz && r.holdsState(t.Key(), seen)
+		return isSet || r.holdsState(t.Elem(), seen) || r.holdsState(t.Key(), seen)
 	case reflect.Struct:
 		return anyField(t, 0, func(f reflect.StructField) bool {
-			isSkipped := r.isSkippedField(t, f) || r.fuzz && isMapperInternal(t, f)
+			isSkipped := isSkippedField(t, f) || isMapperInternal(t, f)
 			return !isSkipped && r.holdsState(f.Type, seen)
 		})
 	}
@@ -226,7 +221,7 @@ var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore
 // The name is the only sign of an unknown logger, whose buffers and counters differ between correct machines. The
 // rules err towards a pass, since state in such a type is not compared. So the summary lists what they have skipped.
 //
-// For cluster fuzz, only a directive makes a type of the user's local, and libraries count as under WebAssembly.
+// Only a directive makes a type of the user's local, and libraries count as under WebAssembly.
 func (r *rules) isProcessLocal(t reflect.Type) bool {
 	path := t.PkgPath()
 	if path == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
@@ -236,19 +231,17 @@ func (r *rules) isProcessLocal(t reflect.Type) bool {
 		return slices.Contains(localRaftTypes, t.Name())
 	}
 
-	if r.fuzz {
-		switch l := library.Of(path); {
-		case isStore(path):
-			return path != "database/sql" || !strings.HasPrefix(t.Name(), "Null")
-		case isOfC(t), l.Store != library.GoMemDB && r.storeOfTransaction(t) != "":
-			return true
-		case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
-			return false
-		case l.IsLocal(t.Name()), l.Kind == library.Random:
-			return true
-		case l.Is(library.Logger, library.Metrics, library.Tracer): // a plain value, such as a slog.Attr
-			return false
-		}
+	switch l := library.Of(path); {
+	case isStore(path):
+		return path != "database/sql" || !strings.HasPrefix(t.Name(), "Null")
+	case isOfC(t), l.Store != library.GoMemDB && r.storeOfTransaction(t) != "":
+		return true
+	case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
+		return false
+	case l.IsLocal(t.Name()), l.Kind == library.Random:
+		return true
+	case l.Is(library.Logger, library.Metrics, library.Tracer): // a plain value, such as a slog.Attr
+		return false
 	}
 	return strings.HasSuffix(t.Name(), "Logger") || isLocalPackage(path)
 }

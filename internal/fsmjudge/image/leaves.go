@@ -57,7 +57,7 @@ func (w *walker) text(s string, zero bool) *Image {
 	switch {
 	case s == "" && zero:
 		return emptyText
-	case w.fuzz && len(s) >= maxShown:
+	case len(s) >= maxShown:
 		return NewLeaf(Leaf, fmt.Sprintf("%d bytes with the hash %016x", len(s), hashOf(s)), false)
 	}
 	return NewLeaf(Quoted, s, zero)

@@ -10,10 +10,10 @@ import (
 // locks holds the mutexes that a memory walk has locked. A machine may have background goroutines that write between
 // commands, so the walk must hold their locks to read safely.
 type locks struct {
-	// ignore is set to take no mutex, and giveUp to take only those that become free.
-	ignore, giveUp bool
-	held           map[any]bool
-	undo           []func()
+	// giveUp is set to take only the mutexes that become free.
+	giveUp bool
+	held   map[any]bool
+	undo   []func()
 }
 
 // lockField is a field of a struct that is a mutex.
@@ -38,7 +38,7 @@ func (l *locks) take(v reflect.Value, f *lockField) {
 	if v.Kind() != reflect.Pointer {
 		v = v.Addr()
 	}
-	if l.ignore || v.IsNil() || l.held[v.Interface()] {
+	if v.IsNil() || l.held[v.Interface()] {
 		return
 	}
 	try, undo := func() bool { return true }, func() {}

@@ -78,7 +78,7 @@ func (r *rules) leadsToCollaborator(t reflect.Type, seen map[reflect.Type]bool) 
 		return false
 	}
 	seen[t] = true
-	if r.specialOf(t) != nil {
+	if specialOf(t) != nil {
 		return isStore(t.PkgPath()) || library.Of(t.PkgPath()).Store == library.BuntDB
 	}
 

@@ -33,17 +33,13 @@ type guess struct {
 
 // normalize returns the final image of a walk. It reports false if the walk must be repeated.
 func (w *walker) normalize(root *Image) (_ *Image, ok bool) {
-	if !root.is(pending) || !w.fuzz && len(w.shaped) == 0 && len(w.heaps) == 0 {
+	if !root.is(pending) {
 		return root, true
 	}
 	n := normalizer{walker: w, rewritten: map[*Image]*Image{}, elements: map[*Image]*Image{}, places: map[*Image]int{},
 		sentinels: map[*Image]bool{}, graphs: map[*layout]bool{}, guesses: map[guess]bool{}, steps: MaxParts}
 	if !n.prepare() {
 		return nil, false
-	}
-	if !w.fuzz {
-		n.setContents(root)
-		return root, true
 	}
 
 	graph := n.rewrite(root)
@@ -56,24 +52,6 @@ func (w *walker) normalize(root *Image) (_ *Image, ok bool) {
 		}
 	}
 	return newUnfolder(n.cyclic).unfold(graph), true
-}
-
-// setContents gives the pending images of fsmtest their contents. Those only excuse, so it gives up if they would take
-// much longer than the walk.
-func (n *normalizer) setContents(root *Image) {
-	defer func() {
-		if p := recover(); p != nil && p != (TooLarge{}) {
-			panic(p)
-		}
-	}()
-	n.steps = 10 * n.parts
-
-	graph := n.rewrite(root)
-	u := newUnfolder(n.cyclic)
-	u.unfold(graph)
-	for m, contents := range n.rewritten {
-		m.contents = u.result(contents)
-	}
 }
 
 // step counts a visit to a node of a container.

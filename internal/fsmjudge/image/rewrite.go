@@ -57,7 +57,6 @@ func (m *Image) withParts(parts []Part) *Image {
 
 	out := *m
 	out.Parts = parts
-	out.contents = nil
 	out.Sum = join(m.Form, parts).Sum
 	if m.typ != "" {
 		out.Sum = Mix(out.Sum, hashOf(m.typ))

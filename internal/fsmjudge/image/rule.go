@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Rule is the rule by which cluster fuzz compares machines: that of twins under WebAssembly, except that connections,
-// files, timers and the like are local. Its methods may be called concurrently.
+// Rule is the rule by which cluster fuzz compares machines. It is the rule for twins under WebAssembly, except that
+// connections, files, timers and the like are local. Its methods may be called concurrently.
 type Rule struct {
 	// Modules has the paths of the user's modules.
 	Modules []string
@@ -24,8 +24,8 @@ type Rule struct {
 	Scratch []string
 }
 
-// Read returns the image of a machine, or of the package variable that value points to. That is read even if Local
-// names its type. Read panics with TooLarge as Of does.
+// Read returns the image of a machine, or of the package variable that value points to. The root is read even if
+// Local names its type. Read may panic with TooLarge.
 func (r *Rule) Read(value any) (*Image, Survey) { return r.ReadAt(value, time.Time{}) }
 
 // ReadAt is like Read, for a machine whose clock shows now. Rows may have expired by then.
@@ -49,18 +49,9 @@ func (r *Rule) Reply(value any) *Image {
 	})
 }
 
-// Of returns a comparable deep copy of everything that is reachable from value, a state machine or a response, by the
-// rule of fsmtest. The copy omits process-local values (see walker), and holds only the text of an error. modulePath is
-// the state machine's module path.
-func Of(value any, modulePath string) *Image {
-	return rulesOfTests(modulePath).read(nil, func(w *walker) *Image { return w.walkAny(value) })
-}
-
 // rules is a rule with the layouts of the types that it has met.
 type rules struct {
 	Rule
-	// fuzz is set for the rule of cluster fuzz. That of fsmtest compares less, since its users' tests must pass.
-	fuzz    bool
 	layouts sync.Map // maps reflect.Type to *layout
 	plain   sync.Map // caches isPlain
 }
@@ -68,32 +59,24 @@ type rules struct {
 // knownRules maps a text for each rule to its *rules.
 var knownRules sync.Map
 
-func (r *Rule) rules() *rules { return rulesOf(*r, true) }
-
-func rulesOfTests(modulePath string) *rules {
-	return rulesOf(Rule{Modules: []string{modulePath}}, false)
-}
-
-func rulesOf(r Rule, fuzz bool) *rules {
-	key := fmt.Sprint(fuzz, r)
+func (r *Rule) rules() *rules {
+	key := fmt.Sprint(*r)
 	known, ok := knownRules.Load(key)
 	if !ok {
-		known, _ = knownRules.LoadOrStore(key, &rules{Rule: r, fuzz: fuzz})
+		known, _ = knownRules.LoadOrStore(key, &rules{Rule: *r})
 	}
 	return known.(*rules)
 }
 
 // read returns the image that root builds, and fills in the survey unless that is nil.
 func (r *rules) read(survey *Survey, root func(*walker) *Image) *Image {
-	if r.fuzz {
-		defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	}
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 
 	for {
 		var w *walker
 		var out *Image
 		retryWalk(func(isLast bool) {
-			w = r.newWalker(&locks{ignore: isLast && !r.fuzz, giveUp: isLast})
+			w = r.newWalker(&locks{giveUp: isLast})
 			defer w.locks.release()
 			if w.survey = survey; survey != nil {
 				*survey = Survey{}
@@ -109,7 +92,7 @@ func (r *rules) read(survey *Survey, root func(*walker) *Image) *Image {
 		// The first walk that meets a heap learns which type has an index in it.
 		if out, ok := w.normalize(out); ok {
 			if survey != nil {
-				survey.finish(r)
+				survey.finish()
 			}
 			return out
 		}

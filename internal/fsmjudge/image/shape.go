@@ -12,7 +12,7 @@ import (
 // Machines may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a
 // tree's rotations follow the order of insertion. This file recognizes such containers by their types, as package
 // gostate does for twins under WebAssembly. A wrong guess hides a defect, so in the user's own types a name only makes
-// a field a candidate, which the links must confirm. fsmtest treats all types so.
+// a field a candidate, which the links must confirm.
 
 // shape is what a struct's type says about its layout.
 type shape struct {
@@ -61,11 +61,11 @@ func (how *layout) find(r role) int {
 
 // findShape gives the fields of the struct t their roles.
 func (r *rules) findShape(how *layout, t reflect.Type) {
-	isLibrary := r.fuzz && t.Name() != "" && !r.isOwn(t.PkgPath())
+	isLibrary := t.Name() != "" && !r.isOwn(t.PkgPath())
 	how.isNode = findLinks(how, t)
 	how.isBTree = !how.isNode && findChildren(how, t)
 	heap := heapField(t, isLibrary)
-	hasSeed := r.fuzz && anyField(t, 0, func(f reflect.StructField) bool { return f.Type.PkgPath() == "hash/maphash" })
+	hasSeed := anyField(t, 0, func(f reflect.StructField) bool { return f.Type.PkgPath() == "hash/maphash" })
 
 	for i := range how.fields {
 		f := &how.fields[i]

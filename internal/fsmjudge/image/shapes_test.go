@@ -57,13 +57,11 @@ func orphaned() []*colored {
 	return tree
 }
 
-// word is the node of an expression or of a list.
+// word is the node of a list.
 type word struct {
 	text        string
 	left, right *word
 }
-
-func minus(left, right *word) *word { return &word{"-", left, right} }
 
 // phrase returns the nodes of a doubly linked list.
 func phrase(texts ...string) (words []*word) {
@@ -302,9 +300,8 @@ func TestLayouts(t *testing.T) {
 		pair    [2]any
 		library bool
 		local   []string
-		// want has the kinds of the differences. onlyRule is set if Of finds one although Rule does not.
-		want     string
-		onlyRule bool
+		// want has the kinds of the differences.
+		want string
 	}{
 		{name: "search tree", pair: chains(9, 9, 9)},
 		{name: "other key", pair: [2]any{balanced(9, 9), &ranked{"a", 9, nil, nil}}, want: "x[*]"},
@@ -319,8 +316,8 @@ func TestLayouts(t *testing.T) {
 		{name: "equal data that looks derived", pair: [2]any{&ranked{"b", 2, &ranked{key: "a", rank: 1}, nil},
 			&ranked{"a", 1, nil, &ranked{key: "b", rank: 2}}}},
 		{name: "priority", pair: chains(70, 80, 9), want: "x[*].rank"},
-		{name: "local priority", pair: chains(70, 80, 9), local: []string{thisPackage + ".ranked.rank"}, onlyRule: true},
-		{name: "library's priority", pair: chains(70, 80, 9), library: true, onlyRule: true},
+		{name: "local priority", pair: chains(70, 80, 9), local: []string{thisPackage + ".ranked.rank"}},
+		{name: "library's priority", pair: chains(70, 80, 9), library: true},
 		{name: "red-black", pair: [2]any{twoColored("b", "a", true), twoColored("a", "b", true)}},
 		{name: "painted", pair: [2]any{twoColored("b", "a", true), twoColored("a", "b", false)}, want: "x[*][*].red"},
 		{name: "lost parent", pair: [2]any{twoColored("b", "a", true), orphaned()}, want: "x[*][*]"},
@@ -337,7 +334,7 @@ func TestLayouts(t *testing.T) {
 			want: "x.links[*].clicks"},
 		{name: "scratch", pair: [2]any{&towers{seed: 1}, &towers{seed: 2}}, want: "x.seed"},
 		{name: "library's scratch", pair: [2]any{&towers{seed: 1}, &towers{head: nil, seed: 2, update: []*tower{{}}}},
-			library: true, onlyRule: true},
+			library: true},
 
 		{name: "B-tree", pair: [2]any{pages(1, 1, 2, 3, 4), pages(2, 1, 2, 3, 4)}},
 		{name: "B-tree and leaf", pair: [2]any{pages(1, 1, 2, 3), &page{3, []int{1, 2, 3}, nil}}},
@@ -353,16 +350,16 @@ func TestLayouts(t *testing.T) {
 			want: "x.byName[*].index"},
 		{name: "struct heap", pair: [2]any{&numberQueue{[]int{1, 2}}, &numberQueue{[]int{2, 1}}}},
 		{name: "embedded heap", pair: [2]any{&journal{nil, []int{1, 2}}, &journal{nil, []int{2, 1}}}, want: "x.lines"},
-		{name: "library's heap", pair: [2]any{newListHeap(1, 2), newListHeap(2, 1)}, library: true, onlyRule: true},
+		{name: "library's heap", pair: [2]any{newListHeap(1, 2), newListHeap(2, 1)}, library: true},
 		{name: "library's heap's item", pair: [2]any{newListHeap(1, 2), newListHeap(3, 1)}, library: true, want: "x.list[*]"},
 		{name: "only called a heap", pair: [2]any{newListHeap(1, 2), newListHeap(2, 1)}, want: "x.list.elements"},
 
-		{name: "hash table", pair: [2]any{newHashTable("a", "b", "c", "d"), newHashTable("d", "c", "b", "a")}, onlyRule: true},
+		{name: "hash table", pair: [2]any{newHashTable("a", "b", "c", "d"), newHashTable("d", "c", "b", "a")}},
 		{name: "lost entry", pair: [2]any{newHashTable("a", "b", "c"), newHashTable("a", "b")}, want: "x.buckets[*]"},
-		{name: "generator", pair: [2]any{rand.NewPCG(1, 1), rand.NewPCG(1, 2)}, onlyRule: true},
+		{name: "generator", pair: [2]any{rand.NewPCG(1, 1), rand.NewPCG(1, 2)}},
 
-		{name: "copy in a cycle", pair: [2]any{folders(false, false), folders(true, false)}, onlyRule: true},
-		{name: "keys in a cycle", pair: [2]any{members("a", "b", "c"), members("c", "b", "a")}, onlyRule: true},
+		{name: "copy in a cycle", pair: [2]any{folders(false, false), folders(true, false)}},
+		{name: "keys in a cycle", pair: [2]any{members("a", "b", "c"), members("c", "b", "a")}},
 		{name: "other key in a cycle", pair: [2]any{members("a"), members("b")}, want: "x[*].key.name"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -371,12 +368,7 @@ func TestLayouts(t *testing.T) {
 				r = &Rule{}
 			}
 			if got := kindsOf(distinct(t, r, c.pair[0], c.pair[1])); got != c.want {
-				t.Errorf("Rule finds %q, want %q", got, c.want)
-			}
-
-			found := Differences(Of(c.pair[0], thisPackage), Of(c.pair[1], thisPackage))
-			if !c.onlyRule && (len(found) > 0) != (c.want != "") {
-				t.Errorf("Of finds %q", kindsOf(found))
+				t.Errorf("found %q, want %q", got, c.want)
 			}
 		})
 	}
@@ -392,30 +384,6 @@ func TestLinksThatAreData(t *testing.T) {
 		if len(distinct(t, ownRule(), pair[0], pair[1])) == 0 {
 			t.Errorf("%s: no difference", name)
 		}
-	}
-}
-
-func TestOfExcusesOnlyWhatItCompares(t *testing.T) {
-	a, b, c := &word{text: "a"}, &word{text: "b"}, &word{text: "c"}
-	for name, pair := range map[string][2]any{
-		"expression":      {minus(minus(a, b), c), minus(a, minus(b, c))},
-		"above a pointer": {twoColored("b", "a", true)[0].left, twoColored("c", "a", true)[0].left},
-	} {
-		if len(Differences(Of(pair[0], thisPackage), Of(pair[1], thisPackage))) == 0 {
-			t.Errorf("%s: no difference", name)
-		}
-	}
-}
-
-// Options.Ignore may cover the other field, and the level would then be the only finding.
-func TestOfExcusesALevelBesideAnotherDifference(t *testing.T) {
-	type list struct {
-		head            *tower
-		level, searches int
-	}
-	low, high := &list{skipList(1, 1, "b"), 1, 5}, &list{skipList(2, 2, "b"), 2, 0}
-	if got := kindsOf(Differences(Of(low, thisPackage), Of(high, thisPackage))); got != "x.searches" {
-		t.Errorf("found %q", got)
 	}
 }
 

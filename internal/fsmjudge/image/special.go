@@ -21,56 +21,23 @@ import (
 
 // stringerTypes lists the standard library types that are fully described by their String method.
 var stringerTypes = []reflect.Type{
-	reflect.TypeFor[strings.Builder](), reflect.TypeFor[big.Int](), reflect.TypeFor[big.Rat](), reflect.TypeFor[big.Float](),
+	reflect.TypeFor[strings.Builder](), reflect.TypeFor[big.Int](), reflect.TypeFor[big.Rat](),
 	reflect.TypeFor[regexp.Regexp](), reflect.TypeFor[netip.Addr](), reflect.TypeFor[netip.AddrPort](), reflect.TypeFor[netip.Prefix](),
 	reflect.TypeFor[net.IP](), reflect.TypeFor[net.IPNet](),
 	reflect.TypeFor[net.IPAddr](), reflect.TypeFor[net.TCPAddr](), reflect.TypeFor[net.UDPAddr](),
-	reflect.TypeFor[net.UnixAddr](),
+	reflect.TypeFor[net.UnixAddr](), reflect.TypeFor[time.Location](),
 }
 
 // specialOf returns a function that builds the image of a value of type t, if t's fields do not represent its value, as
 // with time.Time, sync.Map or a database. For other types it returns nil.
-func (r *rules) specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
-	if r.fuzz && t.Kind() == reflect.Struct {
-		if special := fuzzSpecialOf(t); special != nil {
-			return special
-		}
-	}
-
+func specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	switch {
-	case t == reflect.TypeFor[time.Time]():
-		return timeImage
-	case t == reflect.TypeFor[sync.Map]():
-		return syncMapImage
-	case t == reflect.TypeFor[clist.List]():
-		return listImage
-	case t == reflect.TypeFor[clist.Element]():
-		return func(w *walker, v reflect.Value) *Image { return w.walkAny(v.Addr().Interface().(*clist.Element).Value) }
-	case t == reflect.TypeFor[bytes.Buffer]():
-		return bufferImage
-	case t == reflect.TypeFor[sql.DB]():
-		return sqlImage
-	case t.Name() == "DB" && (t.PkgPath() == "go.etcd.io/bbolt" || t.PkgPath() == "github.com/boltdb/bolt"):
-		return boltImage
 	case slices.Contains(stringerTypes, t):
 		return stringerImage
-	case t.PkgPath() == "unique" && strings.HasPrefix(t.Name(), "Handle["):
-		return handleImage
-	case t.PkgPath() == "sync/atomic" && t.Kind() == reflect.Struct:
-		if _, ok := reflect.PointerTo(t).MethodByName("Load"); ok {
-			return atomicImage
-		}
-	}
-	return nil
-}
-
-// fuzzSpecialOf is specialOf for the structs that only cluster fuzz reads, or reads more exactly.
-func fuzzSpecialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
-	switch {
+	case t.Kind() != reflect.Struct:
+		return nil
 	case t.ConvertibleTo(reflect.TypeFor[time.Time]()):
-		return zonedTimeImage
-	case t == reflect.TypeFor[time.Location]():
-		return stringerImage
+		return timeImage
 	case t == reflect.TypeFor[big.Float](): // String rounds to ten digits
 		return func(_ *walker, v reflect.Value) *Image {
 			return NewLeaf(Leaf, v.Addr().Interface().(*big.Float).Text('g', -1), v.IsZero())
@@ -79,13 +46,31 @@ func fuzzSpecialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 		return func(w *walker, v reflect.Value) *Image { return w.walkAny(v.Interface().(slog.Value).Any()) }
 	case t.NumField() == 2 && t.Field(0).PkgPath == library.Decimal && t.Field(1).Name == "exp":
 		return decimalImage
+	case t == reflect.TypeFor[sync.Map]():
+		return syncMapImage
+	case t == reflect.TypeFor[clist.List]():
+		return listImage
+	case t == reflect.TypeFor[clist.Element]():
+		return func(w *walker, v reflect.Value) *Image { return w.walkAny(v.Addr().Interface().(*clist.Element).Value) }
+	case t == reflect.TypeFor[bytes.Buffer]():
+		return bufferImage
+	case t.PkgPath() == "unique" && strings.HasPrefix(t.Name(), "Handle["):
+		return handleImage
+	case t.PkgPath() == "sync/atomic":
+		if _, ok := reflect.PointerTo(t).MethodByName("Load"); ok {
+			return atomicImage
+		}
 	case t == reflect.TypeFor[sql.DB]():
 		return guarded(sqliteImage)
-	case t.Name() != "DB":
-		return nil
+	case t.Name() == "DB":
+		return readerOf(library.OfMain(t.PkgPath()).Store)
 	}
+	return nil
+}
 
-	switch library.OfMain(t.PkgPath()).Store {
+// readerOf returns the function that reads the type DB of a library.Store, or nil.
+func readerOf(store string) func(*walker, reflect.Value) *Image {
+	switch store {
 	case library.Bolt:
 		return guarded(boltImage)
 	case library.Badger:
@@ -100,14 +85,9 @@ func fuzzSpecialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	return nil
 }
 
+// timeImage captures an instant with its offset, and the name of a zone with rules. A time in time.Local reads as in
+// UTC: time.Unix and time.Now give that zone also to programs that use only the instant. That errs towards a pass.
 func timeImage(_ *walker, v reflect.Value) *Image {
-	at := v.Addr().Interface().(*time.Time)
-	return newScalar(at.UTC().Format(time.RFC3339Nano), at.IsZero())
-}
-
-// zonedTimeImage is like timeImage, but keeps an offset, and the name of a zone with rules. A time in time.Local reads
-// as in UTC: time.Unix and time.Now give one also to programs that use only the instant. That errs towards a pass.
-func zonedTimeImage(_ *walker, v reflect.Value) *Image {
 	at := *v.Addr().Convert(reflect.TypeFor[*time.Time]()).Interface().(*time.Time)
 	if at.Location() == time.Local || at.Location().String() == "Local" {
 		at = at.UTC()
@@ -142,7 +122,7 @@ func syncMapImage(w *walker, v reflect.Value) *Image {
 	var parts []mapEntry
 	v.Addr().Interface().(*sync.Map).Range(func(key, value any) bool {
 		k := reflect.ValueOf(key)
-		if _, isText := key.(string); w.fuzz && !isText {
+		if _, isText := key.(string); !isText {
 			k = reflect.ValueOf(&key).Elem() // its type counts
 		}
 		parts = append(parts, w.entry(k, reflect.ValueOf(&value).Elem()))

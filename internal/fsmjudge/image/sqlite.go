@@ -7,40 +7,20 @@ import (
 	"errors"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 const (
-	// queryTime is the limit on reading an SQL database. The machine may hold its only connection.
-	queryTime = 2 * time.Second
-	// connectionTime is how long Rule waits for a connection, if the machine holds all that the pool allows.
+	// openTime is the limit on opening a connection.
+	openTime = 2 * time.Second
+	// connectionTime is how long a walk waits for a connection, if the machine holds all that the pool allows.
 	connectionTime = 5 * time.Millisecond
 )
 
-// sqlImage captures the schema and rows of an SQLite database for fsmtest. Other databases, and closed ones, are not
-// read.
-func sqlImage(w *walker, v reflect.Value) *Image {
-	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
-	defer cancel()
-	db := v.Addr().Interface().(*sql.DB)
-	schema, err := w.rows(ctx, db, "SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name")
-	if err != nil {
-		w.survey.recordUnread(v.Type())
-		return NewLeaf(Leaf, "a database", false)
-	}
-
-	slices.SortFunc(schema.Parts, func(a, b Part) int { return strings.Compare(a.Parts[0].Text, b.Parts[0].Text) })
-	parts := []Part{{".schema", schema}}
-	for _, row := range schema.Parts {
-		parts = append(parts, w.sqlTable(ctx, db, row.Parts[0].Text))
-	}
-	return w.store(library.SQLite, join(Table, parts))
-}
-
-// sqliteImage is sqlImage for Rule, which sends nothing to another driver, and waits for no lock.
+// sqliteImage captures the schema and rows of an SQLite database. It sends nothing to another driver, and waits for no
+// lock.
 func sqliteImage(w *walker, v reflect.Value) *Image {
 	db := v.Addr().Interface().(*sql.DB)
 	if !hasSQLiteDriver(db) {
@@ -80,7 +60,7 @@ func isSQLite(v reflect.Value, depth int) bool {
 
 // sqlite returns the image of an SQLite database, and leaves its pool as it was. It panics if it cannot read it.
 func (w *walker) sqlite(db *sql.DB) *Image {
-	pool, wait := db.Stats(), queryTime
+	pool, wait := db.Stats(), openTime
 	if pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections {
 		wait = connectionTime
 	}
@@ -98,7 +78,7 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 	defer conn.Close()
 
 	// A new connection to ":memory:" has a new database, which the machine must not get from the pool.
-	isNew := pool.Idle == 0 && wait == queryTime
+	isNew := pool.Idle == 0 && wait == openTime
 	if isNew {
 		defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
 	}
@@ -138,7 +118,7 @@ func (w *walker) suspendWaiting(conn querier) (resume func()) {
 // fileOf returns the file of a connection's main database, or "" for one in memory. Unlike a SELECT, the pragma leaves
 // a transaction without a lock.
 func (w *walker) fileOf(conn querier) (string, error) {
-	databases, err := w.rows(context.Background(), conn, "PRAGMA database_list")
+	databases, err := w.rows(conn, "PRAGMA database_list")
 	if err != nil {
 		return "", err
 	}
@@ -148,7 +128,7 @@ func (w *walker) fileOf(conn querier) (string, error) {
 
 // query is like rows, but panics at an error. It has no deadline: no statement waits, and the walk counts the rows.
 func (w *walker) query(conn querier, text string) *Image {
-	rows, err := w.rows(context.Background(), conn, text)
+	rows, err := w.rows(conn, text)
 	if err != nil {
 		panic(err)
 	}
@@ -160,17 +140,9 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-func (w *walker) sqlTable(ctx context.Context, db querier, name string) Part {
-	held, err := w.rows(ctx, db, "SELECT * FROM "+quoteName(name))
-	if err != nil {
-		held = newUnread("error " + err.Error())
-	}
-	return Part{"." + name, held}
-}
-
 // rows returns the result of a query. A table has no order.
-func (w *walker) rows(ctx context.Context, db querier, query string) (out *Image, err error) {
-	rows, err := db.QueryContext(ctx, query)
+func (w *walker) rows(db querier, query string) (out *Image, err error) {
+	rows, err := db.QueryContext(context.Background(), query)
 	if err != nil {
 		return nil, err
 	}

@@ -85,7 +85,7 @@ func (w *walker) readGroup(file string, group []heldConnection) *Image {
 
 // isInTransaction reports whether conn has begun one. It takes no lock.
 func (w *walker) isInTransaction(conn querier) bool {
-	_, err := w.rows(context.Background(), conn, "BEGIN")
+	_, err := w.rows(conn, "BEGIN")
 	if err == nil {
 		w.query(conn, "COMMIT")
 	}
@@ -95,7 +95,7 @@ func (w *walker) isInTransaction(conn querier) bool {
 // hasWriteLock reports whether conn is the connection that has locked its file. If none has, conn takes the lock.
 func (w *walker) hasWriteLock(conn querier) bool {
 	defer w.suspendWaiting(conn)()
-	_, err := w.rows(context.Background(), conn, "PRAGMA incremental_vacuum(1)") // a write that changes no data
+	_, err := w.rows(conn, "PRAGMA incremental_vacuum(1)") // a write that changes no data
 	return err == nil
 }
 

@@ -116,7 +116,7 @@ func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, 
 // sqliteRows returns the rows of a table. A full-text table has no other key than its rowid, so there that counts.
 func (w *walker) sqliteRows(db querier, table string, withRowID bool) *Image {
 	read := func(columns string) *Image {
-		rows, err := w.rows(context.Background(), db, "SELECT "+columns+" FROM "+quoteName(table))
+		rows, err := w.rows(db, "SELECT "+columns+" FROM "+quoteName(table))
 		if err != nil {
 			w.survey.recordUnread(reflect.TypeFor[sql.DB]())
 			return newUnread("error " + err.Error())

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
-// Survey records which kinds of storage a walk through a state machine's memory has found. The summary uses it to
+// Survey records which kinds of storage a walk through a state machine's memory has found. The verdict uses it to
 // report state that was not compared.
 type Survey struct {
 	// Skipped names the types that may hold state but that the walk does not enter, such as files and functions.
@@ -21,8 +21,6 @@ type Survey struct {
 	Store bool
 	// Files reports whether commands have changed files in the machine's directories, other than database files.
 	Files bool
-
-	// The other fields are for Rule.Read.
 
 	// Read names the kinds of store that were read, such as "bbolt". SQL reports whether one is an SQL database.
 	Read []string
@@ -48,11 +46,6 @@ type Survey struct {
 	stores []reflect.Type
 }
 
-// OnlyDatabase reports whether the walk has read a database, and the machine has no other files or stores.
-func (s *Survey) OnlyDatabase() bool {
-	return s.Database && !s.Files && !s.Store
-}
-
 // recordUnread records that the walk could not read a database or a container of type t. It does nothing if s is nil.
 func (s *Survey) recordUnread(t reflect.Type) {
 	if s != nil {
@@ -60,12 +53,6 @@ func (s *Survey) recordUnread(t reflect.Type) {
 		s.Store = s.Store || isKnown || isForkOfBolt(t)
 		s.Skipped = append(s.Skipped, t.String())
 	}
-}
-
-// SurveyOf walks a machine's memory and returns the survey.
-func SurveyOf(machine any, modulePath string) (s Survey) {
-	rulesOfTests(modulePath).read(&s, func(w *walker) *Image { return w.walkAny(machine) })
-	return s
 }
 
 // add adds the types that another survey has skipped.
@@ -78,13 +65,13 @@ func (s *Survey) add(other *Survey) {
 }
 
 // finish sorts the lists at the end of a walk.
-func (s *Survey) finish(r *rules) {
+func (s *Survey) finish() {
 	s.SQL = slices.Contains(s.Read, library.SQLite)
 
 	// Beside a database that was read, its library's other types are options, statements and transactions.
 	for _, t := range s.stores {
 		isSQL := strings.HasPrefix(t.PkgPath(), "database/sql")
-		if r.fuzz && (isSQL && s.SQL || slices.Contains(s.Read, library.Of(t.PkgPath()).Store)) {
+		if isSQL && s.SQL || slices.Contains(s.Read, library.Of(t.PkgPath()).Store) {
 			s.Local = append(s.Local, t.String())
 		} else {
 			s.recordUnread(t)
@@ -133,7 +120,7 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 		s.RawMemory = s.RawMemory || isOfC(t)
 	case t.Kind() == reflect.Chan:
 		s.Local = append(s.Local, "channels")
-	case r.fuzz && t.Kind() == reflect.UnsafePointer:
+	case t.Kind() == reflect.UnsafePointer:
 		s.Skipped = append(s.Skipped, "unsafe.Pointer")
 		s.RawMemory = true
 	case isLocal && !isPlumbing(path):
@@ -141,7 +128,7 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 	case t.Kind() == reflect.Struct && !isLocal && !seen[t]:
 		seen[t] = true
 		for i := range t.NumField() {
-			if f := t.Field(i); !r.fuzz || !isMapperInternal(t, f) {
+			if f := t.Field(i); !isMapperInternal(t, f) {
 				r.skip(s, f.Type, seen)
 			}
 		}

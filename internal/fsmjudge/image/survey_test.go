@@ -55,9 +55,9 @@ func TestSurveyKnowsDatabasesByTheirPackages(t *testing.T) {
 		{name: "connection", machine: &struct{ C driver.Conn }{}, skipped: []string{"driver.Conn"}, store: true},
 		{name: "file", machine: &struct{ F *os.File }{}, skipped: []string{"os.File"}},
 		{name: "logger", machine: &struct{ H slog.Handler }{}, local: []string{"slog.Handler"}},
-		{name: "own logger", machine: &struct{ L sqlLogger }{}, local: []string{"image.sqlLogger"}},
+		{name: "unknown logger", machine: &struct{ L sqlLogger }{}, local: []string{"image.sqlLogger"}},
 	} {
-		s := SurveyOf(c.machine, "x")
+		_, s := usersOfToken.Read(c.machine)
 		if !slices.Equal(s.Skipped, c.skipped) || !slices.Equal(s.Local, c.local) || s.Store != c.store {
 			t.Errorf("%s: got %+v", c.name, s)
 		}

@@ -27,7 +27,7 @@ var transactionImage = newUnread("(a transaction)")
 
 // storeOfTransaction returns the library.Store whose transactions have the type t, or "".
 func (r *rules) storeOfTransaction(t reflect.Type) string {
-	if !r.fuzz || t.Kind() != reflect.Struct {
+	if t.Kind() != reflect.Struct {
 		return ""
 	}
 	if db, ok := t.FieldByName("db"); ok && t.Name() == "Tx" && db.Type.Kind() == reflect.Pointer {
@@ -40,7 +40,7 @@ func (r *rules) storeOfTransaction(t reflect.Type) string {
 
 // leadsToTransaction reports whether findTransactions can find one in a value of type t. seen has the types entered.
 func (r *rules) leadsToTransaction(t reflect.Type, seen map[reflect.Type]bool) bool {
-	if !r.fuzz || seen[t] {
+	if seen[t] {
 		return false
 	}
 	seen[t] = true

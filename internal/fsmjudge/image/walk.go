@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -68,7 +69,7 @@ type place struct {
 const MaxParts = 3_000_000
 
 // TooLarge is the panic value that aborts a walk after MaxParts values: the state machine is too large to compare.
-// Rule also uses it for a chain of over 100,000 pointers.
+// It is also used for a chain of over 100,000 pointers.
 type TooLarge struct{}
 
 // walkRoot is like walkCopy, but also reads a value whose type is marked.
@@ -123,7 +124,7 @@ func (w *walker) walkAs(v reflect.Value, how *layout) *Image {
 
 // count counts one more value.
 func (w *walker) count() {
-	if w.parts++; w.parts > MaxParts || w.fuzz && w.depth > maxDepth {
+	if w.parts++; w.parts > MaxParts || w.depth > maxDepth {
 		panic(TooLarge{})
 	}
 }
@@ -168,12 +169,12 @@ func (w *walker) value(v reflect.Value) *Image {
 	case reflect.Map:
 		return w.acyclic(v, w.entries)
 	}
-	panic(fmt.Sprintf("fsmtest: cannot look into a %s", v.Type()))
+	panic(fmt.Sprintf("image: cannot look into a %s", v.Type()))
 }
 
 // isForeign reports whether the walk leaves out the memory that v refers to, and records that.
 func (w *walker) isForeign(v reflect.Value) bool {
-	if !w.fuzz || !isForeign(v) {
+	if !isForeign(v) {
 		return false
 	}
 	if w.survey != nil {
@@ -286,16 +287,10 @@ func (w *walker) once(at place, v reflect.Value, look func(reflect.Value) *Image
 	return out
 }
 
-// acyclic returns look(v), the image of the map or slice v, which can contain itself without a pointer.
+// acyclic returns look(v), the image of the map or slice v, whose elements may lead back to v.
 func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *Image) *Image {
-	mayRecur := false
-	switch v.Type().Elem().Kind() {
-	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:
-		mayRecur = true
-	case reflect.Pointer: // each element may hold the whole collection. The paths of fsmtest lead through it again
-		mayRecur = w.fuzz
-	}
-	if !mayRecur || v.Len() == 0 {
+	holders := []reflect.Kind{reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array, reflect.Pointer}
+	if v.Len() == 0 || !slices.Contains(holders, v.Type().Elem().Kind()) {
 		return look(v)
 	}
 

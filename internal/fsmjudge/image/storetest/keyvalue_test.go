@@ -234,12 +234,12 @@ func TestWhereBatchesAreFound(t *testing.T) {
 	read(t, &machine[*pebble.DB, scratch]{db, scratch{batch}})
 }
 
-func TestFsmtestAndRepliesSkipLevel(t *testing.T) {
+func TestRepliesSkipLevel(t *testing.T) {
 	a, b := openLevel(), openLevel()
 	defer a.Close()
 	defer b.Close()
 	check(a.Put(key, value, nil))
-	if image.Of(a, rule.Package).Sum != image.Of(b, rule.Package).Sum || rule.Reply(a).Sum != rule.Reply(b).Sum {
+	if rule.Reply(a).Sum != rule.Reply(b).Sum {
 		t.Error("the rows were compared")
 	}
 }

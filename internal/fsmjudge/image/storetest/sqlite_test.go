@@ -93,11 +93,6 @@ func TestSQLiteDateKeepsItsInstant(t *testing.T) {
 	if d := wantKinds(t, a, b, ".t[*].at")[0]; d.Before.Instant() != "2020-01-02T00:00:00Z" {
 		t.Errorf("got %s", d.Before.Instant())
 	}
-
-	must(b.Exec("PRAGMA user_version = 2"))
-	if found := image.Differences(image.Of(a, rule.Package), image.Of(b, rule.Package)); found != nil {
-		t.Errorf("fsmtest has found %+v", found)
-	}
 }
 
 type sqlMachine = machine[*sql.DB, *sql.Tx]
