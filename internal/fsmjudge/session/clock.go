@@ -17,13 +17,18 @@ const (
 
 // clock is the position of a run in the time of its log.
 type clock struct {
-	// newest is the time of the newest entry so far, and savedAt that of the last Snapshot.
+	// newest is the time of the newest entry so far, and savedAt was that time at the last Snapshot.
 	newest, savedAt time.Time
+	// held is the time of the newest entry that the machine's state should hold. Restore takes it back to savedAt.
+	held time.Time
 	// snapshots counts the current machine's calls of Snapshot since the newest entry.
 	snapshots int
 }
 
 func (c *clock) advance(to time.Time) {
+	if to.After(c.held) {
+		c.held = to
+	}
 	if to.After(c.newest) {
 		c.newest = to
 		c.snapshots = 0
@@ -56,13 +61,18 @@ func (s *Session) setClock(r *protocol.Request) {
 
 	r.Now = cmp.Or(c.newest, s.Clock)
 	switch r.Op {
-	case protocol.Capture: // the last snapshot follows, and may have a time or a nonce that must not differ
-		c.snapshots = maxSnapshots
+	case protocol.Capture:
+		// A store hides expired rows, so a restored state is read at the same time as its original.
+		r.Now = cmp.Or(c.held, r.Now)
+		c.snapshots = maxSnapshots // the last snapshot follows, and may have a time or a nonce that must not differ
 	case protocol.Snapshot:
 		c.snapshots++
 		c.savedAt = r.Now
-	case protocol.Persist, protocol.Release, protocol.Restore:
+	case protocol.Persist, protocol.Release:
 		r.Now = cmp.Or(c.savedAt, r.Now)
+	case protocol.Restore:
+		r.Now = cmp.Or(c.savedAt, r.Now)
+		c.held = r.Now
 	}
 
 	ticks := int(r.Op)
