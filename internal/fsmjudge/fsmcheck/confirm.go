@@ -15,6 +15,9 @@ import (
 const (
 	// recurrences is the number of further times that a finding must appear.
 	recurrences = 2
+	// plainRuns is the number of repetitions of its base run that must lack a difference. It is plainRunsIfUnsteady if
+	// the finding has not appeared each time.
+	plainRuns, plainRunsIfUnsteady = 6, 12
 	// shrinkTime limits the shrinking of a violation, and briefShrinkTime that of other findings.
 	shrinkTime, briefShrinkTime = 30 * time.Second, 2 * time.Second
 )
@@ -163,31 +166,49 @@ func (j *judge) recur(f *finding) *finding {
 		retries = check.Again.Retries
 	}
 
-	seen := 0
+	seen, isSteady := 0, true
 	for range (recurrences + 1) * (1 + retries) {
 		if next := j.repeat(f, f.script); next != nil {
 			f = next
 			seen++
+		} else {
+			isSteady = false
 		}
 		if seen == recurrences || j.isAbandoned() {
 			break
 		}
 	}
-	if seen < recurrences {
+	if seen < recurrences || j.differsAnyway(f, isSteady) {
 		return nil
 	}
+	return f
+}
 
-	// What differs between any two machines is not the fault of this check's variation, unless that is the process.
-	if c := f.check; f.failure == nil && c.Name != check.Again.Name && c != check.NewProcess {
-		alike := j.compare(check.Again, f.script, f.base, j.play(f.script, c.Base))
-		explains := func(g *finding) bool { // a random order loses nothing
-			return g.area == f.area && (g.field.shape != accept.Order || f.field.shape == accept.Order)
-		}
-		if slices.ContainsFunc(alike, explains) {
-			return nil
+// differsAnyway reports whether two plain runs show the difference of f, which is then not the fault of its check's
+// variation. isSteady says that f has appeared in each of its repetitions.
+func (j *judge) differsAnyway(f *finding, isSteady bool) bool {
+	c := f.check
+	if f.failure != nil || c.Name == check.Again.Name || c == check.NewProcess {
+		return false
+	}
+
+	// Two runs of a nondeterministic machine may agree by chance.
+	runs := plainRuns
+	if f.severity <= policy.Warning {
+		runs = 1
+	} else if !isSteady {
+		runs = plainRunsIfUnsteady
+	}
+
+	explains := func(g *finding) bool { // a random order loses nothing
+		return g.area == f.area && (g.field.shape != accept.Order || f.field.shape == accept.Order)
+	}
+	for range runs {
+		if slices.ContainsFunc(j.compare(check.Again, f.script, f.base, j.play(f.script, c.Base)), explains) {
+			return true
 		}
 	}
-	return f
+	return false
 }
 
 // repeat runs the check of f on a script, and returns the finding that is like f, or nil.

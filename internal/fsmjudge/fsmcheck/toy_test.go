@@ -162,6 +162,9 @@ func (m *toy) Apply(l *raft.Log) any {
 
 	m.Data.Last = l.Index
 	m.misbehave(op, key, l)
+	if m.trait == "tosses" {
+		m.Data.Owners[key] = toss()
+	}
 	switch op {
 	case "add":
 		m.values()[key] += "x" + string(l.Extensions)
