@@ -194,7 +194,8 @@ func (rn *runner) begin(run *result) *session.Session {
 	o := session.Options{Environment: run.Environment, WatchesFiles: run.watchesFiles, Isolated: rn.isolated,
 		Clock: rn.job.clock, Limit: rn.waiting.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
 		Bootstrap: rn.bootstrap, BootstrapsAtZero: rn.bootstrapsAtZero(), Covers: run.covers,
-		MayChangeEntries: func() bool { return rn.options.Accepted.Accepts(changedEntry) }}
+		MayChangeEntries: func() bool { return rn.options.Accepted.Accepts(changedEntry) },
+		OnTiming:         func(t session.Timing) { rn.search.pace.add(rn.program, t) }}
 
 	// The constructor may choose a port, so each job has other random numbers.
 	o.Seed = uint64(crc32.ChecksumIEEE([]byte(filepath.Base(rn.host.Dir))))

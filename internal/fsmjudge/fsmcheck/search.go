@@ -56,6 +56,7 @@ type search struct {
 	ledger   *ledger
 	frontier *walk.Frontier
 	mixer    *fsmlog.Mixer
+	pace     *pace
 
 	// running is locked for reading during each job. It guards inputs, which only Options.Recording changes.
 	running sync.RWMutex
@@ -71,7 +72,8 @@ type search struct {
 }
 
 func newSearch(p *fsmprogram.Program, logs []fsmlog.Log, o Options) *search {
-	s := &search{program: p, options: o.forJobs(), frontier: walk.NewFrontier(p), inputs: &fsmlog.Inputs{}}
+	s := &search{program: p, options: o.forJobs(), frontier: walk.NewFrontier(p), inputs: &fsmlog.Inputs{},
+		pace: &pace{}}
 	s.ledger = newLedger(p, s.options)
 	s.mixer = fsmlog.NewMixer(s.inputs, o.Steps)
 	s.schedule = schedule.Schedule{Began: time.Now(), Limits: schedule.Limits{Steps: o.Steps, Duration: o.Duration,

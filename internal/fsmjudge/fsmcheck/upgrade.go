@@ -73,6 +73,7 @@ func (u *Upgrade) newSearch(newer *fsmprogram.Program, newLogs []fsmlog.Log, o O
 		Options{Accepted: o.Accepted, NoCrashes: o.NoCrashes, isReplay: o.isReplay})
 	later.frontier.Changed = changedBlocks(newer, u.Old)
 	later.options.Output = older.options.Output
+	later.pace = older.pace
 
 	return &upgradeSearch{search: older, ledger: &upgradeLedger{ledger: older.ledger}, newer: later,
 		failOnRollback: u.FailOnRollback, failOnDifferences: u.FailOnDifferences, skipsTests: u.SkipsTests,

@@ -40,7 +40,7 @@ func (us *upgradeSearch) notes() (notes []string) {
 		notes = append(notes, "no old log reached "+display.Count(uint64(n), "statement")+
 			" in or beside changed code: a longer search may")
 	}
-	return notes
+	return append(notes, us.paceNotes()...)
 }
 
 // vacuity returns the reasons for which a pass would say too little.

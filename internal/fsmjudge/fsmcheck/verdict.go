@@ -39,7 +39,7 @@ func (s *search) result() *Result {
 
 	return &Result{Machine: s.observed.facts.Type, Properties: s.observed.properties(),
 		Violations: l.violations, Warnings: l.warnings,
-		Undecided: undecided, Caveats: caveats, MinorCaveats: l.minorCaveats,
+		Undecided: undecided, Caveats: caveats, MinorCaveats: l.minorCaveats, Notes: s.paceNotes(),
 		Kinds: s.tally.kinds, Reached: s.tally.reached, NotGenerated: s.generated.whyNone(), Stats: s.stats()}
 }
 
@@ -97,4 +97,13 @@ func (s *search) searchCaveats() []string {
 		caveats = append(caveats, s.ledger.minor("the kinds of command could not be counted"))
 	}
 	return caveats
+}
+
+// paceNotes names the slowest call of a slow search. Only a search with walks is meant to use its whole budget, and a
+// violation may end it early.
+func (s *search) paceNotes() []string {
+	if !s.options.hasWalks() || s.ledger.isDecided() {
+		return nil
+	}
+	return s.pace.notes(s.stats(), s.options.Jobs)
 }

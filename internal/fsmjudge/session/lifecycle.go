@@ -124,7 +124,7 @@ func (s *Session) create(wipe bool) *Failure {
 	if h.machines > 1 { // it may wait for a lock on a file that the last machine has not closed
 		limit.Time = s.Limit.Time
 	} else {
-		_, _ = h.process.Call(protocol.Request{Op: protocol.Ready}, limit) // the next call gets the same error
+		_, _ = s.timedCall(protocol.Request{Op: protocol.Ready}, limit) // the next call gets the same error
 		h.initDenials, _ = h.process.LastDenial()
 	}
 	if s.isRecovering { // so may one after a crash

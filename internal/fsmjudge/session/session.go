@@ -91,6 +91,8 @@ type Options struct {
 	OnReply func(protocol.Entry, Reply)
 	// OnDenied, unless it is nil, gets the last denial of each request that has had one.
 	OnDenied func(protocol.Op, sandbox.Denial)
+	// OnTiming, unless it is nil, gets each answered request. Overlapping calls report concurrently.
+	OnTiming func(Timing)
 }
 
 // Outcome is what a Session has observed so far.
@@ -214,7 +216,7 @@ func (s *Session) send(r protocol.Request, limit process.Limit) (*protocol.Respo
 	s.addDowntime(&r)
 
 	before, _ := s.host.process.LastDenial()
-	out, err := s.host.process.Call(r, limit)
+	out, err := s.timedCall(r, limit)
 	after, denied := s.host.process.LastDenial()
 
 	s.mu.Lock()
