@@ -35,8 +35,9 @@ type findingPrinter struct {
 	hasReport bool
 }
 
-// warnings returns all differences of upgrades, since only the user can judge them. It adds the first of the other
-// warnings, and counts the rest. Beside a violation, it only counts those.
+// warnings returns all differences of upgrades, since only the user can judge them. Without a violation, it adds the
+// first of the other warnings in full. It counts the rest, and shows their headlines beside a violation or for a
+// raft.FSM.
 func (p findingPrinter) warnings() (text string) {
 	differences, others := splitDifferences(p.r)
 	for _, w := range differences {
@@ -44,27 +45,37 @@ func (p findingPrinter) warnings() (text string) {
 		text += indented("  ", p.r.ClosingLines(&runner.Failure{Accept: w.Accept}))
 	}
 
-	for i, w := range others {
-		if i < shownWarnings && len(p.r.Violations) == 0 {
+	if len(p.r.Violations) == 0 {
+		n := min(len(others), shownWarnings)
+		for _, w := range others[:n] {
 			text += p.abridged(*w, p.warning)
-			continue
 		}
-
-		noun := "warning"
-		if text != "" {
-			noun = "more warning"
-		}
-		text += "warning: the report has " + display.Count(uint64(len(others)-i), noun)
-		if !p.hasReport && p.r.HasMachine() {
-			text += " (a replay writes it with --out)"
-		}
-		return text + "\n"
+		others = others[n:]
 	}
-	return text
+	if len(others) == 0 {
+		return text
+	}
+
+	count := uint64(len(others))
+	if len(p.r.Violations) == 0 && !p.r.HasMachine() {
+		return text + "warning: the report has " + display.Count(count, "more warning") + "\n"
+	}
+	for _, w := range others {
+		text += p.headline(w)
+	}
+	text += "warning: the report has " + display.Count(count, "warning") + " in full"
+	if !p.hasReport {
+		text += " (a replay writes it with --out)"
+	}
+	return text + "\n"
+}
+
+func (p findingPrinter) headline(warning *runner.Failure) string {
+	return "warning: " + p.r.Terms.Render(warning.Brief()) + "\n"
 }
 
 func (p findingPrinter) warning(w *runner.Failure) string {
-	text := "warning: " + p.r.Terms.Render(w.Brief()) + "\n"
+	text := p.headline(w)
 	if w.Story == nil {
 		for _, step := range display.Abridged(w.Example(), shownWarningLines) {
 			text += "    " + cli.Escape(display.Shortened(step), "") + "\n"

@@ -10,14 +10,25 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
-func TestFuzzTextCountsOmittedWarnings(t *testing.T) {
-	failures := func(n int) []*runner.Failure { return slices.Repeat([]*runner.Failure{{}}, n) }
-	for want, r := range map[string]*runner.Result{
-		"the report has 1 more warning\n": {Warnings: failures(shownWarnings + 1)},
-		"the report has 2 warnings\n":     {Warnings: failures(2), Violations: failures(1)},
+func TestFuzzTextShowsWarnings(t *testing.T) {
+	const n = shownWarnings + 2
+	warnings := slices.Repeat([]*runner.Failure{{Subject: "Get", Reason: "races", Lines: []string{"a step"}}}, n)
+	for _, c := range []struct {
+		name, count      string
+		result           runner.Result
+		headlines, steps int
+	}{
+		{name: "a pass", count: "2 more warnings", headlines: shownWarnings, steps: shownWarnings},
+		{name: "a pass of a raft.FSM", result: runner.Result{WithoutModule: true}, count: "2 warnings in full",
+			headlines: n, steps: shownWarnings},
+		{name: "a violation", result: runner.Result{Violations: []*runner.Failure{{}}}, count: "8 warnings in full",
+			headlines: n},
 	} {
-		if got := fuzzText(io.Discard, r, ""); !strings.Contains(got, want) {
-			t.Errorf("the text lacks %q:\n%s", want, got)
+		c.result.Warnings = warnings
+		got := fuzzText(io.Discard, &c.result, "r.html")
+		if strings.Count(got, "warning: Get races\n") != c.headlines || strings.Count(got, "a step") != c.steps ||
+			!strings.Contains(got, "the report has "+c.count+"\n") {
+			t.Errorf("%s:\n%s", c.name, got)
 		}
 	}
 }

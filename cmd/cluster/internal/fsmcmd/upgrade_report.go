@@ -99,7 +99,7 @@ func (u *upgradeRun) whyNeeded() string {
 	return ""
 }
 
-// warningSummary counts the warnings and names a few, crashes first. Beside a violation, only the report lists them.
+// warningSummary counts the warnings and names a few, crashes first.
 func (u *upgradeRun) warningSummary() string {
 	var crashes, others []string
 	for _, w := range u.outcome.Warnings {
