@@ -75,6 +75,8 @@ type Result struct {
 	Terms goterms.Terms `json:"-"`
 	// WithoutModule is set for a raft.FSM that ran natively. Summary and Notes then say all about its kinds of command.
 	WithoutModule bool `json:"-"`
+	// KeptGoing is set for a search with --keep-going.
+	KeptGoing bool `json:"-"`
 	// IsOfTest is set if a test's lockstepFSM has created the machine. Directives in test files then count.
 	IsOfTest bool `json:"-"`
 	// Accepted has the directives //lockstep:accept of each raft.FSM.

@@ -94,6 +94,12 @@ func (r *Result) HasConsequence() bool {
 	return slices.ContainsFunc(r.Consequences(), func(v *Failure) bool { return v.Confirmed })
 }
 
+// HasFullCounts reports whether the coverage and the kinds of command are worth showing: r is no replay, and no
+// violation has ended its search.
+func (r *Result) HasFullCounts() bool {
+	return r.Replays == nil && (r.KeptGoing || !r.HasConsequence())
+}
+
 // EndsSearch is like HasConsequence, but leaves out the findings in guessed getters.
 func (r *Result) EndsSearch() bool {
 	return slices.ContainsFunc(r.Consequences(), func(v *Failure) bool { return v.Confirmed && !v.InGetter })

@@ -339,6 +339,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 		o.shard.identifyProgram(app, append(inputs, ids...)...)
 	}
 	result.Notes = append(result.Notes, out.notes...)
+	result.KeptGoing = out.cfg.KeepGoing
 	return out.end(result)
 }
 

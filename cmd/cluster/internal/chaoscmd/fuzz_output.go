@@ -305,11 +305,11 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			line("warning: the upgrade of %s was not tested with old snapshots and logs (%s)", u.Canister, u.Obstacle)
 		}
 	}
-	if r.NotGenerated != "" && r.Verdict != runner.Violation {
+	if r.NotGenerated != "" && r.HasFullCounts() {
 		line("warning: no entry could be generated: %s", r.NotGenerated)
 	}
 	b.WriteString(findings.warnings())
-	if len(r.Violations) == 0 && r.Replays == nil && !r.WithoutModule {
+	if r.HasFullCounts() && !r.WithoutModule {
 		b.WriteString(neverSucceededText(r.NeverSucceeded(), r.Terms))
 	}
 	for _, p := range r.Replays {
@@ -353,9 +353,8 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 
 // coverageText returns the lines that say how far a search has got.
 func coverageText(r *runner.Result) (text string) {
-	// Only the search's own steps count towards coverage. A recorded sequence may fail before the first of them. The
-	// findings of a native search need the whole screen.
-	if r.Verdict == runner.Violation && (r.Steps == 0 || r.WithoutModule) {
+	// Only the search's own steps count towards coverage. A recorded sequence may fail before the first of them.
+	if r.Verdict == runner.Violation && (r.Steps == 0 || r.WithoutModule && !r.HasFullCounts()) {
 		return ""
 	}
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
@@ -39,6 +40,28 @@ func TestFuzzTextHasNoCoverageBeforeTheFirstStep(t *testing.T) {
 		r := &runner.Result{Verdict: runner.Violation, Steps: steps, Canisters: []runner.CanisterResult{app}}
 		if got := fuzzText(io.Discard, r, ""); strings.Contains(got, "statements reached") != want {
 			t.Errorf("after %d steps:\n%s", steps, got)
+		}
+	}
+}
+
+func TestAViolationShowsHowLittleAWholeSearchHasReached(t *testing.T) {
+	kinds := []runner.NamedCounts{{Name: "put", Counts: runner.Counts{Calls: 1, Succeeded: 1}}, {Name: "drop"}}
+	for _, keptGoing := range []bool{false, true} {
+		r := gateResult(gateFailure("replies", accept.Clock, 0))
+		r.KeptGoing = keptGoing
+		r.Steps = 1
+		r.NotGenerated = "all panicked"
+		r.Canisters = []runner.CanisterResult{{Name: "gate", Methods: []runner.NamedCounts{{Commands: kinds}},
+			Statements: &runner.StatementCoverage{Reached: 1, Total: 9}}}
+
+		got := fuzzText(io.Discard, r, "") + shortVerdict(io.Discard, r, "")
+		r.WithoutModule = false
+		got += fuzzText(io.Discard, r, "")
+		for _, part := range []string{"below Apply reached", "all panicked", "warning: never succeeded: gate.",
+			"caveat    1 of 2 kinds of command never succeeded\nVIOLATION: 1 finding\n"} {
+			if strings.Contains(got, part) != keptGoing {
+				t.Errorf("with --keep-going=%t, %q is wrong in:\n%s", keptGoing, part, got)
+			}
 		}
 	}
 }

@@ -34,6 +34,9 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 	verdict := strings.ToUpper(string(r.Verdict)) + ": "
 	if r.Verdict == runner.Violation {
 		verdict += findingCounts(r)
+		if succeeded, all := r.Kinds(); succeeded < all && r.HasFullCounts() {
+			clauses = clauses.But("%d of %d kinds of command never succeeded", all-succeeded, all)
+		}
 	} else {
 		verdict += r.Terms.Render(r.Summary[0].Text)
 		clauses = r.Summary[1:]

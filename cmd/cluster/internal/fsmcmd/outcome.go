@@ -44,8 +44,8 @@ type Outcome struct {
 	foundAfter map[string]float64 // seconds, by key
 	isReplay   bool
 	replays    []runner.Replay
-	// isOfTest is as in runner.Result.
-	isOfTest bool
+	// These are as in runner.Result.
+	isOfTest, keptGoing bool
 	// replayed has the file in which a replay has found a violation.
 	replayed map[*fsmcheck.Violation]string
 }

@@ -28,7 +28,7 @@ func (o *Outcome) Report() *runner.Result {
 		Violations: o.failures(o.Violations), Warnings: o.failures(o.Warnings),
 		Canisters: []runner.CanisterResult{o.counts()}, Faults: o.faults(), Raced: o.Stats.Raced,
 		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted},
-		IsOfTest: o.isOfTest}
+		IsOfTest: o.isOfTest, KeptGoing: o.keptGoing}
 	if o.isOfTest && !o.isReplay {
 		o.addDepth(r)
 	}
@@ -56,8 +56,7 @@ func (o *Outcome) Report() *runner.Result {
 		notes = append(notes, "note: "+clause)
 	}
 
-	// A violation ends a search before it has seen all kinds, and a replay is not meant to have all.
-	if !r.HasConsequence() && !o.isReplay {
+	if r.HasFullCounts() && !o.isReplay {
 		notes = append(notes, o.kindNotes()...)
 	}
 	if o.LogNote != "" && (r.Verdict != runner.Held || len(r.Warnings) > 0) {

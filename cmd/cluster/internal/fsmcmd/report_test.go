@@ -50,6 +50,17 @@ func TestTheBuildQualifiesTheVerdict(t *testing.T) {
 	}
 }
 
+func TestAViolationHidesNoKindsWithKeepGoing(t *testing.T) {
+	for _, keptGoing := range []bool{false, true} {
+		o := Outcome{keptGoing: keptGoing, Result: fsmcheck.Result{Violations: []*fsmcheck.Violation{{}},
+			Kinds: []fsmcheck.Kind{{Name: "put", Applied: 2}, {Name: "drop"}}}}
+		notes := fmt.Sprint(o.Report().Notes)
+		if strings.Contains(notes, "never succeeded: put") != keptGoing || strings.Contains(notes, "drop") != keptGoing {
+			t.Errorf("with --keep-going=%t: %s", keptGoing, notes)
+		}
+	}
+}
+
 func TestEachReplayedFileGetsItsAnswer(t *testing.T) {
 	var o Outcome
 	replay := func(r fsmcheck.Result, names ...string) *runner.Result {

@@ -82,6 +82,7 @@ func (s *Search) Run(c *cobra.Command) (*runner.Result, error) {
 	}
 
 	r.outcome.requireChecks(s.Options)
+	r.outcome.keptGoing = s.Options.KeepGoing
 	result := r.outcome.Report()
 	if u := r.upgrade; u != nil {
 		u.outcome.LogNote = r.outcome.LogNote
