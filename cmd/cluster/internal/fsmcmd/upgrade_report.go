@@ -35,7 +35,8 @@ func (u *upgradeRun) addFailures(r *runner.Result) {
 		return
 	}
 
-	if r.Verdict == runner.Undecided {
+	// The summary of the other checks has their caveats, which would be lost with it.
+	if r.Verdict != runner.Violation {
 		r.Notes = append(r.Notes, "note: apart from the upgrade, "+r.Terms.Render(r.Wording()))
 	}
 	r.ConcludeViolation(violations[0])

@@ -43,7 +43,8 @@ func TestUpgradeHasItsOwnVerdict(t *testing.T) {
 		{name: "other violation", others: clock, want: runner.Violation, summary: "clock", note: "from ./old held"},
 		{name: "undecided and other violation", upgrade: open, others: clock, want: runner.Violation,
 			note: "./old is undecided"},
-		{name: "violation", upgrade: lost, want: runner.Violation, summary: "values are lost"},
+		{name: "violation", upgrade: lost, others: fsmcheck.Result{Caveats: []string{"no kills"}}, want: runner.Violation,
+			summary: "values are lost", note: "apart from the upgrade, no check failed in 5 steps, but no kills"},
 		{name: "both fail", upgrade: lost, others: clock, want: runner.Violation, summary: "values are lost"},
 	} {
 		c.upgrade.Stats = judged
