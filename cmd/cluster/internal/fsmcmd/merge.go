@@ -37,7 +37,7 @@ var onlyInModules = []string{metadata.UntestedBatches, metadata.UntestedConfigur
 func (m *merger) addSearch(keepGoing bool) {
 	r, o := m.result, m.outcome
 	if m.onlyUpgrade {
-		m.addBuildNotes()
+		m.addJudgeNotes()
 		m.addCause()
 		return
 	}
@@ -49,7 +49,7 @@ func (m *merger) addSearch(keepGoing bool) {
 		violations = slices.DeleteFunc(violations, isLater)
 	}
 	m.addFailures(o.failures(violations), o.failures(o.Warnings))
-	m.addBuildNotes()
+	m.addJudgeNotes()
 
 	r.Raced += o.Stats.Raced
 	r.CorpusFiles.Total += m.files
@@ -108,10 +108,10 @@ func (m *merger) addNote(text string) {
 	m.result.Notes = append(m.result.Notes, display.OneLine("note: the native run of "+m.app.Name+": "+text))
 }
 
-// addBuildNotes adds the warnings of the native build, which the verdict only counts.
-func (m *merger) addBuildNotes() {
-	for _, warning := range m.outcome.warningNotes {
-		m.addNote(warning)
+// addJudgeNotes adds the notes of the judge, and the warnings of its build, which the verdict only counts.
+func (m *merger) addJudgeNotes() {
+	for _, note := range m.outcome.bareNotes {
+		m.addNote(note)
 	}
 }
 
@@ -153,7 +153,7 @@ func (m *merger) addReplay() *runner.Result {
 	r.Replays = append(r.Replays, own.Replays...)
 	r.Interrupted = r.Interrupted || own.Interrupted
 	m.addFailures(own.Violations, own.Warnings)
-	m.addBuildNotes()
+	m.addJudgeNotes()
 	m.addCause()
 	if own.Verdict != runner.Undecided {
 		r.AddSupplement(m.sentence(), nil)

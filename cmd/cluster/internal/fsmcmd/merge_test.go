@@ -124,6 +124,23 @@ func TestVerdictHasWhatTheNativeBuildLeftOut(t *testing.T) {
 	}
 }
 
+func TestTheJudgesNotesAccompanyEveryVerdict(t *testing.T) {
+	for _, result := range []fsmcheck.Result{{}, {Undecided: []string{"a"}}, {Violations: []*fsmcheck.Violation{{}}}} {
+		result.Stats = judged
+		result.Notes = []string{"Apply is slow"}
+		var o Outcome
+		o.add(&result)
+
+		ofModule := &runner.Result{Verdict: runner.Held}
+		newMerger(ofModule, o).addSearch(false)
+		for _, r := range []*runner.Result{o.Report(), ofModule} {
+			if strings.Count(fmt.Sprint(r.Notes), "Apply is slow") != 1 {
+				t.Errorf("%s has the notes %q", r.Verdict, r.Notes)
+			}
+		}
+	}
+}
+
 func TestSupplementAddsEveryDifferenceInMemory(t *testing.T) {
 	in := func(subject string, shapes accept.Shapes) *fsmcheck.Violation {
 		v := &fsmcheck.Violation{Key: subject,

@@ -33,8 +33,8 @@ type Outcome struct {
 	LogNote string
 
 	notes []string
-	// warningNotes has those of the notes that are warnings, without their label.
-	warningNotes []string
+	// bareNotes has the same notes without their labels.
+	bareNotes []string
 
 	// These are as in fsmbuild.Built.
 	sources     []gobuild.File
@@ -79,7 +79,7 @@ func (o *Outcome) addBuild(b *fsmbuild.Built) {
 
 func (o *Outcome) warn(text string) {
 	o.notes = append(o.notes, "warning: "+text)
-	o.warningNotes = append(o.warningNotes, text)
+	o.bareNotes = append(o.bareNotes, text)
 }
 
 // add adds one result of the judge.
@@ -94,6 +94,7 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.HasOnlyOldLogs = o.HasOnlyOldLogs || r.HasOnlyOldLogs
 	o.NotGenerated = cmp.Or(o.NotGenerated, r.NotGenerated)
 	o.Reached = r.Reached // it is shown only for a search, which has one result
+	o.bareNotes = ordered.Add(o.bareNotes, r.Notes...)
 	for _, note := range r.Notes {
 		o.notes = ordered.Add(o.notes, "note: "+note)
 	}
