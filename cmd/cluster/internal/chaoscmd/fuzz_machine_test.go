@@ -165,6 +165,15 @@ func TestPassOfANativeMachine(t *testing.T) {
 	wantParts(t, "the text", text, "\nUNDECIDED: too few kinds succeeded\n", "See machine.log.")
 }
 
+func TestAPassSaysOnceThatTheServerDidNotRun(t *testing.T) {
+	for _, asJSON := range []bool{false, true} {
+		text, code := endMachine(t, fsmcheck.Result{Stats: fsmcheck.Stats{Judged: 2, Entries: 9}}, asJSON)
+		if code != cli.ExitOK || strings.Count(text, "callers, callbacks or timers") != 1 {
+			t.Errorf("exit code %d:\n%s", code, text)
+		}
+	}
+}
+
 func TestEachOutputCountsKills(t *testing.T) {
 	r := fsmcheck.Result{Stats: fsmcheck.Stats{Judged: 2, Entries: 9, Kills: 7, FailedWrites: 1, Raced: 2}}
 	const counts = "on 2 logs, with 7 kills (power loss was not tried) and 1 failed write and 2 logs under the race"

@@ -170,12 +170,18 @@ func stepLines(r *runner.Result, v *runner.Failure) []string {
 	return v.EventLines()
 }
 
+// serverNote says what no search of a raft.FSM covers. A pass would otherwise seem to vouch for the whole server.
+const serverNote = "note: only the raft.FSM's own methods ran, not your server's callers, callbacks or timers"
+
 // end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
 func (f *fuzzOutput) end(r *runner.Result) error {
 	r.Arrange()
 	fsmcmd.AddReaders(f.c, r, application.PackageDirs(f.o.own.Modules))
 	cli.SetStep(f.c, "")
 	accepted := r.CountAccepted(f.isWholeSearch(r))
+	if r.HasMachine() && r.Verdict == runner.Held && r.Replays == nil {
+		r.Notes = append(r.Notes, serverNote)
+	}
 
 	report, saveErr := f.save(r)
 	f.recordSearch(r, report, accepted)
