@@ -160,8 +160,9 @@ func badgerImage(w *walker, v reflect.Value) *Image {
 		return w.store(library.Badger, out)
 	}
 
+	operators, writers := splitMergeOperators(w.transactionsOn(library.Badger, v))
+
 	// A WriteBatch commits parts of itself in the background.
-	writers := w.transactionsOn(library.Badger, v)
 	if len(writers) > 1 || writers != nil && writers[0].Type().Elem().Name() == "WriteBatch" {
 		return w.unsettled(library.Badger, writers[0])
 	}
@@ -175,7 +176,7 @@ func badgerImage(w *walker, v reflect.Value) *Image {
 				open(txn[0].Elem().FieldByName(name)).Set(open(writers[0].Elem().FieldByName(name)))
 			}
 		}
-		out = w.badgerRows(callWithZeros(txn[0].MethodByName("NewIterator"))[0])
+		out = w.badgerRows(callWithZeros(txn[0].MethodByName("NewIterator"))[0], operators)
 	})})[0]
 	if !failure.IsNil() {
 		panic(failure.Interface())
@@ -183,7 +184,7 @@ func badgerImage(w *walker, v reflect.Value) *Image {
 	return w.store(library.Badger, out)
 }
 
-func (w *walker) badgerRows(iterator reflect.Value) *Image {
+func (w *walker) badgerRows(iterator reflect.Value, operators map[string]mergeOperator) *Image {
 	it := iterator.Interface().(interface {
 		Rewind()
 		Valid() bool
@@ -202,11 +203,18 @@ func (w *walker) badgerRows(iterator reflect.Value) *Image {
 			ExpiresAt() uint64
 		})
 		value, err := item.ValueCopy(nil)
+		operator := operators[string(item.Key())]
+		if operator != nil {
+			value, err = operator.Get()
+		}
 		if err != nil {
 			panic(err)
 		}
 
 		row := w.row(item.Key(), value)
+		if operator == nil && isOperand(reflect.ValueOf(item)) {
+			row.Image = w.unmerged()
+		}
 		if item.UserMeta() != 0 || item.ExpiresAt() != 0 {
 			row.Image = join(Record, []Part{{".Value", row.Image},
 				{".UserMeta", w.walkAny(item.UserMeta())}, {".ExpiresAt", w.walkAny(item.ExpiresAt())}})

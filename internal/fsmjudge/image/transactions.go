@@ -13,7 +13,8 @@ import (
 //
 // Only those count that the machine's fields reach. Any other may be in use by another goroutine.
 
-// transaction is an open transaction, a batch, or a connection that the machine has taken from its pool.
+// transaction is an open transaction, a batch, a merge operator, or a connection that the machine has taken from its
+// pool.
 type transaction struct {
 	// handle points to the library's struct.
 	handle reflect.Value
@@ -34,6 +35,9 @@ func (r *rules) storeOfTransaction(t reflect.Type) string {
 		if fork := db.Type.Elem(); fork.PkgPath() == t.PkgPath() && r.readsAsBolt(fork) {
 			return library.Bolt
 		}
+	}
+	if isMergeOperator(t) {
+		return library.Badger
 	}
 	return library.StoreOfTransaction(t.PkgPath(), t.Name())
 }
@@ -154,7 +158,7 @@ func mayHaveWrites(store string, v reflect.Value) bool {
 		if has("txn") { // a WriteBatch
 			return mayHaveWrites(store, v.FieldByName("txn").Elem())
 		}
-		return has("pendingWrites") && !has("discarded")
+		return isMergeOperator(v.Type()) || has("pendingWrites") && !has("discarded")
 	case library.Pebble:
 		return has("count") && !has("applied")
 	case library.LevelDB:
