@@ -1,0 +1,65 @@
+package judgetest
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// cutCases has the disks and traits of testdata/register. text is a regular expression.
+var cutCases = []struct {
+	traits, word, text string
+	warnings           int
+}{
+	{traits: "journal", word: "held"},
+	{traits: "journal resumes", word: "held"},
+	{traits: "journal truncates", word: "held"},
+	{traits: "file", word: "held"},
+	{traits: "file copies", word: "held"},
+	{traits: "slots", word: "held"},
+	{traits: "mapping", word: "held"},
+	{traits: "bbolt", word: "held"},
+	{traits: "sqlite delete", word: "held"},
+	{traits: "sqlite wal", word: "held"},
+	{traits: "buntdb", word: "held"},
+
+	{traits: "buntdb two-commits", word: "1 of crashes"},
+}
+
+// TestCutWrites judges machines whose writes cross the end of a page, with --fail-on disk-errors.
+func TestCutWrites(t *testing.T) {
+	longtest.Require(t, "links a test binary")
+	if err := sandbox.CanWatch(); err != nil {
+		facility.Skip(t, err, facility.Sandbox)
+	}
+	built, err := fsmbuild.Build(t.Context(), "testdata/register", fsmbuild.Options{Scratch: t.TempDir()})
+	Check(t, nil, err)
+	logs := []fsmlog.Log{Log(slices.Repeat([]string{"add a", "delete b"}, 5)...)}
+
+	for _, c := range cutCases {
+		t.Run(c.traits, func(t *testing.T) {
+			p, o := Run(t, built.Program.Binary, c.traits)
+			p.Blocks = built.Program.Blocks
+			o.FailOnDiskErrors = true
+
+			result, err := fsmcheck.Search(t.Context(), p, logs, o)
+			word, text := Text(Check(t, result, err))
+			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) {
+				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
+			}
+			if word != "held" {
+				replayFault(t, p, result.Violations[0], o)
+			} else if len(result.Warnings) != c.warnings || result.Stats.Kills == 0 || strings.Contains(text, "judged") {
+				t.Errorf("want %d warnings, and only judged faults; got %d kills:\n%s", c.warnings, result.Stats.Kills, text)
+			}
+		})
+	}
+}
