@@ -22,12 +22,28 @@ type Change struct {
 	Verb Verb
 	// Path begins with Command.Dir as that was given. It is the old name for Rename, and the new one for Link.
 	Path string
-	// Tear, unless it is nil, carries out a part of a write, and reports whether it could. It may be called only during
-	// Command.OnChange, whose answer must then be Hold.
+	// Tear, unless it is nil, carries out about half of an append of over a page, and reports whether it could. It may
+	// be called only during Command.OnChange, whose answer must then be Hold.
 	Tear func() bool
+	// OnKill has the places at which a kill can end a write. After such a cut, the answer must be Hold.
+	OnKill Cuts
+	// OnFullDisk has those beyond the file's end. After such a cut, the answer must be Proceed, and the call returns a
+	// short count.
+	OnFullDisk Cuts
 	// Call has the number of the system call and its first two arguments, which identify it in a stack trace.
 	Call [3]uint64
 }
+
+// Cuts are ends of a file's pages that lie inside a write. Of the calls that write, pwritev2, sendfile and splice have
+// none.
+type Cuts struct {
+	Count int
+	cut   func(nth int) bool
+}
+
+// At ends the write at the nth cut, from 1 on, or at the last if there are fewer. It reports whether it could, and may
+// be called only during Command.OnChange.
+func (c Cuts) At(nth int) bool { return nth > 0 && c.Count > 0 && c.cut(min(nth, c.Count)) }
 
 // Answer says what becomes of a Change.
 type Answer int

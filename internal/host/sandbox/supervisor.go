@@ -33,6 +33,8 @@ type supervisor struct {
 	// These are Command.OnChange and Command.Dir.
 	onChange func(Change) Answer
 	givenDir string
+	// afterAnswer, unless it is nil, ends the shortening of the current call.
+	afterAnswer func()
 }
 
 // serve answers calls until the program has ended.
@@ -61,6 +63,10 @@ func (s *supervisor) answer() error {
 	}
 
 	d := s.decide(r)
+	if s.afterAnswer != nil {
+		defer s.afterAnswer()
+		s.afterAnswer = nil
+	}
 	if d.hold {
 		return nil
 	}

@@ -4,7 +4,6 @@ package sandbox
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,9 +28,12 @@ func CanWatch() error {
 func (s *supervisor) decideOnChange(original *request) decision {
 	r := withModernCall(original)
 	d, c := proceed, Change{}
+	var write *pendingWrite
 	switch index, isWrite := launcher.WriteCalls[r.call]; {
 	case isWrite:
-		c = r.changeOfContent(index)
+		if c = r.changeOfContent(index); c.Verb == Write {
+			write = r.pendingWrite(index, c.Path)
+		}
 	case r.call == unix.SYS_MSYNC:
 		d.skip = true
 		c.Verb = Commit
@@ -48,6 +50,15 @@ func (s *supervisor) decideOnChange(original *request) decision {
 	}
 
 	c.Call = [3]uint64{uint64(original.call), original.args[0], original.args[1]}
+	if write != nil {
+		c.Tear = write.tear()
+		c.OnKill = write.cuts(0, write.storeUpTo)
+		c.OnFullDisk = write.cuts(write.fileSize+1, func(end int64) bool {
+			s.afterAnswer = write.shortenTo(end)
+			return s.afterAnswer != nil
+		})
+	}
+
 	switch s.onChange(c) {
 	case Hold:
 		return decision{hold: true}
@@ -146,12 +157,7 @@ func (r *request) changeOfContent(index int) Change {
 	case unix.SYS_COPY_FILE_RANGE, unix.SYS_SPLICE:
 		return changeIf(r.args[4] > 0 && !r.readsAtEnd(0), Write, path)
 	}
-
-	c := changeIf(r.args[2] > 0, Write, path)
-	if r.call == unix.SYS_WRITE || r.call == unix.SYS_PWRITE64 {
-		c.Tear = r.tear(path, file.Size)
-	}
-	return c
+	return changeIf(r.args[2] > 0, Write, path)
 }
 
 // readsAtEnd reports whether the source of a copy is exhausted, as in the last call of io.Copy. The arguments from
@@ -164,46 +170,4 @@ func (r *request) readsAtEnd(index int) bool {
 	}
 	offset, _, err := source.descriptorState()
 	return err == nil && offset >= info.Size()
-}
-
-// maxTorn limits the bytes that Change.Tear copies from the program.
-const maxTorn = 16 << 20
-
-// tear returns Change.Tear for a write to a file of the given size, or nil unless it appends more than a page. Linux
-// looks for a fatal signal between the pages that it copies to its cache, which O_DIRECT bypasses.
-func (r *request) tear(path string, size int64) func() bool {
-	page, length := int64(os.Getpagesize()), int64(r.args[2])
-	if length <= page {
-		return nil
-	}
-
-	offset, flags, err := r.descriptorState()
-	if r.call == unix.SYS_PWRITE64 {
-		offset = int64(r.args[3])
-	}
-	appends := offset == size || flags&unix.O_APPEND != 0
-	writesToCache := flags&unix.O_ACCMODE != unix.O_RDONLY && flags&unix.O_DIRECT == 0
-	if err != nil || !appends || !writesToCache {
-		return nil
-	}
-
-	return func() bool {
-		f, err := os.OpenFile(r.descriptorFile(), os.O_WRONLY|os.O_APPEND, 0)
-		if err != nil {
-			return false
-		}
-		defer f.Close()
-
-		// Since then, another thread may have ended a write, or reused the descriptor for a file outside the folder.
-		opened, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", f.Fd()))
-		if info, err := f.Stat(); err != nil || info.Size() != size || opened != path {
-			return false
-		}
-		end := (size + max(page, min(length/2, maxTorn))) / page * page
-		data, err := r.memory(r.args[1], uint64(end-size))
-		if err == nil {
-			_, err = f.Write(data)
-		}
-		return err == nil
-	}
 }

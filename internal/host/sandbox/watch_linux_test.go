@@ -1,8 +1,11 @@
 package sandbox
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -46,7 +49,69 @@ var watchActions = map[string]func(arg string) error{
 		appending, _ := unix.Open("a", unix.O_WRONLY|unix.O_APPEND, 0)
 		return errors.Join(err, errorOf(unix.Write(fd, data[1:])), errorOf(unix.Write(appending, data)))
 	},
+	"write pages": func(call string) error {
+		_, err := writePages(call)
+		return err
+	},
+	"write pages to a full disk": func(call string) error {
+		fd, err := writePages(call)
+		if err != io.ErrShortWrite {
+			return fmt.Errorf("got %v, want a short write", err)
+		}
+		offset, _ := unix.Seek(fd, 0, unix.SEEK_CUR)
+		if isPositional := strings.HasPrefix(call, "p"); !isPositional && offset != 3*pageSize {
+			return fmt.Errorf("the descriptor is at %d", offset)
+		}
+		return os.WriteFile("later", make([]byte, 5*pageSize), 0o600) // no limit may remain
+	},
 	"find no space": func(string) error { return wantErrno(os.Mkdir("a", 0o700), unix.ENOSPC) },
+}
+
+// cutCalls are the arguments of writePages.
+var cutCalls = []string{"write", "pwrite", "writev", "pwritev", "copy", "pcopy"}
+
+// pagesData is the data of writePages, whose file has a page and a half of zeros before.
+func pagesData() []byte { return bytes.Repeat([]byte("1234567"), int(4*pageSize/7)) }
+
+// writePages makes one call that writes pagesData from the offset 10 on. The ends of three pages lie inside it.
+func writePages(call string) (fd int, err error) {
+	data := pagesData()[:4*pageSize-20]
+	fd, _ = unix.Open("a", unix.O_RDWR|unix.O_CREAT, 0o600)
+	_ = errors.Join(unix.Ftruncate(fd, pageSize*3/2), os.WriteFile("source", append([]byte("."), data...), 0o600))
+	source, _ := unix.Open("source", unix.O_RDONLY, 0)
+	if !strings.HasPrefix(call, "p") {
+		_ = errors.Join(errorOf(unix.Seek(fd, 10, unix.SEEK_SET)), errorOf(unix.Seek(source, 1, unix.SEEK_SET)))
+	}
+
+	n, vector := 0, [][]byte{data[:5], data[5 : 3*pageSize], data[3*pageSize:]}
+	switch call {
+	case "write":
+		n, err = unix.Write(fd, data)
+	case "pwrite":
+		n, err = unix.Pwrite(fd, data, 10)
+	case "writev":
+		n, err = unix.Writev(fd, vector)
+	case "pwritev":
+		n, err = unix.Pwritev(fd, vector, 10)
+	case "copy":
+		n, err = unix.CopyFileRange(source, nil, fd, nil, 1<<30, 0)
+	case "pcopy":
+		n, err = unix.CopyFileRange(source, new(int64(1)), fd, new(int64(10)), 1<<30, 0)
+	}
+	if err == nil && n < len(data) {
+		err = io.ErrShortWrite
+	}
+	return fd, err
+}
+
+// wantPages checks that the file of writePages has its data up to the end of a page.
+func wantPages(t *testing.T, h host, pages int64) {
+	t.Helper()
+	want := make([]byte, max(pages*pageSize, pageSize*3/2))
+	copy(want[10:pages*pageSize], pagesData())
+	if got, err := os.ReadFile(filepath.Join(h.own, "a")); !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes (%v), want %d with the data of %d pages", len(got), err, len(want), pages)
+	}
 }
 
 func newWatchedHost(t *testing.T, onChange func(Change) Answer) host {
@@ -95,6 +160,62 @@ func TestOnlyALargeAppendIsTorn(t *testing.T) {
 	facility.Require(t, err, facility.Sandbox)
 	if data, err := os.ReadFile(filepath.Join(h.own, "a")); len(data) != 5*os.Getpagesize() {
 		t.Errorf("got %d bytes (%v), want five pages", len(data), err)
+	}
+}
+
+func TestAKillCutsAWriteAtAPageEnd(t *testing.T) {
+	for _, call := range cutCalls {
+		for nth, pages := range map[int]int64{1: 1, 9: 3} {
+			t.Run(fmt.Sprint(call, nth), func(t *testing.T) {
+				ctx, kill := context.WithCancel(t.Context())
+				defer kill()
+				h := newWatchedHost(t, func(c Change) Answer {
+					if filepath.Base(c.Path) != "a" || !c.OnKill.At(nth) {
+						return Proceed
+					}
+					kill()
+					return Hold
+				})
+				_, err := Run(ctx, h.command(t, "write pages", call))
+				facility.Require(t, err, facility.Sandbox)
+				wantPages(t, h, pages)
+			})
+		}
+	}
+}
+
+// The first page end lies inside the file, so the second cut is at the end of the third page.
+func TestAFullDiskCutsAWriteOnlyBeyondTheFile(t *testing.T) {
+	for _, call := range cutCalls {
+		t.Run(call, func(t *testing.T) {
+			h := newWatchedHost(t, func(c Change) Answer {
+				if filepath.Base(c.Path) == "a" {
+					c.OnFullDisk.At(2)
+				}
+				return Proceed
+			})
+			if result, output := h.run(t, "write pages to a full disk", call); !result.Succeeded {
+				t.Error(output)
+			}
+			wantPages(t, h, 3)
+		})
+	}
+}
+
+func TestOnlyPageEndsInsideAWriteAreCuts(t *testing.T) {
+	for name, c := range map[string]struct {
+		write              pendingWrite
+		onKill, onFullDisk int
+	}{
+		"a whole page":       {write: pendingWrite{offset: pageSize, length: pageSize}},
+		"a small append":     {write: pendingWrite{offset: 10, length: 10, fileSize: 10}},
+		"one across the end": {pendingWrite{offset: pageSize - 1, length: 2, fileSize: pageSize - 1}, 1, 1},
+		"an overwrite":       {write: pendingWrite{length: 3 * pageSize, fileSize: 3 * pageSize}, onKill: 2},
+	} {
+		onKill, onFullDisk := c.write.cuts(0, nil).Count, c.write.cuts(c.write.fileSize+1, nil).Count
+		if onKill != c.onKill || onFullDisk != c.onFullDisk {
+			t.Errorf("%s: got %d cuts for a kill, and %d for a full disk", name, onKill, onFullDisk)
+		}
 	}
 }
 
