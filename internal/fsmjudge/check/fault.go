@@ -31,6 +31,8 @@ type Fault struct {
 	Batch int
 	// FailsWrite fails the change in place of the kill. Tears lets a part of it happen before the kill.
 	FailsWrite, Tears bool
+	// PageEnd is as in session.Interrupt. Unlike Tears, it applies to any write that crosses the end of a page.
+	PageEnd int
 	// Again, unless it is zero, is the point of a second kill during the recovery.
 	Again session.Point
 	// RestartsLater adds a clean restart at the end, which reads what was appended to a torn file.

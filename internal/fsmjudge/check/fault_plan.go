@@ -183,7 +183,7 @@ func (p Plan) untilFault(s Script, effect session.Effect) Ops {
 	case InInstall: // raft has stored the snapshot before it calls Restore
 		before, call = slices.Concat(upTo(s.Cut), Ops{session.Open{}}, s.prepare(0, s.Lag)), session.Restore{}
 	}
-	return append(before, session.Interrupt{Op: call, At: p.At, By: effect})
+	return append(before, session.Interrupt{Op: call, At: p.At, By: effect, PageEnd: p.PageEnd})
 }
 
 // recovery returns a start with n committed entries. Any server must restore a snapshot that its disk has never held.

@@ -31,15 +31,22 @@ type Interrupt struct {
 	Op Op
 	At Point
 	By Effect
+	// PageEnd, unless it is 0, selects one of the write's sandbox.Cuts, up to which it stores its data before the kill
+	// or the failure. A write without any is prevented as a whole.
+	PageEnd int
 }
 
 // Interruption is the result of an Interrupt.
 type Interruption struct {
 	// Points has the changes that the operation has reached.
 	Points []Point
+	// LongWrites has those of them that can be cut.
+	LongWrites []LongWrite
 	// Change is the one that was prevented, such as "write sums.db", or "".
 	Change string
 	IsKill bool
+	// IsCut is set if a write has ended at Interrupt.PageEnd.
+	IsCut bool
 	// Place is set for a kill at a change.
 	Place protocol.Place
 	// HasSnapshot is set if raft's store had one afterwards.
@@ -117,7 +124,7 @@ func (op Interrupt) watch(s *Session) (Interruption, *Failure) {
 		return Interruption{}, nil
 	}
 
-	w := &watch{at: op.At, by: op.By, counts: map[sandbox.Verb]int{}}
+	w := &watch{at: op.At, by: op.By, pageEnd: op.PageEnd, counts: map[sandbox.Verb]int{}}
 	s.host.watch.Store(w)
 	defer s.host.watch.Store(nil)
 	f := op.Op.run(s)
@@ -148,6 +155,8 @@ func (op Interrupt) print(st *Story) {
 
 	switch {
 	case !seen.IsFault():
+	case !seen.IsKill && seen.IsCut:
+		st.Add("in %s, the disk fills up, so one attempt to %s stores only a part%s", call, seen.Change, seen.AtClause())
 	case !seen.IsKill:
 		st.Add("in %s, one attempt to %s fails with ENOSPC%s", call, seen.Change, seen.AtClause())
 	case seen.Change == "":

@@ -17,10 +17,18 @@ type Point struct {
 	Nth  int
 }
 
+// LongWrite is a write that crosses the end of a page.
+type LongWrite struct {
+	At Point
+	// OnKill and OnFullDisk count its cuts, as in sandbox.Change.
+	OnKill, OnFullDisk int
+}
+
 // watch follows the changes of files during an Interrupt. The sandbox's supervisor shares it.
 type watch struct {
-	at Point
-	by Effect
+	at      Point
+	by      Effect
+	pageEnd int
 	// killing ends once a process that has reached the point is dead, and seen.Place is set.
 	killing sync.WaitGroup
 
@@ -28,6 +36,8 @@ type watch struct {
 	counts map[sandbox.Verb]int
 	seen   Interruption
 	isOver bool
+	// fullFile is the path of a shortened write, until the next write to it has failed.
+	fullFile string
 }
 
 // tempDirName matches the folders that t.TempDir creates, from Host.Folder.
@@ -52,23 +62,42 @@ func (w *watch) answer(c sandbox.Change, p *process.Process) sandbox.Answer {
 		return sandbox.Hold
 	case w.isOver:
 		return sandbox.Proceed
+	case c.Verb == sandbox.Write && c.Path == w.fullFile: // a short count has no error, so programs write the rest
+		w.fullFile = ""
+		return sandbox.NoSpace
 	}
 
 	w.counts[c.Verb]++
 	here := Point{Verb: c.Verb, Nth: w.counts[c.Verb]}
 	w.seen.Points = append(w.seen.Points, here)
+	if c.OnKill.Count > 0 {
+		long := LongWrite{At: here, OnKill: c.OnKill.Count, OnFullDisk: c.OnFullDisk.Count}
+		w.seen.LongWrites = append(w.seen.LongWrites, long)
+	}
 	if here != w.at {
 		return sandbox.Proceed
 	}
+	return w.interrupt(c, p)
+}
 
+// interrupt answers the change at the point. The caller holds the lock.
+func (w *watch) interrupt(c sandbox.Change, p *process.Process) sandbox.Answer {
 	w.seen.Change = string(c.Verb)
 	if c.Path != "" {
 		w.seen.Change += " " + filepath.Base(c.Path)
 	}
+
 	if w.by == FailWrite {
-		return sandbox.NoSpace
+		if !c.OnFullDisk.At(w.pageEnd) {
+			return sandbox.NoSpace
+		}
+		w.seen.IsCut = true
+		w.fullFile = c.Path
+		return sandbox.Proceed
 	}
-	if w.by == TearAndKill && c.Tear != nil && c.Tear() {
+
+	w.seen.IsCut = c.OnKill.At(w.pageEnd)
+	if w.seen.IsCut || w.by == TearAndKill && c.Tear != nil && c.Tear() {
 		w.seen.Change = "finish writing " + filepath.Base(c.Path)
 	}
 
