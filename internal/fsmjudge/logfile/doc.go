@@ -21,6 +21,10 @@
 //	fail-on disk-errors
 //	fault error in apply at write 2
 //
+// Version 4 adds the word page-end to a fault. Only a file with that word has it.
+//
+//	fault error in apply at write 2 page-end 1
+//
 // Parse also reads the entries of a sequence (package sequence) that was saved for the same machine as a module.
 //
 // # Invariants

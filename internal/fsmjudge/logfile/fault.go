@@ -11,11 +11,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// maxChanges limits the number of a change within one call.
+// maxChanges limits the number of a change within one call, and that of a page end within one write.
 const maxChanges = 1_000_000_000
 
-var errFaultSyntax = errors.New(`want "fault kill|error in CALL [at CHANGE N] [torn] [batch N] [again CHANGE N] ` +
-	`[restart-later]"`)
+var errFaultSyntax = errors.New(`want "fault kill|error in CALL [at CHANGE N] [torn] [page-end N] [batch N] ` +
+	`[again CHANGE N] [restart-later]"`)
 
 func faultLine(f *check.Fault) string {
 	line := "fault kill in " + string(f.In)
@@ -28,6 +28,9 @@ func faultLine(f *check.Fault) string {
 	}
 	if f.Tears {
 		line += " torn"
+	}
+	if f.PageEnd > 0 {
+		line += fmt.Sprintf(" page-end %d", f.PageEnd)
 	}
 	if f.Batch > 0 {
 		line += fmt.Sprintf(" batch %d", f.Batch)
@@ -68,6 +71,8 @@ func (p *parser) fault() (_ *check.Fault, err error) {
 			f.Batch, err = p.positive(field, maxEntries)
 		case "torn":
 			f.Tears = true
+		case "page-end":
+			f.PageEnd, err = p.positive(field, maxChanges)
 		case "restart-later":
 			f.RestartsLater = true
 		default:

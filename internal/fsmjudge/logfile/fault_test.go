@@ -22,6 +22,10 @@ func TestStoredFaultsParse(t *testing.T) {
 		"version3-disk-errors.txt": {failOn: fsmlog.DiskErrors,
 			fault: check.Fault{In: check.InInstall, At: session.Point{Verb: sandbox.Create, Nth: 1}, FailsWrite: true}},
 		"version3-upgrade.txt": {failOn: fsmlog.UpgradeDifferences, fault: check.Fault{In: check.InShutdown}},
+		"version4.txt": {fault: check.Fault{In: check.InApply, At: session.Point{Verb: sandbox.Write, Nth: 1},
+			PageEnd: 2}},
+		"version4-disk-errors.txt": {failOn: fsmlog.DiskErrors, fault: check.Fault{In: check.InApply,
+			At: session.Point{Verb: sandbox.Write, Nth: 2}, FailsWrite: true, PageEnd: 1, RestartsLater: true}},
 	} {
 		text, _ := os.ReadFile("testdata/" + name)
 		f, err := Parse(name, text)
@@ -42,6 +46,8 @@ func TestInvalidFaults(t *testing.T) {
 		"fault kill in apply at write 0":       "invalid write",
 		"fault kill in apply batch 9999999999": "invalid batch",
 		"fault kill in apply torn torn":        `"torn" twice`,
+		"fault kill in apply page-end 0":       "invalid page-end",
+		"fault kill in apply page-end 1":       "needs a file of version 4",
 		"fail-on crashes":                      `want "fail-on disk-errors"`,
 	} {
 		if _, err := Parse("f", []byte("lockstep-log 3\n"+line)); err == nil || !strings.Contains(err.Error(), want) {

@@ -18,6 +18,7 @@ const (
 	plainVersion  = "1"
 	markedVersion = "2" // adds the mark of a generated command
 	faultVersion  = "3" // adds faults, and the problems that came with them
+	cutVersion    = "4" // adds the page end of a fault
 	firstLine     = sequence.LogFormatName + " " + plainVersion
 )
 
@@ -37,16 +38,21 @@ func (f *File) HasGenerated() bool { return slices.ContainsFunc(f.Entries, isMar
 
 func isMarked(e fsmlog.Entry) bool { return e.IsGenerated && !e.IsConfiguration }
 
-func (f *File) needsFaultVersion() bool {
-	return f.Fault != nil || f.FailOn != "" || faultProblems.Has(f.Problem)
+// headVersion returns the lowest version that can hold the lines before the entries.
+func (f *File) headVersion() string {
+	switch {
+	case f.Fault != nil && f.Fault.PageEnd > 0:
+		return cutVersion
+	case f.Fault != nil, f.FailOn != "", faultProblems.Has(f.Problem):
+		return faultVersion
+	}
+	return plainVersion
 }
 
 // Format returns the text of f, with a comment at its head. describe is as in fsmprogram.Program, and may be nil.
 func (f *File) Format(comment string, describe func(data []byte) string) []byte {
-	version := plainVersion
-	if f.needsFaultVersion() {
-		version = faultVersion
-	} else if f.HasGenerated() {
+	version := f.headVersion()
+	if version == plainVersion && f.HasGenerated() {
 		version = markedVersion
 	}
 

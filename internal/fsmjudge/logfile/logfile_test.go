@@ -92,7 +92,7 @@ func TestErrorsNameTheLineAndTheCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"# nothing\n":                  "f: the file is empty",
 		"command":                      "f:1: this is not a log",
-		"lockstep-log 4":               `f:1: the file has version "4", and this program reads versions 1 to 3`,
+		"lockstep-log 5":               `f:1: the file has version "5", and this program reads versions 1 to 4`,
 		head + "problem races":         "f:2: this line needs a file of version 3",
 		head + "command generated":     `f:2: "generated" marks only a command, in a file of version 2`,
 		head + "batch 2":               `f:2: unknown line "batch"`,

@@ -117,9 +117,9 @@ func (p *parser) line(keyword string) (err error) {
 	switch keyword {
 	case sequence.LogFormatName:
 		p.version = p.word()
-		if !slices.Contains([]string{plainVersion, markedVersion, faultVersion}, p.version) {
+		if !slices.Contains([]string{plainVersion, markedVersion, faultVersion, cutVersion}, p.version) {
 			err = fmt.Errorf("the file has version %q, and this program reads versions %s to %s: use a newer Lockstep",
-				display.Shortened(p.version), plainVersion, faultVersion)
+				display.Shortened(p.version), plainVersion, cutVersion)
 		}
 	case "problem":
 		p.file.Problem = fsmlog.Problem(p.keyword())
@@ -143,8 +143,8 @@ func (p *parser) line(keyword string) (err error) {
 			display.Shortened(keyword))
 	}
 
-	if err == nil && p.file.needsFaultVersion() && p.version != faultVersion {
-		err = fmt.Errorf("this line needs a file of version %s", faultVersion)
+	if needed := p.file.headVersion(); err == nil && p.version < needed { // each version is one digit
+		err = fmt.Errorf("this line needs a file of version %s", needed)
 	}
 	if err == nil && !p.atEnd() {
 		err = fmt.Errorf("unexpected %q at the end of the line", display.Shortened(p.rest))
