@@ -21,7 +21,7 @@ func locate(all []goroutine, held [3]uint64) (best protocol.Place) {
 	}
 
 	// Several goroutines may be in C, and Persist may be open during another call.
-	bestRank := 0
+	bestRank, isOfStore := 0, false
 	for _, g := range all {
 		rank := 0
 		if isHeld(g) {
@@ -38,10 +38,13 @@ func locate(all []goroutine, held [3]uint64) (best protocol.Place) {
 		at := sources.PlaceOf(g.stack)
 		if at.InStore {
 			rank++
+			isOfStore = isOfStore || at.Lines == nil && isHeld(g)
 		}
 		if at.Lines != nil && rank > bestRank {
 			best, bestRank = at, rank
 		}
 	}
+
+	best.InStore = best.InStore || isOfStore
 	return best
 }

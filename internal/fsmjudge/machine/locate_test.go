@@ -26,6 +26,8 @@ func TestLocate(t *testing.T) {
 			{"syscall", in(sqlite+"_Cfunc_open()") + in(sqlite+"(*SQLiteDriver).Open()") + at("cgo.go:5")}},
 		"{[a_test.go:6] false false}": {{"select", at("a_test.go:6") + in("testing.(*common).runCleanup()")}},
 		"{[] false false}":            {{"syscall", write}},
+		"{[a.go:7] true false}": {{"syscall", write + in(level+"(*DB).tCompaction()")},
+			{"select", at("a.go:7") + open}},
 	} {
 		if got := fmt.Sprint(locate(append([]goroutine{reader}, all...), [3]uint64{1, 7, 0xc0})); got != want {
 			t.Errorf("got %s, want %s", got, want)

@@ -227,7 +227,8 @@ type Blocked struct {
 type Place struct {
 	// Lines has the user's innermost frames, as "file.go:12". It is empty if no stack has one.
 	Lines []string
-	// InStore is set if the first of them has called a database, and OpensStore if that call opens it.
+	// InStore is set if the first of them has called a database, or a database's own goroutine makes the system call.
+	// OpensStore is set if that line's call opens the database.
 	InStore, OpensStore bool
 }
 
