@@ -33,6 +33,7 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 	}
 
 	controls, repairs := sync.OnceValue(c.runControls), sync.OnceValue(c.restoreRepairs)
+	uncut := sync.OnceValue(c.runUncut)
 	for _, f := range found {
 		var removal string
 		f.severity = min(f.severity, c.weigh(f, evidence{
@@ -46,6 +47,9 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 			policy.Inconclusive:   f.isInconclusive,
 			policy.RestoreRepairs: repairs,
 			policy.DoubtfulStart:  c.hasDoubtfulStart,
+			policy.NeedsCutInStore: func() bool {
+				return c.other.hasInterruption(cutsStore) && !slices.ContainsFunc(uncut().found, f.sameKind)
+			},
 			policy.CleanupRemovesFiles: func() bool {
 				removal = c.removalInCleanup()
 				return removal != ""
@@ -72,6 +76,8 @@ var unjudgedFaults = map[policy.Fact]string{
 var faultExcuses = map[policy.Fact]string{
 	policy.OpensStore:   "The store was in its own Open, so this may be a defect of the store.",
 	policy.Inconclusive: "This only warns, since the machine may be waiting, or unreadable only to Lockstep.",
+	policy.NeedsCutInStore: "This only warns, since it needs a part of one of the store's own writes. The store may not " +
+		"keep a transaction whole.",
 	policy.RestoreRepairs: "Restore would repair this, so your server must not set NoSnapshotRestoreOnStart at " +
 		"such a start.",
 	policy.DoubtfulStart: "Your server may never make such a start.",
@@ -93,6 +99,11 @@ func (c *comparison) weigh(f *finding, excuses evidence) policy.Severity {
 	worst := c.classify(policy.Fault, f.facts(), excuses)
 
 	f.excuse = faultExcuses[decisive]
+	if decisive == policy.NeedsCutInStore { // the store's defect must not stand for one of the user's
+		ofStore := *f.check
+		ofStore.IsOneDefect = false
+		f.check = &ofStore
+	}
 	if reason, ok := unjudgedFaults[decisive]; ok && c.repeated == nil {
 		c.other.unjudged = decisive
 		c.ledger.caveat("some crashes or failing writes were not judged, since " + reason)
@@ -105,6 +116,8 @@ func (r *result) hasInterruption(is func(session.Interruption) bool) bool {
 }
 
 func opensStore(seen session.Interruption) bool { return seen.Place.OpensStore }
+
+func cutsStore(seen session.Interruption) bool { return seen.IsCut && seen.Place.InStore }
 
 func (f *finding) failsToStart() bool {
 	return f.failure != nil && (f.failure.Op == protocol.New || f.failure.Op == protocol.Restore)
@@ -153,6 +166,13 @@ func (c *comparison) runInstead(runs ...*check.Run) (out control) {
 }
 
 func (c *comparison) runControls() control { return c.runInstead(c.check.Plan.Controls()...) }
+
+// runUncut repeats the fault without its cut, so that no part of the write happens.
+func (c *comparison) runUncut() control {
+	p := *c.check.Plan
+	p.PageEnd = 0
+	return c.runInstead(p.Check().Other)
+}
 
 // restoreRepairs is policy.RestoreRepairs.
 func (c *comparison) restoreRepairs() bool {

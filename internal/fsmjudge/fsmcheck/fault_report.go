@@ -54,6 +54,7 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 		func(p *check.Plan, _ *script) { p.Again = session.Point{} },
 		func(p *check.Plan, _ *script) { p.RestartsLater = false },
 		func(p *check.Plan, _ *script) { p.Tears = false },
+		func(p *check.Plan, _ *script) { p.PageEnd = 0 },
 		func(p *check.Plan, _ *script) { p.Batch = 0 },
 		func(_ *check.Plan, s *script) { s.Lag = 0 },
 		func(_ *check.Plan, s *script) { s.Cut, s.Lag = 0, 0 },
@@ -116,6 +117,9 @@ func (f *finding) faultClause() string {
 
 func (f *finding) faultAdvice() []string {
 	advice := []string{f.check.Advice}
+	if f.other.Interruptions[0].IsCut {
+		advice = append(advice, "A kill or a full disk can end any write where a page of the file ends.")
+	}
 	if f.failure.Is(session.StartFailed) && !f.failure.HasHung() {
 		advice = append(advice, fmt.Sprintf("The start failed %d times in a row. If your server removes or recovers "+
 			"files at its start, lockstepFSM must too.", session.StartTries))

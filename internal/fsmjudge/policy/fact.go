@@ -130,6 +130,7 @@ const (
 	DiffersWhenClean    Fact = "a clean stop before or after the call has such a finding too"
 	FailsWhenClean      Fact = "such a stop leads to a failure or a violation"
 	OpensStore          Fact = "the change was one of a store's Open"
+	NeedsCutInStore     Fact = "it needs a write of a known store to end at a page's end"
 	Inconclusive        Fact = "a call hangs without a deadlock, runs out of memory, or only reads the state"
 	RestoreRepairs      Fact = "it needs NoSnapshotRestoreOnStart"
 	CleanupRemovesFiles Fact = "a cleanup of lockstepFSM removes the machine's files"

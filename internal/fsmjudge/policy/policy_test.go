@@ -27,6 +27,7 @@ var examples = map[Subject][]example{
 		{"an index that is never stored", facts{FailsWhenClean}, None},
 		{"a row that counts the starts", facts{DiffersWhenClean}, None},
 		{"a store that Apply opens", facts{AfterKill, OpensStore}, Warning},
+		{"half a transaction of BuntDB", facts{AfterKill, IsViolation, NeedsCutInStore}, Warning},
 		{"a wait for a lock file", facts{Inconclusive}, Warning},
 		{"a recovery that the server may never make", facts{AfterKill, IsViolation, DoubtfulStart}, Warning},
 		{"a disk behind the snapshot", facts{AfterKill, IsViolation, RestoreRepairs}, Warning},

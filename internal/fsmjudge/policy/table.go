@@ -167,6 +167,7 @@ var table = map[Subject][]rule{
 		{when: facts{DiffersWhenClean}, then: None},
 		{when: facts{DeniedInRecovery}, then: None},
 		{when: facts{AfterKill, OpensStore}, then: Warning}, // Apply may open one for each tenant
+		{when: facts{NeedsCutInStore}, then: Warning},       // BuntDB then keeps a part of a transaction
 		{when: facts{Inconclusive}, then: Warning},
 		{when: facts{AfterKill, IsViolation, RestoreRepairs}, then: Warning}, // the server may decide at each start
 		{when: facts{IsViolation, DoubtfulStart}, then: Warning},
