@@ -7,6 +7,7 @@
 //
 //   - The choices depend only on the seed and on the order of the calls.
 //   - A machine that changes no file gets no Trial.
+//   - AddCuts and NextCut do not change the trials of Next, unless a cut is preferred.
 //   - A group keeps a bounded sample of its points.
 //
 // The package runs nothing. All jobs of a search share one Pool.

@@ -19,6 +19,8 @@ const (
 	sampleSize = 8
 	// triesPerPoint is about the number of endings that vary gives.
 	triesPerPoint = 4
+	// maxCutTries limits the tries of a group of cuts, so that a long search returns their time to the other faults.
+	maxCutTries = 16
 	// exactOrdinals is the last ordinal with a group of its own. Later changes are mostly those of a loop.
 	exactOrdinals = 16
 )
@@ -26,7 +28,13 @@ const (
 // turn is a sort of fault: a check.Call for a kill, or one of these.
 type turn string
 
-const secondKill, failingWrite turn = "second kill", "failing write"
+const (
+	secondKill   turn = "second kill"
+	failingWrite turn = "failing write"
+	// cuttingKill and shortWrite end a write at a page's end.
+	cuttingKill turn = "cutting kill"
+	shortWrite  turn = "short write"
+)
 
 // rotation has the order of the turns. Most groups are those of a store that opens or closes, so that entries would
 // get few kills without it.
@@ -54,7 +62,7 @@ type groupKey struct {
 // group has points that are likely to have the same outcome.
 type group struct {
 	groupKey
-	// sample is a random one of the points, which seen counts.
+	// sample is a random one of the points, which seen counts. The PageEnd of each is the last of its write.
 	sample      []Trial
 	seen, tries int
 	// lot orders the groups that are otherwise equal, and selects the first ending.
@@ -77,8 +85,8 @@ type Pool struct {
 	groups []*group
 	byKey  map[groupKey]*group
 	tries  map[family]int
-	// turns has the next one first.
-	turns []turn
+	// turns has the next one of Next first, and cutTurns that of NextCut.
+	turns, cutTurns []turn
 	// changesFiles is set once any call has had a change, and storesState once one other than a start has.
 	changesFiles, storesState bool
 }
@@ -86,7 +94,7 @@ type Pool struct {
 // New returns an empty pool.
 func New(seed uint64) *Pool {
 	return &Pool{seed: seed, listed: map[int]bool{}, byKey: map[groupKey]*group{},
-		tries: map[family]int{}, turns: slices.Clone(rotation)}
+		tries: map[family]int{}, turns: slices.Clone(rotation), cutTurns: []turn{cuttingKill, shortWrite}}
 }
 
 // Prefer gives the next turns to the faults that are like f.
@@ -107,11 +115,17 @@ func (p *Pool) NoteStoredState() {
 func (p *Pool) EndFailingWrites() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turns = slices.DeleteFunc(p.turns, func(t turn) bool { return t == failingWrite })
+	fails := func(t turn) bool { return t == failingWrite || t == shortWrite }
+	p.turns = slices.DeleteFunc(p.turns, fails)
+	p.cutTurns = slices.DeleteFunc(p.cutTurns, fails)
 }
 
 func turnOf(f check.Fault) turn {
 	switch {
+	case f.PageEnd > 0 && f.FailsWrite:
+		return shortWrite
+	case f.PageEnd > 0:
+		return cuttingKill
 	case f.FailsWrite:
 		return failingWrite
 	case f.Again != session.Point{}:
@@ -139,15 +153,37 @@ func (p *Pool) Add(t Trial, points []session.Point) {
 	p.add(t, session.Point{})
 	for _, t.At = range points {
 		p.add(t, t.At)
-		if failing := t; t.At.Verb == sandbox.Write && (t.In == check.InApply || t.In == check.InInstall) {
+		if failing := t; t.At.Verb == sandbox.Write && t.mayFailWrite() {
 			failing.FailsWrite = true
 			p.add(failing, t.At)
 		}
 	}
 }
 
+// AddCuts enters the writes of the call that t interrupts that cross the end of a page.
+func (p *Pool) AddCuts(t Trial, writes []session.LongWrite) {
+	if t.In == check.InStart { // see vary
+		return
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, w := range writes {
+		t.At, t.FailsWrite, t.PageEnd = w.At, false, w.OnKill
+		p.add(t, t.At)
+		if w.OnFullDisk > 0 && t.mayFailWrite() {
+			t.FailsWrite, t.PageEnd = true, w.OnFullDisk
+			p.add(t, t.At)
+		}
+	}
+}
+
 // AddRecovery enters the changes with which a machine has recovered from the kill of t.
 func (p *Pool) AddRecovery(t Trial, points []session.Point) {
+	if t.PageEnd > 0 { // they would displace the points of other recoveries
+		return
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t.Again = range points {
@@ -191,24 +227,32 @@ func (p *Pool) isOpen(g *group) bool {
 		limit = triesPerPoint
 	case g.in == check.InSnapshot && g.verb == "": // most snapshots change no file
 		limit = min(limit, 2*triesPerPoint)
+	case g.turn == cuttingKill, g.turn == shortWrite:
+		limit = min(limit, maxCutTries)
 	}
-	return p.changesFiles && g.tries < limit && slices.Contains(p.turns, g.turn)
+	return p.changesFiles && g.tries < limit
 }
 
 // HasWork reports whether a log is worth listing, or Next would return a trial.
 func (p *Pool) HasWork() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.waiting) > 0 || p.newest != nil && p.storesState || slices.ContainsFunc(p.groups, p.isOpen)
+	isDue := func(g *group) bool { return p.isOpen(g) && slices.Contains(p.turns, g.turn) }
+	return len(p.waiting) > 0 || p.newest != nil && p.storesState || slices.ContainsFunc(p.groups, isDue)
 }
 
 // Next returns a trial from the least tried group of the next turn, unless none is left.
-func (p *Pool) Next() (t Trial, ok bool) {
+func (p *Pool) Next() (t Trial, ok bool) { return p.next(&p.turns) }
+
+// NextCut is like Next, for the trials of AddCuts. Next returns those only after Prefer.
+func (p *Pool) NextCut() (t Trial, ok bool) { return p.next(&p.cutTurns) }
+
+func (p *Pool) next(turns *[]turn) (t Trial, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for range p.turns {
-		now := p.turns[0]
-		p.turns = append(p.turns[1:], now)
+	for range *turns {
+		now := (*turns)[0]
+		*turns = append((*turns)[1:], now)
 		open := slices.DeleteFunc(slices.Clone(p.groups), func(g *group) bool { return g.turn != now || !p.isOpen(g) })
 		if len(open) == 0 {
 			continue

@@ -1,6 +1,8 @@
 package faultpool
 
 import (
+	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -81,6 +83,42 @@ func TestFailingWritesEnd(t *testing.T) {
 	p.EndFailingWrites()
 	if after := slices.ContainsFunc(take(p, 20), fails); !before || after {
 		t.Errorf("writes fail before: %v, and after: %v", before, after)
+	}
+}
+
+// withCuts adds an entry whose write crosses three page ends, of which one is beyond its file.
+func withCuts(p *Pool) *Pool {
+	log := &Log{Kinds: []string{"common"}, Script: check.Script{Entries: make([]protocol.Entry, 1), Late: 1}}
+	for range maxCutTries {
+		p.AddCuts(Trial{Log: log, Script: log.Script, Fault: check.Fault{In: check.InApply}},
+			[]session.LongWrite{{At: writes(1)[0], OnKill: 3, OnFullDisk: 1}})
+	}
+	return p
+}
+
+func TestCutsLeaveTheOtherTrialsAlone(t *testing.T) {
+	p, plain := withCuts(poolOf(3, 2)), poolOf(3, 2)
+	got := map[string]bool{}
+	for range 2 * maxCutTries {
+		cut, _ := p.NextCut()
+		got[fmt.Sprint(cut.FailsWrite, cut.PageEnd)] = true
+		p.AddRecovery(cut, writes(2))
+		if !reflect.DeepEqual(take(p, 3), take(plain, 3)) {
+			t.Fatal("the cuts have changed another trial")
+		}
+	}
+
+	want := []string{"false 1", "false 2", "false 3", "true 1"}
+	if _, hasMore := p.NextCut(); hasMore || !slices.Equal(slices.Sorted(maps.Keys(got)), want) {
+		t.Errorf("got the cuts %v (more: %v), want only %q", got, hasMore, want)
+	}
+}
+
+func TestASavedCutPrefersCuts(t *testing.T) {
+	p := withCuts(poolOf(3, 2))
+	p.Prefer(check.Fault{In: check.InApply, PageEnd: 1})
+	if got, _ := p.Next(); got.PageEnd == 0 || got.FailsWrite {
+		t.Errorf("got %+v, want a kill with a cut", got.Fault)
 	}
 }
 

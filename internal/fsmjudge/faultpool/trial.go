@@ -25,12 +25,18 @@ func (t Trial) kind() string {
 	return t.Log.Kinds[t.Script.Late-1]
 }
 
+func (t Trial) mayFailWrite() bool { return t.In == check.InApply || t.In == check.InInstall }
+
 // vary completes the trial of a point in a group. The tries of a group alternate between two endings: one compares
 // at once, and the other goes on.
 func (g *group) vary(t Trial) Trial {
 	// bbolt does not survive a torn first write, which no user can change.
 	mayTear := t.At.Verb == sandbox.Write && !t.FailsWrite && t.In != check.InStart
-	t.Tears = mayTear && g.random.IntN(2) == 0
+	if t.PageEnd > 0 {
+		t.PageEnd = 1 + g.random.IntN(t.PageEnd)
+	} else {
+		t.Tears = mayTear && g.random.IntN(2) == 0
+	}
 
 	// Restore repairs most damage, so most entries have no snapshot before them.
 	before := t.Script.Late - max(1, t.Batch)
@@ -47,6 +53,9 @@ func (g *group) vary(t Trial) Trial {
 		further = fewEntries
 	}
 	t.RestartsLater = goesOn && (further == fewEntries || g.random.IntN(3) == 0) // a restart may repair too
+
+	// Only a start reads the part that a short write has stored.
+	t.RestartsLater = t.RestartsLater || g.turn == shortWrite
 	t.Script = t.Script.UpTo(min(t.Script.Late+further, len(t.Script.Entries)))
 	return t
 }
