@@ -8,9 +8,11 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -29,8 +31,12 @@ var cutCases = []struct {
 	{traits: "bbolt", word: "held"},
 	{traits: "sqlite delete", word: "held"},
 	{traits: "sqlite wal", word: "held"},
-	{traits: "buntdb", word: "held"},
+	{traits: "buntdb", word: "held", warnings: 1, text: `finish writing data.*(?s:.*)one of the store's own writes`},
 
+	{traits: "journal refuses-tail", word: "1 of crashes", text: `before it can finish writing data(?s:.*)where a page`},
+	{traits: "journal repeats", word: "1 of disk-errors", text: `attempt to write data stores only a part, at \S*files.go`},
+	{traits: "file overwrites", word: "1 of crashes", text: `before it can finish writing data,`},
+	{traits: "file copies-in-place", word: "1 of crashes", text: `before it can finish writing data,`},
 	{traits: "buntdb two-commits", word: "1 of crashes"},
 }
 
@@ -62,4 +68,29 @@ func TestCutWrites(t *testing.T) {
 			}
 		})
 	}
+
+	replay := func(t *testing.T, traits string, fault check.Fault) (word, text string) {
+		p, o := Run(t, built.Program.Binary, traits)
+		p.Blocks = built.Program.Blocks
+		o.FailOnDiskErrors = true
+		saved := logs[0]
+		saved.Places, saved.Fault = &fsmlog.Places{Persist: 4}, &fault
+		result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{saved}, o)
+		return Text(Check(t, result, err))
+	}
+	firstWrite := session.Point{Verb: sandbox.Write, Nth: 1}
+
+	t.Run("a replay of an older log has no cuts", func(t *testing.T) {
+		word, text := replay(t, "file overwrites", check.Fault{In: check.InApply, At: firstWrite, Tears: true})
+		if word != "held" {
+			t.Errorf("got %s:\n%s", word, text)
+		}
+	})
+	t.Run("the warning of a store hides no violation", func(t *testing.T) {
+		word, text := replay(t, "export",
+			check.Fault{In: check.InApply, At: firstWrite, FailsWrite: true, PageEnd: 1, RestartsLater: true})
+		if word != "1 of disk-errors" || !strings.Contains(text, "one of the store's own writes") {
+			t.Errorf("got %s, want a warning and a violation:\n%s", word, text)
+		}
+	})
 }

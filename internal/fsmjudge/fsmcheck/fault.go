@@ -151,11 +151,13 @@ type injector struct {
 	pool *faultpool.Pool
 }
 
-// trySome tries up to n faults. Other checks need a process whose writes do not wait, since that reorders goroutines.
+// trySome tries up to n faults, and then some cuts. Other checks need a process whose writes do not wait, since that
+// reorders goroutines.
 func (in injector) trySome(n int) error {
 	defer in.host.Stop()
+	n += cutsPerJob
 	for goesOn := true; n > 0 && goesOn && !in.isDone(); n-- {
-		t, ok := in.pool.Next()
+		t, ok := in.nextTrial(n)
 		if !ok {
 			break
 		}
@@ -226,6 +228,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) {
 		if size > 1 || !s.Entries[i].IsConfiguration() || in.facts.TakesConfigurations() {
 			t := faultpool.Trial{Log: log, Script: s, Fault: check.Fault{In: check.InApply, Batch: batch}}
 			in.pool.Add(t, seen.Points)
+			in.pool.AddCuts(t, seen.LongWrites)
 		}
 	}
 }
@@ -233,19 +236,20 @@ func (in injector) listEntries(log *faultpool.Log, batch int) {
 func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Places) {
 	t := faultpool.Trial{Log: log, Script: fsmlog.Placed(log.Entries, at), Fault: check.Fault{In: call}}
 	in.with(log, func() {
-		if points, ok := in.pointsOf(in.planOf(t), t.Script); ok {
-			in.pool.Add(t, points)
+		if seen, ok := in.pointsOf(in.planOf(t), t.Script); ok {
+			in.pool.Add(t, seen.Points)
+			in.pool.AddCuts(t, seen.LongWrites)
 		}
 	})
 }
 
 // pointsOf returns the points of the call that a plan interrupts, unless a machine does not get that far.
-func (rn *runner) pointsOf(p check.Plan, s script) (points []session.Point, ok bool) {
+func (rn *runner) pointsOf(p check.Plan, s script) (seen session.Interruption, ok bool) {
 	p.At = session.Point{}
 	if run := rn.play(s, p.UntilFault(session.Observe)); run.Done == len(run.ops) {
-		return run.Interruptions[0].Points, true
+		return run.Interruptions[0], true
 	}
-	return nil, false
+	return seen, false
 }
 
 // try runs one fault, and reports whether it could be judged.

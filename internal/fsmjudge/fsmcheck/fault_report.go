@@ -29,8 +29,8 @@ func (j *judge) repeatShorter(f *finding, s script) *finding {
 
 	p := *f.check.Plan
 	changes := func(s script) int {
-		points, _ := j.pointsOf(p, s)
-		return len(slices.DeleteFunc(points, func(at session.Point) bool { return at.Verb != p.At.Verb }))
+		seen, _ := j.pointsOf(p, s)
+		return len(slices.DeleteFunc(seen.Points, func(at session.Point) bool { return at.Verb != p.At.Verb }))
 	}
 	nth, before, now := p.At.Nth, changes(f.script), changes(s)
 	if now >= before {

@@ -35,6 +35,8 @@ func lockstepFSM(t testing.TB) raft.FSM {
 		d = sqlStore{value(sql.Open("sqlite3", path+"?_journal_mode="+traits[1]))}
 	case "buntdb":
 		d = buntStore{value(buntdb.Open(path)), has}
+	case "export":
+		d = export{open(path)}
 	}
 	t.Cleanup(func() { must(d.Close()) })
 	return &register{state: d.load(), disk: d}

@@ -3,6 +3,7 @@ package register
 import (
 	"database/sql"
 	"errors"
+	"os"
 
 	_ "github.com/mattn/go-sqlite3"
 	"github.com/tidwall/buntdb"
@@ -86,4 +87,31 @@ func (db buntStore) set(numbers map[string]uint64) {
 	if db.Update(update) != nil {
 		must(db.Update(update))
 	}
+}
+
+// export has two defects. It repeats a write that a store makes for it, and it spoils its file after another error.
+type export struct{ *os.File }
+
+func (e export) save(s state) {
+	db := value(buntdb.Open(":memory:"))
+	defer db.Close()
+	must(db.Update(func(tx *buntdb.Tx) error {
+		_, _, err := tx.Set("state", string(padded(s, page/3)), nil)
+		return err
+	}))
+	if db.Save(e) != nil {
+		must(db.Save(e))
+	}
+
+	if os.WriteFile(e.Name()+".saved", []byte("1"), 0o600) != nil {
+		value(e.WriteString("?"))
+	}
+}
+
+// load only verifies the file, since raft applies the entries again.
+func (e export) load() state {
+	db := value(buntdb.Open(":memory:"))
+	defer db.Close()
+	must(db.Load(e))
+	return state{}
 }
