@@ -32,7 +32,8 @@ var (
 		Headline: "the machine goes on with another state",
 		Sides:    [2]string{"without the error", "after it"},
 		Advice: "The other replicas had no such error, and no client reads a follower's reply. " +
-			"Retry the write, or stop the process.", AdvisesFailures: true,
+			"Stop the process, or finish the write. A part of it may be stored: write only the rest, or truncate first.",
+		AdvisesFailures: true,
 	}
 )
 
