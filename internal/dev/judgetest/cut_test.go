@@ -20,6 +20,7 @@ import (
 var cutCases = []struct {
 	traits, word, text string
 	warnings           int
+	mapsFile           bool
 }{
 	{traits: "journal", word: "held"},
 	{traits: "journal resumes", word: "held"},
@@ -27,10 +28,10 @@ var cutCases = []struct {
 	{traits: "file", word: "held"},
 	{traits: "file copies", word: "held"},
 	{traits: "slots", word: "held"},
-	{traits: "mapping", word: "held"},
+	{traits: "mapping", word: "held", mapsFile: true},
 	{traits: "bbolt", word: "held"},
 	{traits: "sqlite delete", word: "held"},
-	{traits: "sqlite wal", word: "held"},
+	{traits: "sqlite wal", word: "held", mapsFile: true},
 	{traits: "buntdb", word: "held", warnings: 1, text: `finish writing data.*(?s:.*)one of the store's own writes`},
 
 	{traits: "journal refuses-tail", word: "1 of crashes", text: `before it can finish writing data(?s:.*)where a page`},
@@ -60,6 +61,9 @@ func TestCutWrites(t *testing.T) {
 			word, text := Text(Check(t, result, err))
 			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) {
 				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
+			}
+			if strings.Contains(text, "no kill fell between writes to a mapped file") != c.mapsFile {
+				t.Errorf("want the caveat of a mapping: %v\n%s", c.mapsFile, text)
 			}
 			if word != "held" {
 				replayFault(t, p, result.Violations[0], o)

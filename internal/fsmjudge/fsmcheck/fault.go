@@ -280,6 +280,7 @@ func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOth
 		isJudged = !in.isAbandoned() && other.unjudged == "" && len(other.Interruptions) > 0
 		hasOtherStart = dependsOnSkipOption(c, other)
 		in.count(other)
+		in.noteMapping(other)
 		in.reportAll(found)
 
 		if other.unjudged == policy.FailsWhenClean {

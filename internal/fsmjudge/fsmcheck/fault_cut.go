@@ -16,3 +16,10 @@ func (in injector) nextTrial(left int) (t faultpool.Trial, ok bool) {
 	}
 	return t, ok
 }
+
+// noteMapping adds a caveat if the machine can change a file without a system call. Kills fall only at those calls.
+func (in injector) noteMapping(run *result) {
+	if run.hasFault() && in.host.MapsFile() {
+		in.ledger.caveat("no kill fell between writes to a mapped file")
+	}
+}

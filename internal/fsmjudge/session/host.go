@@ -36,6 +36,8 @@ type Host struct {
 	// watched is the process if it reports its changes of files, and watch gets them during an Interrupt.
 	watched atomic.Pointer[process.Process]
 	watch   atomic.Pointer[watch]
+	// mapsFile is the result of MapsFile.
+	mapsFile atomic.Bool
 }
 
 // prepare makes sure that a process is ready for a machine.

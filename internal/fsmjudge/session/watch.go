@@ -48,11 +48,21 @@ func (h *Host) onChange(c sandbox.Change) sandbox.Answer {
 	name, isInFolder := strings.CutPrefix(c.Path, h.Folder+"/")
 	isTempDir := c.Verb == sandbox.Create && tempDirName.MatchString(name)
 	isOfMachine := c.Verb == sandbox.Commit || isInFolder && !isTempDir
+	if c.Verb == sandbox.Map { // it is no point
+		if isOfMachine {
+			h.mapsFile.Store(true)
+		}
+		return sandbox.Proceed
+	}
+
 	if w, p := h.watch.Load(), h.watched.Load(); w != nil && p != nil && isOfMachine {
 		return w.answer(c, p)
 	}
 	return sandbox.Proceed
 }
+
+// MapsFile reports whether a watched process has had a writable shared mapping of a file in the machine's folder.
+func (h *Host) MapsFile() bool { return h.mapsFile.Load() }
 
 func (w *watch) answer(c sandbox.Change, p *process.Process) sandbox.Answer {
 	w.mu.Lock()

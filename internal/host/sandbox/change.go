@@ -12,9 +12,11 @@ const (
 	Remove   Verb = "remove"
 	// Commit is msync, the only sign of writes through a mapping. It has no Path.
 	Commit Verb = "commit"
+	// Map creates a writable shared mapping. It changes nothing itself, and writes through it are not reported.
+	Map Verb = "map"
 )
 
-// Verbs has all of them.
+// Verbs has all of them but Map.
 var Verbs = []Verb{Create, Write, Truncate, Rename, Link, Remove, Commit}
 
 // Change is a system call that is about to change a file.

@@ -29,9 +29,10 @@
 //
 // # Changes
 //
-// With Command.OnChange, the filter also sends writes and msync to the supervisor, which reports each call that may
-// change the names or contents of the folder's files. The caller lets it proceed, fails it, or holds it until the
-// program is killed. Other threads go on meanwhile. It may also cut a write at a page's end. These are not reported:
+// With Command.OnChange, the filter also sends writes, msync and writable shared mappings to the supervisor, which
+// reports each call that may change the names or contents of the folder's files. The caller lets it proceed, fails it,
+// cuts it at a page's end, or holds it until the program is killed. Other threads go on meanwhile. These are not
+// reported:
 //
 //   - calls that certainly change nothing, such as the removal of a missing file or a write to an unlinked one;
 //   - fsync, and changes of modes, owners and times;

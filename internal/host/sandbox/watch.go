@@ -37,6 +37,8 @@ func (s *supervisor) decideOnChange(original *request) decision {
 	case r.call == unix.SYS_MSYNC:
 		d.skip = true
 		c.Verb = Commit
+	case r.call == unix.SYS_MMAP:
+		c = Change{Verb: Map, Path: r.openFile(4)}
 	default:
 		if d = s.decideForServer(r); d == proceed {
 			c = r.change()

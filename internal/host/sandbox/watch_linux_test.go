@@ -42,6 +42,17 @@ var watchActions = map[string]func(arg string) error{
 			errorOf(unix.Seek(source, 0, unix.SEEK_END)), errorOf(unix.CopyFileRange(source, nil, fd, nil, 1, 0)),
 			os.Remove("d/a"), errorOf(unix.Write(fd, []byte("unlinked"))))
 	},
+	"map files": func(string) error {
+		const writable = unix.PROT_READ | unix.PROT_WRITE
+		for name, how := range map[string][2]int{"shared": {writable, unix.MAP_SHARED},
+			"private": {writable, unix.MAP_PRIVATE}, "read-only": {unix.PROT_READ, unix.MAP_SHARED}} {
+			fd, _ := unix.Open("a", unix.O_RDWR|unix.O_CREAT, 0o600)
+			if _, failed := unix.Mmap(fd, 0, 1, how[0], how[1]); failed != nil {
+				return fmt.Errorf("%s: %w", name, failed)
+			}
+		}
+		return errorOf(unix.Mmap(-1, 0, 1, writable, unix.MAP_SHARED|unix.MAP_ANON))
+	},
 	"append pages": func(string) error {
 		data := make([]byte, 4*os.Getpagesize())
 		err := os.WriteFile("a", data[:1], 0o600)
@@ -126,6 +137,7 @@ func TestOnlyChangesAreReported(t *testing.T) {
 		"change files": "create a," + strings.Repeat("write a,", 5) + strings.Repeat("truncate a,", 4) +
 			"link b,link c,rename b,remove d,create e,remove e,create f,commit ,",
 		"change little": "create d,create d/a,remove d/a,",
+		"map files":     "create a,map a,",
 	} {
 		got := ""
 		h := newWatchedHost(t, func(c Change) Answer {

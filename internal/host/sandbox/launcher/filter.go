@@ -79,6 +79,8 @@ func newFilter(p Profile, pid uint32) []unix.SockFilter {
 			rule(call, loadArg(index), jump(unix.BPF_JGE, firstOwn, 0, 1), ret(supervise), ret(allow))
 		}
 		rule(unix.SYS_MSYNC, ret(supervise))
+		rule(unix.SYS_MMAP, loadArg(3), jump(unix.BPF_JSET, unix.MAP_SHARED, 0, 3),
+			loadArg(2), jump(unix.BPF_JSET, unix.PROT_WRITE, 0, 1), ret(supervise), ret(allow))
 	}
 	if p.SkipSync {
 		for _, call := range syncCalls {
