@@ -105,7 +105,10 @@ func encode(value any) []byte {
 func (m *meter) write(name string, flag int, data []byte) error {
 	f, err := os.OpenFile(m.path(name), os.O_WRONLY|os.O_CREATE|flag, 0o600)
 	must(err)
-	_, err = f.Write(data)
+	n, err := f.Write(data)
+	if info, _ := f.Stat(); err != nil { // Restore is called again, and must not append to a part
+		must(f.Truncate(info.Size() - int64(n)))
+	}
 	return errors.Join(err, f.Close())
 }
 
