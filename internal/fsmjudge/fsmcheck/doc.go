@@ -29,5 +29,6 @@
 // # Goroutines
 //
 // Each job has a goroutine with a judge and a runner of its own. They share the search, whose lock is taken before
-// those of the ledger, the frontier and the mixer. One more goroutine waits for Options.Recording.
+// those of the ledger, the frontier and the mixer. The lock of the functions in Options is the innermost. One more
+// goroutine waits for Options.Recording.
 package fsmcheck

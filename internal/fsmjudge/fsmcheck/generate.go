@@ -128,8 +128,7 @@ func (g *generatedLogs) whyNone() string {
 // suspects is the source of the generated logs that are judged beyond the budget.
 type suspects struct{ *generatedLogs }
 
-func (s suspects) isReady() bool     { return s.search.frontier.CanPromote() }
-func (s suspects) caveats() []string { return nil } // the frontier's caveats count those that are left
+func (s suspects) isReady() bool { return s.search.frontier.CanPromote() }
 
 func (s suspects) next() (j job, steps int, ok bool) {
 	j, steps, _ = s.generatedLogs.next()

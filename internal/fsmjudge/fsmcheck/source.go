@@ -1,9 +1,6 @@
 package fsmcheck
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 )
@@ -50,9 +47,9 @@ func newSources(s *search) sources {
 		}}
 }
 
-// caveats returns the caveats of all sources, in a fixed order.
-func (s sources) caveats() (caveats []string) {
-	for _, name := range slices.Sorted(maps.Keys(s.all)) {
+// caveatsOf returns the caveats of some sources.
+func (s sources) caveatsOf(names ...schedule.Source) (caveats []string) {
+	for _, name := range names {
 		caveats = append(caveats, s.all[name].caveats()...)
 	}
 	return caveats

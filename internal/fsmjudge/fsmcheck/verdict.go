@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -27,8 +28,7 @@ func (s *search) result() *Result {
 	for _, r := range l.reports {
 		r.finish()
 	}
-	caveats := slices.Concat(s.observed.stateCaveats(l), s.searchCaveats(), s.observed.restartCaveats(s.program),
-		s.sources.caveats())
+	caveats := slices.Concat(s.observed.stateCaveats(l), s.searchCaveats())
 
 	// Beside rows alone, the owner must learn what would leave the search undecided once those are accepted.
 	undecided := l.reasons
@@ -87,16 +87,18 @@ func (s *search) vacuity() (reasons []string) {
 	return reasons
 }
 
-// searchCaveats says which logs and checks were left out, whatever their source.
+// searchCaveats says which logs and checks were left out. Scripts may match the order of these clauses.
 func (s *search) searchCaveats() []string {
 	caveats := s.ledger.caveats
 	if stats := s.tally.stats; stats.Lost > 0 && stats.Lost < stats.Judged {
 		caveats = append(caveats, display.Count(uint64(stats.Lost), "log")+" could not be judged: "+s.tally.firstLosses())
 	}
+	caveats = append(caveats, s.caveatsOf(schedule.Given, schedule.Mixed, schedule.Grown)...)
+
 	if len(s.program.Kinds) == 0 {
 		caveats = append(caveats, s.ledger.minor("the kinds of command could not be counted"))
 	}
-	return caveats
+	return slices.Concat(caveats, s.observed.restartCaveats(s.program), s.caveatsOf(schedule.Generated, schedule.Faults))
 }
 
 // paceNotes names the slowest call of a slow search. Only a search with walks is meant to use its whole budget, and a

@@ -15,10 +15,12 @@ type Generator interface {
 	Next(now time.Time) (data []byte, ok bool)
 	// Observe gets each command of the log, recorded or generated, once it has been applied.
 	Observe(fsmlog.Entry, Observation)
-	// Position returns what it knows of the current log. After Begin, Resume stands for observing those commands again.
+	// Position returns the generator's knowledge of the current log. After Begin, Resume stands for observing those
+	// commands again.
 	Position() any
 	Resume(position any)
-	// Renewed returns one with these examples that has learned only which kinds to avoid. It knows no earlier Position.
+	// Renewed returns a generator with these examples, which has learned only which kinds to avoid. It knows no
+	// earlier Position.
 	Renewed(recorded []fsmlog.Log) Generator
 }
 
@@ -27,7 +29,8 @@ type Observation struct {
 	Effect Effect
 	// Reply may be nil.
 	Reply *image.Image
-	// Depth is the number of blocks that it has run. MetError is set if one handles an error, which a reply may hide.
+	// Depth is the number of blocks that the command has run. MetError is set if one of them handles an error, which a
+	// reply may hide.
 	Depth    int
 	MetError bool
 }

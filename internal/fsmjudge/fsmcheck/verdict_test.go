@@ -1,8 +1,11 @@
 package fsmcheck
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 )
 
@@ -24,5 +27,18 @@ func TestEitherGuessAtKindsSuffices(t *testing.T) {
 		if got := tl.hasTooFewKinds(); got != c.tooFew {
 			t.Errorf("%+v: got %t", c, got)
 		}
+	}
+}
+
+func TestCaveatsKeepTheirOrder(t *testing.T) {
+	s := newSearch(&fsmprogram.Program{}, []fsmlog.Log{{Entries: make([]fsmlog.Entry, 1)}}, Options{})
+	s.observed.survey.Database = true
+	s.frontier.AddSeed(fsmlog.Log{})
+	s.faults.hangs = maxFaultHangs
+
+	want := []string{"1 of the recorded logs", "no new terms", "no large state", "the kinds of command", "no restart",
+		"the search ended before", "no further crash"}
+	if got := s.searchCaveats(); !slices.EqualFunc(got, want, strings.HasPrefix) {
+		t.Errorf("got %q", got)
 	}
 }
