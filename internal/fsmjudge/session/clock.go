@@ -19,8 +19,9 @@ const (
 type clock struct {
 	// newest is the time of the newest entry so far, and savedAt was that time at the last Snapshot.
 	newest, savedAt time.Time
-	// held is the time of the newest entry that the machine's state should hold. Restore takes it back to savedAt.
-	held time.Time
+	// held is the time of the newest entry that the machine's state should hold, and savedHeld that of the last snapshot's
+	// state. They are zero for a state without entries.
+	held, savedHeld time.Time
 	// snapshots counts the current machine's calls of Snapshot since the newest entry.
 	snapshots int
 }
@@ -35,8 +36,9 @@ func (c *clock) advance(to time.Time) {
 	}
 }
 
-// setClock gives a request without a command the time of the newest one. Each call reads another time and other random
-// numbers, since it may name a file after them. Restore does not depend on the entries that a machine has had before.
+// setClock gives a request without a command the time of the newest entry, or of the state that it is about. Each call
+// reads another time and other random numbers, since it may name a file after them. Restore does not depend on the
+// entries that a machine has had before.
 func (s *Session) setClock(r *protocol.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,11 +70,12 @@ func (s *Session) setClock(r *protocol.Request) {
 	case protocol.Snapshot:
 		c.snapshots++
 		c.savedAt = r.Now
+		c.savedHeld = c.held
 	case protocol.Persist, protocol.Release:
 		r.Now = cmp.Or(c.savedAt, r.Now)
 	case protocol.Restore:
 		r.Now = cmp.Or(c.savedAt, r.Now)
-		c.held = r.Now
+		c.held = c.savedHeld
 	}
 
 	ticks := int(r.Op)

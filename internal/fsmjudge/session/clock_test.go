@@ -30,6 +30,7 @@ func TestAStateIsReadAtTheTimeOfItsNewestEntry(t *testing.T) {
 		"a restore after later entries": {readAfter(apply(1), snapshot, apply(2), restore), first},
 		"those entries again":           {readAfter(apply(1), snapshot, apply(2), restore, apply(2)), second},
 		"a snapshot alone":              {readAfter(apply(1), snapshot, apply(2)), second},
+		"entries before the clock":      {readAfter(snapshot, restore, apply(-1)), readAfter(apply(-1))},
 		"the data of another run":       {readAfter(apply(1), restore), first},
 	} {
 		if !c.got.Equal(c.want) {
