@@ -41,10 +41,13 @@ func (t callTime) mean() time.Duration { return t.sum / time.Duration(t.count) }
 // add enters an answered request of a program.
 func (p *pace) add(program *fsmprogram.Program, c session.Timing) {
 	name, count := c.Op.String(), c.Calls
-	if c.Op == protocol.Ready {
+	switch c.Op {
+	case protocol.Ready:
 		name = "the start of the test binary"
-	} else if kinds := program.KindsOf(c.LastEntry, c.Kinds); c.Op == protocol.Apply && len(kinds) > 0 {
-		name += " of " + program.Kinds[kinds[0]]
+	case protocol.Apply:
+		if kinds := program.KindsOf(c.LastEntry, c.Kinds); len(kinds) > 0 {
+			name += " of " + program.Kinds[kinds[0]]
+		}
 	}
 	if c.Took > longestSeries && count > 0 {
 		count = 1

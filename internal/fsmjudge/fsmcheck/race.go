@@ -86,11 +86,13 @@ type racer struct {
 
 // raceAndConclude returns the result, with that of the race detector. All jobs have ended.
 func (s *search) raceAndConclude(ctx context.Context) *Result {
+	notes := s.paceNotes() // the race detector slows every call
 	before := len(s.ledger.caveats)
 	s.race(ctx)
 	added := slices.Clone(s.ledger.caveats[before:])
 
 	result := s.result()
+	result.Notes = notes
 	result.RaceCaveats = added
 	if s.options.Race && s.tally.stats.Raced == 0 && len(result.Violations)+len(result.Undecided) == 0 {
 		result.Undecided = []string{"no log could be run under the race detector"}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/judgetest"
@@ -182,5 +183,16 @@ func TestTheFirstEntriesShareABatch(t *testing.T) {
 	result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{logOf("add a", "add b")}, o)
 	if word, text := textOf(check(t, result, err)); word != "1 of nondeterminism" {
 		t.Errorf("got %s, want a violation:\n%s", word, text)
+	}
+}
+
+// The toy's sleeps alone make the search slow, however quick the host is.
+func TestASlowSearchHasANote(t *testing.T) {
+	longtest.Require(t, "searches for seconds")
+	p, o := toyRun(t, "starts-slowly")
+	o.Steps, o.Duration = 0, 5*time.Second
+	result, err := fsmcheck.Search(t.Context(), p, recorded, o)
+	if _, text := textOf(check(t, result, err)); !strings.Contains(text, "its slowest call was ") {
+		t.Errorf("no call is named:\n%s", text)
 	}
 }

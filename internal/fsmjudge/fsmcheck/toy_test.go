@@ -105,6 +105,8 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		started = true
 	case "never-starts":
 		t.Fatal("the certificate is missing")
+	case "starts-slowly":
+		time.Sleep(100 * time.Millisecond)
 	case "own-port":
 		m.note = fmt.Sprint(os.Getpid())
 	case "batch-size", "apply-unused", "apply-exits":

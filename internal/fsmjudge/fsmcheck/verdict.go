@@ -39,7 +39,7 @@ func (s *search) result() *Result {
 
 	return &Result{Machine: s.observed.facts.Type, Properties: s.observed.properties(),
 		Violations: l.violations, Warnings: l.warnings,
-		Undecided: undecided, Caveats: caveats, MinorCaveats: l.minorCaveats, Notes: s.paceNotes(),
+		Undecided: undecided, Caveats: caveats, MinorCaveats: l.minorCaveats,
 		Kinds: s.tally.kinds, Reached: s.tally.reached, NotGenerated: s.generated.whyNone(), Stats: s.stats()}
 }
 
