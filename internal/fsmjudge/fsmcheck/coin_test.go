@@ -60,3 +60,17 @@ func TestNondeterminismIsNotBlamedOnSnapshots(t *testing.T) {
 		t.Errorf("got %s:\n%s", word, text)
 	}
 }
+
+// One toss differs from all others. Whichever run gets it, a toy that always loses its tosses in Restore must not pass.
+func TestARareDifferenceHidesNoDefect(t *testing.T) {
+	longtest.Require(t, "starts many processes")
+	for odd := 10; odd < 20; odd++ { // the confirmation has these
+		p, o := toyRun(t, "tosses-and-loses")
+		o.Output = &coin{dir: p.Dir, sides: strings.Repeat("h", odd) + "t" + strings.Repeat("h", 10_000)}
+
+		result, err := fsmcheck.Replay(t.Context(), p, []fsmlog.Log{logOf("add a")}, o)
+		if word, text := textOf(check(t, result, err)); word == "held" || strings.Contains(text, "earlier ones") {
+			t.Errorf("with the odd toss at %d, got %s:\n%s", odd, word, text)
+		}
+	}
+}

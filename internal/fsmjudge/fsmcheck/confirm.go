@@ -166,10 +166,10 @@ func (j *judge) recur(f *finding) *finding {
 		retries = check.Again.Retries
 	}
 
-	seen, isSteady := 0, true
+	last, seen, isSteady := f, 0, true
 	for range (recurrences + 1) * (1 + retries) {
-		if next := j.repeat(f, f.script); next != nil {
-			f = next
+		if next := j.repeat(last, f.script); next != nil {
+			last = next
 			seen++
 		} else {
 			isSteady = false
@@ -178,18 +178,13 @@ func (j *judge) recur(f *finding) *finding {
 			break
 		}
 	}
-	if seen < recurrences || j.differsAnyway(f, isSteady) {
+	if seen < recurrences {
 		return nil
 	}
-	return f
-}
 
-// differsAnyway reports whether two plain runs show the difference of f, which is then not the fault of its check's
-// variation. isSteady says that f has appeared in each of its repetitions.
-func (j *judge) differsAnyway(f *finding, isSteady bool) bool {
-	c := f.check
-	if f.failure != nil || c.Name == check.Again.Name || c == check.NewProcess {
-		return false
+	// What differs between any two machines is not the fault of this check's variation, unless that is the process.
+	if c := f.check; last.failure != nil || c.Name == check.Again.Name || c == check.NewProcess {
+		return last
 	}
 
 	// Two runs of a nondeterministic machine may agree by chance.
@@ -199,16 +194,21 @@ func (j *judge) differsAnyway(f *finding, isSteady bool) bool {
 	} else if !isSteady {
 		runs = plainRunsIfUnsteady
 	}
+	for range runs {
+		if j.differsFromBase(last, last.base) {
+			f.isByChance = f.severity > policy.Warning && !j.differsFromBase(last, j.play(f.script, f.check.Base))
+			return nil
+		}
+	}
+	return last
+}
 
+// differsFromBase repeats the base run of f, and reports whether it differs from an earlier one in the place of f.
+func (j *judge) differsFromBase(f *finding, earlier *result) bool {
 	explains := func(g *finding) bool { // a random order loses nothing
 		return g.area == f.area && (g.field.shape != accept.Order || f.field.shape == accept.Order)
 	}
-	for range runs {
-		if slices.ContainsFunc(j.compare(check.Again, f.script, f.base, j.play(f.script, c.Base)), explains) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(j.compare(check.Again, f.script, earlier, j.play(f.script, f.check.Base)), explains)
 }
 
 // repeat runs the check of f on a script, and returns the finding that is like f, or nil.
@@ -282,7 +282,7 @@ func (j *judge) explainUnconfirmed(f *finding) {
 	if j.isDone() {
 		return
 	}
-	if !j.isolated && j.recur(f) != nil {
+	if !j.isolated && !f.isByChance && j.recur(f) != nil {
 		j.isolate("earlier ones in the same process changed the results")
 		j.abandon(&abandonment{kind: mustRepeat})
 		return
@@ -298,7 +298,13 @@ func (j *judge) explainUnconfirmed(f *finding) {
 		j.examine(check.Later, f.script, nil)
 	}
 
-	if len(j.ledger.unknown([]*finding{f})) > 0 && !j.isAbandoned() {
+	switch {
+	case j.isAbandoned(), len(j.ledger.unknown([]*finding{f})) == 0:
+	case f.isByChance: // the machine has a defect, but neither cause is certain
+		j.ledger.undecided("equal runs sometimes differ in " + f.area + ", so this was not confirmed: " +
+			narrator{j.runner}.headline(f))
+		fallthrough
+	default:
 		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
 	}
 }

@@ -44,6 +44,9 @@ type finding struct {
 	// excuse is a sentence that says why the finding of a fault only warns, or "".
 	excuse string
 
+	// isByChance is set if it has recurred, but plain runs show the difference too, now and then.
+	isByChance bool
+
 	// related has the other findings of this severity in the same runs, once it has recurred.
 	related []*finding
 	// shrunkFrom is the number of commands with which it was found.

@@ -164,7 +164,7 @@ func (m *toy) Apply(l *raft.Log) any {
 
 	m.Data.Last = l.Index
 	m.misbehave(op, key, l)
-	if m.trait == "tosses" {
+	if strings.HasPrefix(m.trait, "tosses") {
 		m.Data.Owners[key] = toss()
 	}
 	switch op {
@@ -227,7 +227,7 @@ func (m *toy) encode() []byte {
 	saved := m.Data
 	saved.Values = m.values()
 	switch m.trait {
-	case "loses-field":
+	case "loses-field", "tosses-and-loses":
 		saved.Owners = map[string]string{}
 	case "loses-flag":
 		saved.Frozen = false
