@@ -22,7 +22,7 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	leases := knownApp{args: []string{"--module", "leases=../../examples/leases/VARIANT"}}
 	r := leases.fuzz(t, "buggy", "--seed=1", "--jobs=1", "--steps=20000")
 	// The shortest sequence: a lease expires, another owner acquires the lock, and the first one renews.
-	if r.Verdict != runner.Violation || r.Violations[0].Steps != 4 || !strings.Contains(r.Summary.String(), "is held by") {
+	if r.Verdict != runner.Violation || r.Violations[0].Steps != 4 || !strings.Contains(r.Summary, "is held by") {
 		t.Fatalf("%s: %s", r.Verdict, r.Summary)
 	}
 	if steps := strings.Join(r.Violations[0].Lines, "\n"); strings.Contains(steps, `""`) {

@@ -145,7 +145,7 @@ func replayedText(t testing.TB, target testTarget, lines ...string) *runner.Resu
 
 func wantVerdict(t testing.TB, r *runner.Result, want runner.Verdict, text string) {
 	t.Helper()
-	if r.Verdict != want || !strings.Contains(r.Summary.String(), text) {
+	if r.Verdict != want || !strings.Contains(r.Summary, text) {
 		scenario := ""
 		if len(r.Violations) > 0 {
 			scenario = strings.Join(r.Violations[0].EventLines(), "\n")

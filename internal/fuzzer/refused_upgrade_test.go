@@ -55,7 +55,7 @@ func TestRefusedUpgrade(t *testing.T) {
 			want: runner.Violation},
 	} {
 		r := searched(t, testConfig{Steps: 300, FailOn: c.failOn}, c.canister)
-		if r.Verdict != c.want || c.want == runner.Held && !strings.Contains(r.Summary.String(), warned) {
+		if r.Verdict != c.want || c.want == runner.Held && !strings.Contains(r.Summary, warned) {
 			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
 		}
 		if c.want == runner.Held && (len(r.Warnings) != 1 ||

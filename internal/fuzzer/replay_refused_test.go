@@ -12,7 +12,7 @@ func TestAReplayThatHoldsNamesItsGaps(t *testing.T) {
 	target := newTestTarget(t, testConfig{}, app)
 
 	r := replayedText(t, target, "user1 calls app.open", "user1 calls app.a")
-	if r.Summary.String() != "1 property held in 1 replayed sequence" {
+	if r.Summary != "1 property held in 1 replayed sequence" {
 		t.Errorf("all steps succeeded, and the summary is %q", r.Summary)
 	}
 

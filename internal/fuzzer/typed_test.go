@@ -92,7 +92,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r.Verdict != runner.Held || !strings.HasSuffix(r.Summary.String(), want) {
+			if r.Verdict != runner.Held || !strings.HasSuffix(r.Summary, want) {
 				t.Errorf("got %v: %s, want %s", r.Verdict, r.Summary, want)
 			}
 		}

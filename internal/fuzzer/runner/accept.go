@@ -153,7 +153,7 @@ func (r *Result) CountAccepted(complete bool) string {
 		r.Notes = append(r.Notes, "note: "+text)
 	} else {
 		r.onAccepted = Clauses(Sentence, text)
-		r.Summary = r.Summary.And(r.onAccepted)
+		r.Conclude(r.Verdict, r.Clauses.And(r.onAccepted))
 	}
 	return text
 }

@@ -61,7 +61,7 @@ func TestOnlyACompleteSearchNamesStaleDirectives(t *testing.T) {
 
 	const count = "held. //lockstep:accept: 1 of 2 directives used"
 	for complete, want := range map[bool]string{false: count, true: count + `; nothing matches "clock: gone" (f.go:3)`} {
-		r := &Result{Verdict: Held, Summary: Say("held"), Accepted: []*accept.Set{nil, set}}
+		r := &Result{Verdict: Held, Clauses: Say("held"), Accepted: []*accept.Set{nil, set}}
 		if r.CountAccepted(complete); r.Headline().String() != want {
 			t.Errorf("got %s, want %s", r.Headline(), want)
 		}

@@ -32,8 +32,9 @@ const (
 // Result describes a finished search or replay.
 type Result struct {
 	Verdict Verdict `json:"verdict"`
-	// Summary is the reason for the verdict.
-	Summary     Summary `json:"summary"`
+	// Clauses is the reason for the verdict, and Summary is its joined text. Conclude sets both, with Verdict.
+	Clauses     Summary `json:"-"`
+	Summary     string  `json:"summary"`
 	Seed        uint64  `json:"seed,omitempty"`
 	Jobs        int     `json:"jobs,omitempty"`
 	Steps       uint64  `json:"steps"`
@@ -108,11 +109,15 @@ type CorpusFiles struct {
 	NotReached int `json:"not_reached"`
 }
 
-// Wording returns the joined Summary with its parts.
-func (r *Result) Wording() wording.Text { return r.Summary.Wording() }
+// Wording returns Summary with its parts.
+func (r *Result) Wording() wording.Text { return r.Clauses.Wording() }
 
 // Conclude sets the verdict and its reason, in the place of any earlier ones.
-func (r *Result) Conclude(v Verdict, reason Summary) { r.Verdict, r.Summary = v, reason }
+func (r *Result) Conclude(v Verdict, reason Summary) {
+	r.Verdict = v
+	r.Clauses = reason
+	r.Summary = reason.String()
+}
 
 // ConcludeViolation makes f the reason for the verdict Violation.
 func (r *Result) ConcludeViolation(f *Failure) { r.Conclude(Violation, Say("%s", f.Wording())) }

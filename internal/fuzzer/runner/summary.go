@@ -86,12 +86,3 @@ func (s Summary) Wording() (text wording.Text) {
 
 // String returns the stored spelling of Wording.
 func (s Summary) String() string { return s.Wording().String() }
-
-// MarshalText returns String.
-func (s Summary) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
-// UnmarshalText reads a joined summary as one clause.
-func (s *Summary) UnmarshalText(text []byte) error {
-	*s = Clauses(Reason, string(text))
-	return nil
-}

@@ -1,20 +1,16 @@
 package runner
 
-import (
-	"encoding/json"
-	"testing"
-)
+import "testing"
 
 // Scripts match these joints.
-func TestSummaryIsOneStringInJSON(t *testing.T) {
+func TestJointsOfASummary(t *testing.T) {
 	for want, s := range map[string]Summary{
-		`""`:                          nil,
-		`"a; b\\n. c"`:                Clauses(Reason, "a", "b\n").Then("c"),
-		`"a, but b, and c. d, but e"`: Say("a").But("b").But("c").Then("d").But("e"),
-		`"a, but b. c; but d; e"`:     Say("a").But("b").Then("c").And(Clauses(TwinCaveat, "d", "e")),
+		`a; b\n. c`:                 Clauses(Reason, "a", "b\n").Then("c"),
+		"a, but b, and c. d, but e": Say("a").But("b").But("c").Then("d").But("e"),
+		"a, but b. c; but d; e":     Say("a").But("b").Then("c").And(Clauses(TwinCaveat, "d", "e")),
 	} {
-		if got, err := json.Marshal(s); string(got) != want || err != nil {
-			t.Errorf("got %s, %v; want %s", got, err, want)
+		if got := s.String(); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
@@ -24,11 +20,11 @@ func TestSentencesOfAPassHaveAFixedOrder(t *testing.T) {
 	r.AddTwinSummary(Clauses(Sentence, "Twins agreed").And(Clauses(TwinCaveat, "no files")))
 	r.AddSupplement(Say("a also ran").But("no kills"), []string{"no batches"})
 	r.AddUntried("b did not run")
-	r.AddFSMUpgrades([]FSMUpgrade{{Verdict: Held, Summary: Say("the upgrade held").But("no tests")}})
+	r.AddFSMUpgrades([]FSMUpgrade{{Verdict: Held, Clauses: Say("the upgrade held").But("no tests")}})
 
 	const want = "no check failed in 2 steps, but no clock, and b did not run. The upgrade held, but no tests. " +
 		"Twins agreed; but no files. a also ran, but no kills"
-	if got := r.Summary.String(); got != want {
+	if got := r.Summary; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -39,7 +39,7 @@ func (r *Result) AddNotice(clause string) { r.notices = append(r.notices, displa
 func (r *Result) SupplementNotice() string {
 	var clauses []string
 	for _, u := range r.FSMUpgrades {
-		clauses = append(clauses, u.Summary.String())
+		clauses = append(clauses, u.Summary)
 	}
 	return strings.Join(append(clauses, r.notices...), ", and ")
 }

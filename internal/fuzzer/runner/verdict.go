@@ -341,9 +341,9 @@ func (t *Target) Decide(r *Result) {
 // their summary has a fixed order, so it is built anew.
 func (r *Result) extendPass(sentences Summary) {
 	if r.Verdict == Held && r.WithoutModule {
-		r.Summary = r.Summary.And(sentences)
+		r.Conclude(Held, r.Clauses.And(sentences))
 	} else if r.Verdict == Held {
-		r.Summary = r.heldSummary()
+		r.Conclude(Held, r.heldSummary())
 	}
 }
 

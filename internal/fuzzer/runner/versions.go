@@ -16,8 +16,10 @@ type FSMUpgrade struct {
 	// From names the old version.
 	From    string  `json:"from"`
 	Verdict Verdict `json:"verdict"`
-	// Summary names the machine and its old version, and gives the reason for the verdict.
-	Summary Summary `json:"summary"`
+	// Clauses names the machine and its old version, and gives the reason for the verdict. AddFSMUpgrades joins it
+	// into Summary.
+	Clauses Summary `json:"-"`
+	Summary string  `json:"summary"`
 	Steps   uint64  `json:"steps"`
 	// Obstacle says why a search could not test the upgrade, or is "".
 	Obstacle string `json:"-"`
@@ -28,16 +30,17 @@ type FSMUpgrade struct {
 func (r *Result) AddFSMUpgrades(upgrades []FSMUpgrade) {
 	r.FSMUpgrades = upgrades
 	var open Summary
-	for _, u := range upgrades {
+	for i, u := range upgrades {
+		upgrades[i].Summary = u.Clauses.String()
 		if u.Verdict == Undecided {
-			open = open.And(u.Summary)
+			open = open.And(u.Clauses)
 		}
 	}
 
 	// A violation outranks an undecided upgrade.
 	if open != nil && r.Verdict != Violation {
 		if r.Verdict == Undecided {
-			open = open.And(r.Summary)
+			open = open.And(r.Clauses)
 		} else {
 			r.addNote(wording.Format("note: apart from the upgrade, %s", r.Wording()))
 		}
@@ -47,7 +50,7 @@ func (r *Result) AddFSMUpgrades(upgrades []FSMUpgrade) {
 	var notes []string
 	for _, u := range upgrades {
 		if r.Verdict != Held && u.Verdict != r.Verdict {
-			notes = append(notes, "note: "+u.Summary.String())
+			notes = append(notes, "note: "+u.Summary)
 		}
 	}
 	r.Notes = append(notes, r.Notes...)
@@ -60,8 +63,8 @@ func (r *Result) AddFSMUpgrades(upgrades []FSMUpgrade) {
 // upgradeSentences returns the summaries of FSMUpgrades, each as a sentence.
 func (r *Result) upgradeSentences() (s Summary) {
 	for _, u := range r.FSMUpgrades {
-		first := u.Summary[0].Text.String()
-		s = s.Then("%s", strings.ToUpper(first[:1])+first[1:]).And(u.Summary[1:])
+		first := u.Clauses[0].Text.String()
+		s = s.Then("%s", strings.ToUpper(first[:1])+first[1:]).And(u.Clauses[1:])
 	}
 	return s
 }

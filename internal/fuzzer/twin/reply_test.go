@@ -45,7 +45,7 @@ func TestWholeReplyOfAQueryAfterRestore(t *testing.T) {
 func TestCacheInAReturnedObjectStaysAWarning(t *testing.T) {
 	c := mixedChecker(t, "")
 	wantReplay(t, c, sequence.ProblemSnapshots, "fill (1); warm; stored", "")
-	wantAll(t, verdictOf(c, snapshots).Summary.String(), "left 1 field different (item.cached)")
+	wantAll(t, verdictOf(c, snapshots).Summary, "left 1 field different (item.cached)")
 }
 
 func TestPrivateFieldOfAReplyIsAWarning(t *testing.T) {
@@ -66,7 +66,7 @@ func TestPrivateFieldOfAReplyIsAWarning(t *testing.T) {
 
 	c := mixedChecker(t, "counter")
 	wantReplay(t, c, sequence.ProblemSnapshots, "fill (1); timed", "")
-	wantAll(t, verdictOf(c, snapshots).Summary.String(), "private fields in replies of Timed differed after Restore")
+	wantAll(t, verdictOf(c, snapshots).Summary, "private fields in replies of Timed differed after Restore")
 }
 
 func TestFieldThatAMethodMayEncodeIsNotPrivate(t *testing.T) {

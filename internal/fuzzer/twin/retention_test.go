@@ -70,7 +70,7 @@ func TestSnapshotsPassOnlyWithEvidence(t *testing.T) {
 			if result.Verdict != c.verdict {
 				t.Errorf("the verdict is %s, want %s", result.Verdict, c.verdict)
 			}
-			wantAll(t, result.Summary.String(), c.want)
+			wantAll(t, result.Summary, c.want)
 		})
 	}
 }

@@ -92,7 +92,7 @@ func TestBothSidesGoOnAtTheTimeOfRestore(t *testing.T) {
 func TestSnapshotMayFailBeforeTheFirstChange(t *testing.T) {
 	c := mixedChecker(t, "not yet")
 	wantReplay(t, c, sequence.ProblemSnapshots, `delete ("a"); put ("a"); list`, "")
-	wantAll(t, verdictOf(c, snapshots).Summary.String(), "Snapshot fails before the first change")
+	wantAll(t, verdictOf(c, snapshots).Summary, "Snapshot fails before the first change")
 	wantReplay(t, c, sequence.ProblemSnapshots, "remember (5)", "Snapshot fails after 1 step: nothing to save")
 }
 
@@ -107,5 +107,5 @@ func TestOnlyALocalListMayChangeItsOrder(t *testing.T) {
 	} {
 		wantReplay(t, c, sequence.ProblemSnapshots, calls, want)
 	}
-	wantAll(t, verdictOf(c, snapshots).Summary.String(), "another order in Members was guessed to come from local fields")
+	wantAll(t, verdictOf(c, snapshots).Summary, "another order in Members was guessed to come from local fields")
 }

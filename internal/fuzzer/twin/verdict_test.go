@@ -45,7 +45,7 @@ func TestVerdictSaysWhatWasCompared(t *testing.T) {
 			if result.Verdict != c.verdict {
 				t.Errorf("the verdict is %s, want %s", result.Verdict, c.verdict)
 			}
-			wantAll(t, result.Summary.String(), c.want...)
+			wantAll(t, result.Summary, c.want...)
 		})
 	}
 }
@@ -71,7 +71,7 @@ func TestVerdictNamesTheWarningsOfTwins(t *testing.T) {
 	totals, result := Totals{}, &runner.Result{Verdict: runner.Held, Warnings: []*runner.Failure{warning}}
 	totals.Add(c)
 	totals.Amend(c.target, result, nondeterminism)
-	wantAll(t, result.Summary.String(), "; but app has a package variable that depends on the clock (mixed.go:",
+	wantAll(t, result.Summary, "; but app has a package variable that depends on the clock (mixed.go:",
 		"see the warning")
 }
 

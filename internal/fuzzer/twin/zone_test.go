@@ -41,7 +41,7 @@ func TestVerdictNamesTimesInTheLocalZone(t *testing.T) {
 	}
 
 	result := verdictOf(c, sequence.Set[sequence.Problem]{sequence.ProblemNondeterminism})
-	wantAll(t, result.Summary.String(), "times in time.Local have each host's offset", "): due, replies of Unix")
+	wantAll(t, result.Summary, "times in time.Local have each host's offset", "): due, replies of Unix")
 }
 
 func TestWhatAZoneChangesLaterShows(t *testing.T) {
@@ -87,6 +87,6 @@ func TestRestoreInAnotherZone(t *testing.T) {
 func TestMachineIsRestoredInAnotherZone(t *testing.T) {
 	c := machineChecker(t, "")
 	wantReplay(t, c, sequence.ProblemSnapshots, entries("D W D W"), "")
-	wantAll(t, verdictOf(c, snapshots).Summary.String(), "times in replies of Apply have the host's offset")
+	wantAll(t, verdictOf(c, snapshots).Summary, "times in replies of Apply have the host's offset")
 	wantReplay(t, c, sequence.ProblemSnapshots, entries("D Ha"), "changes what a later Apply stores in counts")
 }

@@ -197,8 +197,8 @@ func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fu
 
 	phases.buildNote = func() string { return application.HostBuildNote(ctx, o.own.Modules) }
 	r, err := fuzzer.Search(ctx, target, options, fuzzer.Listener{Phase: phases.begin})
-	if err == nil && r.Verdict == runner.Undecided && callresult.Missing(r.Summary.String()) != "" {
-		return nil, errors.New(r.Summary.String()) // the seeds might not reach it, and must not pass for that reason
+	if err == nil && r.Verdict == runner.Undecided && callresult.Missing(r.Summary) != "" {
+		return nil, errors.New(r.Summary) // the seeds might not reach it, and must not pass for that reason
 	}
 	return r, err
 }

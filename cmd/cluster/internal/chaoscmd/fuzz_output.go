@@ -389,8 +389,8 @@ func splitUpgradeVerdicts(r *runner.Result) (notes []string, paragraphs string) 
 
 	notes = slices.Clone(r.Notes)
 	for _, u := range r.FSMUpgrades {
-		notes = slices.DeleteFunc(notes, func(note string) bool { return note == "note: "+u.Summary.String() })
-		paragraphs += "\nupgrade: " + u.Summary.String() + "\n"
+		notes = slices.DeleteFunc(notes, func(note string) bool { return note == "note: "+u.Summary })
+		paragraphs += "\nupgrade: " + u.Summary + "\n"
 	}
 	return notes, paragraphs
 }

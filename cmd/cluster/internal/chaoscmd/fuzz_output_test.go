@@ -99,7 +99,7 @@ func TestAShardAmongOthersIsNoWholeSearch(t *testing.T) {
 func TestFuzzTextEndsWithTheUpgradeAfterViolations(t *testing.T) {
 	const summary = "the upgrade of kv held"
 	r := &runner.Result{Verdict: runner.Violation, Violations: []*runner.Failure{{Confirmed: true}}}
-	r.AddFSMUpgrades([]runner.FSMUpgrade{{Verdict: runner.Held, Summary: runner.Say(summary)}})
+	r.AddFSMUpgrades([]runner.FSMUpgrade{{Verdict: runner.Held, Clauses: runner.Say(summary)}})
 
 	got := fuzzText(io.Discard, r, "r.html")
 	if !strings.HasSuffix(got, "\n\nupgrade: "+summary+"\n\nreport r.html\n") || strings.Count(got, summary) != 1 {

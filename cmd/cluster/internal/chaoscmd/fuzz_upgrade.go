@@ -127,7 +127,7 @@ func upgradeCases(r *runner.Result, whole junit.Case) (cases []junit.Case) {
 	for _, u := range r.FSMUpgrades {
 		if u.Verdict == runner.Held || u.Verdict == runner.Undecided {
 			cases = append(cases, junit.Case{Name: "upgrade of " + u.Canister,
-				Status: junit.Status(fuzzJudgement(u.Verdict)), Message: u.Summary.String(), Again: whole.Again})
+				Status: junit.Status(fuzzJudgement(u.Verdict)), Message: u.Summary, Again: whole.Again})
 		}
 	}
 	return cases

@@ -12,7 +12,7 @@ import (
 
 func TestNoDifferenceOfAnUpgradeIsHidden(t *testing.T) {
 	for _, r := range []*runner.Result{
-		{Verdict: runner.Held, WithoutModule: true, Summary: runner.Say("%s", strings.Repeat("long", 40))},
+		{Verdict: runner.Held, WithoutModule: true, Clauses: runner.Say("%s", strings.Repeat("long", 40))},
 		gateResult(gateFailure("replies", accept.Clock, 0)),
 	} {
 		for i := range 16 {

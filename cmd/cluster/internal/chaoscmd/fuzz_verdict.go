@@ -38,14 +38,14 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 			clauses = clauses.But("%d of %d kinds of command never succeeded", all-succeeded, all)
 		}
 	} else {
-		verdict += r.Terms.Render(r.Summary[0].Text)
-		clauses = r.Summary[1:]
+		verdict += r.Terms.Render(r.Clauses[0].Text)
+		clauses = r.Clauses[1:]
 	}
 	if r.Verdict == runner.Held && end == "" { // the line has no room for both
 		verdict += heldCounts(r, len(accepted))
 	}
 	if r.Verdict == runner.Undecided && utf8.RuneCountInString(verdict) > width {
-		clauses = r.Summary
+		clauses = r.Clauses
 	}
 
 	for _, c := range clauses {
@@ -100,7 +100,7 @@ func heldCounts(r *runner.Result, accepted int) (text string) {
 	}
 
 	var caveats uint64
-	for _, c := range r.Summary {
+	for _, c := range r.Clauses {
 		if c.IsCaveat() {
 			caveats++
 		}

@@ -21,7 +21,7 @@ func TestShortVerdict(t *testing.T) {
 	held := runner.Say("no check failed in 9 steps").But("(%s", long).But("local: a, and b; c. d").
 		Then("It ran, and agreed").And(runner.Clauses(runner.TwinCaveat, "no files (a; b)", "no clock")).
 		Then("The upgrade held").But("it has 1 warning")
-	result := func(v runner.Verdict, s runner.Summary) *runner.Result { return &runner.Result{Verdict: v, Summary: s} }
+	result := func(v runner.Verdict, s runner.Summary) *runner.Result { return &runner.Result{Verdict: v, Clauses: s} }
 
 	for _, c := range []struct {
 		name, report, want string
@@ -29,7 +29,7 @@ func TestShortVerdict(t *testing.T) {
 	}{
 		{name: "held", report: "r.html", result: &runner.Result{Verdict: runner.Held, Accepted: []*accept.Set{set},
 			WithoutModule: true, Canisters: []runner.CanisterResult{gate},
-			Summary: held}, want: `
+			Clauses: held}, want: `
 caveat    (` + strings.Repeat("é", 88) + `…
 caveat    local: a, and b; c. d
 note      It ran, and agreed

@@ -54,7 +54,7 @@ func TestRequestedCheckThatJudgedNothingIsNoPass(t *testing.T) {
 		m.obstacle = obstacle
 		m.addSearch(false)
 		m.requireRace()
-		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary.String(), want) {
+		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary, want) {
 			t.Errorf("got %s: %s", r.Verdict, r.Summary)
 		}
 	}

@@ -48,7 +48,7 @@ func TestOtherFilesAreSkippedInACorpusAndRefusedInAReplay(t *testing.T) {
 	}
 	r.outcome.Stats.Entries = 1
 	report := r.outcome.Report()
-	if !strings.Contains(report.Summary.String(), "1 of 2 files of the corpus could not be run, and only the entries") ||
+	if !strings.Contains(report.Summary, "1 of 2 files of the corpus could not be run, and only the entries") ||
 		!strings.Contains(report.Notes[0], "other.txt") {
 		t.Errorf("got %q, %q", report.Summary, report.Notes)
 	}

@@ -161,9 +161,9 @@ func (m *merger) addReplay() *runner.Result {
 	}
 
 	if r.Verdict == runner.Held {
-		r.Conclude(runner.Undecided, own.Summary)
+		r.Conclude(runner.Undecided, own.Clauses)
 	}
-	r.AddUntried(own.Summary.String())
+	r.AddUntried(own.Summary)
 	return r
 }
 

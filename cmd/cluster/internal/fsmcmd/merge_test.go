@@ -97,7 +97,7 @@ func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
 		m.cause = errors.New("undefined: raft.FSM")
 
 		r := m.addReplay()
-		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary.String(), "1 log of kv could not be replayed") ||
+		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary, "1 log of kv could not be replayed") ||
 			!strings.Contains(fmt.Sprint(r.Notes), "undefined: raft.FSM") {
 			t.Errorf("got %s: %s, %q", r.Verdict, r.Summary, r.Notes)
 		}
@@ -118,7 +118,7 @@ func TestVerdictHasWhatTheNativeBuildLeftOut(t *testing.T) {
 	r := &runner.Result{Verdict: runner.Held}
 	newMerger(r, o).addSearch(false)
 
-	if !strings.Contains(r.Summary.String(), "but no variables, and the build gave 1 warning") ||
+	if !strings.Contains(r.Summary, "but no variables, and the build gave 1 warning") ||
 		!strings.Contains(fmt.Sprint(r.Notes), "the native run of kv: no getters") {
 		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}

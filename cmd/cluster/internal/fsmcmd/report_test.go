@@ -33,7 +33,7 @@ func TestVerdicts(t *testing.T) {
 			Result: fsmcheck.Result{Violations: lost, Undecided: []string{"a"}}, Interrupted: true},
 	} {
 		r := o.Report()
-		if got := string(r.Verdict) + ": " + r.Summary.String(); !strings.HasPrefix(got, want) {
+		if got := string(r.Verdict) + ": " + r.Summary; !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -44,7 +44,7 @@ func TestTheBuildQualifiesTheVerdict(t *testing.T) {
 	o.addBuild(&fsmbuild.Built{Caveats: []string{"a was not compared"}, Warnings: []string{"b was left out"}})
 
 	r := o.Report()
-	if !strings.Contains(r.Summary.String(), "but a was not compared, and the build gave 1 warning.") ||
+	if !strings.Contains(r.Summary, "but a was not compared, and the build gave 1 warning.") ||
 		fmt.Sprint(r.Notes) != "[warning: b was left out]" {
 		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}
@@ -76,10 +76,10 @@ func TestEachReplayedFileGetsItsAnswer(t *testing.T) {
 		return fsmcheck.Result{Violations: []*fsmcheck.Violation{{Key: "same", Log: fsmlog.Log{Name: name}}}}
 	}
 
-	if r := replay(fsmcheck.Result{}, "a", "b"); !strings.Contains(r.Summary.String(), "failed in 2 replayed sequences") {
+	if r := replay(fsmcheck.Result{}, "a", "b"); !strings.Contains(r.Summary, "failed in 2 replayed sequences") {
 		t.Errorf("got %q", r.Summary)
 	}
-	if r := replay(fsmcheck.Result{Undecided: []string{"it hung"}}, "c"); r.Summary.String() != "c: it hung" {
+	if r := replay(fsmcheck.Result{Undecided: []string{"it hung"}}, "c"); r.Summary != "c: it hung" {
 		t.Errorf("got %q", r.Summary)
 	}
 

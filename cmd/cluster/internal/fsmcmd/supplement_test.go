@@ -41,7 +41,7 @@ func TestBrokenLogInACorpusIsReportedWithItsLine(t *testing.T) {
 	}
 
 	r := s.Add(nil, &runner.Result{Verdict: runner.Held})
-	if !strings.Contains(r.Summary.String(), "1 of 1 files of the corpus could not be run") ||
+	if !strings.Contains(r.Summary, "1 of 1 files of the corpus could not be run") ||
 		!strings.Contains(strings.Join(r.Notes, "\n"), "log.txt:2") {
 		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}

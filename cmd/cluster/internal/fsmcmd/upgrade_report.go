@@ -50,20 +50,20 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 	switch reasons := o.whyUndecided(); {
 	case len(o.Violations) > 0:
 		v.Verdict = runner.Violation
-		v.Summary = runner.Say("%s has %s", subject, display.Count(uint64(len(o.Violations)), "violation"))
+		v.Clauses = runner.Say("%s has %s", subject, display.Count(uint64(len(o.Violations)), "violation"))
 	case !u.isJudged:
 		v.Verdict = runner.NotTried
 		need := u.whyNeeded()
 		if need != "" {
 			v.Verdict = runner.Undecided
 		}
-		v.Summary = runner.Say("no old snapshot was tried in %s (%s)%s", subject, u.obstacle, need)
+		v.Clauses = runner.Say("no old snapshot was tried in %s (%s)%s", subject, u.obstacle, need)
 		if !o.isReplay {
 			v.Obstacle = display.OneLine(u.obstacle)
 		}
 	case len(reasons) > 0:
 		v.Verdict = runner.Undecided
-		v.Summary = runner.Say("%s is undecided: %s", subject, reasons[0]).
+		v.Clauses = runner.Say("%s is undecided: %s", subject, reasons[0]).
 			And(runner.Clauses(runner.Reason, reasons[1:]...))
 	default:
 		v.Verdict = runner.Held
@@ -71,18 +71,18 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 		if o.HasOnlyOldLogs {
 			data = "logs"
 		}
-		v.Summary = runner.Say("%s held with old %s, in %s", subject, data, display.Count(o.Stats.Entries, "step"))
+		v.Clauses = runner.Say("%s held with old %s, in %s", subject, data, display.Count(o.Stats.Entries, "step"))
 		if len(o.Warnings) > 0 {
-			v.Summary = v.Summary.But("it has %s", u.warningSummary())
+			v.Clauses = v.Clauses.But("it has %s", u.warningSummary())
 		}
-		v.Summary = v.Summary.And(runner.Clauses(runner.Caveat, o.Caveats...))
+		v.Clauses = v.Clauses.And(runner.Clauses(runner.Caveat, o.Caveats...))
 	}
 
 	if v.Verdict != runner.Held && len(o.Warnings) > 0 {
-		v.Summary = v.Summary.And(runner.Say("it also has %s", u.warningSummary()))
+		v.Clauses = v.Clauses.And(runner.Say("it also has %s", u.warningSummary()))
 	}
 	if v.Verdict == runner.Undecided && u.creationAdvice != "" && !o.Interrupted {
-		v.Summary = v.Summary.Then("The old machine may lack the setup of the new one").Then("%s", u.creationAdvice)
+		v.Clauses = v.Clauses.Then("The old machine may lack the setup of the new one").Then("%s", u.creationAdvice)
 	}
 	return v
 }

@@ -57,7 +57,7 @@ func TestUpgradeHasItsOwnVerdict(t *testing.T) {
 		addUpgrades(r, false, u)
 		r.Arrange()
 		notes := strings.Join(r.Notes, "\n")
-		if r.Verdict != c.want || !strings.Contains(r.Summary.String(), c.summary) || !strings.Contains(notes, c.note) {
+		if r.Verdict != c.want || !strings.Contains(r.Summary, c.summary) || !strings.Contains(notes, c.note) {
 			t.Errorf("%s: got %s: %s\n%s", c.name, r.Verdict, r.Summary, notes)
 		}
 	}
@@ -89,7 +89,7 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 		s.upgrades["kv"].isCopyRefused = c.isCopyRefused
 
 		r := s.Add(nil, &runner.Result{Verdict: runner.Held})
-		_, rest, says := strings.Cut(strings.ToLower(r.Summary.String()), "no old snapshot was tried")
+		_, rest, says := strings.Cut(strings.ToLower(r.Summary), "no old snapshot was tried")
 		if r.Verdict != c.want || !says || !strings.Contains(rest, c.why) || r.FSMUpgrades[0].Obstacle == "" {
 			t.Errorf("%s: got %s: %s", c.name, r.Verdict, r.Summary)
 		}
@@ -191,7 +191,7 @@ func TestUndecidedUpgradeSaysHowToCreateTheOldMachine(t *testing.T) {
 		u.creationAdvice = "Put a lockstepFSM into ./old"
 		u.outcome.add(&result)
 		u.isJudged = true
-		if got := u.verdict().Summary.String(); strings.HasSuffix(got, u.creationAdvice) != want {
+		if got := u.verdict().Clauses.String(); strings.HasSuffix(got, u.creationAdvice) != want {
 			t.Errorf("got %q, want advice: %t", got, want)
 		}
 	}

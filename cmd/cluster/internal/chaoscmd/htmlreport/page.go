@@ -52,7 +52,7 @@ func Write(w io.Writer, r *runner.Result) error {
 	if r.Verdict == runner.Held {
 		class = "agreed" // the CSS class of a passing verdict, shared with the report of chaos runs
 	}
-	headlineHasFirst := len(r.Violations) > 0 && strings.Contains(r.Summary.String(), r.Violations[0].Sentence())
+	headlineHasFirst := len(r.Violations) > 0 && strings.Contains(r.Summary, r.Violations[0].Sentence())
 
 	return page.Execute(&textfile.Writer{Raw: w}, struct {
 		*runner.Result

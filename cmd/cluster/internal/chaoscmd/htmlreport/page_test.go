@@ -16,7 +16,7 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 			{From: "app", To: "app", Kind: "fault"}}},
 	}
 	var b strings.Builder
-	err := Write(&b, &runner.Result{Verdict: runner.Violation, Summary: runner.Say("summary %s", evil),
+	err := Write(&b, &runner.Result{Verdict: runner.Violation, Clauses: runner.Say("summary %s", evil),
 		Notes:      []string{"note " + evil},
 		Violations: []*runner.Failure{{Subject: "subject " + evil, Events: events, Again: "again " + evil}},
 		Warnings:   []*runner.Failure{{Reason: "reason " + evil, Lines: []string{"line " + evil}}},
@@ -59,7 +59,8 @@ func TestPageNamesEachViolationOnce(t *testing.T) {
 	second := &runner.Failure{Subject: "Restore", Reason: "loses keys"}
 	for _, summary := range []string{first.Sentence(), first.Sentence() + ", but only once", "interrupted"} {
 		var page strings.Builder
-		r := &runner.Result{Summary: runner.Say("%s", summary), Violations: []*runner.Failure{first, second}}
+		r := &runner.Result{Violations: []*runner.Failure{first, second}}
+		r.Conclude(runner.Violation, runner.Say("%s", summary))
 		if err := Write(&page, r); err != nil {
 			t.Fatal(err)
 		}
