@@ -53,7 +53,7 @@ func (a App) InvariantTrue() bool { _, ok := a.Get(nil, "in a property"); return
 `,
 	"app/testdata/key": "from a file",
 	"app/app_test.go": `package app
-import ("os"; "syscall"; "testing"; "time")
+import ("flag"; "os"; "syscall"; "testing"; "time")
 func TestTwo(t *testing.T) {
 	a, b := New(), New()
 	a.Put("a"); b.Put("b"); a.Put("bad"); b.Get(nil, "b"); a.InvariantTrue()
@@ -68,6 +68,13 @@ func TestCrash(t *testing.T) {
 	t.Run("a (+)", func(t *testing.T) { t.Parallel(); New().Put("panic") })
 	t.Run("b/c", func(t *testing.T) { os.Exit(1) })
 	t.Run("d", func(t *testing.T) { New().Put("sibling"); New().Put("\xff") })
+}
+func TestSuite(t *testing.T) {
+	flag.Visit(func(f *flag.Flag) { if f.Name == "test.parallel" { println("Use of go test -parallel"); os.Exit(1) } })
+	New().Put("suite")
+}
+func TestSerial(t *testing.T) {
+	t.Run("put-parallel", func(t *testing.T) { New().Put(flag.Lookup("test.parallel").Value.String()); t.Fail() })
 }
 var server = func() int { panic("no network") }()
 func TestServer(t *testing.T) { t.Log(server) }
@@ -133,8 +140,8 @@ func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
 		got = append(got, describe(calls))
 	}
 	want := []string{"get(before), put(early), put(late) after 1h0m0s", "put(sibling)", "put(endless)", "put(external)",
-		"put(from a file)", "put(hang)", "put(socket)", "put(a), put(bad) fails", "put(embedded)",
-		"put(panic) fails", "put(b), get(b)"}
+		"put(from a file)", "put(hang)", "put(1)", "put(socket)", "put(suite)", "put(a), put(bad) fails",
+		"put(embedded)", "put(panic) fails", "put(b), get(b)"}
 	if !slices.Equal(got, want) {
 		t.Errorf("recorded\n%q, want\n%q", got, want)
 	}

@@ -52,6 +52,18 @@ func (s *testSource) run(ctx context.Context, args ...string) (p process, err er
 	return p, err
 }
 
+// runSerially runs one subtest at a time, so that the output shows which was running when the process ended.
+//
+// A suite with its own parallelism, such as Ginkgo's, refuses the flag for that by name, and runs again without it.
+// GOMAXPROCS=1 would need no flag, but would change the setup of all tests.
+func (s *testSource) runSerially(ctx context.Context, args ...string) (process, error) {
+	p, err := s.run(ctx, append(slices.Clip(args), "-test.parallel=1")...)
+	if isRefused := !p.Succeeded && !p.TimedOut && parallelFlag.Match(p.output); err != nil || !isRefused {
+		return p, err
+	}
+	return s.run(ctx, args...)
+}
+
 // moduleProcess returns testSource.process for the tests in dir, whose calls are for the module of p. searchArg is
 // Settings.Init.
 func moduleProcess(p *gobuild.Package, dir string, searchArg []byte) native.Process {
@@ -70,6 +82,8 @@ var (
 	// testEvent and lastLine match lines of -test.v.
 	testEvent = regexp.MustCompile(`=== (RUN|PAUSE|CONT) +(\S+/\S+)\n`)
 	lastLine  = regexp.MustCompile(`(?m)^(PASS|FAIL)$`)
+	// parallelFlag matches a mention of that flag, but not the name of a subtest such as "put-parallel".
+	parallelFlag = regexp.MustCompile(`\B-parallel\b|\btest\.parallel\b`)
 )
 
 // testNames returns the tests that the process has listed. The package and its external tests may use the same name.
@@ -190,8 +204,7 @@ func (r *recorder) addEntries(logs [][]byte) {
 func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o outcome, _ error) {
 	skip := ""
 	for {
-		// Subtests run one at a time, so the output shows which was running when the process ended.
-		p, err := s.run(ctx, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.v", "-test.parallel=1")
+		p, err := s.runSerially(ctx, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.v")
 		if err != nil {
 			return o, err
 		}
