@@ -26,8 +26,8 @@ const (
 	untriedPercent, firstTries = 40, 24
 	// maxPause limits the logs that a kind pauses for after a panic, which may be its way to refuse an entry.
 	maxPause = 8
-	// maxHangs is the number of hangs after which no kind is tried that has not succeeded yet.
-	maxHangs = 2
+	// longPause is the unit of the pauses, in logs, after a command has cost its process.
+	longPause = 16
 	// never is the pause of a kind that is not sent.
 	never = math.MaxInt
 )
@@ -42,7 +42,8 @@ type generator struct {
 	// kinds has one for each form.
 	kinds []*kind
 	// logs counts the calls of Begin.
-	logs, hangs int
+	logs  int
+	hangs hangs
 
 	// calls and messages have the values of the current log, and now is the time of its next entry.
 	calls    *value.Call
@@ -64,6 +65,7 @@ type kind struct {
 	tries   int
 	// stops counts the logs that it has ended. It pauses until generator.logs has reached resumesAt.
 	stops, resumesAt int
+	suspicion
 }
 
 // Constructor returns fsmprogram.Program.NewGenerator, which is nil if no form gives well-formed commands.
@@ -77,7 +79,8 @@ func Constructor(entries *command.Entries, h *hints.Hints) func(recorded []fsmlo
 }
 
 func newGenerator(entries *command.Entries, h *hints.Hints, recorded []fsmlog.Log) *generator {
-	g := &generator{entries: entries, hints: h, source: rand.NewPCG(0, 0), cache: value.Cache{}}
+	g := &generator{entries: entries, hints: h, source: rand.NewPCG(0, 0), cache: value.Cache{},
+		hangs: hangs{harmless: map[outcome]bool{}}}
 	g.values = generate.New(rand.New(g.source), generate.Environment{
 		Messages: func() *value.List { return g.messages }, Now: func() int64 { return g.now.UnixNano() }})
 	g.values.SetConstants("",
@@ -111,6 +114,7 @@ func (g *generator) Renewed(recorded []fsmlog.Log) fsmprogram.Generator {
 	for form, old := range g.kinds {
 		k := next.kinds[form]
 		k.hasSucceeded, k.stops, k.resumesAt = old.hasSucceeded, old.stops, old.resumesAt
+		k.suspicion = old.suspicion
 	}
 	return next
 }
@@ -137,6 +141,7 @@ func (g *generator) Begin(seed uint64) {
 	g.calls = nil
 	g.messages = nil
 	g.pending = nil
+	g.hangs.unproven = nil
 	g.values.NewMix()
 	g.typed.NewStyle()
 }
@@ -187,11 +192,14 @@ func (g *generator) isUntried(form int) bool {
 
 func (g *generator) isAllowed(form int) bool {
 	k := g.kinds[form]
-	return k.resumesAt != never && (k.hasSucceeded || g.hangs < maxHangs)
+	awaitsTrial := k.isOnTrial && len(g.hangs.unproven) > 0
+	return k.resumesAt != never && k.strikes < maxStrikes && !awaitsTrial
 }
 
 func (g *generator) isReady(form int) bool {
-	return g.isAllowed(form) && g.logs >= g.kinds[form].resumesAt
+	k := g.kinds[form]
+	isDelayed := !k.hasSucceeded && g.logs < g.hangs.resumesAt
+	return g.isAllowed(form) && g.logs >= k.resumesAt && !isDelayed
 }
 
 var indexHeader = candid.Header([]*candid.Type{{Kind: candid.Nat64}})
@@ -214,6 +222,7 @@ func (g *generator) Observe(e fsmlog.Entry, o fsmprogram.Observation) {
 	} else if c.Center >= 0 && e.IsGenerated {
 		g.pause(g.kinds[c.Center], o.Effect)
 	}
+	g.hangs.observe(outcome{form: c.Center, effect: o.Effect, depth: o.Depth}, e.IsGenerated)
 }
 
 // isTrueSuccess guesses whether a command that was not refused has done its work. Many machines only log an error. But
@@ -240,13 +249,13 @@ func (g *generator) remember(c value.Call) {
 	g.messages = g.messages.WithMessage(c.Arg).WithMessage(c.Index).WithMessage(c.Decoded)
 	if c.Center >= 0 {
 		g.kinds[c.Center].hasSucceeded = true
+		g.kinds[c.Center].isOnTrial = false
 		g.calls = g.calls.Then(c)
 	}
 }
 
 // pause keeps a kind from ending most logs. A crash also loses its log, and a hang costs many seconds.
 func (g *generator) pause(k *kind, effect fsmprogram.Effect) {
-	const crashFactor = 16
 	if k.resumesAt == never {
 		return
 	}
@@ -257,9 +266,8 @@ func (g *generator) pause(k *kind, effect fsmprogram.Effect) {
 		k.resumesAt = g.logs + 1 + min(k.stops, maxPause)
 	case fsmprogram.Crashed:
 		k.stops++
-		k.resumesAt = g.logs + crashFactor*k.stops
+		k.resumesAt = g.logs + longPause*k.stops
 	case fsmprogram.Hung:
-		g.hangs++
-		k.resumesAt = never
+		g.attributeHang(k)
 	}
 }

@@ -97,8 +97,8 @@ func TestEachKindSucceedsAndNoneDominates(t *testing.T) {
 			t.Errorf("%s never succeeded: %v", op, counts)
 		}
 	}
-	if counts["hangs"] != 1 || counts["panics"] == 0 || counts["panics"] > logs/5 {
-		t.Errorf("got %v, want one hang and few panics", counts)
+	if counts["hangs"] == 0 || counts["hangs"] > 2 || counts["panics"] == 0 || counts["panics"] > logs/5 {
+		t.Errorf("got %v, want one or two hangs, and few panics", counts)
 	}
 }
 
