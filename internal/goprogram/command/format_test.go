@@ -249,3 +249,25 @@ func TestPrefixAndVerbatimBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestInlineMapAddsMembersButNoField(t *testing.T) {
+	object := structOf("", field("n", pointerTo(intOf(8))), Field{Inline: true, Shape: mapOf(stringShape, stringShape)})
+	data := encodeJSON([]Field{{Shape: object}}, []any{[]any{nil, []any{[]any{"N", "x"}, []any{"a", "b"}}}})
+	expectDecoded(t, JSON, data, map[string]any{"a": "b"})
+
+	entries := NewEntries(applyMethod(t, encodedAs(JSON, object)))
+	if _, text := entries.Read([]byte(`{"a": "b", "n": 1}`)); text != `{n: 1, "a": "b"}` {
+		t.Errorf("got %s", text)
+	}
+}
+
+func TestEitherPrefersTheCaseThatFits(t *testing.T) {
+	raw := func(s *Shape) Field {
+		return Field{Shape: &Shape{Kind: Encoded, Format: JSON, Carrier: RawJSON, Fields: []Field{{Shape: s}}}}
+	}
+	either := &Shape{Kind: Either, Fields: []Field{raw(floatOf(64)), raw(stringShape)}}
+	entries := NewEntries(applyMethod(t, encodedAs(JSON, structOf("", field("V", either)))))
+	if _, text := entries.Read([]byte(`{"V": "a"}`)); text != `{V: "a"}` {
+		t.Errorf("got %s", text)
+	}
+}

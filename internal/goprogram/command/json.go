@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 )
@@ -37,7 +38,7 @@ func appendJSON(b []byte, s *Shape, v any) []byte {
 		}
 		return closeJSON(b, ']')
 	case s.Kind == Map:
-		return appendJSONMap(b, s.Elem, v.([]any))
+		return closeJSON(appendJSONEntries(append(b, '{'), s.Elem, v.([]any)), '}')
 	case s.Kind == Struct:
 		return appendJSONStruct(b, s, v.([]any))
 	}
@@ -80,6 +81,10 @@ func appendJSONStruct(b []byte, s *Shape, values []any) []byte {
 		if f.Shape.isAbsent(values[i]) {
 			continue
 		}
+		if f.Inline {
+			b = appendJSONEntries(b, f.Shape.Elem, s.furtherMembers(values[i].([]any)))
+			continue
+		}
 
 		b = append(appendJSONString(b, f.Wire), ':')
 		if f.Quoted {
@@ -92,9 +97,17 @@ func appendJSONStruct(b []byte, s *Shape, values []any) []byte {
 	return closeJSON(b, '}')
 }
 
-func appendJSONMap(b []byte, entry *Shape, entries []any) []byte {
+// furtherMembers returns the entries of an inline map that a decoder would not take for a field of the struct s.
+func (s *Shape) furtherMembers(entries []any) []any {
+	return slices.DeleteFunc(slices.Clone(entries), func(e any) bool {
+		name, _ := e.([]any)[0].(string)
+		return slices.ContainsFunc(s.Fields, func(f Field) bool { return !f.Inline && strings.EqualFold(f.Wire, name) })
+	})
+}
+
+// appendJSONEntries appends the members of an object, each with a comma.
+func appendJSONEntries(b []byte, entry *Shape, entries []any) []byte {
 	key, elem := entry.Fields[0].Shape, entry.Fields[1].Shape
-	b = append(b, '{')
 	for _, e := range entries {
 		pair := e.([]any)
 		if name := appendJSON(nil, key, pair[0]); name[0] == '"' {
@@ -104,7 +117,7 @@ func appendJSONMap(b []byte, entry *Shape, entries []any) []byte {
 		}
 		b = append(appendJSON(append(b, ':'), elem, pair[1]), ',')
 	}
-	return closeJSON(b, '}')
+	return b
 }
 
 func decodeJSON(fields []Field, data []byte) []any {
@@ -177,8 +190,14 @@ func unmarshaled[T any](raw json.RawMessage) (v T) {
 
 func jsonFields(s *Shape, raw json.RawMessage) []any {
 	values := zeros(s.Fields)
+	for i, f := range s.Fields {
+		if f.Inline {
+			values[i] = s.furtherMembers(jsonEntries(f.Shape.Elem, raw))
+		}
+	}
+
 	for name, member := range members(raw) {
-		i := slices.IndexFunc(s.Fields, func(f Field) bool { return f.Wire == name })
+		i := slices.IndexFunc(s.Fields, func(f Field) bool { return f.Wire == name && !f.Inline })
 		if i < 0 {
 			continue
 		}

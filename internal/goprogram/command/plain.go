@@ -195,9 +195,12 @@ func (s *Shape) fromWire(v any, m match) (_ any, ok bool) {
 		value, ok := s.Fields[c.index].Shape.fromWire(c.value, m)
 		return s.choose(c.index, value), ok
 	case Either:
-		for i, f := range s.Fields {
-			if value, ok := f.Shape.fromWire(v, m); ok {
-				return s.choose(i, value), true
+		// A lenient decoder would read a string as the number 0, say, so an exact match comes first.
+		for _, m := range slices.Compact([]match{min(m, anyEncoding), m}) {
+			for i, f := range s.Fields {
+				if value, ok := f.Shape.fromWire(v, m); ok {
+					return s.choose(i, value), true
+				}
 			}
 		}
 		return nil, false

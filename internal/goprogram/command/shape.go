@@ -103,6 +103,8 @@ type Field struct {
 	Encoding string `json:"encoding,omitempty"`
 	// Quoted is the option "string" of a JSON tag.
 	Quoted bool `json:"quoted,omitempty"`
+	// Inline is set for a Map in JSON whose entries are the object's further members.
+	Inline bool `json:"inline,omitempty"`
 }
 
 // Constant is a string, or an integer in decimal, with its name in the source if it has one.

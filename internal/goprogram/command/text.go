@@ -91,7 +91,10 @@ func (s *Shape) structText(values []any, show bytesText) string {
 		// A pointer to zero differs from nil.
 		f := s.Fields[i]
 		isSet := f.Shape.Fixed != nil || f.Shape.Kind == Pointer && text != "nil"
-		if isSet || !slices.Contains(zeroTexts, text) {
+		switch {
+		case f.Inline && text != "map[]":
+			members = append(members, text[len("map["):len(text)-1])
+		case isSet || !slices.Contains(zeroTexts, text):
 			members = append(members, calltext.Plain(f.Name)+": "+text)
 		}
 	}

@@ -35,6 +35,9 @@ func (s *Shape) isValid(f Format) bool {
 	case Map:
 		return s.Elem.Kind == Struct && len(s.Elem.Fields) == 2
 	case Struct:
+		if slices.ContainsFunc(s.Fields, func(field Field) bool { return field.Inline && field.Shape.Kind != Map }) {
+			return false
+		}
 		return f != Protobuf || !slices.ContainsFunc(s.Fields, isInvalidTag)
 	case Choice:
 		return len(s.Fields) > 0 && (f == Gob || f == Protobuf && !slices.ContainsFunc(s.Fields, isInvalidTag))
