@@ -14,7 +14,7 @@ const maxDepth, maxRecursion = 24, 2
 func (w *walk) call(e *ast.CallExpr) value {
 	switch fun := w.Info.Types[e.Fun]; {
 	case fun.IsType():
-		return w.eval(e.Args[0])
+		return convertedTo(w.eval(e.Args[0]), w.typeOf(e))
 	case fun.IsBuiltin():
 		return w.builtin(e)
 	}

@@ -46,11 +46,23 @@ func (p *place) isNested() bool {
 	return false
 }
 
+func (w *walk) assertion(e *ast.TypeAssertExpr) value {
+	v := w.eval(e.X)
+	if at := inputInterface(v); at != nil && at.isJSONAny() && isJSONType(w.typeOf(e.Type)) {
+		w.unchecked[at] = w.unchecked[at] || !w.hasOK(e)
+		w.followed[e] = true
+	}
+	return w.asserted(v, w.typeOf(e.Type))
+}
+
 // asserted returns the result of an assertion that v has the type t.
 func (w *walk) asserted(v value, t types.Type) value {
 	at := inputInterface(v)
-	if at == nil {
+	switch {
+	case at == nil, at.isJSONAny() && isAny(t):
 		return v
+	case at.isJSONAny() && isJSONType(t):
+		return input{at: w.view(at, t)}
 	}
 
 	w.use(at)
@@ -77,6 +89,11 @@ func (w *walk) typeSwitch(s *ast.TypeSwitchStmt) {
 	v := w.eval(ast.Unparen(guard).(*ast.TypeAssertExpr).X)
 	w.escape(v)
 	for _, clause := range s.Body.List {
+		if at := inputInterface(v); at != nil && at.isJSONAny() {
+			for _, listed := range clause.(*ast.CaseClause).List {
+				w.asserted(v, w.typeOf(listed))
+			}
+		}
 		if o := w.Info.Implicits[clause]; o != nil {
 			variable := &cell{typ: w.frame.concrete(o.Type())}
 			if mayHaveType(v, variable.typ) {

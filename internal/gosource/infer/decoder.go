@@ -80,6 +80,8 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 		return nil, true
 	case slices.Contains(identities, name):
 		return args[0], true
+	case format == command.JSON && strings.HasPrefix(fn.Name(), "Marshal") && untypedJSON(args[0]) != nil:
+		return tuple{input{at: w.reencode(untypedJSON(args[0]))}, nil}, true
 	case source == nil:
 		return w.callWithConverted(format, args)
 	case slices.Contains(readers, name):

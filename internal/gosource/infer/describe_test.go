@@ -101,6 +101,9 @@ func describeField(f command.Field) string {
 	if f.Number != 0 {
 		label += fmt.Sprint("#", f.Number, f.Encoding)
 	}
+	if f.Inline {
+		label = "inline"
+	}
 	if f.Quoted {
 		label += " quoted"
 	}

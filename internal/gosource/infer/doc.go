@@ -13,6 +13,9 @@
 // With a value bound to a constant, a walk takes only the branches for that constant. So it meets the payload type of
 // that kind alone, whether a switch, a chain of ifs or a table selects it.
 //
+// A JSON value in an interface or a map has no type in its declaration. It gets one from its uses: type assertions,
+// constant keys, and a decoder that reads a new encoding of it (payload.go, payloadshape.go).
+//
 // # Invariants
 //
 //   - A form leaves out a field only if no walk of that form can read it. A value that reaches code which a walk does

@@ -19,7 +19,7 @@ func (b builder) encoded(p *place, carrier command.Kind) *command.Shape {
 	}
 
 	// The fields of a payload count for themselves, unless its bytes are kept too.
-	b.whole = false
+	b.whole, b.isMixed = false, false
 	for above := p; above != nil; above = above.parent {
 		b.whole = b.whole || b.facts.whole[above]
 	}

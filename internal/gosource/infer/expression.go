@@ -33,7 +33,7 @@ func (w *walk) eval(e ast.Expr) value {
 	case *ast.StarExpr:
 		return contents(w.eval(e.X))
 	case *ast.TypeAssertExpr:
-		return w.asserted(w.eval(e.X), w.typeOf(e.Type))
+		return w.assertion(e)
 	case *ast.IndexExpr:
 		return w.index(e)
 	case *ast.IndexListExpr:
@@ -168,6 +168,10 @@ func (w *walk) element(v value) value {
 	}
 
 	in, ok := contents(v).(input)
+	if ok && in.at.isJSONObject() && isAny(mapElem(in.at.typ)) {
+		w.use(in.at)
+		return input{at: in.at.anyMember()}
+	}
 	if !ok || elemOf(pointee(in.at.typ)) == nil || isByte(elemOf(pointee(in.at.typ))) {
 		w.escape(v)
 		return nil
@@ -189,8 +193,11 @@ func (w *walk) index(e *ast.IndexExpr) value {
 	}
 
 	w.escape(key)
-	if c, ok := key.(constant); ok && c.isString() && isInput && in.at.decoding != nil {
-		w.keyed = true
+	if c, ok := key.(constant); ok && c.isString() && isInput {
+		if in.at.isJSONObject() {
+			return w.member(in.at, c.text(), e)
+		}
+		w.keyed = w.keyed || in.at.decoding != nil
 	}
 	if at, ok := offsetOf(key); ok && isInput && isBytes(in.at.typ) {
 		return w.number(in, header{offset: at, width: 1})

@@ -76,7 +76,9 @@ func (b builder) field(f *types.Var, tag reflect.StructTag, at *place) (_ comman
 		field.Wire = cmp.Or(options[0], f.Name())
 		field.Quoted = slices.Contains(options[1:], "string") && gotypes.IsBasicWith(pointee(f.Type()), ^0)
 	}
-	field.Shape = nilable(field.Shape, omitsEmpty)
+	if !isAny(f.Type()) { // an assertion fails for null
+		field.Shape = nilable(field.Shape, omitsEmpty)
+	}
 	return field, field.Shape != nil && (b.format != command.JSON || tag.Get("json") != "-")
 }
 

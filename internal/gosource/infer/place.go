@@ -22,6 +22,8 @@ type place struct {
 	header   *header
 	// flags has the bits of a header's byte that the program clears.
 	flags byte
+	// isView is set if this is the parent's value again, as the result of a type assertion or in a new encoding.
+	isView bool
 	// shaped is set if a form may fix or decode something at or below this place.
 	shaped bool
 }
@@ -116,11 +118,17 @@ type facts struct {
 	// samples has valid texts for the places that reach a parser.
 	samples map[*place][]string
 
+	// keys has the constant keys by which each JSON object is read, and asserted the views of each JSON value.
+	keys     map[*place][]string
+	asserted map[*place][]*place
+	// unchecked has the values with a type assertion that may panic, and looked the keys whose presence is tested.
+	unchecked, looked map[*place]bool
+
 	// foreign names a function of another format that decodes some bytes, or is "".
 	foreign string
 	// untyped has the bytes that are decoded into a variable whose type is not known.
 	untyped []*place
-	// keyed is set if a decoded value is a map, which the program reads by constant keys.
+	// keyed is set if a decoded value is a map in another format than JSON, and is read by constant keys.
 	keyed bool
 	// parsed is set if the program reads single bytes of an argument.
 	parsed bool
@@ -130,7 +138,8 @@ type facts struct {
 
 func newFacts() *facts {
 	return &facts{touched: map[*place]bool{}, whole: map[*place]bool{}, compared: map[*place]*comparison{},
-		samples: map[*place][]string{}}
+		samples: map[*place][]string{}, keys: map[*place][]string{}, asserted: map[*place][]*place{},
+		unchecked: map[*place]bool{}, looked: map[*place]bool{}}
 }
 
 func (f *facts) touch(p *place) {

@@ -35,6 +35,10 @@ type Program struct {
 	registered []registration
 	// compared has the constants that a field is compared with anywhere, such as after it was stored.
 	compared map[*types.Var]*comparison
+	// keyAssertions has the assertions such as m["k"].(T) anywhere, and followed those that a walk has applied to the
+	// input. The others may concern an object that a command has stored.
+	keyAssertions []keyAssertion
+	followed      map[*ast.TypeAssertExpr]bool
 	// conversions has the fields that become enumerations.
 	conversions Conversions
 	// handle has the options that the program sets on a codec.MsgpackHandle.
@@ -55,8 +59,10 @@ type registration struct {
 // New reads the declarations of a program, and walks through its initialization.
 func New(s Source) *Program {
 	p := &Program{Source: s, globals: newFrame(nil), tables: map[string][]entry{},
-		compared: map[*types.Var]*comparison{}, conversions: FindConversions(s.Code)}
+		compared: map[*types.Var]*comparison{}, conversions: FindConversions(s.Code),
+		followed: map[*ast.TypeAssertExpr]bool{}}
 	p.findComparisons()
+	p.findKeyAssertions()
 	p.findHandleOptions()
 
 	w := p.newWalk(nil)

@@ -21,6 +21,8 @@ type builder struct {
 	dialect dialect
 	// whole is set within a value of which every field may be read.
 	whole bool
+	// isMixed is set within a list whose elements have several kinds, and so must have one type on the wire.
+	isMixed bool
 	// outer has the named types around the current one.
 	outer []types.Type
 	room  *int
@@ -63,6 +65,7 @@ func (b builder) element(p *place, shape func(builder, *place) *command.Shape) *
 
 	// On the wire, all elements have one type.
 	either := &command.Shape{Kind: command.Either}
+	b.isMixed = true
 	for _, c := range cases {
 		b.kindCase, b.whole = c, true
 		if s := shape(b, p); s != nil {
@@ -90,7 +93,14 @@ func (b builder) valueAs(t types.Type, p *place, field *types.Var) *command.Shap
 	if s, isSpecial := b.special(t, p); isSpecial {
 		return s
 	}
+	if b.format == command.JSON && p.shaped && isUntyped(t) {
+		return b.payload(t, p)
+	}
+	return b.structure(t, p, field)
+}
 
+// structure is like valueAs, but follows only the declaration of t.
+func (b builder) structure(t types.Type, p *place, field *types.Var) *command.Shape {
 	switch u := t.Underlying().(type) {
 	case *types.Pointer:
 		return b.pointer(b.valueAs(pointee(t), p, field), p)
@@ -123,8 +133,8 @@ func (b *builder) descend(t types.Type) bool {
 }
 
 func (b builder) pointer(elem *command.Shape, p *place) *command.Shape {
-	if elem == nil {
-		return nil
+	if elem == nil || elem.Kind == command.Pointer { // a payload may be optional itself
+		return elem
 	}
 
 	// A kind needs its selector, and the struct that only it reads.

@@ -29,7 +29,7 @@ var libraries = map[string]string{
 		var BigEndian bigEndian
 		func (bigEndian) Uint16([]byte) uint16`,
 	"encoding/gob":  `package gob; func Register(any); func RegisterName(string, any);` + streamDecoder,
-	"encoding/json": `package json; type RawMessage []byte; type Number string;` + streamDecoder + unmarshal,
+	"encoding/json": `package json; type RawMessage []byte; type Number string;` + streamDecoder + unmarshal + marshal,
 	"encoding/xml":  `package xml;` + unmarshal,
 	"strconv":       `package strconv; func Atoi(string) (int, error)`,
 	"strings":       `package strings; func ToLower(string) string`,
@@ -45,6 +45,7 @@ var libraries = map[string]string{
 }
 
 const (
+	marshal       = `func Marshal(any) ([]byte, error);`
 	unmarshal     = `func Unmarshal([]byte, any) error;`
 	streamDecoder = `type Decoder struct{}; func NewDecoder(any) *Decoder; func (*Decoder) Decode(any) error;`
 	msgpackCodec  = `package codec

@@ -143,13 +143,23 @@ func (a *analysis) splitAt(c *kindCase, p *place) (parts []*kindCase) {
 // the result of splitAt.
 func selectsPayload(p *place, parts []*kindCase) bool {
 	rest := parts[len(parts)-1].facts
+	hasKinds := len(parts) > 2
 	return slices.ContainsFunc(parts[:len(parts)-1], func(part *kindCase) bool {
 		// A generator cannot choose the bytes before an encoding.
 		if p.header != nil {
 			follows := func(d *place) bool { return d.decoding.offset > p.header.offset }
 			return slices.ContainsFunc(part.facts.decodedFrom(p.parent), follows)
 		}
-		return slices.ContainsFunc(part.facts.decoded, func(d *place) bool { return !slices.Contains(rest.decoded, d) })
+
+		// Outside of lists, isOperation finds the kinds whose payloads differ only in their assertions.
+		if hasKinds && p.element != nil && len(part.names) == 1 && part.facts.assertsMoreThan(rest) {
+			return true
+		}
+
+		// A split loses all other values, which are valid if one option alone has a payload in an interface.
+		return slices.ContainsFunc(part.facts.decoded, func(d *place) bool {
+			return !slices.Contains(rest.decoded, d) && (hasKinds || !d.parent.isView)
+		})
 	})
 }
 

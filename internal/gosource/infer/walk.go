@@ -183,6 +183,9 @@ func (w *walk) compare(x, y value, dispatches bool) outcome {
 
 	in, isInput := x.(input)
 	c, isConstant := y.(constant)
+	if isInput && isConstant && c.isString() && in.at.isJSONAny() {
+		in.at = w.view(in.at, types.Typ[types.String])
+	}
 	if !isInput || !isConstant || in.offset > 0 || !fits(c, in.at.typ) {
 		return undecided
 	}

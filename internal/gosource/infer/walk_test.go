@@ -276,15 +276,15 @@ func TestUnknownCommands(t *testing.T) {
 			func (f *FSM) Apply(data []byte) { json.Unmarshal(data, store.Target()) }`,
 		want: `unknown: the variable that it decodes them into could have any type`,
 	}, {
-		name: "a map with constant keys",
+		name: "a map with constant keys, in another format than JSON",
 		source: `
 			func (f *FSM) Apply(data []byte) {
-				var c map[string]any
-				json.Unmarshal(data, &c)
+				var c map[string]string
+				gob.NewDecoder(bytes.NewReader(data)).Decode(&c)
 				store.Use(c["op"])
 			}`,
 		want: `
-			json(map[string]string)
+			gob(map[string]string)
 			unknown: it decodes them into a map`,
 	}, {
 		name: "single bytes",
