@@ -137,7 +137,8 @@ const (
 	privateWarning // in a reply
 	fieldWarning   // after a Restore
 	liveWarning
-	unsetWarning // a panic on a field that the server sets
+	unsetWarning   // a panic on a field that the server sets
+	payloadWarning // a failed assertion on a generated payload
 )
 
 // Finding is a difference that a Checker has found in a sequence.

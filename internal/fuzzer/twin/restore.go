@@ -150,8 +150,20 @@ func (c *Checker) reportFailure(method string, saved *run, t trial, reply *fsm.R
 		d.warning = unsetWarning
 		d.key = c.snapshotKey(method + " without " + d.unsetField)
 		c.Counts.unset = addNames(c.Counts.unset, d.unsetField)
+	} else if c.assertsPayload(saved, t, reply) {
+		d.warning = payloadWarning
+		d.key = c.snapshotKey(method + " of a generated payload")
 	}
 	c.report(d)
+}
+
+// assertsPayload reports whether a trap may be due to a generated command whose payload's type was guessed.
+func (c *Checker) assertsPayload(saved *run, t trial, reply *fsm.Result) bool {
+	mayBeCause := func(k call) bool { return c.app.Last.Commands[k.export].AssertsPayload(reply.Text) }
+	if !slices.ContainsFunc(saved.calls, mayBeCause) {
+		return false
+	}
+	return !c.isFSM || slices.ContainsFunc(saved.traceUntil(t.save).Steps(), c.target.IsGenerated)
 }
 
 // isNoise reports whether k gives a raft.FSM whose commands are all known an entry that is none of them. The machine
