@@ -130,6 +130,8 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 
 	facts := c.failureFacts(cmp.Or(c.other, c.base), failed)
 	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
+	facts[policy.AssertsPayload] = c.program.AssertsPayload != nil && c.program.AssertsPayload(failed.Response.Panic) &&
+		c.inputs.HasGenerated(c.script)
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
 		policy.WorksOtherwise:     func() bool { return c.worksOnSomeData(c.script) },
