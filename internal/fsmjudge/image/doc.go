@@ -14,5 +14,5 @@
 //   - Reading a machine does not change its state.
 //   - The package imports only the standard library and package library. Users' test binaries get a copy.
 //
-// The package starts no goroutines. A walk holds the mutexes of the structs that it has entered.
+// A walk holds the mutexes of the structs that it has entered. Its only goroutines connect to SQLite.
 package image

@@ -3,20 +3,11 @@ package image
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"reflect"
 	"slices"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/library"
-)
-
-const (
-	// openTime is the limit on opening a connection.
-	openTime = 2 * time.Second
-	// connectionTime is how long a walk waits for a connection, if the machine holds all that the pool allows.
-	connectionTime = 5 * time.Millisecond
 )
 
 // sqliteImage captures the schema and rows of an SQLite database. It sends nothing to another driver, and waits for no
@@ -40,7 +31,10 @@ func sqliteImage(w *walker, v reflect.Value) *Image {
 	return w.sqlite(db)
 }
 
-func hasSQLiteDriver(db *sql.DB) bool { return isSQLite(reflect.ValueOf(db.Driver()), 2) }
+// wrapperDepth bounds the wrappers around a driver or its connection, as for tracing.
+const wrapperDepth = 2
+
+func hasSQLiteDriver(db *sql.DB) bool { return isSQLite(reflect.ValueOf(db.Driver()), wrapperDepth) }
 
 // isSQLite reports whether v is a driver for SQLite, or wraps one within the given depth.
 func isSQLite(v reflect.Value, depth int) bool {
@@ -60,15 +54,8 @@ func isSQLite(v reflect.Value, depth int) bool {
 
 // sqlite returns the image of an SQLite database, and leaves its pool as it was. It panics if it cannot read it.
 func (w *walker) sqlite(db *sql.DB) *Image {
-	pool, wait := db.Stats(), openTime
-	if pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections {
-		wait = connectionTime
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	timer := time.AfterFunc(wait, cancel) // a deadline would read the machine's clock
-	conn, err := db.Conn(ctx)
-	timer.Stop()
+	pool := db.Stats()
+	conn, isNew, err := connect(db)
 	switch {
 	case err != nil && err.Error() == "sql: database is closed":
 		return w.store(library.SQLite, closedImage)
@@ -78,10 +65,10 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 	defer conn.Close()
 
 	// A new connection to ":memory:" has a new database, which the machine must not get from the pool.
-	isNew := pool.Idle == 0 && wait == openTime
 	if isNew {
-		defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
+		defer discard(conn)
 	}
+	defer failAtCacheLocks(conn)()
 
 	// Behind a wrapped driver, an exclusive lock may make each read wait for the busy timeout.
 	return w.sqliteFile(conn, isNew && pool.InUse > 0)
@@ -135,7 +122,7 @@ func (w *walker) query(conn querier, text string) *Image {
 	return rows
 }
 
-// querier is an sql.DB, an sql.Conn or an sql.Tx.
+// querier is an sql.Conn or an sql.Tx.
 type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }

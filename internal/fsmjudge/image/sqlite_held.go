@@ -34,8 +34,10 @@ func (w *walker) readHeld() {
 			continue
 		}
 
-		// A transaction may have been begun on a held connection. One that another has locked out is not the writer.
 		held := heldConnection{querier: tx.handle.Interface().(querier), pool: (*sql.DB)(tx.db)}
+		defer failAtCacheLocks(held.querier)()
+
+		// A transaction may have been begun on a held connection. A locked-out connection is not the writer.
 		connection := tx.handle.Elem().FieldByName("dc").UnsafePointer()
 		file, err := w.fileOf(held)
 		if err != nil || seen[connection] {
@@ -61,7 +63,7 @@ func (w *walker) readHeld() {
 
 // readGroup returns the image of the database of some connections, or nil if they are of no use for that.
 func (w *walker) readGroup(file string, group []heldConnection) *Image {
-	// In memory, connections share a cache, and some drivers wait for its locks without a timeout.
+	// A database in memory has no file to connect to.
 	mayWrite := w.isInTransaction
 	if file != "" {
 		// A transaction that only reads may see an old state, and a query would make an idle one take a lock.
@@ -102,15 +104,23 @@ func (w *walker) hasWriteLock(conn querier) bool {
 // readUnlessWriting returns the image of a file, or nil if a connection has its write lock. It connects outside the
 // machine's pools, which may be full, and tries each, since a read-only one meets no lock.
 func (w *walker) readUnlessWriting(group []heldConnection) *Image {
-	var outside *sql.DB
+	var outside *sql.Conn
 	for _, held := range group {
-		outside = sql.OpenDB(outsideConnector{held.pool})
+		pool := sql.OpenDB(outsideConnector{held.pool})
+		defer pool.Close()
+
+		var err error
+		if outside, _, err = connect(pool); err != nil { // a writer may lock out new connections
+			return nil
+		}
 		defer outside.Close()
-		if _, err := outside.Exec("PRAGMA busy_timeout = 0"); err != nil { // a writer may lock out new connections
+		defer failAtCacheLocks(outside)()
+		if _, err := w.rows(outside, "PRAGMA busy_timeout = 0"); err != nil {
 			return nil
 		}
 
-		if _, err := outside.Exec("BEGIN IMMEDIATE; ROLLBACK"); err != nil && strings.Contains(err.Error(), "locked") {
+		_, err = outside.ExecContext(context.Background(), "BEGIN IMMEDIATE; ROLLBACK")
+		if err != nil && strings.Contains(err.Error(), "locked") {
 			return nil
 		}
 	}
