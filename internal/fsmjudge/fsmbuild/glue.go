@@ -82,6 +82,7 @@ func (o *overlay) addGlue() error {
 	// Package sources controls the initialization of test files, so its own must come first.
 	importer := fmt.Sprintf("package %s\n\nimport _ %q\n", o.Package.Name, o.importPath("machine/sources"))
 	o.addFile(o.Package.Dir, importer)
+	o.addModerncHook()
 	return nil
 }
 
