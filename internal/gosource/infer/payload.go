@@ -113,7 +113,12 @@ func (p *Program) hasOK(e ast.Expr) bool {
 // interface, so one that the program converts to an integer counts as such, in all kinds of command.
 func convertedTo(v value, t types.Type) value {
 	in, ok := v.(input)
-	if ok && in.at.isView && gotypes.IsBasicWith(in.at.typ, types.IsFloat) && gotypes.IsBasicWith(t, types.IsInteger) {
+	if !ok || !in.at.isView || !gotypes.IsBasicWith(in.at.typ, types.IsFloat) {
+		return v
+	}
+
+	isListed := in.at.parent == in.at.element // and a form has no list of bytes
+	if gotypes.IsBasicWith(t, types.IsInteger) && !(isByte(t) && isListed) {
 		in.at.typ = t
 	}
 	return v

@@ -148,6 +148,23 @@ func TestPayloadsWithoutADeclaredType(t *testing.T) {
 			}`,
 		want: `json(Command{Item {note &string, id string, price float64, inline map[string]string}})`,
 	}, {
+		name: "numbers that are converted to bytes",
+		source: `
+			type Kind uint8
+			const (Text Kind = iota; List)
+			func (f *FSM) Apply(data []byte) {
+				var c map[string]any
+				json.Unmarshal(data, &c)
+				switch Kind(c["kind"].(float64)) {
+				case Text: json.Unmarshal([]byte(c["body"].(string)), new(struct{ A bool }))
+				case List: for _, n := range c["body"].([]any) { store.Use(byte(n.(float64))) }
+				}
+			}`,
+		want: `
+			Text: json({kind =Text, body json({A bool})})
+			List: json({kind =List, body []float64})
+			(other): json({kind uint8(Text|List)})`,
+	}, {
 		name: "the kinds in a batch",
 		source: `
 			type Command struct{ Op string; Body any }
