@@ -212,8 +212,6 @@ func (l *indexedList) Each(visit func(index, element int)) {
 	}
 }
 
-
-
 var thisPackage = reflect.TypeFor[thing]().PkgPath()
 
 func kindsOf(found []Difference) string {
@@ -258,7 +256,7 @@ func TestLayouts(t *testing.T) {
 		{name: "graph", pair: [2]any{&tower{next: []*tower{{}, {key: "a"}}}, &tower{next: []*tower{{}, {key: "b"}}}}, differ: true},
 		{name: "lanes", pair: [2]any{newRoad(1, 2), newRoad(1, 3)}, differ: true},
 		{name: "menus", pair: [2]any{&site{[]menu{{}, {clicks: 1}}}, &site{[]menu{{}, {clicks: 2}}}}, differ: true},
-		{name: "scratch", pair: [2]any{&towers{seed: 1}, &towers{seed: 2}}, differ: true},
+		{name: "scratch", pair: [2]any{&towers{seed: 1}, &towers{head: nil, seed: 2, update: nil}}, differ: true},
 
 		{name: "B-tree", pair: [2]any{pages(1, 1, 2, 3, 4), pages(2, 1, 2, 3, 4)}},
 		{name: "B-tree and leaf", pair: [2]any{pages(1, 1, 2, 3), &page{3, []int{1, 2, 3}, nil}}},
