@@ -103,6 +103,9 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	}
 
 	confirmed := j.confirm(f)
+	if confirmed == nil && f.isByChance { // a rare disturbance must not hide a steady defect in its field
+		confirmed = j.confirm(f)
+	}
 	switch {
 	case j.isAbandoned():
 		return nil
@@ -298,13 +301,7 @@ func (j *judge) explainUnconfirmed(f *finding) {
 		j.examine(check.Later, f.script, nil)
 	}
 
-	switch {
-	case j.isAbandoned(), len(j.ledger.unknown([]*finding{f})) == 0:
-	case f.isByChance: // the machine has a defect, but neither cause is certain
-		j.ledger.undecided("equal runs sometimes differ in " + f.area + ", so this was not confirmed: " +
-			narrator{j.runner}.headline(f))
-		fallthrough
-	default:
+	if len(j.ledger.unknown([]*finding{f})) > 0 && !j.isAbandoned() {
 		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
 	}
 }
