@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// openTime is the limit on opening a connection. stuckOpenTime replaces it once openWasStuck is set, since a search
+	// openTime is the limit on opening a connection. stuckOpenTime replaces it while openWasStuck is set, since a search
 	// takes thousands of walks.
 	openTime      = 2 * time.Second
 	stuckOpenTime = 20 * time.Millisecond
@@ -17,7 +17,8 @@ const (
 	connectionTime = 5 * time.Millisecond
 )
 
-// openWasStuck is set once a walk has given up on opening a connection.
+// openWasStuck is set if a walk has given up on the last attempt to open a connection. The next success clears it, so
+// that one stall of the host does not leave a healthy database with the short limit.
 var openWasStuck atomic.Bool
 
 // connect returns a connection of a pool, and reports whether it was opened for this call. It fails after a timeout.
@@ -65,6 +66,7 @@ func openConnection(ctx context.Context, db *sql.DB) (*sql.Conn, error) {
 
 	select {
 	case r := <-results:
+		openWasStuck.Store(r.err != nil && ctx.Err() != nil)
 		return r.conn, r.err
 	case <-ctx.Done():
 		openWasStuck.Store(true)
