@@ -137,6 +137,7 @@ func (d *oldDisk) try(kill *check.Fault) bool {
 
 	start := d.judge(kill).start
 	us.countStart(start)
+	d.new.noteMapping(start.run)
 	d.resume()
 
 	// The report may find that the mismatches were only noise.
