@@ -89,6 +89,12 @@ func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 		return fsmprogram.Rejected
 	}
 
+	// The entry before a blocked one may have kept a lock. The checks would then lose the walk's log too.
+	if n := len(w.kept) - 1; n >= 0 && f.Blocked != nil && !f.WaitsOnChannel() {
+		w.kept = w.kept[:n:n]
+		w.owed = slices.DeleteFunc(w.owed, func(r reach) bool { return r.at >= n })
+	}
+
 	w.failed = last
 	switch {
 	case f.IsProperty():
