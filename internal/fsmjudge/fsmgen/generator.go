@@ -193,7 +193,8 @@ func (g *generator) isUntried(form int) bool {
 func (g *generator) isAllowed(form int) bool {
 	k := g.kinds[form]
 	awaitsTrial := k.isOnTrial && len(g.hangs.unproven) > 0
-	return k.resumesAt != never && k.strikes < maxStrikes && !awaitsTrial
+	isDropped := k.resumesAt == never || len(k.strikes) >= maxStrikes
+	return !isDropped && !awaitsTrial && (k.hasSucceeded || !g.hangs.areTooMany())
 }
 
 func (g *generator) isReady(form int) bool {
@@ -222,7 +223,7 @@ func (g *generator) Observe(e fsmlog.Entry, o fsmprogram.Observation) {
 	} else if c.Center >= 0 && e.IsGenerated {
 		g.pause(g.kinds[c.Center], o.Effect)
 	}
-	g.hangs.observe(outcome{form: c.Center, effect: o.Effect, depth: o.Depth}, e.IsGenerated)
+	g.noteOutcome(outcome{form: c.Center, effect: o.Effect, depth: o.Depth}, e.IsGenerated)
 }
 
 // isTrueSuccess guesses whether a command that was not refused has done its work. Many machines only log an error. But
@@ -248,8 +249,12 @@ func (g *generator) Resume(at any) { g.calls, g.messages = at.(position).calls, 
 func (g *generator) remember(c value.Call) {
 	g.messages = g.messages.WithMessage(c.Arg).WithMessage(c.Index).WithMessage(c.Decoded)
 	if c.Center >= 0 {
-		g.kinds[c.Center].hasSucceeded = true
-		g.kinds[c.Center].isOnTrial = false
+		k := g.kinds[c.Center]
+		if !k.hasSucceeded {
+			g.hangs.working++
+		}
+		k.hasSucceeded = true
+		k.isOnTrial = false
 		g.calls = g.calls.Then(c)
 	}
 }

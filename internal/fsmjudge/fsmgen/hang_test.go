@@ -17,7 +17,7 @@ import (
 // hangs, and the kinds that have succeeded in the second half of the logs.
 func runHanging(t *testing.T, seed uint64, logs int, behaviors map[string]int) (hangs int, working map[string]bool) {
 	m := &command.Method{}
-	for _, behavior := range []string{"works", "waits", "refuses-locked", "succeeds-locked"} {
+	for _, behavior := range []string{"works", "waits", "refuses-or-waits", "refuses-locked", "succeeds-locked"} {
 		for i := range behaviors[behavior] {
 			m.Forms = append(m.Forms, formOf(fmt.Sprint(behavior, " ", i), "Name", command.String))
 		}
@@ -44,10 +44,10 @@ func runHanging(t *testing.T, seed uint64, logs int, behaviors map[string]int) (
 
 			effect = fsmprogram.Succeeded
 			switch behavior, _, _ := strings.Cut(r.Op, " "); {
-			case isLocked || behavior == "waits":
+			case isLocked || behavior == "waits" || behavior == "refuses-or-waits" && index%3 == 0:
 				effect = fsmprogram.Hung
 				hangs++
-			case behavior == "refuses-locked":
+			case strings.HasPrefix(behavior, "refuses"):
 				effect = fsmprogram.Rejected
 			case behavior == "works" && log >= logs/2:
 				working[r.Op] = true
@@ -85,5 +85,51 @@ func TestManyHangingKindsAreTriedEverMoreRarely(t *testing.T) {
 		if hangs, _ := runHanging(t, seed, 100, map[string]int{"works": 40, "waits": 40}); hangs > 20 {
 			t.Errorf("seed %d: %d of 100 logs have hung", seed, hangs)
 		}
+	}
+}
+
+func TestHangsAreLimitedIfNoKindWorks(t *testing.T) {
+	for _, behavior := range []string{"waits", "refuses-or-waits"} {
+		for seed := range uint64(10) {
+			if hangs, _ := runHanging(t, seed, 100, map[string]int{behavior: 40}); hangs > 8 {
+				t.Errorf("%s, seed %d: got %d hangs", behavior, seed, hangs)
+			}
+		}
+	}
+}
+
+func TestAnOnlyHarmlessKindIsFound(t *testing.T) {
+	for behavior, kinds := range map[string]int{"waits": 7, "refuses-locked": 3} {
+		for seed := range uint64(10) {
+			if _, working := runHanging(t, seed, 40, map[string]int{"works": 1, behavior: kinds}); len(working) != 1 {
+				t.Errorf("%s, seed %d: the harmless kind does not succeed", behavior, seed)
+			}
+		}
+	}
+}
+
+// A kind that hangs for only some arguments passes its trial, which does not make the kind before it guilty.
+func TestAStrikeEndsWhenItsOutcomeProvesHarmless(t *testing.T) {
+	const put, wait = 0, 1
+	m := &command.Method{Forms: []*command.Form{
+		formOf("put", "Name", command.String), formOf("wait", "Name", command.String)}}
+	g := newGenerator(command.NewEntries(m), &hints.Hints{}, nil)
+	observe := func(op string, effect fsmprogram.Effect, depth int) {
+		g.Observe(fsmlog.Entry{Data: fmt.Appendf(nil, `{"Op":%q,"Name":"a"}`, op), IsGenerated: true},
+			fsmprogram.Observation{Effect: effect, Depth: depth})
+	}
+
+	for depth := range 2 * maxStrikes {
+		g.Begin(0)
+		observe("put", fsmprogram.Succeeded, depth)
+		observe("wait", fsmprogram.Hung, 0)
+		if !g.kinds[wait].isOnTrial || !g.isAllowed(put) {
+			t.Fatalf("hang %d: want wait on trial, and put still allowed", depth+1)
+		}
+
+		g.Begin(0)
+		observe("wait", fsmprogram.Succeeded, 0)
+		observe("put", fsmprogram.Succeeded, depth)
+		observe("put", fsmprogram.Succeeded, depth)
 	}
 }
