@@ -31,6 +31,8 @@ type Log struct {
 	// entries keep their meaning.
 	Clock   time.Time
 	Entries []Entry
+	// Problem is that of a saved violation, and otherwise "".
+	Problem Problem
 	// Places is set in the log of a violation. Without it, the judge chooses.
 	Places *Places
 	// Fault is set, with Places, if that violation needs a kill or a failing write.

@@ -25,8 +25,6 @@ const (
 // File is a stored log.
 type File struct {
 	fsmlog.Log
-	// Problem is that of a saved violation, and otherwise "".
-	Problem fsmlog.Problem
 	// FailOn is DiskErrors, Races or UpgradeDifferences if that warning is a violation in this log, and otherwise "".
 	FailOn fsmlog.Problem
 	// FromSequence is set if the file is a module's sequence, of which the log has only the entries.

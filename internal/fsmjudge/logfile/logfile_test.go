@@ -17,7 +17,7 @@ import (
 
 const storedPath = "testdata/version1.txt"
 
-var stored = &File{Problem: fsmlog.Snapshots, Log: fsmlog.Log{
+var stored = &File{Log: fsmlog.Log{Problem: fsmlog.Snapshots,
 	Name:   storedPath,
 	Clock:  time.Date(2026, 3, 1, 12, 0, 0, 5, time.UTC),
 	Places: &fsmlog.Places{Snapshot: 2, Persist: 3, Lagging: 1},
@@ -135,7 +135,7 @@ option fail-on traps,snapshots
 6 owner calls kv.skip_to_index (10)
 7 owner calls kv.apply hex 4449444c016d7b01000163
 `))
-	want := &File{Problem: fsmlog.Traps, FromSequence: true, Log: fsmlog.Log{Name: "f", Clock: defaultClock,
+	want := &File{FromSequence: true, Log: fsmlog.Log{Problem: fsmlog.Traps, Name: "f", Clock: defaultClock,
 		Entries: []fsmlog.Entry{
 			{Index: 3, Term: 2, Data: []byte("a\xff")},
 			{Index: 9, Term: 2, Data: []byte("b")},

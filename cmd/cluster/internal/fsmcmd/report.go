@@ -208,7 +208,8 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	}
 
 	// In a file, traps makes any panic a violation. A replay must judge this one by the rule that has found it.
-	file := logfile.File{Log: log, Problem: v.Problem}
+	file := logfile.File{Log: log}
+	file.Problem = v.Problem
 	if v.Problem == fsmlog.Traps && !v.NeedsFailOn {
 		file.Problem = ""
 	}
