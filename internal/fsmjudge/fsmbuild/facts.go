@@ -68,7 +68,7 @@ func (b *Built) findFormat(o *overlay) (_ *command.Entries, isComplete bool) {
 	b.Program.Describe = func(data []byte) string { return describe(entries, isComplete, data) }
 	b.Program.Renamings = entries.Renamings
 	b.Program.Rewrite = entries.Rewrite
-	b.Program.AssertsPayload = o.Commands.AssertsPayload
+	b.Program.KeepsGuess = entries.KeepsGuess
 	o.Try("the constants", func() { b.Program.NewGenerator = fsmgen.Constructor(entries, o.Hints()) })
 	return entries, isComplete
 }

@@ -130,13 +130,15 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 
 	facts := c.failureFacts(cmp.Or(c.other, c.base), failed)
 	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
-	facts[policy.AssertsPayload] = c.program.AssertsPayload != nil && c.program.AssertsPayload(failed.Response.Panic) &&
-		c.inputs.HasGenerated(c.script)
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
 		policy.WorksOtherwise:     func() bool { return c.worksOnSomeData(c.script) },
 		policy.OnlyOtherSeedFails: func() bool { return resaved != nil && c.resaveOnce(c.base.Final).isComplete() },
 		policy.AnyMembers:         func() bool { return c.panicsWithoutMembers(f) },
+		policy.GuessedPayload: func() bool {
+			f.isOfGuess = c.mayBeDueToGuess(f)
+			return f.isOfGuess
+		},
 		policy.Overtaken: func() bool {
 			f.succeedsAfter, f.isOvertaken = c.earlierSuccess(f)
 			return f.isOvertaken

@@ -40,6 +40,8 @@ type finding struct {
 	// isOvertaken is set for a panic at an entry that would have succeeded after the first succeedsAfter entries.
 	isOvertaken   bool
 	succeedsAfter int
+	// isOfGuess is set once policy.GuessedPayload is known to hold.
+	isOfGuess bool
 
 	// excuse is a sentence that says why the finding of a fault only warns, or "".
 	excuse string

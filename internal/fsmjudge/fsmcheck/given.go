@@ -44,7 +44,7 @@ func (g *givenLogs) next() (j job, steps int, ok bool) {
 func givenJob(log fsmlog.Log, random *rand.Rand) job {
 	entries := fsmlog.EntriesOf(log)
 	j := job{name: log.Name, source: schedule.Given, clock: log.Clock,
-		isSaved: log.Places != nil, fault: log.Fault}
+		isSaved: log.Places != nil, problem: log.Problem, fault: log.Fault}
 	if p := log.Places; p != nil {
 		j.scripts = append(j.scripts, fsmlog.Placed(entries, *p))
 	}

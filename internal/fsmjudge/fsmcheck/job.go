@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/schedule"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
@@ -26,8 +27,9 @@ type job struct {
 	clock   time.Time
 	scripts []script
 
-	// isSaved is set for the log of a violation, and fault is its Log.Fault.
+	// isSaved is set for the log of a violation, and problem and fault are those of its Log.
 	isSaved bool
+	problem fsmlog.Problem
 	fault   *check.Fault
 	// proposal is set, with the clock and the scripts, once walks have found a generated log.
 	proposal walk.Proposal

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -280,6 +281,8 @@ func (nr narrator) advice(f *finding) (advice []string) {
 	switch {
 	case f.failure != nil && nr.program.UnsetField(&f.failure.Response) != "":
 		return []string{metadata.UnsetAdvice(nr.program.UnsetField(&f.failure.Response))}
+	case f.isOfGuess:
+		return []string{command.GuessAdvice}
 	case f.check.Plan != nil:
 		return f.faultAdvice()
 	case f.problem() == fsmlog.Traps && f.failure.Is(session.Hang):

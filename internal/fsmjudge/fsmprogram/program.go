@@ -34,8 +34,8 @@ type Program struct {
 	Rewrite func(data []byte, replace func(field, text string) string) []byte
 	// NewGenerator returns the generator of one job. It is nil if no kind of command has a usable form.
 	NewGenerator func(recorded []fsmlog.Log) Generator
-	// AssertsPayload reports whether a panic may be due to a generated payload whose type was guessed. It may be nil.
-	AssertsPayload func(panic string) bool
+	// KeepsGuess reports whether Apply may store a command's payload, whose type was guessed. It may be nil.
+	KeepsGuess func(data []byte) bool
 	// Blocks has the code below Apply, by the numbers that its probes report. It is empty if there are none.
 	Blocks []Block
 	// Fingerprints has a hash of each block's code, for comparing versions. A build without probes may have them too.

@@ -94,7 +94,7 @@ const (
 	AnyMembers         Fact = "the panic does not depend on the members' names"
 	RuntimeError       Fact = "the panic is a runtime error"
 	Overtaken          Fact = "the entry would have succeeded earlier"
-	AssertsPayload     Fact = "a type assertion has failed, perhaps on a generated payload that the machine has stored"
+	GuessedPayload     Fact = "a type does not fit, perhaps that of a generated payload which the machine has stored"
 	UnsetField         Fact = "a field is nil only because the machine's creation was guessed"
 	DroppedCloseError  Fact = "Persist has dropped the error of Close"
 	AssertsOwnStore    Fact = "the method asks its sink or reader for a type that the judge's lacks"

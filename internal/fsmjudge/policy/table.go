@@ -84,13 +84,17 @@ var table = map[Subject][]rule{
 		{when: facts{PanicAtNewEntry, AtConfiguration, AnyMembers}, then: Violation},
 		{when: facts{PanicAtNewEntry, AtConfiguration}, then: Warning},
 		{when: facts{PanicAtNewEntry, FailOnPanics}, then: Violation},
-		{when: facts{PanicAtNewEntry, RuntimeError, Overtaken}, unless: facts{AssertsPayload}, then: Violation},
+		{when: facts{PanicAtNewEntry, RuntimeError, Overtaken}, unless: facts{GuessedPayload}, then: Violation},
 		{when: facts{PanicAtNewEntry}, then: Warning},
 
 		// Generated entries may have broken a rule that the server keeps, and on which a loop or Snapshot relies.
 		{when: facts{MayBeInvalid, Hung}, unless: facts{AfterDrops}, then: Warning},
 		{when: facts{MayBeInvalid, InSaving}, unless: facts{Returned, Hung}, then: Warning},
-		{when: facts{AssertsPayload, InRestore}, unless: facts{FailOnPanics}, then: Warning},
+
+		// The server may always send other keys or types in a payload than were guessed.
+		{when: facts{InSaving, Returned, GuessedPayload}, then: Warning},
+		{when: facts{InRestore, Returned, GuessedPayload}, then: Warning},
+		{when: facts{InRestore, GuessedPayload}, unless: facts{FailOnPanics}, then: Warning},
 
 		// Raft's documentation does not ask for that error, and raft's own mock drops it.
 		{when: facts{DroppedCloseError}, then: Warning},

@@ -35,9 +35,21 @@ func (t *Target) AddGiven(s *sequence.Sequence) {
 	for _, step := range s.Steps {
 		if a, arg := t.entryOf(step); a != nil {
 			a.given[string(arg)] = true
+		} else if a := t.App(step.Canister); a != nil && step.Action == sequence.Call {
+			a.addSavedArg(a.First.encoded(a.Last.encoded(step)).Arg)
 		}
 	}
 }
+
+func (a *App) addSavedArg(arg []byte) {
+	if a.savedArgs == nil {
+		a.savedArgs = map[string]bool{}
+	}
+	a.savedArgs[string(arg)] = true
+}
+
+// IsGiven reports whether an argument is a given entry, or that of another call in a saved sequence of the user's.
+func (a *App) IsGiven(arg []byte) bool { return a.isGivenEntry(arg) || a.savedArgs[string(arg)] }
 
 // entryOf returns the raft.FSM that a step gives an entry, or nil, and the argument that it receives.
 func (t *Target) entryOf(s sequence.Step) (_ *App, arg []byte) {

@@ -60,6 +60,8 @@ type App struct {
 	names gonames.Names
 	// given has the arguments of the given entries (given.go). The copies of an App share it.
 	given map[string]bool
+	// savedArgs has the arguments of the other calls that AddGiven has seen.
+	savedArgs map[string]bool
 	// BrokenGetters has the queries that DropBrokenGetters has dropped.
 	BrokenGetters []string
 }

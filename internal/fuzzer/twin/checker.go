@@ -138,7 +138,7 @@ const (
 	fieldWarning   // after a Restore
 	liveWarning
 	unsetWarning   // a panic on a field that the server sets
-	payloadWarning // a failed assertion on a generated payload
+	payloadWarning // a type mismatch, perhaps in a generated payload
 )
 
 // Finding is a difference that a Checker has found in a sequence.

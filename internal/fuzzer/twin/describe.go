@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
@@ -120,6 +121,9 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 	s.Notes = append(s.Notes, c.getterAdvice(d)...)
 	if d.warning == unsetWarning {
 		s.Notes = append(s.Notes, metadata.UnsetAdvice(d.unsetField))
+	}
+	if d.warning == payloadWarning {
+		s.Notes = append(s.Notes, command.GuessAdvice)
 	}
 
 	waits := 0

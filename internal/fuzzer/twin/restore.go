@@ -8,7 +8,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
@@ -150,20 +152,23 @@ func (c *Checker) reportFailure(method string, saved *run, t trial, reply *fsm.R
 		d.warning = unsetWarning
 		d.key = c.snapshotKey(method + " without " + d.unsetField)
 		c.Counts.unset = addNames(c.Counts.unset, d.unsetField)
-	} else if c.assertsPayload(saved, t, reply) {
+	} else if c.mayBeDueToGuess(saved, reply) {
 		d.warning = payloadWarning
 		d.key = c.snapshotKey(method + " of a generated payload")
 	}
 	c.report(d)
 }
 
-// assertsPayload reports whether a trap may be due to a generated command whose payload's type was guessed.
-func (c *Checker) assertsPayload(saved *run, t trial, reply *fsm.Result) bool {
-	mayBeCause := func(k call) bool { return c.app.Last.Commands[k.export].AssertsPayload(reply.Text) }
-	if !slices.ContainsFunc(saved.calls, mayBeCause) {
+// mayBeDueToGuess reports whether Snapshot or Restore may have failed on a generated payload that the program has
+// stored, and whose type was guessed.
+func (c *Checker) mayBeDueToGuess(saved *run, reply *fsm.Result) bool {
+	failsOnRequest := reply.Status == fsm.StatusTrapped && c.target.FailsOn(c.Name, sequence.ProblemTrap)
+	if failsOnRequest || !command.IsTypeMismatch(reply.Text) {
 		return false
 	}
-	return !c.isFSM || slices.ContainsFunc(saved.traceUntil(t.save).Steps(), c.target.IsGenerated)
+	return slices.ContainsFunc(saved.calls, func(k call) bool {
+		return !c.app.IsGiven(k.arg) && c.app.Last.Commands[k.export].KeepsGuess(k.arg)
+	})
 }
 
 // isNoise reports whether k gives a raft.FSM whose commands are all known an entry that is none of them. The machine

@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -38,8 +37,8 @@ type Form struct {
 	Other bool `json:"other,omitempty"`
 	// IsKnown is set if Method.Unknown certainly concerns only other forms. A module does not store it.
 	IsKnown bool `json:"-"`
-	// IsGuessed is set if the type of a payload is only inferred from its uses.
-	IsGuessed bool `json:"guessed,omitempty"`
+	// KeepsGuess is set if the program may store a payload whose type is only inferred from its uses.
+	KeepsGuess bool `json:"guessed,omitempty"`
 	// Params is a Struct of the method's parameters.
 	Params *Shape `json:"params"`
 
@@ -217,17 +216,6 @@ func (f *Form) Damaged() (messages [][]byte) {
 		}
 	}
 	return messages
-}
-
-// jsonAssertion matches the panic of an assertion to one of the types that JSON decodes into an interface.
-var jsonAssertion = regexp.MustCompile(
-	`interface conversion: .*, not (string|float64|bool|json\.Number|(map\[string\]|\[\])interface \{\})(\s|,|$)`)
-
-// AssertsPayload reports whether the text of a panic may only show that a generated payload lacks a key or a type that
-// the program's own commands always have. m may be nil.
-func (m *Method) AssertsPayload(text string) bool {
-	isGuessed := func(f *Form) bool { return f.IsGuessed }
-	return m != nil && slices.ContainsFunc(m.Forms, isGuessed) && jsonAssertion.MatchString(text)
 }
 
 // Advice returns two sentences on the method with the given name if not all its commands are known, or "". m may be nil.

@@ -37,17 +37,3 @@ func TestTheGobOfAnotherEncoderMayBeACommand(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyAssertionsToTypesOfJSONMayConcernAPayload(t *testing.T) {
-	const conversion = "panic: interface conversion: interface {} is nil, not "
-	guessed := &Method{Forms: []*Form{{}, {IsGuessed: true}}}
-	for name, want := range map[string]bool{"float64": true, "map[string]interface {}\n\ngoroutine 1": true,
-		"int": false, "*kv.Item": false, "strings.Builder": false} {
-		if got := guessed.AssertsPayload(conversion + name); got != want {
-			t.Errorf("%q: got %v, want %v", name, got, want)
-		}
-	}
-	if typed := (&Method{Forms: []*Form{{}}}); typed.AssertsPayload(conversion + "float64") {
-		t.Error("a method whose types are all declared excuses a panic")
-	}
-}

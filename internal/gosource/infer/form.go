@@ -22,8 +22,8 @@ func (a *analysis) forms(cases []*kindCase) (forms []*command.Form) {
 		}
 
 		form := &command.Form{Name: strings.Join(c.names, " "), Other: c.other, Params: params,
-			IsGuessed: c.facts.guessesPayload(),
-			IsKnown:   len(c.facts.decoded) > 0 && !c.facts.incomplete && c.whyUnknown(true) == ""}
+			KeepsGuess: c.facts.keepsGuess(),
+			IsKnown:    len(c.facts.decoded) > 0 && !c.facts.incomplete && c.whyUnknown(true) == ""}
 		if len(c.names) == 0 && !c.other {
 			forms = append(forms, splitChoice(form)...)
 		} else {
@@ -49,7 +49,7 @@ func splitChoice(form *command.Form) (forms []*command.Form) {
 
 	for _, c := range choice.Fields {
 		one := &command.Shape{Kind: command.Choice, Fields: []command.Field{c}}
-		forms = append(forms, &command.Form{Name: c.Name, IsKnown: form.IsKnown, IsGuessed: form.IsGuessed,
+		forms = append(forms, &command.Form{Name: c.Name, IsKnown: form.IsKnown, KeepsGuess: form.KeepsGuess,
 			Params: replaced(form.Params, choice, one)})
 	}
 	return forms

@@ -167,12 +167,57 @@ func (f *facts) assertsMoreThan(other *facts) bool {
 	return false
 }
 
-// guessesPayload returns command.Form.IsGuessed. A string is no guess: every interface gets one by default.
-func (f *facts) guessesPayload() bool {
-	for _, views := range f.asserted {
-		if len(views) > 1 || !isBytes(views[0].typ) {
-			return true
+// keepsGuess returns command.Form.KeepsGuess.
+func (f *facts) keepsGuess() bool {
+	guessed := f.guessedPlaces()
+	if slices.ContainsFunc(guessed, f.mayKeep) {
+		return true
+	}
+
+	// The program has checked the type of any other part that it keeps.
+	for kept := range f.whole {
+		for p := kept; p != nil; p = p.parent {
+			if slices.Contains(guessed, p) && holdsAny(kept.typ, map[types.Type]bool{}) {
+				return true
+			}
 		}
 	}
-	return len(f.keys) > 0 || slices.ContainsFunc(f.decoded, func(d *place) bool { return d.parent.isView })
+	return false
+}
+
+// guessedPlaces returns, in any order, the JSON values whose types are inferred from their uses. A string is no guess:
+// every interface gets one by default.
+func (f *facts) guessedPlaces() (guessed []*place) {
+	for p, views := range f.asserted {
+		if len(views) > 1 || !isBytes(views[0].typ) {
+			guessed = append(guessed, p)
+		}
+	}
+	for p := range f.keys {
+		if isAny(mapElem(pointee(p.typ))) {
+			guessed = append(guessed, p)
+		}
+	}
+	for _, d := range f.decoded {
+		if d.parent.isView {
+			guessed = append(guessed, d.parent.parent)
+		}
+	}
+	return guessed
+}
+
+// holdsAny reports whether a value of t, which may be nil, can contain an empty interface.
+func holdsAny(t types.Type, seen map[types.Type]bool) bool {
+	if t == nil || seen[t] {
+		return false
+	}
+	seen[t] = true
+
+	switch u := t.Underlying().(type) {
+	case *types.Struct:
+		return slices.ContainsFunc(slices.Collect(u.Fields()), func(f *types.Var) bool { return holdsAny(f.Type(), seen) })
+	case interface{ Elem() types.Type }:
+		return holdsAny(u.Elem(), seen)
+	}
+	return isAny(t)
 }

@@ -184,18 +184,26 @@ func TestPayloadsWithoutADeclaredType(t *testing.T) {
 	}})
 }
 
-func TestOnlyPayloadsOtherThanStringsAreGuessed(t *testing.T) {
+func TestWhichFormsKeepAGuessedPayload(t *testing.T) {
+	const recode = `b, _ := json.Marshal(c.Body); `
 	for use, want := range map[string]bool{
-		`store.Use(c.Body)`:                                          false,
-		`store.Use(c.Body.(string))`:                                 false,
-		`store.Use(c.Body.(float64))`:                                true,
-		`store.Use(c.Args["a"])`:                                     true,
-		`b, _ := json.Marshal(c.Body); json.Unmarshal(b, new(bool))`: true,
+		`store.Use(c.Body)`:                                                     false,
+		`store.Use(c.Body.(string))`:                                            false,
+		`store.Use(c.Body.(float64))`:                                           false,
+		`store.Use(c.Body.(map[string]any))`:                                    true,
+		`store.Use(c.Body.(map[string]any)["a"].(bool))`:                        false,
+		`store.Use(c.Args["a"])`:                                                true,
+		`store.Use(c.Args["a"].(float64))`:                                      false,
+		`store.Use(c.Args["a"].(float64)); store.Use(c)`:                        true,
+		`store.Use(c.Labels["zone"]); store.Use(c.Labels)`:                      false,
+		recode + `var v struct{ N int }; json.Unmarshal(b, &v); store.Use(v)`:   false,
+		recode + `var v struct{ N []any }; json.Unmarshal(b, &v); store.Use(v)`: true,
+		recode + `json.Unmarshal(b, new(bool)); store.Use(b)`:                   true,
 	} {
 		p := newTestProgram(t, `func (f *FSM) Apply(data []byte) {
-			var c struct{ Body any; Args map[string]any }
+			var c struct{ Body any; Args map[string]any; Labels map[string]string }
 			json.Unmarshal(data, &c); `+use+` }`)
-		if got := p.Method(p.apply, p.params).Forms[0].IsGuessed; got != want {
+		if got := p.Method(p.apply, p.params).Forms[0].KeepsGuess; got != want {
 			t.Errorf("%s: got %v, want %v", use, got, want)
 		}
 	}

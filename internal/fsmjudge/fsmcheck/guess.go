@@ -1,0 +1,46 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+)
+
+// mayBeDueToGuess is policy.GuessedPayload.
+func (c *comparison) mayBeDueToGuess(f *finding) bool {
+	if c.program.KeepsGuess == nil || !command.IsTypeMismatch(f.failure.Text) {
+		return false
+	}
+
+	// A saved violation must fail until it is fixed. The file of an overtaken entry names no problem.
+	if c.job.isSaved && f.problem() == cmp.Or(c.job.problem, fsmlog.Traps) {
+		return false
+	}
+
+	isGuess := func(e entry) bool { return c.inputs.IsGenerated(e) && c.program.KeepsGuess(e.Data) }
+	if f.failure.IsAtEntry() {
+		end := min(f.failure.At+max(1, len(f.failure.Entries)), len(c.script.Entries))
+		return slices.ContainsFunc(c.script.Entries[:end], isGuess)
+	}
+
+	others := slices.DeleteFunc(slices.Clone(c.script.Entries), isGuess)
+	return len(others) < len(c.script.Entries) && !c.failsRoundTrip(others, f)
+}
+
+// failsRoundTrip reports whether saving or restoring the state after some entries has the failure of f.
+func (c *comparison) failsRoundTrip(entries []entry, f *finding) bool {
+	s := fsmlog.Placed(entries, fsmlog.Places{Snapshot: len(entries)})
+	if s.Commands() == 0 || c.isAbandoned() {
+		return false
+	}
+
+	again := c.play(s, check.Restore.Other).failure
+	if c.resume() || again == nil {
+		return false
+	}
+	return again.Op == f.failure.Op && again.Response.Stack == f.failure.Response.Stack &&
+		command.IsTypeMismatch(again.Text)
+}
