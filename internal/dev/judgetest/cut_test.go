@@ -20,11 +20,13 @@ import (
 var cutCases = []struct {
 	traits, word, text string
 	warnings           int
-	mapsFile           bool
+	mapsFile, isUncut  bool
 }{
 	{traits: "journal", word: "held"},
 	{traits: "journal resumes", word: "held"},
 	{traits: "journal truncates", word: "held"},
+	{traits: "journal tiny resumes", word: "held"},
+	{traits: "journal aligned refuses-tail", word: "held", isUncut: true},
 	{traits: "file", word: "held"},
 	{traits: "file copies", word: "held"},
 	{traits: "slots", word: "held"},
@@ -36,6 +38,8 @@ var cutCases = []struct {
 
 	{traits: "journal refuses-tail", word: "1 of crashes", text: `before it can finish writing data(?s:.*)where a page`},
 	{traits: "journal repeats", word: "1 of disk-errors", text: `attempt to write data stores only a part, at \S*files.go`},
+	{traits: "journal tiny refuses-tail", word: "1 of crashes", text: `before it can finish writing data`},
+	{traits: "journal tiny repeats", word: "1 of disk-errors", text: `stores only a part`},
 	{traits: "file overwrites", word: "1 of crashes", text: `before it can finish writing data,`},
 	{traits: "file copies-in-place", word: "1 of crashes", text: `before it can finish writing data,`},
 	{traits: "buntdb two-commits", word: "1 of crashes"},
@@ -64,6 +68,9 @@ func TestCutWrites(t *testing.T) {
 			}
 			if strings.Contains(text, "no kill fell between writes to a mapped file") != c.mapsFile {
 				t.Errorf("want the caveat of a mapping: %v\n%s", c.mapsFile, text)
+			}
+			if strings.Contains(text, "no append to data was cut short") != c.isUncut {
+				t.Errorf("want the caveat of a journal: %v\n%s", c.isUncut, text)
 			}
 			if word != "held" {
 				replayFault(t, p, result.Violations[0], o)

@@ -36,6 +36,9 @@ type faults struct {
 	pool   *faultpool.Pool
 	// hangs counts the calls that have hung after a kill.
 	hangs int
+	// journals has the names of the files that Apply extends by records too small for the judged logs to reach the end
+	// of a page. It is true for those in which a write has been cut.
+	journals map[string]bool
 }
 
 func (fs *faults) isReady() bool { return fs.hangs < maxFaultHangs && fs.pool.HasWork() }
@@ -74,6 +77,8 @@ func (fs *faults) caveats() (caveats []string) {
 	if tried, all := fs.pool.Coverage(); tried < all && len(s.ledger.violations) == 0 {
 		caveats = append(caveats, fmt.Sprintf("the process was killed at only %d of %d distinct points", tried, all))
 	}
+
+	caveats = append(caveats, fs.journalCaveats()...)
 
 	switch line := s.program.SkipsRestoreOnStart; {
 	case !s.observed.hasKeptState || s.tally.stats.Kills == 0:
@@ -200,15 +205,19 @@ func (in injector) planOf(t faultpool.Trial) check.Plan {
 
 // list enters the points of a log into the pool. s has the places for its snapshot.
 func (in injector) list(log *faultpool.Log, s script) {
+	var journals []string
 	in.with(log, func() {
 		if in.keepsState(s) {
 			in.pool.NoteStoredState()
 		}
-		in.listEntries(log, 0)
+		journals = uncutJournals(in.listEntries(log, 0))
 		if in.facts.IsBatching {
 			in.listEntries(log, faultedBatch)
 		}
 	})
+	if journals = in.search.faults.addJournals(journals); len(journals) > 0 {
+		in.listRepeated(log, journals)
+	}
 
 	if s.UpTo(s.Cut).Commands() == 0 {
 		s.Cut = len(s.Entries)
@@ -221,9 +230,11 @@ func (in injector) list(log *faultpool.Log, s script) {
 	in.listCall(log, check.InRestart, fsmlog.Places{Persist: s.Late}) // Restore would repair what a start has lost
 }
 
-func (in injector) listEntries(log *faultpool.Log, batch int) {
+// listEntries enters the points of each entry or batch, and returns what those calls have done.
+func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interruption {
 	size := max(1, batch)
-	for i, seen := range in.play(log.Script, check.EachEntry(size)).Interruptions {
+	calls := in.play(log.Script, check.EachEntry(size)).Interruptions
+	for i, seen := range calls {
 		s := fsmlog.Placed(log.Entries, fsmlog.Places{Persist: (i + 1) * size})
 		if size > 1 || !s.Entries[i].IsConfiguration() || in.facts.TakesConfigurations() {
 			t := faultpool.Trial{Log: log, Script: s, Fault: check.Fault{In: check.InApply, Batch: batch}}
@@ -231,6 +242,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) {
 			in.pool.AddCuts(t, seen.LongWrites)
 		}
 	}
+	return calls
 }
 
 func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Places) {
@@ -300,10 +312,15 @@ func (in injector) count(run *result) {
 	if run.failure.HasHung() && !run.failsWrite() {
 		s.faults.hangs++
 	}
+	if in.isAbandoned() || run.unjudged != "" {
+		return
+	}
 
 	for _, seen := range run.Interruptions {
+		if _, isJournal := s.faults.journals[seen.File]; isJournal && seen.IsCut {
+			s.faults.journals[seen.File] = true
+		}
 		switch {
-		case in.isAbandoned(), run.unjudged != "":
 		case seen.IsKill:
 			s.tally.stats.Kills++
 		case seen.IsFault():

@@ -42,9 +42,11 @@ type Interruption struct {
 	Points []Point
 	// LongWrites has those of them that can be cut.
 	LongWrites []LongWrite
-	// Change is the one that was prevented, such as "write sums.db", or "".
-	Change string
-	IsKill bool
+	// Journals has the base names of the files whose first write in the operation was a small append.
+	Journals []string
+	// Change is the one that was prevented, such as "write sums.db", or "". File is the base name in it.
+	Change, File string
+	IsKill       bool
 	// IsCut is set if a write has ended at Interrupt.PageEnd.
 	IsCut bool
 	// Place is set for a kill at a change.
@@ -124,7 +126,7 @@ func (op Interrupt) watch(s *Session) (Interruption, *Failure) {
 		return Interruption{}, nil
 	}
 
-	w := &watch{at: op.At, by: op.By, pageEnd: op.PageEnd, counts: map[sandbox.Verb]int{}}
+	w := &watch{at: op.At, by: op.By, pageEnd: op.PageEnd, counts: map[sandbox.Verb]int{}, written: map[string]bool{}}
 	s.host.watch.Store(w)
 	defer s.host.watch.Store(nil)
 	f := op.Op.run(s)

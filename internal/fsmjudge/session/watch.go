@@ -20,6 +20,8 @@ type Point struct {
 // LongWrite is a write that crosses the end of a page.
 type LongWrite struct {
 	At Point
+	// File is the base name of the file.
+	File string
 	// OnKill and OnFullDisk count its cuts, as in sandbox.Change.
 	OnKill, OnFullDisk int
 }
@@ -34,8 +36,10 @@ type watch struct {
 
 	mu     sync.Mutex
 	counts map[sandbox.Verb]int
-	seen   Interruption
-	isOver bool
+	// written has the paths of the files that the call has written to.
+	written map[string]bool
+	seen    Interruption
+	isOver  bool
 	// fullFile is the path of a shortened write, until the next write to it has failed.
 	fullFile string
 }
@@ -80,8 +84,16 @@ func (w *watch) answer(c sandbox.Change, p *process.Process) sandbox.Answer {
 	w.counts[c.Verb]++
 	here := Point{Verb: c.Verb, Nth: w.counts[c.Verb]}
 	w.seen.Points = append(w.seen.Points, here)
+
+	file := filepath.Base(c.Path)
+	if c.Verb == sandbox.Write && !w.written[c.Path] {
+		w.written[c.Path] = true
+		if c.IsSmallAppend {
+			w.seen.Journals = append(w.seen.Journals, file)
+		}
+	}
 	if c.OnKill.Count > 0 {
-		long := LongWrite{At: here, OnKill: c.OnKill.Count, OnFullDisk: c.OnFullDisk.Count}
+		long := LongWrite{At: here, File: file, OnKill: c.OnKill.Count, OnFullDisk: c.OnFullDisk.Count}
 		w.seen.LongWrites = append(w.seen.LongWrites, long)
 	}
 	if here != w.at {
@@ -94,7 +106,8 @@ func (w *watch) answer(c sandbox.Change, p *process.Process) sandbox.Answer {
 func (w *watch) interrupt(c sandbox.Change, p *process.Process) sandbox.Answer {
 	w.seen.Change = string(c.Verb)
 	if c.Path != "" {
-		w.seen.Change += " " + filepath.Base(c.Path)
+		w.seen.File = filepath.Base(c.Path)
+		w.seen.Change += " " + w.seen.File
 	}
 
 	if w.by == FailWrite {
@@ -108,7 +121,7 @@ func (w *watch) interrupt(c sandbox.Change, p *process.Process) sandbox.Answer {
 
 	w.seen.IsCut = c.OnKill.At(w.pageEnd)
 	if w.seen.IsCut || w.by == TearAndKill && c.Tear != nil && c.Tear() {
-		w.seen.Change = "finish writing " + filepath.Base(c.Path)
+		w.seen.Change = "finish writing " + w.seen.File
 	}
 
 	// The supervisor must go on meanwhile, since Go's runtime writes to an eventfd.

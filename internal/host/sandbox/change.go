@@ -32,6 +32,8 @@ type Change struct {
 	// OnFullDisk has those beyond the file's end. After such a cut, the answer must be Proceed, and the call returns a
 	// short count.
 	OnFullDisk Cuts
+	// IsSmallAppend is set for a write of less than a page to the end of a file that is not empty.
+	IsSmallAppend bool
 	// Call has the number of the system call and its first two arguments, which identify it in a stack trace.
 	Call [3]uint64
 }

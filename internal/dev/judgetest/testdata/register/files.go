@@ -36,7 +36,13 @@ func (j journal) load() (s state) {
 }
 
 func (j journal) save(s state) {
-	record := padded(s, page/3)
+	size := page / 3
+	if j.has("tiny") {
+		size = 45
+	} else if j.has("aligned") {
+		size = 64
+	}
+	record := padded(s, size)
 	n, err := j.Write(record)
 	switch {
 	case err == nil:
