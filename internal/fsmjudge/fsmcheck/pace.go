@@ -20,10 +20,15 @@ const (
 	slowAfter, slowRate = 5 * time.Second, 20
 	// A call is named only if it takes slowCall on average, and slowPercent of the search in all.
 	slowCall, slowPercent = 10 * time.Millisecond, 10
+	// slowStart replaces slowCall for the start of a process. The owner cannot shorten a usual one.
+	slowStart = 250 * time.Millisecond
 	// longestSeries is twice the time after which the machine ends a series of entries. A longer series is due to its
 	// last entry.
 	longestSeries = 100 * time.Millisecond
 )
+
+// binaryStart names the wait for package initialization and TestMain.
+const binaryStart = "the start of the test binary"
 
 // pace sums up the times of a machine's calls. It is safe for concurrent use.
 type pace struct {
@@ -43,7 +48,7 @@ func (p *pace) add(program *fsmprogram.Program, c session.Timing) {
 	name, count := c.Op.String(), c.Calls
 	switch c.Op {
 	case protocol.Ready:
-		name = "the start of the test binary"
+		name = binaryStart
 	case protocol.Apply:
 		if kinds := program.KindsOf(c.LastEntry, c.Kinds); len(kinds) > 0 {
 			name += " of " + program.Kinds[kinds[0]]
@@ -69,8 +74,11 @@ func (p *pace) notes(stats Stats, jobs int) []string {
 	}
 
 	isQuick := func(name string) bool {
-		t := p.calls[name]
-		return t.count == 0 || t.mean() < slowCall || 100*t.sum < slowPercent*spent
+		t, least := p.calls[name], slowCall
+		if name == binaryStart {
+			least = slowStart
+		}
+		return t.count == 0 || t.mean() < least || 100*t.sum < slowPercent*spent
 	}
 	slow := slices.DeleteFunc(slices.Sorted(maps.Keys(p.calls)), isQuick)
 	if len(slow) == 0 {

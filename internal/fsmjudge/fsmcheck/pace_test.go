@@ -28,6 +28,8 @@ func TestASlowSearchNamesItsSlowestCall(t *testing.T) {
 			session.Timing{Op: protocol.Apply, Calls: 30, Kinds: []int{1}, Took: 300 * ms}, 10, "Apply of compact: 300ms"},
 		"many quick entries": {slowSearch, session.Timing{Op: protocol.Apply, Calls: 30, Took: 50 * ms}, 100,
 			"Restore: 2s on average, 20%"},
+		"usual starts":     {slowSearch, session.Timing{Op: protocol.Ready, Calls: 1, Took: 30 * ms}, 100, "Restore"},
+		"a slow TestMain":  {slowSearch, session.Timing{Op: protocol.Ready, Calls: 1, Took: 900 * ms}, 9, binaryStart},
 		"a quick search":   {stats: Stats{Entries: 500, Elapsed: 10 * time.Second}},
 		"no call to blame": {stats: Stats{Entries: 50, Elapsed: time.Minute}},
 		"a short search":   {stats: Stats{Entries: 1, Elapsed: 3 * time.Second}},
