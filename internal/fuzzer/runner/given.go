@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
@@ -15,15 +16,20 @@ import (
 // addGivenFlags notes the entries of Config.Calls and Config.Messages for a, which is a raft.FSM.
 func (t *Target) addGivenFlags(a *App) {
 	a.given = map[string]bool{}
-	messages := slices.Clone(t.Config.Messages)
-	for _, c := range t.Config.Calls {
-		messages = append(messages, c.Message)
-	}
-	for _, m := range messages {
+	for _, m := range t.givenMessages() {
 		if m.Canister == a.Name && m.Method == metadata.ApplyExport && m.Arg != nil {
 			a.given[string(m.Arg)] = true
 		}
 	}
+}
+
+// givenMessages returns the messages of Config.Messages and Config.Calls.
+func (t *Target) givenMessages() []workload.Message {
+	messages := slices.Clone(t.Config.Messages)
+	for _, c := range t.Config.Calls {
+		messages = append(messages, c.Message)
+	}
+	return messages
 }
 
 // AddGiven notes the entries in a saved sequence of the user's, and ignores one that a search has saved for its
@@ -48,8 +54,11 @@ func (a *App) addSavedArg(arg []byte) {
 	a.savedArgs[string(arg)] = true
 }
 
-// IsGiven reports whether an argument is a given entry, or that of another call in a saved sequence of the user's.
-func (a *App) IsGiven(arg []byte) bool { return a.isGivenEntry(arg) || a.savedArgs[string(arg)] }
+// IsGiven reports whether an argument for a is a given entry, or stands in a flag or a saved sequence of the user's.
+func (t *Target) IsGiven(a *App, arg []byte) bool {
+	hasArg := func(m workload.Message) bool { return m.Canister == a.Name && slices.Equal(m.Arg, arg) }
+	return a.isGivenEntry(arg) || a.savedArgs[string(arg)] || slices.ContainsFunc(t.givenMessages(), hasArg)
+}
 
 // entryOf returns the raft.FSM that a step gives an entry, or nil, and the argument that it receives.
 func (t *Target) entryOf(s sequence.Step) (_ *App, arg []byte) {

@@ -167,7 +167,7 @@ func (c *Checker) mayBeDueToGuess(saved *run, reply *fsm.Result) bool {
 		return false
 	}
 	return slices.ContainsFunc(saved.calls, func(k call) bool {
-		return !c.app.IsGiven(k.arg) && c.app.Last.Commands[k.export].KeepsGuess(k.arg)
+		return !c.target.IsGiven(c.app, k.arg) && c.app.Last.Commands[k.export].KeepsGuess(k.arg)
 	})
 }
 
