@@ -6,12 +6,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 )
 
 // mayBeDueToGuess is policy.GuessedPayload.
 func (c *comparison) mayBeDueToGuess(f *finding) bool {
 	if c.program.KeepsGuess == nil || !command.IsTypeMismatch(f.failure.Text) {
+		return false
+	}
+	if c.check.Plan != nil { // if a guess is the cause, the fault's controls fail too
 		return false
 	}
 
@@ -32,12 +36,14 @@ func (c *comparison) mayBeDueToGuess(f *finding) bool {
 
 // failsRoundTrip reports whether saving or restoring the state after some entries has the failure of f.
 func (c *comparison) failsRoundTrip(entries []entry, f *finding) bool {
-	s := fsmlog.Placed(entries, fsmlog.Places{Snapshot: len(entries)})
-	if s.Commands() == 0 || c.isAbandoned() {
+	if c.isAbandoned() {
 		return false
 	}
 
-	again := c.play(s, check.Restore.Other).failure
+	// Unlike a check, this also tries the empty state: every command may have a guessed payload.
+	ops := slices.Concat(check.Ops{session.Open{}}, script{Entries: entries}.Apply(0, len(entries)),
+		check.Ops{session.Snapshot{}, session.Open{}, session.Restore{}})
+	again := c.execute(settings{mayBeInvalid: true}, ops...).failure
 	if c.resume() || again == nil {
 		return false
 	}
