@@ -103,7 +103,7 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	}
 
 	confirmed := j.confirm(f)
-	if confirmed == nil && f.isByChance { // a rare disturbance must not hide a steady defect in its field
+	if confirmed == nil && f.isByChance && j.isSteady(f) { // a rare disturbance must not hide a steady defect in its field
 		confirmed = j.confirm(f)
 	}
 	switch {
@@ -204,6 +204,16 @@ func (j *judge) recur(f *finding) *finding {
 		}
 	}
 	return last
+}
+
+// isSteady reports whether f appears in each of many repetitions, which chance hardly brings about.
+func (j *judge) isSteady(f *finding) bool {
+	for range plainRunsIfUnsteady {
+		if j.repeat(f, f.script) == nil {
+			return false
+		}
+	}
+	return true
 }
 
 // differsFromBase repeats the base run of f, and reports whether it differs from an earlier one in the place of f.
