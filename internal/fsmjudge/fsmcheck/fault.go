@@ -37,7 +37,7 @@ type faults struct {
 	// hangs counts the calls that have hung after a kill.
 	hangs int
 	// journals has the names of the files that Apply extends by records too small for the judged logs to reach the end
-	// of a page. It is true for those in which a write has been cut.
+	// of a page. It is true for those in which Apply has been cut.
 	journals map[string]bool
 }
 
@@ -291,7 +291,7 @@ func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOth
 		found := in.compare(c, t.Script, base, other)
 		isJudged = !in.isAbandoned() && other.unjudged == "" && len(other.Interruptions) > 0
 		hasOtherStart = dependsOnSkipOption(c, other)
-		in.count(other)
+		in.count(t, other)
 		in.noteMapping(other)
 		in.reportAll(found)
 
@@ -304,8 +304,8 @@ func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOth
 	return isJudged, hasOtherStart
 }
 
-// count enters the faults of a run into the tally, if it was judged.
-func (in injector) count(run *result) {
+// count enters the faults of a trial's run into the tally, if it was judged.
+func (in injector) count(t faultpool.Trial, run *result) {
 	s := in.search
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -317,7 +317,7 @@ func (in injector) count(run *result) {
 	}
 
 	for _, seen := range run.Interruptions {
-		if _, isJournal := s.faults.journals[seen.File]; isJournal && seen.IsCut {
+		if _, isJournal := s.faults.journals[seen.File]; isJournal && seen.IsCut && t.In == check.InApply {
 			s.faults.journals[seen.File] = true
 		}
 		switch {

@@ -34,13 +34,17 @@ func uncutJournals(calls []session.Interruption) (files []string) {
 	return files
 }
 
-// addJournals enters such files, and returns the new ones. A replay gets none, so that its result stays the same.
+// addJournals enters such files, and returns those for which a log is to be repeated. A replay gets none, so that its
+// result stays the same.
 func (fs *faults) addJournals(files []string) (added []string) {
 	fs.search.mu.Lock()
 	defer fs.search.mu.Unlock()
 	for _, file := range files {
-		if _, isKnown := fs.journals[file]; !isKnown && len(fs.journals) < maxJournals && !fs.search.options.isReplay {
-			fs.journals[file] = false
+		if _, isKnown := fs.journals[file]; isKnown || fs.search.options.isReplay {
+			continue
+		}
+		fs.journals[file] = false
+		if len(fs.journals) <= maxJournals {
 			added = append(added, file)
 		}
 	}
@@ -64,7 +68,7 @@ func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 		}
 
 		// The machine may refuse a repeat in any way, or wait for its server. The calls before that still count.
-		long := repeated(log, n)
+		long, began := repeated(log, n), time.Now()
 		var run *result
 		in.with(long, func() {
 			in.acceptsEntries = false
@@ -80,7 +84,11 @@ func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 			calls = calls[:max(0, len(calls)-1)]
 		}
 		journals = in.addFirstCuts(long, calls, journals)
-		if run.failure != nil {
+
+		// The next log would take four times as long, and its trials come on top.
+		const share = 32
+		isTooSlow := in.options.Duration > 0 && time.Since(began) > in.options.Duration/share
+		if run.failure != nil || isTooSlow {
 			return
 		}
 	}
