@@ -42,7 +42,7 @@ func (c *comparison) failsRoundTrip(entries []entry, f *finding) bool {
 
 	// Unlike a check, this also tries the empty state: every command may have a guessed payload.
 	ops := slices.Concat(check.Ops{session.Open{}}, script{Entries: entries}.Apply(0, len(entries)),
-		check.Ops{session.Snapshot{}, session.Open{}, session.Restore{}})
+		check.Ops{session.Snapshot{}, session.Open{}, session.Restore{}, session.FinalSnapshot{}})
 	again := c.execute(settings{mayBeInvalid: true}, ops...).failure
 	if c.resume() || again == nil {
 		return false
