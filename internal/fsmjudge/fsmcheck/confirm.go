@@ -169,13 +169,13 @@ func (j *judge) recur(f *finding) *finding {
 		retries = check.Again.Retries
 	}
 
-	last, seen, isSteady := f, 0, true
+	last, seen, wasMissed := f, 0, false
 	for range (recurrences + 1) * (1 + retries) {
 		if next := j.repeat(last, f.script); next != nil {
 			last = next
 			seen++
 		} else {
-			isSteady = false
+			wasMissed = true
 		}
 		if seen == recurrences || j.isAbandoned() {
 			break
@@ -194,7 +194,7 @@ func (j *judge) recur(f *finding) *finding {
 	runs := plainRuns
 	if f.severity <= policy.Warning {
 		runs = 1
-	} else if !isSteady {
+	} else if wasMissed {
 		runs = plainRunsIfUnsteady
 	}
 	for range runs {
