@@ -37,8 +37,10 @@ type faults struct {
 	// hangs counts the calls that have hung after a kill.
 	hangs int
 	// journals has the names of the files that Apply extends by records too small for the judged logs to reach the end
-	// of a page. It is true for those in which Apply has been cut.
+	// of a page.
 	journals map[string]bool
+	// cutFiles has the names of the files in which a kill has cut a write of Apply, so that a start has read the part.
+	cutFiles map[string]bool
 }
 
 func (fs *faults) isReady() bool { return fs.hangs < maxFaultHangs && fs.pool.HasWork() }
@@ -317,8 +319,8 @@ func (in injector) count(t faultpool.Trial, run *result) {
 	}
 
 	for _, seen := range run.Interruptions {
-		if _, isJournal := s.faults.journals[seen.File]; isJournal && seen.IsCut && t.In == check.InApply {
-			s.faults.journals[seen.File] = true
+		if seen.IsKill && seen.IsCut && t.In == check.InApply {
+			s.faults.cutFiles[seen.File] = true
 		}
 		switch {
 		case seen.IsKill:

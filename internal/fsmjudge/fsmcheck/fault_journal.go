@@ -13,19 +13,34 @@ import (
 )
 
 // A write is cut only at the end of a page. Records of 40 bytes need a hundred entries to get there, and few logs have
-// so many. So a log that appends to such a journal is repeated until one of its records crosses the end of a page.
+// so many. So a log that appends to such a journal is repeated until its records cross the ends of several pages.
 
-// maxJournals limits the files for which a search repeats a log. A machine may name them at random.
-const maxJournals = 4
+const (
+	// maxJournals limits the files for which a search repeats a log. A machine may name them at random.
+	maxJournals = 4
+	// enoughCrossings ends the repetition. Each crossing cuts a record at another byte, and a start may survive a
+	// short header, but not a short body.
+	enoughCrossings = 8
+)
 
 // repeatedLengths has the lengths that are tried in turn.
 var repeatedLengths = []int{longestFaulted / 16, longestFaulted / 4, longestFaulted}
 
-// uncutJournals returns the files that some calls have extended by small appends, and that no cut can reach in them.
+// uncutJournals returns the files to which some calls have appended small records without crossing the end of a page.
+// An append begins at the file's end or, if the file is preallocated, where the writes of the earlier calls have ended.
 func uncutJournals(calls []session.Interruption) (files []string) {
+	ends := map[string]int64{}
 	for _, seen := range calls {
-		files = ordered.Add(files, seen.Journals...)
+		for _, w := range seen.SmallWrites {
+			if w.Offset == w.FileSize || w.Offset > 0 && w.Offset == ends[w.File] {
+				files = ordered.Add(files, w.File)
+			}
+		}
+		for _, w := range seen.SmallWrites {
+			ends[w.File] = max(ends[w.File], w.Offset+w.Length)
+		}
 	}
+
 	for _, seen := range calls {
 		for _, w := range seen.LongWrites {
 			files = slices.DeleteFunc(files, func(file string) bool { return file == w.File })
@@ -34,16 +49,16 @@ func uncutJournals(calls []session.Interruption) (files []string) {
 	return files
 }
 
-// addJournals enters such files, and returns those for which a log is to be repeated. A replay gets none, so that its
-// result stays the same.
+// addJournals records the result of uncutJournals, and returns the files for which a log is to be repeated. A replay
+// gets none, so that its result stays the same.
 func (fs *faults) addJournals(files []string) (added []string) {
 	fs.search.mu.Lock()
 	defer fs.search.mu.Unlock()
 	for _, file := range files {
-		if _, isKnown := fs.journals[file]; isKnown || fs.search.options.isReplay {
+		if fs.journals[file] || fs.search.options.isReplay {
 			continue
 		}
-		fs.journals[file] = false
+		fs.journals[file] = true
 		if len(fs.journals) <= maxJournals {
 			added = append(added, file)
 		}
@@ -51,62 +66,65 @@ func (fs *faults) addJournals(files []string) (added []string) {
 	return added
 }
 
-// journalCaveats names the journals in which no write was cut. All jobs have ended.
+// journalCaveats names the journals in which no kill has cut a write. All jobs have ended.
 func (fs *faults) journalCaveats() []string {
-	uncut := slices.DeleteFunc(slices.Sorted(maps.Keys(fs.journals)), func(file string) bool { return fs.journals[file] })
+	uncut := slices.DeleteFunc(slices.Sorted(maps.Keys(fs.journals)), func(file string) bool { return fs.cutFiles[file] })
 	if len(uncut) == 0 || len(fs.search.ledger.violations) > 0 {
 		return nil
 	}
 	return []string{"no append to " + listOf(uncut) + " was cut short"}
 }
 
-// listRepeated enters the first cuts in some journals, for which it repeats the entries of a log.
+// listRepeated repeats the entries of a log, and enters the cuts in some journals into the pool.
 func (in injector) listRepeated(log *faultpool.Log, journals []string) {
+	crossings := map[string]int{}
+	needsMore := func(file string) bool { return crossings[file] < enoughCrossings }
+	listed := len(log.Entries)
+
 	for _, n := range repeatedLengths {
-		if n <= len(log.Entries) || len(journals) == 0 || !in.search.faults.goesOn() {
+		if n <= listed || !slices.ContainsFunc(journals, needsMore) || !in.search.faults.goesOn() {
 			continue
 		}
 
-		// The machine may refuse a repeat in any way, or wait for its server. The calls before that still count.
 		long, began := repeated(log, n), time.Now()
-		var run *result
-		in.with(long, func() {
-			in.acceptsEntries = false
-			in.whileWaiting(untilBlocked, func() { run = in.play(long.Script, check.EachEntry(1)) })
-			in.resume()
-		})
-		if run == nil {
-			return
+		calls, isComplete := in.callsOfRepeated(long)
+		for ; listed < len(calls); listed++ {
+			for _, w := range calls[listed].LongWrites {
+				if slices.Contains(journals, w.File) && needsMore(w.File) {
+					crossings[w.File]++
+					s := fsmlog.Placed(long.Entries[:len(calls)], fsmlog.Places{Persist: listed + 1})
+					t := faultpool.Trial{Log: long, Script: s, Fault: check.Fault{In: check.InApply}}
+					in.pool.AddCuts(t, []session.LongWrite{w})
+				}
+			}
 		}
-
-		calls := run.Interruptions
-		if run.failure != nil {
-			calls = calls[:max(0, len(calls)-1)]
-		}
-		journals = in.addFirstCuts(long, calls, journals)
 
 		// The next log would take four times as long, and its trials come on top.
 		const share = 32
 		isTooSlow := in.options.Duration > 0 && time.Since(began) > in.options.Duration/share
-		if run.failure != nil || isTooSlow {
+		if !isComplete || isTooSlow {
 			return
 		}
 	}
 }
 
-// addFirstCuts enters the first write to each journal that can be cut, and returns the journals that have none.
-func (in injector) addFirstCuts(log *faultpool.Log, calls []session.Interruption, journals []string) []string {
-	for i, seen := range calls {
-		for _, w := range seen.LongWrites {
-			if at := slices.Index(journals, w.File); at >= 0 {
-				journals = slices.Delete(journals, at, at+1)
-				s := fsmlog.Placed(log.Entries[:len(calls)], fsmlog.Places{Persist: i + 1})
-				t := faultpool.Trial{Log: log, Script: s, Fault: check.Fault{In: check.InApply}}
-				in.pool.AddCuts(t, []session.LongWrite{w})
-			}
-		}
+// callsOfRepeated returns what each entry of a repeated log has done. The machine may refuse a repeat in any way, or
+// wait for its server. The calls before that still count.
+func (in injector) callsOfRepeated(long *faultpool.Log) (calls []session.Interruption, isComplete bool) {
+	var run *result
+	in.with(long, func() {
+		in.acceptsEntries = false
+		in.whileWaiting(untilBlocked, func() { run = in.play(long.Script, check.EachEntry(1)) })
+		in.resume()
+	})
+
+	switch {
+	case run == nil:
+		return nil, false
+	case run.failure != nil:
+		return run.Interruptions[:max(0, len(run.Interruptions)-1)], false
 	}
-	return journals
+	return run.Interruptions, true
 }
 
 // repeated returns a log of n entries, in which the commands of another follow again and again.

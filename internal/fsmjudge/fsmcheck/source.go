@@ -34,7 +34,8 @@ func newSources(s *search) sources {
 	mixes := &mixes{search: s}
 	generated := &generatedLogs{search: s}
 	grown := &largeStates{search: s}
-	faults := &faults{search: s, pool: faultpool.New(s.options.Seed), journals: map[string]bool{}}
+	faults := &faults{search: s, pool: faultpool.New(s.options.Seed),
+		journals: map[string]bool{}, cutFiles: map[string]bool{}}
 
 	return sources{given: given, mixes: mixes, generated: generated, grown: grown, faults: faults,
 		all: map[schedule.Source]source{

@@ -42,8 +42,8 @@ type Interruption struct {
 	Points []Point
 	// LongWrites has those of them that can be cut.
 	LongWrites []LongWrite
-	// Journals has the base names of the files whose first write in the operation was a small append.
-	Journals []string
+	// SmallWrites omits the files that were empty at the operation's first write to them, such as temporary ones.
+	SmallWrites []SmallWrite
 	// Change is the one that was prevented, such as "write sums.db", or "". File is the base name in it.
 	Change, File string
 	IsKill       bool
@@ -126,7 +126,7 @@ func (op Interrupt) watch(s *Session) (Interruption, *Failure) {
 		return Interruption{}, nil
 	}
 
-	w := &watch{at: op.At, by: op.By, pageEnd: op.PageEnd, counts: map[sandbox.Verb]int{}, written: map[string]bool{}}
+	w := &watch{at: op.At, by: op.By, pageEnd: op.PageEnd, counts: map[sandbox.Verb]int{}, hadData: map[string]bool{}}
 	s.host.watch.Store(w)
 	defer s.host.watch.Store(nil)
 	f := op.Op.run(s)

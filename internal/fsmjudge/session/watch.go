@@ -1,6 +1,7 @@
 package session
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -26,6 +27,13 @@ type LongWrite struct {
 	OnKill, OnFullDisk int
 }
 
+// SmallWrite is a write of less than a page.
+type SmallWrite struct {
+	// File is the base name of the file.
+	File string
+	sandbox.Extent
+}
+
 // watch follows the changes of files during an Interrupt. The sandbox's supervisor shares it.
 type watch struct {
 	at      Point
@@ -36,8 +44,8 @@ type watch struct {
 
 	mu     sync.Mutex
 	counts map[sandbox.Verb]int
-	// written has the paths of the files that the call has written to.
-	written map[string]bool
+	// hadData has the paths of the files that the call has written to. It is false for those that were empty before.
+	hadData map[string]bool
 	seen    Interruption
 	isOver  bool
 	// fullFile is the path of a shortened write, until the next write to it has failed.
@@ -84,22 +92,30 @@ func (w *watch) answer(c sandbox.Change, p *process.Process) sandbox.Answer {
 	w.counts[c.Verb]++
 	here := Point{Verb: c.Verb, Nth: w.counts[c.Verb]}
 	w.seen.Points = append(w.seen.Points, here)
+	if c.Verb == sandbox.Write {
+		w.noteWrite(c, here)
+	}
 
-	file := filepath.Base(c.Path)
-	if c.Verb == sandbox.Write && !w.written[c.Path] {
-		w.written[c.Path] = true
-		if c.IsSmallAppend {
-			w.seen.Journals = append(w.seen.Journals, file)
-		}
-	}
-	if c.OnKill.Count > 0 {
-		long := LongWrite{At: here, File: file, OnKill: c.OnKill.Count, OnFullDisk: c.OnFullDisk.Count}
-		w.seen.LongWrites = append(w.seen.LongWrites, long)
-	}
 	if here != w.at {
 		return sandbox.Proceed
 	}
 	return w.interrupt(c, p)
+}
+
+// noteWrite adds a write to the long and the small ones. It may be both. The caller holds the lock.
+func (w *watch) noteWrite(c sandbox.Change, at Point) {
+	file := filepath.Base(c.Path)
+	if c.OnKill.Count > 0 {
+		long := LongWrite{At: at, File: file, OnKill: c.OnKill.Count, OnFullDisk: c.OnFullDisk.Count}
+		w.seen.LongWrites = append(w.seen.LongWrites, long)
+	}
+
+	if _, isKnown := w.hadData[c.Path]; !isKnown {
+		w.hadData[c.Path] = c.Extent.FileSize > 0
+	}
+	if n := c.Extent.Length; w.hadData[c.Path] && 0 < n && n < int64(os.Getpagesize()) {
+		w.seen.SmallWrites = append(w.seen.SmallWrites, SmallWrite{File: file, Extent: c.Extent})
+	}
 }
 
 // interrupt answers the change at the point. The caller holds the lock.

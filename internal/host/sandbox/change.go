@@ -32,11 +32,14 @@ type Change struct {
 	// OnFullDisk has those beyond the file's end. After such a cut, the answer must be Proceed, and the call returns a
 	// short count.
 	OnFullDisk Cuts
-	// IsSmallAppend is set for a write of less than a page to the end of a file that is not empty.
-	IsSmallAppend bool
+	// Extent is set for a write of a sort that can be cut.
+	Extent Extent
 	// Call has the number of the system call and its first two arguments, which identify it in a stack trace.
 	Call [3]uint64
 }
+
+// Extent has the bytes of a file that a write would change, and the file's size before it.
+type Extent struct{ Offset, Length, FileSize int64 }
 
 // Cuts are ends of a file's pages that lie inside a write. Of the calls that write, pwritev2, sendfile and splice have
 // none.

@@ -53,7 +53,7 @@ func (s *supervisor) decideOnChange(original *request) decision {
 
 	c.Call = [3]uint64{uint64(original.call), original.args[0], original.args[1]}
 	if write != nil {
-		c.IsSmallAppend = write.fileSize > 0 && write.offset == write.fileSize && write.length < pageSize
+		c.Extent = Extent{Offset: write.offset, Length: write.length, FileSize: write.fileSize}
 		c.Tear = write.tear()
 		c.OnKill = write.cuts(0, write.storeUpTo)
 		c.OnFullDisk = write.cuts(write.fileSize+1, func(end int64) bool {

@@ -20,14 +20,24 @@ type journal struct {
 	has func(trait string) bool
 }
 
+// journalHeader is rewritten before each record. It decodes to no change of the state.
+var journalHeader = padded(struct{}{}, 45)
+
 func (j journal) load() (s state) {
-	all := value(io.ReadAll(j))
+	all := bytes.TrimRight(value(io.ReadAll(j)), "\x00")
 	whole := bytes.LastIndexByte(all, '\n') + 1
-	if whole < len(all) && j.has("refuses-tail") {
+	if tail := len(all) - whole; tail > 0 && j.has("refuses-tail") || tail > 2 && j.has("refuses-long-tail") {
 		panic("the last record is incomplete")
 	}
+
 	must(j.Truncate(int64(whole)))
 	value(j.Seek(0, io.SeekEnd))
+	if whole == 0 && j.has("header") {
+		value(j.Write(journalHeader))
+	}
+	if j.has("preallocated") {
+		must(j.Truncate(1 << 16))
+	}
 
 	for line := range bytes.Lines(all[:whole]) {
 		decode(line, &s)
@@ -42,6 +52,10 @@ func (j journal) save(s state) {
 	} else if j.has("aligned") {
 		size = 64
 	}
+	if j.has("header") {
+		value(j.WriteAt(journalHeader, 0))
+	}
+
 	record := padded(s, size)
 	n, err := j.Write(record)
 	switch {
