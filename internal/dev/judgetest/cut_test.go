@@ -74,7 +74,7 @@ func TestCutWrites(t *testing.T) {
 			if strings.Contains(text, "no kill fell between writes to a mapped file") != c.mapsFile {
 				t.Errorf("want the caveat of a mapping: %v\n%s", c.mapsFile, text)
 			}
-			if strings.Contains(text, "no append to data was cut short") != c.isUncut {
+			if strings.Contains(text, "no write to data was cut short") != c.isUncut {
 				t.Errorf("want the caveat of a journal: %v\n%s", c.isUncut, text)
 			}
 			if word != "held" {

@@ -18,26 +18,39 @@ import (
 const (
 	// maxJournals limits the files for which a search repeats a log. A machine may name them at random.
 	maxJournals = 4
-	// enoughCrossings ends the repetition. Each crossing cuts a record at another byte, and a start may survive a
-	// short header, but not a short body.
+	// minMovingCalls is the number of calls that must write at a new offset of a file that does not grow. It tells a
+	// preallocated journal from a header, or from two slots that take turns.
+	minMovingCalls = 4
+	// enoughCrossings ends the repetition. Crossings mostly cut their records at different bytes, and a start may
+	// survive one cut but not another.
 	enoughCrossings = 8
 )
 
 // repeatedLengths has the lengths that are tried in turn.
 var repeatedLengths = []int{longestFaulted / 16, longestFaulted / 4, longestFaulted}
 
-// uncutJournals returns the files to which some calls have appended small records without crossing the end of a page.
-// An append begins at the file's end or, if the file is preallocated, where the writes of the earlier calls have ended.
+// uncutJournals returns the files to which some calls have added small records without crossing the end of a page.
 func uncutJournals(calls []session.Interruption) (files []string) {
-	ends := map[string]int64{}
+	type place struct {
+		file   string
+		offset int64
+	}
+	isWritten := map[place]bool{}
+	movingCalls := map[string]int{}
+
 	for _, seen := range calls {
+		hasMoved := map[string]bool{}
 		for _, w := range seen.SmallWrites {
-			if w.Offset == w.FileSize || w.Offset > 0 && w.Offset == ends[w.File] {
+			at := place{file: w.File, offset: w.Offset}
+			if !isWritten[at] && !hasMoved[w.File] {
+				hasMoved[w.File] = true
+				movingCalls[w.File]++
+			}
+			isWritten[at] = true
+
+			if w.Offset == w.FileSize || movingCalls[w.File] >= minMovingCalls {
 				files = ordered.Add(files, w.File)
 			}
-		}
-		for _, w := range seen.SmallWrites {
-			ends[w.File] = max(ends[w.File], w.Offset+w.Length)
 		}
 	}
 
@@ -72,7 +85,7 @@ func (fs *faults) journalCaveats() []string {
 	if len(uncut) == 0 || len(fs.search.ledger.violations) > 0 {
 		return nil
 	}
-	return []string{"no append to " + listOf(uncut) + " was cut short"}
+	return []string{"no write to " + listOf(uncut) + " was cut short"}
 }
 
 // listRepeated repeats the entries of a log, and enters the cuts in some journals into the pool.

@@ -19,19 +19,24 @@ func TestWhichFilesAreUncutJournals(t *testing.T) {
 	}
 	crossing := session.Interruption{LongWrites: []session.LongWrite{{File: "data", OnKill: 1}}}
 
+	type calls = []session.Interruption
 	for _, c := range []struct {
-		name  string
-		calls []session.Interruption
-		want  []string
+		name      string
+		calls     calls
+		isJournal bool
 	}{
-		{name: "an append", calls: []session.Interruption{call(40, 40)}, want: []string{"data"}},
-		{name: "a header first", calls: []session.Interruption{call(80, 0, 80)}, want: []string{"data"}},
-		{name: "preallocated", calls: []session.Interruption{call(8192, 0), call(8192, 40)}, want: []string{"data"}},
-		{name: "rewritten in two parts", calls: []session.Interruption{call(80, 0, 40), call(80, 0, 40)}},
-		{name: "crosses a page's end", calls: []session.Interruption{call(4040, 4040), crossing}},
+		{name: "an append", calls: calls{call(40, 40)}, isJournal: true},
+		{name: "a header first", calls: calls{call(80, 0, 80)}, isJournal: true},
+		{name: "preallocated", calls: calls{call(999, 0), call(999, 40), call(999, 80), call(999, 120)}, isJournal: true},
+		{name: "end markers", calls: calls{call(999, 0), call(999, 32), call(999, 64), call(999, 96)}, isJournal: true},
+		{name: "a footer", isJournal: true,
+			calls: calls{call(999, 0, 959), call(999, 40, 959), call(999, 80, 959), call(999, 120, 959)}},
+		{name: "rewritten in parts", calls: slices.Repeat(calls{call(160, 0, 40, 80, 120)}, 4)},
+		{name: "two slots in turn", calls: slices.Repeat(calls{call(80, 0), call(80, 40)}, 4)},
+		{name: "crosses a page's end", calls: calls{call(4040, 4040), crossing}},
 	} {
-		if got := uncutJournals(c.calls); !slices.Equal(got, c.want) {
-			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		if got := uncutJournals(c.calls); slices.Contains(got, "data") != c.isJournal {
+			t.Errorf("%s: got %q, want a journal: %v", c.name, got, c.isJournal)
 		}
 	}
 }

@@ -42,7 +42,8 @@ type Interruption struct {
 	Points []Point
 	// LongWrites has those of them that can be cut.
 	LongWrites []LongWrite
-	// SmallWrites omits the files that were empty at the operation's first write to them, such as temporary ones.
+	// SmallWrites has the writes of less than a page. It omits the files that were empty at the operation's first write
+	// to them, such as temporary ones.
 	SmallWrites []SmallWrite
 	// Change is the one that was prevented, such as "write sums.db", or "". File is the base name in it.
 	Change, File string
