@@ -3,6 +3,7 @@ package fsmcheck
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
@@ -41,10 +42,16 @@ func (c *comparison) failsRoundTrip(entries []entry, f *finding) bool {
 	}
 
 	// Unlike a check, this also tries the empty state: every command may have a guessed payload.
-	ops := slices.Concat(check.Ops{session.Open{}}, script{Entries: entries}.Apply(0, len(entries)),
+	s := script{Entries: entries}
+	ops := slices.Concat(check.Ops{session.Open{}}, s.Apply(0, len(entries)),
 		check.Ops{session.Snapshot{}, session.Open{}, session.Restore{}, session.FinalSnapshot{}})
 	again := c.execute(settings{mayBeInvalid: true}, ops...).failure
 	if c.resume() || again == nil {
+		return false
+	}
+
+	// The empty state lacks every key, as a guessed payload may, and the server may never save it.
+	if s.Commands() == 0 && (again.Text != f.failure.Text || strings.Contains(again.Text, " is nil, not ")) {
 		return false
 	}
 	return again.Op == f.failure.Op && again.Response.Stack == f.failure.Response.Stack &&
