@@ -36,7 +36,7 @@ type faults struct {
 	pool   *faultpool.Pool
 	// hangs counts the calls that have hung after a kill.
 	hangs int
-	// journals has the names of the files that Apply extends by records too small for the judged logs to reach the end
+	// journals has the names of the files to which Apply adds records too small for the judged logs to reach the end
 	// of a page.
 	journals map[string]bool
 	// cutFiles has the names of the files in which a kill has cut a write of Apply, so that a start has read the part.
