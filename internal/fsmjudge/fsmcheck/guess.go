@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 )
@@ -31,6 +32,11 @@ func (c *comparison) mayBeDueToGuess(f *finding) bool {
 		return slices.ContainsFunc(c.script.Entries[:end], isGuess)
 	}
 
+	// Until its last snapshot, such a run saves and restores only the state before the first command.
+	if c.check.Has(policy.NeedsBarrier) && c.other != nil && !c.other.isComplete() {
+		return false
+	}
+
 	others := slices.DeleteFunc(slices.Clone(c.script.Entries), isGuess)
 	return len(others) < len(c.script.Entries) && !c.failsRoundTrip(others, f)
 }
@@ -50,10 +56,13 @@ func (c *comparison) failsRoundTrip(entries []entry, f *finding) bool {
 		return false
 	}
 
-	// The empty state lacks every key, as a guessed payload may, and the server may never save it.
-	if s.Commands() == 0 && (again.Text != f.failure.Text || strings.Contains(again.Text, " is nil, not ")) {
+	// The empty state lacks every key, as a guessed payload may. The check of empty snapshots judges whether the server
+	// can save it.
+	if s.Commands() == 0 && strings.Contains(again.Text, " is nil, not ") {
 		return false
 	}
+
+	// The texts are not compared, since they may quote the state.
 	return again.Op == f.failure.Op && again.Response.Stack == f.failure.Response.Stack &&
 		command.IsTypeMismatch(again.Text)
 }
