@@ -2,6 +2,7 @@ package fsmcheck
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 )
+
+// jsonTypeError matches a json.UnmarshalTypeError without the machine's words around it, which may quote the state.
+var jsonTypeError = regexp.MustCompile(`json: cannot unmarshal .*? of type \S+`)
 
 // mayBeDueToGuess is policy.GuessedPayload.
 func (c *comparison) mayBeDueToGuess(f *finding) bool {
@@ -32,8 +36,8 @@ func (c *comparison) mayBeDueToGuess(f *finding) bool {
 		return slices.ContainsFunc(c.script.Entries[:end], isGuess)
 	}
 
-	// Until its last snapshot, such a run saves and restores only the state before the first command.
-	if c.check.Has(policy.NeedsBarrier) && c.other != nil && !c.other.isComplete() {
+	// The base run has the same payloads, and lacks only a snapshot before the first command.
+	if c.check.Has(policy.NeedsBarrier) && c.other != nil && f.failure == c.other.failure {
 		return false
 	}
 
@@ -56,13 +60,13 @@ func (c *comparison) failsRoundTrip(entries []entry, f *finding) bool {
 		return false
 	}
 
-	// The empty state lacks every key, as a guessed payload may. The check of empty snapshots judges whether the server
-	// can save it.
-	if s.Commands() == 0 && strings.Contains(again.Text, " is nil, not ") {
+	// The empty state lacks every key, as a guessed payload may, and can have placeholders of other types. The check of
+	// empty snapshots judges whether the server can save it.
+	lacksKey := strings.Contains(again.Text, " is nil, not ")
+	isOtherError := jsonTypeError.FindString(again.Text) != jsonTypeError.FindString(f.failure.Text)
+	if s.Commands() == 0 && (lacksKey || isOtherError) {
 		return false
 	}
-
-	// The texts are not compared, since they may quote the state.
 	return again.Op == f.failure.Op && again.Response.Stack == f.failure.Response.Stack &&
 		command.IsTypeMismatch(again.Text)
 }
