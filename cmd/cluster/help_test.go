@@ -73,9 +73,48 @@ func TestHelpWidth(t *testing.T) {
 func TestHelpBeginsWithTheThreeUses(t *testing.T) {
 	help := helpOutput(t, "--help")
 	screen := strings.Join(strings.Split(help, "\n")[:24], "\n")
-	for _, want := range []string{"state-machine-replication testbed", "\n  run ", "\n  up ", "\n  chaos ", "\n  drill "} {
-		if !strings.Contains(screen, want) {
-			t.Errorf("no %q on the first screen:\n%s", want, screen)
+	if !strings.Contains(screen, "state-machine-replication testbed") {
+		t.Errorf("the first screen does not say what Lockstep is:\n%s", screen)
+	}
+
+	for _, command := range []string{
+		"run", "init", "up", "call", "query", "status", "down", "chaos", "fuzz",
+		"backup", "restore", "drill restore", "drill", "drill raft",
+	} {
+		if !strings.Contains(screen, "\n  "+command+"  ") {
+			t.Errorf("no %q on the first screen:\n%s", command, screen)
+		}
+	}
+}
+
+func TestHelpListsEveryCommand(t *testing.T) {
+	root := newRootCommand()
+	root.InitDefaultHelpCmd()
+
+	for _, help := range []string{helpOutput(t, "--help"), helpOutput(t, "help")} {
+		for _, c := range root.Commands() {
+			want := 1
+			if c.Hidden {
+				want = 0
+			}
+			if n := strings.Count(help, "\n  "+c.Name()+"  "); n != want {
+				t.Errorf("the help lists %s %d times, want %d:\n%s", c.Name(), n, want, help)
+			}
+		}
+	}
+}
+
+// Commands that resemble each other say when to choose them: in the list, and in their own help.
+func TestHelpSaysWhenToChoose(t *testing.T) {
+	list := helpOutput(t, "--help")
+	for _, command := range []string{"restore", "import", "verify", "replay", "drill restore"} {
+		if !regexp.MustCompile(`(?m)^  ` + command + `  .* when you `).MatchString(list) {
+			t.Errorf("the list does not say when to choose %s:\n%s", command, list)
+		}
+
+		help := helpOutput(t, append(strings.Fields(command), "--help")...)
+		if !regexp.MustCompile(`(?m)^Choose it when .*"cluster \w`).MatchString(help) {
+			t.Errorf("%s does not say when to choose it, and what else to choose:\n%s", command, help)
 		}
 	}
 }

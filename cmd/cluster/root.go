@@ -18,21 +18,6 @@ import "github.com/spf13/cobra"
 //go:generate go test -run TestCommandReference -update .
 //go:generate go test ../../internal/fsmjudge/fsmcheck -run TestReference -update
 
-// The root command's help has its list of commands between these two texts.
-const (
-	introduction = `Lockstep is a deterministic state-machine-replication testbed. It replicates your program, a Go
-package or a WebAssembly module, with Raft, and checks that all replicas have the same state.
-
-Start here:   cluster run                  a demo on three replicas
-              cluster fuzz --module DIR    test your raft.FSM, or another Go package`
-	terms = `A round is a batch of calls in the Raft log, and its root is the hash of the whole state after it.
-Fuel counts the instructions that a call executes. A Go package takes its arguments as JSON.
-
-` + cli.OtherLanguagesTitle + `
-A canister is an installed program, a principal is the ID of a caller or a canister, and Candid is
-the format of arguments, whose types a .did file declares.`
-)
-
 // newRootCommand returns the root command with all its subcommands.
 func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
@@ -43,19 +28,13 @@ func newRootCommand() *cobra.Command {
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
-	root.AddGroup(&cobra.Group{ID: cli.GroupRun, Title: "Run a local multi-node cluster:"},
-		&cobra.Group{ID: cli.GroupTest, Title: "Test determinism and fault tolerance:"},
-		&cobra.Group{ID: cli.GroupRestore, Title: "Snapshot, restore and rehearse recovery:"},
-		&cobra.Group{ID: cli.GroupUse, Title: "Use a running cluster:"},
-		&cobra.Group{ID: cli.GroupDisk, Title: "Work with stored data:"},
-		&cobra.Group{ID: cli.GroupSetUp, Title: "Build, deploy and measure:"})
 	fullHelp := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		if c != root {
 			fullHelp(c, args)
 			return
 		}
-		fmt.Fprintf(c.OutOrStdout(), "%s\n\n%s\n%s\n", introduction, c.UsageString(), terms)
+		fmt.Fprint(c.OutOrStdout(), rootHelp(root))
 	})
 	cli.GroupHelp(root)
 	root.SetVersionTemplate("{{.Version}}")

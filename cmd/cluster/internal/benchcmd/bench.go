@@ -13,10 +13,9 @@ import (
 
 func NewBenchCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "bench",
-		Short:   "Run benchmarks on this machine",
-		GroupID: cli.GroupSetUp,
-		Args:    cli.Arguments(0, 0),
+		Use:   "bench",
+		Short: "Run benchmarks on this machine",
+		Args:  cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return cli.UsageError(c, fmt.Errorf("say what to measure: memory, checkpoint, chaos or rounds"))
 		},

@@ -17,9 +17,8 @@ import (
 
 func NewCertsCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "certs",
-		Short:   "Create and renew TLS certificates",
-		GroupID: cli.GroupSetUp,
+		Use:   "certs",
+		Short: "Create and renew TLS certificates",
 		Long: `Manages a certificate authority in the directory DIR. Each replica gets a directory DIR/ID, which
 you copy to its machine. DIR/ca.key signs the certificates: keep it off the replicas' machines.
 Clients need DIR/ca.crt and a token.

@@ -11,9 +11,8 @@ import (
 
 func NewTokenCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "token",
-		Short:   "Create and revoke client tokens",
-		GroupID: cli.GroupSetUp,
+		Use:   "token",
+		Short: "Create and revoke client tokens",
 		Long: `Edits the token list in DIR, the directory created by "cluster certs init". Use "cluster certs list"
 to show it.
 

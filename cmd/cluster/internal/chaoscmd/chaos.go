@@ -57,9 +57,8 @@ type chaosOptions struct {
 func NewChaosCommand() *cobra.Command {
 	var o chaosOptions
 	c := &cobra.Command{
-		Use:     "chaos [-- COMMAND...]",
-		Short:   "Inject faults into a cluster and check that its replicas still agree",
-		GroupID: cli.GroupTest,
+		Use:   "chaos [-- COMMAND...]",
+		Short: "Inject faults into a cluster and check that its replicas still agree",
 		Long: `Runs a cluster under a plan: a text file that lists the replicas, the workload and the faults to
 inject. The plan is generated from a seed, or read from a file. Afterwards the run's events are
 checked for equal roots after every round, log matching, one leader per term, durability of

@@ -39,9 +39,8 @@ type drillOptions struct {
 func NewDrillCommand() *cobra.Command {
 	o := drillOptions{out: drillreport.Folder{JSON: drillreport.DrillsJSON}}
 	c := &cobra.Command{
-		Use:     "drill [NAME…]",
-		Short:   "Rehearse disaster recovery on a temporary cluster and verify the result",
-		GroupID: cli.GroupRestore,
+		Use:   "drill [NAME…]",
+		Short: "Rehearse disaster recovery on a temporary cluster and verify the result",
 		Long: `If you have a raft.FSM, "cluster drill raft" checks the folders of your own hashicorp/raft nodes.
 
 Each named drill starts a local cluster, runs a workload, causes a disaster, and repairs it as an

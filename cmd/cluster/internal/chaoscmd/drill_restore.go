@@ -36,11 +36,13 @@ func newDrillRestoreCommand() *cobra.Command {
 	o := restoreOptions{out: drillreport.Folder{JSON: drillreport.RestoreJSON}}
 	c := &cobra.Command{
 		Use:   "restore --data FILE",
-		Short: "Check that a backup restores, how long that takes, and how old it is",
+		Short: "Time a restore on a temporary cluster, when you need to know that a backup works",
 		Long: `Restores a backup on a temporary local cluster. It verifies every byte, restores and starts all
 replicas, sends messages, and compares the replicas' roots with the backup's root and with a replay
 of the new log. It prints the age of the backup's newest round, the time to the first answer, and
 the time to full redundancy, when every replica votes and has applied a new write.
+
+Choose it when you need to know that a backup works. "cluster verify" only checks its bytes.
 
 --data is a backup file, or the data directory of a replica or cluster, written by any release of
 Lockstep. It is not modified. The drill needs room in TMPDIR for one copy of the state per replica,

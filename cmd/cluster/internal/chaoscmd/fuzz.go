@@ -54,7 +54,6 @@ func NewFuzzCommand() *cobra.Command {
 	o := &fuzzOptions{}
 	c := &cobra.Command{
 		Use:     "fuzz --module [NAME=]PATH... [-- COMMAND]",
-		GroupID: cli.GroupTest,
 		Short:   "Search for calls and faults that break a raft.FSM or program",
 		Long:    fuzzHelp,
 		Example: fuzzExample,

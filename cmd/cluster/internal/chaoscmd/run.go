@@ -52,9 +52,8 @@ type runOptions struct {
 func NewRunCommand() *cobra.Command {
 	var o runOptions
 	c := &cobra.Command{
-		Use:     "run",
-		Short:   "Run a workload on a local cluster and check that all replicas agree",
-		GroupID: cli.GroupRun,
+		Use:   "run",
+		Short: "Run a demo or your program on a local cluster, and check that all replicas agree",
 		Long: `Starts one process per replica on this machine, installs programs, sends messages from several
 clients, and compares the replicas' roots after every round. It ends with a verdict. Ctrl-C stops
 the run early, still with a verdict; a second Ctrl-C aborts it. While it runs, you can use the

@@ -14,16 +14,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Groups of commands in the help.
-const (
-	GroupRun     = "run"
-	GroupTest    = "test"
-	GroupRestore = "restore"
-	GroupSetUp   = "setup"
-	GroupUse     = "use"
-	GroupDisk    = "disk"
-)
-
 // Exit codes. A command's help says what they mean for it.
 const (
 	ExitOK        = 0

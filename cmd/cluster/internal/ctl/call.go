@@ -58,9 +58,8 @@ func NewCallCommand() *cobra.Command {
 	var a argOptions
 	var trace bool
 	c := &cobra.Command{
-		Use:     "call NAME METHOD [ARG]",
-		Short:   "Call an update method, which runs on every replica and can change state",
-		GroupID: cli.GroupUse,
+		Use:   "call NAME METHOD [ARG]",
+		Short: "Call an update method, which runs on every replica and can change state",
 		Long: `Calls an update method of the program NAME and prints the reply. The call executes at most once,
 even if it is retried.
 ` + callArguments + callExits,
@@ -113,9 +112,8 @@ func NewQueryCommand() *cobra.Command {
 	a := argOptions{query: true}
 	var stale bool
 	c := &cobra.Command{
-		Use:     "query NAME METHOD [ARG]",
-		Short:   "Call a query method: it reads one replica's state and changes nothing",
-		GroupID: cli.GroupUse,
+		Use:   "query NAME METHOD [ARG]",
+		Short: "Call a query method: it reads one replica's state and changes nothing",
 		Long: `Calls a query method of the program NAME and prints the reply. The read is linearizable: it
 reflects every write acknowledged before it. With --stale, it reads the local state of the first
 replica that responds.

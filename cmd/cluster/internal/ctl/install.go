@@ -26,9 +26,8 @@ func NewInstallCommand() *cobra.Command {
 	var o moduleOptions
 	var mode string
 	c := &cobra.Command{
-		Use:     "install NAME PATH",
-		Short:   "Install a Go package or a WebAssembly module on every replica",
-		GroupID: cli.GroupUse,
+		Use:   "install NAME PATH",
+		Short: "Install a Go package or a WebAssembly module on every replica",
 		Long: `Installs a program under the name NAME on every replica. PATH is the directory of a Go package (see
 "cluster build"), or a WebAssembly module in binary or text form. NAME has 1 to 64 characters from
 a-z, 0-9, '-', '_' and '.'. The module is validated locally before it is sent. Every replica
@@ -72,9 +71,8 @@ func NewUpgradeCommand(rehearse Rehearser) *cobra.Command {
 	var skip, dryRun bool
 	var memory string
 	c := &cobra.Command{
-		Use:     "upgrade NAME PATH",
-		Short:   "Replace a program's code and keep its state",
-		GroupID: cli.GroupUse,
+		Use:   "upgrade NAME PATH",
+		Short: "Replace a program's code and keep its state",
 		Long: `PATH is the directory of a Go package, or a WebAssembly module. A Go package keeps the values of its
 fields, also over new values from New or --arg. The upgrade fails if it finds one that would be
 lost. It cannot know whether the new code gives a value the same meaning. If any step fails, the

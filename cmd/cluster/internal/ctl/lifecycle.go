@@ -37,7 +37,6 @@ func newLifecycleCommand(kind fsm.Kind, short, long string) *cobra.Command {
 	c := &cobra.Command{
 		Use:     kind.String() + " NAME",
 		Short:   short,
-		GroupID: cli.GroupUse,
 		Long:    long + "\n" + callExits,
 		Example: "  cluster " + kind.String() + " --node 127.0.0.1:8001 game",
 		Args:    cli.Arguments(1, 1),
@@ -53,9 +52,8 @@ func NewLimitsCommand() *cobra.Command {
 	var o ClientOptions
 	var name string
 	c := &cobra.Command{
-		Use:     "limits [NAME=NUMBER]...",
-		Short:   "Show or change the cluster's resource limits, or change a program's",
-		GroupID: cli.GroupUse,
+		Use:   "limits [NAME=NUMBER]...",
+		Short: "Show or change the cluster's resource limits, or change a program's",
 		Long: `Without arguments, lists the cluster's resource limits, such as MemoryBytes, or Fuel, which bounds
 the instructions that one message executes. docs/reference/limits.md describes them. With
 arguments, changes the cluster's limits, or one program's with --program. A change takes effect in

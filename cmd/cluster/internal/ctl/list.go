@@ -23,9 +23,8 @@ type listedCanister struct {
 func NewListCommand() *cobra.Command {
 	var o ClientOptions
 	c := &cobra.Command{
-		Use:     "list",
-		Short:   "List the programs of a running cluster",
-		GroupID: cli.GroupUse,
+		Use:   "list",
+		Short: "List the programs of a running cluster",
 		Long: `Lists each program's name, ID (the column PRINCIPAL), state, module hash and memory size. It asks
 the leader or, if there is none, the first replica that responds.
 

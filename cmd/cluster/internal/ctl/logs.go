@@ -27,9 +27,8 @@ func NewLogsCommand() *cobra.Command {
 	var o ClientOptions
 	var follow bool
 	c := &cobra.Command{
-		Use:     "logs [PROGRAM]",
-		Short:   "Show program output and replica events",
-		GroupID: cli.GroupUse,
+		Use:   "logs [PROGRAM]",
+		Short: "Show program output and replica events",
 		Long: `Shows program output, traps and replica events such as starts, leader changes and checkpoints. With
 PROGRAM (a name or an ID), it shows only that program's output. A trap is followed by its
 stack trace, innermost call first.

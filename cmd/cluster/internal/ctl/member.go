@@ -20,7 +20,6 @@ func NewMemberCommand() *cobra.Command {
 		Use:     "member",
 		Aliases: []string{"members"},
 		Short:   "List, add, remove and replace the replicas of a running cluster",
-		GroupID: cli.GroupUse,
 		Long: `Changes the membership of a running cluster, one change at a time. The cluster stores each change
 and completes it automatically, even if the leader changes. After the first change, the stored
 membership overrides the --peer flags of "cluster node", so you need not update them.

@@ -22,9 +22,8 @@ func NewStatusCommand() *cobra.Command {
 	var o ClientOptions
 	var wait time.Duration
 	c := &cobra.Command{
-		Use:     "status",
-		Short:   "Show every replica of a running cluster",
-		GroupID: cli.GroupUse,
+		Use:   "status",
+		Short: "Show every replica of a running cluster",
 		Long: `Queries the given replicas and their peers, and prints one line for each. With --wait, it first
 waits until all of them are up to date, which is useful during a rolling restart. Replicas that were
 removed from the cluster do not affect the exit code. It also lists the active faults of

@@ -18,9 +18,8 @@ import (
 func NewTraceCommand() *cobra.Command {
 	var o ClientOptions
 	c := &cobra.Command{
-		Use:     "trace ID",
-		Short:   "Trace one message through all replicas",
-		GroupID: cli.GroupUse,
+		Use:   "trace ID",
+		Short: "Trace one message through all replicas",
 		Long: `Collects every replica's log lines for a message sent with "cluster call --trace". ID is the trace
 ID that the call printed, such as 7.1: the client's session number and the message's sequence
 number. Times come from each replica's own clock and are relative to the first line.

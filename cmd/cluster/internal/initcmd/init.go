@@ -29,9 +29,8 @@ func NewInitCommand() *cobra.Command {
 		needs += fmt.Sprintf("  %-16s%s\n", l.Name, l.Needs)
 	}
 	c := &cobra.Command{
-		Use:     "init DIR",
-		Short:   "Create a small Go package, or a program in another language, to start from",
-		GroupID: cli.GroupRun,
+		Use:   "init DIR",
+		Short: "Create a small Go package, or a program in another language, to start from",
 		Long: `Writes an ordinary Go package to DIR: a bank with a property and a unit test. Every command that
 takes a module takes its directory. DIR is created if needed, and gets a go.mod unless it is inside
 a Go module. Existing files are never overwritten.

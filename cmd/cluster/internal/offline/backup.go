@@ -56,9 +56,8 @@ type backupOptions struct {
 func NewBackupCommand() *cobra.Command {
 	var o backupOptions
 	c := &cobra.Command{
-		Use:     "backup FILE",
-		Short:   "Write the state of a running cluster to one file, or keep an archive",
-		GroupID: cli.GroupRestore,
+		Use:   "backup FILE",
+		Short: "Write the state of a running cluster to one file, or keep an archive",
 		Long: `Takes a checkpoint and writes it to a new file. It holds all programs, client sessions and limits,
 and includes every write acknowledged so far. The cluster keeps running. Use - as FILE for standard
 output. "cluster restore" creates a cluster from the file, even if you compress it with gzip.

@@ -35,9 +35,8 @@ type diffOptions struct {
 func NewDiffCommand() *cobra.Command {
 	var o diffOptions
 	c := &cobra.Command{
-		Use:     "diff A B",
-		Short:   "Compare two rounds, replicas or backups: fields of Go programs, pages, bytes",
-		GroupID: cli.GroupDisk,
+		Use:   "diff A B",
+		Short: "Compare two rounds, replicas or backups: fields of Go programs, pages, bytes",
 		Long: `Compares the states in two checkpoints or backups. Hashes decide whether they differ. For a Go
 program it then lists the fields that differ. For other programs, or if no field differs, it shows
 the differing bytes, as --bytes always does. If a directory holds several checkpoints, as a

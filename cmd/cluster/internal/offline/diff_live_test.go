@@ -124,7 +124,6 @@ func (c *liveCluster) diff(a, b int, flags ...string) (int, string) {
 	var out bytes.Buffer
 	args := append([]string{"diff", c.addrs[a], c.addrs[b]}, flags...)
 	root := &cobra.Command{Use: "cluster", SilenceErrors: true, SilenceUsage: true}
-	root.AddGroup(&cobra.Group{ID: cli.GroupDisk})
 	root.AddCommand(NewDiffCommand())
 	code := cli.Execute(context.Background(), root, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out}, args)
 	return code, out.String()

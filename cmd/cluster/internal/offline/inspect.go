@@ -20,9 +20,8 @@ func NewInspectCommand() *cobra.Command {
 	var o stateOptions
 	var showState bool
 	c := &cobra.Command{
-		Use:     "inspect DIR",
-		Short:   "Show what a checkpoint or backup holds, or a Go program's state by field names",
-		GroupID: cli.GroupDisk,
+		Use:   "inspect DIR",
+		Short: "Show what a checkpoint or backup holds, or a Go program's state by field names",
 		Long: `Shows the contents of a checkpoint or a backup file: programs, pages, files and limits. If DIR
 holds several checkpoints, as a replica's or a cluster's directory does, the newest is shown. In a
 directory, only the checkpoint's metadata is verified; use "cluster verify" to check the memory

@@ -201,9 +201,6 @@ func (s *site) run(line string) output { return s.runWith("", line) }
 
 func (s *site) runWith(stdin, line string) output {
 	root := &cobra.Command{Use: "cluster", SilenceErrors: true, SilenceUsage: true}
-	for _, id := range []string{cli.GroupRun, cli.GroupRestore, cli.GroupUse, cli.GroupDisk} {
-		root.AddGroup(&cobra.Group{ID: id})
-	}
 	root.AddCommand(NewBackupCommand(), NewRestoreCommand(), NewImportCommand(), ctl.NewStatusCommand(),
 		ctl.NewMemberCommand(), NewInspectCommand(), NewVerifyCommand(), NewReplayCommand())
 	var stdout, stderr bytes.Buffer

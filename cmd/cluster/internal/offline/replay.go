@@ -46,14 +46,15 @@ type replayOptions struct {
 func NewReplayCommand() *cobra.Command {
 	var o replayOptions
 	c := &cobra.Command{
-		Use:     "replay DIR",
-		Short:   "Execute a log or an archive again, to check every root or to find a call",
-		GroupID: cli.GroupDisk,
+		Use:   "replay DIR",
+		Short: "Execute a log or an archive again, when you doubt a root or look for a bad call",
 		Long: `Executes the Raft log in a replica's data directory again, on a fresh state machine. After every
 round, it compares the root with the one that the cluster recorded, in a later log entry or in a
 checkpoint. For a cluster's directory, it replays each replica's log in turn. The roots must not
 depend on --tracker, --opt-level or --workers. A mismatch is traced to its round, message, program,
 page and bytes. The directory is not modified, and is refused if it is in use.
+
+Choose it when you doubt a root or look for a bad call. "cluster verify" only checks the files.
 
 The last rounds of the log have no recorded root yet, and may be uncommitted. They are replayed too.
 

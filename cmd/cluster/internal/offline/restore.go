@@ -62,11 +62,11 @@ func isBackup(path string) bool {
 func NewRestoreCommand() *cobra.Command {
 	var o importOptions
 	c := &cobra.Command{
-		Use:     "restore FILE --data DIR",
-		Short:   "Create a cluster from a backup file, or from any moment in an archive",
-		GroupID: cli.GroupRestore,
+		Use:   "restore FILE --data DIR",
+		Short: "Create a cluster when you have a backup, or an archive and a moment to go back to",
 		Long: `Creates data directories whose replicas all start from the state in a backup. Every byte is
 verified, and FILE is not modified. Use - as FILE for standard input.
+Choose it when you have a backup or an archive. For a replica's folder, use "cluster import".
 
 FILE may be an archive of "cluster backup --follow". --to then selects a round or a time. The rounds
 since the backup before it run again, and their roots must be those that the cluster recorded.

@@ -21,14 +21,15 @@ import (
 func NewVerifyCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
-		Use:     "verify DIR…",
-		Short:   "Verify the checkpoints and logs in a directory",
-		GroupID: cli.GroupDisk,
+		Use:   "verify DIR…",
+		Short: "Check stored files for corruption, when you doubt a disk or a copy",
 		Long: `Verifies every byte of each checkpoint: its metadata, every page against its hash, and the root hash
 of every program's memory. The argument is a checkpoint, a directory of checkpoints, a replica's or
 a cluster's data directory, or a backup file. The first error in each checkpoint is reported with
 its file and offset. Checkpoints that a replica has already quarantined as corrupt are listed but
 not verified.
+
+Choose it when you doubt a disk or a copy. It runs no program; "cluster drill restore" does.
 
 The log of each stopped replica is verified too: every entry, the term and the vote. The log of a
 running replica is skipped. In an archive, every backup and every round's checksum is verified.

@@ -26,9 +26,8 @@ type faultOptions struct {
 func NewFaultCommand() *cobra.Command {
 	var o faultOptions
 	c := &cobra.Command{
-		Use:     "fault [KIND [NODES] KEY=VALUE...]",
-		Short:   "Inject a fault into the cluster of cluster up --faults",
-		GroupID: cli.GroupRun,
+		Use:   "fault [KIND [NODES] KEY=VALUE...]",
+		Short: "Inject a fault into the cluster of cluster up --faults",
 		Long: `Injects one fault of the plan language, and returns when it has taken hold. The fault lasts until
 "cluster fault heal", or for the time in --for. Without arguments, lists the active faults and the
 replicas' processes. Only the user who ran "cluster up --faults" can use this command.

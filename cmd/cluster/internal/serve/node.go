@@ -56,9 +56,8 @@ type NodeOptions struct {
 func NewNodeCommand() *cobra.Command {
 	var o NodeOptions
 	c := &cobra.Command{
-		Use:     "node --id ID --cluster-id NAME --data DIR --raft HOST:PORT --http HOST:PORT",
-		Short:   "Run one replica with explicit addresses, so that a cluster can span machines",
-		GroupID: cli.GroupSetUp,
+		Use:   "node --id ID --cluster-id NAME --data DIR --raft HOST:PORT --http HOST:PORT",
+		Short: "Run one replica with explicit addresses, so that a cluster can span machines",
 		Long: `Runs one replica until it receives SIGINT or SIGTERM. Give every replica the same membership: its
 own addresses with --raft and --http, and each other replica with --peer. A replica that diverges or
 fails keeps running, so that "cluster status" can show why.

@@ -52,9 +52,8 @@ var errNoLeader = fmt.Errorf("no leader within %v: if replicas were added with c
 func NewUpCommand() *cobra.Command {
 	var o upOptions
 	c := &cobra.Command{
-		Use:     "up",
-		Short:   "Start a local cluster that runs until cluster down",
-		GroupID: cli.GroupRun,
+		Use:   "up",
+		Short: "Start a local cluster that runs until cluster down",
 		Long: `Starts replicas on this machine, and installs the programs of --module. There is no load. They run
 until Ctrl-C or "cluster down". Other commands use this cluster unless --node or ` + ctl.NodesVariable + ` is
 set.
@@ -358,9 +357,8 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 func NewDownCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
-		Use:     "down",
-		Short:   "Stop the cluster that cluster up started",
-		GroupID: cli.GroupRun,
+		Use:   "down",
+		Short: "Stop the cluster that cluster up started",
 		Long: `Shuts the replicas down gracefully and waits for them. All acknowledged writes are on disk.
 
 Exit codes: 0 no cluster is running any more, 3 the cluster did not stop.`,
