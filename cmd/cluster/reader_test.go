@@ -1,0 +1,129 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
+)
+
+// reader runs the commands of a page as its reader does: in a folder of their own, and on a terminal.
+type reader struct {
+	t       *testing.T
+	dir     string
+	env     []string
+	clone   string // the root of Lockstep's module
+	address string // of the first replica that cluster up has started
+}
+
+func newReader(t *testing.T) *reader {
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("no curl is installed")
+	}
+	clone, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	home := t.TempDir()
+	env := append(os.Environ(), "XDG_RUNTIME_DIR="+home, "TMPDIR="+t.TempDir(), "TERM=xterm", "NO_COLOR=1",
+		scriptVariable+"="+t.Name())
+	r := &reader{t: t, dir: t.TempDir(), env: env, clone: clone}
+
+	// The cluster must have ended before the folders are removed, so this is registered after them.
+	t.Cleanup(func() {
+		if r.address != "" {
+			r.run("cluster down") // it fails if the page has stopped the cluster
+		}
+		endLeftOver(filepath.Join(home, "lockstep", ctl.LocalName))
+	})
+	return r
+}
+
+// extract writes the files of a txtar archive into the reader's folder.
+func (r *reader) extract(path string) {
+	archive, err := txtar.ParseFile(path)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	if err := txtar.Write(archive, r.dir); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+var (
+	loopbackURL  = regexp.MustCompile(`http://127\.0\.0\.1:\d+`)
+	firstReplica = regexp.MustCompile(`(?m)^n1 +(http://\S+)`)
+	// statusLine matches a line of progress, and the control sequences around it.
+	statusLine = regexp.MustCompile(`[^\n]*\x1b\[K(\r?\n)?|\x1b\[[?\d]*[A-Za-z]`)
+	// slowNotice matches the line that announces a slow step. The machine's load decides whether it is printed.
+	slowNotice = regexp.MustCompile(`(?m)^.* …\n`)
+	// failedSample matches the sample of a command whose exit code is 1.
+	failedSample = regexp.MustCompile(`(?m)^(VIOLATION|FAIL|error: insufficient funds)|disagrees with the model`)
+)
+
+// follow runs a step's shell commands. They must print its sample, and end with the exit code of the sample's verdict.
+func (r *reader) follow(step pageStep) {
+	r.t.Helper()
+	want := 0
+	switch {
+	case failedSample.MatchString(step.sample):
+		want = 1
+	case strings.HasPrefix(step.sample, "UNDECIDED"):
+		want = 2
+	}
+
+	output, code := r.run(step.code)
+	if code != want || step.sample != "" && !showsSample(output, step.sample) {
+		r.t.Fatalf("%s\nended with %d:\n%s\nThe page shows, for the exit code %d:\n%s",
+			step.code, code, output, want, step.sample)
+	}
+	if found := firstReplica.FindStringSubmatch(output); found != nil {
+		r.address = found[1]
+	}
+}
+
+// run returns the standard error of the commands, followed by their standard output, and the exit code. It keeps the
+// two apart because their order varies, and leaves out the notices of slow steps.
+func (r *reader) run(commands string) (output string, code int) {
+	r.t.Helper()
+	commands = loopbackURL.ReplaceAllString(commands, r.address)
+	commands = strings.ReplaceAll(commands, "examples/", `"$CLONE"/examples/`)
+
+	user, terminal := openTerminal(r.t)
+	var stderr bytes.Buffer
+	shell := exec.Command("sh", "-ec", commands)
+	shell.Dir = r.dir
+	shell.Env = append(r.env, "CLONE="+r.clone)
+	if !strings.Contains(commands, "cluster ") {
+		shell.Env = append(shell.Env, usercache.Variable+"="+testcache.Foreign())
+	}
+	shell.Stdout = terminal
+	shell.Stderr = &stderr
+
+	// A first build may take longer than any deadline but the test's own.
+	start := time.Now()
+	if err := errors.Join(user.SetDeadline(time.Time{}), shell.Start(), terminal.Close()); err != nil {
+		r.t.Fatal(err)
+	}
+	stdout, _ := io.ReadAll(user) // ends with EIO when the shell exits
+	_ = shell.Wait()              // the exit code tells
+	r.t.Logf("%s (%v)", strings.TrimSpace(commands), time.Since(start).Round(time.Second))
+
+	output = slowNotice.ReplaceAllString(stderr.String(), "") + "\n" +
+		statusLine.ReplaceAllString(string(stdout), "")
+	output = strings.NewReplacer("\r", "", r.clone+"/examples/", "examples/").Replace(output)
+	return output, shell.ProcessState.ExitCode()
+}
