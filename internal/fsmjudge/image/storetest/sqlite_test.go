@@ -42,6 +42,7 @@ func TestSQLiteComparesWhatQueriesTell(t *testing.T) {
 	for name, c := range map[string]struct{ both, a, b, want string }{
 		"lost row":       {both: create, a: insert, want: ".trees[*]"},
 		"statistics":     {both: create + insert, a: "ANALYZE"},
+		"temporary":      {a: "CREATE TEMP TABLE t (a); INSERT INTO t VALUES (1)"}, // a limit that the manual states
 		"user_version":   {a: "PRAGMA user_version = 2", want: ".pragma_user_version"},
 		"application_id": {a: "PRAGMA application_id = 2", want: ".pragma_application_id"},
 
