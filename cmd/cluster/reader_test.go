@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +28,9 @@ type reader struct {
 	env     []string
 	clone   string // the root of Lockstep's module
 	address string // of the first replica that cluster up has started
+
+	watcher, writer *otherTerminal // of cluster up --watch and cluster backup --follow, or nil
+	roundShift      int            // what to add to a round of the page, since the number of rounds varies
 }
 
 func newReader(t *testing.T) *reader {
@@ -66,6 +71,9 @@ func (r *reader) extract(path string) {
 var (
 	loopbackURL  = regexp.MustCompile(`http://127\.0\.0\.1:\d+`)
 	firstReplica = regexp.MustCompile(`(?m)^n1 +(http://\S+)`)
+	exportLine   = regexp.MustCompile(`(?m)^export (LOCKSTEP_URL=\S+)`)
+	foundRound   = regexp.MustCompile(`changes in round (\d+)`)
+	chosenRound  = regexp.MustCompile(`--to \d+`)
 	// statusLine matches a line of progress, and the control sequences around it.
 	statusLine = regexp.MustCompile(`[^\n]*\x1b\[K(\r?\n)?|\x1b\[[?\d]*[A-Za-z]`)
 	// slowNotice matches the line that announces a slow step. The machine's load decides whether it is printed.
@@ -74,8 +82,38 @@ var (
 	failedSample = regexp.MustCompile(`(?m)^(VIOLATION|FAIL|error: insufficient funds)|disagrees with the model`)
 )
 
-// follow runs a step's shell commands. They must print its sample, and end with the exit code of the sample's verdict.
+// follow runs a step's shell commands, and does what a reader does with their output. A sample without a command is
+// further output of cluster up --watch.
 func (r *reader) follow(step pageStep) {
+	r.t.Helper()
+	var output string
+	switch {
+	case step.code == "" && r.watcher != nil:
+		output = r.await(r.watcher, step.sample)
+	case strings.Contains(step.code, " --watch"):
+		r.watcher = r.start(step.code)
+		output = r.await(r.watcher, step.sample)
+	case strings.Contains(step.code, " --follow"):
+		r.writer = r.start(step.code)
+		output = r.await(r.writer, step.sample)
+	default:
+		output = r.check(step)
+	}
+
+	if found := firstReplica.FindStringSubmatch(output); found != nil {
+		r.address = found[1]
+	}
+	if found := exportLine.FindStringSubmatch(output); found != nil {
+		r.env = append(r.env, found[1])
+	}
+	if shown := foundRound.FindStringSubmatch(step.sample); shown != nil {
+		r.roundShift = r.number(foundRound.FindStringSubmatch(output)[1]) - r.number(shown[1])
+	}
+}
+
+// check runs a step's commands to their end, and returns their output. They must print the sample, and end with the
+// exit code of the sample's verdict.
+func (r *reader) check(step pageStep) string {
 	r.t.Helper()
 	want := 0
 	switch {
@@ -85,31 +123,29 @@ func (r *reader) follow(step pageStep) {
 		want = 2
 	}
 
+	// The pages ask for these two steps in words.
+	if r.writer != nil && strings.Contains(step.code, "cluster replay") {
+		r.awaitArchive()
+	}
+	if r.writer != nil && strings.Contains(step.code, "cluster down") {
+		r.writer.interrupt()
+	}
+
 	output, code := r.run(step.code)
 	if code != want || step.sample != "" && !showsSample(output, step.sample) {
 		r.t.Fatalf("%s\nended with %d:\n%s\nThe page shows, for the exit code %d:\n%s",
 			step.code, code, output, want, step.sample)
 	}
-	if found := firstReplica.FindStringSubmatch(output); found != nil {
-		r.address = found[1]
-	}
+	return output
 }
 
 // run returns the standard error of the commands, followed by their standard output, and the exit code. It keeps the
 // two apart because their order varies, and leaves out the notices of slow steps.
 func (r *reader) run(commands string) (output string, code int) {
 	r.t.Helper()
-	commands = loopbackURL.ReplaceAllString(commands, r.address)
-	commands = strings.ReplaceAll(commands, "examples/", `"$CLONE"/examples/`)
-
 	user, terminal := openTerminal(r.t)
 	var stderr bytes.Buffer
-	shell := exec.Command("sh", "-ec", commands)
-	shell.Dir = r.dir
-	shell.Env = append(r.env, "CLONE="+r.clone)
-	if !strings.Contains(commands, "cluster ") {
-		shell.Env = append(shell.Env, usercache.Variable+"="+testcache.Foreign())
-	}
+	shell := r.shell(commands)
 	shell.Stdout = terminal
 	shell.Stderr = &stderr
 
@@ -122,8 +158,37 @@ func (r *reader) run(commands string) (output string, code int) {
 	_ = shell.Wait()              // the exit code tells
 	r.t.Logf("%s (%v)", strings.TrimSpace(commands), time.Since(start).Round(time.Second))
 
-	output = slowNotice.ReplaceAllString(stderr.String(), "") + "\n" +
-		statusLine.ReplaceAllString(string(stdout), "")
-	output = strings.NewReplacer("\r", "", r.clone+"/examples/", "examples/").Replace(output)
-	return output, shell.ProcessState.ExitCode()
+	output = slowNotice.ReplaceAllString(stderr.String(), "") + "\n" + string(stdout)
+	return r.visible(output), shell.ProcessState.ExitCode()
+}
+
+// shell returns a shell for a page's commands, with this run's addresses, paths and rounds in place of the page's.
+func (r *reader) shell(commands string) *exec.Cmd {
+	commands = loopbackURL.ReplaceAllString(commands, r.address)
+	commands = strings.NewReplacer("examples/", `"$CLONE"/examples/`, "go run ./cmd/cluster", "cluster").Replace(commands)
+	commands = chosenRound.ReplaceAllStringFunc(commands, func(flag string) string {
+		return "--to " + strconv.Itoa(r.number(strings.TrimPrefix(flag, "--to "))+r.roundShift)
+	})
+
+	shell := exec.Command("sh", "-ec", commands)
+	shell.Dir = r.dir
+	shell.Env = append(slices.Clip(r.env), "CLONE="+r.clone)
+	if !strings.Contains(commands, "cluster ") {
+		shell.Env = append(shell.Env, usercache.Variable+"="+testcache.Foreign())
+	}
+	return shell
+}
+
+// visible returns the text that stays on a terminal, with the paths that a page shows.
+func (r *reader) visible(output string) string {
+	output = statusLine.ReplaceAllString(output, "")
+	return strings.NewReplacer("\r", "", r.clone+"/examples/", "examples/").Replace(output)
+}
+
+func (r *reader) number(digits string) int {
+	n, err := strconv.Atoi(digits)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return n
 }

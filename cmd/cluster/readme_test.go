@@ -1,29 +1,28 @@
 package main
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 )
 
-// readmeProgram matches a link to a Go file, and the excerpt that follows it.
-var readmeProgram = regexp.MustCompile("\\((examples/\\S+\\.go)\\)[^\n]*\n\n```go\n([^`]*)```")
-
-// TestReadmePrograms checks that each of the README's programs is a part of its example. TestGuides runs them.
+// TestReadmePrograms checks that each of the README's programs is a part of one that is compiled: the package of
+// cluster init, or a file of the tutorial. "…" stands for omitted code.
 func TestReadmePrograms(t *testing.T) {
-	readme := readText(t, "../../README.md")
-	programs := readmeProgram.FindAllStringSubmatch(readme, -1)
-	if want := strings.Count(readme, "```go\n"); len(programs) != want || want == 0 {
-		t.Fatalf("%d of the README's %d programs follow a link to their file", len(programs), want)
-	}
+	sources := readText(t, "internal/initcmd/files/package/bank.go.txt") + readText(t, "../../docs/tutorial.md")
 
-	for _, program := range programs {
-		file, excerpt := program[1], program[2]
-		source := readText(t, "../../"+file)
-		for declaration := range strings.SplitSeq(excerpt, "\n\n") {
-			if start, _, _ := strings.Cut(declaration, " …"); !strings.Contains(source, start) {
-				t.Errorf("%s lacks:\n%s", file, start)
+	programs := 0
+	for _, step := range parsePage(readText(t, "../../README.md")) {
+		if step.language != "go" {
+			continue
+		}
+		programs++
+		for line := range strings.Lines(step.code) {
+			if start, _, _ := strings.Cut(line, "…"); !strings.Contains(sources, strings.TrimSpace(start)) {
+				t.Errorf("no compiled program has: %s", line)
 			}
 		}
+	}
+	if programs == 0 {
+		t.Error("the README has no program")
 	}
 }

@@ -54,9 +54,11 @@ func parsePage(page string) []pageStep {
 // shrunk calls are not among them, since the pages explain those.
 var varyingFigures = anyPhrase(
 	// Measured times, which reach minutes on a busy machine, and the times of a simulation.
-	`\d+\.\d+m?s\b|\d+ms\b|\d+m \d+s\b|\d{4}-\d\d-\d\dT[\d:.]+Z`,
+	`\d+\.\d+m?s\b|\d+ms\b|\d+m \d+s\b|in \d+\.\d s\b`,
+	// A date, with the round that precedes it in a list of calls.
+	`(\b\d+ )?\d{4}-\d\d-\d\dT[\d:.]+Z`,
 	// Ports, hashes, sizes and temporary names.
-	`127\.0\.0\.1:\d+|\b[0-9a-f]{64}\b|\d+ [KM]iB|noraft-[0-9a-f]+|\S*/clustertest-\d+`,
+	`127\.0\.0\.1:\d+|\b[0-9a-f]{64}\b|\d+ [KM]iB|noraft-[0-9a-f]+|\S*/clustertest-\d+|\d{12}-[0-9a-f]{8}`,
 	// The course of a run before it was shrunk.
 	` \(shrunk from \d+\)|"key\d+"|\d+ with an unknown`,
 	// Stale queries that reach a wiped replica before its program does. A verdict counts them only if there are any.
@@ -72,8 +74,8 @@ var varyingFigures = anyPhrase(
 // varyingCounts matches the phrases in which only the numbers differ. A zero must stay a zero, since "0 checks held"
 // says something else.
 var varyingCounts = anyPhrase(
-	`[Ss]hrunk from \d+|in \d+ runs|round \d+`,
-	`\d+ (rounds|calls were|checks|errors)|\d+ of \d+ faults|(Balance|Deposit|Transfer) \d+ of \d+`,
+	`[Ss]hrunk from \d+|in \d+ runs|round \d+|10s, seed \d+`,
+	`\d[\d,]* (rounds|calls were|checks|errors)|\d+ of \d+ faults|(Balance|Deposit|Transfer) \d+ of \d+`,
 )
 
 // anyPhrase returns an expression that matches any of the patterns, also if a line ends in the place of a space.
@@ -100,7 +102,7 @@ func showsSample(output, sample string) bool {
 	return false
 }
 
-var positiveNumber = regexp.MustCompile(`[1-9]\d*`)
+var positiveNumber = regexp.MustCompile(`[1-9]\d*(,\d{3})*`)
 
 // stableText returns the lines that are not empty, with single spaces and without varying figures.
 func stableText(text string) string {
