@@ -34,6 +34,9 @@ func TestTutorial(t *testing.T) {
 		case "go":
 			name, source, _ := strings.Cut(strings.TrimPrefix(step.code, "// "), "\n")
 			file = filepath.Join(r.dir, name)
+			if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+				t.Fatal(err)
+			}
 			writeText(t, file, source)
 		case "diff":
 			before, after, _ := strings.Cut(strings.TrimPrefix(step.code, "-"), "\n+")
@@ -51,7 +54,7 @@ func TestTutorial(t *testing.T) {
 			samples++
 		}
 	}
-	if samples < 8 {
+	if samples < 12 {
 		t.Errorf("only %d samples were compared", samples)
 	}
 }
