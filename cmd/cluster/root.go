@@ -15,7 +15,6 @@ import (
 
 import "github.com/spf13/cobra"
 
-//go:generate go test -run TestCommandReference -update .
 //go:generate go test ../../internal/fsmjudge/fsmcheck -run TestReference -update
 
 // newRootCommand returns the root command with all its subcommands.
