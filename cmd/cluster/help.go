@@ -9,10 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-// The root command's help has its list of commands between these two texts.
+// The root command's help has its list of commands between the usage and the terms.
 const (
 	introduction = `Lockstep is a deterministic state-machine-replication testbed. It replicates your program, a Go
 package or a WebAssembly module, with Raft, and checks that all replicas have the same state.`
+	usage = `Usage: cluster COMMAND. Start with "cluster run". "cluster help COMMAND" has flags and examples.`
 	terms = `A round is a batch of calls in the Raft log, and its root is the hash of the whole state after it.
 Fuel counts the instructions that a call executes. A Go package takes its arguments as JSON.
 
@@ -30,7 +31,10 @@ type commandGroup struct {
 // commandGroups takes the place of cobra's groups, which are sorted by name and cannot list a subcommand. The first
 // three are the three uses, and must fit on a screen of 24 lines.
 var commandGroups = []commandGroup{
-	{title: "Run a local multi-node cluster", commands: []string{"run", "init", "up", "call", "query", "status", "down"}},
+	{
+		title:    "Run a local multi-node cluster",
+		commands: []string{"run", "init", "up", "call", "query", "status", "down"},
+	},
 	{title: "Test determinism and fault tolerance", commands: []string{"chaos", "fuzz"}},
 	{
 		title:    "Snapshot, restore and rehearse recovery",
@@ -47,8 +51,7 @@ var commandGroups = []commandGroup{
 // rootHelp returns the text of cluster --help.
 func rootHelp(root *cobra.Command) string {
 	var help strings.Builder
-	help.WriteString(introduction + "\n\n")
-	help.WriteString(`Usage: cluster COMMAND. Start with "cluster run". "cluster help COMMAND" has flags and examples.` + "\n")
+	fmt.Fprintf(&help, "%s\n\n%s\n", introduction, usage)
 
 	for _, group := range commandGroups {
 		fmt.Fprintf(&help, "\n%s:\n", group.title)
