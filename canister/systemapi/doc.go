@@ -45,3 +45,14 @@
 // The Internet Computer Interface Specification, System API; WASI preview 1
 // (witx).
 package systemapi
+
+// Adding a system call:
+//
+//  1. Add a row to `ic0Funcs` in `canister/systemapi/ic0.go`, and a method of `Host`. The method checks every address,
+//     and charges fuel for work that grows with a length.
+//  2. Add a rule set to `fsm/rules.go`, and let `Imports` offer the call only from that rule set on. Older rule sets
+//     refuse a module that imports it, and that refusal is a replicated outcome.
+//  3. For `ic0`, add it to `allowed` in `systemapi_test.go`. Test its results, and that the previous rule set refuses
+//     it. List it in `docs/reference/modules.md`.
+//
+// A change to an existing call's result, trap text, fuel or permitted kinds of execution needs a new rule set too.

@@ -42,3 +42,14 @@
 // Raft's safety properties: Ongaro & Ousterhout 2014, figure 3. Linearizability: Herlihy & Wing 1990; the search is
 // porcupine's (Lowe 2017). The main check needs no search, because the log determines the order of calls.
 package check
+
+// Adding a check of `chaos`:
+//
+//  1. In a new file of `chaos/check`, implement `checker` (`suite.go`). Judge only the history's events, so that
+//     `--rejudge` reaches the same verdict.
+//  2. Add its row to `registry.go`.
+//  3. Add a history that only this check rejects, as `NAME.CASE.jsonl` in `chaos/check/testdata/bad`. If the simulator
+//     can show the violation, plant a bug in `chaos/sim/plant`.
+//
+// The history cannot show some rules, such as what a replica has synced when it votes. Check those with an observer in
+// `chaos/sim/internal/stepcheck`, as `reads.go` does, and add it to `registry` there.

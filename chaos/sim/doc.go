@@ -122,3 +122,15 @@
 // file system. The catalog of faults follows the simulators of TigerBeetle and FoundationDB, and etcd's robustness
 // tests. ground.Transport imitates the network transport of hashicorp/raft 1.7.3.
 package sim
+
+// Adding a fault:
+//
+//  1. Add its `Kind` to `chaos/plan/kind.go`, and its row to `specs.go`. A new kind changes the plans that seeds
+//     generate.
+//  2. Add an entry to `injectors` for each of its layers, in `chaos/sim/faults.go` and `chaos/real/faults.go`. Count
+//     each effect as a hit: a run in which no fault had one is undecided.
+//  3. If it can destroy acknowledged data, count that in `chaos/plan/budget.go`. Otherwise the checks report the loss
+//     as a violation.
+//  4. Add its row to `docs/reference/plans.md`. Use it in `fsmtest`'s scenarios, or give the reason against in
+//     `leftOut` (`fsmtest/cluster_test.go`). Run `go generate ./chaos/ground`.
+//  5. Write it into a plan, and see that it has an effect: `cluster chaos --plan FILE`, with and without `--real`.

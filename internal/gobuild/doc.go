@@ -26,3 +26,13 @@
 //
 // The package runs the go command that is in PATH. It starts no goroutines.
 package gobuild
+
+// Adding a directive:
+//
+//  1. In `internal/gobuild/directive.go`, extend `directives`, `readDirective` and `directiveNames`. Call `refuse` for
+//     a wrong place or argument: an ignored directive would change the program silently.
+//  2. Use it in `findProgram` for an ordinary package, and in `findFSMProgram` for a `raft.FSM`.
+//  3. Pass it to the module in `guestSettings`, to native tests in `Package`, and to the module's readers in
+//     `internal/goprogram/metadata`, as needed. Readers must accept older modules, which lack it.
+//  4. Test its effect, and add each misuse to `internal/gobuild/testdata/refused/refused.go`.
+//  5. Add its row to `docs/reference/directives.md`.

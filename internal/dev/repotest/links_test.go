@@ -152,18 +152,25 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, match := range namedFile.FindAllStringSubmatch(string(text), -1) {
-			folder, _, _ := strings.Cut(match[1], "/")
-			if _, err := os.Stat(folder); err != nil || folder == "dist" {
-				continue // application/json, not a folder of ours; or a file that make builds
-			}
-			named++
-			if _, err := os.Stat(match[1]); err != nil {
-				t.Errorf("%s names %s: %v", name, match[1], err)
-			}
-		}
+		named += checkFullPaths(t, name, string(text))
 	}
 	if named < 30 {
 		t.Errorf("only %d names were looked at", named)
 	}
+}
+
+// checkFullPaths checks the paths of this module that a file's text names, and returns their number.
+func checkFullPaths(t *testing.T, file, text string) (named int) {
+	t.Helper()
+	for _, match := range namedFile.FindAllStringSubmatch(text, -1) {
+		folder, _, _ := strings.Cut(match[1], "/")
+		if _, err := os.Stat(folder); err != nil || folder == "dist" {
+			continue // application/json, not a folder of ours; or a file that make builds
+		}
+		named++
+		if _, err := os.Stat(match[1]); err != nil {
+			t.Errorf("%s names %s: %v", file, match[1], err)
+		}
+	}
+	return named
 }

@@ -14,10 +14,12 @@ var (
 	goWord   = regexp.MustCompile(`\w+`)
 	// goName matches a name such as routeTable or Runner.report. A word in one letter case may be anything else.
 	goName = regexp.MustCompile(`^(\w+\.)?([A-Z]\w*[a-z]|[a-z]+[A-Z])\w*$|^[A-Z][a-z]\w*\.\w+$`)
+	// recipeRow matches a row of CONTRIBUTING.md's table of recipes.
+	recipeRow = regexp.MustCompile("(?m)^\\| (.+) \\| `(\\S+/doc\\.go)` \\|$")
 )
 
-// A recipe in CONTRIBUTING.md gives a folder once, and then names files and Go identifiers without it. These must be in
-// one of the recipe's folders. TestDocumentsNameWhatExists checks the full paths.
+// A recipe is the comment "Adding …" at the end of a doc.go that CONTRIBUTING.md names. It gives a folder once, and then
+// names files and Go identifiers without it. These must be in one of the recipe's folders.
 func TestRecipesNameWhatExists(t *testing.T) {
 	watchRepository(t)
 	text, err := os.ReadFile("CONTRIBUTING.md")
@@ -25,14 +27,20 @@ func TestRecipesNameWhatExists(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	recipes := strings.Split(string(text), "\n### Adding ")[1:]
-	if len(recipes) == 0 {
-		t.Fatal(`CONTRIBUTING.md has no heading "Adding …"`)
+	rows := recipeRow.FindAllStringSubmatch(string(text), -1)
+	if len(rows) == 0 {
+		t.Fatal("CONTRIBUTING.md has no table of recipes")
 	}
-	for _, recipe := range recipes {
-		recipe, _, _ = strings.Cut(recipe, "\n#")
-		title, _, _ := strings.Cut(recipe, "\n")
-		t.Run(title, func(t *testing.T) { checkRecipe(t, recipe) })
+	for _, row := range rows {
+		t.Run(row[1], func(t *testing.T) {
+			source, err := os.ReadFile(row[2])
+			_, recipe, found := strings.Cut(string(source), "\n\n// Adding ")
+			if !found {
+				t.Fatalf("%s has no recipe: %v", row[2], err)
+			}
+			checkFullPaths(t, row[2], recipe)
+			checkRecipe(t, recipe)
+		})
 	}
 }
 
@@ -73,12 +81,16 @@ func checkRecipe(t *testing.T, recipe string) {
 	}
 }
 
-// wordsInGoFiles returns the words of the Go files that lie directly in the folders.
+// wordsInGoFiles returns the words of the Go files that lie directly in the folders. It leaves out
+// doc.go, where a recipe would find its own words.
 func wordsInGoFiles(t *testing.T, folders []string) map[string]bool {
 	words := map[string]bool{}
 	for _, folder := range slices.Compact(slices.Sorted(slices.Values(folders))) {
 		names, _ := filepath.Glob(filepath.Join(folder, "*.go")) // the pattern is valid
 		for _, name := range names {
+			if filepath.Base(name) == "doc.go" {
+				continue
+			}
 			text, err := os.ReadFile(name)
 			if err != nil {
 				t.Fatal(err)

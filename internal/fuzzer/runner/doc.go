@@ -39,3 +39,32 @@
 // The Internet Computer Interface Specification, abstract behavior: message execution, spontaneous request rejection,
 // call expiry.
 package runner
+
+// Adding a check of `fuzz`:
+//
+// Such a check reports a *problem*: a warning that `--fail-on NAME` makes a violation. The short paths here are below
+// `internal/fuzzer`.
+//
+//  1. In `sequence/problem.go`, add a `Problem` and its row in `problemTable`. Leave `inAll` unset. Saved sequences
+//     hold its name, so that can never change.
+//  2. Write the check in a new file of `internal/fuzzer/runner`, like `runner/memory.go`. Keep facts about earlier
+//     steps in `Position`, since the search jumps between saved states. A reply is Candid, which `candid.Args` reads,
+//     and Go's method `Len` is named `len`.
+//  3. Call it with or without the flag: from `Runner.observe` for updates, and from `Runner.query` for queries.
+//     Repeated calls and upgrades are in `runner/compound.go`.
+//  4. Pass a `Counterexample` to `r.report`. Findings with an equal `Key` are one bug, so keep sizes and arguments out
+//     of it.
+//  5. If the check may have judged nothing although updates succeeded, add a case to `Target.undecided`.
+//  6. Describe it in the help of `--fail-on`, and in `docs/reference/fuzzing.md`.
+//  7. Add three programs to `checkTable` in `checks_test.go`: a violation, a pass and an undecided one. Queries are
+//     called seldom, so a check of one needs a few thousand `steps`. Run
+//     `LOCKSTEP_LONG=1 go test -run TestEach/NAME ./internal/fuzzer ./internal/fuzzer/sequence`.
+//
+// The programs are WebAssembly text, built from the parts in that file and `harness_test.go`. This query replies with
+// the integer 1:
+//
+//	(data (i32.const 200) "DIDL\00\01\7c\01")
+//	(func (export "canister_query len") (call $append (i32.const 200) (i32.const 8)) (call $ok))
+//
+// Shrinking, confirming, saving and `--replay` need no code. Bursts and the native search do not run the check. For a
+// check that compares two instances of a Go package, follow `internal/fuzzer/twin/doc.go` in place of steps 2 to 5.

@@ -2,7 +2,7 @@ package sequence
 
 import "slices"
 
-// Problem is a kind of failure. Each has a row in problemTable. CONTRIBUTING.md lists the steps that add one.
+// Problem is a kind of failure. Each has a row in problemTable. runner/doc.go lists the steps that add one.
 type Problem string
 
 // The kinds of failures. Their names are those of --fail-on, of saved sequences and of the JSON result.

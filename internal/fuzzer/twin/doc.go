@@ -29,7 +29,7 @@
 //
 // # Adding a check
 //
-// CONTRIBUTING.md has the steps that all checks share. A check of twins is on by default for a raft.FSM, and its saved
+// runner/doc.go has the steps that all checks share. A check of twins is on by default for a raft.FSM, and its saved
 // files have version 3.
 //
 //  1. Write a method of Checker, like Nondeterminism, and start it in the fuzzer's newTwins.

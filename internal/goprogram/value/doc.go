@@ -20,3 +20,24 @@
 //
 // The package starts none. A Cache, a List and a Sizes each belong to one goroutine.
 package value
+
+// Adding a kind of value:
+//
+// Most Go types need no code. If a type's generated texts do not parse, add a row to `formats` in
+// `internal/gobuild/examples.go`. If a value reads badly in a state, extend `internal/goprogram/gostate/familiar.go`.
+//
+// Add a kind only if the search must compute with its values, as it does with `time.Time` and `time.Duration`. A kind
+// is a Candid record with reserved field names.
+// `git grep -E 'IsGoTime|"time", "(Time|Duration)"|value\.(Time|Duration)'` finds most places that know these two.
+//
+//  1. Declare the record in `internal/gobuild/interface.go`, and encode it in `internal/guest/codec`. Extend `isScalar`
+//     and `hinter.add`. Keep reading the type's former encoding, which saved sequences hold.
+//  2. Give it a text, as `canister/candid/gotime.go` does. Give it a JSON form in `internal/goprogram/candidjson`,
+//     `internal/goprogram/clientjson` and `internal/gosource/derive`.
+//  3. Convert it for Go tests, in `clustertest/internal/values` and `internal/fuzzer/native/gotest`.
+//  4. Add it to the argument of `Echo` in `internal/gobuild/testdata/calls/calls.go`, and to
+//     `docs/reference/go-packages.md`.
+//  5. To generate and shrink it as a whole, give it a `Class` in `internal/goprogram/value/class.go`, and cases in the
+//     generators and the shrinker of `internal/fuzzer`.
+//  6. If an upgrade cannot copy its fields, give it a `class` in `internal/guest/state/shape.go`. That is a new format
+//     version.

@@ -47,3 +47,10 @@
 // Server.Close ends the accept loop, the watcher of key files and all requests. Handlers wait for the goroutines that
 // serve a stream or call peers. Only a compilation outlives its request; closing the engine waits for it.
 package httpapi
+
+// Adding a route:
+//
+//  1. Write the handler in `node/internal/httpapi`. If it needs the leader, forward it with `forwardRequest`, as
+//     `queries.go` does.
+//  2. Add its row to `routeTable` in `routes.go`.
+//  3. Add a case to `server_test.go`, and a line to `docs/reference/http-api.md`.
