@@ -20,8 +20,8 @@
 //
 // # Invariants
 //
-// The shape is a function of the contents: [FromSorted] defines it, and FORMAT.md describes it. So equal maps have
-// equal roots, and operations can compare shared subtrees by pointer. [Map.Check] verifies the whole structure.
+// The shape is a function of the contents: [FromSorted] defines it, and a section below describes it. So equal maps
+// have equal roots, and operations can compare shared subtrees by pointer. [Map.Check] verifies the whole structure.
 //
 // A node never changes once it is part of a [Map], except for its cached hashes. Values are handles without pointers.
 // The garbage collector skips buckets and scans one word of a leaf.
@@ -30,12 +30,52 @@
 //
 // # Hash
 //
-// The root is SHA-256 over the shape, see FORMAT.md. It is computed on demand, and only for nodes that are new since
+// The root is SHA-256 over the shape, as defined below. It is computed on demand, and only for nodes that are new since
 // the last time. A changed entry costs two SHA-256 computations per level: one over the at most 8 hashes of its group
 // of slots, and one over the node's at most 4 group hashes. Independent nodes are hashed together, so their cache
 // misses overlap. Package sha256x2 hashes up to sixteen inputs at once. [DiffRemotes] compares two
 // remote maps, with one round trip per level. [RemoteDiff] compares a remote map with a local map. [Map.Prove] makes
 // proofs of presence and absence. Remote data must have both the right digests and the canonical shape.
+//
+// # Shape
+//
+// This section and the next are enough to compute a root elsewhere. TestFormat is such a computation, and
+// testdata/roots has roots to compare with. Slots and bits are numbered from 0, the lowest.
+//
+// A block is 32 adjacent keys, the first a multiple of 32. A set of entries is light if it has at most 29 entries, and
+// no block has 16 or more of them. The node of a set of entries that is not empty is:
+//
+//  1. a bucket, if the set is light: the entries, ascending by key;
+//  2. otherwise a leaf, if all keys are in one block: slot key mod 32 has the value;
+//  3. otherwise a branch. Its shift is the least multiple of 5 such that all keys agree in the bits from shift + 5 up.
+//     Its base is one of the keys with the bits below shift + 5 cleared. The slot of a key is (key >> shift) mod 32; at
+//     shift 60 there are 16 slots.
+//
+// A branch gets its children by dividing the run of all 32 slots. A run without entries gives nothing. A run of one
+// slot, or one whose entries are light, gives one child, the node of those entries. Any other run is divided into its
+// lower and its upper half. A child starts at the slot of its lowest key.
+//
+// # Messages
+//
+// Each digest is SHA-256 of a message that begins with the four bytes LPT1, and a byte for its kind. Integers are
+// unsigned and big-endian, and lists are in ascending order. A value counts by its 32-byte hash, which the map's user
+// gives. Lengths are in bytes:
+//
+//	map (the root)     00, number of entries (8), digest of the topmost node (32; nothing without entries)
+//	bucket             01, number of entries (1), then for each entry its key (8) and value hash (32)
+//	leaf               02, first key of the block (8), slots present (4, bit i for slot i),
+//	                   digest of each group with a slot present (32)
+//	branch             03, base (8), shift (1), slots at which children start (4),
+//	                   digest of each group with such a slot (32)
+//	group of a leaf    04, slots present (1), value hash of each (32)
+//	group of a branch  05, slots at which children start (1), digest of each child (32)
+//
+// Group g, from 0 to 3, has the slots 8g to 8g + 7, as bits 0 to 7. No message is a prefix of another of its kind,
+// since each part's length follows from the parts before it.
+//
+// So the root covers every key, every value hash and the number of entries, each at a fixed place. Two maps with
+// different entries have different roots, unless SHA-256 or the hash of values collides. The root covers the shape too,
+// so a proof shows absence as well as presence: it shows the node at which the path to the key ends.
 //
 // # Stored maps
 //

@@ -3,7 +3,7 @@ package pagetrie
 import "encoding/binary"
 
 // A message is the input of one SHA-256 computation. Each starts with domain and then one of these kind bytes.
-// FORMAT.md lists them.
+// doc.go lists them.
 const (
 	domain          = "LPT1"
 	kindRoot        = 0

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// These constants determine the shape, and so the root, of every map. Changing one changes the format; see FORMAT.md.
+// These constants determine the shape, and so the root, of every map. Changing one changes the format; see doc.go.
 const (
 	fanBits    = 5            // key bits that one branch splits on (a digit)
 	fanOut     = 1 << fanBits // slots in a branch; keys in an aligned block

@@ -72,7 +72,7 @@ func TestGoldenRoots(t *testing.T) {
 	}
 }
 
-// TestFormat computes the golden roots as FORMAT.md says, from the entries alone and sharing no code with the package.
+// TestFormat computes the golden roots as doc.go says, from the entries alone and sharing no code with the package.
 func TestFormat(t *testing.T) {
 	file, err := os.Open("testdata/roots")
 	if err != nil {

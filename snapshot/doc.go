@@ -212,7 +212,7 @@
 //	10      1     kind                1: the pages are a branch of pagetrie; 0: they are too few, or one leaf
 //	11      1     reserved            0
 //	12      4     sum                 CRC-32C of the other 44 bytes
-//	16      32    digest              of the branch, as pagetrie/FORMAT.md has it; 0 without one
+//	16      32    digest              of the branch, as package pagetrie defines it; 0 without one
 //
 // # Stream
 //
