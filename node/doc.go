@@ -50,6 +50,8 @@
 //
 //	the root differs from the leader's           state diverged; evidence is written; never restarted
 //	the disk or the state machine fails          state failed; fix the cause and start the node again
+//	the audit finds a missed write               state failed, with the canister and the page
+//	the log names an unknown rule set            state failed; it needs a newer program
 //	its files are deleted or replaced            state failed; start it again with an empty directory
 //	a leader's checkpoint contradicts the log    the uncommitted tail is truncated; the replica is reopened
 //	a leadership transfer is stuck               the replica is reopened after three election timeouts
@@ -61,6 +63,24 @@
 //
 // A diverged or failed node still serves /v1/status, /v1/roots and /v1/states until Stop. A node that was removed
 // from the cluster refuses calls until it is added again.
+//
+// # Corruption
+//
+//   - A corrupt newest checkpoint is quarantined at the start. The next older one is used: the log reaches back to the
+//     oldest.
+//   - A newest checkpoint that cannot be read from disk is skipped, and left in place for the next start. The replica
+//     does not start unless the log reaches back to an older one.
+//   - Corruption in the restored checkpoint is found on first use, or by the verification in the background. It affects
+//     no outcome and no new checkpoint. The checkpoint is quarantined, and the replica restarts from another, or from a
+//     complete log.
+//   - A mapped page that changes after its verification gets the same repair. If a message has read it before, the
+//     replicas can diverge.
+//   - Any other corrupt checkpoint is quarantined. All others are then verified, and a new one is taken at once.
+//   - The log is quarantined with the checkpoints if none of them connects to it, or none is as new as the last one
+//     from a leader. So it is if its file, the term, the vote or an entry after the checkpoint is corrupt.
+//   - A corrupt entry, term or vote that is read only later reaches no state, follower or candidate, and causes the
+//     same quarantine. The second time since the node's start, or in a one-node cluster, the state is failed.
+//   - A connection with corrupt bytes is closed, and the messages under way are sent again.
 //
 // # Invariants
 //
