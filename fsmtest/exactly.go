@@ -45,6 +45,10 @@ func (rn *runner) clusters(job childJob) (all verdict, inexact error) {
 // exactSeed runs one seed in a deterministic child process. If that finds a failure, a second process repeats the run
 // and shrinks the scenario. A non-nil error says why the run was not deterministic; the verdict may still hold a
 // failure.
+//
+// One process for all seeds would make each seed depend on those before it. One for each scenario would repeat the
+// user's set-up for hundreds of shrunk scenarios. The process keeps the user's environment variables, though they
+// become part of its run: without them it might test another machine.
 func (rn *runner) exactSeed(job childJob) (verdict, error) {
 	job.Manner = exactSearch
 	found, err := rn.runChild(job, runExactly)

@@ -4,6 +4,9 @@
 //	   ◄────────────── results ──────────────────┘
 //	   └── fsm.AgreeOnOutcall ──► one message in the log ──► the canister's callback
 //
+// The replicas agree outside the log. Every replica's response in the log would multiply its size, and keep data that
+// no canister sees.
+//
 // # Invariants
 //
 //   - A replica sends a request only when a leader asks. A leader asks only after it has confirmed that its state is

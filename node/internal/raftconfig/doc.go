@@ -14,6 +14,14 @@
 // reported (MemberStatus). An AddressBook is one replica's view: the newest committed configuration and the members'
 // addresses.
 //
+// A server's address in Raft's configuration also holds its ports and its intent (Member.Address). So the log and every
+// checkpoint carry a change, any leader finishes it, and no root depends on it. Replicas are dialled by name, and the
+// address is looked up for each connection. So a replica can move, and all initial members write the same
+// configuration.
+//
+// The handshake always carries the names of the initial members, which keeps it compatible with older programs. A new
+// replica learns these names first, on a connection that carries no message of Raft.
+//
 // # Invariants
 //
 //   - At most one member has a pending intent.
