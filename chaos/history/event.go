@@ -258,7 +258,8 @@ type Header struct {
 	// GoMethods maps the methods of the user's Go packages, as in "shop.get_id", to their names in the source. It
 	// lacks the properties.
 	GoMethods map[string]string `json:"go_methods,omitempty"`
-	// Parameters are further settings of the run, which reports display in this order.
+	// Parameters are further settings of the run, which reports display in this order. With "calls" set to
+	// "generated", the run chose its own calls, and is undecided if they all returned errors.
 	Parameters []Parameter `json:"parameters,omitempty"`
 }
 

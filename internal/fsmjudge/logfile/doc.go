@@ -27,6 +27,29 @@
 //
 // Parse also reads the entries of a sequence (package sequence) that was saved for the same machine as a module.
 //
+// # Faults
+//
+// After "fault kill" or "fault error", a line has these parts:
+//
+//	in CALL        the call that the fault strikes
+//	at CHANGE N    before that call's Nth create, write, truncate, rename, link, remove or commit, from 1 on;
+//	               without this part, after the call
+//	torn           if the write appends more than a page, about half of it happens before the kill
+//	page-end N     the write stores its data up to the Nth end of a page inside it, or up to the last. For an error,
+//	               only page ends beyond the file's end count. A write without any does not happen
+//	batch N        N entries are delivered together
+//	again CHANGE N a second kill, during the recovery
+//	restart-later  a clean restart follows at the end
+//
+// CALL is one of these:
+//
+//	start     the first start
+//	apply     the last entry before the place persist; in an upgrade, the new version's first entry
+//	snapshot  taking the snapshot
+//	restart   a start at persist, with its Restore; in an upgrade, the new version's start
+//	install   the leader's snapshot at lagging
+//	shutdown  in an upgrade, the old version's stop
+//
 // # Invariants
 //
 //   - Parsing a formatted log returns the same bytes, numbers and instants, within the limits.

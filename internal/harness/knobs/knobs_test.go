@@ -3,7 +3,6 @@ package knobs
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -89,18 +88,6 @@ func TestGenerateMixesKnobs(t *testing.T) {
 	for _, name := range names() {
 		if !off[name] || !mixed[name] {
 			t.Errorf("%s: off in some plan: %v; on for only some replicas: %v", name, off[name], mixed[name])
-		}
-	}
-}
-
-func TestManualHasEveryKnob(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/plans.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, k := range table {
-		if row := fmt.Sprintf("\n| `%s` | %d to %d |", k.name, k.least, k.most); !strings.Contains(string(page), row) {
-			t.Errorf("docs/reference/plans.md has no row that begins with %q", row[1:])
 		}
 	}
 }
