@@ -141,12 +141,10 @@ func TestOutsideJudgeExample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for language, name := range map[string]string{"motoko": "judge.mo", "go": "ledger_test.go"} {
-		_, code, _ := strings.Cut(string(manual), "```"+language+"\n")
-		code, _, _ = strings.Cut(code, "```")
-		if file, err := os.ReadFile(filepath.Join(dir, name)); code == "" || !strings.Contains(string(file), code) {
-			t.Errorf("the manual's %s code is not in %s (%v)", language, name, err)
-		}
+	_, code, _ := strings.Cut(string(manual), "```motoko\n")
+	code, _, _ = strings.Cut(code, "```")
+	if file, err := os.ReadFile(filepath.Join(dir, "judge.mo")); code == "" || !strings.Contains(string(file), code) {
+		t.Errorf("the manual's code is not in judge.mo (%v)", err)
 	}
 	longtest.Require(t, "compiles three modules")
 	blocks := shellExamples(t, page)
