@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"regexp"
@@ -63,7 +64,13 @@ func (o *otherTerminal) interrupt() {
 		return
 	}
 	_ = o.command.Process.Signal(os.Interrupt) // cluster down may have ended it
-	_ = o.command.Wait()                       // no page shows this exit code
+	kill := time.AfterFunc(patience, func() { _ = o.command.Process.Kill() })
+	defer kill.Stop()
+
+	// The command's last lines must not block it. The copy ends when the terminal is closed.
+	_ = o.user.SetReadDeadline(time.Time{})
+	go func() { _, _ = io.Copy(io.Discard, o.user) }()
+	_ = o.command.Wait() // no page shows this exit code
 }
 
 // archiveEnd matches the time up to which cluster inspect says that an archive reaches.

@@ -78,6 +78,8 @@ var (
 	statusLine = regexp.MustCompile(`[^\n]*\x1b\[K(\r?\n)?|\x1b\[[?\d]*[A-Za-z]`)
 	// slowNotice matches the line that announces a slow step. The machine's load decides whether it is printed.
 	slowNotice = regexp.MustCompile(`(?m)^.* …\n`)
+	// electionWarning matches the warning of cluster run after an election, which a busy machine can cause.
+	electionWarning = regexp.MustCompile(`(?m)^warning: calls refused: .*\n(  .*\n)*`)
 	// failedSample matches the sample of a command whose exit code is 1.
 	failedSample = regexp.MustCompile(`(?m)^(VIOLATION|FAIL|error: insufficient funds)|disagrees with the model`)
 )
@@ -165,7 +167,8 @@ func (r *reader) run(commands string) (output string, code int) {
 // shell returns a shell for a page's commands, with this run's addresses, paths and rounds in place of the page's.
 func (r *reader) shell(commands string) *exec.Cmd {
 	commands = loopbackURL.ReplaceAllString(commands, r.address)
-	commands = strings.NewReplacer("examples/", `"$CLONE"/examples/`, "go run ./cmd/cluster", "cluster").Replace(commands)
+	commands = strings.ReplaceAll(commands, "examples/", `"$CLONE"/examples/`)
+	commands = strings.ReplaceAll(commands, "go run ./cmd/cluster", "cluster") // the test binary is that program
 	commands = chosenRound.ReplaceAllStringFunc(commands, func(flag string) string {
 		return "--to " + strconv.Itoa(r.number(strings.TrimPrefix(flag, "--to "))+r.roundShift)
 	})
@@ -181,7 +184,7 @@ func (r *reader) shell(commands string) *exec.Cmd {
 
 // visible returns the text that stays on a terminal, with the paths that a page shows.
 func (r *reader) visible(output string) string {
-	output = statusLine.ReplaceAllString(output, "")
+	output = electionWarning.ReplaceAllString(statusLine.ReplaceAllString(output, ""), "")
 	return strings.NewReplacer("\r", "", r.clone+"/examples/", "examples/").Replace(output)
 }
 

@@ -18,8 +18,8 @@ var (
 	recipeRow = regexp.MustCompile("(?m)^\\| (.+) \\| `(\\S+/doc\\.go)` \\|$")
 )
 
-// A recipe is the comment "Adding …" at the end of a doc.go that CONTRIBUTING.md names. It gives a folder once, and then
-// names files and Go identifiers without it. These must be in one of the recipe's folders.
+// A recipe is the comment "Adding …" at the end of a doc.go that CONTRIBUTING.md names. It gives a folder once, and
+// then names files and Go identifiers without it. These must be in one of the recipe's folders.
 func TestRecipesNameWhatExists(t *testing.T) {
 	watchRepository(t)
 	text, err := os.ReadFile("CONTRIBUTING.md")
