@@ -40,7 +40,7 @@ func NewImportCommand() *cobra.Command {
 	var o importOptions
 	c := &cobra.Command{
 		Use:   "import FOLDER --data DIR",
-		Short: "Create a cluster when you have no backup, but a replica's folder or a checkpoint",
+		Short: "Create a cluster when you have only a replica's folder or a checkpoint",
 		Long: `Creates the data directories of a new cluster, whose replicas all start from the state in FOLDER,
 with an empty log. Every byte is verified and copied, so replicas share no files. FOLDER is not
 modified. It can be:
@@ -51,7 +51,7 @@ modified. It can be:
   - a checkpoint, which you can copy with cp -r even while its replica runs
   - an archive, a backup file, or - for standard input
 
-Choose it when you have no backup, but a replica's data. For a backup, use "cluster restore".
+Choose it when you have only a replica's data. For a backup, use "cluster restore".
 
 A warning names each part of FOLDER that is left out and may hold newer writes. "cluster drill
 restore --data FOLDER" takes the same state, so it rehearses this import.

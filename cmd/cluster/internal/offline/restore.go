@@ -66,6 +66,7 @@ func NewRestoreCommand() *cobra.Command {
 		Short: "Create a cluster when you have a backup, or an archive and a moment to go back to",
 		Long: `Creates data directories whose replicas all start from the state in a backup. Every byte is
 verified, and FILE is not modified. Use - as FILE for standard input.
+
 Choose it when you have a backup or an archive. For a replica's folder, use "cluster import".
 
 FILE may be an archive of "cluster backup --follow". --to then selects a round or a time. The rounds
