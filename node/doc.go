@@ -77,7 +77,8 @@
 //     replicas can diverge.
 //   - Any other corrupt checkpoint is quarantined. All others are then verified, and a new one is taken at once.
 //   - The log is quarantined with the checkpoints if none of them connects to it, or none is as new as the last one
-//     from a leader. So it is if its file, the term, the vote or an entry after the checkpoint is corrupt.
+//     from a leader. It is also quarantined if its file, the term, the vote or an entry after the checkpoint is
+//     corrupt.
 //   - A corrupt entry, term or vote that is read only later reaches no state, follower or candidate, and causes the
 //     same quarantine. The second time since the node's start, or in a one-node cluster, the state is failed.
 //   - A connection with corrupt bytes is closed, and the messages under way are sent again.

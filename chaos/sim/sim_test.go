@@ -140,7 +140,7 @@ func shape() plan.Shape {
 	return s
 }
 
-// seeds are those of a test, or of LOCKSTEP_SEEDS.
+// seeds are those of a test, or of LOCKSTEP_SEEDS, such as 100-200.
 func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 	t.Helper()
 	text := os.Getenv("LOCKSTEP_SEEDS")
@@ -185,7 +185,8 @@ func TestKeptPlans(t *testing.T) {
 	}
 }
 
-// TestPlanFile runs one plan again.
+// TestPlanFile runs the plan in the file LOCKSTEP_PLAN, and keeps its history in the file LOCKSTEP_HISTORY. As in the
+// other tests, LOCKSTEP_SIM_LOG=1 prints the replicas' logs.
 func TestPlanFile(t *testing.T) {
 	name := os.Getenv("LOCKSTEP_PLAN")
 	if name == "" {
