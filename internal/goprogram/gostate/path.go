@@ -169,6 +169,10 @@ func (s *State) notFound(w view, path, label string) error {
 	case w.form == tableForm && total > 0:
 		return pathError("%s has no key %s, but %s", name, label, strings.Join(labels, ", "))
 	case w.form == listForm:
+		// A B-tree is a list here, although its users think of its elements by their keys.
+		if _, err := strconv.Atoi(label); err != nil {
+			return pathError("%s has no element %s: select one by its position, as in %s[0]", name, label, name)
+		}
 		return pathError("%s has no element %s: its length is %d", name, label, total)
 	}
 	return pathError("%s has no part %s: it is %s", name, label, s.inlineView(w, changeLimits))

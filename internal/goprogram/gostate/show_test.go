@@ -70,6 +70,8 @@ func TestPaths(t *testing.T) {
 		`fixed.Set[{X: 1, Y: -2}]`:        `fixed.Set[{X: 1, Y: -2}] = {}`,
 		`fixed.Ring.Next.Next.Next.Value`: `fixed.Ring.Next.Next.Next.Value = 2`,
 
+		`fixed.Recent["a"]`: `fixed.Recent has no element "a": select one by its position, as in fixed.Recent[0]`,
+
 		`fixes`:           `the state has no field fixes, but fixed, generated, many, queue, chain, desk`,
 		`mu`:              `the state has no field mu, but fixed, generated, many, queue, chain, desk`,
 		`fixed.Recent[2]`: `fixed.Recent has no element 2: its length is 2`,
