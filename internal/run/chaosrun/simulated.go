@@ -54,7 +54,7 @@ func openSimulated(c Config) (Runner, error) {
 	if err := sim.Exact(); err != nil {
 		c.Say(notExact + err.Error())
 	} else if lacks := sim.Lacks(); len(lacks) > 0 {
-		c.Say("a seed is reproducible here, but may run differently on a system that has these missing features: " +
+		c.Say("a seed is reproducible here, but may run differently on other systems, since this one lacks: " +
 			strings.Join(lacks, "; "))
 	}
 	return NewSimulator(c)

@@ -239,7 +239,9 @@ func (o *importOptions) print(c *cobra.Command, done imported) error {
 		return cli.PrintJSON(c, done)
 	}
 	w, behind := c.OutOrStdout(), ""
-	if done.LogRounds > 0 {
+	if done.LogRounds == 1 {
+		behind = " and 1 later round of the log"
+	} else if done.LogRounds > 1 {
 		behind = fmt.Sprintf(" and %d later rounds of the log", done.LogRounds)
 	}
 	cli.Printf(w, "%s begins with %s%s: round %d, root %s\n", o.data, done.From, behind, done.Round, done.Root)
