@@ -33,25 +33,25 @@ type commandGroup struct {
 var commandGroups = []commandGroup{
 	{
 		title:    "Run a local multi-node cluster",
-		commands: []string{"run", "init", "up", "call", "query", "status", "down"},
+		commands: []string{"run", "init", "up", "call", "query", "build", "down"},
 	},
 	{title: "Test determinism and fault tolerance", commands: []string{"chaos", "fuzz"}},
 	{
 		title:    "Snapshot, restore and rehearse recovery",
-		commands: []string{"backup", "restore", "drill restore", "drill", "drill raft"},
+		commands: []string{"backup", "replay", "restore", "drill restore", "drill", "drill raft"},
 	},
-	{title: "Work with stored data", commands: []string{"import", "verify", "replay", "inspect", "diff"}},
+	{title: "Work with stored data", commands: []string{"import", "verify", "inspect", "diff"}},
 	{title: "Manage a running cluster", commands: []string{
-		"logs", "trace", "fault", "list", "install", "upgrade", "stop", "start", "delete", "limits", "member",
+		"status", "logs", "trace", "fault", "list", "install", "upgrade", "stop", "start", "delete", "limits", "member",
 	}},
-	{title: "Build, deploy and measure", commands: []string{"build", "node", "certs", "token", "bench"}},
+	{title: "Deploy and measure", commands: []string{"node", "certs", "token", "bench"}},
 	{title: "Other commands", commands: []string{"help", "version"}},
 }
 
 // rootHelp returns the text of cluster --help.
 func rootHelp(root *cobra.Command) string {
 	var help strings.Builder
-	fmt.Fprintf(&help, "%s\n\n%s\n", introduction, usage)
+	fmt.Fprintf(&help, "%s\n%s\n", introduction, usage)
 
 	for _, group := range commandGroups {
 		fmt.Fprintf(&help, "\n%s:\n", group.title)

@@ -74,8 +74,8 @@ func TestHelpBeginsWithTheThreeUses(t *testing.T) {
 	}
 
 	for _, command := range []string{
-		"run", "init", "up", "call", "query", "status", "down", "chaos", "fuzz",
-		"backup", "restore", "drill restore", "drill", "drill raft",
+		"run", "init", "up", "call", "query", "build", "down", "chaos", "fuzz",
+		"backup", "replay", "restore", "drill restore", "drill", "drill raft",
 	} {
 		if !strings.Contains(screen, "\n  "+command+"  ") {
 			t.Errorf("no %q on the first screen:\n%s", command, screen)

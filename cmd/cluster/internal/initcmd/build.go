@@ -21,7 +21,7 @@ func NewBuildCommand() *cobra.Command {
 	var o buildOptions
 	c := &cobra.Command{
 		Use:   "build DIR",
-		Short: "Build an ordinary Go package as a WebAssembly module",
+		Short: "Generate a Go package's typed client, or build the package as a WebAssembly module",
 		Long: `Builds the Go package in DIR, and writes its module. The same source and Go version give the same
 bytes. Commands that take a module also take DIR itself; the file is for keeping a version, or for a
 machine without Go. The build needs ` + goversion.Range() + `, and edits none of your code.
