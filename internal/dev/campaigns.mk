@@ -188,7 +188,8 @@ restore-campaign: ## generated backups, restores and lost disks
 	LOCKSTEP_SEEDS=1-500 LOCKSTEP_PLANTS=all $(GO) test -v -count=1 -timeout 2h -run 'TestOperatorModel|TestRestoreTestsFail' ./cmd/cluster/internal/offline
 
 # Puts eight known bugs in, one at a time, and prints the CPU time in which generated plans find each. It fails for a bug
-# that takes longer than ESCAPED.
+# that takes longer than ESCAPED. Five are released bugs, and three are mutations. The generator was developed with them
+# known, so this is a regression test and no score.
 ESCAPED ?= 20m
 escaped-bugs: ## time how long generated plans need for eight known bugs
 	LOCKSTEP_ESCAPED=$(ESCAPED) $(GO) test -v -count=1 -timeout 6h -run TestEscapedBugs ./cmd/cluster

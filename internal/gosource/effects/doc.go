@@ -36,3 +36,11 @@
 //
 // The package reads no files and starts no goroutines. Its types are not safe for concurrent use.
 package effects
+
+// Adding an analysis of the user's code:
+//
+// Call `Sites` or `Of` of `internal/gosource/effects`, and keep no list of names of your own. An accusation needs at
+// least the answer `Likely`, and a proof that no data is lost needs `No`.
+//
+// A warning or refusal belongs in `internal/gosource/upgrade` if it concerns upgrades, in `internal/gosource/raftfsm`
+// if it concerns a `raft.FSM`, and otherwise in `internal/gobuild/lint.go`.
