@@ -7,11 +7,13 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"testing"
 	"time"
 )
 
 // otherTerminal is a further terminal of the reader, for a command that runs until Ctrl-C.
 type otherTerminal struct {
+	t       *testing.T
 	command *exec.Cmd
 	user    *os.File
 	output  string // what has been read so far
@@ -29,7 +31,7 @@ func (r *reader) start(command string) *otherTerminal {
 	if err := errors.Join(user.SetDeadline(time.Time{}), shell.Start(), terminal.Close()); err != nil {
 		r.t.Fatal(err)
 	}
-	other := &otherTerminal{command: shell, user: user}
+	other := &otherTerminal{t: r.t, command: shell, user: user}
 	r.t.Cleanup(other.interrupt)
 	return other
 }
@@ -65,12 +67,14 @@ func (o *otherTerminal) interrupt() {
 	}
 	_ = o.command.Process.Signal(os.Interrupt) // cluster down may have ended it
 	kill := time.AfterFunc(patience, func() { _ = o.command.Process.Kill() })
-	defer kill.Stop()
 
 	// The command's last lines must not block it. The copy ends when the terminal is closed.
 	_ = o.user.SetReadDeadline(time.Time{})
 	go func() { _, _ = io.Copy(io.Discard, o.user) }()
 	_ = o.command.Wait() // no page shows this exit code
+	if !kill.Stop() {
+		o.t.Errorf("%s did not end after Ctrl-C", o.command)
+	}
 }
 
 // archiveEnd matches the time up to which cluster inspect says that an archive reaches.

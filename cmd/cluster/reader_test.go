@@ -184,7 +184,11 @@ func (r *reader) shell(commands string) *exec.Cmd {
 
 // visible returns the text that stays on a terminal, with the paths that a page shows.
 func (r *reader) visible(output string) string {
-	output = electionWarning.ReplaceAllString(statusLine.ReplaceAllString(output, ""), "")
+	output = statusLine.ReplaceAllString(output, "")
+	output = electionWarning.ReplaceAllStringFunc(output, func(warning string) string {
+		r.t.Logf("not compared: %s", warning)
+		return ""
+	})
 	return strings.NewReplacer("\r", "", r.clone+"/examples/", "examples/").Replace(output)
 }
 
