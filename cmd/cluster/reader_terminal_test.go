@@ -22,16 +22,8 @@ type otherTerminal struct {
 // start runs a command in another terminal. The command ends with the test at the latest.
 func (r *reader) start(command string) *otherTerminal {
 	r.t.Helper()
-	user, terminal := openTerminal(r.t)
 	shell := r.shell("exec " + command)
-	shell.Stdout = terminal
-	shell.Stderr = terminal
-
-	// A first build may take longer than any deadline but the test's own.
-	if err := errors.Join(user.SetDeadline(time.Time{}), shell.Start(), terminal.Close()); err != nil {
-		r.t.Fatal(err)
-	}
-	other := &otherTerminal{t: r.t, command: shell, user: user}
+	other := &otherTerminal{t: r.t, command: shell, user: r.startOnTerminal(shell)}
 	r.t.Cleanup(other.interrupt)
 	return other
 }

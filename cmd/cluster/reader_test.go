@@ -145,23 +145,35 @@ func (r *reader) check(step pageStep) string {
 // two apart because their order varies, and leaves out the notices of slow steps.
 func (r *reader) run(commands string) (output string, code int) {
 	r.t.Helper()
-	user, terminal := openTerminal(r.t)
 	var stderr bytes.Buffer
 	shell := r.shell(commands)
-	shell.Stdout = terminal
 	shell.Stderr = &stderr
 
-	// A first build may take longer than any deadline but the test's own.
 	start := time.Now()
-	if err := errors.Join(user.SetDeadline(time.Time{}), shell.Start(), terminal.Close()); err != nil {
-		r.t.Fatal(err)
-	}
+	user := r.startOnTerminal(shell)
 	stdout, _ := io.ReadAll(user) // ends with EIO when the shell exits
 	_ = shell.Wait()              // the exit code tells
 	r.t.Logf("%s (%v)", strings.TrimSpace(commands), time.Since(start).Round(time.Second))
 
 	output = slowNotice.ReplaceAllString(stderr.String(), "") + "\n" + string(stdout)
 	return r.visible(output), shell.ProcessState.ExitCode()
+}
+
+// startOnTerminal starts a shell on a new terminal, and returns the user's side of it. The terminal also gets the
+// standard error, unless the shell has one.
+func (r *reader) startOnTerminal(shell *exec.Cmd) *os.File {
+	r.t.Helper()
+	user, terminal := openTerminal(r.t)
+	shell.Stdout = terminal
+	if shell.Stderr == nil {
+		shell.Stderr = terminal
+	}
+
+	// A first build may take longer than any deadline but the test's own.
+	if err := errors.Join(user.SetDeadline(time.Time{}), shell.Start(), terminal.Close()); err != nil {
+		r.t.Fatal(err)
+	}
+	return user
 }
 
 // shell returns a shell for a page's commands, with this run's addresses, paths and rounds in place of the page's.
