@@ -48,8 +48,9 @@ func (m *Machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 	m.wakeLocked()
 }
 
-// Snapshot captures the newest state for a checkpoint, in constant time; raft calls it on its FSM goroutine. It fails
-// if the state is backed by a checkpoint known to be corrupt, so that the corruption cannot spread.
+// Snapshot captures the newest state for a checkpoint, without a copy; raft calls it on its FSM goroutine. It fails
+// if the state is backed by a checkpoint known to be corrupt, so that the corruption cannot spread. If a mapped file
+// was truncated, it stops the machine: the writer would quarantine a checkpoint that may be whole again in a moment.
 func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	p, err := m.acquire()
 	if err != nil {
@@ -57,6 +58,9 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	if c := p.world.checkpoint; c != nil && c.Damaged() {
 		return nil, errors.Join(fmt.Errorf("the state was restored from checkpoint %s, which is damaged", c.ID), m.release(p))
+	}
+	if err := p.world.pages.CheckFiles(); err != nil {
+		return nil, errors.Join(m.stop(err), m.release(p))
 	}
 	return &capture{machine: m, published: p}, nil
 }

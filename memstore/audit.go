@@ -20,8 +20,8 @@ import (
 // A page that is mapped from a checkpoint file must also match its hash, since the comparison has that file on both
 // sides.
 //
-// Audit returns a *MismatchError for a difference, and a *pagetrie.Unreadable for a corrupt checkpoint file. After
-// either, the Memory is unusable. No message may be running.
+// Audit returns a *MismatchError for a difference, and a *pagetrie.Unreadable for a corrupt or truncated checkpoint
+// file. After either, the Memory is unusable. No message may be running.
 func (m *Memory) Audit(from PageIndex, n PageCount) error {
 	m.hold()
 	defer m.letGo()
@@ -37,7 +37,9 @@ func (m *Memory) Audit(from PageIndex, n PageCount) error {
 			err = a.verifyMapped(slice)
 		}
 		a.unmapFiles()
-		if err = cmp.Or(a.err, err); err != nil {
+
+		// A truncated file explains any mismatch, for which the tracker is then not to blame.
+		if err = cmp.Or(m.checkFiles(), a.err, err); err != nil {
 			return m.fail("audit", err)
 		}
 	}
@@ -58,7 +60,7 @@ func (m *Memory) AuditExpiring() error {
 		a.read(r)
 	}
 	if a.err != nil {
-		return m.fail("audit", a.err)
+		return m.fail("audit", cmp.Or(m.checkFiles(), a.err))
 	}
 	return nil
 }

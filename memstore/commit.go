@@ -72,6 +72,9 @@ func (m *Memory) commit(size PageCount) (Commit, error) {
 	sameSize := size == m.size && size == m.version.Size
 	if len(runs) == 0 && sameSize {
 		m.stats.Find += t1 - t0
+		if err := m.checkFiles(); err != nil { // as below
+			return Commit{}, err
+		}
 		return Commit{Version: m.version}, m.tracker.committed(nil, m.tracked)
 	}
 	changed := m.compare(runs)
@@ -85,6 +88,11 @@ func (m *Memory) commit(size PageCount) (Commit, error) {
 
 	handles, err := m.save(changed)
 	if err != nil {
+		return Commit{}, err
+	}
+
+	// A truncation since verify would have undone writes before they were found or copied.
+	if err := m.checkFiles(); err != nil {
 		return Commit{}, err
 	}
 	replaced := m.merge(changed, handles, previous)
@@ -286,8 +294,11 @@ func (t *compareTracker) abandon() {}
 func (t *compareTracker) detach() error { return nil }
 
 // verify checks the hash of every unverified checkpoint page that the message may have read. It runs before a commit or
-// rollback, so that no outcome can depend on a corrupt page.
+// rollback, so that no outcome can depend on a corrupt page, or on a page that a truncation has reset.
 func (m *Memory) verify() error {
+	if err := m.checkFiles(); err != nil {
+		return err
+	}
 	if m.store.unverified.Load() == 0 || m.tracked == 0 {
 		return nil
 	}

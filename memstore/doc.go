@@ -34,7 +34,8 @@
 //     package (verify.go). At the end of a message, the page tables show which pages the guest may have read. Under
 //     memory pressure the kernel may evict a page before then. That page is missed until the whole file is verified.
 //     A mapped file can change later, so Commit verifies a page again when it replaces it, and so do Memory.Audit and
-//     Store.Scrub (reverify.go). A page that is only read is not verified again.
+//     Store.Scrub (reverify.go). A page that is only read is not verified again. The truncation of a mapped file undoes
+//     a memory's writes, so every Commit and Rollback checks for that (canary.go).
 //  7. A tracker that hits a host limit is replaced (fallback.go), and no dirty page is lost. A Memory becomes unusable
 //     only if its contents are lost. It then returns no more versions.
 //

@@ -11,7 +11,7 @@ import (
 
 // PageArea describes the part of a checkpoint file that holds pages, for Store.AddFile.
 type PageArea struct {
-	File   *os.File // may be closed after AddFile; must not be modified or truncated
+	File   *os.File // may be closed after AddFile; must not be modified or truncated (see Store.CheckFiles)
 	Offset int64    // file offset of the first page, a multiple of 4096
 	Pages  PageCount
 	// Hash returns the checkpoint's hash of page i. It must remain callable from any goroutine while a page is live. If
@@ -63,10 +63,15 @@ func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 		b.verified = make([]atomic.Uint32, (a.Pages+31)/32)
 	}
 
+	if err := b.plantCanary(); err != nil {
+		b.close()
+		return 0, err
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if first, err = s.mapFileLocked(b, a.Contents); err != nil {
-		_ = own.Close()
+		b.close()
 		return 0, err
 	}
 	if b.hash != nil {
@@ -155,7 +160,7 @@ func (s *Store) unmapIfUnusedLocked(b *backing) {
 	if b.reverifiable() {
 		s.mapped.Add(-1)
 	}
-	_ = b.file.Close()
+	b.close()
 }
 
 // unhold undoes layout.retain for one file.

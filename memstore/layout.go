@@ -16,7 +16,8 @@ import (
 type layout struct {
 	pages   pagetrie.Map // the page map for which the layout was computed
 	extents []extent
-	copies  []copied // the pages that no extent supplies, ascending; those within an extent replace its bytes
+	files   []*backing // those of the extents, each once
+	copies  []copied   // the pages that no extent supplies, ascending; those within an extent replace its bytes
 }
 
 // copied is a page that is copied into the memory.
@@ -56,6 +57,12 @@ func newLayout(m *Memory, like *Memory) *layout {
 	}
 	l := &layout{pages: m.version.Pages}
 	l.fit(runsOf(m.store, m.version), m.store.extents)
+	for _, e := range l.extents {
+		if !slices.Contains(l.files, e.file) {
+			l.files = append(l.files, e.file)
+		}
+	}
+
 	if !l.retain(m.store) {
 		panic("memstore: Attach of a version whose pages have been freed")
 	}

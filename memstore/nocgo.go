@@ -86,6 +86,13 @@ func (a *arena) slotBytes(slot uint32) []byte {
 // ownFile returns nil: the file's pages are copied, so it is not needed again.
 func ownFile(*os.File) (*os.File, error) { return nil, nil }
 
+// canary is empty: no file is mapped.
+type canary struct{}
+
+func (*backing) plantCanary() error { return nil }
+func (*canary) isLost() bool        { return false }
+func (*canary) free()               {}
+
 // copyQueue is empty: there are no live memories.
 type copyQueue struct{}
 

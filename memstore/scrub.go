@@ -6,6 +6,7 @@ import (
 	"io"
 	"iter"
 	"os"
+	"slices"
 	"syscall"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -16,7 +17,7 @@ const scrubPages = 64
 
 // Scrub verifies all live pages that are mapped from checkpoint files, whichever versions have them. After each short
 // step it yields the number of pages that it has read, so that the caller can pause or stop. It ends after an error,
-// which is a *pagetrie.Unreadable if a page is corrupt, or the disk cannot read it.
+// which is a *pagetrie.Unreadable if a page is corrupt, the disk cannot read it, or its file was truncated.
 //
 // It needs no Pin, and ends early if the Store is closed. It reads the files, not their mappings: both show the
 // kernel's page cache, and the pages do not become part of the process's resident memory.
@@ -39,18 +40,18 @@ func (s *Store) Scrub() iter.Seq2[PageCount, error] {
 				}
 			}
 		}
+
+		// A file that was written again with its own bytes has passed so far.
+		if err := s.CheckFiles(); err != nil {
+			yield(0, err)
+		}
 	}
 }
 
-func (s *Store) reverifiableFiles() (files []*backing) {
+func (s *Store) reverifiableFiles() []*backing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := range s.slabs {
-		if b := s.slabs[i].file; b.reverifiable() && b.firstSlab == uint32(i) {
-			files = append(files, b)
-		}
-	}
-	return files
+	return slices.DeleteFunc(s.mappedFilesLocked(), func(b *backing) bool { return !b.reverifiable() })
 }
 
 // livePages returns the positions in [start, end) of b's pages that have not been freed. Corruption of a freed page

@@ -3,6 +3,7 @@ package memstore
 import (
 	"math/bits"
 	"os"
+	"sync"
 	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -241,6 +242,8 @@ type backing struct {
 	settled      bool            // verification on use has ended for this file
 	live         PageCount       // number of its pages that are not freed
 	held         int             // references from layouts; see Store.hold
+	canary       canary
+	closing      sync.Mutex // held by close, and by readers of canary that do not keep the file open
 }
 
 func (b *backing) firstSlot() uint32 { return b.firstSlab * chunkPages }

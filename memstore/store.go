@@ -161,10 +161,8 @@ func (s *Store) Close() error {
 	for s.warming {
 		s.awaitWarmLocked()
 	}
-	for i := range s.slabs {
-		if b := s.slabs[i].file; b != nil && b.firstSlab == uint32(i) {
-			_ = b.file.Close()
-		}
+	for _, b := range s.mappedFilesLocked() {
+		b.close()
 	}
 	return s.arena.close()
 }

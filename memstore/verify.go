@@ -71,7 +71,11 @@ func (b *backing) isVerified(i uint32) bool { return b.verified[i/32].Load()&(1<
 
 func (b *backing) setVerified(i uint32) { b.verified[i/32].Or(1 << (i % 32)) }
 
+// corruptionError returns the error for a page that cannot be read, or does not match its hash.
 func (b *backing) corruptionError(i PageCount) error {
+	if b.wasTruncated() {
+		return fmt.Errorf("read page at offset %d of a checkpoint: %w", b.off+int64(i.Bytes()), b.truncationError())
+	}
 	if b.onCorruption != nil {
 		return b.onCorruption(i)
 	}

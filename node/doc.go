@@ -53,6 +53,7 @@
 //	the audit finds a missed write               state failed, with the canister and the page
 //	the log names an unknown rule set            state failed; it needs a newer program
 //	its files are deleted or replaced            state failed; start it again with an empty directory
+//	a mapped file is truncated or overwritten    state failed; start it again, and it replays its log
 //	a leader's checkpoint contradicts the log    the uncommitted tail is truncated; the replica is reopened
 //	a leadership transfer is stuck               the replica is reopened after three election timeouts
 //	the log is corrupt, or has a gap before it   log and checkpoints are quarantined; the replica is reopened
