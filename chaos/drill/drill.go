@@ -33,6 +33,7 @@ func Drills() []Drill {
 		{"corrupt-leader", "flip bytes in the newest checkpoint of the leader", 0,
 			func(r *harness) error { return corruptCheckpoint(r, true) }},
 		{"corrupt-log", "corrupt the log of a replica: its beginning, its end, its entries", 0, corruptLog},
+		{"rewrite-checkpoint", "copy the checkpoint files of the running leader over themselves", 0, rewriteCheckpoint},
 		{"kill-checkpoint", "SIGKILL a replica repeatedly while it writes a checkpoint", 0, killInCheckpoint},
 		{"kill-merge", "SIGKILL a replica while it merges the files of a checkpoint", 0, killInMerge},
 		{"kill-install", "SIGKILL a replica repeatedly while it receives and installs a checkpoint", 0, killInInstall},
