@@ -1,11 +1,17 @@
 package gostate
 
-import "reflect"
+import (
+	"errors"
+	"reflect"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
+)
 
 // Census describes the size of a program's heap, without visiting all of it.
 type Census struct {
 	// Bytes is the size of all objects. PointerObjects and PointerBytes count those that may hold pointers. These are
-	// the allocator's counters, and include the garbage that has not been swept yet.
+	// the allocator's counters, and include the garbage that has not been swept yet. Bytes leaves out the data that
+	// an upgrade has left behind a second time; see savedTwice.
 	Bytes, PointerObjects, PointerBytes uint64
 	// The allocator does not know what the other objects are, so these two are estimated from samples of the state.
 	// PlainObjects counts those that are not strings. PlainValues counts the fields of their structs, and the entries
@@ -20,25 +26,38 @@ const (
 	censusSample = 16
 	// entryValues is the number of values for which a map's entry counts, apart from its key and element.
 	entryValues = 4
+	// leastSavedBytes is the size of the smallest saved form that Census looks for, and savedPrefix the bytes that
+	// identify one.
+	leastSavedBytes = 1 << 20
+	savedPrefix     = 32
 )
 
 // Census counts the heap. Its cost is proportional to the heap's spans, which have at least 8 KiB each.
 func (s *State) Census() (c Census, err error) {
 	s.begin(Options{Steps: openSteps})
 	err = catchFailure(func() {
-		var objects uint64
-		c, objects = s.countSpans()
+		var objects, saved uint64
+		c, objects, saved = s.countSpans()
 
 		// An object that all elements share is counted for a part of the samples, and so far too often.
 		sampled := (&plainCounter{State: s, seen: map[uint64]bool{}}).count(s.root, censusValues, censusDepth)
 		c.PlainObjects = uint64(min(sampled.objects, float64(objects-c.PointerObjects)))
+		c.Bytes -= savedTwice(c, saved, sampled.text)
 		c.PlainValues = uint64(min(sampled.values, float64(c.Bytes-c.PointerBytes)))
 	})
 	return c, err
 }
 
-// countSpans returns the allocator's counters, and the number of all objects.
-func (s *State) countSpans() (c Census, objects uint64) {
+// savedTwice returns the bytes of a saved form that the heap also has as loaded values. The strings that an upgrade
+// loads point into the saved form, so a single one keeps all of it. text estimates the bytes of all strings. Since its
+// samples may miss long ones, the result is at most the size of the other objects without pointers.
+func savedTwice(c Census, saved uint64, text float64) uint64 {
+	others := c.Bytes - c.PointerBytes - saved
+	return min(saved-uint64(min(text, float64(saved))), others)
+}
+
+// countSpans returns the allocator's counters, the number of all objects, and the bytes of a saved form among them.
+func (s *State) countSpans() (c Census, objects, saved uint64) {
 	if s.spans = s.findSpans(); len(s.spans) == 0 {
 		fail("the memory has no list of the heap's spans")
 	}
@@ -55,13 +74,20 @@ func (s *State) countSpans() (c Census, objects uint64) {
 		if hasPointers := s.uint(span+spanClass, 1)&1 == 0; hasPointers {
 			c.PointerObjects += n
 			c.PointerBytes += bytes
+		} else if bytes >= leastSavedBytes && s.isSavedForm(s.word(span+spanStart)) {
+			saved += bytes
 		}
 	}
-	return c, objects
+	return c, objects, saved
 }
 
-// plainData is an estimate of Census.PlainObjects and Census.PlainValues.
-type plainData struct{ objects, values float64 }
+func (s *State) isSavedForm(at uint64) bool {
+	_, err := state.ReadHeader(s.bytes(at, savedPrefix))
+	return !errors.Is(err, state.ErrNoState)
+}
+
+// plainData is an estimate of Census.PlainObjects and Census.PlainValues, and of the bytes of all strings.
+type plainData struct{ objects, values, text float64 }
 
 // plainCounter estimates plainData from samples.
 type plainCounter struct {
@@ -83,6 +109,7 @@ func (s *plainCounter) count(v value, budget, depth int) (sum plainData) {
 		one := s.count(part, budget/len(parts), depth-1)
 		sum.objects += share * one.objects
 		sum.values += share * one.values
+		sum.text += share * one.text
 	}
 	return sum
 }
@@ -97,6 +124,8 @@ func (s *plainCounter) open(v value) (direct plainData, parts []value, total uin
 			}
 		}
 		return direct, parts, uint64(len(parts))
+	case reflect.String:
+		return plainData{text: float64(s.word(v.at + wordSize))}, nil, 0
 	case reflect.Interface:
 		return direct, []value{s.dynamic(v)}, 1
 	case reflect.Array:

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
 // shapes is a state machine that runs testdata/shapes.
@@ -74,6 +75,34 @@ func (s *shapes) fill(field string, n int) {
 	s.apply(fsm.Message{Kind: fsm.KindUpdate, Canister: "app", Method: "fill", Arg: arg})
 }
 
+func (s *shapes) census() gostate.Census {
+	view := must(s.machine.View(s.t.Context(), fsm.NewestRound))
+	defer view.Release()
+	return recount(nil, view, s.machine.Status().Canisters[0]).heap
+}
+
+// Loaded strings point into the saved form, which therefore stays in the heap. It counts only for them.
+func TestSavedFormIsNotCounted(t *testing.T) {
+	s := startShapes(t)
+	for name, fields := range map[string]map[string]int{
+		"bytes and one string": {"files": 48, "texts": 1},
+		"bytes under keys":     {"values": 100_000},
+		"strings":              {"texts": 100_000},
+		"half of each":         {"files": 24, "texts": 100_000},
+	} {
+		s.change(fsm.KindReinstall)
+		for field, n := range fields {
+			s.fill(field, n)
+		}
+
+		before := s.census().Bytes
+		s.change(fsm.KindUpgrade)
+		if after := s.census().Bytes; after < before*3/4 || after > before*9/8 {
+			t.Errorf("%s: the heap had %d MiB, and has %d MiB after the upgrade", name, before>>20, after>>20)
+		}
+	}
+}
+
 // The warning comes at half of the limit, so the estimate must never be below half of the truth.
 func TestEstimateOfFuel(t *testing.T) {
 	s := startShapes(t)
@@ -83,11 +112,7 @@ func TestEstimateOfFuel(t *testing.T) {
 	} {
 		s.change(fsm.KindReinstall)
 		s.fill(field, n)
-		view := must(s.machine.View(t.Context(), fsm.NewestRound))
-		p := program{heap: recount(nil, view, s.machine.Status().Canisters[0]).heap}
-		if err := view.Release(); err != nil {
-			t.Fatal(err)
-		}
+		p := program{heap: s.census()}
 
 		used := s.change(fsm.KindUpgrade).Fuel
 		ratio := float64(p.fuel()) / float64(used)
