@@ -10,7 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/upgradesize"
 )
 
 // Status returns the node's current status. It works in every state.
@@ -68,6 +70,9 @@ func (n *Node) Status() StatusReport {
 	if m := n.machine(); m != nil {
 		status := m.Status()
 		describeMachine(&s, status)
+		if r != nil && n.cfg.DataDir != "" { // a simulation must not ask the host
+			describeUpgrades(&s, &r.upgradeSizes, &status)
+		}
 		s.Busy, s.SlowQueries = m.timer.busy(status.Running), m.queries.slow()
 		s.Optimizing = m.optimizingFor()
 	}
@@ -99,6 +104,18 @@ func describeMachine(s *StatusReport, m fsm.MachineStatus) {
 	}
 }
 
+// describeUpgrades completes the canisters that describeMachine has listed for m.
+func describeUpgrades(s *StatusReport, sizes *upgradesize.Monitor, m *fsm.MachineStatus) {
+	for i, c := range m.Canisters {
+		report := &s.Canisters[i]
+		report.UpgradeWarning = sizes.Warning(c.ID)
+		report.UpgradeBytes = sizes.Peak(m, c)
+		if report.UpgradeBytes > 0 && s.MemoryLimit == 0 {
+			s.MemoryLimit = hostlimit.AllowedMemory()
+		}
+	}
+}
+
 func describeReplica(s *StatusReport, r *replica) {
 	_, leader := r.raft.LeaderWithID()
 	peer, _ := r.peers.Peer(string(leader))
@@ -112,9 +129,6 @@ func describeReplica(s *StatusReport, r *replica) {
 	}
 	s.ClockWarning, s.TimeAhead = warning, ahead.Seconds()
 	s.Checkpoints = r.checkpointer.status()
-	for i, c := range s.Canisters {
-		s.Canisters[i].UpgradeWarning = r.upgradeSizes.Warning(fsm.CanisterID(c.ID))
-	}
 	s.Joining, _ = r.guards.Joining()
 	r.members.Describe(s)
 	if s.Joining {

@@ -32,11 +32,19 @@ type Machine interface {
 	View(context.Context, fsm.RoundNumber) (*fsm.StateView, error)
 }
 
-// Monitor keeps the warnings for the programs of a state machine. The zero value has none.
+// Monitor keeps the warnings and estimates for the programs of a state machine. The zero value has no warnings.
 type Monitor struct {
 	stop     context.CancelFunc
 	running  sync.WaitGroup
-	warnings atomic.Pointer[map[fsm.CanisterID]string]
+	findings atomic.Pointer[map[fsm.CanisterID]finding]
+}
+
+// finding is the result of a poll for one canister.
+type finding struct {
+	status      fsm.CanisterStatus // when the heap was counted
+	isGoPackage bool
+	heapBytes   uint64 // 0 if the heap cannot be read
+	warning     string
 }
 
 // Start begins to watch machine, until Close.
@@ -46,7 +54,7 @@ func (m *Monitor) Start(machine Machine, logger *slog.Logger) {
 	w := &watcher{machine: machine, logger: logger, counts: map[fsm.CanisterID]*count{}}
 	m.running.Go(func() {
 		for ctxwait.Sleep(ctx, interval) {
-			m.warnings.Store(new(w.poll(ctx)))
+			m.findings.Store(new(w.poll(ctx)))
 		}
 	})
 }
@@ -60,11 +68,13 @@ func (m *Monitor) Close() {
 }
 
 // Warning returns the warning for a canister, or "".
-func (m *Monitor) Warning(id fsm.CanisterID) string {
-	if all := m.warnings.Load(); all != nil {
+func (m *Monitor) Warning(id fsm.CanisterID) string { return m.finding(id).warning }
+
+func (m *Monitor) finding(id fsm.CanisterID) finding {
+	if all := m.findings.Load(); all != nil {
 		return (*all)[id]
 	}
-	return ""
+	return finding{}
 }
 
 // watcher is the state of a Monitor's goroutine.
@@ -89,8 +99,8 @@ func (c *count) isOutdated(now fsm.CanisterStatus) bool {
 	return hasGrown || now.Version != c.status.Version && time.Since(c.time) >= recountAfter
 }
 
-// poll returns the warnings for the newest state.
-func (w *watcher) poll(ctx context.Context) map[fsm.CanisterID]string {
+// poll examines the newest state, and logs new warnings.
+func (w *watcher) poll(ctx context.Context) map[fsm.CanisterID]finding {
 	status := w.machine.Status()
 	large := slices.DeleteFunc(status.Canisters, func(c fsm.CanisterStatus) bool { return c.MemoryBytes < leastBytes })
 	before := w.counts
@@ -104,7 +114,7 @@ func (w *watcher) poll(ctx context.Context) map[fsm.CanisterID]string {
 	}
 	defer view.Release() // an error would recur at the machine's own next release
 
-	warnings := map[fsm.CanisterID]string{}
+	findings := map[fsm.CanisterID]finding{}
 	for _, c := range large {
 		contents, exists := view.Canister(c.ID)
 		if !exists || contents.Module != c.Module {
@@ -115,16 +125,18 @@ func (w *watcher) poll(ctx context.Context) map[fsm.CanisterID]string {
 
 		p := program{name: c.Name, heap: counted.heap, limits: view.CanisterLimits(c.ID), isOld: counted.isOld,
 			clusterRules: status.Rules}
-		if texts := p.warnings(); len(texts) > 0 && counted.heap.Bytes > 0 {
-			warnings[c.ID] = strings.Join(texts, "; ")
-			if counted.logged.IsZero() || time.Since(counted.logged) >= repeatAfter {
-				counted.logged = time.Now()
-				w.logger.Warn("the program is getting too large for an upgrade",
-					"canister", c.Name, "why", warnings[c.ID])
-			}
+		f := finding{status: counted.status, isGoPackage: counted.layout != nil, heapBytes: counted.heap.Bytes}
+		if f.heapBytes > 0 {
+			f.warning = strings.Join(p.warnings(), "; ")
+		}
+		findings[c.ID] = f
+
+		if f.warning != "" && (counted.logged.IsZero() || time.Since(counted.logged) >= repeatAfter) {
+			counted.logged = time.Now()
+			w.logger.Warn("the program is getting too large for an upgrade", "canister", c.Name, "why", f.warning)
 		}
 	}
-	return warnings
+	return findings
 }
 
 // recount returns the count of a canister's heap. It reuses last, which may be nil, unless that is outdated. A heap

@@ -129,7 +129,7 @@ func TestWarningFollowsStateAndLimits(t *testing.T) {
 	w := &watcher{machine: s.machine, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	want := func(when, text string) {
 		t.Helper()
-		if got := w.poll(t.Context())[1]; (got == "") != (text == "") || !strings.Contains(got, text) {
+		if got := w.poll(t.Context())[1].warning; (got == "") != (text == "") || !strings.Contains(got, text) {
 			t.Errorf("%s: warning %q, want %q", when, got, text)
 		}
 	}

@@ -61,6 +61,9 @@ type StatusReport struct {
 	TimeAhead    float64 `json:"time_ahead_seconds,omitempty"`
 	// DiskWarning is set while writes of the log are slow or hang.
 	DiskWarning string `json:"disk_warning,omitempty"`
+	// MemoryLimit is the least of GOMEMLIMIT and the memory of the cgroup and the host, in bytes. It is set only if a
+	// canister has UpgradeBytes.
+	MemoryLimit uint64 `json:"memory_limit_bytes,omitempty"`
 	Sessions    uint64 `json:"sessions"`
 	// Messages counts the messages that this process has applied.
 	Messages    uint64           `json:"messages"`
@@ -173,6 +176,8 @@ type CanisterReport struct {
 	Heartbeat bool   `json:"heartbeat,omitempty"`
 	// UpgradeWarning is set if an upgrade of this Go package may need half of a limit or more. It is an estimate.
 	UpgradeWarning string `json:"upgrade_warning,omitempty"`
+	// UpgradeBytes estimates the memory that the replica needs for an upgrade of this Go package. It is 0 for a small one.
+	UpgradeBytes uint64 `json:"upgrade_bytes,omitempty"`
 }
 
 // PeerReport is one peer in a StatusReport.

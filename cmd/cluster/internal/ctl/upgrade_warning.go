@@ -40,6 +40,8 @@ type inspection struct {
 // upgradeInspected is upgrade for a caller that has inspected the canister and its module.
 func (o *ClientOptions) upgradeInspected(c *cobra.Command, name string, m fsm.Message, i inspection) error {
 	before, inspectErr := i.canister, i.err
+	printUpgradeWarnings(c, name, o.MemoryWarnings(c, name)) // afterwards, no replica may be left to ask
+
 	log := o.markUpgradeLog(c, m.Module)
 	o.observe = (&upgradeSteps{command: c, name: name, endCompiling: o.endCompiling}).observe
 	round, err := o.commitChange(c, name, m)
@@ -59,10 +61,14 @@ func (o *ClientOptions) upgradeInspected(c *cobra.Command, name string, m fsm.Me
 		warnings = append(warnings,
 			"could not check whether the upgrade discarded unsaved state or removed methods: "+inspectErr.Error())
 	}
+	printUpgradeWarnings(c, name, warnings)
+	return nil
+}
+
+func printUpgradeWarnings(c *cobra.Command, name string, warnings []string) {
 	for _, warning := range warnings {
 		cli.Printf(c.ErrOrStderr(), "warning: %s: %s\n", name, cli.Escape(warning, ""))
 	}
-	return nil
 }
 
 // upgradeWarnings describes the methods that the upgrade m removed, and the state that it discarded. With an error, it
@@ -197,11 +203,9 @@ func preferLeader(ctx context.Context, client *node.Client, addresses []string) 
 
 func readCanister(ctx context.Context, held *node.HeldState, name string) (*inspectedCanister, error) {
 	var ids []uint64
-	for _, part := range held.Canisters {
-		// A name takes precedence over a principal, as it does on the replicas.
-		if part.Name == name || ids == nil && canister.PrincipalText(canister.Principal(part.Number)) == name {
-			ids = []uint64{part.Number}
-		}
+	identify := func(p node.PartReport) (uint64, string) { return p.Number, p.Name }
+	if part, found := findCanister(held.Canisters, name, identify); found {
+		ids = []uint64{part.Number}
 	}
 	reply, err := held.ReadState(ctx, node.ReadRequest{Canisters: ids})
 	if err != nil {

@@ -29,8 +29,8 @@ type Report struct {
 	Verdict Verdict `json:"verdict"`
 	// Refusal says why the upgrade has failed.
 	Refusal string `json:"refusal,omitempty"`
-	// Warnings has the edits that the new version could not judge, and the methods that it lacks. They do not affect
-	// the verdict.
+	// Warnings has the edits that the new version could not judge, the methods that it lacks, and the replicas that may
+	// lack memory. They do not affect the verdict.
 	Warnings []string `json:"warnings,omitempty"`
 	// Fuel is what the upgrade has used of MaxFuel.
 	Fuel    uint64 `json:"fuel"`

@@ -1,0 +1,76 @@
+package ctl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// MemoryWarnings returns a warning if an upgrade of the named program may need more memory than a replica has. A
+// replica that does not answer is left out: the upgrade reports a cluster that cannot be reached.
+func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string) []string {
+	brief := *o
+	brief.timeout = min(o.timeout, silentAfter)
+	addresses, err := brief.Addresses(c)
+	if err != nil {
+		return nil
+	}
+	client, err := brief.clientOf(c, addresses)
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+
+	// A small program has no estimate. Its upgrade need not wait for peers that this machine may not reach.
+	hasEstimate := func(r replicaStatus) bool { return r.upgradeBytes(name) > 0 }
+	if !slices.ContainsFunc(ask(c, &brief, client, addresses), hasEstimate) {
+		return nil
+	}
+	return askAll(c, &brief, client, addresses).members().memoryWarnings(name)
+}
+
+func (s clusterStatus) memoryWarnings(name string) []string {
+	var short []string
+	var most uint64
+	for _, r := range s {
+		if need := r.upgradeBytes(name); need > 0 && r.Status.MemoryLimit > 0 && need > r.Status.MemoryLimit {
+			short = append(short, fmt.Sprintf("%s has %d MiB", r.ID, r.Status.MemoryLimit>>20))
+			most = max(most, need)
+		}
+	}
+	if len(short) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the upgrade may need about %d MiB of memory on a replica, but %s (by GOMEMLIMIT, "+
+		"the cgroup or the host). A replica that is killed for that runs the upgrade again at every start, until it "+
+		"gets more", most>>20, strings.Join(short, ", "))}
+}
+
+// upgradeBytes returns the replica's estimate for a program, given by name or principal, or 0.
+func (r replicaStatus) upgradeBytes(name string) uint64 {
+	if r.Status == nil {
+		return 0
+	}
+	c, _ := findCanister(r.Status.Canisters, name, func(c node.CanisterReport) (uint64, string) { return c.ID, c.Name })
+	return c.UpgradeBytes
+}
+
+// findCanister returns the element of list that has the given name or principal. identify returns an element's number
+// and name. A name takes precedence over a principal, as it does on the replicas.
+func findCanister[T any](list []T, name string, identify func(T) (uint64, string)) (match T, found bool) {
+	for _, element := range list {
+		number, own := identify(element)
+		if own == name {
+			return element, true
+		}
+		if canister.PrincipalText(canister.Principal(number)) == name {
+			match, found = element, true
+		}
+	}
+	return match, found
+}
