@@ -34,6 +34,7 @@
 //	internal/propose      batching, round time and read index
 //	internal/outcalls     HTTP outcalls of canisters, and agreement on their responses
 //	internal/periodic     the leader's calls of methods under //lockstep:every
+//	internal/crashloop    the round in which a replica keeps dying
 //	internal/statesync    incremental checkpoint transfer
 //	internal/upgradesize  warnings before a Go package is too large for an upgrade
 //	internal/membership   cluster identity, bootstrap and membership changes

@@ -36,7 +36,7 @@ func (env *diskEnvironment) Open(stop func(error)) (*Parts, error) {
 	p := &Parts{Marker: env.dir, Now: time.Now, Close: func() error { return nil }}
 	for _, step := range []func(*Parts) error{
 		func(p *Parts) error { return env.openMachine(p, stop) },
-		env.openCheckpoints, env.openLog, env.openCommitHint, env.checkMembers, env.openNetwork,
+		env.openCheckpoints, env.openLog, env.openCommitHint, env.openCrashLoop, env.checkMembers, env.openNetwork,
 	} {
 		if err := step(p); err != nil {
 			return nil, errors.Join(err, p.close(nil))

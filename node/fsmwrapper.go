@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/internal/crashloop"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 )
@@ -51,6 +52,8 @@ type machineHooks struct {
 	onRound func(*raft.Log)
 	// configured is called with each committed configuration.
 	configured func(index uint64, c raft.Configuration)
+	// crashLoop is told of each round and restored checkpoint. It may be nil.
+	crashLoop *crashloop.Monitor
 }
 
 func newFSMWrapper(p *Parts, metrics *telemetry.Metrics, clocks *propose.Clocks, hooks machineHooks) *fsmWrapper {
@@ -66,6 +69,10 @@ func newFSMWrapper(p *Parts, metrics *telemetry.Metrics, clocks *propose.Clocks,
 
 // Apply implements raft.FSM.
 func (c *fsmWrapper) Apply(entry *raft.Log) any {
+	if c.crashLoop.Watches() {
+		c.crashLoop.Begin(entry, uint64(c.Latest().Round)+1)
+	}
+
 	c.timer.begin()
 	c.running.Store(entry.Index)
 	response := c.Machine.Apply(entry)
@@ -80,6 +87,7 @@ func (c *fsmWrapper) Apply(entry *raft.Log) any {
 		c.metrics.Tracer.Applied(entry, result)
 
 		c.clocks.Applied(result.Time)
+		c.crashLoop.Passed(entry.Index)
 		c.onRound(entry)
 		c.appliedBytes.Add(uint64(len(entry.Data)))
 		select {
@@ -148,7 +156,9 @@ func (c *fsmWrapper) Snapshot() (raft.FSMSnapshot, error) {
 func (c *fsmWrapper) Restore(from io.ReadCloser) error {
 	err := c.Machine.Restore(from)
 	if err == nil {
-		c.restored.Store(uint64(c.Status().Round))
+		status := c.Status()
+		c.restored.Store(uint64(status.Round))
+		c.crashLoop.Passed(status.Index)
 	}
 	return err
 }

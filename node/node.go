@@ -7,10 +7,12 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/crashloop"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
@@ -31,6 +33,8 @@ type resources struct {
 	logBuffer *telemetry.LogBuffer // nil without a client port
 	// clientAddr is where the client port listens, or "".
 	clientAddr string
+	// crashLoop belongs to the newest replica. It is nil in a node from StartOn.
+	crashLoop atomic.Pointer[crashloop.Monitor]
 }
 
 // loadMembers replaces the configured peers with the stored membership, if there is one.

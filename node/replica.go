@@ -106,7 +106,7 @@ func (r *replica) openMachine() (err error) {
 	if err != nil {
 		return err
 	}
-	hooks := machineHooks{onRound: r.applied, configured: r.members.Configured}
+	hooks := machineHooks{onRound: r.applied, configured: r.members.Configured, crashLoop: r.crashLoop.Load()}
 	r.machine = newFSMWrapper(p, r.metrics, r.clocks, hooks)
 	return nil
 }
@@ -258,6 +258,8 @@ func (e *UnfinishedError) Error() string {
 func (r *replica) close(reason error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
+	r.crashLoop.Load().Close() // first: a round that is abandoned below is no death
+
 	var errs []error
 	if r.sync != nil {
 		r.sync.Abort()

@@ -35,6 +35,7 @@ func (n *Node) Status() StatusReport {
 		CheckpointsTaken: n.metrics.CheckpointsTaken.Load(),
 		Installed:        n.metrics.CheckpointsInstalled.Load(),
 		Corruption:       corruption,
+		CrashLoop:        n.crashLoop.Load().Report(),
 		SetAside:         quarantined,
 		Transfers:        n.transfers.Reports(),
 		Tracker:          string(n.cfg.Tracker),

@@ -15,6 +15,7 @@
 //	joining       exists until a new replica has caught up; node.json records this too
 //	raft.db       log, term and vote, with checksums (packages logstore and raftguard)
 //	commit        the newest entry known to be committed; a hint that may be deleted
+//	deaths        the round in which the replica has died (package crashloop); likewise a hint
 //	checkpoints/  a snapshot.Store
 //	  checkpoint-INDEX-TERM-N/          a checkpoint, with a file named manifest
 //	  damaged-checkpoint-INDEX-TERM-N/  a quarantined checkpoint

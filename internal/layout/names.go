@@ -22,6 +22,7 @@ const (
 	JoiningFile    = "joining"
 	LogFile        = "raft.db"
 	CommitFile     = "commit"
+	DeathsFile     = "deaths"
 	CheckpointsDir = "checkpoints"
 	ModulesDir     = "modules"
 	EvidenceDir    = "evidence"

@@ -14,6 +14,8 @@ type (
 	StatusReport = wire.StatusReport
 	// BusyReport names the canister methods that delay the next round.
 	BusyReport = wire.BusyReport
+	// CrashLoopReport describes a round in which a replica keeps dying.
+	CrashLoopReport = wire.CrashLoopReport
 	// CanisterReport describes one canister in a StatusReport.
 	CanisterReport = wire.CanisterReport
 	// CheckpointStatus describes a node's checkpoints.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
@@ -167,16 +168,21 @@ func (d *Dir) initialize(want Meta) error {
 	if err != nil {
 		return fmt.Errorf("read data folder: %w", err)
 	}
+	hints := []string{CommitFile, layout.DeathsFile}
 	for _, e := range entries {
-		if !leftByInitialize(e.Name()) && !fsutil.IsClutter(e.Name()) && e.Name() != CommitFile {
+		if !leftByInitialize(e.Name()) && !fsutil.IsClutter(e.Name()) && !slices.Contains(hints, e.Name()) {
 			return &DataDirError{d.Path,
 				fmt.Sprintf("holds %s and no %s: it is not a node's folder; name an empty one", e.Name(), MetaFile)}
 		}
 	}
-	// Remove a leftover commit hint, which may come from another cluster.
-	if err := os.RemoveAll(d.File(CommitFile)); err != nil {
-		return err
+
+	// Leftover hints may come from another cluster.
+	for _, name := range hints {
+		if err := os.RemoveAll(d.File(name)); err != nil {
+			return err
+		}
 	}
+
 	if err := WriteFileSynced(d.File(JoiningFile), nil); err != nil {
 		return err
 	}

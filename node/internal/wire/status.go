@@ -14,6 +14,8 @@ type StatusReport struct {
 	Reason string `json:"reason,omitempty"`
 	// Divergence is set in the state diverged.
 	Divergence *DivergenceReport `json:"divergence,omitempty"`
+	// CrashLoop is set if the replica has died repeatedly in a round that it has still to finish.
+	CrashLoop *CrashLoopReport `json:"crash_loop,omitempty"`
 	// Identity is the cluster identity. It is empty until the replica knows that it is final.
 	Identity string `json:"identity,omitempty"`
 	// Origin is the provisional cluster identity of a replica restored from a backup, until Identity is known. The
@@ -156,6 +158,14 @@ type DivergenceReport struct {
 	FoundAt  uint64 `json:"found_at"`
 	Own      string `json:"own"`
 	Attested string `json:"attested"`
+}
+
+// CrashLoopReport describes a round in which a replica's process keeps dying, usually for lack of memory.
+type CrashLoopReport struct {
+	Round  uint64 `json:"round"`
+	Deaths int    `json:"deaths"`
+	// Calls names the round's messages, such as "bank.Deposit" or "upgrade of bank".
+	Calls []string `json:"calls"`
 }
 
 // CanisterReport is one canister in a StatusReport.

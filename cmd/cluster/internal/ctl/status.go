@@ -243,8 +243,8 @@ func (s clusterStatus) troubles() []string {
 	if answered && !s.led() {
 		lines = append(lines, "No replica that answers is the leader: updates wait.")
 	}
-	return slices.Concat(lines, s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(), s.accessTroubles(),
-		s.transfers(), s.upgradeWarnings())
+	return slices.Concat(lines, s.crashLoops(), s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(),
+		s.accessTroubles(), s.transfers(), s.upgradeWarnings())
 }
 
 // led reports whether any replica is the leader.

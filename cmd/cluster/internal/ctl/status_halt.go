@@ -10,12 +10,13 @@ import (
 
 // HaltAdvice describes a cluster that failed replicas have stopped, as cluster status does. It returns nil unless a
 // majority has failed in the same round.
-func HaltAdvice(reports []node.StatusReport) []string {
-	var s clusterStatus
+func HaltAdvice(reports []node.StatusReport) []string { return statusOf(reports).members().halt() }
+
+func statusOf(reports []node.StatusReport) (s clusterStatus) {
 	for _, r := range reports {
 		s = append(s, replicaStatus{ID: r.Node, Status: &r})
 	}
-	return s.members().halt()
+	return s
 }
 
 // halt returns advice if a majority has failed in the same round, and no replica has applied that round. A majority is
@@ -28,11 +29,15 @@ func (s clusterStatus) halt() []string {
 	if 2*len(failed) <= len(s) || round == 0 {
 		return nil
 	}
-	from := failed[0].Status
-	lines := []string{fmt.Sprintf("%d of %d replicas have FAILED IN ROUND %d, and the cluster is stopped. "+
+	advice := fmt.Sprintf("%d of %d replicas have FAILED IN ROUND %d, and the cluster is stopped. "+
 		"If the reason is a fault or limit of the hosts, fix it and start the replicas again. Otherwise stop all "+
 		"replicas, make new folders with the rounds before it, and start the replicas with them:",
-		len(failed), len(s), round+1)}
+		len(failed), len(s), round+1)
+	return append([]string{advice}, rescueUpTo(failed[0].Status, round)...)
+}
+
+// rescueUpTo returns the commands that make new folders for all members from one replica's rounds up to the given one.
+func rescueUpTo(from *node.StatusReport, round uint64) (lines []string) {
 	var members []string
 	for _, p := range from.Peers {
 		members = append(members, p.ID)
@@ -43,5 +48,5 @@ func (s clusterStatus) halt() []string {
 			fmt.Sprintf("  %s --to %d", node.Rescue(from.DataDir, folder, from.Cluster, id, members), round))
 	}
 	return append(lines, fmt.Sprintf("For cluster up, one command makes the folder for --data:\n"+
-		"  cluster import %q --to %d --data ./rescued --nodes %d", from.DataDir, round, len(s)))
+		"  cluster import %q --to %d --data ./rescued --nodes %d", from.DataDir, round, len(members)))
 }

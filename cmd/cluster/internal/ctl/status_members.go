@@ -55,6 +55,9 @@ func (s clusterStatus) wayOut() []string {
 	if lines := s.halt(); lines != nil {
 		return lines
 	}
+	if lines := s.crashLoopRescue(); lines != nil {
+		return lines
+	}
 	if lines := s.replacements(); lines != nil {
 		return lines
 	}

@@ -16,7 +16,7 @@ import (
 type survey struct {
 	member  string // the address of the first member
 	led     bool   // all members run and follow one leader
-	failure error  // the reasons of the failed replicas, or nil
+	failure error  // the reasons of the replicas that have failed or keep dying, or nil
 	final   bool   // failure is set, and waiting would add nothing to it
 }
 
@@ -43,6 +43,13 @@ func (s *survey) update(ctx context.Context, client *node.Client, nodes []string
 	if len(failed) > 0 {
 		s.final, s.failure = failureOf(failed, running, answered)
 		return
+	}
+
+	// Such a cluster is never ready, and this is the reason to report when the wait ends.
+	if lines := ctl.CrashLoopAdvice(running); lines != nil {
+		s.failure = errors.New(strings.Join(lines, "\n"))
+	} else if answered {
+		s.failure = nil
 	}
 	s.led = answered && !slices.ContainsFunc(running, func(r node.StatusReport) bool {
 		return r.Leader == "" || r.Leader != running[0].Leader

@@ -19,14 +19,17 @@ func TestSurveyNamesFailedReplicas(t *testing.T) {
 	follows := func(round uint64) *node.StatusReport {
 		return &node.StatusReport{State: node.StateRunning, Leader: "n3", Round: round}
 	}
+	dying := follows(4)
+	dying.CrashLoop = &node.CrashLoopReport{Round: 5, Deaths: 2, Calls: []string{"app.Grow"}}
 	type replicas = []*node.StatusReport // nil for a replica that does not answer
 	for name, c := range map[string]struct {
 		replicas   replicas
 		led, final bool
 		failure    string
 	}{
-		"healthy":    {replicas: replicas{follows(5), follows(5), follows(5)}, led: true, failure: "^<nil>$"},
-		"one silent": {replicas: replicas{nil, follows(5), follows(5)}, failure: "^<nil>$"},
+		"healthy":         {replicas: replicas{follows(5), follows(5), follows(5)}, led: true, failure: "^<nil>$"},
+		"one silent":      {replicas: replicas{nil, follows(5), follows(5)}, failure: "^<nil>$"},
+		"one keeps dying": {replicas: replicas{nil, dying, follows(4)}, failure: "^n2 HAS DIED 2 TIMES IN ROUND 5"},
 		"minority, others have passed its round": {replicas: replicas{failed(4), follows(5), follows(5)},
 			final: true, failure: "^n1 has failed: disk full$"},
 		"minority, others may fail too": {replicas: replicas{failed(4), follows(4), follows(3)},
