@@ -95,7 +95,7 @@ func (c *checkpointer) quitting() bool { return c.ctx.Err() != nil }
 func (c *checkpointer) run() {
 	var polls <-chan time.Time
 	if c.mapper != nil {
-		polls = time.Tick(c.mapper.policy.interval)
+		polls = time.Tick(c.mapper.policy.Interval)
 	}
 
 	last := c.machine.restored.Load()

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
+	"github.com/lockstep-raft/lockstep/node/internal/mapping"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
@@ -299,7 +300,7 @@ func (c *Config) validateReplica(errs *problems) {
 	if !slices.Contains([]string{"", "auto", "on", "off"}, c.MapState) {
 		errs.add("MapState (--map-state) is %q, must be auto, on or off", c.MapState)
 	}
-	errs.duration("MapQuiet", cmp.Or(c.MapQuiet, defaultMapQuiet), 3*time.Millisecond, time.Hour)
+	errs.duration("MapQuiet", cmp.Or(c.MapQuiet, mapping.DefaultQuiet), 3*time.Millisecond, time.Hour)
 	errs.duration("ElectionTimeout", c.ElectionTimeout, 20*time.Millisecond, time.Minute)
 	errs.duration("RequestTimeout", c.RequestTimeout, time.Millisecond, time.Hour)
 	errs.duration("StopGrace", c.StopGrace, 0, 30*time.Second)

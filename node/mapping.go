@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/node/internal/mapping"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -30,7 +31,7 @@ type mapper struct {
 	cfg     *Config
 	machine *fsm.Machine
 	peers   *membership.PeerTable
-	policy  mapPolicy
+	policy  mapping.Policy
 }
 
 // newMapper returns nil if the replica never maps its state. One without a data directory, as in a simulation, maps
@@ -47,7 +48,7 @@ func newMapper(r *replica) *mapper {
 		hostMemory = hostlimit.Memory()
 	}
 	return &mapper{cfg: &r.cfg, machine: r.parts.Outcalls, peers: r.peers,
-		policy: newMapPolicy(cmp.Or(r.cfg.MapQuiet, defaultMapQuiet), hostMemory)}
+		policy: mapping.NewPolicy(cmp.Or(r.cfg.MapQuiet, mapping.DefaultQuiet), hostMemory)}
 }
 
 // threshold returns the size above which a mapping takes a memory.
@@ -75,16 +76,16 @@ func (c *checkpointer) mapIfDue() (round uint64) {
 		return 0
 	}
 
-	action := m.policy.next(footprint)
-	if action == mapNewCheckpoint {
+	action := m.policy.Next(footprint)
+	if action == mapping.MapNewCheckpoint {
 		round, err = c.takeForMapping(footprint)
 	}
-	if err == nil && action != mapNothing {
+	if err == nil && action != mapping.Nothing {
 		err = c.mapState(action)
 	}
 
 	if err != nil && !c.quitting() {
-		m.policy.failed()
+		m.policy.Failed()
 		c.logger.Info("mapping of the state postponed", "why", err)
 	}
 	return round
@@ -108,11 +109,11 @@ func (c *checkpointer) takeForMapping(f fsm.Footprint) (round uint64, _ error) {
 	return round, nil
 }
 
-func (c *checkpointer) mapState(action mapAction) (err error) {
+func (c *checkpointer) mapState(action mapping.Action) (err error) {
 	start := time.Now()
 	message := "state copied to memory, to release the files that checkpoints have replaced"
 	var checkpoint *snapshot.Checkpoint
-	if action != unmap {
+	if action != mapping.Unmap {
 		message = "state mapped from its checkpoint"
 		if checkpoint, err = c.openNewest(); err != nil {
 			return err

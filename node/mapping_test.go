@@ -163,8 +163,8 @@ func TestOnlyARealReplicaReadsTheHostsMemory(t *testing.T) {
 	for _, dir := range []string{"", "data"} {
 		cfg := Config{DataDir: dir, MapState: "on"}
 		m := newMapper(&replica{resources: &resources{cfg: cfg}, parts: &Parts{Outcalls: new(fsm.Machine)}})
-		if (m.policy.hostMemory > 0) != (dir != "") {
-			t.Errorf("with the data folder %q, the host has %d bytes", dir, m.policy.hostMemory)
+		if (m.policy.HostMemory > 0) != (dir != "") {
+			t.Errorf("with the data folder %q, the host has %d bytes", dir, m.policy.HostMemory)
 		}
 	}
 }

@@ -1,4 +1,5 @@
-package node
+// Package mapping decides when a replica maps its state from a checkpoint.
+package mapping
 
 import (
 	"time"
@@ -7,7 +8,7 @@ import (
 )
 
 const (
-	defaultMapQuiet = 6 * time.Second
+	DefaultQuiet = 6 * time.Second
 	// pollsPerQuiet is the number of the policy's intervals in Config.MapQuiet.
 	pollsPerQuiet = 3
 	// maxPolls bounds the quiet time that a mapping waits for: five minutes by default.
@@ -26,20 +27,20 @@ const (
 	unmapShare = 18
 )
 
-type mapAction int
+type Action int
 
 const (
-	mapNothing mapAction = iota
-	mapNewest            // map the newest checkpoint
-	mapNewCheckpoint
-	unmap // copy the mapped pages to memory
+	Nothing   Action = iota
+	MapNewest        // map the newest checkpoint
+	MapNewCheckpoint
+	Unmap // copy the mapped pages to memory
 )
 
-// mapPolicy decides when a replica maps its state. It counts time in polls, one for each interval.
-type mapPolicy struct {
-	interval time.Duration
-	// hostMemory is the memory of the host or the cgroup in bytes, or 0 if it is unknown.
-	hostMemory uint64
+// Policy decides when a replica maps its state. It counts time in polls, one for each interval.
+type Policy struct {
+	Interval time.Duration
+	// HostMemory is the memory of the host or the cgroup in bytes, or 0 if it is unknown.
+	HostMemory uint64
 	// quiet counts the quiet polls since the last burst or mapping, and wait is how many a mapping needs. Each mapping
 	// doubles that, since the next burst may undo it. A long rest resets it.
 	quiet, wait int
@@ -48,12 +49,12 @@ type mapPolicy struct {
 	mustSave bool
 }
 
-func newMapPolicy(quiet time.Duration, hostMemory int64) mapPolicy {
-	return mapPolicy{interval: quiet / pollsPerQuiet, hostMemory: uint64(max(hostMemory, 0)), wait: pollsPerQuiet}
+func NewPolicy(quiet time.Duration, hostMemory int64) Policy {
+	return Policy{Interval: quiet / pollsPerQuiet, HostMemory: uint64(max(hostMemory, 0)), wait: pollsPerQuiet}
 }
 
-// next returns what to do after a poll of the state.
-func (p *mapPolicy) next(f fsm.Footprint) mapAction {
+// Next returns what to do after a poll of the state.
+func (p *Policy) Next(f fsm.Footprint) Action {
 	p.quiet++
 	if f.Changed > quietBytes {
 		p.quiet = 0
@@ -63,14 +64,14 @@ func (p *mapPolicy) next(f fsm.Footprint) mapAction {
 	}
 	if p.skip > 0 {
 		p.skip--
-		return mapNothing
+		return Nothing
 	}
 
 	// A load that rewrites most pages would replace the next files too, and fault on every page again.
 	rewritesMost := p.quiet == 0 && f.Private >= f.Large/2
 	// In a cluster that has lost voters, a mapped memory of any size no longer counts as large.
 	size := max(f.Large, f.Mapped)
-	hasRoomToUnmap := p.hostMemory == 0 || size <= p.hostMemory/unmapShare
+	hasRoomToUnmap := p.HostMemory == 0 || size <= p.HostMemory/unmapShare
 
 	switch {
 	case p.quiet >= p.wait && f.Private > f.Large/privateShare:
@@ -78,21 +79,21 @@ func (p *mapPolicy) next(f fsm.Footprint) mapAction {
 		p.wait = min(2*p.wait, maxPolls)
 		if p.mustSave || f.Unsaved > f.Private/unsavedShare {
 			p.mustSave = false
-			return mapNewCheckpoint
+			return MapNewCheckpoint
 		}
-		return mapNewest
+		return MapNewest
 
 	case f.Replaced <= size/replacedShare:
-		return mapNothing
+		return Nothing
 
 	case hasRoomToUnmap && (f.Large == 0 || rewritesMost):
-		return unmap
+		return Unmap
 	}
-	return mapNewest
+	return MapNewest
 }
 
-// failed postpones the next attempt.
-func (p *mapPolicy) failed() {
+// Failed postpones the next attempt.
+func (p *Policy) Failed() {
 	p.quiet = 0
 	p.skip = p.wait
 	p.wait = min(2*p.wait, maxPolls)

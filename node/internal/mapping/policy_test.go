@@ -1,4 +1,4 @@
-package node
+package mapping
 
 import (
 	"strings"
@@ -45,14 +45,14 @@ func TestMapPolicy(t *testing.T) {
 		"failure":                     {"BsssFssssssssssss", "...m...........c"},
 		"failure under load":          {"RFRRRRFRRRRRRR", "u...u......u"},
 	} {
-		p := newMapPolicy(defaultMapQuiet, unmapShare*large)
+		p := NewPolicy(DefaultQuiet, unmapShare*large)
 		var got []byte
 		for _, poll := range tc.polls {
 			if poll == 'F' {
-				p.failed()
+				p.Failed()
 				continue
 			}
-			got = append(got, ".mcu"[p.next(states[poll])])
+			got = append(got, ".mcu"[p.Next(states[poll])])
 		}
 		if string(got) != tc.want {
 			t.Errorf("%s: %s gives %s, want %s", name, tc.polls, got, tc.want)
