@@ -10,7 +10,7 @@ import (
 // Footprint says what MapCheckpoint would gain. It is not replicated. All fields are in bytes, and count only pages
 // that are not zero.
 type Footprint struct {
-	// Large is the size of the memories that MapCheckpoint would map.
+	// Large is the size of the memories of more than the given size.
 	Large uint64
 	// Private is their part that is not mapped from files, and Unsaved their part that the last checkpoint lacks.
 	Private, Unsaved uint64

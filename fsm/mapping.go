@@ -40,10 +40,10 @@ const (
 // errOvertaken ends a mapping that cannot follow a change.
 var errOvertaken = errors.New("a program, its snapshots or the whole state were replaced meanwhile")
 
-// MapCheckpoint maps the memories of more than above bytes from c, and frees their copies. c must be the last
-// checkpoint that the machine has written or restored. It may be older than the state: the pages that differ, and all
-// other memories, stay in memory. If c is nil, nothing is mapped afterwards. The caller must have c to itself, and
-// closes it.
+// MapCheckpoint maps the memories of more than above bytes from c, and those that are mapped already. It frees their
+// copies. c must be the last checkpoint that the machine has written or restored. It may be older than the state: the
+// pages that differ, and all other memories, are copied, and so exist twice until the switch. If c is nil, nothing is
+// mapped afterwards. The caller must have c to itself, and closes it.
 //
 // It runs concurrently with rounds, and returns how long it has held them up for the switch. No root changes, but View
 // has no older states afterwards. After an error, the state is as before. Corruption of c quarantines it, and does not
@@ -74,7 +74,9 @@ func (m *Machine) beginMapping(ctx context.Context, c *snapshot.Checkpoint, abov
 	next := &worldCopy{from: p.world, saved: p.world.since(), canisters: map[CanisterID]recordCopy{}}
 	var names []string
 	for _, memory := range p.world.memories(&p.state) {
-		if _, isSaved := next.saved[memory.name]; c != nil && isSaved && memory.version.Size.Bytes() > above {
+		_, isSaved := next.saved[memory.name]
+		_, isMapped := p.world.mapped[memory.name] // a copy would take more memory than it has now
+		if c != nil && isSaved && (isMapped || memory.version.Size.Bytes() > above) {
 			names = append(names, memory.name)
 		}
 	}

@@ -75,6 +75,13 @@ func TestMappingFreesTheCopiesOfLargeMemories(t *testing.T) {
 	}
 }
 
+func TestMappedMemoriesStayMapped(t *testing.T) {
+	r := filledReplica(t).mapped(0).mapped(1 << 30)
+	if f := r.footprint(0); f.Private != 0 {
+		t.Errorf("%+v, want no private pages", f)
+	}
+}
+
 // Two replicas get the same rounds, and one of them maps its state again and again, concurrently.
 func TestRootsDoNotDependOnMappings(t *testing.T) {
 	plain, mapping := puppetsUnder(t, Rules5, "a", "b"), puppetsUnder(t, Rules5, "a", "b")

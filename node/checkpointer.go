@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/internal/mapping"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/raftguard"
@@ -27,6 +29,7 @@ type checkpointer struct {
 	machine *fsmWrapper
 	raft    *raft.Raft
 	store   Checkpoints
+	log     raft.LogStore
 	logger  *slog.Logger
 	metrics *telemetry.Metrics
 	disk    *telemetry.DiskMonitor
@@ -36,7 +39,7 @@ type checkpointer struct {
 	// failed is called after a failed checkpoint, to check whether the data directory still exists.
 	failed func()
 	// mapper is nil if the replica never maps its state.
-	mapper *mapper
+	mapper *mapping.Mapper
 
 	// asked receives requests for an immediate checkpoint. Each request is a channel, which is closed after the
 	// attempt.
@@ -56,11 +59,12 @@ type checkpointer struct {
 
 func newCheckpointer(every uint64, r *replica) *checkpointer {
 	ctx, quit := context.WithCancel(context.Background())
-	return &checkpointer{
+	c := &checkpointer{
 		every:   every,
 		machine: r.machine,
 		raft:    r.raft,
 		store:   r.checkpoints,
+		log:     r.parts.Logs,
 		logger:  r.logger,
 		budget:  newLogSizeLimit(&r.cfg, r.checkpoints),
 		metrics: r.metrics,
@@ -69,10 +73,11 @@ func newCheckpointer(every uint64, r *replica) *checkpointer {
 		stop:    r.fence.Stop,
 		failed:  r.watcher.CheckNow,
 		asked:   make(chan chan struct{}),
-		mapper:  newMapper(r),
 		ctx:     ctx,
 		quit:    quit,
 	}
+	c.mapper = c.newMapper(r)
+	return c
 }
 
 func (c *checkpointer) start() { c.loop.Go(c.run) }
@@ -95,15 +100,16 @@ func (c *checkpointer) quitting() bool { return c.ctx.Err() != nil }
 func (c *checkpointer) run() {
 	var polls <-chan time.Time
 	if c.mapper != nil {
-		polls = time.Tick(c.mapper.policy.Interval)
+		polls = time.Tick(c.mapper.Interval())
 	}
 
-	last := c.machine.restored.Load()
+	restored := c.machine.restored.Load()
+	last := c.resumeSchedule(restored)
 	for !c.quitting() {
 		replace := false
 		select {
 		case <-polls:
-			last = max(last, c.mapIfDue())
+			c.mapper.Poll(c.ctx)
 			continue
 		case tried := <-c.asked:
 			if saved, ok := c.take(); ok {
@@ -119,7 +125,10 @@ func (c *checkpointer) run() {
 		}
 
 		round := uint64(c.machine.Latest().Round)
-		last = max(last, c.machine.restored.Load()) // a checkpoint from the leader counts too
+		if installed := c.machine.restored.Load(); installed != restored { // a checkpoint from the leader counts too
+			restored = installed
+			last = max(last, installed)
+		}
 		due := round >= last+c.every || replace || c.budget.due(c.machine.appliedBytes.Load())
 		if !due {
 			continue
@@ -222,24 +231,42 @@ func (u *untilQuit) Read(p []byte) (int, error) {
 	return u.Reader.Read(p)
 }
 
-// snapshot makes raft take a checkpoint and compact the log. It first sets raft's TrailingLogs so that the remaining
-// log stays within the logSizeLimit.
+// snapshot makes raft take a regular checkpoint, and compact the log so that it stays within the logSizeLimit.
 func (c *checkpointer) snapshot() error {
-	conf := c.raft.ReloadableConfig()
 	trailing := c.budget.checkpoint(logMark{c.machine.Status().Index, c.machine.appliedBytes.Load()})
-	if trailing != conf.TrailingLogs {
-		conf.TrailingLogs = trailing
-		if err := c.raft.ReloadConfig(conf); err != nil {
-			return err
-		}
+	if err := c.setTrailingLogs(trailing); err != nil {
+		return err
+	}
+
+	// The whole log stays until there is a second checkpoint. Raftguard would take an optional one for the first.
+	if regular, newest := c.newestIndexes(); regular == 0 && newest > 0 {
+		return c.snapshotKeepingLog()
 	}
 	return c.raft.Snapshot().Error()
 }
 
-// take writes one checkpoint and returns its round. ok is false if none was written; a failure is logged.
+// snapshotKeepingLog makes raft take a checkpoint, and remove no log entry.
+func (c *checkpointer) snapshotKeepingLog() error {
+	usual := c.raft.ReloadableConfig().TrailingLogs
+	if err := c.setTrailingLogs(math.MaxUint64); err != nil {
+		return err
+	}
+	err := c.raft.Snapshot().Error()
+	return errors.Join(err, c.setTrailingLogs(usual))
+}
+
+func (c *checkpointer) setTrailingLogs(entries uint64) error {
+	conf := c.raft.ReloadableConfig()
+	if conf.TrailingLogs == entries {
+		return nil
+	}
+	conf.TrailingLogs = entries
+	return c.raft.ReloadConfig(conf)
+}
+
+// take writes a regular checkpoint and returns its round. ok is false if none was written; a failure is logged.
 func (c *checkpointer) take() (round uint64, ok bool) {
-	start := time.Now()
-	err := c.snapshot()
+	err := c.recorded(c.snapshot)
 	round = c.machine.captured.Load()
 	if errors.Is(err, raft.ErrRaftShutdown) || errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return round, false
@@ -250,7 +277,6 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 		return round, false
 	}
 
-	took := time.Since(start)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil {
@@ -261,8 +287,20 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 		c.failed()
 		return round, false
 	}
-
 	c.failure = ""
+	return round, true
+}
+
+// recorded calls write. If that has written a checkpoint, it records it in the status, the metrics and the log.
+func (c *checkpointer) recorded(write func() error) error {
+	start := time.Now()
+	if err := write(); err != nil {
+		return err
+	}
+	round, took := c.machine.captured.Load(), time.Since(start)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.saved = round
 	c.taken = time.Now()
 
@@ -272,7 +310,7 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 		c.metrics.CheckpointBytes.Set(float64(metas[0].Size))
 	}
 	c.logger.Info("checkpoint taken", "round", round, "took", took.Round(time.Millisecond))
-	return round, true
+	return nil
 }
 
 func (c *checkpointer) status() CheckpointStatus {

@@ -78,10 +78,10 @@ type Config struct {
 	trailingUnset bool
 
 	// MapState says whether a quiet state is mapped from its checkpoint, which frees its copies in memory: "on", "off"
-	// or "auto"; "" is "auto". That maps only memories over 128 MiB, in a cluster of three or more voters, and needs
-	// DataDir. A restored state is always mapped.
+	// or "auto"; "" is "auto". That maps only a state with a memory over 128 MiB, in a cluster of three or more voters,
+	// and needs DataDir. A restored state is always mapped.
 	MapState string
-	// MapBytes, if not 0, is the size above which a memory is mapped.
+	// MapBytes, if not 0, is the size above which a memory causes the mapping of the state.
 	MapBytes uint64
 	// MapQuiet is the least time for which the state must be quiet; 0 means 6 s. 3 ms to 1 h.
 	MapQuiet time.Duration

@@ -35,6 +35,7 @@
 //	internal/outcalls     HTTP outcalls of canisters, and agreement on their responses
 //	internal/periodic     the leader's calls of methods under //lockstep:every
 //	internal/crashloop    the round in which a replica keeps dying
+//	internal/mapping      when a quiet state is mapped from its checkpoint
 //	internal/statesync    incremental checkpoint transfer
 //	internal/upgradesize  warnings before a Go package is too large for an upgrade
 //	internal/membership   cluster identity, bootstrap and membership changes
@@ -95,7 +96,7 @@
 //
 // # Goroutines
 //
-// A node runs one supervisor, and a replica one checkpointer, which also maps a quiet state (mapping.go). The other
+// A node runs one supervisor, and a replica one checkpointer, which also maps a quiet state. The other
 // packages document their own. Stop ends them all, unless the disk hangs or it returns an [*UnfinishedError].
 //
 // # Sources

@@ -30,8 +30,10 @@ type fsmWrapper struct {
 	// captured is the round of the last state that Snapshot captured for a checkpoint. restored is the round of the
 	// last checkpoint that Restore loaded.
 	captured, restored atomic.Uint64
-	// appliedBytes is the size of all rounds applied since the start.
+	// appliedBytes is the size of all rounds applied since the start, and of those that resumeSchedule has added.
 	appliedBytes atomic.Uint64
+	// optional is set while the checkpointer takes an optional checkpoint.
+	optional atomic.Bool
 	// running is the index of the entry that is being applied, 0 for none.
 	running atomic.Uint64
 	timer   roundTimer
@@ -146,10 +148,15 @@ func (c *fsmWrapper) StoreConfiguration(index uint64, members raft.Configuration
 // Snapshot implements raft.FSM.
 func (c *fsmWrapper) Snapshot() (raft.FSMSnapshot, error) {
 	captured, err := c.Machine.Snapshot()
-	if err == nil {
-		c.captured.Store(uint64(c.Status().Round))
+	if err != nil {
+		return nil, err
 	}
-	return captured, err
+
+	c.captured.Store(uint64(c.Status().Round))
+	if c.optional.Load() {
+		return optionalSnapshot{captured}, nil
+	}
+	return captured, nil
 }
 
 // Restore implements raft.FSM.

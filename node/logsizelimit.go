@@ -54,6 +54,9 @@ func newLogSizeLimit(cfg *Config, store Checkpoints) *logSizeLimit {
 	}
 }
 
+// beginAt moves the first mark back to the newest regular checkpoint. It must be called before the other methods.
+func (b *logSizeLimit) beginAt(index uint64) { b.marks[0].index = index }
+
 // due reports whether the rounds applied since the last checkpoint attempt have reached the size limit. applied is the
 // total size of the rounds applied since the replica started.
 func (b *logSizeLimit) due(applied uint64) bool {

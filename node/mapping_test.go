@@ -1,16 +1,15 @@
 package node
 
 import (
-	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -25,44 +24,55 @@ func (c *cluster) isMapped(i int) bool {
 	return m != nil && m.Status().Pages.Files > 0
 }
 
-func TestWhichReplicasMap(t *testing.T) {
-	for _, tc := range []struct {
-		state  string
-		voters int
-		above  uint64
-	}{
-		{"", 3, defaultMapBytes},
-		{"auto", 2, math.MaxUint64},
-		{"on", 1, 0},
-		{"off", 3, math.MaxUint64},
-	} {
-		cfg := Config{ID: "a", DataDir: "data", MapState: tc.state}
-		for i := range tc.voters {
-			cfg.Peers = append(cfg.Peers, Peer{ID: string(rune('a' + i))})
-		}
-		r := &replica{resources: &resources{cfg: cfg, peers: cfg.initialPeers()}, parts: &Parts{Outcalls: new(fsm.Machine)}}
+// Bursts with rests between them each cause a checkpoint. An import must reach as far back as without them, and the
+// regular checkpoints must come on time, also across restarts.
+func TestMappingsLeaveTheWayBack(t *testing.T) {
+	const every = 16
+	c := startCluster(t, 1, func(cfg *Config) {
+		mapQuickly(cfg)
+		cfg.MapState, cfg.CheckpointEvery, cfg.TrailingLogs = "on", every, 1
+	})
+	client := c.client()
+	c.installModule(client, "dirty", []byte(dirtyWAT))
 
-		above := uint64(math.MaxUint64)
-		if m := newMapper(r); m != nil {
-			above = m.above()
+	var regular []uint64 // their log indexes
+	for burst := 0; len(regular) < 3; burst++ {
+		if burst == 3*every {
+			t.Fatalf("after %d bursts, the regular checkpoints are %v", burst, regular)
 		}
-		if above != tc.above {
-			t.Errorf("%q with %d voters: maps above %d bytes, want %d", tc.state, tc.voters, above, tc.above)
+		c.add(client, "dirty", 1)
+		c.eventually("the mapping", func() bool {
+			pages := c.nodes[0].machine().Status().Pages
+			return pages.Live == pages.Files
+		})
+
+		index, _ := c.nodes[0].current().checkpointer.newestIndexes()
+		if index > 0 && !slices.Contains(regular, index) {
+			regular = append(regular, index)
 		}
+		first := uint64(1)
+		if len(regular) > 1 {
+			first = regular[len(regular)-2]
+		}
+		if got, count := c.logBegins(0), c.nodes[0].Status().Checkpoints.Count; got != first || count > 3 {
+			t.Fatalf("with the regular checkpoints %v, the log begins at %d, and %d are kept", regular, got, count)
+		}
+
+		// A restart also resets the wait, which each mapping doubles.
+		c.stop(0)
+		c.start(0)
 	}
 }
 
-// A checkpoint that is not due must not fill the disk, on which the log may be too.
-func TestNoCheckpointForAMappingWithoutRoom(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, layout.CheckpointsDir), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	c := &checkpointer{mapper: &mapper{cfg: &Config{DataDir: dir}}}
-	if _, err := c.takeForMapping(fsm.Footprint{Large: 1 << 60}); err == nil || !strings.Contains(err.Error(), "free") {
-		t.Errorf("got %v, want a lack of space", err)
-	}
-}
+// dirtyWAT writes all its pages in each update.
+const dirtyWAT = `(module
+  (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
+  (import "ic0" "msg_reply" (func $reply))
+  (memory 4)
+  (func (export "canister_update add")
+    (memory.fill (i32.const 0) (i32.add (i32.load8_u (i32.const 0)) (i32.const 1)) (i32.const 262144))
+    (call $append (i32.const 0) (i32.const 8))
+    (call $reply)))`
 
 // The leader has never been restarted, and a bit flips in a page that it has mapped from its own checkpoint.
 func TestLeaderRepairsAPageOfAQuietState(t *testing.T) {
@@ -130,6 +140,9 @@ func TestAFullDiskPostponesTheMapping(t *testing.T) {
 	if c.add(client, "balance", 1); c.isMapped(0) {
 		t.Error("the state is mapped without a checkpoint")
 	}
+	if s := c.nodes[0].Status().Checkpoints; s.Failed > 0 || s.Failure != "" || strings.Contains(c.log.String(), "ERROR") {
+		t.Errorf("an optional checkpoint alarms the operator: %+v", s)
+	}
 
 	full.Store(false)
 	c.eventually("the mapping", func() bool { return c.isMapped(0) })
@@ -155,16 +168,6 @@ func TestOnlyOwnModuleFoldersAreBounded(t *testing.T) {
 	} {
 		if got := unusedCacheBytes(&Config{DataDir: tc.data, ModuleCache: tc.cache}); (got > 0) != tc.bounded {
 			t.Errorf("data in %s, cache in %q: a bound of %d bytes", tc.data, tc.cache, got)
-		}
-	}
-}
-
-func TestOnlyARealReplicaReadsTheHostsMemory(t *testing.T) {
-	for _, dir := range []string{"", "data"} {
-		cfg := Config{DataDir: dir, MapState: "on"}
-		m := newMapper(&replica{resources: &resources{cfg: cfg}, parts: &Parts{Outcalls: new(fsm.Machine)}})
-		if (m.policy.HostMemory > 0) != (dir != "") {
-			t.Errorf("with the data folder %q, the host has %d bytes", dir, m.policy.HostMemory)
 		}
 	}
 }

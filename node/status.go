@@ -112,7 +112,7 @@ func describeUpgrades(s *StatusReport, sizes *upgradesize.Monitor, m *fsm.Machin
 		report.UpgradeWarning = sizes.Warning(c.ID)
 		report.UpgradeBytes = sizes.Peak(m, c)
 		if report.UpgradeBytes > 0 && s.MemoryLimit == 0 {
-			s.MemoryLimit = hostlimit.AllowedMemory()
+			s.MemoryLimit = hostlimit.AllowedMemory(1)
 		}
 	}
 }

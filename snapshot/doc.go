@@ -13,7 +13,7 @@
 //
 //	format            limits, version, manifest, manifest_decode, pageindex, pagefile, blocks, tree
 //	a folder, opened  checkpoint, survey, layers, stored, mapped, fault, fs, refer
-//	the store         store, sink, retain, import
+//	the store         store, sink, retain, optional, import
 //	writing           state, incremental, merge, copy, unsynced, batch, background, close
 //	verifying         verify, scrub, diff, inspect
 //	between replicas  whole: stream, receive, unpack; only missing pages: have, delta, transfer, transfer_*, pagelog
@@ -24,6 +24,7 @@
 //
 //	checkpoint-INDEX-TERM-N     a complete checkpoint, of which only the highest N per log entry is used
 //	damaged-checkpoint-...      quarantined, with a file REASON; at most Config.KeepDamaged
+//	optional-INDEX-TERM         an empty file that marks the checkpoint as optional (State.Optional)
 //	transfer-INDEX-N            verified pages of interrupted transfers of the checkpoint at INDEX
 //	tmp-...                     being written or removed; deleted by OpenStore
 //

@@ -116,6 +116,7 @@ func (s *Store) merge() (MergeReport, error) {
 	}
 	k.written = true
 	k.merged = true
+	k.optional = s.IsOptional(c.ID)
 	return r, k.Close()
 }
 

@@ -149,22 +149,15 @@ func (s *Store) agreesLocked(m *Manifest) error {
 	return nil
 }
 
-// retainLocked removes old checkpoints: those beyond the newest Config.Keep, and those that a merge has replaced. A
+// retainLocked removes the checkpoints that keptLocked leaves out, such as those that a merge has replaced. A
 // checkpoint that is pinned as the base of a new one is left for a later call. The folders are durably renamed before
 // any of their files is removed, so a crash cannot leave a partial checkpoint.
 func (s *Store) retainLocked() error {
 	var temps []string
-	kept, last := 0, layout.Checkpoint{}
-	for _, p := range s.newestFirstLocked() {
-		// A merge publishes the same log entry under a higher sequence number, which sorts first.
-		replaced := kept > 0 && p.name.Index == last.Index && p.name.Term == last.Term
-		if !replaced && kept < s.config.Keep {
-			kept++
-			last = p.name
-			continue
-		}
-
-		if s.pins[p.name.String()] > 0 {
+	all := s.newestFirstLocked()
+	kept := s.keptLocked(all)
+	for _, p := range all {
+		if slices.Contains(kept, p) || s.pins[p.name.String()] > 0 {
 			continue
 		}
 		temp, err := s.hideLocked(p.name.String())
@@ -180,6 +173,8 @@ func (s *Store) retainLocked() error {
 	if err := s.fs.SyncDir(s.config.Dir); err != nil {
 		return fmt.Errorf("remove checkpoints: %w", err)
 	}
+	s.dropMarksLocked()
+
 	var errs []error
 	for _, temp := range temps {
 		errs = append(errs, removeAll(s.fs, temp))

@@ -32,6 +32,7 @@ type Sink struct {
 	receiver *receiver // parses the stream; set by the first Write
 	written  bool      // the folder is complete: written by WriteState, a merge, an import or a transfer
 	merged   bool      // Close must not start a background merge
+	optional bool      // see State.Optional
 	failed   error     // first error; Close returns it
 	stranded bool      // the folder has its final name but is not published, so that name stays taken
 	done     bool
@@ -237,6 +238,9 @@ func (s *Store) publish(k *Sink) error {
 		}
 	}
 
+	if err := s.markLocked(k); err != nil {
+		return fmt.Errorf("publish: %w", err)
+	}
 	final := join(s.config.Dir, k.name.String())
 	if err := s.fs.Rename(k.temp, final); err != nil {
 		return fmt.Errorf("publish: %w", err)

@@ -16,6 +16,9 @@ type State struct {
 	Root     pagetrie.Hash // the root of the whole replicated state
 	Table    []byte        // the encoded state, except for the memories
 	Memories []Memory      // any order, names unique
+	// Optional marks a checkpoint that is not due. It does not count against Config.Keep, and stays only until the next
+	// one, or while the store has too few regular ones.
+	Optional bool
 }
 
 // Memory is one memory of a State.
@@ -47,6 +50,7 @@ func (k *Sink) writeState(st State) error {
 	before := k.store.base()
 	defer k.store.unpin(before)
 
+	k.optional = st.Optional
 	m := k.raft
 	m.Round, m.Root = st.Round, st.Root
 	m.TableBytes, m.TableDigest = uint64(len(st.Table)), tableDigest(st.Table)

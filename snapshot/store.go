@@ -72,7 +72,7 @@ type Config struct {
 	// new ones carry no cluster name.
 	Cluster string
 	// Keep is the number of newest checkpoints to keep. Zero means 2, so that there is an older one to fall back on if
-	// the newest is corrupt.
+	// the newest is corrupt. An optional checkpoint (State.Optional) may come on top.
 	Keep int
 	// KeepDamaged is the number of quarantined checkpoints kept as evidence. Zero: 2. Negative: none.
 	KeepDamaged int
@@ -174,6 +174,7 @@ type Store struct {
 	merging   bool                  // the merge goroutine is running
 	wantMerge bool                  // a checkpoint was published since that goroutine last checked
 	published map[string]*published // the complete checkpoints not known to be corrupt, by ID
+	marks     map[string]bool       // the file names that mark optional checkpoints
 	taken     map[string]bool       // names given to sinks that are not published yet
 	pins      map[string]int        // reference counts of checkpoints in use as the base of a new one
 	tickets   map[string]*Transfer  // received checkpoints that no Sink has claimed yet, by ticket
@@ -199,7 +200,8 @@ func OpenStore(c Config) (*Store, error) {
 	}
 
 	c = c.withDefaults()
-	s := &Store{config: c, fs: c.FS, published: map[string]*published{}, taken: map[string]bool{}, pins: map[string]int{}, tickets: map[string]*Transfer{}}
+	s := &Store{config: c, fs: c.FS, published: map[string]*published{}, marks: map[string]bool{},
+		taken: map[string]bool{}, pins: map[string]int{}, tickets: map[string]*Transfer{}}
 	if err := mkdirAll(s.fs, filepath.Clean(c.Dir)); err != nil {
 		return nil, fmt.Errorf("make checkpoint store: %w", err)
 	}
@@ -237,10 +239,13 @@ func (s *Store) readable(names []string) error {
 }
 
 // adoptLocked handles one entry of the store's directory when the store is opened. It removes a temporary folder,
-// registers a valid checkpoint, quarantines a corrupt one, and ignores anything else.
+// registers a valid checkpoint or a mark, quarantines a corrupt one, and ignores anything else.
 func (s *Store) adoptLocked(entry string) error {
 	if strings.HasPrefix(entry, layout.TempPrefix) {
 		return removeAll(s.fs, join(s.config.Dir, entry))
+	}
+	if strings.HasPrefix(entry, layout.OptionalPrefix) {
+		s.marks[entry] = true
 	}
 	n, ok := layout.ParseCheckpoint(entry)
 	if !ok {

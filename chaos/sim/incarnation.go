@@ -210,7 +210,7 @@ func (inc *incarnation) openCheckpoints() (node.Checkpoints, error) {
 	if s.Checkpoints != nil {
 		checkpoints = s.Checkpoints(inc.m.number, checkpoints)
 	}
-	return &watchedCheckpoints{Checkpoints: checkpoints, inc: inc}, nil
+	return &watchedCheckpoints{Checkpoints: checkpoints, inc: inc, raw: store}, nil
 }
 
 func (inc *incarnation) openNetwork() node.Network {

@@ -91,7 +91,11 @@ func (w *watchedLog) DeleteRange(low, high uint64) error {
 type watchedCheckpoints struct {
 	node.Checkpoints
 	inc *incarnation
+	raw *snapshot.Store
 }
+
+// IsOptional implements the method by which a node tells its regular checkpoints.
+func (w *watchedCheckpoints) IsOptional(id string) bool { return w.raw.IsOptional(id) }
 
 // Create implements raft.SnapshotStore.
 func (w *watchedCheckpoints) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,

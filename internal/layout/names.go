@@ -36,6 +36,7 @@ const (
 	CheckpointPrefix = "checkpoint-"
 	QuarantinePrefix = "damaged-"
 	TempPrefix       = "tmp-"
+	OptionalPrefix   = "optional-"
 	// ManifestFile is in each checkpoint.
 	ManifestFile = "manifest"
 )

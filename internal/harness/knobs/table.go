@@ -90,8 +90,8 @@ var table = []knob{
 	// States that are mapped from their checkpoints between rounds.
 	{name: "map-quiet", least: 3, most: 60_000, values: []int{30, 90, 300}, builtinOnly: true, stream: 0x6d6170,
 		set: of(func(c *node.Config, n int) { c.MapState, c.MapQuiet = "on", time.Duration(n)*time.Millisecond })},
-	// The bytes above which a memory is mapped; 128 MiB, or 0 with map-quiet.
-	// Small memories that are copied meanwhile.
+	// The bytes above which a memory causes a mapping; 128 MiB, or 0 with map-quiet.
+	// Mappings that begin when a memory grows, and end when it is deleted.
 	{name: "map-bytes", least: 1, most: 1 << 30, values: []int{64 << 10, 256 << 10}, builtinOnly: true, stream: 0x6d6171,
 		set: of(func(c *node.Config, n int) { c.MapBytes = uint64(n) })},
 }

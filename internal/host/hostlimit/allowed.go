@@ -5,9 +5,11 @@ import (
 	"runtime/debug"
 )
 
-// AllowedMemory returns the least of Memory and GOMEMLIMIT, by which an operator announces the memory of a replica. It
-// returns 0 if neither is known.
-func AllowedMemory() uint64 { return leastKnown(Memory(), debug.SetMemoryLimit(-1)) }
+// AllowedMemory returns the memory of a process that shares Memory equally among so many, or GOMEMLIMIT if that is
+// less. It returns 0 if neither is known.
+func AllowedMemory(processes int64) uint64 {
+	return leastKnown(Memory()/processes, debug.SetMemoryLimit(-1))
+}
 
 func leastKnown(limits ...int64) (least uint64) {
 	for _, limit := range limits {

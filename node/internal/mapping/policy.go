@@ -1,62 +1,64 @@
-// Package mapping decides when a replica maps its state from a checkpoint.
 package mapping
 
-import (
-	"time"
-
-	"github.com/lockstep-raft/lockstep/fsm"
-)
+import "github.com/lockstep-raft/lockstep/fsm"
 
 const (
-	DefaultQuiet = 6 * time.Second
-	// pollsPerQuiet is the number of the policy's intervals in Config.MapQuiet.
+	// pollsPerQuiet is the number of polls in Config.Quiet.
 	pollsPerQuiet = 3
 	// maxPolls bounds the quiet time that a mapping waits for: five minutes by default.
 	maxPolls = 150
-	// quietBytes is the most that a quiet state changes in an interval.
+	// quietBytes is the most that a quiet state changes between two polls.
 	quietBytes = 1 << 20
 
-	// A mapping verifies all files, so it waits until this share of the large memories is private.
+	// A mapping verifies all files, so it waits until this share of the state is private.
 	privateShare = 8
-	// The newest checkpoint will do, unless it lacks more than this share of the private pages.
-	unsavedShare = 4
-	// Replaced files are released once they exceed this share of the large memories.
+	// A mapping may copy this share of the private pages, which raises the peak by as much. The newest checkpoint will
+	// do, unless it lacks more.
+	unsavedShare = 16
+	// Replaced files are released once they exceed this share of the state.
 	replacedShare = 32
-	// Unmapping needs six copies of the state for a moment, and three replicas may share a host. So it is for states up
-	// to this share of the host's memory.
-	unmapShare = 18
+	// copiesOfPage is the number of copies of a private page: in the page store, the live memory and that for queries.
+	copiesOfPage = 3
 )
 
-type Action int
+type action int
 
 const (
-	Nothing   Action = iota
-	MapNewest        // map the newest checkpoint
-	MapNewCheckpoint
-	Unmap // copy the mapped pages to memory
+	nothing   action = iota
+	mapNewest        // map the newest checkpoint
+	mapNewCheckpoint
+	unmap // copy the mapped pages to memory
 )
 
-// Policy decides when a replica maps its state. It counts time in polls, one for each interval.
-type Policy struct {
-	Interval time.Duration
-	// HostMemory is the memory of the host or the cgroup in bytes, or 0 if it is unknown.
-	HostMemory uint64
+// state is the result of a poll.
+type state struct {
+	// Footprint counts all memories as large.
+	fsm.Footprint
+	// isWanted is set if the state has a large memory, and the cluster enough voters.
+	isWanted bool
+	// isDiskTight is set if the disk has no room for an optional checkpoint.
+	isDiskTight bool
+}
+
+// policy decides when a replica maps its state. It counts time in polls.
+type policy struct {
+	// memory is what the replica may use, in bytes, or 0 if that is unknown.
+	memory uint64
 	// quiet counts the quiet polls since the last burst or mapping, and wait is how many a mapping needs. Each mapping
 	// doubles that, since the next burst may undo it. A long rest resets it.
 	quiet, wait int
-	// skip counts down the polls after a failure. mustSave is set until the next new checkpoint.
-	skip     int
-	mustSave bool
+	// skip counts down the polls after a failure.
+	skip int
+	// failure is the last action if it has failed, and otherwise nothing.
+	failure action
 }
 
-func NewPolicy(quiet time.Duration, hostMemory int64) Policy {
-	return Policy{Interval: quiet / pollsPerQuiet, HostMemory: uint64(max(hostMemory, 0)), wait: pollsPerQuiet}
-}
+func newPolicy(memory uint64) policy { return policy{memory: memory, wait: pollsPerQuiet} }
 
-// Next returns what to do after a poll of the state.
-func (p *Policy) Next(f fsm.Footprint) Action {
+// next returns what to do after a poll. Unless that is nothing, the caller must call done.
+func (p *policy) next(s state) action {
 	p.quiet++
-	if f.Changed > quietBytes {
+	if s.Changed > quietBytes {
 		p.quiet = 0
 	}
 	if p.quiet >= 4*p.wait {
@@ -64,38 +66,60 @@ func (p *Policy) Next(f fsm.Footprint) Action {
 	}
 	if p.skip > 0 {
 		p.skip--
-		return Nothing
+		return nothing
+	}
+
+	release := p.release(s)
+	isDue := s.isWanted && p.quiet >= p.wait && s.Private > s.Large/privateShare
+	if !isDue {
+		return release
+	}
+
+	p.quiet = 0
+	p.wait = min(2*p.wait, maxPolls)
+	switch {
+	case p.failure == mapNewCheckpoint && release != nothing: // the replaced files may hold the space that it lacked
+		return release
+	case p.failure == mapNewest, s.Unsaved > s.Private/unsavedShare:
+		return mapNewCheckpoint
+	}
+	return mapNewest
+}
+
+// release returns the action that frees the mapped files which checkpoints have replaced, or nothing. They are those of
+// one checkpoint, so they do not grow while they wait.
+func (p *policy) release(s state) action {
+	if s.Replaced <= s.Large/replacedShare {
+		return nothing
 	}
 
 	// A load that rewrites most pages would replace the next files too, and fault on every page again.
-	rewritesMost := p.quiet == 0 && f.Private >= f.Large/2
-	// In a cluster that has lost voters, a mapped memory of any size no longer counts as large.
-	size := max(f.Large, f.Mapped)
-	hasRoomToUnmap := p.HostMemory == 0 || size <= p.HostMemory/unmapShare
+	rewritesMost := p.quiet == 0 && s.Private >= s.Large/2
+	// Both states together then need about as much memory as one that is not mapped.
+	isCheap := s.Private+s.Unsaved <= s.Large+s.Large/unsavedShare
+	hasRoomFor := func(copied uint64) bool { return p.memory == 0 || copiesOfPage*(s.Private+copied) <= p.memory }
 
+	wantsUnmap := !s.isWanted || (rewritesMost && s.isDiskTight)
 	switch {
-	case p.quiet >= p.wait && f.Private > f.Large/privateShare:
-		p.quiet = 0
-		p.wait = min(2*p.wait, maxPolls)
-		if p.mustSave || f.Unsaved > f.Private/unsavedShare {
-			p.mustSave = false
-			return MapNewCheckpoint
-		}
-		return MapNewest
-
-	case f.Replaced <= size/replacedShare:
-		return Nothing
-
-	case hasRoomToUnmap && (f.Large == 0 || rewritesMost):
-		return Unmap
+	case wantsUnmap && hasRoomFor(s.Large):
+		return unmap
+	case isCheap && !rewritesMost:
+		return mapNewest
+	case s.isDiskTight && (isCheap || hasRoomFor(s.Unsaved)):
+		return mapNewest
 	}
-	return MapNewest
+	return nothing
 }
 
-// Failed postpones the next attempt.
-func (p *Policy) Failed() {
+// done records the outcome of an action. A failure postpones the next one.
+func (p *policy) done(a action, succeeded bool) {
+	if succeeded {
+		p.failure = nothing
+		return
+	}
+
+	p.failure = a
 	p.quiet = 0
 	p.skip = p.wait
 	p.wait = min(2*p.wait, maxPolls)
-	p.mustSave = true
 }
