@@ -87,7 +87,7 @@ the log ends before --to, or --until-changed found no change, 3 the replay could
 				return o.withPast(c, args[0], o.findChange)
 			case archive.Is(args[0]):
 				return o.withPast(c, args[0], o.checkArchive)
-			case isBackup(o.from):
+			case isBackup(o.fromPath()):
 				return o.runFromBackup(c, args[0])
 			}
 			return o.runAll(c, args[0])
@@ -125,7 +125,7 @@ func (o *replayOptions) check(c *cobra.Command) error {
 		errs = append(errs, errors.New("--method goes with --calls"))
 	case !o.since.IsZero() && !o.calls && o.untilChanged == "":
 		errs = append(errs, errors.New("--since goes with --calls or --until-changed"))
-	case (o.calls || o.untilChanged != "") && o.from != "" && !isBackup(o.from) && !isDir(o.from):
+	case (o.calls || o.untilChanged != "") && o.from != "" && !isBackup(o.fromPath()) && !isDir(o.fromPath()):
 		errs = append(errs, fmt.Errorf("--from %s: with --calls or --until-changed, name a backup file", o.from))
 	case o.to.IsTime() && o.since.Time.After(o.to.Time), o.to.Round > 0 && o.since.Round > o.to.Round:
 		errs = append(errs, fmt.Errorf("--since %v is after --to %v", o.since, o.to))

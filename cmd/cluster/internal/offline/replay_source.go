@@ -55,6 +55,15 @@ func (o *replayOptions) withPast(c *cobra.Command, source string,
 	return err
 }
 
+// fromPath returns the path that --from names, or "". The word "empty" is no path, whatever the working directory
+// holds.
+func (o *replayOptions) fromPath() string {
+	if o.from == replay.FromEmpty {
+		return ""
+	}
+	return o.from
+}
+
 // runFromBackup is like runAll, and starts from the backup of --from.
 func (o *replayOptions) runFromBackup(c *cobra.Command, dir string) error {
 	return cli.WithScratchIn(c, o.scratch, func(scratch string) error {
@@ -78,7 +87,7 @@ func (o *replayOptions) lastRound(folder *replay.Folder) (round uint64, isLate b
 	}
 
 	var from *timeline.Start
-	if isDir(o.from) {
+	if isDir(o.fromPath()) {
 		from, _ = timeline.OpenStart(o.from, o.from) // the replay reports the error
 	}
 	t, err := timeline.OfFolder(folder, from)
