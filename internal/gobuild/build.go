@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -226,7 +225,13 @@ func (s *source) link(ctx context.Context, files overlay, scratch string) ([]byt
 	if err := s.settings.writeOverlay(list, files); err != nil {
 		return nil, err
 	}
-	args := slices.Concat(linkFlags(s.settings), []string{"-overlay", list, "-o", out, "./" + mainDir})
+
+	// Under -mod=mod, a generated import would remove an "// indirect", and fail if a patch has overlaid go.mod.
+	args := linkFlags(s.settings)
+	if s.settings.updatesGoMod {
+		args = append(args, "-mod=readonly")
+	}
+	args = append(args, "-overlay", list, "-o", out, "./"+mainDir)
 	if _, err := goCommand(ctx, s.Root.Dir, "build", args...); err != nil {
 		return nil, err
 	}

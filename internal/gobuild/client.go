@@ -60,7 +60,9 @@ func (s *source) clientProgram(c Client) (goclient.Program, error) {
 	}
 
 	client := goclient.Program{Name: c.Program, Path: s.Root.ImportPath, Sentinels: s.sentinels(), Warn: s.warn,
-		CanImport: func(path string) bool { return s.isVisibleFrom(clientDir, path) }}
+		CanImport: func(path string) bool {
+			return s.isVisibleFrom(clientDir, path) && !s.importChangesGoMod(clientDir, path)
+		}}
 	for _, m := range p.methods {
 		if m.kind == property {
 			continue
@@ -87,7 +89,21 @@ func (s *source) isVisibleFrom(dir, path string) bool {
 	}
 
 	up := strings.Repeat("/..", 1+strings.Count(path[at:], "/"))
-	relative, err := filepath.Rel(filepath.Join(realPath(s.Users[i].Dir), up), dir)
+	return isWithin(dir, filepath.Join(realPath(s.Users[i].Dir), up))
+}
+
+// importChangesGoMod reports whether the user's go.mod would have to change, or the user's next go command would change
+// it, if a package in dir imported path. A dir outside the program's module has another go.mod, which is not known.
+func (s *source) importChangesGoMod(dir, path string) bool {
+	m := s.ModuleOf(path)
+	if m == nil || !isWithin(dir, realPath(s.Root.Module.Dir)) {
+		return false
+	}
+	return s.IsUnlisted(path) || (m.Indirect && s.settings.updatesGoMod)
+}
+
+func isWithin(dir, parent string) bool {
+	relative, err := filepath.Rel(parent, dir)
 	return err == nil && filepath.IsLocal(relative)
 }
 

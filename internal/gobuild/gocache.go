@@ -83,10 +83,10 @@ func IsHostCacheCold(ctx context.Context, dir string) bool {
 
 // staleQuery returns the arguments of a go command that compiles nothing, and prints "stale" if Go's build cache lacks
 // a package that every program needs. A small one stands for all, since the command hashes its source. It is a
-// dependency of the listed package, to which alone a -gcflags in GOFLAGS applies.
+// dependency of the listed package, to which alone a -gcflags in GOFLAGS applies. A -mod=mod there is cancelled.
 func staleQuery(flags []string) []string {
 	const format = "-f={{if and .DepOnly .Stale}}stale{{end}}"
-	return slices.Concat([]string{"list"}, flags, []string{"-deps", format, "internal/abi"})
+	return slices.Concat([]string{"list"}, flags, []string{"-mod=", "-deps", format, "internal/abi"})
 }
 
 func isStale(query *exec.Cmd) bool {

@@ -32,10 +32,14 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 	s.env = slices.Clone(s.env)
 	ctx = context.WithValue(ctx, settingsKey{}, &s)
 
-	// A profile would compile all dependencies again, and -mod=mod may write go.mod.
+	// A profile would compile all dependencies again.
 	s.args = append(slices.Clone(s.args), "-pgo=off")
-	if mode, _ := parseFlags(s.args).last("mod"); mode == "mod" {
-		s.args = append(s.args, "-mod=readonly")
+
+	// The first copy of go.mod lasts only as long as withSettings.
+	if s.updatesGoMod {
+		if err := s.copyGoMod(o.Scratch); err != nil {
+			return nil, err
+		}
 	}
 
 	var env struct{ GOROOT, GOVERSION string }

@@ -159,7 +159,7 @@ func (in inputs) addConfiguration(ctx context.Context, dir string) error {
 // addModuleFile adds the go.work or go.mod of the directory dir, its checksums, and the go.mod of each directory that
 // it names. Even a module that provides no package takes part in the selection of versions.
 func (in inputs) addModuleFile(ctx context.Context, kind, path, dir string) error {
-	in.add(path, strings.TrimSuffix(path, ".mod")+".sum")
+	in.add(path, sumFile(path))
 	if replacement := settingsOf(ctx).replaced[path]; replacement != "" {
 		path = replacement
 	}

@@ -102,7 +102,7 @@ func (s *source) hasProtojson() bool {
 	i := slices.IndexFunc(s.All, func(l *gosource.Listed) bool {
 		return l.ImportPath == "google.golang.org/protobuf/proto"
 	})
-	if i < 0 {
+	if i < 0 || !s.CanImport(s.All[i].ImportPath) {
 		return false
 	}
 	_, err := os.Stat(filepath.Join(s.All[i].Dir, "../encoding/protojson"))

@@ -148,6 +148,9 @@ func load(ctx context.Context, dir string) (*source, error) {
 	if len(s.All[len(s.All)-1].GoFiles) == 0 && !s.ForHost {
 		return nil, errors.New("it has only test files: want the directory of the package with New")
 	}
+	if s.Unlisted, err = s.unlistedModules(ctx, dir); err != nil {
+		return nil, err
+	}
 	return s, s.check()
 }
 

@@ -66,7 +66,7 @@ func (p *patcher) copyModule(ctx context.Context, m *gosource.ListedModule) erro
 func (p *patcher) addReplace(ctx context.Context, env goEnv, directive string) error {
 	kind, path := "work", env.GOWORK
 	if path == "" {
-		kind, path = "mod", cmp.Or(p.modfile, env.GOMOD)
+		kind, path = "mod", p.activeGoMod()
 	}
 	text, err := p.readFile(path)
 	if err != nil {

@@ -98,6 +98,7 @@ func TestDependenciesArePatched(t *testing.T) {
 		flags         []string
 	}{
 		{name: "module cache", command: "mod tidy", flags: []string{"-mod=mod"}},
+		{name: "no checksums", command: "version", flags: []string{"-mod=mod"}},
 		{name: "vendor", command: "mod tidy"},
 		{name: "workspace", command: "mod tidy", files: map[string]string{"go.work": "go 1.24\nuse .\n"}},
 		{name: "replaced", command: "mod tidy",

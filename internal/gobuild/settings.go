@@ -27,6 +27,12 @@ type settings struct {
 	variables []string
 	// modfile and overlayFile are absolute paths, or "".
 	modfile, overlayFile string
+	// goMod is the user's go.mod, or modfile if that is set. It is "" in a workspace, and outside a module.
+	goMod string
+	// updatesGoMod is set under -mod=mod, with which the go command changes go.mod and go.sum as the imports need.
+	updatesGoMod bool
+	// goModCopy is the file that it changes in their place, or "".
+	goModCopy string
 	// replaced maps the absolute path of a file to that of its replacement, or to "" if the overlay deletes it.
 	replaced map[string]string
 	// patches apply only to the commands for the target.
@@ -58,17 +64,25 @@ func withSettings(ctx context.Context, dir string, f Flags, work func(context.Co
 		return err
 	}
 
-	if s.overlayFile == "" {
+	if s.overlayFile == "" && !s.updatesGoMod {
 		return s.withToolchain(ctx, dir, work)
 	}
 
-	// The overlay is written again, with absolute paths: the go commands run in another directory.
 	return withScratch("lockstep-overlay-", func(scratch string) error {
-		list := filepath.Join(scratch, "overlay.json")
-		if err := (overlay{}).write(list, s.replaced); err != nil {
-			return err
+		// The overlay is written again, with absolute paths: the go commands run in another directory.
+		if s.overlayFile != "" {
+			list := filepath.Join(scratch, "overlay.json")
+			if err := (overlay{}).write(list, s.replaced); err != nil {
+				return err
+			}
+			s.args = append(s.args, "-overlay="+list)
 		}
-		s.args = append(s.args, "-overlay="+list)
+
+		if s.updatesGoMod {
+			if err := s.copyGoMod(scratch); err != nil {
+				return err
+			}
+		}
 		return s.withToolchain(ctx, dir, work)
 	})
 }
@@ -107,6 +121,12 @@ func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error
 	if err := s.followModuleFlags(ctx, flags, f.Dir, env); err != nil {
 		return nil, err
 	}
+	if env.GOWORK == "" && env.GOMOD != "" && env.GOMOD != os.DevNull {
+		mode, _ := flags.last("mod")
+		s.goMod = cmp.Or(s.modfile, env.GOMOD)
+		s.updatesGoMod = mode == "mod"
+	}
+
 	if path, _ := flags.last("overlay"); path != "" {
 		return s, s.readOverlay(resolvePath(f.Dir, path), f.Dir)
 	}

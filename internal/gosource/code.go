@@ -26,6 +26,8 @@ type Code struct {
 	Files []*ast.File
 	// Importer returns the types of a package in All.
 	Importer types.Importer
+	// Unlisted has the paths of the modules in the build that go.mod does not list. Only other modules may import them.
+	Unlisted []string
 	// ForHost is set if this is the build of the package's tests for this machine, and not that of a module.
 	ForHost bool
 	// OnError, if not nil, receives all type errors, and packages are added in spite of them. Info then has holes.
@@ -85,11 +87,25 @@ func (c *Code) IsStandard(path string) bool {
 	return slices.ContainsFunc(c.All, func(l *Listed) bool { return l.Standard && l.ImportPath == path })
 }
 
-// CanImport reports whether the main package may import a package.
+// ModuleOf returns the module of a package in All. It returns nil for the standard library, and for any other path.
+func (c *Code) ModuleOf(path string) *ListedModule {
+	if l := ordered.Find(c.All, func(l *Listed) bool { return l.ImportPath == path }); l != nil {
+		return l.Module
+	}
+	return nil
+}
+
+// IsUnlisted reports whether a package belongs to one of the Unlisted modules.
+func (c *Code) IsUnlisted(path string) bool {
+	m := c.ModuleOf(path)
+	return m != nil && slices.Contains(c.Unlisted, m.Path)
+}
+
+// CanImport reports whether the main package may import a package, without a change of go.mod.
 func (c *Code) CanImport(path string) bool {
 	at := strings.LastIndex("/"+path+"/", "/internal/")
 	isVisible := at < 0 || at > 0 && strings.HasPrefix(c.Root.ImportPath+"/", path[:at])
-	return isVisible && !strings.HasPrefix(path, "vendor/")
+	return isVisible && !strings.HasPrefix(path, "vendor/") && !c.IsUnlisted(path)
 }
 
 // FileAt returns the user's file that has pos, or nil.

@@ -27,7 +27,7 @@ type Listed struct {
 type ListedModule struct {
 	Path, Version, GoVersion string
 	Dir, GoMod               string
-	Main                     bool
+	Main, Indirect           bool
 	Replace                  *struct{ Path, Version string }
 }
 
