@@ -50,6 +50,10 @@ var faultCases = []struct {
 	{traits: "lazy -skips-restore-elsewhere", word: "held", text: `no crash was tried with NoSnap.*server.go:1`},
 	{traits: "lazy -skips-restore-at-times", word: "held", warnings: 1, text: `(?s)go:1.*Restore would repair`},
 	{traits: "checkpoints -skips-restore-at-times", word: "1 of crashes"},
+	{traits: "needs-restore -skips-restore-if-wrapped", word: "held", warnings: 1, text: `may be a wrapper`},
+	{traits: "refuses-restore -skips-restore-if-wrapped -no-crashes", word: "held", warnings: 1, hasNoKills: true,
+		text: `may be a wrapper`},
+	{traits: "checkpoints -skips-restore-if-wrapped", word: "1 of crashes"},
 
 	{traits: "marks retries -disk-errors", word: "held"},
 	{traits: "journal marks fails-once -disk-errors", word: "held"},

@@ -78,9 +78,10 @@ func Directives(t *testing.T, v *fsmcheck.Violation) (directives []accept.Direct
 	return directives
 }
 
-// ServerLine returns the line that the trait NAME, NAME-elsewhere or NAME-at-times stands for, or the zero line.
+// ServerLine returns the line that the trait NAME stands for, or the zero line. A suffix gives it a doubt.
 func ServerLine(traits, name string) fsmprogram.ServerLine {
-	doubts := map[string]fsmprogram.Doubt{"-elsewhere": fsmprogram.Elsewhere, "-at-times": fsmprogram.NotConstant}
+	doubts := map[string]fsmprogram.Doubt{"-elsewhere": fsmprogram.Elsewhere, "-at-times": fsmprogram.NotConstant,
+		"-if-wrapped": fsmprogram.MaybeWrapped}
 	for trait := range strings.FieldsSeq(traits) {
 		if suffix, ok := strings.CutPrefix(trait, name); ok {
 			return fsmprogram.ServerLine{At: "server.go:1", Doubt: doubts[suffix]}

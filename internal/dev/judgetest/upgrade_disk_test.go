@@ -33,6 +33,7 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "wipes -skips-restore-at-times -warns", word: "held", text: `server.go:1. This only warns`},
 
 	{traits: "forgets -skips-restore-at-times", word: oneViolation},
+	{traits: "forgets -skips-restore-if-wrapped", word: oneViolation},
 	{traits: "forgets", word: oneViolation, text: `Units: 0 from the old disk, 1 on a new node`},
 	{traits: "forgets uncached", word: oneViolation, text: `the new one gets its folder} {0 a restart[^{]*\]`},
 	{traits: "migrates unseeded", word: oneViolation, text: `"quota"\]: absent from the old disk`},

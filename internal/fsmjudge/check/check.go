@@ -92,7 +92,7 @@ type Context struct {
 	HasOwnClock bool
 	// SkipsRestore is set if the server sets NoSnapshotRestoreOnStart, and the machine keeps data on its disk.
 	SkipsRestore bool
-	// TriesBothStarts is set for such a machine if the option is not constant, or seems to be another program's.
+	// TriesBothStarts is set for such a machine if the option is not constant, or may be another program's.
 	TriesBothStarts bool
 	// CallsRestore is set if the server calls Raft.Restore.
 	CallsRestore bool

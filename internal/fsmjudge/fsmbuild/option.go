@@ -85,6 +85,9 @@ func (s *server) settingAt(m mention) (_ setting, ok bool) {
 		one.uses = ordered.Closure(s.targets, one.aliases...)
 		return s.ownerOfConfig(one.uses)
 	})
+	if one.doubt == fsmprogram.OtherMachine && s.mayBeWrapped(one) {
+		one.doubt = fsmprogram.MaybeWrapped
+	}
 	return one, true
 }
 

@@ -143,22 +143,40 @@ func (f *flow) ownerOfConfig(uses []value) (found owner) {
 
 // ownerOfStart returns the machines that a call of NewRaft may get, with the call stack of v.
 func (f *flow) ownerOfStart(call *ast.CallExpr, v value) owner {
-	const machineArg = 1
-	if len(call.Args) <= machineArg {
+	v, ok := machineOfStart(call, v)
+	if !ok {
 		return unknownMachine
 	}
-	v.holder = holder{expr: call.Args[machineArg]}
 	return cmp.Or(f.trace(v, f.judgeMachine), otherMachine) // only nil leaves no evidence
 }
 
-// judgeMachine identifies a machine by its concrete type. For an interface or a wrapper of any machine, it returns
-// noEvidence, so that trace goes on.
-func (f *flow) judgeMachine(v value) owner {
+// machineOfStart moves v to the machine in a call of NewRaft, and reports whether the call has that argument.
+func machineOfStart(call *ast.CallExpr, v value) (_ value, ok bool) {
+	const machineArg = 1
+	if len(call.Args) <= machineArg {
+		return v, false
+	}
+	v.holder = holder{expr: call.Args[machineArg]}
+	return v, true
+}
+
+// concreteMachine returns the type of v if that has Apply and is no interface, and else nil.
+func (f *flow) concreteMachine(v value) types.Type {
 	t := f.typeOf(v.expr)
 	if results, ok := t.(*types.Tuple); ok && v.result < results.Len() {
 		t = results.At(v.result).Type()
 	}
 	if types.IsInterface(t) || !f.takesEntries(t) {
+		return nil
+	}
+	return t
+}
+
+// judgeMachine identifies a machine by its concrete type. For an interface or a wrapper of any machine, it returns
+// noEvidence, so that trace goes on.
+func (f *flow) judgeMachine(v value) owner {
+	t := f.concreteMachine(v)
+	if t == nil {
 		return noEvidence
 	}
 
@@ -178,25 +196,32 @@ func (f *flow) judgeMachine(v value) owner {
 // a wrapper keeps its machine where its type does not show it, as in an atomic.Value or a package variable.
 func (f *flow) forwardsEntries(wrapper types.Type) bool {
 	apply := gotypes.Method(wrapper, "Apply")
-	if apply == nil || apply.Pkg() == nil || f.packages[apply.Pkg().Path()] == nil {
+	if apply == nil || !f.isInTree(apply) {
 		return false
 	}
-	p := f.packages[apply.Pkg().Path()]
-	f.addPackage(p)
-
-	// Checking and importing a package give two objects for one method.
-	isApply := func(d ast.Decl) bool {
-		method, _ := d.(*ast.FuncDecl)
-		return method != nil && method.Recv != nil && isNamedAs(f.info.Defs[method.Name], apply)
-	}
-	for _, file := range f.parse(p) {
-		if i := slices.IndexFunc(file.Decls, isApply); i >= 0 {
-			return slices.ContainsFunc(slices.Collect(ast.Preorder(file.Decls[i])), f.mayCallOwnMachine)
+	for _, decl := range f.functionsNamed(f.packages[apply.Pkg().Path()], apply.Name()) {
+		if isNamedAs(f.info.Defs[decl.Name], apply) {
+			return slices.ContainsFunc(slices.Collect(ast.Preorder(decl)), f.mayCallOwnMachine)
 		}
 	}
 	return false
 }
 
+// functionsNamed returns a package's functions and methods that have a name and a body. If there are any, it adds the
+// package.
+func (f *flow) functionsNamed(p *treePackage, name string) (all []*ast.FuncDecl) {
+	for _, file := range f.parse(p) {
+		for _, d := range file.Decls {
+			if decl, ok := d.(*ast.FuncDecl); ok && decl.Name.Name == name && decl.Body != nil {
+				f.addPackage(p)
+				all = append(all, decl)
+			}
+		}
+	}
+	return all
+}
+
+// isNamedAs compares names, since checking and importing a package give two objects for one function.
 func isNamedAs(o types.Object, method *types.Func) bool {
 	fn, _ := o.(*types.Func)
 	return fn != nil && fn.FullName() == method.Origin().FullName()

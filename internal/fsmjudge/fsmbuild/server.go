@@ -26,7 +26,7 @@ type server struct {
 	toOwn map[string]int
 	// related has the packages of the build, those that import the machine, and their imports.
 	related []string
-	// nearest returns the result of nearestPackages.
+	// nearest returns the result of nearestPackages, without proof that the other machines are no wrappers.
 	nearest func() []string
 }
 
@@ -50,7 +50,7 @@ func (b *Built) findServerFacts(in *gobuild.Inspection) {
 	s := &server{flow: newFlow(newTree(in))}
 	s.toOwn = s.distances(own)
 	s.related = s.packagesApartFrom(nil)
-	s.nearest = sync.OnceValue(s.nearestPackages)
+	s.nearest = sync.OnceValue(func() []string { return s.nearestPackages(func(string) bool { return false }) })
 
 	in.Try(skipOption, func() { b.Program.SkipsRestoreOnStart = s.findSkipOption() })
 	in.Try("calls of Raft.Barrier", func() { b.Program.CallsBarrier = s.findCall("Barrier") })
@@ -142,21 +142,24 @@ func (s *server) lineOf(m mention, doubt fsmprogram.Doubt) fsmprogram.ServerLine
 
 // weightier returns the line that says more about the machine's server. a may be zero.
 func weightier(a, b fsmprogram.ServerLine) fsmprogram.ServerLine {
-	order := []fsmprogram.Doubt{fsmprogram.Elsewhere, fsmprogram.OtherMachine, fsmprogram.NotConstant, ""}
+	order := []fsmprogram.Doubt{fsmprogram.Elsewhere, fsmprogram.OtherMachine, fsmprogram.MaybeWrapped,
+		fsmprogram.NotConstant, ""}
 	if a.At == "" || slices.Index(order, b.Doubt) > slices.Index(order, a.Doubt) {
 		return b
 	}
 	return a
 }
 
-// nearestPackages returns the related packages, without those that are nearer to another machine.
-func (s *server) nearestPackages() []string {
+// nearestPackages returns the related packages, without those that are nearer to another machine. isWrapper
+// exempts the machines of a package.
+func (s *server) nearestPackages(isWrapper func(path string) bool) []string {
 	// A machine in a package that imports this one directly may be a wrapper.
 	const direct = 2
 	var others []string
 	for _, path := range s.importers[s.in.Raft] {
 		declares, starts := machinesIn(s.parse(s.packages[path]))
-		if s.toOwn[path] == 0 && (declares || starts) || s.toOwn[path] > direct && declares {
+		isOther := (s.toOwn[path] == 0 && (declares || starts)) || (s.toOwn[path] > direct && declares)
+		if isOther && !isWrapper(path) {
 			others = append(others, path)
 		}
 	}

@@ -79,6 +79,19 @@ mine, _ := b.Start(b.Config(), own); theirs, _ := b.Start(b.Config(), other);` +
 	// tuned returns a program that calls g before it starts the machine.
 	tuned := func(g string) files { return main(`g(c, fast); app.Start(c)`, `func g(c *raft.Config, fast bool)`+g) }
 
+	// wrapped returns a program that skips Restore for a type W, whose Apply runs some code with the entry l.
+	wrapped := func(apply string, declarations ...string) files {
+		return main(skip+`b.Start(c, &W{})`, append(declarations, `type W struct{ m any; n int; queue chan []byte }
+func (w *W) Apply(l *raft.Log) any {`+apply+`; return nil }`)...)
+	}
+
+	// distant returns a server that reaches the machine only through another package, and declares a type W.
+	distant := func(start, w string) files {
+		return files{"b/b": app + `func Open() any { return new(app.FSM) }`,
+			"a/a": b + raft + `func f(c *raft.Config) {` + skip + start + `};` + w}
+	}
+	const forwards = `type W struct{ m any }; func (w W) Apply(l *raft.Log) any { return w.m.(raft.FSM).Apply(l) }`
+
 	// services returns two services, each of which runs some code with its own node n.
 	services := func(own, other string) files {
 		return files{"b/b": node + loads, "a/a": b + raft + `func f() { n := b.New(M(0));` + other + `};` + machine,
@@ -143,6 +156,32 @@ func (w W) Apply(l *raft.Log) any { return w.m.(raft.FSM).Apply(l) }`)},
 func (W) Apply(l *raft.Log) any { return own.Apply(l) }`)},
 		{"another machine with an any", "skips for another", main(skip+`b.Start(c, W{})`, `type W struct{ m any }
 func (w W) Apply(l *raft.Log) any { return w.apply(l) }; func (w W) apply(*raft.Log) any`)},
+		{"a helper", "skips if wrapped", wrapped(`w.apply(l)`, `func (w *W) apply(l *raft.Log) { own.Apply(l) }`)},
+		{"two helpers", "skips if wrapped", wrapped(`g(w.m, l.Data)`, `func g(m any, data []byte) { h(m, data) }
+func h(m any, data []byte) { m.(raft.FSM).Apply(&raft.Log{Data: data}) }`)},
+		{"a generic helper", "skips if wrapped", wrapped(`g(l.Data)`, `func g[T any](T) { own.Snapshot() }`)},
+		{"a queue of data", "skips if wrapped", wrapped(`w.queue <- l.Data`)},
+		{"a stored entry", "skips if wrapped", wrapped(`last = l`, `var last *raft.Log`)},
+		{"an entry in an any", "skips if wrapped", wrapped(`w.m = l`)},
+		{"a library's queue", "skips if wrapped", wrapped(`lib.Push(l)`)},
+		{"a callback", "skips if wrapped", wrapped(`g(l.Data)`, `var g = func([]byte) { own.Snapshot() }`)},
+		{"a hidden callback", "skips if wrapped", wrapped(`g[0](l.Data)`, `var g map[int]func([]byte)`)},
+		{"an adapter behind an interface", "skips if wrapped", wrapped(`w.m.(I).run()`,
+			`type I interface{ run() }; type A struct{}; func (A) run() { own.Snapshot() }`)},
+		{"only Restore", "skips if wrapped", wrapped(``, `func (w *W) Restore() { w.m.(raft.FSM).Restore(nil) }`)},
+		{"a second machine", "skips if wrapped", main(skip+`b.Start(c, W{other})`, `type W struct{ raft.FSM }
+func (w W) Restore() { own.Restore(nil) }`)},
+		{"a distant wrapper", "skips if wrapped", distant(`raft.NewRaft(c, W{b.Open()})`, forwards)},
+		{"a distant wrapper for a library", "skips if wrapped", distant(`lib.Start(c)`, forwards)},
+		{"a distant machine for a library", "skips for another", distant(`lib.Start(c)`, machine)},
+		{"a machine with helpers", "skips for another", wrapped(`e := l; w.apply(e)`,
+			`func (w *W) apply(l *raft.Log) { if l != nil { w.n += len(l.Data); w.apply(nil) } }`)},
+		{"a machine with a closure", "skips for another", wrapped(`g := func([]byte) { w.n++ }; g(l.Data)`)},
+		{"a machine with a signal", "skips for another", wrapped(`done <- struct{}{}`, `var done chan struct{}`)},
+		{"a machine with a store", "skips for another", wrapped(`w.m.(I).put(l.Data); lib.Put(l.Data)`,
+			`type I interface{ put([]byte) }; type A struct{}; func (A) put([]byte) {}`)},
+		{"a wrapper's backup", "restore for another", main(`r, _ := b.Start(c, W{}); r`+restore, `type W struct{}
+func (w W) Apply(l *raft.Log) any { return g(l) }; func g(l *raft.Log) any { return own.Apply(l) }`)},
 		{"a getter", "skips", main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.c)`, getter)},
 		{"a getter, twice", "skips",
 			main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.Config())`, getter)},
@@ -218,7 +257,8 @@ func f() { r, _ := raft.NewRaft(nil, b.M(0)); d.Load(r); d.Load(a.R()) }`}},
 			built.findServerFacts(in)
 			p := built.Program
 			doubts := map[fsmprogram.Doubt]string{fsmprogram.Elsewhere: " elsewhere",
-				fsmprogram.OtherMachine: " for another", fsmprogram.NotConstant: " at times"}
+				fsmprogram.OtherMachine: " for another", fsmprogram.NotConstant: " at times",
+				fsmprogram.MaybeWrapped: " if wrapped"}
 			got := ""
 			for name, line := range map[string]fsmprogram.ServerLine{"skips": p.SkipsRestoreOnStart,
 				"barrier": p.CallsBarrier, "restore": p.CallsRestore} {

@@ -14,11 +14,14 @@ type Doubt string
 const (
 	Elsewhere    Doubt = "that line is outside of the machine's package, its importers and their imports"
 	OtherMachine Doubt = "that line's Raft seems to get another machine, or none"
+	MaybeWrapped Doubt = "that line's Raft gets a type that may be a wrapper of this machine, or another machine"
 	NotConstant  Doubt = "the option is not constant"
 )
 
 // Counts reports whether the machine's server is taken to do what the line says.
 func (l ServerLine) Counts() bool { return l.At != "" && l.Doubt == "" }
 
-// IsOwn reports whether the line belongs to the machine's server, which may still decide at each start.
-func (l ServerLine) IsOwn() bool { return l.Counts() || l.Doubt == NotConstant }
+// IsOwn reports whether the line may apply to a start of the machine, although it need not apply to each.
+func (l ServerLine) IsOwn() bool {
+	return l.Counts() || l.Doubt == NotConstant || l.Doubt == MaybeWrapped
+}
