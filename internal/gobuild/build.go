@@ -109,6 +109,11 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		s.addTwins(files, p)
 	}
 
+	identity := metadata.Source{Compiled: p.upgrades.Config.Build}
+	if identity.Files, err = s.hashFiles(); err != nil {
+		return nil, err
+	}
+
 	// Coverage is optional, so a package that cannot be instrumented is still built.
 	m, err := s.linkCached(ctx, files, o)
 	if err != nil && o.Cover {
@@ -128,6 +133,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, metadata.DeclarationsSection,
 		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn))
 	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
+	wasm = appendSection(wasm, metadata.SourceSection, identity.Encode())
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}

@@ -1,0 +1,31 @@
+package gobuild
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+)
+
+// hashFiles returns metadata.Source.Files. Stored modules hold its results, so they must stay the same in later
+// releases. Like a module, it does not depend on the checkout's directory.
+func (s *source) hashFiles() (string, error) {
+	var lines []string
+	for _, l := range s.All {
+		if l.Module == nil {
+			continue
+		}
+		for _, name := range slices.Concat(l.GoFiles, l.SFiles, l.EmbedFiles) {
+			text, err := s.settings.readFile(resolvePath(l.Dir, name))
+			if err != nil {
+				return "", err
+			}
+
+			// The go line selects the meaning of the text, as for the variables of a loop.
+			line := fmt.Sprintf("%s/%s go%s %x", l.ImportPath, name, l.Module.GoVersion, sha256.Sum256(text))
+			lines = append(lines, line)
+		}
+	}
+
+	slices.Sort(lines) // the order of packages is the go command's choice
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", lines, s.settings.variables))), nil
+}
