@@ -11,6 +11,7 @@
 // rule: the highest term, then the highest index. If that one is corrupt, it goes on to the next replica.
 //
 // An earlier moment comes from a timeline (rewind.go). OpenPast offers the same timelines for listing their calls.
+// OtherModules compares the modules in a cluster's folder with the caller's, before its replicas start (modules.go).
 //
 // # Invariants
 //

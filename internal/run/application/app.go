@@ -43,6 +43,8 @@ type App struct {
 
 	// Modules are those of Spec.Modules, or those in the state of Spec.Data.
 	Modules []workload.Module
+	// Outdated names the Modules that a resumed cluster has from another build of the same source.
+	Outdated []string
 	// Stored is the state of Spec.Data, or nil.
 	Stored *storedstate.State
 	// Calls are Spec.Calls and Spec.Queries.

@@ -13,8 +13,8 @@ import (
 )
 
 // OpenInstall is like Open for Install. It sends no calls, so a module needs no method.
-func (a *App) OpenInstall(ctx context.Context) (err error) {
-	if err := a.openModules(ctx); err != nil {
+func (a *App) OpenInstall(ctx context.Context, r Resume) (err error) {
+	if err := a.openResumed(ctx, r); err != nil {
 		return err
 	}
 	if a.Modules, err = workload.CompleteModules(a.Modules, nil); err != nil {
@@ -33,10 +33,18 @@ type Installation struct {
 }
 
 // OtherModuleError means that a cluster has a canister with the name of a module, but with other code.
-type OtherModuleError struct{ Name string }
+type OtherModuleError struct {
+	Name string
+	// HasStarted is set if only the running replicas have shown it. Their start has changed their folders.
+	HasStarted bool
+}
 
 func (e *OtherModuleError) Error() string {
-	return fmt.Sprintf("the cluster has a canister %s with another module; nothing was changed", e.Name)
+	effect := "changed"
+	if e.HasStarted {
+		effect = "installed"
+	}
+	return fmt.Sprintf("the cluster has a canister %s with another module; nothing was %s", e.Name, effect)
 }
 
 // Target is a running cluster that Install installs into.
@@ -46,7 +54,7 @@ type Target struct {
 	Address string
 	// Cache is the directory of compiled modules that the replicas share.
 	Cache string
-	// Upgradable names the canisters that may have another module, since the caller will upgrade them.
+	// Upgradable is as in Resume.
 	Upgradable []string
 }
 
@@ -98,7 +106,7 @@ func (a *App) planInstall(there []node.CanisterReport, next uint64, upgradable [
 	for _, m := range a.Modules {
 		hash, kept := hashes[m.Name]
 		if kept && hash != m.Hash.String() && !slices.Contains(upgradable, m.Name) {
-			return nil, nil, nil, &OtherModuleError{m.Name}
+			return nil, nil, nil, &OtherModuleError{Name: m.Name, HasStarted: true}
 		}
 		if !kept {
 			for used[next] {

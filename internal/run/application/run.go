@@ -36,7 +36,7 @@ func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error
 	if err := a.checkCorpus(); err != nil {
 		return r, err
 	}
-	if err := a.openModules(ctx); err != nil {
+	if err := a.openResumed(ctx, Resume{Dir: c.Cluster.Dir}); err != nil {
 		return r, err
 	}
 	onlyQueries := !slices.ContainsFunc(a.Modules, func(m workload.Module) bool { return len(m.Updates) > 0 })

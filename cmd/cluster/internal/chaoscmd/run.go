@@ -272,8 +272,9 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	o.compiling = app.Compiling
 	work, err := app.OpenRun(c.Context(), &config)
 	if err != nil {
-		return fail(err)
+		return fail(cli.AdviseUpgrade(app, err))
 	}
+	cli.WarnOfOutdated(app)
 	o.saveCorpus = app.SaveCorpus
 	if o.workload = work.Name; len(o.own.Calls)+len(o.own.Queries) > 0 {
 		calls := o.own

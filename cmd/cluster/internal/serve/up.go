@@ -61,8 +61,9 @@ set.
 With --data, the cluster's directory is kept and the next start resumes from it. With or without it,
 each user can run only one "cluster up" at a time.
 
---module never replaces a program that --data already has. If its module is the same, it keeps its
-state. Otherwise the command fails and changes nothing: use "cluster upgrade", or --watch.
+--module never replaces a program that --data already has. If its module or its Go source is the
+same, it keeps its stored module and its state. Otherwise the command fails before a replica starts:
+use "cluster upgrade", or --watch.
 
 --watch upgrades a Go package at the start and after each saved edit. After a failed build or a
 refused upgrade, the old code goes on. An edit that could lose data waits for "cluster upgrade".
@@ -91,7 +92,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 				// 0 means the number of replicas that --data already has, or the default for a new cluster.
 				o.nodes = 0
 			}
-			if err := o.modules.open(c); err != nil {
+			if err := o.modules.open(c, o.data); err != nil {
 				return err
 			}
 			cli.SetStep(c, "starting the replicas and waiting for a leader")

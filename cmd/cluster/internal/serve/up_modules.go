@@ -18,7 +18,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
-	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -45,15 +44,19 @@ func (m *upModules) register(c *cobra.Command) {
 	c.Flags().BoolVar(&m.watch, "watch", false, "upgrade the Go packages of --module after each edit, with their state")
 }
 
-// open builds and validates the modules.
-func (m *upModules) open(c *cobra.Command) error {
+// open builds and validates the modules, and compares them with those in the directory data.
+func (m *upModules) open(c *cobra.Command, data string) error {
 	switch {
 	case m.watch && len(m.watched()) == 0:
 		return cli.UsageError(c, errors.New("--watch needs a --module that is the directory of a Go package"))
 	case len(m.spec.Modules) > 0:
 		cli.SetStep(c, "checking the modules")
 		m.app = cli.NewApp(c, m.spec)
-		return m.app.OpenInstall(c.Context())
+		resume := application.Resume{Dir: data, Upgradable: m.upgradable()}
+		if err := m.app.OpenInstall(c.Context(), resume); err != nil {
+			return cli.AdviseUpgrade(m.app, err)
+		}
+		cli.WarnOfOutdated(m.app)
 	case len(m.spec.Inits) > 0:
 		return cli.UsageError(c, errors.New("--init is for --module"))
 	}
@@ -67,6 +70,8 @@ func (m *upModules) watched() map[string]string {
 	}
 	return application.PackageDirs(m.spec.Modules)
 }
+
+func (m *upModules) upgradable() []string { return slices.Collect(maps.Keys(m.watched())) }
 
 // install installs the modules that the cluster lacks. It returns chaos.ErrInterrupted if stop is closed first.
 func (m *upModules) install(ctx context.Context, stop <-chan struct{}, known ctl.LocalCluster) error {
@@ -82,26 +87,11 @@ func (m *upModules) install(ctx context.Context, stop <-chan struct{}, known ctl
 	defer cancel()
 	member := strings.Trim(strings.TrimPrefix(known.Dashboard, "http://"), "/")
 	m.installed, err = m.app.Install(ctx, application.Target{Client: client, Address: member,
-		Cache: filepath.Join(known.Data, layout.ModulesDir), Upgradable: slices.Collect(maps.Keys(m.watched()))})
-	if other, ok := errors.AsType[*application.OtherModuleError](err); ok {
-		return m.adviseUpgrade(other)
-	}
+		Cache: filepath.Join(known.Data, layout.ModulesDir), Upgradable: m.upgradable()})
 	if err != nil && ctx.Err() != nil {
 		return chaos.ErrInterrupted
 	}
-	return err
-}
-
-// adviseUpgrade adds the commands that replace a canister's module.
-func (m *upModules) adviseUpgrade(err *application.OtherModuleError) error {
-	args := err.Name
-	for _, text := range m.spec.Modules {
-		if name, path := application.SplitModule(text); name == err.Name {
-			args += " " + cli.QuoteArg(path)
-		}
-	}
-	return wording.Errorf("%w\nStart it without --module. Then upgrade the canister, or discard its state:\n"+
-		"  cluster upgrade %s\n  cluster install --mode reinstall %s", err, args, args)
+	return cli.AdviseUpgrade(m.app, err)
 }
 
 // stored returns the names of the cluster's programs that no --module names. Errors are ignored: they are only shown.

@@ -1,0 +1,142 @@
+package storedstate
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// Expected has the module that the caller expects each canister to have, by the canister's name.
+type Expected map[string]canister.ModuleHash
+
+// OtherModules returns the modules of the canisters that have an unexpected one, in the newest state of a stopped
+// cluster's folder. It applies the log only if that may change the result, in a temporary directory.
+//
+// It returns nothing for a folder that is new, in use or unreadable: the start of a cluster deals with those.
+func OtherModules(ctx context.Context, dir string, expected Expected) (map[string][]byte, error) {
+	f := newFinder(ctx, Options{})
+	if _, err := f.survey(dir); err != nil || len(f.running) > 0 {
+		return nil, nil
+	}
+	own, _ := rank(f.candidates, readClusterFile(dir).ClusterID)
+	if len(own) == 0 {
+		return nil, nil
+	}
+
+	others, isFinal, scanErr := expected.scan(own)
+	if scanErr == nil && isFinal {
+		return others, nil
+	}
+
+	// Only a replay shows whether an upgrade has succeeded. It also gets past a corrupt replica.
+	others, err := expected.replay(ctx, dir)
+	if err != nil && scanErr != nil && ctx.Err() == nil {
+		return nil, nil
+	}
+	return others, err
+}
+
+// scan returns the unexpected modules in the newest checkpoint of the most up-to-date replica. isFinal reports that its
+// log leaves them as they are.
+func (e Expected) scan(ranked []candidate) (others map[string][]byte, isFinal bool, err error) {
+	var checkpoint candidate
+	isCheckpoint := func(c candidate) bool { return c.folder == ranked[0].folder && !c.isLog() }
+	if i := slices.IndexFunc(ranked, isCheckpoint); i >= 0 {
+		checkpoint = ranked[i]
+		if others, err = e.othersIn(checkpoint.checkpoint); err != nil {
+			return nil, false, err
+		}
+	}
+	if !ranked[0].isLog() {
+		return others, true, nil
+	}
+
+	folder, err := replay.OpenFolder(ranked[0].folder)
+	if err != nil {
+		return nil, false, err
+	}
+	defer folder.Close()
+
+	mayMatter := func(m fsm.Message) bool { return e.mayChange(others, &m) }
+	for index := checkpoint.index + 1; index <= ranked[0].index; index++ {
+		messages, err := messagesAt(folder.Log, index)
+		if err != nil || slices.ContainsFunc(messages, mayMatter) {
+			return nil, false, err
+		}
+	}
+	return others, true, nil
+}
+
+func messagesAt(log raft.LogStore, index uint64) ([]fsm.Message, error) {
+	var entry raft.Log
+	if err := log.GetLog(index, &entry); err != nil || entry.Type != raft.LogCommand {
+		return nil, err
+	}
+	round, err := fsm.DecodeRound(entry.Data)
+	if err != nil {
+		return nil, err
+	}
+	return round.Messages, nil
+}
+
+// mayChange reports whether a client's message may change which modules are unexpected, if those are now others. It
+// does not see a canister that installs code in another.
+func (e Expected) mayChange(others map[string][]byte, m *fsm.Message) bool {
+	hash, isExpected := e[m.Canister]
+	_, hasOther := others[m.Canister]
+	switch m.Kind {
+	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
+		return hasOther || (isExpected && hash != sha256.Sum256(m.Module))
+	case fsm.KindDelete:
+		return hasOther
+	}
+	return m.Canister == fsm.ManagementCanister
+}
+
+// replay returns the unexpected modules in the newest state of dir.
+func (e Expected) replay(ctx context.Context, dir string) (_ map[string][]byte, err error) {
+	scratch, err := tempdir.Make("", "lockstep-state-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, scratch.Remove()) }()
+
+	found, err := Find(ctx, dir, Options{Scratch: scratch.Path})
+	if err != nil {
+		return nil, err
+	}
+	return e.othersIn(found.Checkpoint)
+}
+
+// othersIn returns the unexpected modules in a checkpoint.
+func (e Expected) othersIn(checkpoint string) (others map[string][]byte, err error) {
+	c, err := snapshot.OpenDir(checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	contents, err := fsm.ReadContents(c)
+	if err != nil {
+		return nil, err
+	}
+
+	others = map[string][]byte{}
+	for _, k := range contents.Canisters {
+		if hash, isExpected := e[k.Name]; !isExpected || hash == k.Module {
+			continue
+		}
+		if others[k.Name], err = readCode(c, k); err != nil {
+			return nil, err
+		}
+	}
+	return others, nil
+}
