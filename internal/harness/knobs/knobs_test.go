@@ -91,3 +91,25 @@ func TestGenerateMixesKnobs(t *testing.T) {
 		}
 	}
 }
+
+// A user's program is mapped in some plans. That takes no number from the source of the other choices.
+func TestGenerateMapsAUsersProgram(t *testing.T) {
+	mapped := 0
+	for seed := range uint64(40) {
+		var replicas [2]string
+		for i, stream := range []uint64{0, 1} {
+			p := &plan.Plan{Seed: seed, Replicas: make([]plan.Options, 1)}
+			Generate(rand.New(rand.NewPCG(seed, stream)), p, plan.Sim, false)
+			_, replicas[i], _ = strings.Cut(p.Replicas[0].Knobs, "map-quiet")
+		}
+		if replicas[0] != replicas[1] {
+			t.Errorf("seed %d: the knob depends on the other choices: %q", seed, replicas)
+		}
+		if replicas[0] != "" {
+			mapped++
+		}
+	}
+	if mapped == 0 || mapped == 40 {
+		t.Errorf("%d of 40 plans map the state", mapped)
+	}
+}

@@ -88,7 +88,7 @@ var table = []knob{
 		set: of(func(c *fsm.Config, n int) { c.Store.TrackerPages = n })},
 	// The quiet milliseconds before the state is mapped; 6000. It implies --map-state on.
 	// States that are mapped from their checkpoints between rounds.
-	{name: "map-quiet", least: 3, most: 60_000, values: []int{30, 90, 300}, builtinOnly: true, stream: 0x6d6170,
+	{name: "map-quiet", least: 3, most: 60_000, values: []int{30, 90, 300}, stream: 0x6d6170,
 		set: of(func(c *node.Config, n int) { c.MapState, c.MapQuiet = "on", time.Duration(n)*time.Millisecond })},
 	// The bytes above which a memory causes a mapping; 128 MiB, or 0 with map-quiet.
 	// Mappings that begin when a memory grows, and end when it is deleted.

@@ -13,7 +13,7 @@ type mapStateFlag string
 func (m *mapStateFlag) register(f *pflag.FlagSet) {
 	*m = "auto"
 	f.Var(m, "map-state", "map a quiet state from its checkpoint, which saves memory but relies on the disk: on, off, "+
-		"or auto for memories over 128 MiB in a cluster of three or more voters")
+		"or auto with a memory over 128 MiB in a cluster of three or more voters")
 }
 
 func (m *mapStateFlag) String() string { return string(*m) }
