@@ -82,7 +82,7 @@ race-concurrent:: ; @$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
 VERSION_PACKAGES := ./internal/gobuild/... ./internal/gosource/... ./internal/guest/... ./internal/goprogram/gostate/... \
 	./internal/goprogram/clientjson ./internal/fuzzer/native/... ./internal/fuzzer/twin ./internal/harness/story/... \
-	./internal/fsmjudge/fsmbuild ./internal/fsmjudge/fsmgen ./internal/fsmjudge/machine/... ./internal/fsmjudge/stdlib \
+	./internal/fsmjudge/fsmbuild ./internal/fsmjudge/fsmgen ./internal/fsmjudge/machine/... \
 	./internal/run/diagnose ./cmd/exactly ./clustertest/...
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
@@ -97,7 +97,7 @@ with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROO
 other-go:: ## the tests that depend on the version of Go, with the toolchain of go.mod
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) -short $(call packages,$(VERSION_PACKAGES))
 other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gobuild
-other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^TestHooks$$' ./internal/fsmjudge/stdlib
+other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^TestHooks$$' ./internal/gobuild/stdlib
 other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) $(call scripts,$(OTHER_SCRIPTS))
 other-go:: ; @export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) -short ./internal/text/frozen ./exact
 other-go:: ; @export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) '-run=^Test(OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./fsm

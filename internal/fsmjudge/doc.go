@@ -4,7 +4,7 @@
 //
 //	fsmbuild ─────────────────────▶ machine, with image   serves the machine, and copies its state
 //	       ╰──────────────────────▶ machine/probe         its kinds of command and package variables
-//	stdlib ───────────────────────▶ machine/sources       controls its clock, random numbers and map order
+//	gobuild/stdlib ───────────────▶ machine/sources       controls its clock, random numbers and map order
 //	session, process ◀────────────▶ machine/protocol      the requests and responses
 //	   ▲
 //	fsmcheck, raftdrill ─▶ check, policy, faultpool

@@ -13,10 +13,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -115,12 +116,13 @@ var fixtureClock = time.Now()
 
 func (p *Process) command(c Config) sandbox.Command {
 	// With one processor, a goroutine that Apply starts cannot run before Apply blocks or returns.
-	env := []string{protocol.FolderVariable + "=" + c.Folder, "GOMAXPROCS=1", "HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")}
+	env := []string{protocol.FolderVariable + "=" + c.Folder, stdlib.FixedSeedsVariable + "=1", "GOMAXPROCS=1",
+		"HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")}
 	if !c.VariesFixtures {
 		env = append(env, fmt.Sprint(protocol.FixtureClockVariable, "=", fixtureClock.UnixNano()))
 	}
 	if c.OtherInit {
-		env = append(env, protocol.OtherInitVariable+"=1")
+		env = append(env, stdlib.OtherInitVariable+"=1")
 	}
 
 	// Without -test.v, a logger that writes to the test would print nothing.

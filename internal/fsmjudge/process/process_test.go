@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -88,7 +89,7 @@ func TestAHangEndsTheProcess(t *testing.T) {
 func TestOtherInitReachesTheProcess(t *testing.T) {
 	for _, want := range []bool{false, true} {
 		env := new(Process).command(Config{OtherInit: want}).Env
-		if slices.Contains(env, protocol.OtherInitVariable+"=1") != want {
+		if slices.Contains(env, stdlib.OtherInitVariable+"=1") != want {
 			t.Errorf("with OtherInit %t, the environment is %q", want, env)
 		}
 	}

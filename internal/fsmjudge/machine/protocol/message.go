@@ -10,8 +10,6 @@ const (
 	Test = "TestLockstepMachine"
 	// FolderVariable is the environment variable with the machine's folder. Without it, Test skips.
 	FolderVariable = "LOCKSTEP_MACHINE_FOLDER"
-	// OtherInitVariable is the environment variable that is 1 in a process with process.Config.OtherInit.
-	OtherInitVariable = "LOCKSTEP_MACHINE_OTHER_INIT"
 	// FixtureClockVariable has the time at which test files are initialized, in nanoseconds since 1970.
 	FixtureClockVariable = "LOCKSTEP_MACHINE_FIXTURE_CLOCK"
 	// RequestFD and ResponseFD are the descriptors of the two streams in the machine's process.

@@ -7,8 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 )
 
 // addedFiles has one file for each of editedPackages, named after it. Each function and variable in them needs a
@@ -88,8 +86,8 @@ func editedFiles(goroot, version string) (map[string][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		text = bytes.ReplaceAll(text, []byte("FOLDER_VARIABLE"), []byte(protocol.FolderVariable))
-		text = bytes.ReplaceAll(text, []byte("OTHER_INIT_VARIABLE"), []byte(protocol.OtherInitVariable))
+		text = bytes.ReplaceAll(text, []byte("FIXED_SEEDS_VARIABLE"), []byte(FixedSeedsVariable))
+		text = bytes.ReplaceAll(text, []byte("OTHER_INIT_VARIABLE"), []byte(OtherInitVariable))
 		files[path.Join("src", pkg, addedName)] = text
 	}
 	return files, nil

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -82,7 +81,7 @@ func TestMirrorHasAStablePlace(t *testing.T) {
 			"bin/go":                   "the command",
 			"src/runtime/proc.go":      "package runtime",
 			"src/runtime/rand.go":      "lockstepInit",
-			"src/runtime/" + addedName: protocol.FolderVariable,
+			"src/runtime/" + addedName: FixedSeedsVariable,
 		} {
 			if text, err := os.ReadFile(filepath.Join(goroot, name)); !strings.Contains(string(text), want) {
 				t.Errorf("cache %s: %s lacks %q (%v)", tc.cache, name, want, err)

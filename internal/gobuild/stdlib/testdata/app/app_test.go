@@ -32,7 +32,7 @@ import (
 var (
 	epoch     = time.Date(2020, 1, 2, 3, 4, 5, 6, time.UTC)
 	table     = filled(100, 0)
-	isOther   = os.Getenv(protocol.OtherInitVariable) != ""
+	isOther   = os.Getenv("LOCKSTEP_MACHINE_OTHER_INIT") != ""
 	configure = sync.OnceFunc(func() {
 		dir, _ := os.Getwd()
 		sources.Configure([]sources.Module{{Path: "example.com/app", Dir: dir}})

@@ -36,7 +36,7 @@ func TestHooks(t *testing.T) {
 		return string(out)
 	}
 	run(t, toolchain.Env, toolchain.Go, "test", "-c", "-vet=off", "-o=app.test")
-	machine := []string{protocol.FolderVariable + "=" + dir, "GOMAXPROCS=1",
+	machine := []string{protocol.FolderVariable + "=" + dir, FixedSeedsVariable + "=1", "GOMAXPROCS=1",
 		protocol.FixtureClockVariable + "=1700000000000000000"}
 
 	t.Run("a machine is controlled", func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestHooks(t *testing.T) {
 		}
 	})
 	t.Run("another initialization changes no call", func(t *testing.T) {
-		other := append(slices.Clone(machine), protocol.OtherInitVariable+"=1")
+		other := append(slices.Clone(machine), OtherInitVariable+"=1")
 		run(t, other, "./app.test", "-test.timeout=2m", "-test.run=TestInitialClock|TestPools|TestStress")
 
 		seed, calls, _ := strings.Cut(run(t, machine, "./app.test", "-test.run=TestPrintOriginals"), "\n")
@@ -74,7 +74,7 @@ func TestHooks(t *testing.T) {
 			out := run(t, env, "./app.test", "-test.run=TestPrintInitialization")
 			return strings.Split(strings.TrimSuffix(out, "\nPASS\n"), "\n")
 		}
-		usual, other := values(machine), values(append(slices.Clone(machine), protocol.OtherInitVariable+"=1"))
+		usual, other := values(machine), values(append(slices.Clone(machine), OtherInitVariable+"=1"))
 		for i := range usual {
 			if isOfTests := i == 0; (usual[i] == other[i]) != isOfTests {
 				t.Errorf("in line %d, one process prints\n%s\nand another\n%s", i+1, usual[i], other[i])
@@ -117,7 +117,7 @@ func copyApp(t *testing.T) string {
 
 	const own, copies = "github.com/lockstep-raft/lockstep/internal/", "example.com/app/_lockstep/"
 	imports := strings.NewReplacer(own+"fsmjudge/machine/", copies, own, copies)
-	for _, from := range []string{"../machine/sources", "../machine/protocol", "../../library"} {
+	for _, from := range []string{"../../fsmjudge/machine/sources", "../../fsmjudge/machine/protocol", "../../library"} {
 		to := filepath.Join(root, "app", "_lockstep", filepath.Base(from))
 		names, err := filepath.Glob(from + "/*.go")
 		must(t, err, os.MkdirAll(to, 0o777))
