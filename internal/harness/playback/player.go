@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Clock is the clock of a simulated cluster's rounds. Its methods must not block.
@@ -29,8 +28,6 @@ const (
 	maxWidth = 3
 	// maxYields bounds the calls of other sequences before a wait ends.
 	maxYields = 24
-	// maxSkipped bounds the waits of a run together: the time of rounds overflows in the year 2262.
-	maxSkipped = 100 * 365 * value.Day
 )
 
 // Player interleaves the sequences of a script, for all clients of one run.
@@ -49,7 +46,7 @@ type Player struct {
 	// directed is the track that plays a recipe, or nil. served counts each method's successes and recipes.
 	directed *track
 	served   map[string]int
-	skipped  time.Duration
+	waits
 	// Only the precedents of unitTests change.
 	unitTests
 }
@@ -66,6 +63,7 @@ func NewPlayer(script []byte, seed uint64, clock Clock, modules []workload.Modul
 	})
 	p.script.decodeCommands(modules)
 	p.unitTests = newUnitTests(p.script)
+	p.waits = newWaits(p.tests)
 	p.width = 1 + p.random.IntN(maxWidth)
 	p.recipes, p.served = p.script.recipes(), map[string]int{}
 	p.methods = slices.Sorted(maps.Keys(p.recipes))
@@ -147,6 +145,7 @@ func (p *Player) pick() *track {
 		case t.busy:
 		case p.clock == nil || t.wait(now) <= 0:
 			ready = append(ready, t)
+		case p.mustLetOthersGo(t, now):
 		case t.yields == 0:
 			return t
 		default:
@@ -164,16 +163,6 @@ func (p *Player) pick() *track {
 		return soonest
 	}
 	return p.start()
-}
-
-// endWait moves the clock to the end of t's wait. It returns the delay until rounds have that time.
-func (p *Player) endWait(t *track) (delay time.Duration) {
-	wait := min(t.wait(p.now()), (maxSkipped-p.skipped)/4)
-	if p.clock == nil || wait <= 0 {
-		return 0
-	}
-	p.skipped += wait
-	return p.clock.Skip(wait)
 }
 
 // advance ends the first step of t, and after the last one the track.

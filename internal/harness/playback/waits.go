@@ -1,0 +1,89 @@
+package playback
+
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+)
+
+// A correct program may work only for some decades, and a test that is played again and again would take it beyond
+// those. So the waits of tests total at most a year, or one and a half times the longest test if that is more.
+//
+// The length of the longest test is set aside. Once, all long tests are played from start to end at the same time, so
+// that each gets its waits out of that one length. All other plays share the rest.
+
+const (
+	// maxSkipped bounds the waits of a run together: the time of rounds overflows in the year 2262.
+	maxSkipped = 100 * 365 * value.Day
+	// leastTestWaits is the limit on the waits of tests, unless one of them is long.
+	leastTestWaits = 365 * value.Day
+	// A wait takes at most one part in waitShares of what is left, so that shorter ones can follow to the end.
+	waitShares = 4
+	// A test is long if it needs more than one part in longShares. Other tests could use up the rest before its turn.
+	longShares = 64
+)
+
+// waits is a Player's account of the time that it has skipped.
+type waits struct {
+	skipped time.Duration
+	// forRepeats is the time that is left for the tracks of tests, other than the long ones.
+	forRepeats       time.Duration
+	startedLongTests bool
+}
+
+func newWaits(tests Script) waits {
+	var longest time.Duration
+	for _, test := range tests {
+		longest = max(longest, test.length())
+	}
+	return waits{forRepeats: max(leastTestWaits-longest, longest/2)}
+}
+
+// length returns the time from the first step to the last.
+func (s Sequence) length() time.Duration { return s[len(s)-1].At.Sub(s[0].At) }
+
+// endWait moves the clock to the end of t's wait. It returns the delay until rounds have that time.
+func (p *Player) endWait(t *track) (delay time.Duration) {
+	wait := min(t.wait(p.now()), (maxSkipped-p.skipped)/waitShares)
+	if p.clock == nil || wait <= 0 {
+		return 0
+	}
+
+	if t.steps.isTest() && !t.isLong {
+		// A part of the wait would use up time, and yet end no deadline.
+		if wait > p.forRepeats/waitShares {
+			p.startLongTests()
+			return 0
+		}
+		p.forRepeats -= wait
+	}
+	p.skipped += wait
+	return p.clock.Skip(wait)
+}
+
+// startLongTests adds a track for each long test, unless it has done that before.
+func (p *Player) startLongTests() {
+	if p.startedLongTests {
+		return
+	}
+	p.startedLongTests = true
+
+	for _, test := range p.tests {
+		if test.length() > p.forRepeats/longShares {
+			t := newTrack(test, p.now())
+			t.isLong = true
+			p.tracks = append(p.tracks, t)
+		}
+	}
+}
+
+// mustLetOthersGo reports whether t plays a long test, and another long test has a step before the end of t's wait.
+// Ending that wait now would delay the other test, and so add to the total.
+func (p *Player) mustLetOthersGo(t *track, now time.Time) bool {
+	for _, other := range p.tracks {
+		if t.isLong && other.isLong && (other.busy || other.wait(now) < t.wait(now)) {
+			return true
+		}
+	}
+	return false
+}

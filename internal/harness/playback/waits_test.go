@@ -1,0 +1,115 @@
+package playback
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+)
+
+const year = 365 * value.Day
+
+// playScript lets three clients send 1500 messages, with up to three in flight. serve answers those of the script.
+func playScript(t *testing.T, script Script, seed uint64, clock Clock, serve func(workload.Message) fsm.Result) {
+	t.Helper()
+	encoded, err := script.Encode(seed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := NewPlayer(encoded, seed, clock, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	generated := func() workload.Message {
+		return workload.Message{Canister: "app", Method: script[0][0].Method, Caller: []byte("generated")}
+	}
+	clients := []*Client{p.Client(generated), p.Client(generated), p.Client(generated)}
+	results := make([]fsm.Result, len(clients))
+	for i := range 1500 {
+		c, result := clients[i%len(clients)], &results[i%len(clients)]
+		c.Answered(*result)
+		if m := c.Next(); m.Caller == nil {
+			*result = serve(m)
+		}
+	}
+}
+
+// waiter returns a sequence with the given number of equal waits, between calls of the methods begin and end.
+func waiter(name string, waits int, each time.Duration) Sequence {
+	s := Sequence{step("begin", name, "", 0)}
+	for i := 1; i < waits; i++ {
+		s = append(s, step("tick", name, "", time.Duration(i)*each))
+	}
+	return append(s, step("end", name, "", time.Duration(waits)*each))
+}
+
+func TestWaitsOfTestsAreLimited(t *testing.T) {
+	for _, tc := range []struct {
+		name   string
+		script Script
+		limit  time.Duration
+	}{
+		{name: "a month", script: Script{waiter("a", 1, 30*value.Day)}, limit: year},
+		{name: "seven years", script: Script{waiter("a", 1, 7*year)}, limit: 7 * year * 3 / 2},
+		{name: "twenty months", script: Script{waiter("a", 20, year/10)}, limit: 3 * year},
+		{name: "several long tests", limit: 6 * year,
+			script: Script{waiter("a", 1, 4*year), waiter("b", 2, 2*year), waiter("c", 3, year),
+				waiter("d", 1, year/2)}},
+	} {
+		for _, s := range tc.script {
+			s.MarkAsTest()
+		}
+		for seed := range uint64(10) {
+			t.Run(fmt.Sprint(tc.name, "/", seed), func(t *testing.T) {
+				// A bug may show only after the whole of a test's waits.
+				clock := &fakeClock{now: rehearsed}
+				began, oldest := map[string]time.Time{}, map[string]time.Duration{}
+				playScript(t, tc.script, seed, clock, func(m workload.Message) fsm.Result {
+					name := string(m.Arg)
+					if _, known := began[name]; m.Method == "begin" && !known {
+						began[name] = clock.now
+					} else if m.Method == "end" && known {
+						oldest[name] = clock.now.Sub(began[name])
+					}
+					return fsm.Result{Status: fsm.StatusReplied}
+				})
+
+				if total := clock.now.Sub(rehearsed); total > tc.limit {
+					t.Errorf("the waits total %v, want at most %v", total, tc.limit)
+				}
+				for _, s := range tc.script {
+					if got := oldest[string(s[0].Arg)]; got < s.length() {
+						t.Errorf("the test %s has waited for %v, want %v", s[0].Arg, got, s.length())
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestShortWaitsGoOnAfterLongOnes(t *testing.T) {
+	script := Script{testOf(waiter("long", 1, 7*year)...), testOf(waiter("short", 1, time.Hour)...)}
+	clock := &fakeClock{now: rehearsed}
+	var times []time.Time
+	playScript(t, script, 1, clock, func(workload.Message) fsm.Result {
+		times = append(times, clock.now)
+		return fsm.Result{Status: fsm.StatusReplied}
+	})
+	if late := clock.now.Sub(times[len(times)-200]); late < time.Hour {
+		t.Errorf("%v have passed during the last 200 calls", late)
+	}
+}
+
+func TestWaitsOfASearchAddUp(t *testing.T) {
+	clock := &fakeClock{now: rehearsed}
+	playScript(t, Script{waiter("a", 1, year)}, 1, clock, func(workload.Message) fsm.Result {
+		return fsm.Result{Status: fsm.StatusReplied}
+	})
+	if total := clock.now.Sub(rehearsed); total < 50*year || total > maxSkipped {
+		t.Errorf("the waits total %v", total)
+	}
+}
