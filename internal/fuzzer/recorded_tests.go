@@ -30,7 +30,7 @@ func RecordTests(ctx context.Context, t *runner.Target, o Options) *RecordedTest
 		if a.FSM != nil || !proposal.MayHaveTests(a.Canister, o.Packages[a.Name]) {
 			continue
 		}
-		tests := proposal.Tests{Dir: o.Packages[a.Name], Duration: o.Duration}
+		tests := proposal.Tests{Dir: o.Packages[a.Name], Duration: o.Duration, Repeats: true}
 		if source := proposal.Open(ctx, t, a, tests); source != nil {
 			r.sources = append(r.sources, source)
 		}
@@ -75,13 +75,12 @@ const testComment = "Calls of a unit test, which may hold secrets."
 const alignTime = 10 * time.Second
 
 // Save writes the tests to a corpus folder, without judging them. Each is saved as it ran in the module, with the
-// module's IDs and times. So tests with fixed arguments give the same files each time.
+// module's IDs and times. So the files are the same each time, unless MayVary is set.
 func (r *RecordedTests) Save(ctx context.Context, corpus string) (all []SavedTests, _ error) {
 	for _, source := range r.sources {
 		saved := SavedTests{UnitTests: source.Summary(nil)}
 		if source.IsReady() {
-			var err error
-			if saved.Saved, err = r.saveSource(ctx, source, corpus); err != nil {
+			if err := r.saveSource(ctx, source, corpus, &saved); err != nil {
 				return nil, err
 			}
 		}
@@ -90,15 +89,17 @@ func (r *RecordedTests) Save(ctx context.Context, corpus string) (all []SavedTes
 	return all, ctx.Err()
 }
 
-func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source, corpus string) (calls int, err error) {
+// saveSource writes the tests of one package, and completes their description.
+func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source, corpus string,
+	saved *SavedTests) (err error) {
 	engine, err := r.target.NewEngine(false)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer engine.Close()
 	player, err := r.target.NewRunner(fsm.Config{Engine: engine})
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer func() { err = errors.Join(err, player.Close()) }()
 	player.SkipsChecks = func() bool { return true }
@@ -107,11 +108,14 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 	// A test can pass a value that no client could send, such as a negative amount that only an unmarshaler refuses.
 	player.SkipsRefused = true
 
+	tests, isComplete := source.AlignedTests(ctx, player.Explorer.Time(), alignTime)
+	saved.MayVary = saved.MayVary || !isComplete
+
 	written := map[string]bool{}
-	for _, test := range source.AlignedTests(ctx, player.Explorer.Time(), alignTime) {
+	for _, test := range tests {
 		steps, err := playTest(player, source, test)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		text := r.target.Format(&sequence.Sequence{Steps: steps}, []string{testComment})
 		name := sequence.TestName(text)
@@ -120,12 +124,12 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 		}
 
 		written[name] = true
-		calls += len(slices.DeleteFunc(steps, func(s sequence.Step) bool { return s.Action != sequence.Call }))
+		saved.Saved += len(slices.DeleteFunc(steps, func(s sequence.Step) bool { return s.Action != sequence.Call }))
 		if err := fsutil.WriteFile(filepath.Join(corpus, name), text, privateMode); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return calls, nil
+	return nil
 }
 
 // playTest runs a test in the module, and returns its steps. It returns nil if no update succeeds, as when the test

@@ -12,8 +12,7 @@ import (
 // Compiler builds test binaries for the host, with the user's flags.
 type Compiler struct {
 	settings *settings
-	// dir is the directory whose go.mod or go.work applies, with the toolchain of the settings. If it is "", each
-	// package has its own, and the user's toolchain.
+	// dir is the directory whose go.mod or go.work applies. If it is "", each package has its own.
 	dir string
 	// flags follow the user's.
 	flags []string
@@ -88,9 +87,9 @@ func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
 		return err
 	}
 
+	ctx = context.WithValue(ctx, settingsKey{}, settings)
 	dir, pattern := b.Dir, "."
 	if c.dir != "" {
-		ctx = context.WithValue(ctx, settingsKey{}, settings)
 		dir, pattern = c.dir, b.Dir
 	}
 

@@ -9,6 +9,7 @@ import (
 	"go/version"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
@@ -128,3 +129,21 @@ func (p *Package) CompileTest(ctx context.Context, b TestBuild) error {
 
 // Compiler returns the compiler for the tests of the package.
 func (p *Package) Compiler() *Compiler { return &Compiler{settings: p.source.settings} }
+
+// PatchedCompiler is like Compiler, but builds with the edits of package stdlib. If those do not fit the user's Go, or
+// cannot be stored, it returns the usual compiler and false.
+func (p *Package) PatchedCompiler(ctx context.Context) (_ *Compiler, isPatched bool) {
+	var env struct{ GOROOT, GOVERSION string }
+	if readGoJSON(ctx, p.Root.Dir, &env, "env", "-json", "GOROOT", "GOVERSION") != nil {
+		return p.Compiler(), false
+	}
+	t, err := stdlib.Prepare(env.GOROOT, env.GOVERSION)
+	if err != nil || t.Uncontrolled != "" {
+		return p.Compiler(), false
+	}
+
+	s := *p.source.settings
+	s.goPath = t.Go
+	s.env = slices.Concat(s.env, t.Env)
+	return &Compiler{settings: &s}, true
+}

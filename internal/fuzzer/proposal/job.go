@@ -64,15 +64,16 @@ func (s *Source) NewJob(index, count int, start int64) *Job {
 }
 
 // AlignedTests returns the recorded tests on the clock of a module that starts at the given time. If the native replay
-// fails, or takes longer than d, they lack their waits.
-func (s *Source) AlignedTests(ctx context.Context, start int64, d time.Duration) [][]wire.Call {
+// fails, or takes longer than d, they may lack their waits, and isComplete is false.
+func (s *Source) AlignedTests(ctx context.Context, start int64, d time.Duration) (_ [][]wire.Call, isComplete bool) {
 	// A false property or a panic would end the replay, and leave the remaining tests as they are.
 	j := s.NewJob(0, 1, start)
 	j.request.Invariants, j.request.AtRest = nil, nil
 	j.request.StopAtPanic = false
 
+	end := time.Now().Add(d)
 	j.Search(ctx, 1, 0, d)
-	return j.tests
+	return j.tests, !j.request.ProposeTests && time.Now().Before(end)
 }
 
 // KeepEnums keeps the job from values outside of an enum that has an unmarshaler. If the module skips such calls, their

@@ -63,6 +63,8 @@ type Tests struct {
 	Dir string
 	// Duration is 0 for a search without a limit on its time.
 	Duration time.Duration
+	// Repeats is as in record.Settings.
+	Repeats bool
 }
 
 // Open records the tests of a, and builds its native search. It returns nil if there are none. The caller
@@ -74,7 +76,7 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *So
 		if !hasTests {
 			return nil
 		}
-		return s.prepare(ctx, p, tests.Duration)
+		return s.prepare(ctx, p, tests)
 	})
 	if !hasTests {
 		return nil
@@ -85,7 +87,7 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *So
 	return s
 }
 
-func (s *Source) prepare(ctx context.Context, p *gobuild.Package, duration time.Duration) (err error) {
+func (s *Source) prepare(ctx context.Context, p *gobuild.Package, tests Tests) (err error) {
 	if !p.HasSynctest() {
 		return errors.New("that needs the virtual time of testing/synctest, and so Go 1.25 or newer")
 	}
@@ -97,7 +99,8 @@ func (s *Source) prepare(ctx context.Context, p *gobuild.Package, duration time.
 		return err
 	}
 
-	recording, err := record.Tests(ctx, p, s.scratch, record.Settings{Duration: duration, Init: s.request.Init})
+	settings := record.Settings{Duration: tests.Duration, Init: s.request.Init, Repeats: tests.Repeats}
+	recording, err := record.Tests(ctx, p, s.scratch, settings)
 	if err != nil {
 		return err
 	}
@@ -150,6 +153,7 @@ func (s *Source) Summary(jobs []*Job) runner.UnitTests {
 	u.Tests = s.recording.Tests
 	u.Unstarted = s.recording.Unstarted
 	u.OtherArgs = s.recording.OtherArgs
+	u.MayVary = s.recording.MayVary
 	u.Succeeded = s.recording.Called
 	u.Problems = slices.Clone(s.recording.Problems)
 	for _, calls := range s.recording.Sequences {

@@ -36,6 +36,8 @@ type UnitTests struct {
 	Unstarted int `json:"-"`
 	// OtherArgs names those that give New other arguments than the search does.
 	OtherArgs []string `json:"-"`
+	// MayVary is set if they may make other calls next time.
+	MayVary bool `json:"-"`
 }
 
 // shownClauses limits the problems in a note.

@@ -8,7 +8,9 @@
 //
 // Package sources can also replace TempDir in package testing, and the shared generator of math/rand.
 //
-// edits.go has the changed lines, and the folder added has a new file for each edited package.
+// While a unit test is recorded, the runtime serves the sources itself: see added/runtime_recorded.txt.
+//
+// edits.go has the changed lines, and the folder added has the new files of each edited package.
 //
 // # Invariants
 //

@@ -4,21 +4,27 @@ import (
 	"bytes"
 	"embed"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 )
 
-// addedFiles has one file for each of editedPackages, named after it. Each function and variable in them needs a
-// linkname. Without it, the compiler would give it a number, and shift the numbers of types in the export data.
+// addedFiles has the files for each of editedPackages, whose names begin with its own. Each function and variable in
+// them needs a linkname. Without it, the compiler would give it a number, and shift those of types in the export data.
 //
 //go:embed added/*.txt
 var addedFiles embed.FS
 
 var editedPackages = []string{"runtime", "internal/runtime/maps", "crypto/internal/sysrand", "math/rand", "testing"}
 
-// addedName sorts after a package's own files, so their declarations and imports keep their order in the export data.
-const addedName = "zz_lockstep.go"
+// addedPrefix sorts after a package's own files, so their declarations and imports keep their order in the export data.
+const addedPrefix = "zz_lockstep_"
+
+// placeholders gives the added files the constants of this package.
+var placeholders = strings.NewReplacer("FIXED_SEEDS_VARIABLE", FixedSeedsVariable,
+	"OTHER_INIT_VARIABLE", OtherInitVariable, "RECORDED_TEST_VARIABLE", RecordedTestVariable, "VARIES_LINE", VariesLine)
 
 // edit changes a file below GOROOT/src at an anchor, which must occur exactly once. Without a change, it only verifies
 // a declaration on which the added files rely.
@@ -34,6 +40,8 @@ var edits = []edit{
 	{file: "runtime/time.go", anchor: "func time_runtimeIsBubbled() bool {",
 		suffix: "if lockstepEntered() { return true };"},
 	{file: "runtime/time.go", anchor: "func timeSleep(ns int64) {", suffix: "lockstepRead(lockstepReadSleep, ns);"},
+	{file: "runtime/time.go", anchor: "func (t *timer) unlockAndRun(now int64, bubble *synctestBubble) {",
+		suffix: "if lockstepIsRecorded() { lockstepTimerFires(t) };"},
 	// The first call initializes time.startNano.
 	{file: "runtime/time.go", anchor: "func time_runtimeNano() int64 {",
 		suffix: "if lockstepStartNano == 0 { lockstepStartNano = nanotime(); return lockstepStartNano + 1 };"},
@@ -61,6 +69,9 @@ var edits = []edit{
 
 	{file: "testing/testing.go", anchor: "func (c *common) TempDir() string {",
 		suffix: "if lockstepTempDir != nil { return lockstepTempDir() };"},
+	{file: "testing/testing.go", anchor: "t.parent.sub = append(t.parent.sub, t)",
+		suffix: "; turn := lockstepQueue(t)"},
+	{file: "testing/testing.go", anchor: "<-t.parent.barrier", suffix: "; <-turn"},
 
 	{file: "runtime/runtime2.go", anchor: "\tnocgocallback "},
 	{file: "sync/pool.go", anchor: "\toldPools, allPools = allPools, nil\n"},
@@ -82,13 +93,15 @@ func editedFiles(goroot, version string) (map[string][]byte, error) {
 	}
 
 	for _, pkg := range editedPackages {
-		text, err := addedFiles.ReadFile("added/" + path.Base(pkg) + ".txt")
-		if err != nil {
-			return nil, err
+		names, _ := fs.Glob(addedFiles, "added/"+path.Base(pkg)+"*.txt") // the pattern is valid
+		for _, name := range names {
+			text, err := addedFiles.ReadFile(name)
+			if err != nil {
+				return nil, err
+			}
+			added := addedPrefix + strings.TrimSuffix(path.Base(name), ".txt") + ".go"
+			files[path.Join("src", pkg, added)] = []byte(placeholders.Replace(string(text)))
 		}
-		text = bytes.ReplaceAll(text, []byte("FIXED_SEEDS_VARIABLE"), []byte(FixedSeedsVariable))
-		text = bytes.ReplaceAll(text, []byte("OTHER_INIT_VARIABLE"), []byte(OtherInitVariable))
-		files[path.Join("src", pkg, addedName)] = text
 	}
 	return files, nil
 }

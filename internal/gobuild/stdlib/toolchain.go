@@ -13,7 +13,7 @@ const oldestGo = "go1.26"
 
 // Toolchain says how to build a binary with the hooks.
 //
-// The builder runs Go with Env. It also copies packages sources, protocol and library (internal/library) below a folder
+// The builder runs Go with Env. For a raft.FSM, it also copies packages sources, protocol and library below a folder
 // _lockstep of the user's module, and rewrites their imports. The copies need no added file, flag or tag, and may be
 // linked with any toolchain.
 type Toolchain struct {

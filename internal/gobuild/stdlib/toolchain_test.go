@@ -26,7 +26,7 @@ func TestEditsKeepLineNumbers(t *testing.T) {
 	files, err := editedFiles(goroot, version)
 	must(t, err)
 	for name, text := range files {
-		if filepath.Base(name) == addedName {
+		if strings.HasPrefix(filepath.Base(name), addedPrefix) {
 			continue
 		}
 		before, err := os.ReadFile(filepath.Join(goroot, name))
@@ -78,10 +78,10 @@ func TestMirrorHasAStablePlace(t *testing.T) {
 		}
 
 		for name, want := range map[string]string{
-			"bin/go":                   "the command",
-			"src/runtime/proc.go":      "package runtime",
-			"src/runtime/rand.go":      "lockstepInit",
-			"src/runtime/" + addedName: FixedSeedsVariable,
+			"bin/go":              "the command",
+			"src/runtime/proc.go": "package runtime",
+			"src/runtime/rand.go": "lockstepInit",
+			"src/runtime/" + addedPrefix + "runtime.go": FixedSeedsVariable,
 		} {
 			if text, err := os.ReadFile(filepath.Join(goroot, name)); !strings.Contains(string(text), want) {
 				t.Errorf("cache %s: %s lacks %q (%v)", tc.cache, name, want, err)

@@ -6,4 +6,11 @@ const (
 	FixedSeedsVariable = "LOCKSTEP_FIXED_SEEDS"
 	// OtherInitVariable, if it is 1, varies package initialization, and keeps each sync.Pool empty.
 	OtherInitVariable = "LOCKSTEP_MACHINE_OTHER_INIT"
+	// RecordedTestVariable, which has the name of a test, gives a process the same clock, random numbers and map order
+	// each time. It also runs parallel subtests in the order of their start.
+	RecordedTestVariable = "LOCKSTEP_RECORDED_TEST"
 )
+
+// VariesLine is the line that a process with RecordedTestVariable prints to its standard error once the scheduler or
+// real time has affected its clock or its random numbers.
+const VariesLine = "lockstep: this test may not repeat"

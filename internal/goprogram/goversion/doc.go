@@ -13,7 +13,7 @@ package goversion
 //     like `TestGo127Features`. New standard packages concern `internal/library` and the lists of names in
 //     `internal/gobuild`. `golang.org/x/tools` must know the new syntax, or builds warn that effects are unknown.
 //  4. Run `TestHooks` in `internal/gobuild/stdlib` with it. Each anchor in `edits.go` must occur exactly once in its
-//     source, or the search of a native `raft.FSM` is undecided.
+//     source, or the search of a native `raft.FSM` is undecided, and recorded unit tests vary.
 //  5. Run `make go-versions`, and `make check-full`, which now compiles with the new version. A test then names the
 //     pages and the Dockerfile that still have the old number.
 //

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// mayNotRepeat follows the line that announces the calls of unit tests.
+// mayNotRepeat follows the line that announces the calls of unit tests, if one of those may vary.
 const mayNotRepeat = `tests can make other calls next time, so repeat a run with its line "again", not only its seed`
 
 // saveTests records the unit tests, and writes their calls to the corpus in dir. It reports whether there are any.
@@ -41,11 +41,13 @@ func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (sav
 		return false, errNoSeedRan
 	}
 
+	mayVary := false
 	for _, tests := range all {
 		b.out.sayTests(tests)
 		saved = saved || tests.Saved > 0
+		mayVary = mayVary || tests.MayVary
 	}
-	if saved {
+	if saved && mayVary {
 		b.out.sayRow("", mayNotRepeat)
 	}
 	return saved, err

@@ -23,6 +23,8 @@ type testSource struct {
 	build    gobuild.TestBuild
 	// process describes a run of the binary, apart from its path, its arguments and its output.
 	process native.Process
+	// isControlled is set if the binary follows stdlib.RecordedTestVariable.
+	isControlled bool
 	// paths are the user's test files. Their contents are in build.Files.
 	paths []string
 	// needed, unless it is nil, matches the declarations without which the binary is useless.

@@ -5,6 +5,9 @@
 //	                                                                   │  (compile.go)
 //	sequences (sequences.go) ◀── a log of calls ◀── one process for each test, in the sandbox (run.go)
 //
+// Package stdlib gives each test the same clock, random numbers and map order each time. A test that fails with those
+// runs again without them (repeat.go).
+//
 // A raft.FSM logs only its entries, through package logtap (machine.go, entries.go). It can do so in a command that
 // the user names, too (command.go).
 //

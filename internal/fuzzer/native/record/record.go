@@ -29,6 +29,8 @@ type Recording struct {
 	Called map[string]bool
 	// Problems are clauses about calls that may be missing, such as "TestServe may not open a socket".
 	Problems []string
+	// MayVary is set if the next recording may have other calls.
+	MayVary bool
 }
 
 // Settings describe the search that a recording is for.
@@ -37,6 +39,8 @@ type Settings struct {
 	Duration time.Duration
 	// Init is its argument of New, in Candid. A raft.FSM has none.
 	Init []byte
+	// Repeats runs quick tests twice, which makes Recording.MayVary more reliable.
+	Repeats bool
 }
 
 // recorder holds the state of one call to Tests.
@@ -44,6 +48,8 @@ type recorder struct {
 	Recording
 	// testingTime is the time within which the tests of a package must begin.
 	testingTime time.Duration
+	// repeats is Settings.Repeats.
+	repeats bool
 	// logs has the sequences of each test.
 	logs [][][]wire.Call
 	// entries has the logs of a raft.FSM, if isFSM is set.
@@ -63,11 +69,17 @@ func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Setti
 		return nil, err
 	}
 
-	r := &recorder{Recording: Recording{Called: map[string]bool{}}, isFSM: p.FSM != nil}
+	r := &recorder{Recording: Recording{Called: map[string]bool{}}, isFSM: p.FSM != nil, repeats: search.Repeats}
+	compiler, isControlled := p.Compiler(), false
+	if !r.isFSM { // no run of a seed plays the entries of a raft.FSM
+		compiler, isControlled = p.PatchedCompiler(ctx)
+	}
+
 	packages := in.testedPackages()
 	r.testingTime = testingTime(search.Duration, len(packages))
 	for i, own := range packages {
-		s := &testSource{compiler: p.Compiler(), process: moduleProcess(p, own.Dir, search.Init),
+		s := &testSource{compiler: compiler, isControlled: isControlled,
+			process: moduleProcess(p, own.Dir, search.Init),
 			build: gobuild.TestBuild{Dir: own.Dir, Files: maps.Clone(files),
 				Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
 		if p.FSM == nil {

@@ -1,8 +1,6 @@
 package record
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,12 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 // awkward is a wrapper around a store, with all kinds of tests that could end a recording.
@@ -121,19 +116,7 @@ func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
 	longtest.Require(t, "compiles Go tests")
 	t.Setenv("PASSWORD", "secret")
 
-	var r *Recording
-	dir := filepath.Join(testfiles.Write(t, awkward), "app")
-	err := gobuild.Open(t.Context(), dir, gobuild.Flags{}, func(ctx context.Context,
-		p *gobuild.Package) (err error) {
-		r, err = Tests(ctx, p, t.TempDir(), Settings{})
-		return err
-	})
-	if errors.Is(err, sandbox.ErrUnavailable) {
-		facility.Skip(t, err, facility.Sandbox)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := recordDir(t, filepath.Join(testfiles.Write(t, awkward), "app"))
 
 	var got []string
 	for _, calls := range r.Sequences {

@@ -72,8 +72,9 @@ func moduleProcess(p *gobuild.Package, dir string, searchArg []byte) native.Proc
 		logBytes = logtap.MaxLogBytes
 	}
 	return native.Process{Timeout: testTime,
-		Inputs:  map[string][]byte{tap.DirFile: []byte(dir), tap.InitFile: searchArg},
-		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1}}
+		Inputs: map[string][]byte{tap.DirFile: []byte(dir), tap.InitFile: searchArg},
+		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1,
+			tap.ConcurrentFile: 1}}
 }
 
 var (
@@ -128,6 +129,7 @@ func (a *allowance) isSpent() bool {
 
 // outcome is that of one test function.
 type outcome struct {
+	name string
 	// logs has the log of each of its processes.
 	logs [][]byte
 	// problem ends a sentence about the test, or is "".
@@ -136,11 +138,16 @@ type outcome struct {
 	hasOtherArgs bool
 	// output is the end of what its last process has printed.
 	output []byte
+	// wasKilled is set if one of its processes has reached the limit of time or memory, and hasFailed if one has failed
+	// otherwise.
+	wasKilled, hasFailed bool
+	// mayVary is set if another run may make other calls.
+	mayVary bool
+	elapsed time.Duration
 
 	// These are only for a Suite. needsCopy is set if the test should run again in a copy of its directory, and
 	// collided if it has failed after it found a port in use.
 	needsCopy, collided bool
-	elapsed             time.Duration
 }
 
 // runAll runs each test in a process of its own, so that none can end another or change its package variables.
@@ -148,12 +155,12 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 	a := &allowance{until: time.Now().Add(r.testingTime)}
 	outcomes, started := make([]outcome, len(names)), 0
 
-	group, ctx := errgroup.WithContext(ctx)
+	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrency)
-	for ; started < len(names) && !a.isSpent() && ctx.Err() == nil; started++ {
+	for ; started < len(names) && !a.isSpent() && groupCtx.Err() == nil; started++ {
 		name, o := names[started], &outcomes[started]
 		group.Go(func() (err error) {
-			*o, err = s.runTest(ctx, name, a)
+			*o, err = s.runRepeatably(groupCtx, name, a)
 			o.output = nil // that of all tests could fill the memory
 			return err
 		})
@@ -179,7 +186,7 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 			r.add(names[i], o.calls()...)
 		}
 	}
-	return nil
+	return r.noteVariation(ctx, s, outcomes[:started])
 }
 
 func (o *outcome) calls() (logs [][]wire.Call) {
@@ -202,6 +209,7 @@ func (r *recorder) addEntries(logs [][]byte) {
 
 // runTest runs one test function. That may be a whole suite, so if a subtest ends the process, it runs the others again.
 func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o outcome, _ error) {
+	o.name = name
 	skip := ""
 	for {
 		p, err := s.runSerially(ctx, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.v")
@@ -213,6 +221,11 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 		o.output = p.output
 		o.needsCopy = o.needsCopy || p.NeedsCopy
 		o.hasOtherArgs = o.hasOtherArgs || len(p.Files[tap.OtherArgsFile]) > 0
+
+		wasKilled := p.TimedOut || p.OutOfMemory
+		o.wasKilled = o.wasKilled || wasKilled
+		o.hasFailed = o.hasFailed || (!p.Succeeded && !wasKilled)
+		o.mayVary = o.mayVary || p.mayVary()
 
 		isCut := len(p.Files[tap.CutFile]) > 0
 		o.problem = cmp.Or(o.problem, p.Failure())
@@ -236,7 +249,11 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 			pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(subtest), "/", "$/^") + "$"
 			skip = strings.TrimPrefix(skip+"|"+pattern, "|")
 		}
-		if len(o.logs) == maxProcesses || len(skip) > maxSkipBytes || a.isSpent() {
+		if len(o.logs) == maxProcesses || len(skip) > maxSkipBytes {
+			return o, nil
+		}
+		if a.isSpent() {
+			o.mayVary = true
 			return o, nil
 		}
 	}

@@ -38,7 +38,8 @@ func Build(ctx context.Context, p *gobuild.Package, scratch string) (Binary, err
 	native.AddOneofs(files, p, p.Root)
 
 	binary := filepath.Join(scratch, "search.test")
-	return Binary(binary), p.CompileTest(ctx, gobuild.TestBuild{Dir: p.Root.Dir, Files: files, Binary: binary})
+	compiler, _ := p.PatchedCompiler(ctx) // without the patch, the recording is known to vary too
+	return Binary(binary), compiler.Compile(ctx, gobuild.TestBuild{Dir: p.Root.Dir, Files: files, Binary: binary})
 }
 
 // blockStarts returns the positions in a file at which a list of statements begins.

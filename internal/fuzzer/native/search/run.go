@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
+	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 )
 
 // Result is what one process has reported.
@@ -38,6 +39,9 @@ func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ erro
 	p := native.Process{Binary: string(b), Timeout: max(r.Duration, 0) + slack, Output: &output,
 		Inputs:  map[string][]byte{wire.RequestFile: request},
 		Outputs: map[string]int64{wire.ReportFile: maxReportBytes, wire.LogFile: wire.MaxLogBytes}}
+	if r.Steps == 0 { // the replay of the tests must repeat as they do, whereas a search would only be slower
+		p.Env = []string{stdlib.RecordedTestVariable + "=replay"}
+	}
 	exit, err := p.Run(ctx)
 	if err != nil {
 		return result, err

@@ -17,7 +17,7 @@ const MaxLogBytes = 4 << 20
 // Request describes one process of a search.
 type Request struct {
 	Seed uint64
-	// Steps and Duration end the search, whichever comes first.
+	// Steps and Duration end the search, whichever comes first. Without Steps, it only replays the tests.
 	Steps    uint64
 	Duration time.Duration
 

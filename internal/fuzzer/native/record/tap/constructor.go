@@ -1,8 +1,6 @@
 package tap
 
 import (
-	"os"
-	"path/filepath"
 	"reflect"
 	"time"
 
@@ -35,8 +33,7 @@ func EnterNew(options any, args ...any) (leave func(results ...any)) {
 		values := valuesAt(results)
 		hasFailed := values[0].IsNil() || len(values) > 1 && !values[1].IsNil()
 		if !isSame && !hasFailed {
-			path := filepath.Join(filepath.Dir(log.Name()), OtherArgsFile)
-			_ = os.WriteFile(path, []byte("other"), 0o600) // the log in that folder would fail too
+			note(OtherArgsFile)
 		}
 	}
 }

@@ -26,6 +26,9 @@ const (
 // CutFile, in the folder of the process, is not empty if these limits have left out calls.
 const CutFile = "lockstep-cut"
 
+// ConcurrentFile, in the folder of the process, is not empty if a goroutine that is no test has made a call.
+const ConcurrentFile = "lockstep-concurrent"
+
 // tally names the spare calls of one method on a state, or its first calls if method is "".
 type tally struct {
 	instance int
@@ -65,6 +68,10 @@ func Enter(receiver any, method string, args ...any) (leave func(results ...any)
 	c, goroutine := &wire.Call{Method: method, Time: time.Now().UnixNano()}, goroutineID()
 	if !begin(goroutine, c, receiver) {
 		return func(...any) {}
+	}
+
+	if method != "" && !isTestGoroutine() {
+		noteConcurrent()
 	}
 
 	fits := false
@@ -160,9 +167,27 @@ func hasRoom(c *wire.Call) bool {
 	return tallies[key] <= limit
 }
 
-var noteCut = sync.OnceFunc(func() {
-	_ = os.WriteFile(filepath.Join(filepath.Dir(log.Name()), CutFile), []byte("cut"), 0o600) // it only adds a note
-})
+var (
+	noteCut        = sync.OnceFunc(func() { note(CutFile) })
+	noteConcurrent = sync.OnceFunc(func() { note(ConcurrentFile) })
+)
+
+// note writes one of the files that say something of the log.
+func note(name string) {
+	_ = os.WriteFile(filepath.Join(filepath.Dir(log.Name()), name), []byte(name), 0o600) // the log would fail too
+}
+
+// isTestGoroutine reports whether this is the main goroutine, or that of a test.
+func isTestGoroutine() bool {
+	var stack [256]uintptr
+	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack[:])])
+	for {
+		f, more := frames.Next()
+		if isTest := f.Function == "testing.tRunner" || f.Function == "runtime.main"; isTest || !more {
+			return isTest
+		}
+	}
+}
 
 // safely keeps a panic of the user's MarshalText from the test, which has not called that.
 func safely(encode func()) {

@@ -58,7 +58,7 @@ func (s *search) explore() {
 	isSpent := func() bool {
 		return s.steps-before >= s.Steps || s.expired.Load() || runtime.NumGoroutine() > maxGoroutines+len(s.tests)
 	}
-	for len(s.tests) > 0 && !s.stopped {
+	for len(s.tests) > 0 && s.Steps > 0 && !s.stopped {
 		s.run(s.generate)
 		if s.failure == nil {
 			s.corpus.offer(s.trace)
