@@ -111,7 +111,7 @@ func count[T session.Op](ops check.Ops) (n int) {
 func (s *search) processConfig(dir string) process.Config {
 	return process.Config{Binary: s.program.Binary, WorkDir: s.program.Dir,
 		Dir: dir, Folder: filepath.Join(dir, "machine"),
-		Output: s.options.Output, VariesFixtures: s.fixtures.Varies}
+		Output: s.options.Output, VariesFixtures: s.fixtures.Varies, FixtureJumps: s.fixtures.Jumps}
 }
 
 // probeFixtures decides how test files are initialized. It must precede all jobs.

@@ -36,6 +36,8 @@ type Config struct {
 	OtherInit bool
 	// VariesFixtures treats TestMain and the initialization of test files like that of other files.
 	VariesFixtures bool
+	// FixtureJumps is the protocol.Fixtures.Jumps of the binary's first process, or "" for that process.
+	FixtureJumps string
 	// OnChange is as in sandbox.Command.
 	OnChange func(sandbox.Change) sandbox.Answer
 }
@@ -119,7 +121,8 @@ func (p *Process) command(c Config) sandbox.Command {
 	env := []string{protocol.FolderVariable + "=" + c.Folder, stdlib.FixedSeedsVariable + "=1", "GOMAXPROCS=1",
 		"HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")}
 	if !c.VariesFixtures {
-		env = append(env, fmt.Sprint(protocol.FixtureClockVariable, "=", fixtureClock.UnixNano()))
+		env = append(env, fmt.Sprint(protocol.FixtureClockVariable, "=", fixtureClock.UnixNano()),
+			protocol.FixtureJumpsVariable+"="+c.FixtureJumps)
 	}
 	if c.OtherInit {
 		env = append(env, stdlib.OtherInitVariable+"=1")

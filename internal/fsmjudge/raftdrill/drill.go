@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -46,8 +47,8 @@ type drill struct {
 	// maxBytes and callTime limit a machine.
 	maxBytes int64
 	callTime time.Duration
-	// variesFixtures is as in process.Config.
-	variesFixtures bool
+	// fixtures says how test files are initialized.
+	fixtures session.Fixtures
 
 	// empty is the state of a new machine, and noisy the places in which two new machines or two restores differ.
 	empty *state

@@ -14,13 +14,15 @@ import (
 
 // Fixtures says how the test files of a binary are initialized.
 type Fixtures struct {
-	// Varies is the value for Config.VariesFixtures, and Chains is as in protocol.Fixtures.
+	// Varies and Jumps are the values for Config.VariesFixtures and Config.FixtureJumps.
 	Varies bool
+	Jumps  string
+	// Chains is as in protocol.Fixtures.
 	Chains []uint64
 }
 
 // MayDiffer reports whether a fixture may have another value in the other binary, as after its package or function was
-// renamed. One that was only added or removed changes no other.
+// renamed. One that was only added or removed changes no other, apart from later readings of the clock.
 func (f Fixtures) MayDiffer(other Fixtures) bool {
 	hasOwn := func(a, b Fixtures) bool {
 		return slices.ContainsFunc(a.Chains, func(chain uint64) bool { return !slices.Contains(b.Chains, chain) })
@@ -40,6 +42,7 @@ func ProbeFixtures(ctx context.Context, c process.Config, startTime time.Duratio
 	h := p.host("a", false)
 	fixtures, isReady := p.start(h, true)
 	h.Stop()
+	p.config.FixtureJumps = fixtures.Jumps
 
 	// A start that fails either way is the caller's to report.
 	collides := func(starts func(varies bool) bool) bool { return !starts(false) && starts(true) }
@@ -60,7 +63,7 @@ func ProbeFixtures(ctx context.Context, c process.Config, startTime time.Duratio
 		}
 		caveats = []string{"these lines were not varied while test files were initialized: " + strings.Join(lines, ", ")}
 	}
-	return Fixtures{Varies: varies, Chains: fixtures.Chains}, caveats
+	return Fixtures{Varies: varies, Jumps: fixtures.Jumps, Chains: fixtures.Chains}, caveats
 }
 
 type fixtureProbe struct {

@@ -69,8 +69,10 @@ func TestHooks(t *testing.T) {
 		run(t, append(slices.Clone(machine), "WAIT_ON_TIMERS=1"), "./app.test", "-test.run=^$")
 	})
 	t.Run("only test files are initialized alike", func(t *testing.T) {
+		jumps, _, _ := strings.Cut(run(t, machine, "./app.test", "-test.run=TestPrintJumps"), "\n")
 		values := func(env []string) []string {
-			env = append(slices.Clone(env), "GODEBUG=randautoseed=1") // the module's go line is old
+			env = append(slices.Clone(env), protocol.FixtureJumpsVariable+"="+jumps,
+				"GODEBUG=randautoseed=1") // the module's go line is old
 			out := run(t, env, "./app.test", "-test.run=TestPrintInitialization")
 			return strings.Split(strings.TrimSuffix(out, "\nPASS\n"), "\n")
 		}

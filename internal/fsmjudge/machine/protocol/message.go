@@ -12,6 +12,8 @@ const (
 	FolderVariable = "LOCKSTEP_MACHINE_FOLDER"
 	// FixtureClockVariable has the time at which test files are initialized, in nanoseconds since 1970.
 	FixtureClockVariable = "LOCKSTEP_MACHINE_FIXTURE_CLOCK"
+	// FixtureJumpsVariable has the Fixtures.Jumps of an earlier process, whose times the test files then read again.
+	FixtureJumpsVariable = "LOCKSTEP_MACHINE_FIXTURE_JUMPS"
 	// RequestFD and ResponseFD are the descriptors of the two streams in the machine's process.
 	RequestFD, ResponseFD = 3, 4
 	// RestoreFD and PersistFD are the files of requests with IsReal. Each serves one request.
@@ -198,6 +200,8 @@ type Fixtures struct {
 	MayCollide bool
 	// Chains has a hash for each chain of functions that has made such reads. Equal hashes mean equal values.
 	Chains []uint64
+	// Jumps describes the readings of the clock, for FixtureJumpsVariable.
+	Jumps string
 	// RandomReads counts the reads of random numbers.
 	RandomReads int64
 	// ProgramLines has those in the user's other files, as "store/a.go:12".

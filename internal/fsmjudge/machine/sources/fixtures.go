@@ -15,15 +15,6 @@ import (
 // A fixture is a value that a test file computes before the tests run: in a package variable, in init or in TestMain.
 // It stands for configuration that all replicas share, so its sources are the same in each process.
 
-// fixtureTick separates two reads of the clock, which may serve as IDs or seeds.
-const fixtureTick = 10 * time.Microsecond
-
-// After pollingReads, a chain of functions may be waiting for the clock, so each further read adds pollingTick.
-const (
-	pollingReads = 10
-	pollingTick  = 10 * time.Millisecond
-)
-
 // fixtures serves the reads of test files until Configure.
 type fixtures struct {
 	// start is the first time on their clock.
@@ -32,17 +23,18 @@ type fixtures struct {
 	mu sync.Mutex
 	// sequences has one for each chain of functions, so that a library that polls or retries shifts no other values.
 	sequences map[uint64]*sequence
-	// slept has the sum of each goroutine's sleeps.
-	slept map[uint64]time.Duration
+	clock     *fixtureClock
 }
 
-var served = fixtures{sequences: map[uint64]*sequence{}, slept: map[uint64]time.Duration{}}
+var served = fixtures{sequences: map[uint64]*sequence{}, clock: newFixtureClock("")}
 
 // sequence counts the reads of one chain of functions. kind and frames describe the first.
 type sequence struct {
-	clock
+	reads  int64
 	kind   int
 	frames []runtime.Frame
+	// times is a hash of the readings of the clock.
+	times uint64
 }
 
 // init runs before the tested package is initialized, since the build makes that import this one.
@@ -53,6 +45,7 @@ func init() {
 	}
 
 	served.start = time.Unix(0, start)
+	served.clock = newFixtureClock(os.Getenv(protocol.FixtureJumpsVariable))
 	hooks.read = served.read
 	hooks.servesFixtures = true
 	hooks.entered.Store(1)
@@ -72,19 +65,18 @@ func (f *fixtures) read(kind int, goroutine uint64, sleep int64) (uint64, bool) 
 	defer f.mu.Unlock()
 	s := f.sequences[id]
 	if s == nil {
-		s = &sequence{clock: clock{sleptBefore: f.slept[goroutine]}, kind: kind, frames: frames}
+		s = &sequence{kind: kind, frames: frames}
 		f.sequences[id] = s
 	}
 	s.reads++
 
 	switch kind {
 	case readSleep:
-		f.slept[goroutine] += time.Duration(max(sleep, 0))
+		f.clock.sleep(goroutine, time.Duration(sleep))
 	case readClock:
-		// A loop that waits for the clock must end, even on timers. Real time would differ between processes.
-		waited := max(f.slept[goroutine]-s.sleptBefore, time.Duration(s.reads-pollingReads)*pollingTick, 0)
-		offset := time.Duration(id % uint64(fixtureTick)) // separates the chains
-		return uint64(f.start.Add(time.Duration(s.reads)*fixtureTick + offset + waited).UnixNano()), true
+		elapsed := f.clock.read(frames, goroutine)
+		s.times = mix(s.times, uint64(elapsed))
+		return uint64(f.start.Add(elapsed).UnixNano()), true
 	case readRandom, readUnvaried:
 		return mix(id, uint64(s.reads)), true
 	}
@@ -122,7 +114,7 @@ func Fixtures() (all protocol.Fixtures) {
 	for id, s := range served.sequences {
 		if s.kind == readClock || s.kind == readRandom {
 			all.MayCollide = true
-			all.Chains = append(all.Chains, mix(id, uint64(s.reads)))
+			all.Chains = append(all.Chains, mix(id, uint64(s.reads))^s.times)
 		}
 		if s.kind == readRandom {
 			all.RandomReads += s.reads
@@ -134,5 +126,6 @@ func Fixtures() (all protocol.Fixtures) {
 		}
 	}
 	slices.Sort(all.ProgramLines)
+	all.Jumps = served.clock.encodedJumps()
 	return all
 }

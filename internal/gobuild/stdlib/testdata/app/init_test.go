@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"example.com/app/_lockstep/sources"
 )
 
 var (
@@ -20,6 +22,8 @@ var (
 	ofProgramsOnce = salt()
 	timeOfHelper   = now().UnixNano()
 	tempDir        string
+	// endOfWait is a time for which TestMain has waited, and afterWait its next reading.
+	endOfWait, afterWait int64
 )
 
 func init() { ofInit = readAll() }
@@ -28,9 +32,10 @@ func TestMain(m *testing.M) {
 	// These loops must end, and the number of their rounds must not shift the values below.
 	for end := time.Now().Add(5 * time.Millisecond); time.Now().Before(end); rand.Int63() {
 	}
-	for end := time.Now().UnixMilli() + 200; time.Now().UnixMilli() < end; {
+	for endOfWait = time.Now().UnixMilli() + 200; time.Now().UnixMilli() < endOfWait; {
 		time.Sleep(100 * time.Millisecond)
 	}
+	afterWait = now().UnixMilli()
 
 	if os.Getenv("WAIT_ON_TIMERS") != "" {
 		for end, rounds := time.Now().Unix()+1, 0; time.Now().Unix() < end; rounds++ {
@@ -47,10 +52,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+func TestPrintJumps(t *testing.T) { fmt.Println(sources.Fixtures().Jumps) }
+
 // TestPrintInitialization prints the values of test files in one line, and then each of the program's.
 func TestPrintInitialization(t *testing.T) {
 	if firstTime >= secondTime || firstTime == timeOfHelper || firstNumber == secondNumber {
 		t.Error("two reads have the same value")
+	}
+	if afterWait < endOfWait {
+		t.Error("the clock has run backwards")
 	}
 
 	fmt.Println(ofVariable, ofInit, ofMain, ofGoroutine, ofOnce, firstTime, firstNumber)
