@@ -13,7 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/internal/harness/playback"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // RecordedTests holds the recorded unit tests of Go packages, so that one command runs them only once.
@@ -67,6 +69,8 @@ type SavedTests struct {
 	runner.UnitTests
 	// Saved counts the calls in the files.
 	Saved int
+	// HasSlow is set if a call is so slow that the clients will ration it.
+	HasSlow bool
 }
 
 const testComment = "Calls of a unit test, which may hold secrets."
@@ -111,9 +115,10 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 	tests, isComplete := source.AlignedTests(ctx, player.Explorer.Time(), alignTime)
 	saved.MayVary = saved.MayVary || !isComplete
 
+	slow := &slowTests{methods: map[string]bool{}}
 	written := map[string]bool{}
 	for _, test := range tests {
-		steps, err := playTest(player, source, test)
+		steps, err := playTest(player, source, test, slow)
 		if err != nil {
 			return err
 		}
@@ -129,18 +134,48 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 			return err
 		}
 	}
+
+	saved.HasSlow = slow.fuel > 0
+	if slow.cut > 0 {
+		saved.Problems = append(saved.Problems,
+			"slow calls were left out, with the rest of "+display.Count(uint64(slow.cut), "sequence"))
+	}
 	return nil
+}
+
+// maxSlowFuel bounds the slow calls of one package's tests. Each runs here, and again when the corpus is opened.
+const maxSlowFuel = 8_000_000_000
+
+// slowTests counts the slow calls of the tests that have been played.
+type slowTests struct {
+	fuel uint64
+	// methods has the methods with a slow call.
+	methods map[string]bool
+	// cut counts the tests that have ended before a call of such a method, since fuel had reached maxSlowFuel.
+	cut int
+}
+
+func (s *slowTests) add(method string, fuel uint64) {
+	if fuel >= playback.SlowFuel {
+		s.fuel += fuel
+		s.methods[method] = true
+	}
 }
 
 // playTest runs a test in the module, and returns its steps. It returns nil if no update succeeds, as when the test
 // gives New other arguments: its calls would only displace generated ones.
-func playTest(r *runner.Runner, source *proposal.Source, test []wire.Call) ([]sequence.Step, error) {
+func playTest(r *runner.Runner, source *proposal.Source, test []wire.Call, slow *slowTests) ([]sequence.Step, error) {
 	if err := r.Restore(&r.First); err != nil {
 		return nil, err
 	}
 
 	hasSucceeded := false
 	for _, s := range source.StepsOf(r, test) {
+		if slow.fuel >= maxSlowFuel && slow.methods[s.Method] {
+			slow.cut++
+			break
+		}
+
 		before := r.Trace
 		method := source.App.Last.ByName[s.Method]
 		r.Watch = runner.Watch{}
@@ -151,8 +186,10 @@ func playTest(r *runner.Runner, source *proposal.Source, test []wire.Call) ([]se
 			return nil, err
 		}
 
-		// Repeated on a cluster, an endless call would leave the run undecided.
 		result := &r.Watch.Result
+		slow.add(s.Method, result.Fuel)
+
+		// Repeated on a cluster, an endless call would leave the run undecided.
 		if result.Status == fsm.StatusOutOfFuel {
 			r.Trace = before
 			break

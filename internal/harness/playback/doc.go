@@ -11,7 +11,8 @@
 //   - If a call fails that succeeded alone, it is tried again with other replies' values, or with a new name or number,
 //     which the rest of the sequence then uses too.
 //
-// Unit tests share their setup, so their calls have further rules (unittests.go). Their waits are limited (waits.go).
+// Unit tests share their setup, so their calls have further rules (unittests.go). Their waits and their slow
+// calls are limited (waits.go, slow.go).
 //
 // values.go finds such values in Candid, and in the JSON or protobuf within its texts and blobs. A command that
 // package command knows is decoded first, so its kind stays as it is.

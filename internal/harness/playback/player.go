@@ -47,6 +47,7 @@ type Player struct {
 	directed *track
 	served   map[string]int
 	waits
+	slow slowCalls
 	// Only the precedents of unitTests change.
 	unitTests
 }
@@ -64,6 +65,9 @@ func NewPlayer(script []byte, seed uint64, clock Clock, modules []workload.Modul
 	p.script.decodeCommands(modules)
 	p.unitTests = newUnitTests(p.script)
 	p.waits = newWaits(p.tests)
+	if len(p.tests) > 0 && clock != nil { // in real time, the run ends on time however slow its calls are
+		p.slow = newSlowCalls()
+	}
 	p.width = 1 + p.random.IntN(maxWidth)
 	p.recipes, p.served = p.script.recipes(), map[string]int{}
 	p.methods = slices.Sorted(maps.Keys(p.recipes))
@@ -193,12 +197,18 @@ func (p *Player) take() (t *track, m workload.Message, delay time.Duration) {
 	p.skipRefused(t)
 	delay = p.endWait(t)
 	step := t.steps[0]
-	if step.Method == "" {
+	charge, isAffordable := p.slow.chargeFor(&step)
+	if !isAffordable {
+		p.adopt(t)
+	}
+	if step.Method == "" || !isAffordable {
 		p.advance(t)
 		return nil, m, delay
 	}
 
 	t.busy = true
+	t.charge = charge
+	p.slow.reserve(&step, charge)
 	p.chooseRenewed(t)
 	return t, workload.Message{Canister: step.Canister, Method: step.Method, Query: step.Query, Caller: step.Caller,
 		Arg: step.message(t.argument(p.now().Add(delay), p.random), t.issued)}, delay
@@ -209,10 +219,11 @@ func (p *Player) release(t *track, r fsm.Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t.busy = false
+	p.slow.settle(&t.steps[0], t.charge, r)
 
 	switch {
 	case r.Status == 0: // it may have run, so it is not repeated
-	case callresult.Of(r.Status.String(), r.Reply, nil) == callresult.Succeeded:
+	case isSuccess(r):
 		t.learn(r.Reply)
 		p.served[t.steps[0].title()]++
 		p.noteSuccess(t, r.Reply)
@@ -223,6 +234,10 @@ func (p *Player) release(t *track, r fsm.Result) {
 		p.adopt(t)
 	}
 	p.advance(t)
+}
+
+func isSuccess(r fsm.Result) bool {
+	return r.Status != 0 && callresult.Of(r.Status.String(), r.Reply, nil) == callresult.Succeeded
 }
 
 // Client is one client's source of messages. It implements workload.Messages.

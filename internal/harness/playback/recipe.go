@@ -51,10 +51,20 @@ const (
 // WithShortRecipes returns s with more sequences: for each update method, the few calls that its success needs. On a
 // cluster, every needless call takes time, and claims names. rehearse returns the outcomes of calls that run alone.
 func (s Script) WithShortRecipes(rehearse func(Sequence) (Sequence, error)) (Script, error) {
+	// Shortening repeats a slow call many times, so that has a budget too.
+	fuel, hasTests := int64(repeatFuel), slices.ContainsFunc(s, Sequence.isTest)
+	rehearseQuick := func(steps Sequence) (Sequence, error) {
+		if hasTests && steps.slowFuel() > fuel {
+			return nil, nil
+		}
+		fuel -= steps.slowFuel()
+		return rehearse(steps)
+	}
+
 	all, recipes := slices.Clone(s), s.recipes()
 	for _, method := range slices.Sorted(maps.Keys(recipes)) {
 		for _, r := range recipes[method][:min(len(recipes[method]), shortRecipes)] {
-			short, err := shorten(r.steps(s), rehearse, maxShorteningSteps/shortRecipes/len(recipes))
+			short, err := shorten(r.steps(s), rehearseQuick, maxShorteningSteps/shortRecipes/len(recipes))
 			if err != nil {
 				return nil, err
 			}

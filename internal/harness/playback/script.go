@@ -33,6 +33,8 @@ type Step struct {
 	Reply []byte
 	// Kind names the kind of command in Arg, if the method decodes one. Each kind is to succeed, like a method.
 	Kind string `json:",omitempty"`
+	// Fuel is what the call has used.
+	Fuel uint64 `json:",omitempty"`
 	// OfTest is set for all steps of a sequence that comes from a unit test.
 	OfTest bool `json:",omitempty"`
 

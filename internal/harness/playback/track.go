@@ -27,6 +27,8 @@ type track struct {
 	renewed scalar
 	// busy is set while a client has the first step.
 	busy bool
+	// charge is that of the call in flight.
+	charge charge
 	// lead is by how much the cluster's clock was ahead of the rehearsal's at the previous step.
 	lead time.Duration
 	// yields is the number of other calls after which the wait before the first step ends.

@@ -1,0 +1,99 @@
+package playback
+
+import "github.com/lockstep-raft/lockstep/fsm"
+
+// A simulation executes each update on all replicas, again after restarts, and on its reference machine. A test that
+// derives a key would take minutes if it were played as often as the others. So in a script with tests, slow calls
+// have a budget of fuel. A track that cannot afford a call goes on with the reply that another track has got for it.
+
+const (
+	// SlowFuel is the least fuel of a slow call.
+	SlowFuel = 10_000_000
+	// firstFuel is for the first success of each method. Any two calls within the default limit of fuel fit, such as a
+	// registration and a login.
+	firstFuel = 8_000_000_000
+	// repeatFuel is for all other slow calls, and each played call adds fuelPerCall, so that a long run gets more.
+	repeatFuel, fuelPerCall = 1_000_000_000, 1_000_000
+)
+
+// slowCalls is a Player's budget. Its zero value limits nothing.
+type slowCalls struct {
+	// forFirst and forRepeats are the rests of firstFuel and repeatFuel. They may become negative.
+	forFirst, forRepeats int64
+	// hasFirst has the titles whose first slow call is in flight, or has succeeded.
+	hasFirst map[string]bool
+	// latest has the fuel of each call's latest slow execution. A call that was refused at once when it ran alone may
+	// be slow in the state of a cluster.
+	latest map[callKey]uint64
+}
+
+// charge is the fuel that a call in flight is expected to use.
+type charge struct {
+	fuel    int64
+	isFirst bool
+}
+
+func newSlowCalls() slowCalls {
+	return slowCalls{forFirst: firstFuel, forRepeats: repeatFuel, hasFirst: map[string]bool{},
+		latest: map[callKey]uint64{}}
+}
+
+// slowPart returns fuel if it is that of a slow call, or else 0.
+func slowPart(fuel uint64) int64 {
+	if fuel < SlowFuel {
+		return 0
+	}
+	return int64(fuel)
+}
+
+// chargeFor returns the charge for a step, and whether the budget has that much.
+func (b *slowCalls) chargeFor(s *Step) (_ charge, isAffordable bool) {
+	fuel := slowPart(max(s.Fuel, b.latest[s.key()]))
+	if fuel == 0 || b.latest == nil {
+		return charge{}, true
+	}
+	isFirst := s.Succeeded && !b.hasFirst[s.title()] && fuel <= b.forFirst
+	return charge{fuel: fuel, isFirst: isFirst}, isFirst || fuel <= b.forRepeats
+}
+
+// reserve takes the charge for a step that is about to be sent.
+func (b *slowCalls) reserve(s *Step, c charge) {
+	if c.isFirst {
+		b.hasFirst[s.title()] = true
+	}
+	*b.account(c) -= c.fuel
+}
+
+// settle corrects the charge for a step by its result.
+func (b *slowCalls) settle(s *Step, c charge, r fsm.Result) {
+	if b.latest == nil {
+		return
+	}
+	b.forRepeats += fuelPerCall
+	if c.isFirst && !isSuccess(r) {
+		delete(b.hasFirst, s.title())
+	}
+
+	if r.Fuel == 0 { // without an answer, the charge stands
+		return
+	}
+	*b.account(c) += c.fuel - slowPart(r.Fuel)
+	if r.Fuel >= SlowFuel {
+		b.latest[s.key()] = r.Fuel
+	}
+}
+
+func (b *slowCalls) account(c charge) *int64 {
+	if c.isFirst {
+		return &b.forFirst
+	}
+	return &b.forRepeats
+}
+
+// slowFuel returns the fuel of the slow calls in s.
+func (s Sequence) slowFuel() (sum int64) {
+	for _, step := range s {
+		sum += slowPart(step.Fuel)
+	}
+	return sum
+}
