@@ -161,6 +161,7 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 		return playback.Step{}, runner.ErrSkipped
 	}
 
+	call.Fuel = result.Fuel
 	call.Succeeded = callresult.Of(result.Status.String(), result.Reply, nil) == callresult.Succeeded
 	if call.Succeeded && len(result.Reply) <= playback.MaxReplyBytes {
 		call.Reply = bytes.Clone(result.Reply)

@@ -1,0 +1,43 @@
+//go:build cgo
+
+package application
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
+
+// The player needs the cost of a slow call before it first plays it.
+func TestRehearsalMeasuresFuel(t *testing.T) {
+	const module = `(module
+	  (import "ic0" "msg_reply" (func $reply))
+	  (memory 1)
+	  (func (export "canister_update spin") (local $i i32)
+	    (loop $again
+	      (br_if $again (i32.lt_u (local.tee $i (i32.add (local.get $i) (i32.const 1))) (i32.const 100000))))
+	    (call $reply)))`
+	calls := []byte("lockstep-fuzz 1\n1 owner calls app.spin ()\n")
+	corpus, file := t.TempDir(), filepath.Join(t.TempDir(), "app.wat")
+	err := errors.Join(os.WriteFile(file, []byte(module), 0o600),
+		os.WriteFile(filepath.Join(corpus, sequence.TestName(calls)), calls, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	a := &App{Spec: Spec{Modules: []string{file}}, Warn: func(string) {},
+		Read: func(path string, _ int64) ([]byte, error) { return os.ReadFile(path) }}
+	defer a.Close()
+	if err := a.Open(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := a.OpenCorpus(t.Context(), corpus); err != nil {
+		t.Fatal(err)
+	}
+	if fuel := a.corpus.script[0][0].Fuel; fuel < 100_000 {
+		t.Errorf("a loop of 100,000 turns has used %d units of fuel", fuel)
+	}
+}
