@@ -4,7 +4,6 @@ package memstore
 
 import (
 	"encoding/binary"
-	"runtime/debug"
 
 	"golang.org/x/sys/unix"
 )
@@ -63,22 +62,6 @@ func (c *canary) free() {
 		_ = unix.Munmap(c.page) // it fails only for an invalid range
 		c.page = nil
 	}
-}
-
-// faults calls access, and reports whether it has raised SIGBUS.
-func faults(access func()) (faulted bool) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		switch p := recover().(type) {
-		case nil:
-		case interface{ Addr() uintptr }:
-			faulted = true
-		default:
-			panic(p)
-		}
-	}()
-	access()
-	return false
 }
 
 // checkFiles is like Store.CheckFiles, for the files that the memory maps. The layout keeps them open, so it needs no

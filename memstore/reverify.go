@@ -1,7 +1,6 @@
 package memstore
 
 import (
-	"runtime/debug"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -62,18 +61,6 @@ func (s *Store) mappedPages(handles []pagetrie.Value) (pages []mappedPage) {
 
 // mustMatchHashes panics with a *pagetrie.Unreadable if one of the live pages is corrupt or cannot be read.
 func (s *Store) mustMatchHashes(pages []mappedPage) {
-	var current mappedPage
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		switch p := recover().(type) {
-		case nil:
-		case interface{ Addr() uintptr }: // SIGBUS, as in faultError
-			panic(current.corruption())
-		default:
-			panic(p)
-		}
-	}()
-
 	compare := func(i int, sum pagetrie.Hash) {
 		p := pages[i]
 		if sum != p.file.hash(p.at) {
@@ -82,19 +69,25 @@ func (s *Store) mustMatchHashes(pages []mappedPage) {
 		p.file.setVerified(uint32(p.at)) // its first use need not hash it again
 	}
 
-	var batch hashBatch
-	for i := range pages {
-		// No stored page is zero. Reading it here, and not first in a batch, also attributes a fault to the right page.
-		current = pages[i]
-		page := s.arena.slotBytes(current.slot())
-		if isZero(page) {
-			panic(current.corruption())
-		}
+	var current mappedPage
+	hashAll := func() {
+		var batch hashBatch
+		for i := range pages {
+			// No stored page is zero. Reading it here, and not first in a batch, also attributes a fault to the right page.
+			current = pages[i]
+			page := s.arena.slotBytes(current.slot())
+			if isZero(page) {
+				panic(current.corruption())
+			}
 
-		batch.add(i, page)
-		if batch.full() {
-			batch.flush(compare)
+			batch.add(i, page)
+			if batch.full() {
+				batch.flush(compare)
+			}
 		}
+		batch.flush(compare)
 	}
-	batch.flush(compare)
+	if faults(hashAll) {
+		panic(current.corruption())
+	}
 }
