@@ -78,6 +78,7 @@
 //     complete log.
 //   - A mapped page that changes after its verification gets the same repair. If a message has read it before, the
 //     replicas can diverge.
+//   - If a single replica has only quarantined checkpoints, its next start takes back those that are valid again.
 //   - Any other corrupt checkpoint is quarantined. All others are then verified, and a new one is taken at once.
 //   - The log is quarantined with the checkpoints if none of them connects to it, or none is as new as the last one
 //     from a leader. It is also quarantined if its file, the term, the vote or an entry after the checkpoint is

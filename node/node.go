@@ -146,7 +146,21 @@ func (n *Node) openDir() (err error) {
 		n.cfg.DataDir = n.dir.Path
 		err = n.loadMembers(n.dir) // also for a node whose replica does not open
 	}
+	if err == nil && n.peers.Alone() {
+		n.reinstateCheckpoints()
+	}
 	return err
+}
+
+// reinstateCheckpoints runs once for each start, since the replica may quarantine the same checkpoints again.
+func (n *Node) reinstateCheckpoints() {
+	names, err := n.dir.ReinstateCheckpoints()
+	if len(names) > 0 {
+		n.logger.Warn("quarantined checkpoints are valid again, and will be used", "checkpoints", names)
+	}
+	if err != nil { // the replica reports what it then lacks
+		n.logger.Warn("quarantined checkpoints could not be examined", "err", err)
+	}
 }
 
 // listen binds both ports before the replica opens, so that a port in use is reported early.

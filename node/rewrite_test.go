@@ -50,3 +50,42 @@ func TestLeaderStopsWhenItsCheckpointIsWrittenAgain(t *testing.T) {
 		})
 	}
 }
+
+// A supervisor restarts the replica while the copy is still under way, so it quarantines all its checkpoints.
+func TestSingleReplicaStartsOnceItsCheckpointIsWhole(t *testing.T) {
+	c := startCluster(t, 1, smallLogs)
+	client := c.client()
+	c.installModule(client, "balance", []byte(balanceWAT))
+	added := c.addUntil(client, "balance", func() bool { return c.logBegins(0) > 1 })
+	c.stop(0)
+
+	files := map[*os.File][]byte{}
+	for _, path := range c.dataFiles(0, layout.CheckpointsDir, layout.CheckpointPrefix+"*", "*.pages") {
+		content, errRead := os.ReadFile(path)
+		errMode := os.Chmod(path, 0o644)
+		file, err := os.OpenFile(path, os.O_WRONLY, 0)
+		if err := errors.Join(errRead, errMode, err); err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close()
+		files[file] = content
+	}
+	for file := range files {
+		if err := file.Truncate(0); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for range 2 { // the second start finds them in quarantine
+		if n, err := Start(c.cfgs[0]); err == nil {
+			t.Fatalf("it starts with empty files: %v", n.Stop())
+		}
+	}
+	for file, content := range files {
+		if _, err := file.WriteAt(content, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.start(0)
+	c.wantEverywhere(client, "balance", 1000+added)
+}

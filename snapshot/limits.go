@@ -38,7 +38,7 @@ const (
 const (
 	manifestName   = layout.ManifestFile
 	tableName      = "table"
-	reasonName     = "REASON"
+	reasonName     = layout.ReasonFile
 	pageFileSuffix = ".pages"
 	treeFileSuffix = ".tree"
 )

@@ -39,6 +39,8 @@ const (
 	OptionalPrefix   = "optional-"
 	// ManifestFile is in each checkpoint.
 	ManifestFile = "manifest"
+	// ReasonFile is in a quarantined one.
+	ReasonFile = "REASON"
 )
 
 // Has reports whether dir has a file or directory of that name.
