@@ -31,7 +31,8 @@ removed from the cluster do not affect the exit code. It also lists the active f
 
 Exit codes: 0 every replica is running, 1 a replica has diverged, two have different roots for the
 same round, or committed entries were lost, 2 a replica is not running, does not respond, belongs to
-another cluster, or is still behind when --wait expires, 3 usage error.`,
+another cluster, is still behind when --wait expires, or keeps dying while no majority runs, 3 usage
+error.`,
 		Example: `  cluster status --node 127.0.0.1:8001
   LOCKSTEP_NODES=127.0.0.1:8001,127.0.0.1:8002 cluster status --json`,
 		Args: func(c *cobra.Command, args []string) error {

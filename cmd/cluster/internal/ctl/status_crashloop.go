@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -27,34 +28,49 @@ func (s clusterStatus) crashLoops() (lines []string) {
 	return lines
 }
 
-// crashLoopRescue returns the commands that drop the round in which replicas keep dying. It returns nil while a majority
-// runs: the cluster then goes on, and more memory for the others loses nothing.
+// crashLoopRescue returns the commands that make a new cluster without the round in which replicas keep dying. It
+// returns nil while a majority may run: the cluster then goes on, and more memory for the others loses nothing.
 func (s clusterStatus) crashLoopRescue() []string {
-	var from *node.StatusReport
+	// A replica with little memory may have been left behind long ago, so the latest round counts.
+	var dying *node.StatusReport
 	for _, x := range s.answers() {
-		if x.CrashLoop != nil && (from == nil || x.CrashLoop.Round < from.CrashLoop.Round) {
-			from = x
+		if x.CrashLoop != nil && (dying == nil || x.CrashLoop.Round > dying.CrashLoop.Round) {
+			dying = x
 		}
 	}
-	if from == nil {
+	if dying == nil || s.mayHaveMajority() {
 		return nil
 	}
 
+	const (
+		intro = "No majority answers and runs. If you cannot start one with more memory, "
+		steps = " Stop all replicas, make new folders, and start the replicas with them:"
+	)
+	round := dying.CrashLoop.Round
+	for _, x := range s.answers() {
+		if x.Round >= round && x.Round == s.newest() {
+			advice := fmt.Sprintf("go on from the folder of %s, which has finished round %d. That drops only the rounds "+
+				"that it lacks, and the import needs as much memory as that replica.", x.Node, round)
+			return append([]string{intro + advice + steps}, rescueCommands(x, "")...)
+		}
+	}
+
+	advice := fmt.Sprintf("go back to round %d. That DROPS round %d and all later ones, with their calls, even those "+
+		"that a replica which is down now has answered.", round-1, round)
+	return append([]string{intro + advice + steps}, rescueCommands(dying, fmt.Sprint(" --to ", round-1))...)
+}
+
+// mayHaveMajority reports whether a majority runs without a crash loop, or a replica follows a leader that this machine
+// cannot reach.
+func (s clusterStatus) mayHaveMajority() bool {
 	members := s.membership()
-	isRunning := func(r replicaStatus) bool {
-		return r.Status != nil && r.Status.State == node.StateRunning && r.Status.CrashLoop == nil
-	}
-	if members.isQuorum(members.voters.filter(isRunning)) {
-		return nil
+	isHealthy := func(r replicaStatus) bool { return r.isRunning() && r.Status.CrashLoop == nil }
+	if members.isQuorum(members.voters.filter(isHealthy)) {
+		return true
 	}
 
-	round := from.CrashLoop.Round
-	dropped := fmt.Sprintf("round %d", round)
-	if newest := s.newest(); newest > round { // a replica with enough memory has gone on
-		dropped = fmt.Sprintf("rounds %d to %d", round, newest)
-	}
-	advice := fmt.Sprintf("No majority is running. If you cannot start one with more memory, go back to round %d. "+
-		"That DROPS %s and all later ones, with their calls, even those that were answered. Stop all replicas, make "+
-		"new folders, and start the replicas with them:", round-1, dropped)
-	return append([]string{advice}, rescueUpTo(from, round-1)...)
+	return slices.ContainsFunc(members.all, func(r replicaStatus) bool {
+		follows := func(x *node.StatusReport) bool { return x.Leader == r.ID }
+		return r.Status == nil && slices.ContainsFunc(s.answers(), follows)
+	})
 }

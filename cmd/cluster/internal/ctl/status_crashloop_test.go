@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -23,34 +24,40 @@ func TestStatusOfReplicasThatKeepDying(t *testing.T) {
 	ahead.Status.Round = 90
 	dead := func(id string) replicaStatus { return replicaStatus{ID: id, Error: "connection refused"} }
 
-	const command = "cluster import /data/n1 --data /data/n2-rescued --cluster-id demo --id n2 " +
-		"--member n1 --member n3 --to 6\n"
+	later := dying("n2")
+	later.Status.CrashLoop.Round = 900
+	follower := dying("n1")
+	follower.Status.Leader = "n2"
+
+	const back = `DROPS round 7 and(?s:.*)\n  cluster import /data/n1 --data /data/n2-rescued --cluster-id demo --id n2 ` +
+		`--member n1 --member n3 --to 6\n`
 	for name, tc := range map[string]struct {
-		all   clusterStatus
-		drops string // empty if there is no rescue
+		all    clusterStatus
+		rescue string // a pattern; empty if there is none
 	}{
-		"all":                   {clusterStatus{dying("n1"), dying("n2"), dying("n3")}, "round 7 and"},
-		"the others are down":   {clusterStatus{dying("n1"), dead("n2"), dead("n3")}, "round 7 and"},
-		"one is left":           {clusterStatus{dying("n1"), dead("n2"), healthy("n3")}, "round 7 and"},
-		"that one has gone on":  {clusterStatus{dying("n1"), dead("n2"), ahead}, "rounds 7 to 90"},
+		"all":                   {clusterStatus{dying("n1"), dying("n2"), dying("n3")}, back},
+		"the others are down":   {clusterStatus{dying("n1"), dead("n2"), dead("n3")}, back},
+		"one is left":           {clusterStatus{dying("n1"), dead("n2"), healthy("n3")}, back},
+		"that one has gone on":  {clusterStatus{dying("n1"), dead("n2"), ahead}, `import /data/n3 .* --member n2\n`},
+		"one was left behind":   {clusterStatus{dying("n1"), later, ahead}, `import /data/n2 .* --to 899\n`},
 		"a majority is running": {clusterStatus{dying("n1"), healthy("n2"), healthy("n3")}, ""},
+		"it is out of reach":    {clusterStatus{follower, dead("n2"), dead("n3")}, ""},
 	} {
 		var b strings.Builder
 		if err := tc.all.print(&b, false); err != nil {
 			t.Fatal(err)
 		}
-		text, wantsRescue := b.String(), tc.drops != ""
+		text, wantsRescue := b.String(), tc.rescue != ""
 
-		_, later, named := strings.Cut(text, "n1 HAS DIED 2 TIMES IN ROUND 7 (app.Grow, app.")
-		_, later, advisesMemory := strings.Cut(later, "give it more")
-		rescues := strings.Contains(later, "DROPS "+tc.drops) && strings.Contains(later, command)
+		_, rest, named := strings.Cut(text, "n1 HAS DIED 2 TIMES IN ROUND 7 (app.Grow, app.")
+		_, rest, advisesMemory := strings.Cut(rest, "give it more")
 		if !named || !advisesMemory || strings.Contains(text, "\x1b") {
 			t.Errorf("%s: want the round, its escaped calls and more memory:\n%s", name, text)
 		}
-		if rescues != wantsRescue || strings.Contains(text, "cluster import") != wantsRescue {
-			t.Errorf("%s: want a rescue: %v:\n%s", name, wantsRescue, text)
+		if !regexp.MustCompile(tc.rescue).MatchString(rest) || strings.Contains(text, "cluster import") != wantsRescue {
+			t.Errorf("%s: want the rescue %q:\n%s", name, tc.rescue, text)
 		}
-		if failed := tc.all.judge() != nil; failed != wantsRescue {
+		if isHealthy := tc.all.judge() == nil; isHealthy != (name == "a majority is running") {
 			t.Errorf("%s: the exit code is %d", name, exitCode(tc.all.judge()))
 		}
 	}

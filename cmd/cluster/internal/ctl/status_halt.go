@@ -33,20 +33,20 @@ func (s clusterStatus) halt() []string {
 		"If the reason is a fault or limit of the hosts, fix it and start the replicas again. Otherwise stop all "+
 		"replicas, make new folders with the rounds before it, and start the replicas with them:",
 		len(failed), len(s), round+1)
-	return append([]string{advice}, rescueUpTo(failed[0].Status, round)...)
+	return append([]string{advice}, rescueCommands(failed[0].Status, fmt.Sprint(" --to ", round))...)
 }
 
-// rescueUpTo returns the commands that make new folders for all members from one replica's rounds up to the given one.
-func rescueUpTo(from *node.StatusReport, round uint64) (lines []string) {
+// rescueCommands returns the imports that make new folders for all members from one replica's. flags is empty, or
+// begins with a space.
+func rescueCommands(from *node.StatusReport, flags string) (lines []string) {
 	var members []string
 	for _, p := range from.Peers {
 		members = append(members, p.ID)
 	}
 	for _, id := range members {
 		folder := filepath.Join(filepath.Dir(from.DataDir), id+"-rescued")
-		lines = append(lines,
-			fmt.Sprintf("  %s --to %d", node.Rescue(from.DataDir, folder, from.Cluster, id, members), round))
+		lines = append(lines, "  "+node.Rescue(from.DataDir, folder, from.Cluster, id, members)+flags)
 	}
 	return append(lines, fmt.Sprintf("For cluster up, one command makes the folder for --data:\n"+
-		"  cluster import %q --to %d --data ./rescued --nodes %d", from.DataDir, round, len(members)))
+		"  cluster import %q%s --data ./rescued --nodes %d", from.DataDir, flags, len(members)))
 }

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,9 +25,9 @@ func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string) []string {
 	}
 	defer client.Close()
 
-	// A small program has no estimate. Its upgrade need not wait for peers that this machine may not reach.
-	hasEstimate := func(r replicaStatus) bool { return r.upgradeBytes(name) > 0 }
-	if !slices.ContainsFunc(ask(c, &brief, client, addresses), hasEstimate) {
+	// A small program has no estimate, and its upgrade need not wait for a replica that hangs.
+	first := FirstReachable(c.Context(), client, addresses)
+	if ask(c, &brief, client, []string{first})[0].upgradeBytes(name) == 0 {
 		return nil
 	}
 	return askAll(c, &brief, client, addresses).members().memoryWarnings(name)

@@ -45,7 +45,7 @@ func (s *survey) update(ctx context.Context, client *node.Client, nodes []string
 		return
 	}
 
-	// Such a cluster is never ready, and this is the reason to report when the wait ends.
+	// This does not end the wait: the replicas may have more memory now.
 	if lines := ctl.CrashLoopAdvice(running); lines != nil {
 		s.failure = errors.New(strings.Join(lines, "\n"))
 	} else if answered {
