@@ -43,6 +43,7 @@ type Monitor struct {
 type finding struct {
 	status      fsm.CanisterStatus // when the heap was counted
 	isGoPackage bool
+	isOld       bool
 	heapBytes   uint64 // 0 if the heap cannot be read
 	warning     string
 }
@@ -125,7 +126,8 @@ func (w *watcher) poll(ctx context.Context) map[fsm.CanisterID]finding {
 
 		p := program{name: c.Name, heap: counted.heap, limits: view.CanisterLimits(c.ID), isOld: counted.isOld,
 			clusterRules: status.Rules}
-		f := finding{status: counted.status, isGoPackage: counted.layout != nil, heapBytes: counted.heap.Bytes}
+		f := finding{status: counted.status, isGoPackage: counted.layout != nil, isOld: counted.isOld,
+			heapBytes: counted.heap.Bytes}
 		if f.heapBytes > 0 {
 			f.warning = strings.Join(p.warnings(), "; ")
 		}

@@ -14,6 +14,8 @@ const (
 	// in the live instance and in the copy for queries.
 	copiesOfMemory = 3
 	copiesOfData   = 2 * copiesOfMemory
+	// A module of 0.9.0 or earlier saves into one growing buffer. With its old memory, that makes twelve copies.
+	oldModuleCopies = 11
 )
 
 // Peak estimates the bytes of memory that the replica needs to upgrade canister c of the given state. It returns 0 for a
@@ -25,10 +27,13 @@ func (m *Monitor) Peak(state *fsm.MachineStatus, c fsm.CanisterStatus) uint64 {
 
 	// A count may be seconds old, and an upgrade often follows a load of data at once.
 	used := pageBytes(c.PagesUsed)
-	data := used
+	data, copies := used, uint64(copiesOfData)
 	if f := m.finding(c.ID); f.status.Module == c.Module {
 		if !f.isGoPackage {
 			return 0
+		}
+		if f.isOld {
+			copies = oldModuleCopies
 		}
 		if f.heapBytes > 0 {
 			data = f.heapBytes + pageBytes(max(c.PagesUsed-f.status.PagesUsed, 0))
@@ -39,7 +44,7 @@ func (m *Monitor) Peak(state *fsm.MachineStatus, c fsm.CanisterStatus) uint64 {
 	// part of its copies adds to the peak.
 	private := memstore.PageCount(state.Pages.Live - state.Pages.Files).Bytes()
 	own := min(private, used)
-	return baseBytes + copiesOfData*data + own + copiesOfMemory*(private-own)
+	return baseBytes + copies*data + own + copiesOfMemory*(private-own)
 }
 
 func pageBytes(pages int) uint64 { return memstore.PageCount(pages).Bytes() }

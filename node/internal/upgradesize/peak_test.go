@@ -33,8 +33,10 @@ func TestPeak(t *testing.T) {
 		"grown since the count":  {memory: 624, private: 632, finding: counted(99, 96), peak: 4541},
 		"after an upgrade":       {memory: 1243, finding: counted(1243, 620), peak: 3394},
 		"beside another program": {memory: 99, private: 1107, finding: counted(99, 96), peak: 3830},
-		"small":                  {memory: 15, private: 1000},
-		"no Go package":          {memory: 99, private: 107, finding: finding{status: status(99)}},
+		"a module of 0.9.0": {memory: 303, private: 311, peak: 12 * 303,
+			finding: finding{status: status(303), isGoPackage: true, isOld: true, heapBytes: 300 << 20}},
+		"small":         {memory: 15, private: 1000},
+		"no Go package": {memory: 99, private: 107, finding: finding{status: status(99)}},
 	} {
 		var m Monitor
 		m.findings.Store(&map[fsm.CanisterID]finding{1: tc.finding})
