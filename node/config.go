@@ -68,7 +68,7 @@ type Config struct {
 	// and TrailingLogs.
 	LogBytes uint64
 	// CheckpointsKept is the number of checkpoints to retain; 0 means 2. 2 to 64. The log is kept back to the oldest,
-	// so corruption of a newer one loses nothing. Package snapshot documents the disk usage.
+	// so corruption of a newer one loses nothing. A mapping may add one. Package snapshot documents the disk usage.
 	CheckpointsKept int
 	// TrailingLogs is the number of entries that log compaction retains. A follower that lags by less catches up from
 	// the log instead of a checkpoint. 1 to 1<<32. 0 means 10240, or fewer if they would exceed both 32 MiB and the

@@ -3,6 +3,7 @@ package node
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -62,6 +63,33 @@ func TestMappingsLeaveTheWayBack(t *testing.T) {
 		c.stop(0)
 		c.start(0)
 	}
+}
+
+// The rounds before an optional checkpoint count against the log's budget, also after a restart from it.
+func TestRestartKeepsTheLogsBudget(t *testing.T) {
+	const budget = 64 << 10
+	c := startCluster(t, 1, func(cfg *Config) {
+		cfg.MapState, cfg.CheckpointEvery, cfg.CheckpointByBytes, cfg.LogBytes = "off", 1000, true, budget
+	})
+	client := c.client()
+	c.installModule(client, "dirty", []byte(dirtyWAT))
+	send := func() {
+		if _, err := client.Update(c.ctx, "dirty", "add", make([]byte, budget*2/3)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	send()
+	if err := c.nodes[0].current().checkpointer.takeOptional(); err != nil { // no other is due meanwhile
+		t.Fatal(err)
+	}
+	c.stop(0)
+	c.start(0)
+	send()
+	c.eventually("a regular checkpoint", func() bool {
+		regular, _ := c.nodes[0].current().checkpointer.newestIndexes()
+		return regular > 0
+	})
 }
 
 // dirtyWAT writes all its pages in each update.
@@ -140,8 +168,9 @@ func TestAFullDiskPostponesTheMapping(t *testing.T) {
 	if c.add(client, "balance", 1); c.isMapped(0) {
 		t.Error("the state is mapped without a checkpoint")
 	}
-	if s := c.nodes[0].Status().Checkpoints; s.Failed > 0 || s.Failure != "" || strings.Contains(c.log.String(), "ERROR") {
-		t.Errorf("an optional checkpoint alarms the operator: %+v", s)
+	isLogged := regexp.MustCompile(`level=(WARN|ERROR).*(checkpoint|snapshot)`).MatchString(c.log.String())
+	if s := c.nodes[0].Status().Checkpoints; s.Failed > 0 || s.Failure != "" || isLogged {
+		t.Errorf("an optional checkpoint alarms the operator: %+v; in the log: %v", s, isLogged)
 	}
 
 	full.Store(false)

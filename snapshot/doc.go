@@ -101,7 +101,7 @@
 //     set;
 //   - disk: at most 2.5 times the state, including indexes and all files present while a merge publishes. This assumes
 //     Keep 2 and similar change sets of up to a ninth of the state. For any change sets the factor is 2.45 + c, where
-//     the largest is c times the state.
+//     the largest is c times the state. An optional checkpoint (State.Optional) comes on top.
 //
 // A change set is the pages changed between two checkpoints. With larger ones, the last two bounds cannot both hold.
 // During a merge the old base, its overlays and the new base are on disk together. So the disk bound requires a merge

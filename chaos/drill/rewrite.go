@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -82,15 +83,16 @@ func (r *harness) mappingLeader() (int, error) {
 // rewritePageFiles truncates the page files of all checkpoints in dir, and fills them again from a copy at scratch.
 func rewritePageFiles(dir, scratch string) error {
 	defer os.Remove(scratch)
-	done := map[string]bool{} // checkpoints share files by hard link, under one name
+	var done []fs.FileInfo // checkpoints share files by hard link
 	for _, path := range fsutil.Glob(dir, layout.CheckpointPrefix+"*", "*.pages") {
-		if done[filepath.Base(path)] {
+		info, err := os.Stat(path)
+		isSame := func(other fs.FileInfo) bool { return os.SameFile(info, other) }
+		if err == nil && slices.ContainsFunc(done, isSame) {
 			continue
 		}
 
-		err := os.Chmod(path, 0o644)
-		if errors.Is(err, fs.ErrNotExist) { // the replica was still removing an old checkpoint
-			continue
+		if err == nil {
+			err = os.Chmod(path, 0o644)
 		}
 		if err == nil {
 			err = copyOver(path, scratch)
@@ -98,10 +100,11 @@ func rewritePageFiles(dir, scratch string) error {
 		if err == nil {
 			err = copyOver(scratch, path)
 		}
-		if err != nil {
+		if err == nil {
+			done = append(done, info)
+		} else if !errors.Is(err, fs.ErrNotExist) { // the replica may still have been removing an old checkpoint
 			return err
 		}
-		done[filepath.Base(path)] = true
 	}
 	return nil
 }

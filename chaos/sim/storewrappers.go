@@ -94,7 +94,7 @@ type watchedCheckpoints struct {
 	raw *snapshot.Store
 }
 
-// IsOptional implements the method by which a node tells its regular checkpoints.
+// IsOptional forwards snapshot.Store.IsOptional, which a node calls if its store has it.
 func (w *watchedCheckpoints) IsOptional(id string) bool { return w.raw.IsOptional(id) }
 
 // Create implements raft.SnapshotStore.

@@ -5,8 +5,8 @@ import (
 	"runtime/debug"
 )
 
-// AllowedMemory returns the memory of a process that shares Memory equally among so many, or GOMEMLIMIT if that is
-// less. It returns 0 if neither is known.
+// AllowedMemory returns Memory divided by the number of processes that share it, or GOMEMLIMIT if that is less. It
+// returns 0 if neither is known.
 func AllowedMemory(processes int64) uint64 {
 	return leastKnown(Memory()/processes, debug.SetMemoryLimit(-1))
 }

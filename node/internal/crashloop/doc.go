@@ -9,7 +9,7 @@
 //
 // # Invariants
 //
-//   - A round that arrives after the start costs two atomic loads. Only the replay of the stored log writes the record.
+//   - Only the replay of the stored log and the round after it write the record. Later ones cost two atomic loads.
 //   - No error is reported: the record is only a hint, which is never synced and may be deleted.
 //   - An orderly stop is no death, also in the middle of a round.
 //

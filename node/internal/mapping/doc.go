@@ -5,7 +5,7 @@
 // A mapping builds a second state beside the running one, and copies the pages that its files lack. So it must cost
 // less than it saves:
 //
-//   - It takes all memories, since any other would be copied. A large one only calls for it.
+//   - A large memory triggers it, but it maps all memories, since any other would be copied.
 //   - It waits until the checkpoint lacks few pages. The release of replaced files waits for that too, unless the disk
 //     needs their space or the state should no longer be mapped.
 //   - Its checkpoint is optional (snapshot.State.Optional): it replaces no regular one, cuts no log, and leaves the disk

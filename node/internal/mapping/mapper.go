@@ -103,7 +103,7 @@ func (m *Mapper) Poll(ctx context.Context) {
 	}
 }
 
-// above returns the size above which a memory calls for a mapping. In a cluster that is too small, no memory reaches
+// above returns the size above which a memory triggers a mapping. In a cluster that is too small, no memory reaches
 // it, and only the release of replaced files can cause one.
 func (m *Mapper) above() uint64 {
 	switch {

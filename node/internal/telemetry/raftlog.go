@@ -44,7 +44,9 @@ var raftKeys = map[string]string{
 func (s *raftSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	ctx := context.Background()
 	to, known := raftLevels[level]
-	if slices.ContainsFunc(args, closedByUs) {
+
+	// The checkpointer gets the error of its snapshot too, and knows whether that was optional.
+	if slices.ContainsFunc(args, closedByUs) || msg == "failed to take snapshot" {
 		to = slog.LevelDebug
 	}
 	if !known || !s.to.Enabled(ctx, to) {
