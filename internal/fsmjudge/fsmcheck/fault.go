@@ -84,7 +84,7 @@ func (fs *faults) caveats() (caveats []string) {
 
 	switch line := s.program.SkipsRestoreOnStart; {
 	case !s.observed.hasKeptState || s.tally.stats.Kills == 0:
-	case line.IsOwn():
+	case line.MayApply():
 		caveats = append(caveats, "your server is assumed to repeat a Restore that a crash interrupts, "+
 			"despite NoSnapshotRestoreOnStart")
 	default:

@@ -92,7 +92,7 @@ func (o *observations) uncommittedRows() []string {
 func (o *observations) restartCaveats(p *fsmprogram.Program) (caveats []string) {
 	isInMemory := o.facts.Type != "" && !o.facts.HasFolder && !o.isOnDisk()
 	startsEmpty := isInMemory || o.facts.HasFolder && !o.hasKeptState
-	if option := p.SkipsRestoreOnStart; option.IsOwn() && startsEmpty {
+	if option := p.SkipsRestoreOnStart; option.MayApply() && startsEmpty {
 		caveats = append(caveats, untriedCaveat(option, o.facts.HasFolder))
 	}
 

@@ -37,7 +37,7 @@ func untriedCaveat(l fsmprogram.ServerLine, hasFolder bool) string {
 
 // skipsRestore returns check.Context.SkipsRestore. Like triesBothStarts, it is false before keepsState.
 func (rn *runner) skipsRestore() bool {
-	return rn.hasKeptState && rn.program.SkipsRestoreOnStart.IsOwn()
+	return rn.hasKeptState && rn.program.SkipsRestoreOnStart.MayApply()
 }
 
 // triesBothStarts returns check.Context.TriesBothStarts.
@@ -51,7 +51,7 @@ func (rn *runner) doubtsStart(skipsRestore bool, otherFails func() bool) bool {
 	switch {
 	case !rn.triesBothStarts():
 		return false
-	case rn.program.SkipsRestoreOnStart.IsOwn():
+	case rn.program.SkipsRestoreOnStart.MayApply():
 		return !otherFails()
 	}
 	return skipsRestore

@@ -21,7 +21,7 @@ const (
 // Counts reports whether the machine's server is taken to do what the line says.
 func (l ServerLine) Counts() bool { return l.At != "" && l.Doubt == "" }
 
-// IsOwn reports whether the line may apply to a start of the machine, although it need not apply to each.
-func (l ServerLine) IsOwn() bool {
+// MayApply reports whether the line may apply to a start of the machine, although it need not apply to each.
+func (l ServerLine) MayApply() bool {
 	return l.Counts() || l.Doubt == NotConstant || l.Doubt == MaybeWrapped
 }

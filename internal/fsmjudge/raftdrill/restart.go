@@ -16,7 +16,7 @@ import (
 
 // restartNodes restores each snapshot, and replays each node's own log as raft would after a restart.
 func (d *drill) restartNodes() error {
-	if line := d.program.SkipsRestoreOnStart; line.IsOwn() {
+	if line := d.program.SkipsRestoreOnStart; line.MayApply() {
 		d.caveat("your code sets NoSnapshotRestoreOnStart, but each replay began with Restore (%s)", line.At)
 	}
 
