@@ -67,7 +67,7 @@ func (s S) Copy() *raft.Config { c := *s.c; return &c }`
 	)
 	type files = map[string]string
 	in := inspectApp(t, snapshots("FSM")+`func Start(c *raft.Config) (*raft.Raft, error) {
-return raft.NewRaft(c, &FSM{}) }`)
+return raft.NewRaft(c, &FSM{}) }; func (f *FSM) Get() any { return f }`)
 
 	// main returns a program that starts both machines, and then runs some code.
 	main := func(code string, declarations ...string) files {
@@ -180,6 +180,8 @@ func (w W) Restore() { own.Restore(nil) }`)},
 		{"a machine with a signal", "skips for another", wrapped(`done <- struct{}{}`, `var done chan struct{}`)},
 		{"a machine with a store", "skips for another", wrapped(`w.m.(I).put(l.Data); lib.Put(l.Data)`,
 			`type I interface{ put([]byte) }; type A struct{}; func (A) put([]byte) {}`)},
+		{"a store with a method of the same name", "skips for another", wrapped(`w.m.(I).Get()`,
+			`type I interface{ Get() any; put([]byte) }`)},
 		{"a wrapper's backup", "restore for another", main(`r, _ := b.Start(c, W{}); r`+restore, `type W struct{}
 func (w W) Apply(l *raft.Log) any { return g(l) }; func g(l *raft.Log) any { return own.Apply(l) }`)},
 		{"a getter", "skips", main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.c)`, getter)},

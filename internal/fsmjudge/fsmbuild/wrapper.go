@@ -219,7 +219,7 @@ func (t *tree) isInTree(fn *types.Func) bool {
 }
 
 // bodiesOf returns the code of a function in the tree. For a method of an interface in the tree, it returns that of all
-// methods with its name.
+// methods with its name, except the own machine's: mayStandForOwn decides whether that implements the interface.
 func (s *server) bodiesOf(fn *types.Func) (bodies []ast.Node) {
 	if !s.isInTree(fn) {
 		return nil
@@ -235,11 +235,16 @@ func (s *server) bodiesOf(fn *types.Func) (bodies []ast.Node) {
 			continue
 		}
 		for _, decl := range s.functionsNamed(p, fn.Name()) {
-			mayImplement := gotypes.IsAbstract(fn) && decl.Recv != nil
+			mayImplement := gotypes.IsAbstract(fn) && decl.Recv != nil && !s.isOwnMethod(decl)
 			if mayImplement || isNamedAs(s.info.Defs[decl.Name], fn) {
 				bodies = append(bodies, decl.Body)
 			}
 		}
 	}
 	return bodies
+}
+
+func (s *server) isOwnMethod(decl *ast.FuncDecl) bool {
+	method, _ := s.info.Defs[decl.Name].(*types.Func)
+	return method != nil && s.isOwnMachine(gotypes.WithoutPointer(method.Signature().Recv().Type()))
 }
