@@ -38,6 +38,8 @@ type fixtureClock struct {
 	// jumps is the list, by a hash of the stack and the number of its read. isGiven is set if it is another process's.
 	jumps   map[uint32]time.Duration
 	isGiven bool
+	// listed counts the reads so far that are in the list.
+	listed int
 }
 
 // stackClock is the part of a fixtureClock for the reads through the same lines.
@@ -93,12 +95,13 @@ func (c *fixtureClock) read(frames []runtime.Frame, goroutine uint64) time.Durat
 
 	now, isListed := c.jumps[key]
 	switch {
+	case c.listed == maxJumps || s.jumps == maxStackJumps: // the list has ended, so all processes use one clock
+		now = max(c.latest+step, c.wakes[goroutine])
 	case !c.isGiven:
 		now = max(c.latest+step, c.wakes[goroutine])
-		hasRoom := len(c.jumps) < maxJumps && s.jumps < maxStackJumps
-		if hasRoom && (now != own || s.reads == 1) {
+		isListed = now != own || s.reads == 1
+		if isListed {
 			c.jumps[key] = now
-			s.jumps++
 		}
 	case isListed:
 	case s.reads == 1:
@@ -107,6 +110,10 @@ func (c *fixtureClock) read(frames []runtime.Frame, goroutine uint64) time.Durat
 		now = own
 	}
 
+	if isListed && c.listed < maxJumps && s.jumps < maxStackJumps {
+		c.listed++
+		s.jumps++
+	}
 	c.latest = max(c.latest, now)
 	s.latest = now
 	return now

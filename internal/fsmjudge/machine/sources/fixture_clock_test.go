@@ -29,9 +29,13 @@ func setUp(c *fixtureClock, polls int) (all, keys []time.Duration) {
 	for range 5000 {
 		read(key)
 	}
-	for range 200 {
+	for range 3 * maxStackJumps {
 		read(issued)
 		read(expires)
+	}
+	for line := range maxJumps { // a large table of literals
+		read(100 + line)
+		read(spare)
 	}
 	c.sleep(1, time.Second)
 	read(spare)
