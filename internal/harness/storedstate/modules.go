@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -38,16 +39,19 @@ func OtherModules(ctx context.Context, dir string, expected Expected) (map[strin
 	}
 
 	// Only a replay shows whether an upgrade has succeeded. It also gets past a corrupt replica.
-	others, err := expected.replay(ctx, dir)
-	if err != nil && scanErr != nil && ctx.Err() == nil {
+	replayed, err := expected.replay(ctx, dir)
+
+	// The replay needs room for the state. Its failure must not keep a cluster down that most likely has these modules.
+	if err != nil && len(others) == 0 && ctx.Err() == nil {
 		return nil, nil
 	}
-	return others, err
+	return replayed, err
 }
 
-// scan returns the unexpected modules in the newest checkpoint of the most up-to-date replica. isFinal reports that its
-// log leaves them as they are.
+// scan returns the unexpected modules of the most up-to-date replica, if all messages after its newest checkpoint have
+// succeeded. isFinal reports that their outcomes do not matter.
 func (e Expected) scan(ranked []candidate) (others map[string][]byte, isFinal bool, err error) {
+	others = map[string][]byte{}
 	var checkpoint candidate
 	isCheckpoint := func(c candidate) bool { return c.folder == ranked[0].folder && !c.isLog() }
 	if i := slices.IndexFunc(ranked, isCheckpoint); i >= 0 {
@@ -66,14 +70,19 @@ func (e Expected) scan(ranked []candidate) (others map[string][]byte, isFinal bo
 	}
 	defer folder.Close()
 
-	mayMatter := func(m fsm.Message) bool { return e.mayChange(others, &m) }
+	isFinal = true
 	for index := checkpoint.index + 1; index <= ranked[0].index; index++ {
 		messages, err := messagesAt(folder.Log, index)
-		if err != nil || slices.ContainsFunc(messages, mayMatter) {
+		if err != nil {
 			return nil, false, err
 		}
+		for _, m := range messages {
+			if e.apply(others, &m) {
+				isFinal = false
+			}
+		}
 	}
-	return others, true, nil
+	return others, isFinal, nil
 }
 
 func messagesAt(log raft.LogStore, index uint64) ([]fsm.Message, error) {
@@ -88,16 +97,22 @@ func messagesAt(log raft.LogStore, index uint64) ([]fsm.Message, error) {
 	return round.Messages, nil
 }
 
-// mayChange reports whether a client's message may change which modules are unexpected, if those are now others. It
-// does not see a canister that installs code in another.
-func (e Expected) mayChange(others map[string][]byte, m *fsm.Message) bool {
+// apply updates the unexpected modules in others as if a client's message had succeeded, and reports whether its outcome
+// matters. It does not see a canister that installs code in another.
+func (e Expected) apply(others map[string][]byte, m *fsm.Message) (matters bool) {
 	hash, isExpected := e[m.Canister]
-	_, hasOther := others[m.Canister]
+	_, hadOther := others[m.Canister]
 	switch m.Kind {
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
-		return hasOther || (isExpected && hash != sha256.Sum256(m.Module))
+		if isExpected && hash != sha256.Sum256(m.Module) {
+			others[m.Canister] = m.Module
+			return true
+		}
+		delete(others, m.Canister)
+		return hadOther
 	case fsm.KindDelete:
-		return hasOther
+		delete(others, m.Canister)
+		return hadOther
 	}
 	return m.Canister == fsm.ManagementCanister
 }
@@ -106,7 +121,7 @@ func (e Expected) mayChange(others map[string][]byte, m *fsm.Message) bool {
 func (e Expected) replay(ctx context.Context, dir string) (_ map[string][]byte, err error) {
 	scratch, err := tempdir.Make("", "lockstep-state-")
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("make room for a copy of the state in TMPDIR: %w", err)
 	}
 	defer func() { err = errors.Join(err, scratch.Remove()) }()
 

@@ -31,18 +31,19 @@ func TestOtherModules(t *testing.T) {
 		later          []fsm.Message
 		hasCheckpoint  bool
 		expected, want []byte
-		needsReplay    bool
+		// needsReplay is set if the log alone suggests another module.
+		needsReplay bool
 	}{
 		{name: "the same in the log", expected: first},
 		{name: "the same in a checkpoint", hasCheckpoint: true, expected: first},
 		{name: "another in the log", expected: second, want: first, needsReplay: true},
 		{name: "another in a checkpoint", hasCheckpoint: true, expected: second, want: first},
-		{name: "an upgrade to it", hasCheckpoint: true, later: upgrade(second), expected: second, needsReplay: true},
+		{name: "an upgrade to it", hasCheckpoint: true, later: upgrade(second), expected: second},
 		{name: "an upgrade from it", hasCheckpoint: true, later: upgrade(second), expected: first, want: second,
 			needsReplay: true},
-		{name: "a failed upgrade to it", later: upgrade(invalid), expected: invalid, want: first, needsReplay: true},
+		{name: "a failed upgrade to it", later: upgrade(invalid), expected: invalid, want: first},
 		{name: "a failed upgrade from it", later: upgrade(invalid), expected: first, needsReplay: true},
-		{name: "a deleted canister", hasCheckpoint: true, later: remove, expected: second, needsReplay: true},
+		{name: "a deleted canister", hasCheckpoint: true, later: remove, expected: second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, cluster := t.TempDir(), archivetest.New(t, 1)

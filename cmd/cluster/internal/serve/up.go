@@ -62,8 +62,8 @@ With --data, the cluster's directory is kept and the next start resumes from it.
 each user can run only one "cluster up" at a time.
 
 --module never replaces a program that --data already has. If its module or its Go source is the
-same, it keeps its stored module and its state. Otherwise the command fails before a replica starts:
-use "cluster upgrade", or --watch.
+same, it keeps its stored module and its state. Otherwise the command fails: use "cluster upgrade",
+or --watch.
 
 --watch upgrades a Go package at the start and after each saved edit. After a failed build or a
 refused upgrade, the old code goes on. An edit that could lose data waits for "cluster upgrade".
