@@ -31,6 +31,8 @@ func (s *testSource) runRepeatably(ctx context.Context, name string, a *allowanc
 		return controlled, err
 	}
 
+	// The first run must not take the time of other tests. It has occupied one of the places for tests.
+	a.extra.Add(int64(controlled.elapsed / concurrency))
 	second, err := runReal()
 	if err != nil || second.problem == "" || len(second.allCalls()) > len(controlled.allCalls()) {
 		return second, err

@@ -121,10 +121,12 @@ func testingTime(search time.Duration, packages int) time.Duration {
 type allowance struct {
 	until time.Time
 	read  atomic.Int64
+	// extra is added to until, in nanoseconds.
+	extra atomic.Int64
 }
 
 func (a *allowance) isSpent() bool {
-	return a.read.Load() > maxReadBytes || time.Now().After(a.until)
+	return a.read.Load() > maxReadBytes || time.Since(a.until) > time.Duration(a.extra.Load())
 }
 
 // outcome is that of one test function.

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 )
 
-// A test has run on the real clock or on one of its own, and a sequence begins at Request.Start. A time in the test may
+// A test has run on the recorder's clock or on its own, and a sequence begins at Request.Start. A time in the test may
 // be a deadline, which must keep its distance, or a date of birth, or it may have to fall on a Monday. So the test is
 // tried with several alignments, and keeps the one in which its calls end most like they did.
 
