@@ -42,8 +42,8 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 		}
 	}
 
-	var env struct{ GOROOT, GOVERSION string }
-	if readGoJSON(ctx, dir, &env, "env", "-json", "GOROOT", "GOVERSION") != nil {
+	env, err := readToolchain(ctx, dir)
+	if err != nil {
 		return ctx, nil // go list fails too, and explains why
 	}
 	if !isGoCacheWritable(ctx) {
@@ -61,6 +61,12 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 	s.goPath = t.Go
 	s.env = append(s.env, t.Env...)
 	return ctx, nil
+}
+
+// readToolchain returns the directory and the version of the Go that builds the packages in dir.
+func readToolchain(ctx context.Context, dir string) (env struct{ GOROOT, GOVERSION string }, err error) {
+	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOROOT", "GOVERSION")
+	return env, err
 }
 
 // listWithTests is like list, for the packages of the test binary. Their GoFiles are those that the compiler gets.

@@ -133,8 +133,8 @@ func (p *Package) Compiler() *Compiler { return &Compiler{settings: p.source.set
 // PatchedCompiler is like Compiler, but builds with the edits of package stdlib. If those do not fit the user's Go, or
 // cannot be stored, it returns the usual compiler and false.
 func (p *Package) PatchedCompiler(ctx context.Context) (_ *Compiler, isPatched bool) {
-	var env struct{ GOROOT, GOVERSION string }
-	if readGoJSON(ctx, p.Root.Dir, &env, "env", "-json", "GOROOT", "GOVERSION") != nil {
+	env, err := readToolchain(ctx, p.Root.Dir)
+	if err != nil {
 		return p.Compiler(), false
 	}
 	t, err := stdlib.Prepare(env.GOROOT, env.GOVERSION)
