@@ -69,8 +69,6 @@ type SavedTests struct {
 	runner.UnitTests
 	// Saved counts the calls in the files.
 	Saved int
-	// HasSlow is set if a call is so slow that the clients will ration it.
-	HasSlow bool
 }
 
 const testComment = "Calls of a unit test, which may hold secrets."
@@ -122,7 +120,7 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 		if err != nil {
 			return err
 		}
-		text := r.target.Format(&sequence.Sequence{Steps: steps}, []string{testComment})
+		text := r.target.Format(&sequence.Sequence{Steps: steps}, []string{testComment, sequence.LimitedComment})
 		name := sequence.TestName(text)
 		if steps == nil || written[name] {
 			continue
@@ -135,7 +133,6 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 		}
 	}
 
-	saved.HasSlow = slow.fuel > 0
 	if slow.cut > 0 {
 		saved.Problems = append(saved.Problems,
 			"slow calls were left out, with the rest of "+display.Count(uint64(slow.cut), "sequence"))
@@ -144,7 +141,7 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 }
 
 // maxSlowFuel bounds the slow calls of one package's tests. Each runs here, and again when the corpus is opened.
-const maxSlowFuel = 8_000_000_000
+const maxSlowFuel = playback.FirstFuel
 
 // slowTests counts the slow calls of the tests that have been played.
 type slowTests struct {

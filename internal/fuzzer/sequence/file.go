@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -67,6 +68,13 @@ func TestName(text []byte) string { return "test-" + GeneratedName(text) }
 
 // IsTest reports whether a file has the calls of a unit test, as they were saved.
 func IsTest(path string, text []byte) bool { return filepath.Base(path) == TestName(text) }
+
+// LimitedComment is a comment in the file of a test whose waits and slow calls are limited on a cluster. The tests that
+// release 0.10.0 has saved lack it, and play as they did then.
+const LimitedComment = "On a cluster, its waits and slow calls are limited."
+
+// IsLimited reports whether the file of a test has LimitedComment.
+func IsLimited(text []byte) bool { return bytes.Contains(text, []byte("\n# "+LimitedComment+"\n")) }
 
 // jsonCall matches a call whose argument begins with a bracket. Only a # at the start of a line begins a comment: the
 // value of a reference may have one too.

@@ -64,9 +64,9 @@ func NewPlayer(script []byte, seed uint64, clock Clock, modules []workload.Modul
 	})
 	p.script.decodeCommands(modules)
 	p.unitTests = newUnitTests(p.script)
-	p.waits = newWaits(p.tests)
-	if len(p.tests) > 0 && clock != nil { // in real time, the run ends on time however slow its calls are
-		p.slow = newSlowCalls()
+	p.waits = newWaits(p.tests.limitedTests())
+	if clock != nil { // in real time, the run ends on time however slow its calls are
+		p.slow = newSlowCalls(p.script)
 	}
 	p.width = 1 + p.random.IntN(maxWidth)
 	p.recipes, p.served = p.script.recipes(), map[string]int{}

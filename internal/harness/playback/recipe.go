@@ -52,12 +52,12 @@ const (
 // cluster, every needless call takes time, and claims names. rehearse returns the outcomes of calls that run alone.
 func (s Script) WithShortRecipes(rehearse func(Sequence) (Sequence, error)) (Script, error) {
 	// Shortening repeats a slow call many times, so that has a budget too.
-	fuel, hasTests := int64(repeatFuel), slices.ContainsFunc(s, Sequence.isTest)
+	fuel, slow := int64(repeatFuel), s.slowMethods()
 	rehearseQuick := func(steps Sequence) (Sequence, error) {
-		if hasTests && steps.slowFuel() > fuel {
+		if steps.slowFuel(slow) > fuel {
 			return nil, nil
 		}
-		fuel -= steps.slowFuel()
+		fuel -= steps.slowFuel(slow)
 		return rehearse(steps)
 	}
 
@@ -71,8 +71,11 @@ func (s Script) WithShortRecipes(rehearse func(Sequence) (Sequence, error)) (Scr
 			if short == nil {
 				continue
 			}
-			if s[r.sequence].isTest() {
+			if test := s[r.sequence]; test.isTest() {
 				short.MarkAsTest()
+				if !test.isLimited() {
+					short.LiftLimits()
+				}
 			}
 			all = append(all, short)
 		}

@@ -37,6 +37,8 @@ type Step struct {
 	Fuel uint64 `json:",omitempty"`
 	// OfTest is set for all steps of a sequence that comes from a unit test.
 	OfTest bool `json:",omitempty"`
+	// Unlimited is set for all steps of a test that was saved before the limits on waits and slow calls.
+	Unlimited bool `json:",omitempty"`
 
 	// In a Player, Arg is the typed argument of form, if that is not nil.
 	form *command.Form

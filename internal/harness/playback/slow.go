@@ -1,27 +1,34 @@
 package playback
 
-import "github.com/lockstep-raft/lockstep/fsm"
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
 
 // A simulation executes each update on all replicas, again after restarts, and on its reference machine. A test that
-// derives a key would take minutes if it were played as often as the others. So in a script with tests, slow calls
-// have a budget of fuel. A track that cannot afford a call goes on with the reply that another track has got for it.
+// derives a key would take minutes if it were played as often as the others. So the methods that are slow in a test
+// have a budget of fuel, also in the sequences of a search, which starts from the tests. A track that cannot afford a
+// call goes on with the reply that another track has got for it.
 
 const (
 	// SlowFuel is the least fuel of a slow call.
 	SlowFuel = 10_000_000
-	// firstFuel is for the first success of each method. Any two calls within the default limit of fuel fit, such as a
+	// FirstFuel is for the first success of each method. Any two calls within the default limit of fuel fit, such as a
 	// registration and a login.
-	firstFuel = 8_000_000_000
+	FirstFuel = 8_000_000_000
 	// repeatFuel is for all other slow calls, and each played call adds fuelPerCall, so that a long run gets more.
 	repeatFuel, fuelPerCall = 1_000_000_000, 1_000_000
 )
 
 // slowCalls is a Player's budget. Its zero value limits nothing.
 type slowCalls struct {
-	// forFirst and forRepeats are the rests of firstFuel and repeatFuel. They may become negative.
-	forFirst, forRepeats int64
-	// hasFirst has the titles whose first slow call is in flight, or has succeeded.
-	hasFirst map[string]bool
+	// methods has the methods that the budget applies to.
+	methods map[methodKey]bool
+	// firstFuelLeft and repeatFuelLeft are the rests of FirstFuel and repeatFuel. They may become negative.
+	firstFuelLeft, repeatFuelLeft int64
+	// firstCalls has the titles whose first slow call is in flight, or has succeeded.
+	firstCalls map[string]bool
 	// latest has the fuel of each call's latest slow execution. A call that was refused at once when it ran alone may
 	// be slow in the state of a cluster.
 	latest map[callKey]uint64
@@ -33,10 +40,26 @@ type charge struct {
 	isFirst bool
 }
 
-func newSlowCalls() slowCalls {
-	return slowCalls{forFirst: firstFuel, forRepeats: repeatFuel, hasFirst: map[string]bool{},
-		latest: map[callKey]uint64{}}
+func newSlowCalls(s Script) slowCalls {
+	return slowCalls{methods: s.slowMethods(), firstFuelLeft: FirstFuel, repeatFuelLeft: repeatFuel,
+		firstCalls: map[string]bool{}, latest: map[callKey]uint64{}}
 }
+
+// slowMethods returns the methods that are slow in a test with limits.
+func (s Script) slowMethods() map[methodKey]bool {
+	methods := map[methodKey]bool{}
+	for _, step := range slices.Concat(s.limitedTests()...) {
+		if step.Fuel >= SlowFuel {
+			methods[step.methodKey()] = true
+		}
+	}
+	return methods
+}
+
+// RationsCalls reports whether a simulation plays some calls of s less often, because they are slow.
+func (s Script) RationsCalls() bool { return len(s.slowMethods()) > 0 }
+
+func (s *Step) methodKey() methodKey { return methodKey{s.Canister, s.Method} }
 
 // slowPart returns fuel if it is that of a slow call, or else 0.
 func slowPart(fuel uint64) int64 {
@@ -49,29 +72,29 @@ func slowPart(fuel uint64) int64 {
 // chargeFor returns the charge for a step, and whether the budget has that much.
 func (b *slowCalls) chargeFor(s *Step) (_ charge, isAffordable bool) {
 	fuel := slowPart(max(s.Fuel, b.latest[s.key()]))
-	if fuel == 0 || b.latest == nil {
+	if fuel == 0 || !b.methods[s.methodKey()] {
 		return charge{}, true
 	}
-	isFirst := s.Succeeded && !b.hasFirst[s.title()] && fuel <= b.forFirst
-	return charge{fuel: fuel, isFirst: isFirst}, isFirst || fuel <= b.forRepeats
+	isFirst := s.Succeeded && !b.firstCalls[s.title()] && fuel <= b.firstFuelLeft
+	return charge{fuel: fuel, isFirst: isFirst}, isFirst || fuel <= b.repeatFuelLeft
 }
 
 // reserve takes the charge for a step that is about to be sent.
 func (b *slowCalls) reserve(s *Step, c charge) {
 	if c.isFirst {
-		b.hasFirst[s.title()] = true
+		b.firstCalls[s.title()] = true
 	}
 	*b.account(c) -= c.fuel
 }
 
 // settle corrects the charge for a step by its result.
 func (b *slowCalls) settle(s *Step, c charge, r fsm.Result) {
-	if b.latest == nil {
+	b.repeatFuelLeft += fuelPerCall
+	if !b.methods[s.methodKey()] {
 		return
 	}
-	b.forRepeats += fuelPerCall
 	if c.isFirst && !isSuccess(r) {
-		delete(b.hasFirst, s.title())
+		delete(b.firstCalls, s.title())
 	}
 
 	if r.Fuel == 0 { // without an answer, the charge stands
@@ -85,15 +108,17 @@ func (b *slowCalls) settle(s *Step, c charge, r fsm.Result) {
 
 func (b *slowCalls) account(c charge) *int64 {
 	if c.isFirst {
-		return &b.forFirst
+		return &b.firstFuelLeft
 	}
-	return &b.forRepeats
+	return &b.repeatFuelLeft
 }
 
-// slowFuel returns the fuel of the slow calls in s.
-func (s Sequence) slowFuel() (sum int64) {
+// slowFuel returns the fuel of the slow calls of the given methods in s.
+func (s Sequence) slowFuel(methods map[methodKey]bool) (sum int64) {
 	for _, step := range s {
-		sum += slowPart(step.Fuel)
+		if methods[step.methodKey()] {
+			sum += slowPart(step.Fuel)
+		}
 	}
 	return sum
 }

@@ -42,7 +42,7 @@ func serveLogins(t *testing.T, script Script, seed uint64) (successes map[string
 }
 
 func TestSlowCallsAreRationed(t *testing.T) {
-	const budget = firstFuel + repeatFuel + 1500*fuelPerCall
+	const budget = FirstFuel + repeatFuel + 1500*fuelPerCall
 	for seed := range uint64(10) {
 		successes, fuel := serveLogins(t, Script{testOf(login()...)}, seed)
 		if fuel > budget || successes["login"] == 0 || successes["credit"] < 100 {
@@ -59,16 +59,24 @@ func TestACallThatIsSlowOnlyOnTheClusterIsRationed(t *testing.T) {
 	}
 }
 
-func TestSlowCallsOfASearchAreAllPlayed(t *testing.T) {
-	if successes, _ := serveLogins(t, Script{login()}, 1); successes["login"] < 100 {
-		t.Errorf("the successes are %v", successes)
+func TestSlowCallsThatAreAllPlayed(t *testing.T) {
+	saved := testOf(login()...)
+	saved.LiftLimits()
+	for name, script := range map[string]Script{
+		"of a search":                  {login()},
+		"beside a quick test":          {login(), testOf(step("credit", `["ann"]`, "", 0))},
+		"of an earlier release's test": {saved},
+	} {
+		if successes, _ := serveLogins(t, script, 1); successes["login"] < 100 || script.RationsCalls() {
+			t.Errorf("%s: the successes are %v", name, successes)
+		}
 	}
 }
 
 func TestShorteningRationsSlowCalls(t *testing.T) {
 	var fuel int64
 	_, err := Script{testOf(login()...)}.WithShortRecipes(func(calls Sequence) (Sequence, error) {
-		fuel += calls.slowFuel()
+		fuel += calls.slowFuel(Script{testOf(login()...)}.slowMethods())
 		return calls, nil
 	})
 	if err != nil || fuel > repeatFuel {

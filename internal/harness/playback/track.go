@@ -33,7 +33,7 @@ type track struct {
 	lead time.Duration
 	// yields is the number of other calls after which the wait before the first step ends.
 	yields int
-	// isLong is set for the one play of a long test whose waits are set aside (waits.go).
+	// isLong is set for the one play of a long test whose waits are reserved (waits.go).
 	isLong bool
 
 	// replied holds what the cluster replied in place of a scalar, the newest last.

@@ -19,7 +19,21 @@ func (s Sequence) MarkAsTest() {
 	}
 }
 
+// LiftLimits lets a test play without the limits on waits and slow calls, as it did when it was saved.
+func (s Sequence) LiftLimits() {
+	for i := range s {
+		s[i].Unlimited = true
+	}
+}
+
 func (s Sequence) isTest() bool { return len(s) > 0 && s[0].OfTest }
+
+func (s Sequence) isLimited() bool { return s.isTest() && !s[0].Unlimited }
+
+// limitedTests returns the tests to which the limits on waits and slow calls apply.
+func (s Script) limitedTests() Script {
+	return slices.DeleteFunc(slices.Clone(s), func(test Sequence) bool { return !test.isLimited() })
+}
 
 // precedent is the latest success on the cluster of an update that a test makes.
 type precedent struct {
@@ -63,7 +77,7 @@ func newUnitTests(script Script) unitTests {
 		u.tests = append(u.tests, s)
 		for _, step := range s {
 			if step.Succeeded {
-				u.tested[methodKey{step.Canister, step.Method}] = true
+				u.tested[step.methodKey()] = true
 			}
 			if step.Succeeded && !step.Query {
 				u.precedents[step.key()] = &precedent{}
@@ -131,9 +145,10 @@ func (u *unitTests) adopt(t *track) {
 	}
 }
 
-// skipRefused drops the first steps of t that the cluster keeps refusing. It leaves at least one.
+// skipRefused drops the first steps of t that the cluster keeps refusing. It leaves at least one. A long test keeps
+// all: pick has chosen it for a step without a wait, and the next one's wait might outlast another long test's.
 func (p *Player) skipRefused(t *track) {
-	for len(t.steps) > 1 && t.retries == 0 {
+	for len(t.steps) > 1 && t.retries == 0 && !t.isLong {
 		known := p.precedentOf(t)
 		isHopeless := known != nil && known.refusals >= maxRefusals && known.renewed == (scalar{})
 		if !isHopeless || p.random.IntN(retryEvery) == 0 {

@@ -9,7 +9,7 @@ import (
 // A correct program may work only for some decades, and a test that is played again and again would take it beyond
 // those. So the waits of tests total at most a year, or one and a half times the longest test if that is more.
 //
-// The length of the longest test is set aside. Once, all long tests are played from start to end at the same time, so
+// The length of the longest test is reserved. Once, all long tests are played from start to end at the same time, so
 // that each gets its waits out of that one length. All other plays share the rest.
 
 const (
@@ -26,8 +26,8 @@ const (
 // waits is a Player's account of the time that it has skipped.
 type waits struct {
 	skipped time.Duration
-	// forRepeats is the time that is left for the tracks of tests, other than the long ones.
-	forRepeats       time.Duration
+	// repeatTimeLeft is the time that is left for the tracks of tests, other than the long ones.
+	repeatTimeLeft   time.Duration
 	startedLongTests bool
 }
 
@@ -36,7 +36,7 @@ func newWaits(tests Script) waits {
 	for _, test := range tests {
 		longest = max(longest, test.length())
 	}
-	return waits{forRepeats: max(leastTestWaits-longest, longest/2)}
+	return waits{repeatTimeLeft: max(leastTestWaits-longest, longest/2)}
 }
 
 // length returns the time from the first step to the last.
@@ -49,13 +49,13 @@ func (p *Player) endWait(t *track) (delay time.Duration) {
 		return 0
 	}
 
-	if t.steps.isTest() && !t.isLong {
+	if t.steps.isLimited() && !t.isLong {
 		// A part of the wait would use up time, and yet end no deadline.
-		if wait > p.forRepeats/waitShares {
+		if wait > p.repeatTimeLeft/waitShares {
 			p.startLongTests()
 			return 0
 		}
-		p.forRepeats -= wait
+		p.repeatTimeLeft -= wait
 	}
 	p.skipped += wait
 	return p.clock.Skip(wait)
@@ -68,8 +68,8 @@ func (p *Player) startLongTests() {
 	}
 	p.startedLongTests = true
 
-	for _, test := range p.tests {
-		if test.length() > p.forRepeats/longShares {
+	for _, test := range p.tests.limitedTests() {
+		if test.length() > p.repeatTimeLeft/longShares {
 			t := newTrack(test, p.now())
 			t.isLong = true
 			p.tracks = append(p.tracks, t)

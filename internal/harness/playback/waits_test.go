@@ -104,12 +104,40 @@ func TestShortWaitsGoOnAfterLongOnes(t *testing.T) {
 	}
 }
 
-func TestWaitsOfASearchAddUp(t *testing.T) {
-	clock := &fakeClock{now: rehearsed}
-	playScript(t, Script{waiter("a", 1, year)}, 1, clock, func(workload.Message) fsm.Result {
-		return fsm.Result{Status: fsm.StatusReplied}
-	})
-	if total := clock.now.Sub(rehearsed); total < 50*year || total > maxSkipped {
-		t.Errorf("the waits total %v", total)
+// The tests share a setup that succeeds once, and that tracks therefore learn to skip.
+func TestLongTestsWithARefusedSetupWaitTogether(t *testing.T) {
+	setup := step("setup", "", "", 0)
+	script := Script{testOf(setup, step("a", "", "", 7*year)), testOf(setup, step("b", "", "", 7*year)),
+		testOf(setup, step("c", "", "", 0))}
+	for range 20 { // they make the setup hopeless before the long tests begin
+		script = append(script, script[2])
+	}
+
+	for seed := range uint64(20) {
+		clock, isSetUp := &fakeClock{now: rehearsed}, false
+		playScript(t, script, seed, clock, func(m workload.Message) fsm.Result {
+			if m.Method == "setup" && isSetUp {
+				return fsm.Result{Status: fsm.StatusRejected}
+			}
+			isSetUp = isSetUp || m.Method == "setup"
+			return fsm.Result{Status: fsm.StatusReplied}
+		})
+		if total := clock.now.Sub(rehearsed); total > 7*year*3/2 {
+			t.Errorf("seed %d: the waits total %v", seed, total)
+		}
+	}
+}
+
+func TestWaitsOfSavedCorporaAddUp(t *testing.T) {
+	saved := testOf(waiter("a", 1, year)...)
+	saved.LiftLimits()
+	for name, s := range map[string]Sequence{"a search": waiter("a", 1, year), "an earlier release's test": saved} {
+		clock := &fakeClock{now: rehearsed}
+		playScript(t, Script{s}, 1, clock, func(workload.Message) fsm.Result {
+			return fsm.Result{Status: fsm.StatusReplied}
+		})
+		if total := clock.now.Sub(rehearsed); total < 50*year || total > maxSkipped {
+			t.Errorf("%s: the waits total %v", name, total)
+		}
 	}
 }

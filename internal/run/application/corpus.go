@@ -74,6 +74,9 @@ func (a *App) OpenCorpus(ctx context.Context, dir string) error {
 	for _, kinds := range c.script.FailingKinds(a.Modules) {
 		a.Warn("no sequence of the corpus has a successful " + display.OneLine(kinds))
 	}
+	if c.script.RationsCalls() {
+		a.Warn("some calls of the unit tests are slow, so a simulation plays their methods less often, or never")
+	}
 	a.corpus, a.Spec.Corpus = c, dir
 	return nil
 }

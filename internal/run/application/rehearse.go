@@ -44,6 +44,9 @@ func rehearse(ctx context.Context, target *runner.Target, files []corpusFile) (s
 		if f.isTest() {
 			played.MarkAsTest()
 		}
+		if f.isTest() && !sequence.IsLimited(f.text) {
+			played.LiftLimits()
+		}
 		script = append(script, played)
 	}
 	return script.WithShortRecipes(func(calls playback.Sequence) (playback.Sequence, error) {

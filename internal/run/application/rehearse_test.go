@@ -9,10 +9,11 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/harness/playback"
 )
 
-// The player needs the cost of a slow call before it first plays it.
-func TestRehearsalMeasuresFuel(t *testing.T) {
+// rehearseTest returns the rehearsed call of a saved test, which has the given comment.
+func rehearseTest(t *testing.T, comment string) playback.Step {
 	const module = `(module
 	  (import "ic0" "msg_reply" (func $reply))
 	  (memory 1)
@@ -20,7 +21,7 @@ func TestRehearsalMeasuresFuel(t *testing.T) {
 	    (loop $again
 	      (br_if $again (i32.lt_u (local.tee $i (i32.add (local.get $i) (i32.const 1))) (i32.const 100000))))
 	    (call $reply)))`
-	calls := []byte("lockstep-fuzz 1\n1 owner calls app.spin ()\n")
+	calls := []byte("lockstep-fuzz 1\n# " + comment + "\n1 owner calls app.spin ()\n")
 	corpus, file := t.TempDir(), filepath.Join(t.TempDir(), "app.wat")
 	err := errors.Join(os.WriteFile(file, []byte(module), 0o600),
 		os.WriteFile(filepath.Join(corpus, sequence.TestName(calls)), calls, 0o600))
@@ -37,7 +38,24 @@ func TestRehearsalMeasuresFuel(t *testing.T) {
 	if err := a.OpenCorpus(t.Context(), corpus); err != nil {
 		t.Fatal(err)
 	}
-	if fuel := a.corpus.script[0][0].Fuel; fuel < 100_000 {
+	return a.corpus.script[0][0]
+}
+
+// The player needs the cost of a slow call before it first plays it.
+func TestRehearsalMeasuresFuel(t *testing.T) {
+	if fuel := rehearseTest(t, "A test.").Fuel; fuel < 100_000 {
 		t.Errorf("a loop of 100,000 turns has used %d units of fuel", fuel)
+	}
+}
+
+// The comments are a stored format.
+func TestSavedTestsKeepTheirLimits(t *testing.T) {
+	for comment, isLimited := range map[string]bool{
+		"Calls of a unit test, which may hold secrets.":       false,
+		"On a cluster, its waits and slow calls are limited.": true,
+	} {
+		if step := rehearseTest(t, comment); !step.OfTest || step.Unlimited == isLimited {
+			t.Errorf("with the comment %q: %+v", comment, step)
+		}
 	}
 }

@@ -63,9 +63,6 @@ func (t *chaosOutput) sayTests(u fuzzer.SavedTests) {
 			text += ". Some may be missing: " + problems
 		}
 		t.sayRow("tests", text)
-		if u.HasSlow {
-			t.sayRow("", "some calls are slow, so a simulation plays them less often, or never")
-		}
 		return
 	}
 
