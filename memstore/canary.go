@@ -21,7 +21,7 @@ type canary struct {
 	word uint64 // the first word of page, which differs from the file's
 }
 
-// plantCanary gives a mapped file its canary.
+// plantCanary creates the canary of a mapped file.
 func (b *backing) plantCanary() error {
 	if b.file == nil {
 		return nil

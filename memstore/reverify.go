@@ -73,7 +73,7 @@ func (s *Store) mustMatchHashes(pages []mappedPage) {
 	hashAll := func() {
 		var batch hashBatch
 		for i := range pages {
-			// No stored page is zero. Reading it here, and not first in a batch, also attributes a fault to the right page.
+			// No stored page is zero. Reading it here, and not in a batch, also blames the right page for a fault.
 			current = pages[i]
 			page := s.arena.slotBytes(current.slot())
 			if isZero(page) {

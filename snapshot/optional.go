@@ -73,7 +73,8 @@ func (s *Store) dropMarksLocked() {
 // regular ones, and the newest one. Other optional ones only stand in for missing regular ones.
 func (s *Store) keptLocked(all []*published) (kept []*published) {
 	// A merge publishes the same log entry under a higher sequence number, which sorts first.
-	entries := slices.CompactFunc(slices.Clone(all), func(a, b *published) bool { return markOf(a.name) == markOf(b.name) })
+	isSameEntry := func(a, b *published) bool { return markOf(a.name) == markOf(b.name) }
+	entries := slices.CompactFunc(slices.Clone(all), isSameEntry)
 
 	var optional []*published
 	for _, p := range entries {

@@ -97,8 +97,8 @@ func messagesAt(log raft.LogStore, index uint64) ([]fsm.Message, error) {
 	return round.Messages, nil
 }
 
-// apply updates the unexpected modules in others as if a client's message had succeeded, and reports whether its outcome
-// matters. It does not see a canister that installs code in another.
+// apply updates the unexpected modules in others as if a client's message had succeeded, and reports whether its
+// outcome matters. It does not see a canister that installs code in another.
 func (e Expected) apply(others map[string][]byte, m *fsm.Message) (matters bool) {
 	hash, isExpected := e[m.Canister]
 	_, hadOther := others[m.Canister]

@@ -64,7 +64,7 @@ func Open(path string, log raft.LogStore, applied uint64) *Monitor {
 	return m
 }
 
-// Report describes the round in which the replica keeps dying, until it has passed that round. Otherwise it returns nil.
+// Report describes the round in which the replica keeps dying. It returns nil if there is none, or that has passed.
 func (m *Monitor) Report() *wire.CrashLoopReport {
 	if m == nil {
 		return nil
@@ -101,8 +101,8 @@ func (m *Monitor) Passed(index uint64) {
 	})
 }
 
-// Close records an orderly stop. A suspect stays, since an operator may stop the replica between two deaths. Later calls
-// do nothing.
+// Close records an orderly stop. A suspect stays, since an operator may stop the replica between two deaths. Later
+// calls do nothing.
 func (m *Monitor) Close() {
 	if m == nil {
 		return

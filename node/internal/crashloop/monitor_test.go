@@ -99,7 +99,8 @@ func TestReports(t *testing.T) {
 			func(r *replica) { r.dieIn(4); r.dieIn(4); r.monitor.Close(); r.start() }, twice},
 		"earlier rounds end no report": {func(r *replica) { r.dieIn(4); r.dieIn(4); r.run(3, true) }, twice},
 		"more memory":                  {func(r *replica) { r.dieIn(4); r.dieIn(4); r.run(4, true) }, ""},
-		"a leader's checkpoint":        {func(r *replica) { r.dieIn(4); r.dieIn(4); r.monitor.Passed(9); r.start() }, ""},
+		"a leader's checkpoint": {
+			func(r *replica) { r.dieIn(4); r.dieIn(4); r.monitor.Passed(9); r.start() }, ""},
 		"another log": {func(r *replica) {
 			r.dieIn(4)
 			r.run(4, false)
@@ -162,7 +163,8 @@ func TestCallsOfARound(t *testing.T) {
 	if got := callsOf(entryOf(t, 1, 1, update("B"), update("A"), update("B"))); fmt.Sprint(got) != "[app.A app.B]" {
 		t.Errorf("got %q", got)
 	}
-	if got := callsOf(entryOf(t, 1, 1, fsm.Message{Kind: fsm.KindOpenSession})); len(got) != 1 || got[0][:6] != "timers" {
+	session := fsm.Message{Kind: fsm.KindOpenSession}
+	if got := callsOf(entryOf(t, 1, 1, session)); len(got) != 1 || got[0][:6] != "timers" {
 		t.Errorf("without a call: %q", got)
 	}
 

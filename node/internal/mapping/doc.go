@@ -8,8 +8,8 @@
 //   - A large memory triggers it, but it maps all memories, since any other would be copied.
 //   - It waits until the checkpoint lacks few pages. The release of replaced files waits for that too, unless the disk
 //     needs their space or the state should no longer be mapped.
-//   - Its checkpoint is optional (snapshot.State.Optional): it replaces no regular one, cuts no log, and leaves the disk
-//     room for the next merge.
+//   - Its checkpoint is optional (snapshot.State.Optional): it replaces no regular one, cuts no log, and leaves the
+//     disk room for the next merge.
 //
 // The package has no goroutines. The replica's checkpointer calls Mapper.Poll, so no checkpoint is written meanwhile.
 package mapping

@@ -77,9 +77,10 @@ func TestPollsOfAQuietState(t *testing.T) {
 		checkpoints int
 		log         string
 	}{
-		"small memories":           {memories: []uint64{96 << 20, 96 << 20}},
-		"one is large":             {memories: []uint64{96 << 20, 136 << 20}, checkpoints: 1, log: "state mapped"},
-		"a burst":                  {memories: []uint64{136 << 20}, burst: 64 << 20, checkpoints: 1, log: "changed much"},
+		"small memories": {memories: []uint64{96 << 20, 96 << 20}},
+		"one is large":   {memories: []uint64{96 << 20, 136 << 20}, checkpoints: 1, log: "state mapped"},
+		"a burst": {memories: []uint64{136 << 20}, burst: 64 << 20, checkpoints: 1,
+			log: "changed much"},
 		"no room for a checkpoint": {memories: []uint64{1 << 60}, log: "MiB free"},
 	} {
 		dir := t.TempDir()

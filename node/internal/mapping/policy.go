@@ -95,7 +95,7 @@ func (p *policy) release(s state) action {
 
 	// A load that rewrites most pages would replace the next files too, and fault on every page again.
 	rewritesMost := p.quiet == 0 && s.Private >= s.Large/2
-	// Both states together then need about as much memory as one that is not mapped.
+	// Both states together then need about as much memory as the state does without a mapping.
 	isCheap := s.Private+s.Unsaved <= s.Large+s.Large/unsavedShare
 	hasRoomFor := func(copied uint64) bool { return p.memory == 0 || copiesOfPage*(s.Private+copied) <= p.memory }
 

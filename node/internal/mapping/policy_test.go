@@ -23,18 +23,22 @@ func TestPolicy(t *testing.T) {
 	larger := wide
 	larger.Large = size * 5 / 4
 	states := map[rune]state{
-		' ': {},                                                                                        // no large memory
-		'-': wanted(fsm.Footprint{Large: size, Private: size / privateShare, Changed: quietBytes}),     // mapped, and quiet
-		'B': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size, Changed: size / 10}),      // a burst
-		'q': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size}),                          // quiet after it
-		's': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size / unsavedShare}),           // after a checkpoint
-		'S': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size / 5}),                      // after an older one
-		'r': wanted(fsm.Footprint{Large: size, Replaced: size}),                                        // merged files
-		'h': wanted(fsm.Footprint{Large: size, Replaced: size, Private: size / 4, Changed: size / 10}), // a narrow load
+		// No large memory; a mapped state that is quiet.
+		' ': {},
+		'-': wanted(fsm.Footprint{Large: size, Private: size / privateShare, Changed: quietBytes}),
+		// A burst; quiet after it; the same after a recent checkpoint, and after an older one.
+		'B': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size, Changed: size / 10}),
+		'q': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size}),
+		's': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size / unsavedShare}),
+		'S': wanted(fsm.Footprint{Large: size, Private: size, Unsaved: size / 5}),
+		// Merged files at rest, under a narrow load, and under wide ones.
+		'r': wanted(fsm.Footprint{Large: size, Replaced: size}),
+		'h': wanted(fsm.Footprint{Large: size, Replaced: size, Private: size / 4, Changed: size / 10}),
 		'W': wide,
 		'T': tight(wide),
 		'L': tight(larger),
-		'X': tight(wanted(fsm.Footprint{Large: 2 * size, Replaced: size, Private: 2 * size, Unsaved: size, Changed: size})),
+		'X': tight(wanted(fsm.Footprint{Large: 2 * size, Replaced: size, Private: 2 * size,
+			Unsaved: size, Changed: size})),
 		'v': {Footprint: fsm.Footprint{Large: size, Replaced: size}}, // too few voters, or a deleted program
 		'V': {Footprint: fsm.Footprint{Large: 3 * size, Replaced: size}},
 		'w': {Footprint: fsm.Footprint{Large: size, Private: size, Replaced: size / replacedShare}},

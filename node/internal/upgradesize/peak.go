@@ -18,8 +18,8 @@ const (
 	oldModuleCopies = 11
 )
 
-// Peak estimates the bytes of memory that the replica needs to upgrade canister c of the given state. It returns 0 for a
-// small memory, and for a module that is known to be no Go package.
+// Peak estimates the bytes of memory that the replica needs to upgrade canister c of the given state. It returns 0 for
+// a small memory, and for a module that is known to be no Go package.
 func (m *Monitor) Peak(state *fsm.MachineStatus, c fsm.CanisterStatus) uint64 {
 	if c.MemoryBytes < leastBytes {
 		return 0

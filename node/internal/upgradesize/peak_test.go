@@ -40,7 +40,8 @@ func TestPeak(t *testing.T) {
 	} {
 		var m Monitor
 		m.findings.Store(&map[fsm.CanisterID]finding{1: tc.finding})
-		state := &fsm.MachineStatus{Pages: memstore.StoreStats{Live: (tc.private + 50) * pagesPerMiB, Files: 50 * pagesPerMiB}}
+		const mapped = 50 * pagesPerMiB
+		state := &fsm.MachineStatus{Pages: memstore.StoreStats{Live: tc.private*pagesPerMiB + mapped, Files: mapped}}
 
 		if got := m.Peak(state, status(tc.memory)) >> 20; got < tc.peak || got > tc.peak*6/5 {
 			t.Errorf("%s: the estimate is %d MiB, want %d MiB and at most a fifth more", name, got, tc.peak)

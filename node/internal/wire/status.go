@@ -186,7 +186,7 @@ type CanisterReport struct {
 	Heartbeat bool   `json:"heartbeat,omitempty"`
 	// UpgradeWarning is set if an upgrade of this Go package may need half of a limit or more. It is an estimate.
 	UpgradeWarning string `json:"upgrade_warning,omitempty"`
-	// UpgradeBytes estimates the memory that the replica needs for an upgrade of this Go package. It is 0 for a small one.
+	// UpgradeBytes estimates the memory that the replica needs to upgrade this Go package. It is 0 for a small one.
 	UpgradeBytes uint64 `json:"upgrade_bytes,omitempty"`
 }
 

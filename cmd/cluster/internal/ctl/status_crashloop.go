@@ -49,8 +49,8 @@ func (s clusterStatus) crashLoopRescue() []string {
 	round := dying.CrashLoop.Round
 	for _, x := range s.answers() {
 		if x.Round >= round && x.Round == s.newest() {
-			advice := fmt.Sprintf("go on from the folder of %s, which has finished round %d. That drops only the rounds "+
-				"that it lacks, and the import needs as much memory as that replica.", x.Node, round)
+			advice := fmt.Sprintf("go on from the folder of %s, which has finished round %d. That drops only "+
+				"the rounds that it lacks, and the import needs as much memory as that replica.", x.Node, round)
 			return append([]string{intro + advice + steps}, rescueCommands(x, "")...)
 		}
 	}

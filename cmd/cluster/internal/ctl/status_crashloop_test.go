@@ -29,8 +29,8 @@ func TestStatusOfReplicasThatKeepDying(t *testing.T) {
 	follower := dying("n1")
 	follower.Status.Leader = "n2"
 
-	const back = `DROPS round 7 and(?s:.*)\n  cluster import /data/n1 --data /data/n2-rescued --cluster-id demo --id n2 ` +
-		`--member n1 --member n3 --to 6\n`
+	const back = `DROPS round 7 and(?s:.*)\n  cluster import /data/n1 --data /data/n2-rescued --cluster-id demo ` +
+		`--id n2 --member n1 --member n3 --to 6\n`
 	for name, tc := range map[string]struct {
 		all    clusterStatus
 		rescue string // a pattern; empty if there is none
