@@ -56,7 +56,7 @@ func (b *backing) wasTruncated() bool {
 // about to complete the file, and a single replica has no other copy.
 func (b *backing) truncationError() error {
 	return fmt.Errorf("another process has truncated or overwritten %s, which is mapped into memory; "+
-		"the log has the later writes: restart the replica when that process has ended", b.name)
+		"restart the replica when that process has ended, and it replays its log", b.name)
 }
 
 // close releases the canary and the descriptor. The file was only read, so no error matters.
