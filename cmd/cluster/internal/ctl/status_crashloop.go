@@ -10,10 +10,11 @@ import (
 )
 
 // CrashLoopAdvice describes the replicas that keep dying in one round, as cluster status does. reports are those of the
-// replicas that answer.
-func CrashLoopAdvice(reports []node.StatusReport) []string {
+// replicas that answer. hasRescue is set if the lines end with the commands for a new cluster.
+func CrashLoopAdvice(reports []node.StatusReport) (lines []string, hasRescue bool) {
 	s := statusOf(reports).members()
-	return append(s.crashLoops(), s.crashLoopRescue()...)
+	rescue := s.crashLoopRescue()
+	return append(s.crashLoops(), rescue...), rescue != nil
 }
 
 // crashLoops returns a line for each replica that keeps dying in one round.
@@ -43,7 +44,7 @@ func (s clusterStatus) crashLoopRescue() []string {
 	}
 
 	const (
-		intro = "No majority answers and runs. If you cannot start one with more memory, "
+		intro = "Too few replicas answer and stay alive for a majority. If you cannot give them more memory, "
 		steps = " Stop all replicas, make new folders, and start the replicas with them:"
 	)
 	round := dying.CrashLoop.Round

@@ -18,6 +18,10 @@ type survey struct {
 	led     bool   // all members run and follow one leader
 	failure error  // the reasons of the replicas that have failed or keep dying, or nil
 	final   bool   // failure is set, and waiting would add nothing to it
+
+	// deaths has the count that each replica in a crash loop reported first, and diedAgain those whose count has risen.
+	deaths    map[string]int
+	diedAgain map[string]bool
 }
 
 // update asks the replicas for their status. An earlier failure is kept if its replica does not answer.
@@ -45,15 +49,38 @@ func (s *survey) update(ctx context.Context, client *node.Client, nodes []string
 		return
 	}
 
-	// This does not end the wait: the replicas may have more memory now.
-	if lines := ctl.CrashLoopAdvice(running); lines != nil {
+	lines, hasRescue := ctl.CrashLoopAdvice(running)
+	if lines != nil {
 		s.failure = errors.New(strings.Join(lines, "\n"))
 	} else if answered {
 		s.failure = nil
 	}
+
+	// Earlier deaths do not end the wait, since the replicas may have more memory now.
+	s.countDeaths(running)
+	if lines != nil && 2*len(s.diedAgain) > len(nodes) {
+		s.final = hasRescue
+		return
+	}
 	s.led = answered && !slices.ContainsFunc(running, func(r node.StatusReport) bool {
 		return r.Leader == "" || r.Leader != running[0].Leader
 	})
+}
+
+func (s *survey) countDeaths(reports []node.StatusReport) {
+	if s.deaths == nil {
+		s.deaths, s.diedAgain = map[string]int{}, map[string]bool{}
+	}
+	for _, r := range reports {
+		first, isKnown := s.deaths[r.Node]
+		switch {
+		case r.CrashLoop == nil:
+		case !isKnown:
+			s.deaths[r.Node] = r.CrashLoop.Deaths
+		case r.CrashLoop.Deaths > first:
+			s.diedAgain[r.Node] = true
+		}
+	}
 }
 
 // failureOf returns the reasons of the failed replicas, after the rescue commands if a majority has failed in one

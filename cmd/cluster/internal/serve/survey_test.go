@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/node"
@@ -65,5 +67,31 @@ func TestSurveyNamesFailedReplicas(t *testing.T) {
 				t.Errorf("got %+v, want led %v, final %v, failure %q", s, c.led, c.final, c.failure)
 			}
 		})
+	}
+}
+
+// The replicas of an earlier crash loop may have more memory now, so only a further death ends the wait.
+func TestSurveyEndsWhenTheReplicasDieAgain(t *testing.T) {
+	var deaths atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(node.StatusReport{Node: "n1", State: node.StateRunning, Leader: "n1", Round: 4,
+			Peers:     []node.PeerReport{{ID: "n1"}},
+			CrashLoop: &node.CrashLoopReport{Round: 5, Deaths: int(deaths.Load())}})
+	}))
+	defer server.Close()
+	nodes := []string{server.Listener.Addr().String()}
+	client, err := node.NewClient(node.ClientConfig{Addresses: nodes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+
+	var s survey
+	for _, count := range []int64{7, 7, 8} {
+		deaths.Store(count)
+		s.update(t.Context(), client, nodes)
+		if s.final != (count == 8) || s.led == s.final || !strings.Contains(fmt.Sprint(s.failure), "--to 4") {
+			t.Errorf("after %d deaths: %+v", count, s)
+		}
 	}
 }
