@@ -25,8 +25,8 @@ type Monitor struct {
 	record record
 	// last is the index of the stored log's last entry.
 	last uint64
-	// If blamesNext is set, the previous process has died without a record of its round. That is the first one after the
-	// index applied.
+	// If blamesNext is set, the previous process has died without a record of its round. That is the first one after
+	// the index applied.
 	blamesNext bool
 	applied    uint64
 }

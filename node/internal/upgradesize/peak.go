@@ -10,8 +10,8 @@ import (
 const (
 	// baseBytes is for the process, the compiler and the machine code of two modules.
 	baseBytes = 200 << 20
-	// The new memory has the data twice, in saved form and loaded. Like any written memory, it exists in the page store,
-	// in the live instance and in the copy for queries.
+	// The new memory has the data twice, in saved form and loaded. Like any written memory, it exists in the page
+	// store, in the live instance and in the copy for queries.
 	copiesOfMemory = 3
 	copiesOfData   = 2 * copiesOfMemory
 	// A module of 0.9.0 or earlier saves into one growing buffer. With its old memory, that makes twelve copies.
