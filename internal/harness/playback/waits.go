@@ -1,6 +1,7 @@
 package playback
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
@@ -11,6 +12,9 @@ import (
 //
 // The length of the longest test is reserved. Once, all long tests are played from start to end at the same time, so
 // that each gets its waits out of that one length. All other plays share the rest.
+//
+// The tests share one state. Wherever the clock stops, calls may remove the data that a longer test lets grow old. So in
+// most runs it stops only for the longest test, and the others wait longer than they would alone.
 
 const (
 	// maxSkipped bounds the waits of a run together: the time of rounds overflows in the year 2262.
@@ -21,6 +25,8 @@ const (
 	waitShares = 4
 	// A test is long if it needs more than one part in longShares. Other tests could use up the rest before its turn.
 	longShares = 64
+	// In one run of allStopsEvery, the clock stops for the steps of every long test.
+	allStopsEvery = 4
 )
 
 // waits is a Player's account of the time that it has skipped.
@@ -29,6 +35,8 @@ type waits struct {
 	// repeatTimeLeft is the time that is left for the tracks of tests, other than the long ones.
 	repeatTimeLeft   time.Duration
 	startedLongTests bool
+	// longest is the only long test's track that may move the clock, or nil if all may.
+	longest *track
 }
 
 func newWaits(tests Script) waits {
@@ -49,7 +57,8 @@ func (p *Player) endWait(t *track) (delay time.Duration) {
 		return 0
 	}
 
-	if t.steps.isLimited() && !t.isLong {
+	isReserved := t.isLong && (p.longest == nil || p.longest == t)
+	if t.steps.isLimited() && !isReserved {
 		// A part of the wait would use up time, and yet end no deadline.
 		if wait > p.repeatTimeLeft/waitShares {
 			p.startLongTests()
@@ -68,22 +77,31 @@ func (p *Player) startLongTests() {
 	}
 	p.startedLongTests = true
 
+	stopsForAll := p.random.IntN(allStopsEvery) == 0
 	for _, test := range p.tests.limitedTests() {
 		if test.length() > p.repeatTimeLeft/longShares {
 			t := newTrack(test, p.now())
 			t.isLong = true
 			p.tracks = append(p.tracks, t)
+			if !stopsForAll && (p.longest == nil || test.length() > p.longest.steps.length()) {
+				p.longest = t
+			}
 		}
 	}
 }
 
-// mustLetOthersGo reports whether t plays a long test, and another long test has a step before the end of t's wait.
-// Ending that wait now would delay the other test, and so add to the total.
+// mustLetOthersGo reports whether t plays a long test, and must not end its wait before another long test has gone on.
+// Otherwise their waits would add up.
 func (p *Player) mustLetOthersGo(t *track, now time.Time) bool {
-	for _, other := range p.tracks {
-		if t.isLong && other.isLong && (other.busy || other.wait(now) < t.wait(now)) {
-			return true
-		}
+	if !t.isLong {
+		return false
 	}
-	return false
+	if p.longest != nil && p.longest != t {
+		return len(p.longest.steps) > 0
+	}
+
+	return slices.ContainsFunc(p.tracks, func(other *track) bool {
+		comesFirst := other.wait(now) <= 0 || (p.longest == nil && other.wait(now) < t.wait(now))
+		return other.isLong && (other.busy || comesFirst)
+	})
 }

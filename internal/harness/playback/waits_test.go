@@ -91,6 +91,32 @@ func TestWaitsOfTestsAreLimited(t *testing.T) {
 	}
 }
 
+// A shorter test's last call removes all data. The longest test must still see data of its own age, and each test its
+// own age in some runs.
+func TestShorterTestsLeaveTheLongestItsData(t *testing.T) {
+	script := Script{testOf(waiter("a", 1, year)...), testOf(waiter("b", 1, 2*year)...)}
+	runsWithAge := map[time.Duration]int{}
+	for seed := range uint64(24) {
+		clock := &fakeClock{now: rehearsed}
+		var oldest time.Time
+		var greatest time.Duration
+		playScript(t, script, seed, clock, func(m workload.Message) fsm.Result {
+			switch {
+			case m.Method == "begin" && oldest.IsZero():
+				oldest = clock.now
+			case m.Method == "end" && !oldest.IsZero() && clock.now.After(oldest):
+				greatest = max(greatest, clock.now.Sub(oldest))
+				oldest = time.Time{}
+			}
+			return fsm.Result{Status: fsm.StatusReplied}
+		})
+		runsWithAge[greatest/year]++
+	}
+	if runsWithAge[2] < 12 || runsWithAge[1] == 0 {
+		t.Errorf("the runs by the greatest age in years are %d", runsWithAge)
+	}
+}
+
 func TestShortWaitsGoOnAfterLongOnes(t *testing.T) {
 	script := Script{testOf(waiter("long", 1, 7*year)...), testOf(waiter("short", 1, time.Hour)...)}
 	clock := &fakeClock{now: rehearsed}
