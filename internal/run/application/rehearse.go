@@ -35,7 +35,7 @@ func rehearse(ctx context.Context, target *runner.Target, files []corpusFile) (s
 	r.SkipsChecks = func() bool { return true }
 	r.Ended = func() bool { return ctx.Err() != nil }
 
-	began := time.Unix(0, r.Explorer.Time())
+	began := clockOf(r)
 	for _, f := range files {
 		played, err := rehearseSequence(r, f.steps)
 		if err = errors.Join(err, context.Cause(ctx)); err != nil {
@@ -97,7 +97,7 @@ func rehearseSequence(r *runner.Runner, steps []sequence.Step) (played playback.
 		}
 	}
 
-	end := time.Unix(0, r.Explorer.Time())
+	end := clockOf(r)
 	if len(played) > 0 && end.Sub(played[len(played)-1].At) >= time.Millisecond {
 		played = append(played, playback.Step{At: end})
 	}
@@ -140,7 +140,7 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 
 	method := app.Last.ByName[s.Method]
 	call := playback.Step{Canister: s.Canister, Method: s.Method, Caller: s.Caller, Arg: s.Arg, Query: method.Query,
-		At: time.Unix(0, r.Explorer.Time())}
+		At: clockOf(r)}
 	form, _ := app.Last.Commands[s.Method].Decode(s.Arg)
 	if form != nil {
 		call.Kind = form.Name
@@ -171,3 +171,6 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 	}
 	return call, err
 }
+
+// clockOf returns the runner's time in UTC. The script is an input of an exact run, which a zone would change.
+func clockOf(r *runner.Runner) time.Time { return time.Unix(0, r.Explorer.Time()).UTC() }

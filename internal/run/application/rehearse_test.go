@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/harness/playback"
@@ -57,5 +58,11 @@ func TestSavedTestsKeepTheirLimits(t *testing.T) {
 		if step := rehearseTest(t, comment); !step.OfTest || step.Unlimited == isLimited {
 			t.Errorf("with the comment %q: %+v", comment, step)
 		}
+	}
+}
+
+func TestRehearsalHasNoTimeZone(t *testing.T) {
+	if zone := rehearseTest(t, "A test.").At.Location(); zone != time.UTC {
+		t.Errorf("the call has the zone %v", zone)
 	}
 }
