@@ -147,8 +147,10 @@ func BenchmarkCanaries(b *testing.B) {
 			}
 
 			for b.Loop() {
-				if m.checkFiles() != nil || m.checkFiles() != nil {
-					b.Fatal("a canary is lost")
+				for range 2 { // before the commit, and after it
+					if err := m.checkFiles(); err != nil {
+						b.Fatal(err)
+					}
 				}
 			}
 		})
