@@ -79,6 +79,8 @@ func TestSingleReplicaStartsOnceItsCheckpointIsWhole(t *testing.T) {
 	for range 2 { // the second start finds them in quarantine
 		if n, err := Start(c.cfgs[0]); err == nil {
 			t.Fatalf("it starts with empty files: %v", n.Stop())
+		} else if !strings.Contains(err.Error(), "start it again once that has ended") {
+			t.Errorf("it advises: %v", err)
 		}
 	}
 	for file, content := range files {

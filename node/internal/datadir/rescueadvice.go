@@ -38,7 +38,12 @@ func quoted(path string) string {
 
 // SingleReplicaAdvice explains how to recover an unusable directory when no peer can send the state.
 func SingleReplicaAdvice(dir, cluster, id string) string {
-	const copied = "no other replica can send it: put a valid copy of the data folder in its place"
+	copied := "no other replica can send it: put a valid copy of the data folder in its place"
+	valid, quarantined, _ := layout.Checkpoints(filepath.Join(dir, CheckpointsDir))
+	if len(valid) == 0 && len(quarantined) > 0 { // see ReinstateCheckpoints
+		copied = "if another process was writing its files, start it again once that has ended. Otherwise " + copied
+	}
+
 	if !rescuable(dir) {
 		return copied + "; nothing in this one can be read any more"
 	}
