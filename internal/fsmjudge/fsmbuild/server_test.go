@@ -182,6 +182,8 @@ func (w W) Restore() { own.Restore(nil) }`)},
 			`type I interface{ put([]byte) }; type A struct{}; func (A) put([]byte) {}`)},
 		{"a store with a method of the same name", "skips for another", wrapped(`w.m.(I).Get()`,
 			`type I interface{ Get() any; put([]byte) }`)},
+		{"a store that embeds the machine", "skips if wrapped", wrapped(`w.m.(I).Get()`,
+			`type I interface{ Get() any; put([]byte) }; type A struct{ *app.FSM }; func (A) put([]byte) {}`)},
 		{"a wrapper's backup", "restore for another", main(`r, _ := b.Start(c, W{}); r`+restore, `type W struct{}
 func (w W) Apply(l *raft.Log) any { return g(l) }; func g(l *raft.Log) any { return own.Apply(l) }`)},
 		{"a getter", "skips", main(`c = s.Config();`+skip+`raft.RecoverCluster(c, own); app.Start(s.c)`, getter)},

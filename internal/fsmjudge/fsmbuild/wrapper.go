@@ -219,7 +219,7 @@ func (t *tree) isInTree(fn *types.Func) bool {
 }
 
 // bodiesOf returns the code of a function in the tree. For a method of an interface in the tree, it returns that of all
-// methods with its name, except the own machine's: mayStandForOwn decides whether that implements the interface.
+// methods with its name. mayStandForOwn has judged the own machine, whose methods count only if a struct embeds it.
 func (s *server) bodiesOf(fn *types.Func) (bodies []ast.Node) {
 	if !s.isInTree(fn) {
 		return nil
@@ -235,7 +235,10 @@ func (s *server) bodiesOf(fn *types.Func) (bodies []ast.Node) {
 			continue
 		}
 		for _, decl := range s.functionsNamed(p, fn.Name()) {
-			mayImplement := gotypes.IsAbstract(fn) && decl.Recv != nil && !s.isOwnMethod(decl)
+			mayImplement := gotypes.IsAbstract(fn) && decl.Recv != nil
+			if mayImplement && s.isOwnMethod(decl) {
+				mayImplement = s.isOwnEmbedded()
+			}
 			if mayImplement || isNamedAs(s.info.Defs[decl.Name], fn) {
 				bodies = append(bodies, decl.Body)
 			}
@@ -247,4 +250,20 @@ func (s *server) bodiesOf(fn *types.Func) (bodies []ast.Node) {
 func (s *server) isOwnMethod(decl *ast.FuncDecl) bool {
 	method, _ := s.info.Defs[decl.Name].(*types.Func)
 	return method != nil && s.isOwnMachine(gotypes.WithoutPointer(method.Signature().Recv().Type()))
+}
+
+// isOwnEmbedded reports whether a struct embeds the own machine, and so may add the methods that an interface needs.
+func (s *server) isOwnEmbedded() bool {
+	embedsOwn := func(name *types.TypeName) bool {
+		return slices.ContainsFunc(gotypes.Fields(name.Type()), func(field *types.Var) bool {
+			return field.Embedded() && s.isOwnMachine(gotypes.WithoutPointer(field.Type()))
+		})
+	}
+	return slices.ContainsFunc(s.related, func(path string) bool {
+		if s.packages[path] == nil {
+			return false
+		}
+		pkg, _ := s.importPackage(path) // a package of the tree has no error
+		return slices.ContainsFunc(gotypes.Objects[*types.TypeName](pkg), embedsOwn)
+	})
 }
