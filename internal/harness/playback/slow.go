@@ -90,9 +90,15 @@ func (b *slowCalls) reserve(s *Step, c charge) {
 // settle corrects the charge for a step by its result.
 func (b *slowCalls) settle(s *Step, c charge, r fsm.Result) {
 	b.repeatFuelLeft += fuelPerCall
+
+	// A test's call may be slow only in the state that another test has made, as a login after its registration.
+	if isLimited := s.OfTest && !s.Unlimited; isLimited && len(b.methods) > 0 && r.Fuel >= SlowFuel {
+		b.methods[s.methodKey()] = true
+	}
 	if !b.methods[s.methodKey()] {
 		return
 	}
+
 	if c.isFirst && !isSuccess(r) {
 		delete(b.firstCalls, s.title())
 	}

@@ -54,7 +54,7 @@ func TestSlowCallsAreRationed(t *testing.T) {
 func TestACallThatIsSlowOnlyOnTheClusterIsRationed(t *testing.T) {
 	unknown := step("login", `["ann"]`, "", 0)
 	unknown.Succeeded = false
-	if successes, _ := serveLogins(t, Script{testOf(login()...), testOf(unknown)}, 1); successes["login"] > 4 {
+	if successes, _ := serveLogins(t, Script{testOf(login()[0]), testOf(unknown)}, 1); successes["login"] > 4 {
 		t.Errorf("the successes are %v", successes)
 	}
 }

@@ -11,10 +11,11 @@ import (
 // those. So the waits of tests total at most a year, or one and a half times the longest test if that is more.
 //
 // The length of the longest test is reserved. Once, all long tests are played from start to end at the same time, so
-// that each gets its waits out of that one length. All other plays share the rest.
+// that they share that one length. All other plays share the rest.
 //
 // The tests share one state. Wherever the clock stops, calls may remove the data that a longer test lets grow old. So in
-// most runs it stops only for the longest test, and the others wait longer than they would alone.
+// most runs it stops only for the longest test. A wait of the others may then last longer than it would alone, and
+// their waits after the longest test's end come out of the rest.
 
 const (
 	// maxSkipped bounds the waits of a run together: the time of rounds overflows in the year 2262.
