@@ -10,6 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
+// smallProgramBytes is the size of a memory below which the replicas estimate no upgrade.
+const smallProgramBytes = 16 << 20
+
 // MemoryWarnings returns a warning if an upgrade of the named program may need more memory than a replica has. A
 // replica that does not answer is left out: the upgrade reports a cluster that cannot be reached.
 func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string) []string {
@@ -25,9 +28,9 @@ func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string) []string {
 	}
 	defer client.Close()
 
-	// A small program has no estimate, and its upgrade need not wait for a replica that hangs.
-	first := FirstReachable(c.Context(), client, addresses)
-	if ask(c, &brief, client, []string{first})[0].upgradeBytes(name) == 0 {
+	// The upgrade of a small program need not wait for a replica that hangs.
+	leader := ask(c, &brief, client, []string{preferLeader(c.Context(), client, addresses)})[0]
+	if program, found := leader.canister(name); found && program.MemoryBytes < smallProgramBytes {
 		return nil
 	}
 	return askAll(c, &brief, client, addresses).members().memoryWarnings(name)
@@ -37,7 +40,8 @@ func (s clusterStatus) memoryWarnings(name string) []string {
 	var short []string
 	var most uint64
 	for _, r := range s {
-		if need := r.upgradeBytes(name); need > 0 && r.Status.MemoryLimit > 0 && need > r.Status.MemoryLimit {
+		program, found := r.canister(name)
+		if need := program.UpgradeBytes; found && r.Status.MemoryLimit > 0 && need > r.Status.MemoryLimit {
 			short = append(short, fmt.Sprintf("%s has %d MiB", r.ID, r.Status.MemoryLimit>>20))
 			most = max(most, need)
 		}
@@ -50,13 +54,12 @@ func (s clusterStatus) memoryWarnings(name string) []string {
 		"gets more", most>>20, strings.Join(short, ", "))}
 }
 
-// upgradeBytes returns the replica's estimate for a program, given by name or principal, or 0.
-func (r replicaStatus) upgradeBytes(name string) uint64 {
+// canister returns the replica's report of a canister, given by name or principal.
+func (r replicaStatus) canister(name string) (_ node.CanisterReport, found bool) {
 	if r.Status == nil {
-		return 0
+		return node.CanisterReport{}, false
 	}
-	c, _ := findCanister(r.Status.Canisters, name, func(c node.CanisterReport) (uint64, string) { return c.ID, c.Name })
-	return c.UpgradeBytes
+	return findCanister(r.Status.Canisters, name, func(c node.CanisterReport) (uint64, string) { return c.ID, c.Name })
 }
 
 // findCanister returns the element of list that has the given name or principal. identify returns an element's number
