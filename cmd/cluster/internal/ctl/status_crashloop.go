@@ -10,11 +10,10 @@ import (
 )
 
 // CrashLoopAdvice describes the replicas that keep dying in one round, as cluster status does. reports are those of the
-// replicas that answer. hasRescue is set if the lines end with the commands for a new cluster.
-func CrashLoopAdvice(reports []node.StatusReport) (lines []string, hasRescue bool) {
+// replicas that answer. rescue has the commands for a new cluster, if they apply.
+func CrashLoopAdvice(reports []node.StatusReport) (loops, rescue []string) {
 	s := statusOf(reports).members()
-	rescue := s.crashLoopRescue()
-	return append(s.crashLoops(), rescue...), rescue != nil
+	return s.crashLoops(), s.crashLoopRescue()
 }
 
 // crashLoops returns a line for each replica that keeps dying in one round.
@@ -29,8 +28,8 @@ func (s clusterStatus) crashLoops() (lines []string) {
 	return lines
 }
 
-// crashLoopRescue returns the commands that make a new cluster without the round in which replicas keep dying. It
-// returns nil while a majority may run: the cluster then goes on, and more memory for the others loses nothing.
+// crashLoopRescue returns the commands for a new cluster that need not run the round in which replicas keep dying.
+// It returns nil while a majority may run: the cluster then goes on, and more memory for the others loses nothing.
 func (s clusterStatus) crashLoopRescue() []string {
 	// A replica with little memory may have been left behind long ago, so the latest round counts.
 	var dying *node.StatusReport
@@ -39,7 +38,10 @@ func (s clusterStatus) crashLoopRescue() []string {
 			dying = x
 		}
 	}
-	if dying == nil || s.mayHaveMajority() {
+
+	// A replica that is starting does not say yet how far it has got.
+	isStarting := func(x *node.StatusReport) bool { return x.State == node.StateStarting }
+	if dying == nil || s.mayHaveMajority() || slices.ContainsFunc(s.answers(), isStarting) {
 		return nil
 	}
 
@@ -48,17 +50,28 @@ func (s clusterStatus) crashLoopRescue() []string {
 		steps = " Stop all replicas, make new folders, and start the replicas with them:"
 	)
 	round := dying.CrashLoop.Round
-	for _, x := range s.answers() {
-		if x.Round >= round && x.Round == s.newest() {
-			advice := fmt.Sprintf("go on from the folder of %s, which has finished round %d. That drops only "+
-				"the rounds that it lacks, and the import needs as much memory as that replica.", x.Node, round)
-			return append([]string{intro + advice + steps}, rescueCommands(x, "")...)
-		}
+	if furthest := s.furthestPast(dying); furthest != nil {
+		advice := fmt.Sprintf("go on from the folder of %s, which has finished round %d. That drops only "+
+			"the rounds that it lacks, and the import needs as much memory as that replica.", furthest.Node, round)
+		return append([]string{intro + advice + steps}, rescueCommands(furthest, "")...)
 	}
 
 	advice := fmt.Sprintf("go back to round %d. That DROPS round %d and all later ones, with their calls, even those "+
 		"that a replica which is down now has answered.", round-1, round)
 	return append([]string{intro + advice + steps}, rescueCommands(dying, fmt.Sprint(" --to ", round-1))...)
+}
+
+// furthestPast returns the most advanced replica that has finished the round in which dying keeps dying, or nil.
+func (s clusterStatus) furthestPast(dying *node.StatusReport) (furthest *node.StatusReport) {
+	progress := func(x *node.StatusReport) uint64 { return max(x.Index, x.Raft.CommitAtStart) }
+	for _, x := range s.answers() {
+		// A restarted replica replays its log only under a leader, but knows how far it had got.
+		hasFinished := x.Round >= dying.CrashLoop.Round || x.Raft.CommitAtStart > dying.Raft.CommitAtStart
+		if hasFinished && x.CrashLoop == nil && (furthest == nil || progress(x) > progress(furthest)) {
+			furthest = x
+		}
+	}
+	return furthest
 }
 
 // mayHaveMajority reports whether a majority runs without a crash loop, or a replica follows a leader that this machine

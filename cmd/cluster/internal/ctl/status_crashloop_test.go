@@ -26,6 +26,9 @@ func TestStatusOfReplicasThatKeepDying(t *testing.T) {
 
 	later := dying("n2")
 	later.Status.CrashLoop.Round = 900
+	restarted, starting := healthy("n3"), healthy("n3")
+	restarted.Status.Raft.CommitAtStart = 95
+	starting.Status.State = node.StateStarting
 	follower := dying("n1")
 	follower.Status.Leader = "n2"
 
@@ -39,6 +42,8 @@ func TestStatusOfReplicasThatKeepDying(t *testing.T) {
 		"the others are down":   {clusterStatus{dying("n1"), dead("n2"), dead("n3")}, back},
 		"one is left":           {clusterStatus{dying("n1"), dead("n2"), healthy("n3")}, back},
 		"that one has gone on":  {clusterStatus{dying("n1"), dead("n2"), ahead}, `import /data/n3 .* --member n2\n`},
+		"and was restarted":     {clusterStatus{dying("n1"), dead("n2"), restarted}, `import /data/n3 .* --member n2\n`},
+		"and is starting":       {clusterStatus{dying("n1"), dead("n2"), starting}, ""},
 		"one was left behind":   {clusterStatus{dying("n1"), later, ahead}, `import /data/n2 .* --to 899\n`},
 		"a majority is running": {clusterStatus{dying("n1"), healthy("n2"), healthy("n3")}, ""},
 		"it is out of reach":    {clusterStatus{follower, dead("n2"), dead("n3")}, ""},

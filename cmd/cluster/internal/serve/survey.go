@@ -7,7 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -19,6 +23,10 @@ type survey struct {
 	failure error  // the reasons of the replicas that have failed or keep dying, or nil
 	final   bool   // failure is set, and waiting would add nothing to it
 
+	// crashLoops describes the replicas that have died repeatedly in a round, and have yet to finish it.
+	// lacksMajority is set if the others are too few.
+	crashLoops    []string
+	lacksMajority bool
 	// deaths has the count that each replica in a crash loop reported first, and diedAgain those whose count has risen.
 	deaths    map[string]int
 	diedAgain map[string]bool
@@ -49,17 +57,18 @@ func (s *survey) update(ctx context.Context, client *node.Client, nodes []string
 		return
 	}
 
-	lines, hasRescue := ctl.CrashLoopAdvice(running)
-	if lines != nil {
-		s.failure = errors.New(strings.Join(lines, "\n"))
+	loops, rescue := ctl.CrashLoopAdvice(running)
+	s.crashLoops, s.lacksMajority = loops, rescue != nil
+	if loops != nil {
+		s.failure = errors.New(strings.Join(slices.Concat(loops, rescue), "\n"))
 	} else if answered {
 		s.failure = nil
 	}
 
 	// Earlier deaths do not end the wait, since the replicas may have more memory now.
 	s.countDeaths(running)
-	if lines != nil && 2*len(s.diedAgain) > len(nodes) {
-		s.final = hasRescue
+	if 2*len(s.diedAgain) > len(nodes) {
+		s.final = s.lacksMajority
 		return
 	}
 	s.led = answered && !slices.ContainsFunc(running, func(r node.StatusReport) bool {
@@ -74,12 +83,31 @@ func (s *survey) countDeaths(reports []node.StatusReport) {
 	for _, r := range reports {
 		first, isKnown := s.deaths[r.Node]
 		switch {
+		case r.CrashLoop == nil && r.State == node.StateRunning: // it has finished the round
+			delete(s.diedAgain, r.Node)
 		case r.CrashLoop == nil:
 		case !isKnown:
 			s.deaths[r.Node] = r.CrashLoop.Deaths
 		case r.CrashLoop.Deaths > first:
 			s.diedAgain[r.Node] = true
 		}
+	}
+}
+
+// warnOfCrashLoops names the replicas of a ready cluster that keep dying in one round, if they answer.
+func warnOfCrashLoops(c *cobra.Command, nodes []string) {
+	client, err := node.NewClient(node.ClientConfig{Addresses: nodes, Timeout: time.Second})
+	if err != nil {
+		return
+	}
+	defer client.Close()
+
+	ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+	defer cancel()
+	var s survey
+	s.update(ctx, client, nodes)
+	for _, line := range s.crashLoops {
+		cli.Println(c.ErrOrStderr(), "warning:", line)
 	}
 }
 

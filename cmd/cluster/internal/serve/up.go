@@ -163,9 +163,11 @@ func (o *upOptions) run(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	known := ctl.LocalCluster{PID: os.Getpid(), Data: cluster.Path(), Faults: o.faults,
-		Nodes: clientAddresses(cluster)}
-	member, err := awaitLeader(ctx, stop, cluster, c.ErrOrStderr())
+	known := ctl.LocalCluster{PID: os.Getpid(), Data: cluster.Path(), Faults: o.faults}
+	for _, m := range cluster.Members() {
+		known.Nodes = append(known.Nodes, m.HTTP)
+	}
+	member, err := awaitLeader(ctx, stop, cluster, known.Nodes)
 	if err == nil {
 		known.Dashboard = "http://" + member + "/"
 		err = o.modules.install(ctx, stop, known)
@@ -195,13 +197,6 @@ func (o *upOptions) run(c *cobra.Command) error {
 	return errors.Join(err, stopCluster(ending))
 }
 
-func clientAddresses(cluster *chaos.Cluster) (addresses []string) {
-	for _, m := range cluster.Members() {
-		addresses = append(addresses, m.HTTP)
-	}
-	return addresses
-}
-
 // untilStopped returns a context that also ends when stop is closed, with the cause chaos.ErrInterrupted.
 func untilStopped(ctx context.Context, stop <-chan struct{}) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -217,9 +212,8 @@ func untilStopped(ctx context.Context, stop <-chan struct{}) (context.Context, c
 
 // awaitLeader waits until all replicas answer, the members among them follow one leader, and that leader has applied
 // the log. The leader may be a replica that was added by hand. It returns the address of the first member.
-func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, stderr io.Writer) (member string,
+func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string,
 	err error) {
-	nodes := clientAddresses(cluster)
 	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, errNoLeader)
 	defer cancel()
 	ctx, release := untilStopped(ctx, stop)
@@ -243,13 +237,11 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 			return false
 		}
 		last.update(ctx, client, nodes)
-		return last.led || last.final
+		isInFatalRound := last.lacksMajority && time.Since(began) < replayWithin
+		return (last.led && !isInFatalRound) || last.final
 	})
 	if last.failure != nil && (last.final || errors.Is(err, errNoLeader)) {
 		err = last.failure
-	}
-	if err == nil && last.failure != nil { // a replica keeps dying, or is still in the round in which it did
-		cli.Println(stderr, "warning:", last.failure)
 	}
 	return cmp.Or(last.member, nodes[0]), err
 }
@@ -257,6 +249,8 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 // print announces that the cluster is ready.
 func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	cli.SetStep(c, "")
+	warnOfCrashLoops(c, known.Nodes)
+
 	temporary := o.data == ""
 	if o.asJSON {
 		return cli.PrintJSON(c, struct {
