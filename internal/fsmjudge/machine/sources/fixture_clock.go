@@ -14,6 +14,7 @@ import (
 // So only the first process has one clock for all reads. It lists the reads at which that clock is further on than
 // the earlier reads with the same stack would explain. In the other processes each stack counts by itself, and jumps as
 // the list says. A loop that makes other reads than in the first process may be out of order, but shifts no others.
+// Beyond the end of the list, each process has one clock again, which such a loop does shift.
 
 // fixtureTick separates two reads of the clock, which may serve as IDs or seeds.
 const fixtureTick = 10 * time.Microsecond
