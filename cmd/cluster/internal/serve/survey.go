@@ -5,11 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
@@ -94,20 +93,24 @@ func (s *survey) countDeaths(reports []node.StatusReport) {
 	}
 }
 
-// warnOfCrashLoops names the replicas of a ready cluster that keep dying in one round, if they answer.
-func warnOfCrashLoops(c *cobra.Command, nodes []string) {
-	client, err := node.NewClient(node.ClientConfig{Addresses: nodes, Timeout: time.Second})
+// surveyOnce asks the replicas for their status, for at most a second.
+func surveyOnce(ctx context.Context, nodes []string) (s survey) {
+	client, err := node.NewClient(node.ClientConfig{Addresses: nodes})
 	if err != nil {
-		return
+		return s
 	}
 	defer client.Close()
 
-	ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	var s survey
 	s.update(ctx, client, nodes)
+	return s
+}
+
+// warn names the replicas that keep dying in one round, in a cluster that is ready without them.
+func (s survey) warn(stderr io.Writer) {
 	for _, line := range s.crashLoops {
-		cli.Println(c.ErrOrStderr(), "warning:", line)
+		cli.Println(stderr, "warning:", line)
 	}
 }
 

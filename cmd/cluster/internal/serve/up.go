@@ -167,9 +167,10 @@ func (o *upOptions) run(c *cobra.Command) error {
 	for _, m := range cluster.Members() {
 		known.Nodes = append(known.Nodes, m.HTTP)
 	}
-	member, err := awaitLeader(ctx, stop, cluster, known.Nodes)
+	ready, err := awaitLeader(ctx, stop, cluster, known.Nodes)
 	if err == nil {
-		known.Dashboard = "http://" + member + "/"
+		ready.warn(c.ErrOrStderr())
+		known.Dashboard = "http://" + cmp.Or(ready.member, known.Nodes[0]) + "/"
 		err = o.modules.install(ctx, stop, known)
 	}
 	if err == nil {
@@ -211,8 +212,8 @@ func untilStopped(ctx context.Context, stop <-chan struct{}) (context.Context, c
 }
 
 // awaitLeader waits until all replicas answer, the members among them follow one leader, and that leader has applied
-// the log. The leader may be a replica that was added by hand. It returns the address of the first member.
-func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (member string,
+// the log. The leader may be a replica that was added by hand. It returns the last survey.
+func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (last survey,
 	err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, errNoLeader)
 	defer cancel()
@@ -220,13 +221,12 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 	defer release()
 	client, err := node.NewClient(node.ClientConfig{Addresses: nodes, Timeout: time.Second})
 	if err != nil {
-		return "", err
+		return last, err
 	}
 	defer client.Close()
 	// A leader is elected before the log is applied, so only a read shows that its rounds do not fail. A replay that
 	// takes longer than replayWithin does not prevent the start.
 	began := time.Now()
-	var last survey
 	err = cluster.WaitReady(ctx, func() bool {
 		if last.update(ctx, client, nodes); !last.led {
 			return last.final
@@ -243,14 +243,12 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 	if last.failure != nil && (last.final || errors.Is(err, errNoLeader)) {
 		err = last.failure
 	}
-	return cmp.Or(last.member, nodes[0]), err
+	return last, err
 }
 
 // print announces that the cluster is ready.
 func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	cli.SetStep(c, "")
-	warnOfCrashLoops(c, known.Nodes)
-
 	temporary := o.data == ""
 	if o.asJSON {
 		return cli.PrintJSON(c, struct {
@@ -345,6 +343,7 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 			return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: the cluster was ended again")}
 		case <-tick.C:
 			if known, err := ctl.FindLocal(); err == nil && known.PID == command.Process.Pid {
+				surveyOnce(ctx, known.Nodes).warn(c.ErrOrStderr()) // the user does not see the child's warnings
 				if err = o.modules.install(ctx, nil, known); err == nil {
 					return o.print(c, known)
 				}
