@@ -19,6 +19,9 @@ type Census struct {
 	PlainObjects, PlainValues uint64
 }
 
+// LeastCensusBytes is the size of the smallest memory whose heap a replica counts, and whose upgrade it estimates.
+const LeastCensusBytes = 16 << 20
+
 const (
 	// censusValues bounds the values that are sampled, censusDepth their nesting, and censusSample those of one container.
 	censusValues = 50_000

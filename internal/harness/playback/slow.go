@@ -92,6 +92,7 @@ func (b *slowCalls) settle(s *Step, c charge, r fsm.Result) {
 	b.repeatFuelLeft += fuelPerCall
 
 	// A test's call may be slow only in the state that another test has made, as a login after its registration.
+	// It is rationed only beside another slow method, for which the user has got the warning.
 	if isLimited := s.OfTest && !s.Unlimited; isLimited && len(b.methods) > 0 && r.Fuel >= SlowFuel {
 		b.methods[s.methodKey()] = true
 	}

@@ -18,7 +18,7 @@ import (
 const (
 	interval = 3 * time.Second
 	// leastBytes is the size of the smallest memory that is examined.
-	leastBytes = 16 << 20
+	leastBytes = gostate.LeastCensusBytes
 	// A heap is counted again when its memory has grown by a sixteenth, or after recountAfter if it has run a message.
 	growthShare  = 16
 	recountAfter = time.Minute

@@ -66,7 +66,8 @@ func (s clusterStatus) furthestPast(dying *node.StatusReport) (furthest *node.St
 	progress := func(x *node.StatusReport) uint64 { return max(x.Index, x.Raft.CommitAtStart) }
 	for _, x := range s.answers() {
 		// A restarted replica replays its log only under a leader, but knows how far it had got.
-		hasFinished := x.Round >= dying.CrashLoop.Round || x.Raft.CommitAtStart > dying.Raft.CommitAtStart
+		gotFurther := dying.State == node.StateRunning && x.Raft.CommitAtStart > dying.Raft.CommitAtStart
+		hasFinished := x.Round >= dying.CrashLoop.Round || gotFurther
 		if hasFinished && x.CrashLoop == nil && (furthest == nil || progress(x) > progress(furthest)) {
 			furthest = x
 		}

@@ -7,11 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/node"
 )
-
-// smallProgramBytes is the size of a memory below which the replicas estimate no upgrade.
-const smallProgramBytes = 16 << 20
 
 // MemoryWarnings returns a warning if an upgrade of the named program may need more memory than a replica has. A
 // replica that does not answer is left out: the upgrade reports a cluster that cannot be reached.
@@ -30,7 +28,7 @@ func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string) []string {
 
 	// The upgrade of a small program need not wait for a replica that hangs.
 	leader := ask(c, &brief, client, []string{preferLeader(c.Context(), client, addresses)})[0]
-	if program, found := leader.canister(name); found && program.MemoryBytes < smallProgramBytes {
+	if program, found := leader.canister(name); found && program.MemoryBytes < gostate.LeastCensusBytes {
 		return nil
 	}
 	return askAll(c, &brief, client, addresses).members().memoryWarnings(name)
