@@ -94,4 +94,16 @@ func TestSurveyEndsWhenTheReplicasDieAgain(t *testing.T) {
 			t.Errorf("after %d deaths: %+v", count, s)
 		}
 	}
+
+	var warning strings.Builder
+	surveyOnce(t.Context(), nodes).warn(&warning)
+	text := warning.String()
+	if !strings.HasPrefix(text, "warning: n1 HAS DIED 8") || strings.Contains(text, "import") {
+		t.Errorf("the warning is %q", text)
+	}
+
+	s.countDeaths([]node.StatusReport{{Node: "n1", State: node.StateRunning}})
+	if len(s.diedAgain) > 0 {
+		t.Error("a replica that has finished the round still counts as dying")
+	}
 }
