@@ -1,9 +1,6 @@
 package chaos
 
 import (
-	"errors"
-	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -11,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -93,23 +91,9 @@ func (r *run) writeReport(checks check.Verdict) error {
 		return nil
 	}
 	for i := range r.cluster.Members() {
-		if err := copyFile(r.record.report.LogPath(i+1), r.cluster.LogPath(i)); err != nil {
+		if err := fsutil.CopyFile(r.cluster.LogPath(i), r.record.report.LogPath(i+1)); err != nil {
 			return err
 		}
 	}
 	return r.record.report.Finish(checks)
-}
-
-func copyFile(to, from string) error {
-	text, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer text.Close()
-	out, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, text)
-	return errors.Join(err, out.Close())
 }

@@ -2,7 +2,6 @@ package drill
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -95,10 +94,10 @@ func rewritePageFiles(dir, scratch string) error {
 			err = os.Chmod(path, 0o644)
 		}
 		if err == nil {
-			err = copyOver(path, scratch)
+			err = fsutil.CopyFile(path, scratch)
 		}
 		if err == nil {
-			err = copyOver(scratch, path)
+			err = fsutil.CopyFile(scratch, path)
 		}
 		if err == nil {
 			done = append(done, info)
@@ -107,20 +106,4 @@ func rewritePageFiles(dir, scratch string) error {
 		}
 	}
 	return nil
-}
-
-// copyOver copies a file as cp does: it truncates the target, and does not replace it.
-func copyOver(from, to string) error {
-	source, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-
-	target, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(target, source)
-	return errors.Join(err, target.Close())
 }

@@ -5,7 +5,6 @@ package powerloss
 import (
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -13,6 +12,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // losePower simulates a power loss in the directory. If r is nil, it undoes all unsynced changes. Otherwise it undoes a
@@ -124,7 +125,7 @@ func build(n *node, path string, built map[*node]string) error {
 		return unix.Linkat(unix.AT_FDCWD, n.handle(), unix.AT_FDCWD, path, unix.AT_SYMLINK_FOLLOW)
 	case n.kind == unix.S_IFREG: // a file whose last name was removed cannot be linked again, so copy it
 		built[n] = path
-		return errors.Join(copyFile(n.handle(), path), unix.Chmod(path, info.Mode&permissions))
+		return errors.Join(fsutil.CopyFile(n.handle(), path), unix.Chmod(path, info.Mode&permissions))
 	}
 	if err := os.Mkdir(path, 0o700); err != nil {
 		return err
@@ -135,18 +136,4 @@ func build(n *node, path string, built map[*node]string) error {
 		}
 	}
 	return unix.Chmod(path, info.Mode&permissions)
-}
-
-func copyFile(from, to string) error {
-	source, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	target, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(target, source)
-	return errors.Join(err, target.Close())
 }
