@@ -148,7 +148,9 @@ func mayFail(t types.Type, seen map[types.Type]bool) bool {
 	case interface{ Elem() types.Type }:
 		return mayFail(u.Elem(), seen)
 	case *types.Struct:
-		return slices.ContainsFunc(candidates(t, nil, nil), func(c candidate) bool { return mayFail(c.typ, seen) })
+		return slices.ContainsFunc(gotypes.JSONFields(t), func(f *gotypes.JSONField) bool {
+			return !f.IsFlattened && mayFail(f.Type(), seen)
+		})
 	}
 	return true
 }

@@ -19,10 +19,13 @@ func Unmarshaler(t types.Type) *types.Func {
 	return cmp.Or(Hook(t, "UnmarshalJSON"), Hook(t, "UnmarshalJSONFrom"), Hook(t, "UnmarshalText"))
 }
 
-// HasMarshaler reports whether encoding/json may call a method of t to encode it.
-func HasMarshaler(t types.Type) bool {
-	return cmp.Or(Hook(t, "MarshalJSON"), Hook(t, "MarshalJSONTo"), Hook(t, "MarshalText")) != nil
+// Marshaler returns the method by which encoding/json encodes an addressable value of type t, or nil.
+func Marshaler(t types.Type) *types.Func {
+	return cmp.Or(Hook(t, "MarshalJSON"), Hook(t, "MarshalJSONTo"), Hook(t, "MarshalText"))
 }
+
+// HasMarshaler reports whether encoding/json may call a method of t to encode it.
+func HasMarshaler(t types.Type) bool { return Marshaler(t) != nil }
 
 // IsRawJSON reports whether t is json.RawMessage, which is an alias from Go 1.27 on.
 func IsRawJSON(t types.Type) bool {
