@@ -22,6 +22,7 @@ var (
 // Reply is the outcome of a call: the method's results, or an error.
 type Reply struct {
 	method *method
+	arg    []byte // of a call that a model judges
 	data   []byte
 	err    error
 	// fatal reports a mistake in the test, and does not return.
@@ -48,7 +49,7 @@ func (r Reply) Scan(dst ...any) error {
 		}
 		targets[i] = p.Elem()
 	}
-	if err := r.method.DecodeResults(r.data, targets); err != nil {
+	if err := r.method.ForCall(r.arg).DecodeResults(r.data, targets); err != nil {
 		r.fatal(fmt.Errorf("scan the reply of %s: %w", r.method.title, err))
 	}
 	return nil

@@ -161,6 +161,16 @@ func (r *replica) checkSentinels() {
 			r.Errorf("%s %s: got %+v, want an error with %q", step.method, step.kind, reply, step.want)
 		}
 
+		exact, _ := codec.ParseJSONReply(call(codec.ExactSuffix(0) + codec.SentinelsSuffix))
+		var want []string
+		for _, name := range reply.Sentinels {
+			const path = "github.com/lockstep-raft/lockstep/internal/gobuild/testdata/"
+			want = append(want, path+strings.Replace(name, ".", "#", 1), name)
+		}
+		if !slices.Equal(exact.Sentinels, want) {
+			r.Errorf("%s %s: an exact call got %q, want %q", step.method, step.kind, exact.Sentinels, want)
+		}
+
 		reply.Sentinels = nil
 		if got := call(""); !slices.Equal(got, reply.Append(nil)) {
 			r.Errorf("%s %s: got %q without asking for sentinels", step.method, step.kind, got)

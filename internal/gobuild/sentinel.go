@@ -13,15 +13,13 @@ import (
 
 // sentinels returns the user's exported errors that the main package can name. A raft.FSM has none: its clients are
 // those of its own Raft.
-//
-// A label is PACKAGE.NAME, so that it survives a move of the package. If that is taken, it has the import path instead.
 func (s *source) sentinels() (all []goclient.Sentinel) {
 	if s.fsm != nil {
 		return nil
 	}
 
 	errorType := types.Universe.Lookup("error").Type().Underlying().(*types.Interface)
-	taken := map[string]bool{}
+	uses := map[string]int{}
 	for _, p := range slices.Backward(s.Users) { // the root is the last
 		if !s.CanImport(p.ImportPath) {
 			continue
@@ -33,11 +31,19 @@ func (s *source) sentinels() (all []goclient.Sentinel) {
 			}
 
 			label := p.Name + "." + o.Name()
-			if taken[label] {
+			uses[label]++
+			if uses[label] > 1 {
 				label = p.ImportPath + "." + o.Name()
 			}
-			taken[label] = true
 			all = append(all, goclient.Sentinel{Object: o, Label: label})
+		}
+	}
+
+	for i := range all {
+		e := &all[i]
+		e.ExactNames = []string{e.Pkg().Path() + "#" + e.Name()}
+		if short := e.Pkg().Name() + "." + e.Name(); uses[short] == 1 {
+			e.ExactNames = append(e.ExactNames, short)
 		}
 	}
 	return all
@@ -54,7 +60,8 @@ func (s *source) addSentinels(files overlay, guestPath string) {
 			fmt.Fprintf(&imports, "\tp%d %q\n", len(paths), path)
 			paths = append(paths, path)
 		}
-		fmt.Fprintf(&calls, "\tguest.AddSentinel(%q, p%d.%s)\n", e.Label, slices.Index(paths, path), e.Name())
+		fmt.Fprintf(&calls, "\tguest.AddSentinel(p%d.%s, %q, %#v...)\n", slices.Index(paths, path), e.Name(), e.Label,
+			e.ExactNames)
 	}
 
 	if len(paths) > 0 {

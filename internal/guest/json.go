@@ -3,6 +3,7 @@ package guest
 import (
 	"errors"
 	"reflect"
+	"strconv"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
@@ -12,8 +13,8 @@ import (
 var JSON interface {
 	UsePlain()
 	Prepare(types []reflect.Type)
-	Reader(params []reflect.Value) func(arg []byte) error
-	Writer(results []reflect.Value) func(b []byte) ([]byte, error)
+	Reader(params []reflect.Value) func(arg []byte, exact bool) error
+	Writer(results []reflect.Value) func(b []byte, exact bool) ([]byte, error)
 	Examples(request []byte, methods [][]reflect.Type) ([]byte, error)
 	Refusal(values []reflect.Value, unmarshaled map[reflect.Type]bool) error
 }
@@ -23,8 +24,9 @@ func isJSON(arg []byte) bool { return JSON != nil && codec.IsJSON(arg) }
 // jsonCall holds what all calls of a method in JSON reuse.
 type jsonCall struct {
 	variables
-	readParams    func(arg []byte) error
-	appendResults func(b []byte) ([]byte, error)
+	readParams    func(arg []byte, exact bool) error
+	appendResults func(b []byte, exact bool) ([]byte, error)
+	resultCount   int // without a final error
 }
 
 // prepareJSON makes the plans of all methods. On first use, queries and searches would do so again and again, since
@@ -44,7 +46,8 @@ func prepareJSON() {
 		if m.fails {
 			sent = sent[:len(sent)-1]
 		}
-		m.json = jsonCall{variables: v, readParams: JSON.Reader(v.params), appendResults: JSON.Writer(sent)}
+		m.json = jsonCall{variables: v, readParams: JSON.Reader(v.params), appendResults: JSON.Writer(sent),
+			resultCount: len(sent)}
 	}
 }
 
@@ -96,7 +99,11 @@ const maxRejection = 1000
 
 // serveJSON is serve for a call in JSON.
 func (m *Method) serveJSON(arg []byte) {
-	if err := m.json.readParams(arg); err != nil {
+	expected, exact := codec.WantsExact(arg)
+	if expected != 0 && expected != m.json.resultCount {
+		reject("the method has " + strconv.Itoa(m.json.resultCount) + " results, and the client expects " +
+			strconv.Itoa(expected) + ": generate the client again")
+	} else if err := m.json.readParams(arg, exact); err != nil {
 		text := err.Error()
 		reject(errorText(errors.New(text[:min(len(text), maxRejection)])))
 	} else {
@@ -106,7 +113,7 @@ func (m *Method) serveJSON(arg []byte) {
 			m.answerTyped(m.json.results)
 		} else {
 			hasJSONClients = true
-			m.answerJSON(codec.WantsSentinels(arg))
+			m.answerJSON(codec.WantsSentinels(arg), exact)
 		}
 	}
 
@@ -117,7 +124,7 @@ func (m *Method) serveJSON(arg []byte) {
 }
 
 // answerJSON replies with the method's results.
-func (m *Method) answerJSON(withSentinels bool) {
+func (m *Method) answerJSON(withSentinels, exact bool) {
 	// The header has the length of the text. So the text is written first, behind room for any header, and then moves.
 	const room = 40
 	data := buffer[:room]
@@ -126,13 +133,13 @@ func (m *Method) answerJSON(withSentinels bool) {
 	failure := m.failure(m.json.results)
 	if failure != nil {
 		data = append(data, errorText(failure)...)
-	} else if data, err = m.json.appendResults(data); err != nil {
+	} else if data, err = m.json.appendResults(data, exact); err != nil {
 		trap(codec.MarshalTrap + errorText(err))
 	}
 
 	answer := codec.JSONReply{Text: data[room:], Failed: failure != nil}
 	if answer.Failed && withSentinels {
-		answer.Sentinels = sentinelsOf(failure)
+		answer.Sentinels = sentinelsOf(failure, exact)
 	}
 	message := answer.Append(data[:0])
 	reply(message)

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/big"
 	"reflect"
 	"strings"
 	"testing"
@@ -85,6 +86,35 @@ func TestCallsInJSON(t *testing.T) {
 				c.wantTyped = c.want
 			}
 			r.expect(r.update(0, c.arg+codec.TypedReplySuffix), c.wantTyped)
+		})
+	}
+}
+
+// The suffixes are spelled out, since logs store them. A call without one keeps the bytes of earlier releases.
+func TestExactCalls(t *testing.T) {
+	const anyResults, oneResult = "\r\r\t\t", " \r\r\t\t"
+	number := method(func() struct{ N big.Int } { return struct{ N big.Int }{*big.NewInt(7)} }, "record {}")
+	for _, c := range []struct {
+		method    Method
+		arg, want string
+	}{
+		{method: number, arg: "[]", want: `JSON: {"N":{}}`},
+		{method: number, arg: "[]" + codec.SentinelsSuffix, want: `JSON: {"N":{}}`},
+		{method: number, arg: "[]" + anyResults, want: `JSON: {"N":7}`},
+		{method: number, arg: "[ ]" + oneResult + codec.SentinelsSuffix, want: `JSON: {"N":7}`},
+
+		{method: method(strings.Repeat, "text"), arg: `["\udcff", 2]`, want: "JSON: \"\ufffd\ufffd\""},
+		{method: method(strings.Repeat, "text"), arg: `["\udcff", 2]` + oneResult, want: `JSON: "\udcff\udcff"`},
+
+		{method: method(func() error { panic("called") }, orError("null")), arg: "[]" + oneResult,
+			want: "reject: the method has 0 results, and the client expects 1: generate the client again"},
+		{method: number, arg: "[] " + oneResult, want: "reject: the method has 1 results, and the client expects 2…"},
+	} {
+		t.Run(c.want, func(t *testing.T) {
+			r := newReplica(t)
+			useJSON()
+			r.install(c.method)
+			r.expect(r.update(0, c.arg), c.want)
 		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // answerTyped answers a call in JSON that has codec.TypedReplySuffix. Every path for calls in JSON must end here for
-// such a call. It traps if and only if a client's call would.
+// such a call. It traps if and only if a call without a suffix would.
 func (m *Method) answerTyped(out []reflect.Value) {
 	var text []byte
 	if m.failure(out) == nil {
@@ -30,7 +30,7 @@ func (m *Method) marshalResults() []byte {
 		}
 	}()
 
-	text, err := m.json.appendResults(make([]byte, 0, 128)) // buffer is about to hold the reply
+	text, err := m.json.appendResults(make([]byte, 0, 128), false) // buffer is about to hold the reply
 	if err != nil {
 		trap(codec.MarshalTrap + errorText(err))
 	}

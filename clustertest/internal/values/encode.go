@@ -25,6 +25,8 @@ type encoder struct {
 	oneNaN bool
 	// results is set for the results of a model, whose JSON values are written as a program writes them.
 	results bool
+	// anyBytes accepts strings that are not UTF-8. The output is then only fit for comparing.
+	anyBytes bool
 	// check, if set, sees each value first. The output is then incomplete.
 	check *typeCheck
 	out   []byte
@@ -134,7 +136,7 @@ func (e *encoder) float(v reflect.Value) float64 {
 }
 
 func (e *encoder) text(text []byte, err error) error {
-	if e.bytes(text); err == nil && !utf8.Valid(text) {
+	if e.bytes(text); err == nil && !e.anyBytes && !utf8.Valid(text) {
 		return fmt.Errorf("the string %.40q is not UTF-8", text)
 	}
 	return err

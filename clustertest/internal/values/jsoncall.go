@@ -28,6 +28,17 @@ func (s *Signature) AcceptJSON(types func() *GoTypes) { s.goTypes = types }
 // IsJSON reports whether arg is that of a call in JSON.
 func (s *Signature) IsJSON(arg []byte) bool { return s.takesJSON() && codec.IsJSON(arg) }
 
+// ForCall returns the Signature that reads the reply to a call with arg. The reply itself does not tell whether the call
+// has asked for exact values.
+func (s *Signature) ForCall(arg []byte) *Signature {
+	if _, exact := codec.WantsExact(arg); !exact || !s.takesJSON() {
+		return s
+	}
+	forExact := *s
+	forExact.exact = true
+	return &forExact
+}
+
 func (s *Signature) takesJSON() bool { return s.method != nil && s.goTypes != nil }
 
 // JSONReply parses the reply to a call in JSON. ok is false for any other reply.
@@ -45,7 +56,7 @@ func unsound(err error) error {
 
 // checkTypes returns an error if the values of list cannot stand for the program's in JSON.
 func (s *Signature) checkTypes(list []reflect.Value, types []*candid.Type) (lookalike bool, err error) {
-	e := encoder{names: s.names, whole: true, results: true, check: &typeCheck{GoTypes: s.goTypes()}}
+	e := encoder{names: s.names, whole: true, results: true, anyBytes: s.exact, check: &typeCheck{GoTypes: s.goTypes()}}
 	for i := 0; err == nil && i < len(list); i++ {
 		err = e.value(list[i], types[i])
 	}
@@ -53,7 +64,7 @@ func (s *Signature) checkTypes(list []reflect.Value, types []*candid.Type) (look
 }
 
 // readJSON returns the values in a JSON array, with the types of the values in like.
-func readJSON(array []byte, like []reflect.Value) ([]reflect.Value, error) {
+func (s *Signature) readJSON(array []byte, like []reflect.Value) ([]reflect.Value, error) {
 	types := make([]reflect.Type, len(like))
 	for i, v := range like {
 		if v.Kind() == reflect.Interface && !v.IsNil() {
@@ -61,16 +72,16 @@ func readJSON(array []byte, like []reflect.Value) ([]reflect.Value, error) {
 		}
 		types[i] = v.Type()
 	}
-	return jsonCodec.Arguments(array, types)
+	return jsonCodec.Arguments(array, types, s.exact)
 }
 
 // readResults is readJSON for the text of a reply.
-func readResults(text []byte, like []reflect.Value) (list []reflect.Value, err error) {
+func (s *Signature) readResults(text []byte, like []reflect.Value) (list []reflect.Value, err error) {
 	if len(like) == 1 {
 		text = slices.Concat([]byte("["), text, []byte("]"))
 	}
 	if len(like) > 0 {
-		list, err = readJSON(text, like)
+		list, err = s.readJSON(text, like)
 	}
 	if cause := errors.Unwrap(err); cause != nil { // err speaks of an argument
 		err = cause
@@ -79,7 +90,7 @@ func readResults(text []byte, like []reflect.Value) (list []reflect.Value, err e
 }
 
 func (s *Signature) decodeJSONArgs(arg []byte, dst []reflect.Value) error {
-	list, err := readJSON(arg, dst)
+	list, err := s.readJSON(arg, dst)
 	if err != nil {
 		return unsound(err)
 	}
@@ -87,9 +98,9 @@ func (s *Signature) decodeJSONArgs(arg []byte, dst []reflect.Value) error {
 }
 
 func (s *Signature) decodeJSONResults(text []byte, dst []reflect.Value, types []*candid.Type) error {
-	list, err := readResults(text, dst)
+	list, err := s.readResults(text, dst)
 	for i := 0; err == nil && i < len(list); i++ {
-		err = checkReversible(list[i])
+		err = checkReversible(list[i], s.exact)
 	}
 	if err != nil {
 		return unsound(err)
@@ -112,7 +123,7 @@ func (s *Signature) matchesJSON(text []byte, results []reflect.Value) (bool, err
 	if err != nil {
 		return false, err
 	}
-	want, err := jsonCodec.Results(results)
+	want, err := jsonCodec.Results(results, s.exact)
 	if err != nil {
 		return false, err
 	}
@@ -156,34 +167,33 @@ func (s *Signature) matchesJSON(text []byte, results []reflect.Value) (bool, err
 // sameValues reads the texts of two replies into the types of like, and compares the values as Matches does. Both have
 // then lost the same in a marshaler.
 func (s *Signature) sameValues(text, want []byte, like []reflect.Value) (bool, error) {
-	got, err := readResults(text, like)
+	got, err := s.readResults(text, like)
 	if err != nil {
 		return false, err
 	}
-	expected, err := readResults(want, like)
+	expected, err := s.readResults(want, like)
 	if err != nil {
 		return false, err
 	}
 
 	// A JSON value counts in every detail, which reading may have lost.
-	if again, _ := jsonCodec.Results(got); s.returnsJSON && sortedJSON(again) != sortedJSON(text) {
+	if again, _ := jsonCodec.Results(got, s.exact); s.returnsJSON && sortedJSON(again) != sortedJSON(text) {
 		return false, errors.New("the model's types change the reply")
 	}
-	if _, err := s.encodeResults(got); err != nil {
+	encoded, err := s.encodeResults(got)
+	if err != nil {
 		return false, err
+	}
+	if s.exact && !s.returnsJSON { // a reply in Candid cannot have strings that are not UTF-8
+		other, err := s.encodeResults(expected)
+		return bytes.Equal(encoded, other), err
 	}
 	return s.Matches(s.EncodeReply(got), expected)
 }
 
 // outline returns valid JSON without the differences that equal Go values can have: the case of names, time zones, and
 // whether a zero or empty value is written. Values with the same outline may still differ.
-func outline(text []byte) any {
-	var tree any
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	_ = d.Decode(&tree)
-	return outlineOf(tree)
-}
+func outline(text []byte) any { return outlineOf(treeOf(text)) }
 
 func outlineOf(tree any) any {
 	var parts []any
@@ -242,7 +252,7 @@ func joinJSON(list []json.RawMessage) string {
 
 // FormatJSONResults is FormatResults for a call in JSON.
 func (s *Signature) FormatJSONResults(results []reflect.Value) string {
-	text, err := jsonCodec.Results(results)
+	text, err := jsonCodec.Results(results, s.exact)
 	if err != nil {
 		return "(" + err.Error() + ")"
 	}

@@ -2,6 +2,7 @@ package values
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -143,6 +144,56 @@ func TestResultsInJSON(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s for the model's %#v is %s (%v), want %s", c.reply, c.model, got, err, c.want)
 		}
+	}
+}
+
+// cents has a marshaler that only a call with exact values runs on a result.
+type cents int64
+
+func (c *cents) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, "%d", *c*100), nil }
+
+func (c *cents) UnmarshalJSON(text []byte) error {
+	_, err := fmt.Sscan(string(text), (*int64)(c))
+	*c /= 100
+	return err
+}
+
+func TestExactCalls(t *testing.T) {
+	exactArg := []byte(`["\udcff"]` + codec.ExactSuffix(1))
+	var got string
+	err := goSignature(t, "text", "").DecodeArgs(exactArg, []reflect.Value{reflect.ValueOf(&got).Elem()})
+	if got != "\xff" || err != nil {
+		t.Errorf("the model gets %q and %v", got, err)
+	}
+
+	type event struct {
+		Name string
+		At   time.Time
+	}
+	const eventType = "record { name : text; at : " + goTime + " }"
+	noon := event{Name: "\xff", At: time.Date(2030, time.January, 1, 12, 0, 0, 0, time.UTC)}
+	for _, c := range []struct {
+		typ, goType, reply string
+		model              any
+		want               bool
+	}{
+		{typ: "text", reply: `"\udcff"`, model: "\xff", want: true},
+		{typ: "text", reply: `"\udcfe"`, model: "\xff"},
+		{typ: "text", reply: `"\ufffd"`, model: "\xff"},
+		{typ: "vec record { text; int64 }", reply: `{"\udcfe":1}`, model: map[string]int{"\xff": 1}},
+		{typ: eventType, reply: `{"Name":"\udcff","At":"2030-01-01T14:00:00+02:00"}`, model: noon, want: true},
+		{typ: "int64", goType: "values.cents", reply: "500", model: cents(5), want: true},
+		{typ: "int64", goType: "values.cents", reply: "5", model: cents(5)},
+	} {
+		same, err := goSignature(t, c.typ, c.goType).ForCall(exactArg).Matches(jsonReply(c.reply), valuesOf(c.model))
+		if same != c.want || err != nil {
+			t.Errorf("%s for the model's %#v: got %t and %v", c.reply, c.model, same, err)
+		}
+	}
+
+	other := goSignature(t, "int64", "values.cents").ForCall([]byte("[]"))
+	if same, err := other.Matches(jsonReply("5"), valuesOf(cents(5))); !same {
+		t.Errorf("the reply to another caller is wrong: %v", err)
 	}
 }
 

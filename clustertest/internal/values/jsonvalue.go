@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
 )
 
 // A test converts a JSON value (see codec.JSONField) in the direction opposite to the program's. A type with a method
@@ -36,7 +37,7 @@ func (e *encoder) jsonValue(v reflect.Value) error {
 	p.Elem().Set(v)
 	text, err := json.Marshal(p.Interface())
 	if err == nil { // so the value has no cycle
-		err = checkReversible(p)
+		err = checkReversible(p, false)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: pass the argument as a json.RawMessage with its JSON", err)
@@ -81,7 +82,7 @@ func (d decoder) jsonValue(r candid.Raw, v reflect.Value) error {
 	if d.arguments {
 		return err
 	}
-	if cause := checkReversible(v); cause != nil {
+	if cause := checkReversible(v, false); cause != nil {
 		err = cause
 	}
 	if err != nil {
@@ -102,7 +103,7 @@ func hasUnmarshaler(t reflect.Type) bool {
 }
 
 // checkReversible returns an error if a part of v has a marshaler and no unmarshaler, or the reverse.
-func checkReversible(v reflect.Value) error {
+func checkReversible(v reflect.Value, exact bool) error {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
@@ -110,9 +111,9 @@ func checkReversible(v reflect.Value) error {
 		return nil
 	}
 
-	// encoding/json calls a marshaler with a pointer receiver only for a value that has an address.
+	// Unlike exactjson, encoding/json calls a marshaler with a pointer receiver only for a value that has an address.
 	receiver := v.Type()
-	if v.CanAddr() {
+	if exact || v.CanAddr() {
 		receiver = reflect.PointerTo(receiver)
 	}
 	marshals := hasMethod(receiver, "MarshalJSON", "MarshalJSONTo", "MarshalText")
@@ -126,7 +127,7 @@ func checkReversible(v reflect.Value) error {
 	}
 
 	for _, part := range partsOf(v) {
-		if err := checkReversible(part); err != nil {
+		if err := checkReversible(part, exact); err != nil {
 			return err
 		}
 	}
@@ -205,12 +206,19 @@ func (d decoder) canonical(r candid.Raw) string {
 	return "(" + strings.Join(parts, ",") + ")"
 }
 
-// sortedJSON returns valid JSON with the members of its objects sorted. Numbers keep all their digits.
+// sortedJSON returns valid JSON with the members of its objects sorted.
 func sortedJSON(text []byte) string {
-	var tree any
+	tree := treeOf(text)
+	sorted, _ := exactjson.Marshal(&tree)
+	return string(sorted)
+}
+
+// treeOf decodes valid JSON. Numbers keep all their digits, and strings all their bytes.
+func treeOf(text []byte) (tree any) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	_ = d.Decode(&tree)
-	sorted, _ := json.Marshal(tree)
-	return string(sorted)
+	if d.Decode(&tree) == nil {
+		exactjson.Restore(text, &tree)
+	}
+	return tree
 }

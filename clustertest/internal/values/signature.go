@@ -24,6 +24,7 @@ type Signature struct {
 	returnsJSON bool // the results contain a JSON value
 	// goTypes is nil unless the method takes calls in JSON.
 	goTypes func() *GoTypes
+	exact   bool // see ForCall
 }
 
 // NewSignature returns the Signature of a method. m is nil if the method has no interface.
@@ -77,7 +78,7 @@ func (s *Signature) DecodeArgs(arg []byte, dst []reflect.Value) error {
 		return fmt.Errorf("%d arguments, the program takes %d", len(dst), len(s.method.Args))
 	}
 	if s.IsJSON(arg) {
-		return s.decodeJSONArgs(arg, dst)
+		return s.ForCall(arg).decodeJSONArgs(arg, dst)
 	}
 	raws, err := candid.Args(arg)
 	if err != nil {
@@ -189,7 +190,7 @@ func (s *Signature) encodeResults(results []reflect.Value) ([]byte, error) {
 		return encodeRaw(results)
 	}
 	types, _, err := s.resultTypes(len(results))
-	e := encoder{names: s.names, whole: true, oneNaN: true, results: true}
+	e := encoder{names: s.names, whole: true, oneNaN: true, results: true, anyBytes: s.exact}
 	for i := 0; err == nil && i < len(types); i++ {
 		if err = e.value(results[i], types[i]); err != nil {
 			err = fmt.Errorf("result %d: %w", i+1, err)

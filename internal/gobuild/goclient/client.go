@@ -31,7 +31,7 @@ type Program struct {
 	Sentinels  []Sentinel
 	// CanImport reports whether the client may import the package with this path.
 	CanImport func(path string) bool
-	// Warn reports a part of the program that the client cannot offer with its type.
+	// Warn reports a part of the program that the client cannot offer with its type, or whose values it can change.
 	Warn func(pos token.Pos, format string, args ...any)
 }
 
@@ -45,23 +45,32 @@ type Method struct {
 // Sentinel is an exported variable or constant that is an error.
 type Sentinel struct {
 	types.Object
-	// Label is its name in replies.
+	// Label is its name in a reply to a call without codec.ExactSuffix. It is PACKAGE.NAME, so that it survives a move of
+	// the package. If an earlier error has taken that, it is IMPORTPATH.NAME.
 	Label string
+	// ExactNames are its names in the other replies: IMPORTPATH#NAME, and PACKAGE.NAME if that is unique.
+	ExactNames []string
 }
 
 // generator writes one client.
 type generator struct {
 	Program
-	scope *fileScope
-	body  bytes.Buffer
+	scope  *fileScope
+	losses lossFinder
+	body   bytes.Buffer
 }
 
-// generate returns the client of p, as a file of the package with the given name.
-func generate(p Program, packageName string) ([]byte, error) {
-	scope, transport, err := readTransport()
+// generate returns the client of p, as a file of the package with the given name. user has the names that the
+// package's other files declare, and gets those of the program's methods.
+func generate(p Program, packageName string, user declaredNames) ([]byte, error) {
+	common, err := readTransport()
 	if err != nil {
 		return nil, err
 	}
+	for _, m := range p.Methods {
+		user.members[m.Func.Name()] = true
+	}
+	scope := newFileScope(common, user)
 
 	g := &generator{Program: p, scope: scope}
 	g.printf("// DefaultProgram is the name that cluster up gives the program.\nconst DefaultProgram = %q\n", p.Name)
@@ -69,13 +78,16 @@ func generate(p Program, packageName string) ([]byte, error) {
 		g.method(m)
 	}
 	g.sentinels()
+	for _, loss := range g.losses.found {
+		g.Warn(loss.method.Pos(), "%v", loss)
+	}
 
 	doc := ""
 	if packageName != "main" {
 		doc = fmt.Sprintf("// Package %s calls the program %s on a Lockstep cluster.\n", packageName, p.Name)
 	}
 	return format.Source(fmt.Appendf(nil, "%s\n\n%s\n\n%spackage %s\n\n%s\n%s%s", p.header(), lintDirective, doc,
-		packageName, scope.imports(), &g.body, transport))
+		packageName, scope.imports(), &g.body, common.renamed(scope.newNames)))
 }
 
 func (g *generator) printf(format string, args ...any) { fmt.Fprintf(&g.body, format, args...) }
@@ -88,10 +100,10 @@ func (g *generator) method(m Method) {
 	// The body names no type, so a parameter may hide a package.
 	locals := names{"c": true, "ctx": true, "err": true, "any": true}
 	declared := gotypes.Params(m.Func)
-	params, args := []string{"ctx context.Context"}, make([]string, len(declared))
+	params, args := []string{"ctx " + g.scope.name("context") + ".Context"}, make([]string, len(declared))
 	for i, v := range declared {
 		name := locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "arg"))
-		typ := g.typeName(m.Func, v.Type(), false)
+		typ := g.typeName(m.Func, v, name)
 		if element, isSlice := strings.CutPrefix(typ, "[]"); isSlice && i == len(declared)-1 &&
 			m.Func.Signature().Variadic() {
 			typ = "..." + element
@@ -104,13 +116,14 @@ func (g *generator) method(m Method) {
 	if m.IsQuery {
 		kind = "query"
 	}
-	call := fmt.Sprintf("c.%s(ctx, %q, []any{%s}", kind, m.Func.Name(), strings.Join(args, ", "))
+	call := fmt.Sprintf("c.%s(ctx, %q, []any{%s}", g.scope.name(kind), m.Func.Name(), strings.Join(args, ", "))
 
 	var results, values string
 	returned, _ := gotypes.Results(m.Func)
-	for i, t := range returned {
-		name := locals.add(cmp.Or(strings.Trim(m.Func.Signature().Results().At(i).Name(), "_"), "result"))
-		results += name + " " + g.typeName(m.Func, t, true) + ", "
+	for i := range returned {
+		v := m.Func.Signature().Results().At(i)
+		name := locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "result"))
+		results += name + " " + g.typeName(m.Func, v, name) + ", "
 		values += name + ", "
 		call += ", &" + name
 	}
@@ -129,8 +142,9 @@ func (g *generator) method(m Method) {
 	}
 }
 
-// typeName returns the client's type for a parameter or result of fn.
-func (g *generator) typeName(fn *types.Func, t types.Type, isResult bool) string {
+// typeName returns the client's type for a parameter or result of fn, which has the given name there.
+func (g *generator) typeName(fn *types.Func, v *types.Var, name string) string {
+	t, isResult := v.Type(), slices.Contains(slices.Collect(fn.Signature().Results().Variables()), v)
 	named, obstacle := g.nameable(t)
 	switch {
 	case gotypes.HoldsMessage(t):
@@ -141,21 +155,32 @@ func (g *generator) typeName(fn *types.Func, t types.Type, isResult bool) string
 		obstacle = undecodable(t)
 	}
 	if obstacle == "" {
+		g.losses.check(fn, v, name)
 		return types.TypeString(named, g.scope.qualify)
 	}
 
-	g.Warn(fn.Pos(), "the client's %s has json.RawMessage in place of %s: %s", fn.Name(),
-		types.TypeString(t, (*types.Package).Name), obstacle)
-	return "json.RawMessage"
+	g.Warn(fn.Pos(), "the client's %s has json.RawMessage in place of %s: %s", fn.Name(), shortName(t), obstacle)
+	return g.scope.name("json") + ".RawMessage"
 }
 
+// sentinels writes the table of errors. It lacks a PACKAGE.NAME that is not unique, which may mean another error in a
+// later version of the program.
 func (g *generator) sentinels() {
-	g.printf("\n// sentinels has the program's exported errors, by their names in responses.\n")
-	g.printf("var sentinels = map[string]error{\n")
+	table := g.scope.name("sentinels")
+	g.printf("\n// %s has the program's exported errors, by their names in responses.\n", table)
+	g.printf("var %s = map[string]error{\n", table)
 	byLabel := func(a, b Sentinel) int { return cmp.Compare(a.Label, b.Label) }
 	for _, s := range slices.SortedFunc(slices.Values(g.Sentinels), byLabel) {
-		if g.CanImport(s.Pkg().Path()) {
-			g.printf("%s: %s.%s,\n", strconv.Quote(s.Label), g.scope.qualify(s.Pkg()), s.Name())
+		if !g.CanImport(s.Pkg().Path()) {
+			continue
+		}
+
+		keys := s.ExactNames
+		if s.Label != s.Pkg().Name()+"."+s.Name() { // the module of an earlier release sends it
+			keys = append(slices.Clip(keys), s.Label)
+		}
+		for _, key := range keys {
+			g.printf("%s: %s.%s,\n", strconv.Quote(key), g.scope.qualify(s.Pkg()), s.Name())
 		}
 	}
 	g.printf("}\n")

@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -50,7 +51,7 @@ func TestSignatures(t *testing.T) {
 	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
 		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: fn.Name() == "Open", Doc: "Text.\n+build ignore\n"})
 	}
-	text, err := generate(p, "client")
+	text, err := generate(p, "client", newDeclaredNames())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +75,7 @@ func TestSignatures(t *testing.T) {
 	}
 	const hidden = "the client's Private has json.RawMessage in place of hidden.Row: " +
 		"it may not import m/app/internal/hidden"
-	if len(warnings) != 8 || !slices.Contains(warnings, hidden) || strings.Contains(string(text), "internal/hidden") {
+	if len(warnings) != 11 || !slices.Contains(warnings, hidden) || strings.Contains(string(text), "internal/hidden") {
 		t.Errorf("got the warnings %q", warnings)
 	}
 }
@@ -104,5 +105,58 @@ func TestWrite(t *testing.T) {
 		if err != nil && string(text) != test.files["client.go"] {
 			t.Errorf("%s: the file was changed", test.name)
 		}
+	}
+}
+
+// The client joins a package that declares every private name of its own, and imports packages that have such names.
+func TestNamesAvoidTheUsers(t *testing.T) {
+	common, err := readTransport()
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := "package api\nfunc min() {}\nfunc max() {}\nfunc clear() {}\nvar sentinels int\n"
+	for _, set := range []names{common.declared.topLevel, common.declared.imports} {
+		for name := range set {
+			if !token.IsExported(name) && name != "response" && name != "exactjson" {
+				source += "var " + name + " int\n"
+			}
+		}
+	}
+	for name := range common.declared.members {
+		source += "func (*Client) " + name + "() {}\n"
+	}
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.18", "api/api.go": source,
+		"api/api_test.go":    "package api\nimport \"m/response/v2\"\nvar _ response.T\nvar _ = (*Client).CloseClient2",
+		"response/v2/doc.go": "package response\ntype T int"})
+
+	code := sourcetest.Load(t, "m/app", "package app\ntype T struct{}\nfunc (T) Close() any", nil)
+	p := Program{Name: "app", Path: "m/app", Warn: func(token.Pos, string, ...any) {}}
+	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
+		p.Methods = append(p.Methods, Method{Func: fn})
+	}
+	if _, err := Write(p, filepath.Join(dir, "api")); err != nil {
+		t.Fatal(err)
+	}
+
+	vet := exec.CommandContext(t.Context(), "go", "vet", "./api")
+	vet.Dir = dir
+	if out, err := vet.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
+// A name that two packages share is left out: in another version of the program, it may be the other's.
+func TestSentinelTable(t *testing.T) {
+	sentinel := func(path, label string, exactNames ...string) Sentinel {
+		return Sentinel{Object: types.NewVar(0, types.NewPackage(path, "errs"), "ErrX", nil), Label: label,
+			ExactNames: exactNames}
+	}
+	p := Program{CanImport: func(string) bool { return true }, Sentinels: []Sentinel{
+		sentinel("m/a/errs", "errs.ErrX", "m/a/errs#ErrX"), sentinel("m/b/errs", "m/b/errs.ErrX", "m/b/errs#ErrX")}}
+	text, err := generate(p, "client", newDeclaredNames())
+
+	const want = `{ "m/a/errs#ErrX": errs.ErrX, "m/b/errs#ErrX": errs2.ErrX, "m/b/errs.ErrX": errs2.ErrX, }`
+	if !strings.Contains(strings.Join(strings.Fields(string(text)), " "), want) {
+		t.Errorf("got %v, or a table other than %s", err, want)
 	}
 }

@@ -29,7 +29,8 @@ func Write(p Program, dir string) (path string, err error) {
 			"directory", path, p.Path)
 	}
 
-	text, err := generate(p, packageName(dir))
+	name := packageName(dir)
+	text, err := generate(p, name, userNames(dir, name))
 	if err != nil || bytes.Equal(text, old) {
 		return path, err
 	}
@@ -37,6 +38,23 @@ func Write(p Program, dir string) (path string, err error) {
 		return "", err
 	}
 	return path, fsutil.WriteFile(path, text, 0o644)
+}
+
+// userNames returns the names that the user's files of a package declare, in tests and for any platform too.
+func userNames(dir, packageName string) declaredNames {
+	user := newDeclaredNames()
+	for _, path := range fsutil.Glob(dir, "*.go") {
+		if filepath.Base(path) == "client.go" {
+			continue
+		}
+
+		// A file with a syntax error still has most of its declarations.
+		file, _ := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if file != nil && file.Name.Name == packageName {
+			user.addFile(file)
+		}
+	}
+	return user
 }
 
 var notInPackageName = regexp.MustCompile(`^[^a-z]+|[^a-z0-9_]`)

@@ -1,10 +1,8 @@
 package goclient
 
 import (
-	"embed"
+	"cmp"
 	"fmt"
-	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
 	"maps"
@@ -13,12 +11,6 @@ import (
 	"strconv"
 	"strings"
 )
-
-//go:embed transport/*.go
-var embedded embed.FS
-
-// transportFiles are those that a client gets, in its order.
-var transportFiles = []string{"errors.go", "config.go", "call.go", "send.go"}
 
 // names is a set of identifiers.
 type names map[string]bool
@@ -41,54 +33,48 @@ type fileScope struct {
 	taken    names
 	imported map[string]string // names by import path
 	renamed  names             // those of them that are not their packages' own
+	// newNames replaces the identifiers of the common code that would clash with the user's.
+	newNames map[string]string
 }
 
-// readTransport returns the declarations of package transport, and a scope with their names and imports.
-func readTransport() (*fileScope, string, error) {
-	s := &fileScope{taken: names{"DefaultProgram": true, "sentinels": true, "init": true, "main": true},
-		imported: map[string]string{}, renamed: names{}}
+// newFileScope returns the scope of a client that has the code t, and shares its package with the user's names.
+func newFileScope(t *transport, user declaredNames) *fileScope {
+	s := &fileScope{taken: names{"init": true, "main": true}, imported: map[string]string{}, renamed: names{},
+		newNames: map[string]string{}}
+	own := t.declared
+	own.topLevel["DefaultProgram"] = true
+	own.topLevel["sentinels"] = true
+	for _, set := range []names{own.topLevel, user.topLevel} {
+		maps.Copy(s.taken, set)
+	}
 	for _, name := range types.Universe.Names() {
 		s.taken[name] = true
 	}
 
-	var declarations strings.Builder
-	for _, name := range transportFiles {
-		text, err := embedded.ReadFile("transport/" + name)
-		if err != nil {
-			return nil, "", err
-		}
-		fset := token.NewFileSet()
-		file, err := parser.ParseFile(fset, name, text, parser.SkipObjectResolution)
-		if err != nil {
-			return nil, "", err
-		}
-
-		ast.Inspect(file, s.note)
-		declarations.Write(text[fset.Position(file.Decls[0].End()).Offset:]) // all but the imports
+	// A new name must differ from all others, of whichever kind.
+	all := maps.Clone(s.taken)
+	for _, set := range []names{own.members, own.imports, user.members, user.imports} {
+		maps.Copy(all, set)
 	}
-	return s, declarations.String(), nil
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		isPrivate := own.topLevel[name] && !token.IsExported(name) // the user's code needs the others as they are
+		if (isPrivate && (user.topLevel[name] || user.imports[name])) || (own.imports[name] && user.topLevel[name]) ||
+			(own.members[name] && user.members[name]) {
+			s.newNames[name] = all.add(name)
+			s.taken[s.newNames[name]] = true
+		}
+	}
+
+	for _, importPath := range t.imports {
+		name := s.name(path.Base(importPath))
+		s.imported[importPath] = name
+		s.taken[name] = true
+	}
+	return s
 }
 
-// note adds the name that n declares at the top level, and reports whether its children may declare any.
-func (s *fileScope) note(n ast.Node) bool {
-	switch n := n.(type) {
-	case *ast.ImportSpec:
-		importPath, _ := strconv.Unquote(n.Path.Value) // it has been parsed
-		s.imported[importPath] = path.Base(importPath)
-		s.taken[path.Base(importPath)] = true
-	case *ast.TypeSpec:
-		s.taken[n.Name.Name] = true
-	case *ast.ValueSpec:
-		for _, name := range n.Names {
-			s.taken[name.Name] = true
-		}
-	case *ast.FuncDecl:
-		s.taken[n.Name.Name] = s.taken[n.Name.Name] || n.Recv == nil
-	default:
-		return true
-	}
-	return false
-}
+// name returns what the client calls an identifier of the common code.
+func (s *fileScope) name(original string) string { return cmp.Or(s.newNames[original], original) }
 
 // qualify is a types.Qualifier that imports p.
 func (s *fileScope) qualify(p *types.Package) string {
@@ -109,11 +95,16 @@ func (s *fileScope) imports() string {
 			line = name + " " + line
 		}
 
-		if first, _, _ := strings.Cut(importPath, "/"); strings.Contains(first, ".") {
-			others += line
-		} else {
+		if isStandard(importPath) {
 			standard += line
+		} else {
+			others += line
 		}
 	}
 	return fmt.Sprintf("import (\n%s\n%s)\n", standard, others)
+}
+
+func isStandard(importPath string) bool {
+	first, _, _ := strings.Cut(importPath, "/")
+	return !strings.Contains(first, ".")
 }

@@ -112,7 +112,7 @@ func (c decodeCheck) obstacle(v visit) (obstacle string) {
 }
 
 func oneWay(t types.Type) string {
-	return types.TypeString(t, (*types.Package).Name) + " has a method that marshals it, and none that unmarshals it"
+	return shortName(t) + " has a method that marshals it, and none that unmarshals it"
 }
 
 const unknownType = "JSON does not say which type an interface has"

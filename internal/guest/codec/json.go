@@ -33,6 +33,25 @@ func WantsSentinels(arg []byte) bool {
 	return IsJSON(arg) && bytes.HasSuffix(arg, []byte(SentinelsSuffix))
 }
 
+// exactSuffix marks a call that wants its values converted by package exactjson. A space for each result that the caller
+// expects comes before it, and only SentinelsSuffix may follow. The module of an earlier release ignores all that.
+const exactSuffix = "\r\r\t\t"
+
+// ExactSuffix returns the end of the argument of such a call. With 0 results, the caller accepts any number.
+func ExactSuffix(results int) string { return strings.Repeat(" ", results) + exactSuffix }
+
+// WantsExact reports whether arg is that of a call in JSON with an ExactSuffix, and returns its number of results.
+func WantsExact(arg []byte) (results int, ok bool) {
+	rest, ok := bytes.CutSuffix(bytes.TrimSuffix(arg, []byte(SentinelsSuffix)), []byte(exactSuffix))
+	if !ok || !IsJSON(arg) {
+		return 0, false
+	}
+	for rest[len(rest)-1-results] == ' ' {
+		results++
+	}
+	return results, true
+}
+
 // MarshalTrap begins the text of the trap for a result that json.Marshal refuses.
 const MarshalTrap = "the result cannot be written as JSON, so the method's changes are undone: "
 
@@ -50,7 +69,8 @@ type JSONReply struct {
 	// Text is the result in JSON or, if Failed is set, the method's error in UTF-8.
 	Text   []byte
 	Failed bool
-	// Sentinels names the program's exported errors that match the method's error, each as PACKAGE.NAME.
+	// Sentinels names the program's exported errors that match the method's error, each as PACKAGE.NAME. A call
+	// with an ExactSuffix gets IMPORTPATH#NAME, and PACKAGE.NAME too if no other error has that name.
 	Sentinels []string
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"reflect"
 
+	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/plainjson"
 )
 
@@ -33,8 +34,8 @@ func (c *Codec) Prepare(types []reflect.Type) {
 }
 
 // Arguments decodes a JSON array that has one value of each type.
-func (c *Codec) Arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
-	values, err := c.arguments(arg, types)
+func (c *Codec) Arguments(arg []byte, types []reflect.Type, exact bool) ([]reflect.Value, error) {
+	values, err := c.arguments(arg, types, exact)
 	if err != nil {
 		return nil, explain(err, arg, len(types))
 	}
@@ -58,7 +59,7 @@ func invalidArgument(i int, err error) error { return fmt.Errorf("invalid argume
 
 var errNoArray = errors.New("want a JSON array of the arguments")
 
-func (c *Codec) arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
+func (c *Codec) arguments(arg []byte, types []reflect.Type, exact bool) ([]reflect.Value, error) {
 	d := newDecoder(arg)
 	if token, _ := d.Token(); token != json.Delim('[') {
 		return nil, errNoArray
@@ -67,7 +68,7 @@ func (c *Codec) arguments(arg []byte, types []reflect.Type) ([]reflect.Value, er
 	values := make([]reflect.Value, len(types))
 	for i, t := range types {
 		values[i] = reflect.New(t).Elem()
-		if err := c.decode(d, values[i]); err != nil {
+		if err := c.decode(d, arg, values[i], exact); err != nil {
 			return nil, invalidArgument(i, err)
 		}
 	}
@@ -87,36 +88,53 @@ func newDecoder(text []byte) *json.Decoder {
 	return d
 }
 
-// decode reads the next value into v, which is zero.
-func (c *Codec) decode(d *json.Decoder, v reflect.Value) error {
-	if !c.isMessage(v.Type()) {
-		return d.Decode(v.Addr().Interface())
+// decode reads the next value into v, which is zero. input is all that d reads.
+func (c *Codec) decode(d *json.Decoder, input []byte, v reflect.Value, exact bool) error {
+	if c.isMessage(v.Type()) {
+		var text json.RawMessage
+		if err := d.Decode(&text); err != nil {
+			return err
+		}
+		return c.Messages.Unmarshal(text, v)
 	}
 
-	var text json.RawMessage
-	if err := d.Decode(&text); err != nil {
-		return err
+	start := d.InputOffset()
+	err := d.Decode(v.Addr().Interface())
+	if err == nil && exact {
+		exactjson.Restore(bytes.TrimLeft(input[start:d.InputOffset()], ", \t\r\n"), v.Addr().Interface())
 	}
-	return c.Messages.Unmarshal(text, v)
+	return err
 }
 
 // Results encodes one value as itself, several as an array, and none as null.
-func (c *Codec) Results(values []reflect.Value) ([]byte, error) {
+func (c *Codec) Results(values []reflect.Value, exact bool) ([]byte, error) {
 	switch len(values) {
 	case 0:
 		return []byte("null"), nil
 	case 1:
-		return c.encode(values[0].Interface())
+		return c.encodeResult(values[0], exact)
 	}
 
 	texts := make([][]byte, len(values))
 	for i, v := range values {
 		var err error
-		if texts[i], err = c.encode(v.Interface()); err != nil {
+		if texts[i], err = c.encodeResult(v, exact); err != nil {
 			return nil, err
 		}
 	}
 	return array(texts), nil
+}
+
+// encodeResult encodes a copy of v, so that no marshaler sees the variable.
+func (c *Codec) encodeResult(v reflect.Value, exact bool) ([]byte, error) {
+	result := v.Interface()
+	if !exact || result == nil || c.isMessage(reflect.TypeOf(result)) {
+		return c.encode(result)
+	}
+
+	pointer := reflect.New(reflect.TypeOf(result))
+	pointer.Elem().Set(reflect.ValueOf(result))
+	return exactjson.Marshal(pointer.Interface())
 }
 
 func (c *Codec) encode(v any) ([]byte, error) {

@@ -2,7 +2,8 @@
 // with the method's own types, and so has no rules of its own for values.
 //
 // Each argument is what json.Unmarshal makes of it, except that an unknown field is an error. Each result is what
-// json.Marshal makes of it. Package protocall takes over for protobuf messages.
+// json.Marshal makes of it. Package protocall takes over for protobuf messages. For a caller that asks for exact
+// values (see codec.ExactSuffix), package exactjson corrects both.
 //
 // Arguments and Results are that definition. Calls use Reader and Writer, which have the same outcomes: they try
 // package plainjson on each value, and pass only those that it declines to encoding/json.

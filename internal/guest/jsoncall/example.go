@@ -127,5 +127,5 @@ func (e *exampleMaker) roundTrip(v reflect.Value) (text []byte, ok bool) {
 func (e *exampleMaker) try(text []byte, t reflect.Type) (v reflect.Value, ok bool) {
 	defer func() { _ = recover() }() // nor an unmarshaler a guess
 	v = reflect.New(t).Elem()
-	return v, e.decode(newDecoder(text), v) == nil
+	return v, e.decode(newDecoder(text), text, v, false) == nil
 }

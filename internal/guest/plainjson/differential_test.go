@@ -26,8 +26,9 @@ type method struct {
 	codec     jsoncall.Codec
 	types     []reflect.Type
 	variables []reflect.Value
-	read      func([]byte) error
-	write     func([]byte) ([]byte, error)
+	read      func([]byte, bool) error
+	write     func([]byte, bool) ([]byte, error)
+	exact     bool
 }
 
 func newMethod(types ...reflect.Type) *method {
@@ -50,8 +51,8 @@ func outcome(f func() error) (text string) {
 
 func (m *method) compareWrite() error {
 	var got, want []byte
-	gotOutcome := outcome(func() (err error) { got, err = m.write(nil); return err })
-	wantOutcome := outcome(func() (err error) { want, err = m.codec.Results(m.variables); return err })
+	gotOutcome := outcome(func() (err error) { got, err = m.write(nil, m.exact); return err })
+	wantOutcome := outcome(func() (err error) { want, err = m.codec.Results(m.variables, m.exact); return err })
 	if gotOutcome != wantOutcome || !bytes.Equal(got, want) {
 		return fmt.Errorf("wrote %q (%s), want %q (%s)", got, gotOutcome, want, wantOutcome)
 	}
@@ -63,11 +64,11 @@ func (m *method) compareRead(text []byte) error {
 		v.SetZero()
 	}
 	buffer := bytes.Clone(text)
-	gotOutcome := outcome(func() error { return m.read(buffer) })
+	gotOutcome := outcome(func() error { return m.read(buffer, m.exact) })
 	clear(buffer) // no value may alias it
 
 	var want []reflect.Value
-	wantOutcome := outcome(func() (err error) { want, err = m.codec.Arguments(text, m.types); return err })
+	wantOutcome := outcome(func() (err error) { want, err = m.codec.Arguments(text, m.types, m.exact); return err })
 	if gotOutcome != wantOutcome {
 		return fmt.Errorf("read %q: %s, want %s", text, gotOutcome, wantOutcome)
 	}
@@ -89,6 +90,7 @@ func sameDetails(a, b reflect.Value) bool {
 
 // compareGenerated writes generated values, and reads their text and mutations of it.
 func (m *method) compareGenerated(g generator) error {
+	m.exact = !m.exact
 	values := []any{}
 	for _, v := range m.variables {
 		v.SetZero()

@@ -12,6 +12,7 @@
 //   - a map, an interface, a type with a marshaler or unmarshaler, or a field with the option "string";
 //   - a struct with an embedded pointer, an unusual tag, or names that collide;
 //   - invalid UTF-8, an unpaired surrogate, a repeated or unknown field, or very deep nesting;
+//   - a time whose zone has an offset with seconds;
 //   - anything else that is an error, or on which versions of Go differ.
 //
 // Read allocates only the value's own strings, slices and pointers, which alias neither the text nor each other. A

@@ -75,7 +75,11 @@ func appendFloat[F float32 | float64](b []byte, f F) []byte {
 	return b
 }
 
+// appendTime declines an offset with seconds, which RFC 3339 drops: the caller may want to keep the instant.
 func appendTime(b []byte, t *time.Time) []byte {
+	if _, offset := t.Zone(); offset%60 != 0 {
+		return nil
+	}
 	b, err := t.AppendText(append(b, '"'))
 	if err != nil {
 		return nil

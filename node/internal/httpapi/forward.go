@@ -7,10 +7,26 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
+
+// namingLeader tells the clients of /v2/json whether they have reached the leader, so that they can spare their calls
+// the forwarding. They probe with /v1/roots. A leader leaves the headers to the node that has forwarded the request.
+func (s *Server) namingLeader(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		isAsked := strings.HasPrefix(r.URL.Path, "/v2/json/") || r.URL.Path == "/v1/roots"
+		if isAsked && r.Header.Get(wire.HeaderForwarded) == "" {
+			w.Header().Set(wire.HeaderNode, s.cfg.ID)
+			if leader := s.knownLeader(); leader != "" {
+				w.Header().Set(wire.HeaderLeader, leader)
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
+}
 
 // forwardRequest sends a request, whose body has been read, to the leader and relays the response. It does not retry.
 // name is the request's label in the metrics.
@@ -75,14 +91,15 @@ func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 	peer, known := s.backend.Peer(leader)
 	switch from := r.Header.Get(wire.HeaderForwarded); {
 	case from != "":
-		return peer, fmt.Errorf("%w, though node %s took it for one: try again", wire.ErrNotLeader, from)
+		return peer, fmt.Errorf("%w, though node %s took it for one; try again", wire.ErrNotLeader, from)
 	case !known || peer.ID == s.cfg.ID:
 		return peer, fmt.Errorf("%w and knows none: an election is under way, "+
 			"or no majority of the nodes can be reached; try again", wire.ErrNotLeader)
 	}
 	if time.Since(rep.LastContact()) > s.cfg.ElectionTimeout/2 {
 		if err := wire.Probe(r.Context(), s.peerClient, peer.HTTP, wire.ProbeTime); err != nil {
-			return peer, fmt.Errorf("ask the leader, node %s at %s: %w; try again", peer.ID, peer.HTTP, err)
+			// Whatever has become of the probe, the request itself has not been sent.
+			return peer, wire.Refused(fmt.Errorf("ask the leader, node %s at %s: %w; try again", peer.ID, peer.HTTP, err))
 		}
 	}
 	return peer, nil

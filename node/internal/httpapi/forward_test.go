@@ -6,8 +6,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -59,5 +61,31 @@ func TestForwardingKeepsTheCallMark(t *testing.T) {
 		if h := headerOf(t, follower, request); h.Get(wire.HeaderCalled) != string(wire.CalledEarlier) {
 			t.Errorf("%q has the headers %v", request, h)
 		}
+	}
+}
+
+func TestResponsesNameTheNodeAndItsLeader(t *testing.T) {
+	_, leader := serveGo(t, codec.JSONReply{Text: []byte("null")}.Append(nil), 1<<20)
+	for id, s := range map[string]*Server{"n1": leader, "n2": followerOf(t, leader.Addr())} {
+		for _, request := range []string{`POST /v2/json/app/update/Put "a"`, "GET /v1/roots?max=1"} {
+			if h := headerOf(t, s, request); h.Get(wire.HeaderNode) != id || h.Get(wire.HeaderLeader) != "n1" {
+				t.Errorf("%s at %s has the headers %v", request, id, h)
+			}
+		}
+	}
+}
+
+// The probe's own outcome is unknown, but the request that waited for it has not been sent.
+func TestBrokenProbeIsARefusal(t *testing.T) {
+	leader := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		panic(http.ErrAbortHandler)
+	}))
+	defer leader.Close()
+	follower := followerOf(t, leader.Listener.Addr().String())
+	follower.cfg.ElectionTimeout = -time.Hour // no contact is recent enough
+
+	_, err := follower.leaderFor(httptest.NewRequest(http.MethodPost, "/", nil))
+	if err == nil || wire.OutcomeOf(err) != wire.OutcomeRefused {
+		t.Errorf("got %v, with the outcome %v", err, wire.OutcomeOf(err))
 	}
 }

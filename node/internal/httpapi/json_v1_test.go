@@ -142,6 +142,8 @@ func TestV2ReadsOnlyBeforeARefusal(t *testing.T) {
 	for path, want := range map[string]string{
 		"/v2/json/app/update/Put": "200 update app 0.0",
 		"/v2/json/app/update/Put?canisterId=ryjl3-tyaaa-aaaaa-aaaba-cai": "200 update app 0.0",
+		"/v2/json/app/update/Put?exact=1":                                "200 update app 0.0",
+		"/v2/json/app/update/Put?exact=yes":                              "400 wait",
 		"/v2/json/app/update/Missing":                                    "404 wait",
 	} {
 		f, s := serveGo(t, codec.JSONReply{Text: []byte("null")}.Append(nil), 1<<20)

@@ -3,7 +3,9 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
@@ -73,12 +75,12 @@ func (s *Server) newCallV2(request *http.Request, m Machine, q fsm.Query) (goCal
 		return goCall{}, wire.BadRequest("%s: %w", q.Method, err)
 	}
 
-	switch option := request.URL.Query().Get("errors"); option {
-	case "":
-	case "names":
-		call.arg = slices.Concat(call.arg, []byte(codec.SentinelsSuffix))
-	default:
-		return goCall{}, wire.BadRequest("errors is %.100q, must be names", option)
+	suffix, err := argumentSuffix(request.URL.Query())
+	if err != nil {
+		return goCall{}, err
+	}
+	if suffix != "" {
+		call.arg = slices.Concat(call.arg, []byte(suffix))
 	}
 
 	switch limit := m.Limits().ArgBytes; {
@@ -89,6 +91,27 @@ func (s *Server) newCallV2(request *http.Request, m Machine, q fsm.Query) (goCal
 	default:
 		return goCall{}, argumentsTooLarge(limit)
 	}
+}
+
+// argumentSuffix returns the white space that passes a request's options on to the module.
+func argumentSuffix(options url.Values) (suffix string, _ error) {
+	if options.Has("exact") {
+		results, err := strconv.ParseUint(options.Get("exact"), 10, 8)
+		if err != nil {
+			return "", wire.BadRequest("exact is %.100q, must be the method's number of results, or 0 for any",
+				options.Get("exact"))
+		}
+		suffix = codec.ExactSuffix(int(results))
+	}
+
+	switch option := options.Get("errors"); option {
+	case "":
+	case "names":
+		suffix += codec.SentinelsSuffix
+	default:
+		return "", wire.BadRequest("errors is %.100q, must be names", option)
+	}
+	return suffix, nil
 }
 
 func olderModule(name string) error {

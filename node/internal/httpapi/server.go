@@ -119,7 +119,7 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 	}
 	s.http = &http.Server{
 		BaseContext:       func(net.Listener) context.Context { return ctx },
-		Handler:           s.guarded(s.timed(s.routes())),
+		Handler:           s.guarded(s.namingLeader(s.timed(s.routes()))),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: wire.HeadTimeout,
 		IdleTimeout:       wire.IdleTimeout,

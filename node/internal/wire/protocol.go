@@ -20,6 +20,10 @@ const (
 	HeaderCalled = "Lockstep-Called"
 	// HeaderIdentity is the cluster identity. A new session's response has it, and a request may demand it.
 	HeaderIdentity = "Lockstep-Identity"
+	// HeaderNode is a response header with the ID of the node that the client has reached. HeaderLeader has the ID of
+	// its leader, if it knows one.
+	HeaderNode   = "Lockstep-Node"
+	HeaderLeader = "Lockstep-Leader"
 
 	ConsistencyStale        = "stale"
 	ConsistencyLinearizable = "linearizable"

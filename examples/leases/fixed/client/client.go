@@ -8,22 +8,28 @@ package client
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
 	"os"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	leases "github.com/lockstep-raft/lockstep/examples/leases/fixed"
 )
@@ -56,9 +62,13 @@ func (c *Client) Renew(ctx context.Context, lock string, owner string) (result l
 
 // sentinels has the program's exported errors, by their names in responses.
 var sentinels = map[string]error{
+	"github.com/lockstep-raft/lockstep/examples/leases/fixed#ErrBusy": leases.ErrBusy,
 	"leases.ErrBusy": leases.ErrBusy,
+	"github.com/lockstep-raft/lockstep/examples/leases/fixed#ErrLost": leases.ErrLost,
 	"leases.ErrLost": leases.ErrLost,
 }
+
+// --- Errors and configuration ---
 
 // Each error of a call is a *MethodError, or wraps one of these. If the context has ended, it also wraps its error.
 var (
@@ -71,6 +81,8 @@ var (
 	// ErrResultLost means that the method has returned and its changes stay, but its result is not available.
 	ErrResultLost = errors.New("the result is lost")
 )
+
+var errClientClosed = errors.New("the client is closed")
 
 // MethodError is an error that the method has returned. The method's changes stay.
 type MethodError struct {
@@ -105,33 +117,44 @@ type Config struct {
 	URLs []string
 	// Program is the name under which the program is installed. The default is DefaultProgram.
 	Program string
-	// Token is sent to every URL. Without it, https URLs get the token in the file $LOCKSTEP_TOKEN_FILE, or else
-	// $LOCKSTEP_TOKEN.
+	// Token is sent to every URL. Without it, https URLs get the token in the file $LOCKSTEP_TOKEN_FILE, which is read
+	// again after a denial, or else $LOCKSTEP_TOKEN.
 	Token string
 	// HTTPClient sends the requests, and must not repeat them by itself. The default trusts the certificate in the
-	// file $LOCKSTEP_CA, or else the system's authorities.
+	// file $LOCKSTEP_CA, or else the system's authorities, and has at most 256 calls under way.
+	//
+	// With a Transport other than an *http.Transport, the client sends no probes. It then takes a call 10 s to leave a
+	// replica that is frozen, and not 2 s.
 	HTTPClient *http.Client
 }
+
+const (
+	maxCalls       = 256 // each takes a connection, and so one of a replica's file descriptors
+	connectTimeout = 10 * time.Second
+)
 
 // Client calls the program. It is safe for concurrent use, and a process needs only one.
 //
 // A call tries one replica after the other, until it has a result or its context ends. So give the context a deadline.
 // An update runs at most once, however often it is sent.
 type Client struct {
-	replicas []replica
-	program  string
-	http     http.Client
-	current  atomic.Uint32 // the index of the replica to try first
+	program     string
+	http        http.Client
+	router      *replicaRouter
+	credentials bearerToken
+	// callSlots has a value for each call under way. It is nil with the user's HTTPClient.
+	callSlots chan struct{}
+	// lifetime ends when the client is closed.
+	lifetime    context.Context
+	endLifetime context.CancelFunc
 
 	mu   sync.Mutex
 	idle []*session
 }
 
-type replica struct{ url, token string }
-
 // New returns a client. It does not connect yet.
 func New(config Config) (*Client, error) {
-	c := &Client{program: config.Program}
+	c := &Client{program: config.Program, router: new(replicaRouter)}
 	if c.program == "" {
 		c.program = DefaultProgram
 	}
@@ -150,45 +173,52 @@ func New(config Config) (*Client, error) {
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 			return nil, fmt.Errorf("invalid URL %q of a replica: want http://HOST:PORT or https://HOST:PORT", text)
 		}
-		r := replica{url: strings.TrimRight(text, "/"), token: config.Token}
-		if u.Scheme == "https" && r.token == "" { // the environment may be meant for another cluster
-			if r.token, err = environmentToken(); err != nil {
-				return nil, err
-			}
-		}
-		if strings.ContainsFunc(r.token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-			return nil, errors.New("invalid token: want one word of ASCII")
-		}
 		hasTLS = hasTLS || u.Scheme == "https"
-		c.replicas = append(c.replicas, r)
-	}
 
-	var err error
+		// The environment's token may be meant for another cluster.
+		r := &replica{url: strings.TrimRight(text, "/"), getsToken: config.Token != "" || u.Scheme == "https"}
+		c.router.replicas = append(c.router.replicas, r)
+	}
+	c.router.current = c.router.replicas[0]
+
+	err := c.credentials.load(config.Token, hasTLS)
+	if err != nil {
+		return nil, err
+	}
 	if config.HTTPClient != nil {
 		c.http = *config.HTTPClient
 	} else if c.http.Transport, err = newTransport(hasTLS); err != nil {
 		return nil, err
+	} else {
+		c.callSlots = make(chan struct{}, maxCalls)
 	}
 
 	// A replica never redirects, and a redirect could take the token to a URL without TLS.
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+	c.lifetime, c.endLifetime = context.WithCancel(context.Background())
+	c.router.probe = c.sendProbe
 	return c, nil
 }
 
-func environmentToken() (string, error) {
-	token := os.Getenv("LOCKSTEP_TOKEN")
-	if path := os.Getenv("LOCKSTEP_TOKEN_FILE"); path != "" {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return "", fmt.Errorf("LOCKSTEP_TOKEN_FILE: %w", err)
-		}
-		token = strings.TrimPrefix(string(text), "\ufeff")
+// CloseClient ends the calls under way, and closes the connections, except those of Config.HTTPClient. Later calls get
+// ErrRefused.
+func (c *Client) CloseClient() {
+	c.endLifetime()
+	if c.callSlots != nil {
+		c.http.CloseIdleConnections()
 	}
-	return strings.TrimSpace(token), nil
 }
 
 func newTransport(hasTLS bool) (*http.Transport, error) {
-	t := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute}
+	// net/http goes on with a connection whose request has been canceled, so only these timeouts free its socket.
+	t := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSHandshakeTimeout: connectTimeout,
+		MaxIdleConnsPerHost: maxCalls,
+		IdleConnTimeout:     time.Minute,
+	}
 	path := os.Getenv("LOCKSTEP_CA")
 	if path == "" || !hasTLS {
 		return t, nil
@@ -205,6 +235,78 @@ func newTransport(hasTLS bool) (*http.Transport, error) {
 	return t, nil
 }
 
+// bearerToken is the token that a client sends.
+type bearerToken struct {
+	file string // or "", if the token never changes
+
+	mu   sync.Mutex
+	text string
+}
+
+// load takes the configured token, or else that of the environment if a URL has TLS.
+func (t *bearerToken) load(configured string, hasTLS bool) (err error) {
+	t.text = configured
+	if configured == "" && hasTLS {
+		t.text = strings.TrimSpace(os.Getenv("LOCKSTEP_TOKEN"))
+		t.file = os.Getenv("LOCKSTEP_TOKEN_FILE")
+	}
+	if t.file != "" {
+		if t.text, err = readToken(t.file); err != nil {
+			return fmt.Errorf("LOCKSTEP_TOKEN_FILE: %w", err)
+		}
+	}
+
+	if !isValidToken(t.text) {
+		return errors.New("invalid token: want one word of ASCII")
+	}
+	return nil
+}
+
+// reload reads the file again, and returns the token. It keeps the old one while the file is being replaced.
+func (t *bearerToken) reload() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.file != "" {
+		if text, _ := readToken(t.file); text != "" && isValidToken(text) {
+			t.text = text
+		}
+	}
+	return t.text
+}
+
+// of returns the token to send to a replica, or "".
+func (t *bearerToken) of(to *replica) string {
+	if !to.getsToken {
+		return ""
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.text
+}
+
+func readToken(path string) (string, error) {
+	text, err := os.ReadFile(path)
+	return strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), err
+}
+
+func isValidToken(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// withToken returns a copy of header that has the token, unless that is empty.
+func withToken(header http.Header, token string) http.Header {
+	header = header.Clone()
+	if header == nil {
+		header = http.Header{}
+	}
+	if token != "" {
+		header.Set("Authorization", "Bearer "+token)
+	}
+	return header
+}
+
+// --- A call: update or query, then send, then post ---
+
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.
 type session struct {
 	id, sequence uint64
@@ -213,48 +315,105 @@ type session struct {
 
 // update runs a method at most once. args and results are pointers, so that encoding/json finds all their methods.
 func (c *Client) update(ctx context.Context, method string, args []any, results ...any) error {
-	body, err := json.Marshal(args)
+	ctx, body, finish, err := c.beginCall(ctx, args)
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", method, ErrRefused, err)
 	}
+	defer finish()
 
-	for s := c.idleSession(); ; s = nil {
+	s := c.idleSession()
+	for pause := firstPause; ; pause = doubled(pause, longestSessionPause) {
 		if s == nil {
-			opened, _ := c.send(ctx, "sessions", nil, nil)
-			if opened.Outcome != "ok" {
-				return fmt.Errorf("%s: %w: open a session: %w", method, ErrRefused, opened.cause)
+			if s, err = c.openSession(ctx); err != nil {
+				return fmt.Errorf("%s: %w: open a session: %w", method, ErrRefused, err)
 			}
-			s = &session{id: opened.Session, identity: opened.identity}
 		}
 
 		s.sequence++
-		r, unclear := c.send(ctx, c.path("update", method), s.header(), body)
+		r, unclear := c.send(ctx, c.path("update", method, len(results)), s.header(), body)
 		if !r.endsSession() {
 			c.release(s)
-		} else if !unclear {
-			continue // no attempt has run, so a new session is safe
 		}
 
 		// Only a result from the session says what has become of an unclear attempt.
 		if unclear && (r.Status == "" || r.endsSession()) {
 			return fmt.Errorf("%s: %w: %w", method, ErrUnknown, r.cause)
 		}
-		return r.decode(method, results)
+		if !r.endsSession() {
+			return r.decode(method, results)
+		}
+
+		// No attempt has run, so a new session is safe. But it may evict that of another caller, who would do the same.
+		if err := sleepFor(ctx, pause/2+time.Duration(randomBits()%uint64(pause))); err != nil {
+			return fmt.Errorf("%s: %w: %w, after: %w", method, ErrRefused, err, r.cause)
+		}
+		s = nil
 	}
 }
 
 // query runs a method that sees every completed update. It changes nothing, so it needs no session.
 func (c *Client) query(ctx context.Context, method string, args []any, results ...any) error {
-	body, err := json.Marshal(args)
+	ctx, body, finish, err := c.beginCall(ctx, args)
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", method, ErrRefused, err)
 	}
-	r, _ := c.send(ctx, c.path("query", method), nil, body)
+	defer finish()
+
+	r, _ := c.send(ctx, c.path("query", method, len(results)), nil, body)
 	return r.decode(method, results)
 }
 
-func (c *Client) path(kind, method string) string {
-	return url.PathEscape(c.program) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names"
+// beginCall encodes the arguments, and waits for a slot. The context that it returns also ends with the client.
+func (c *Client) beginCall(ctx context.Context, args []any) (_ context.Context, body []byte, finish func(), err error) {
+	if c.lifetime.Err() != nil {
+		return nil, nil, nil, errClientClosed
+	}
+	if body, err = marshalExact(&args); err != nil {
+		return nil, nil, nil, err
+	}
+
+	if c.callSlots != nil {
+		select {
+		case c.callSlots <- struct{}{}:
+		case <-ctx.Done():
+			return nil, nil, nil, fmt.Errorf("%w, with %d other calls under way", ctx.Err(), len(c.callSlots))
+		case <-c.lifetime.Done():
+			return nil, nil, nil, errClientClosed
+		}
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(c.lifetime, func() { cancel(errClientClosed) })
+	return ctx, body, func() {
+		stop()
+		cancel(nil)
+		if c.callSlots != nil {
+			<-c.callSlots
+		}
+	}, nil
+}
+
+// path returns the path of a call. A replica or module of an earlier release ignores the options that it lacks.
+func (c *Client) path(kind, method string, results int) string {
+	return url.PathEscape(c.program) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names&exact=" +
+		strconv.Itoa(results)
+}
+
+// openSession returns a new session. A copy of the cluster's data may give another client the same one. So its numbers
+// begin at random: with equal numbers, one client would get the result of the other.
+func (c *Client) openSession(ctx context.Context) (*session, error) {
+	r, _ := c.send(ctx, "sessions", nil, nil)
+	if r.Outcome != "ok" {
+		return nil, r.cause
+	}
+	return &session{id: r.Session, identity: r.header.Get("Lockstep-Identity"), sequence: randomBits()}, nil
+}
+
+// randomBits returns 52 random bits, so that every reader of JSON keeps such a number. A program may seed math/rand.
+func randomBits() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // it does not fail on any supported system
+	return binary.LittleEndian.Uint64(b[:]) >> 12
 }
 
 // idleSession returns the session that was used last, or nil.
@@ -307,17 +466,37 @@ func decodeResults(text json.RawMessage, results []any) error {
 		return errors.New("the method has another number of results: generate the client again")
 	}
 	for i, result := range results {
+		if string(values[i]) == "null" && !isNullable(result) {
+			return fmt.Errorf("the method has returned no %v: generate the client again", reflect.TypeOf(result).Elem())
+		}
 		if err := json.Unmarshal(values[i], result); err != nil {
 			return err
 		}
+		restoreBytes(values[i], result)
 	}
 	return nil
+}
+
+// isNullable reports whether null can be the JSON of the value that pointer points to.
+func isNullable(pointer any) bool {
+	t := reflect.TypeOf(pointer)
+	switch t.Elem().Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
+		return true
+	}
+	_, isTime := pointer.(*time.Time)
+	_, writesJSON := pointer.(json.Marshaler)
+	_, readsJSON := pointer.(json.Unmarshaler)
+	_, readsStream := t.MethodByName("UnmarshalJSONFrom") // from Go 1.27 on
+	return (writesJSON || readsJSON || readsStream) && !isTime
 }
 
 const (
 	firstTimeout = 10 * time.Second // of an attempt; it doubles whenever it has passed
 	firstPause   = 10 * time.Millisecond
 	longestPause = 500 * time.Millisecond
+	// longestSessionPause bounds the mean pause before a call replaces an expired session.
+	longestSessionPause = 2 * time.Second
 )
 
 // response is the result of one attempt.
@@ -329,9 +508,10 @@ type response struct {
 	Session uint64
 	Status  string // empty unless the replicas have agreed on the outcome
 
-	code     int // the HTTP status, or 0
-	identity string
-	cause    error // of an outcome other than ok
+	code      int // the HTTP status, or 0
+	header    http.Header
+	isForeign bool  // the response is not a replica's
+	cause     error // of an outcome other than ok
 }
 
 // endsSession reports whether the session has expired, or is another cluster's. This attempt has then not run.
@@ -348,68 +528,82 @@ func (r *response) isFinal() bool {
 // isDenial reports whether waiting will not help at this URL: TLS or the token is wrong, or it is not a replica's.
 func (r *response) isDenial() bool {
 	var untrusted *tls.CertificateVerificationError
-	isForeign := r.Outcome == "unknown" && r.Status == "" && r.code >= 300 && r.code < 408
-	return r.code == http.StatusUnauthorized || isForeign || errors.As(r.cause, &untrusted) ||
+	isWrongURL := r.isForeign && r.code >= 300 && r.code < 408
+	return r.code == http.StatusUnauthorized || isWrongURL || errors.As(r.cause, &untrusted) ||
 		errors.Is(r.cause, http.ErrSchemeMismatch)
 }
 
 // send repeats a request at one replica after the other, until a response is final or ctx ends. It returns the last
 // response, and reports whether the outcome of any attempt is unclear.
 func (c *Client) send(ctx context.Context, path string, header http.Header, body []byte) (r *response, unclear bool) {
-	timeout, pause, denials := firstTimeout, firstPause, 0
+	timeout, denials := firstTimeout, 0
 	var cause error
-	for i := c.current.Load(); ; {
-		attempt, cancel := context.WithTimeout(ctx, timeout)
-		r = c.post(attempt, c.replicas[i], path, header, body)
-		if attempt.Err() != nil {
+	to, isScout := c.router.first(c.http.Transport)
+	for pause := firstPause; ; pause = doubled(pause, longestPause) {
+		token := c.credentials.of(to)
+		a := c.router.begin(ctx, to, timeout, isScout)
+		r = c.post(a.ctx, to.url, path, withToken(header, token), body)
+		if timedOut := c.router.end(a, r); timedOut && !isScout {
 			timeout *= 2
 		}
-		cancel()
 
-		unclear = unclear || r.Outcome == "unknown" && !r.endsSession()
+		unclear = unclear || (r.Outcome == "unknown" && !r.endsSession())
 		if denials++; !r.isDenial() {
 			denials = 0
 		}
-		if r.isFinal() || denials == len(c.replicas) {
+		blamesToken := r.code == http.StatusUnauthorized || r.code == http.StatusForbidden
+		if blamesToken && to.getsToken && c.credentials.reload() != token {
+			denials = 0
+		} else if r.isFinal() || denials == len(c.router.replicas) {
 			return r, unclear
 		}
 
 		if ctx.Err() == nil || cause == nil { // an interrupted attempt explains less than the one before
 			cause = r.cause
 		}
-		next := (i + 1) % uint32(len(c.replicas))
-		c.current.CompareAndSwap(i, next)
-		i = next
-
-		select {
-		case <-ctx.Done():
-			r.cause = fmt.Errorf("%w, after: %w", ctx.Err(), cause)
+		if err := sleepFor(ctx, pause); err != nil {
+			r.cause = fmt.Errorf("%w, after: %w", err, cause)
 			return r, unclear
-		case <-time.After(pause):
 		}
-		if pause *= 2; pause > longestPause {
-			pause = longestPause
-		}
+		to = c.router.after(a)
+		isScout = false
 	}
 }
 
-// post makes one attempt.
-func (c *Client) post(ctx context.Context, to replica, path string, header http.Header, body []byte) *response {
+// sleepFor returns after a pause, or with an error once ctx has ended.
+func sleepFor(ctx context.Context, pause time.Duration) error {
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+
+	if context.Cause(ctx) == errClientClosed {
+		return errClientClosed
+	}
+	return ctx.Err()
+}
+
+func doubled(pause, limit time.Duration) time.Duration {
+	if 2*pause > limit {
+		return limit
+	}
+	return 2 * pause
+}
+
+// post makes one attempt at the replica whose URL is base.
+func (c *Client) post(ctx context.Context, base, path string, header http.Header, body []byte) *response {
 	var dialing, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialing.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.url+"/v2/json/"+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+path, bytes.NewReader(body))
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return &response{Outcome: "refused", cause: err}
 	}
-	for name, values := range header {
-		request.Header[name] = values
-	}
-	if to.token != "" {
-		request.Header.Set("Authorization", "Bearer "+to.token)
-	}
+	request.Header = header
 
 	// A RoundTripper that does not trace its connections may always have sent the request.
 	answer, err := c.http.Do(request)
@@ -422,13 +616,900 @@ func (c *Client) post(ctx context.Context, to replica, path string, header http.
 
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
-		return &response{Outcome: "unknown", cause: fmt.Errorf("read the response of %s: %w", to.url, err)}
+		return &response{Outcome: "unknown", cause: fmt.Errorf("read the response of %s: %w", base, err)}
 	}
-	r := &response{code: answer.StatusCode, identity: answer.Header.Get("Lockstep-Identity")}
+	r := &response{code: answer.StatusCode, header: answer.Header}
 	if json.Unmarshal(text, r) != nil || r.Outcome == "" {
-		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", to.url, answer.Status, text)
-		return &response{Outcome: "unknown", code: answer.StatusCode, cause: err}
+		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", base, answer.Status, text)
+		return &response{Outcome: "unknown", code: answer.StatusCode, isForeign: true, cause: err}
 	}
-	r.cause = errors.New(r.Error)
+
+	// That advice is about one attempt. After an unclear one, calling again could run the update twice.
+	r.cause = errors.New(strings.TrimSuffix(r.Error, "; try again"))
 	return r
+}
+
+// sendProbe returns the header of a replica's response to a request that does not wait for the program.
+func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error) {
+	ctx, cancel := context.WithTimeout(c.lifetime, probeTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, to.url+"/v1/roots?max=1", nil)
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return nil, err
+	}
+	request.Header = withToken(nil, c.credentials.of(to))
+
+	// A probe must not wait for the connection of a slow call.
+	if bounded, ok := t.(*http.Transport); ok && bounded.MaxConnsPerHost > 0 {
+		unbounded := bounded.Clone()
+		unbounded.MaxConnsPerHost = 0
+		unbounded.DisableKeepAlives = true
+		t = unbounded
+	}
+
+	prober := http.Client{Transport: t, CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
+	answer, err := prober.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	_, _ = io.Copy(io.Discard, answer.Body) // so that the connection can be used again
+	return answer.Header, nil
+}
+
+// --- The choice of a replica ---
+
+const (
+	quietTime    = 500 * time.Millisecond // without a response from a replica that owes one, before it is probed
+	probeTimeout = 1500 * time.Millisecond
+	avoidTime    = 10 * time.Second // after a replica has failed
+	seekPause    = time.Second      // before a replica is asked again whether it leads
+	scoutTimeout = time.Second
+)
+
+// replicaRouter chooses the replica for each attempt. It prefers the leader, since a follower must forward each call,
+// and takes the attempts away from a replica that has fallen silent.
+type replicaRouter struct {
+	replicas []*replica
+	// probe asks a replica for any response.
+	probe func(http.RoundTripper, *replica) (http.Header, error)
+
+	mu       sync.Mutex        // also guards the replicas
+	current  *replica          // where calls begin
+	probeVia http.RoundTripper // nil if the client sends no probes
+	scout    *replica          // or nil; without probes, the next call begins there, to learn whether it leads
+}
+
+// replica is what a client knows about one of its URLs.
+type replica struct {
+	url       string
+	getsToken bool
+
+	id       string // of the node that has answered last
+	askedFor string // the ID of the leader that it is known not to be, or is being asked about
+	askedAt  time.Time
+	failedAt time.Time
+	isSilent bool // its last failure was silence, and it has not answered since
+
+	attempts   map[*callAttempt]bool // under way
+	quietSince time.Time             // since when it owes a response and has sent none, or zero
+	isWatched  bool                  // a call of check is due, or running
+}
+
+func (r *replica) hasJustFailed() bool { return time.Since(r.failedAt) < avoidTime }
+
+// callAttempt is one request of a call.
+type callAttempt struct {
+	to      *replica
+	isScout bool
+	caller  context.Context
+	ctx     context.Context // of the request
+	cancel  context.CancelFunc
+	silence error // why the router has canceled it, or nil
+}
+
+// first returns the replica for the first attempt of a request that goes through t.
+func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+
+	// A test may replace the default at any time. Any other RoundTripper than these may be a mock that expects only calls.
+	if t == nil {
+		t = http.DefaultTransport
+	}
+	rr.probeVia = nil
+	switch t.(type) {
+	case *http.Transport, interface{ AcceptsLockstepProbes() }:
+		if len(rr.replicas) > 1 {
+			rr.probeVia = t
+		}
+	}
+
+	if to = rr.scout; to != nil {
+		rr.scout = nil
+		return to, true
+	}
+	return rr.current, false
+}
+
+// after returns the replica for the attempt that follows a.
+func (rr *replicaRouter) after(a *callAttempt) *replica {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	if a.isScout {
+		return rr.current
+	}
+	rr.probeSilent()
+	to, _ := rr.successor(a.to)
+	return to
+}
+
+// successor returns the next replica in turn that has not just been silent, which may be from itself. If there is none,
+// it returns the very next one, and false.
+func (rr *replicaRouter) successor(from *replica) (_ *replica, found bool) {
+	at, n := slices.Index(rr.replicas, from), len(rr.replicas)
+	for i := 1; i <= n; i++ {
+		if r := rr.replicas[(at+i)%n]; !r.isSilent || !r.hasJustFailed() {
+			return r, true
+		}
+	}
+	return rr.replicas[(at+1)%n], false
+}
+
+// begin starts an attempt. The caller must end it.
+func (rr *replicaRouter) begin(ctx context.Context, to *replica, timeout time.Duration, isScout bool) *callAttempt {
+	if isScout { // it must leave the call enough time for the current replica
+		timeout = scoutTimeout
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 4*timeout {
+			timeout = time.Until(deadline) / 4
+		}
+	}
+	a := &callAttempt{to: to, isScout: isScout, caller: ctx}
+	a.ctx, a.cancel = context.WithTimeout(ctx, timeout)
+
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	if to.attempts == nil {
+		to.attempts = map[*callAttempt]bool{}
+	}
+	to.attempts[a] = true
+	if to.quietSince.IsZero() && ctx.Err() == nil {
+		to.quietSince = time.Now()
+	}
+	rr.watch(to, quietTime)
+	return a
+}
+
+// end learns from the result of an attempt, and reports whether the attempt has used up its time.
+func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
+	defer a.cancel()
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	to := a.to
+	delete(to.attempts, a)
+
+	switch {
+	case r.code != 0:
+		to.heard(r.header)
+		rr.judge(to, r)
+	case a.silence != nil:
+		r.cause = a.silence
+	case a.ctx.Err() == nil: // the connection has failed
+		to.resetQuiet()
+		rr.fail(to)
+	case a.isScout && a.caller.Err() == nil:
+		to.resetQuiet()
+		rr.fail(to)
+	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
+		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
+		rr.failSilent(to)
+	}
+	return a.ctx.Err() == context.DeadlineExceeded
+}
+
+// judge moves the calls after a response of a replica, if they have a better place.
+func (rr *replicaRouter) judge(from *replica, r *response) {
+	switch {
+	case r.isDenial() || r.isForeign:
+		rr.fail(from)
+	case r.isFinal() || r.code == http.StatusTooManyRequests: // a follower would only forward to the busy leader
+		rr.seekLeader(from, r.header)
+	default:
+		rr.leave(from)
+	}
+}
+
+// heard notes that r has responded.
+func (r *replica) heard(header http.Header) {
+	r.id = header.Get("Lockstep-Node")
+	r.isSilent = false
+	r.resetQuiet()
+}
+
+func (r *replica) resetQuiet() {
+	r.quietSince = time.Time{}
+	if len(r.attempts) > 0 {
+		r.quietSince = time.Now()
+	}
+}
+
+func (rr *replicaRouter) leave(r *replica) {
+	if rr.current == r {
+		rr.current, _ = rr.successor(r)
+	}
+}
+
+func (rr *replicaRouter) fail(r *replica) {
+	r.failedAt = time.Now()
+	r.askedFor = ""
+	rr.leave(r)
+}
+
+func (rr *replicaRouter) failSilent(r *replica) {
+	r.isSilent = true
+	r.resetQuiet()
+	rr.fail(r)
+}
+
+// seekLeader moves the calls to from if its response says that it leads. Otherwise it asks a replica that may: a URL
+// can be a host name or a proxy, so only a response tells which node is behind it.
+func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
+	leader := header.Get("Lockstep-Leader")
+	if leader == "" {
+		return
+	}
+	if leader == from.id {
+		rr.current = from
+		return
+	}
+
+	from.askedFor = leader
+	var likely *replica
+	for _, r := range rr.replicas {
+		if r != from && (r.id == leader || (likely == nil && r.askedFor != leader && !r.hasJustFailed())) {
+			likely = r
+		}
+	}
+	if likely == nil || likely.hasJustFailed() || time.Since(likely.askedAt) < seekPause {
+		return
+	}
+
+	likely.askedFor = leader
+	likely.askedAt = time.Now()
+	if rr.probeVia != nil {
+		rr.probeNow(likely)
+	} else {
+		rr.scout = likely
+	}
+}
+
+// watch has r checked after a delay, unless a check is due anyway.
+func (rr *replicaRouter) watch(r *replica, delay time.Duration) {
+	if rr.probeVia != nil && !r.isWatched {
+		r.isWatched = true
+		time.AfterFunc(delay, func() { rr.check(r) })
+	}
+}
+
+func (rr *replicaRouter) probeNow(r *replica) {
+	if r.quietSince.IsZero() {
+		r.quietSince = time.Now().Add(-quietTime)
+	}
+	rr.watch(r, 0)
+}
+
+// probeSilent probes the replicas that a call in trouble would skip, so that they get their turn once they answer.
+func (rr *replicaRouter) probeSilent() {
+	for _, r := range rr.replicas {
+		if r.isSilent && rr.probeVia != nil {
+			rr.probeNow(r)
+		}
+	}
+}
+
+// check probes r if it has been quiet. So there is one probe for all calls, and a slow method causes no new attempt.
+func (rr *replicaRouter) check(r *replica) {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+
+	since, via := r.quietSince, rr.probeVia
+	if isDue := !since.IsZero() && time.Since(since) >= quietTime; isDue && via != nil {
+		rr.mu.Unlock()
+		header, err := rr.probe(via, r)
+		rr.mu.Lock()
+
+		if err == nil {
+			r.heard(header)
+			rr.seekLeader(r, header)
+		} else if r.quietSince.Equal(since) { // no call has had a response either
+			rr.failSilent(r)
+			rr.abandon(r, err)
+		}
+	}
+
+	r.isWatched = false
+	if !r.quietSince.IsZero() {
+		rr.watch(r, quietTime-time.Since(r.quietSince))
+	}
+}
+
+// abandon cancels the attempts at a silent replica, unless all others are silent too: the network may only be slow.
+func (rr *replicaRouter) abandon(r *replica, why error) {
+	if _, found := rr.successor(r); !found && len(r.attempts) > 0 {
+		rr.probeSilent()
+		return
+	}
+	for a := range r.attempts {
+		a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
+		a.cancel()
+	}
+	r.attempts = nil
+	r.resetQuiet()
+}
+
+// --- Corrections for the few values that encoding/json would change ---
+
+// marshalExact is json.Marshal, except that it calls every marshaler, and keeps the bytes of strings and the instants of
+// times. Where it cannot, it returns an error.
+func marshalExact(pointer any) ([]byte, error) {
+	text, err := json.Marshal(pointer)
+	if err != nil {
+		return nil, err
+	}
+
+	c := corrector{mayHaveLostBytes: countReplacements(text) > 0 || !utf8.Valid(text)}
+	if correct, err := c.value(reflect.ValueOf(pointer)); correct != nil || err != nil {
+		return correct, err
+	}
+	return text, nil
+}
+
+// corrector walks the parts of a value that encoding/json has written. Its methods return the right JSON of a part, or
+// nil if that of encoding/json is right.
+type corrector struct {
+	mayHaveLostBytes bool
+	// parser is the enclosing type whose unmarshaler will read this part, or nil. Bytes cannot be restored below it.
+	parser reflect.Type
+}
+
+func (c corrector) value(v reflect.Value) (json.RawMessage, error) {
+	if v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
+		if v.IsNil() {
+			return nil, nil
+		}
+		return c.value(v.Elem())
+	}
+
+	shape := shapeOf(v.Type())
+	if shape.unmarshals {
+		c.parser = v.Type()
+	}
+	switch kind := v.Kind(); {
+	case shape.marshals:
+		return c.marshaler(v, shape.needsAddress && !v.CanAddr())
+	case kind == reflect.String && !utf8.ValidString(v.String()):
+		return c.quote(v.String())
+	case kind == reflect.Slice || kind == reflect.Array:
+		return c.list(v)
+	case kind == reflect.Map:
+		return c.entries(v)
+	case kind == reflect.Struct:
+		return c.fields(v, shape.fields)
+	}
+	return nil, nil
+}
+
+func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage, error) {
+	if utc, isMoved := movedTime(v); isMoved {
+		return json.Marshal(utc)
+	}
+	if !wasSkipped && !c.mayHaveLostBytes {
+		return nil, nil
+	}
+	text, err := marshalByPointer(v)
+	if err != nil {
+		return nil, err
+	}
+
+	// A marshaler usually leaves its strings to encoding/json, which writes U+FFFD for each byte that is not UTF-8.
+	n := countReplacements(text)
+	isRaw := v.Type() == reflect.TypeOf(json.RawMessage{})
+	if (n > 0 && n > heldReplacements(v, map[any]bool{})) || (!isRaw && !utf8.Valid(text)) {
+		return nil, notUTF8(v.Type())
+	}
+
+	if !wasSkipped {
+		return nil, nil
+	}
+	return text, nil
+}
+
+// movedTime reports whether v is a time whose zone RFC 3339 cannot express, such as a zero time in a city's zone. It
+// then returns that time in UTC. A struct that only embeds a time counts if it is written like one.
+func movedTime(v reflect.Value) (utc time.Time, isMoved bool) {
+	inner := v
+	for inner.Kind() == reflect.Struct && inner.NumField() == 1 && inner.Type().Field(0).Anonymous {
+		inner = inner.Field(0)
+	}
+	if inner.Type() != reflect.TypeOf(utc) || !inner.CanInterface() {
+		return utc, false
+	}
+	t := inner.Interface().(time.Time)
+	if _, offset := t.Zone(); offset%60 == 0 {
+		return utc, false
+	}
+
+	own, _ := marshalByPointer(v)
+	standard, _ := t.MarshalJSON()
+	return t.UTC(), bytes.Equal(own, standard)
+}
+
+func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
+	if t := v.Type().Elem(); t.Kind() <= reflect.Float64 && !shapeOf(t).marshals { // such as megabytes of []byte
+		return nil, nil
+	}
+
+	var items []json.RawMessage
+	for i := 0; i < v.Len(); i++ {
+		text, err := c.value(v.Index(i))
+		if err == nil && text != nil && items == nil {
+			err = splitJSON(v, &items)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if text != nil {
+			items[i] = text
+		}
+	}
+	if items == nil {
+		return nil, nil
+	}
+	return json.Marshal(items)
+}
+
+func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage, error) {
+	var members map[string]json.RawMessage
+	for _, f := range fields {
+		field, err := v.FieldByIndexErr(f.index)
+		if err != nil { // it is promoted from a nil pointer
+			continue
+		}
+		inner := c
+		if f.has("string") {
+			inner.parser = v.Type()
+		}
+
+		text, err := inner.value(field)
+		if err == nil && text != nil && members == nil {
+			err = splitJSON(v, &members)
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case text == nil:
+		case members[f.name] != nil:
+			members[f.name] = text
+		case !f.has("omitempty") && !f.has("omitzero"):
+			return nil, fmt.Errorf("encoding/json does not accept the name %q in %v: change its tag", f.name, v.Type())
+		}
+	}
+	if members == nil {
+		return nil, nil
+	}
+	return json.Marshal(members)
+}
+
+func (c corrector) entries(v reflect.Value) (json.RawMessage, error) {
+	type entry struct {
+		name  string
+		value reflect.Value
+		text  []byte
+	}
+	all, isRight := make([]entry, 0, v.Len()), true
+	for i := v.MapRange(); i.Next(); {
+		e := entry{value: i.Value()}
+		name, isNameRight, err := keyName(i.Key())
+		if err == nil {
+			e.text, err = c.value(e.value)
+		}
+		if err != nil {
+			return nil, err
+		}
+		e.name = name
+		all = append(all, e)
+		isRight = isRight && isNameRight && e.text == nil
+	}
+	if isRight && !shapeOf(v.Type().Key()).marshals {
+		return nil, nil
+	}
+
+	slices.SortFunc(all, func(a, b entry) int { return strings.Compare(a.name, b.name) })
+	for i := 1; i < len(all); i++ {
+		if all[i].name == all[i-1].name {
+			return nil, fmt.Errorf("two keys of a %v are both written as %.100q", v.Type(), all[i].name)
+		}
+	}
+	if isRight {
+		return nil, nil
+	}
+
+	members := make([][]byte, len(all))
+	for i, e := range all {
+		name, err := c.quote(e.name)
+		if err == nil && e.text == nil {
+			e.text, err = marshalByPointer(e.value)
+		}
+		if err != nil {
+			return nil, err
+		}
+		members[i] = append(append(name, ':'), e.text...)
+	}
+	return fmt.Appendf(nil, "{%s}", bytes.Join(members, []byte(","))), nil
+}
+
+// keyName returns the name of a map's key in JSON, and reports whether encoding/json has written that name.
+func keyName(key reflect.Value) (name string, isRight bool, err error) {
+	if utc, isMoved := movedTime(key); isMoved {
+		return utc.Format(time.RFC3339Nano), false, nil
+	}
+
+	t := key.Type()
+	var marshaler encoding.TextMarshaler
+	if shape := shapeOf(t); shape.isTextKey || (shape.marshals && t.Kind() != reflect.String) {
+		marshaler, _ = pointerTo(key).(encoding.TextMarshaler)
+	}
+
+	switch {
+	case marshaler != nil:
+	case t.Kind() == reflect.String && shapeOf(t).isTextKey && !utf8.ValidString(key.String()):
+		return "", false, notUTF8(t)
+	case t.Kind() == reflect.String:
+		return key.String(), utf8.ValidString(key.String()), nil
+	case key.CanInt():
+		return strconv.FormatInt(key.Int(), 10), true, nil
+	case key.CanUint():
+		return strconv.FormatUint(key.Uint(), 10), true, nil
+	default:
+		return fmt.Sprint(key), true, nil
+	}
+
+	text, err := marshaler.MarshalText()
+	if err == nil {
+		err = checkKeyText(t, text)
+	}
+	_, wasCalled := key.Interface().(encoding.TextMarshaler)
+	return string(text), wasCalled && t.Kind() != reflect.String, err
+}
+
+// checkKeyText returns an error if the receiver would read another key of type t from text. Before Go 1.27,
+// encoding/json writes a key with MarshalText, but prefers to read it with UnmarshalJSON.
+func checkKeyText(t reflect.Type, text []byte) error {
+	if !utf8.Valid(text) {
+		return notUTF8(t)
+	}
+	key := reflect.New(t).Interface()
+	if reader, ok := key.(json.Unmarshaler); ok {
+		quoted, _ := json.Marshal(string(text))
+		if reader.UnmarshalJSON(quoted) != nil { // then the receiver fails too, or calls UnmarshalText
+			return nil
+		}
+		if again, _ := key.(encoding.TextMarshaler).MarshalText(); !bytes.Equal(again, text) {
+			return fmt.Errorf("UnmarshalJSON of %v misreads the map key %.100q: use keys of another type", t, text)
+		}
+	}
+	return nil
+}
+
+// splitJSON stores the parts of the JSON of v in the slice or map that parts points to.
+func splitJSON(v reflect.Value, parts any) error {
+	text, err := marshalByPointer(v)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, parts)
+}
+
+func marshalByPointer(v reflect.Value) ([]byte, error) {
+	if !v.CanInterface() {
+		return nil, fmt.Errorf("%v is embedded under a name, and is not exported: export it", v.Type())
+	}
+	return json.Marshal(pointerTo(v))
+}
+
+func pointerTo(v reflect.Value) any { return addressable(v).Addr().Interface() }
+
+// addressable returns v, or a copy that has an address.
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanAddr() {
+		return v
+	}
+	variable := reflect.New(v.Type()).Elem()
+	variable.Set(v)
+	return variable
+}
+
+// restoreBytes completes json.Unmarshal(text, pointer), which must have succeeded. It gives the strings their bytes that
+// are not UTF-8, for which encoding/json has stored U+FFFD.
+func restoreBytes(text []byte, pointer any) {
+	restoreValue(bytes.TrimSpace(text), reflect.ValueOf(pointer))
+}
+
+func restoreValue(text []byte, v reflect.Value) {
+	if !v.IsValid() || !bytes.Contains(text, []byte(byteEscape)) || shapeOf(v.Type()).unmarshals {
+		return
+	}
+
+	switch kind := v.Kind(); {
+	case kind == reflect.String:
+		v.SetString(unquoteBytes(text))
+	case kind == reflect.Pointer:
+		restoreValue(text, v.Elem())
+	case kind == reflect.Interface && !v.IsNil():
+		held := addressable(v.Elem())
+		restoreValue(text, held)
+		v.Set(held)
+	case kind == reflect.Slice || kind == reflect.Array:
+		var items []json.RawMessage
+		_ = json.Unmarshal(text, &items)
+		for i := 0; i < len(items) && i < v.Len(); i++ {
+			restoreValue(items[i], v.Index(i))
+		}
+	case kind == reflect.Map:
+		restoreEntries(text, v)
+	case kind == reflect.Struct:
+		restoreFields(text, v)
+	}
+}
+
+// restoreEntries reads the map v again, one entry at a time, since keys that differ in such bytes have become one.
+func restoreEntries(text []byte, v reflect.Value) {
+	v.Set(reflect.MakeMap(v.Type()))
+	forEachMember(text, func(name, member []byte) {
+		one := reflect.New(v.Type())
+		_ = json.Unmarshal(fmt.Appendf(nil, "{%s:%s}", name, member), one.Interface())
+
+		for i := one.Elem().MapRange(); i.Next(); {
+			key, value := addressable(i.Key()), addressable(i.Value())
+			if key.Kind() == reflect.String && !shapeOf(key.Type()).isTextKey {
+				key.SetString(unquoteBytes(name))
+			}
+			restoreValue(member, value)
+			v.SetMapIndex(key, value)
+		}
+	})
+}
+
+func restoreFields(text []byte, v reflect.Value) {
+	fields := shapeOf(v.Type()).fields
+	members := make([][]byte, len(fields)) // of a repeated name, the last counts
+	forEachMember(text, func(quoted, member []byte) {
+		name := unquoteBytes(quoted)
+		i := slices.IndexFunc(fields, func(f jsonField) bool { return f.name == name })
+		if i < 0 {
+			i = slices.IndexFunc(fields, func(f jsonField) bool { return strings.EqualFold(f.name, name) })
+		}
+		if i >= 0 && !fields[i].has("string") {
+			members[i] = member
+		}
+	})
+
+	for i, f := range fields {
+		field, _ := v.FieldByIndexErr(f.index) // below a nil pointer, it is not valid
+		restoreValue(members[i], field)
+	}
+}
+
+// forEachMember visits the members of a valid JSON object. Their names keep their quotes and escapes.
+func forEachMember(object []byte, visit func(name, member []byte)) {
+	d := json.NewDecoder(bytes.NewReader(object))
+	_, err := d.Token()
+	for err == nil && d.More() {
+		start := d.InputOffset()
+		_, _ = d.Token()
+		name := bytes.Trim(object[start:d.InputOffset()], ", \t\r\n")
+
+		var member json.RawMessage
+		if err = d.Decode(&member); err == nil {
+			visit(name, member)
+		}
+	}
+}
+
+// byteEscape, with two hexadecimal digits, stands for a byte that is not UTF-8.
+const byteEscape = `\udc`
+
+func notUTF8(t reflect.Type) error {
+	return fmt.Errorf("a string in %v is not UTF-8, and its marshaling method or tag would change it: use []byte", t)
+}
+
+func (c corrector) quote(s string) ([]byte, error) {
+	if c.parser != nil && !utf8.ValidString(s) {
+		return nil, notUTF8(c.parser)
+	}
+
+	const digits = "0123456789abcdef"
+	text := []byte{'"'}
+	for s != "" {
+		r, size := utf8.DecodeRuneInString(s)
+		switch b := s[0]; {
+		case r == utf8.RuneError && size == 1:
+			text = append(append(text, byteEscape...), digits[b>>4], digits[b&15])
+		case b < ' ' || b == '"' || b == '\\':
+			text = append(append(text, `\u00`...), digits[b>>4], digits[b&15])
+		default:
+			text = append(text, s[:size]...)
+		}
+		s = s[size:]
+	}
+	return append(text, '"'), nil
+}
+
+// unquoteBytes returns the value of a valid JSON string, with a byte for each byteEscape.
+func unquoteBytes(text []byte) string {
+	var value []byte
+	start := 1
+	addUpTo := func(end int) {
+		part := string(text[start:end])
+		if bytes.IndexByte(text[start:end], '\\') >= 0 {
+			_ = json.Unmarshal([]byte(`"`+part+`"`), &part)
+		}
+		value = append(value, part...)
+	}
+
+	pairEnd := 0 // where the second half of a surrogate pair would begin
+	for i := 1; i < len(text)-1; i++ {
+		if text[i] != '\\' {
+			continue
+		}
+		if text[i+1] == 'u' {
+			switch unit, _ := strconv.ParseUint(string(text[i+2:i+6]), 16, 16); {
+			case 0xd800 <= unit && unit < 0xdc00:
+				pairEnd = i + 6
+			case 0xdc80 <= unit && unit <= 0xdcff && i != pairEnd:
+				addUpTo(i)
+				value = append(value, byte(unit))
+				start = i + 6
+			}
+		}
+		i++ // the escaped character may be a backslash
+	}
+	addUpTo(len(text) - 1)
+	return string(value)
+}
+
+// countReplacements returns how often text has U+FFFD, itself or escaped.
+func countReplacements(text []byte) int {
+	return bytes.Count(text, []byte("\ufffd")) + bytes.Count(text, []byte(`\ufffd`))
+}
+
+// heldReplacements is countReplacements for all strings and bytes in v, exported or not.
+func heldReplacements(v reflect.Value, seen map[any]bool) (n int) {
+	kind := v.Kind()
+	if kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
+		place := [2]any{v.Type(), v.Pointer()}
+		if seen[place] {
+			return 0
+		}
+		seen[place] = true
+	}
+
+	switch {
+	case kind == reflect.String:
+		n = countReplacements([]byte(v.String()))
+	case kind == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
+		n = countReplacements(v.Bytes())
+	case kind == reflect.Pointer || kind == reflect.Interface:
+		n = heldReplacements(v.Elem(), seen)
+	case kind == reflect.Slice || kind == reflect.Array:
+		for i := 0; i < v.Len(); i++ {
+			n += heldReplacements(v.Index(i), seen)
+		}
+	case kind == reflect.Map:
+		for i := v.MapRange(); i.Next(); {
+			n += heldReplacements(i.Key(), seen) + heldReplacements(i.Value(), seen)
+		}
+	case kind == reflect.Struct:
+		for i := 0; i < v.NumField(); i++ {
+			n += heldReplacements(v.Field(i), seen)
+		}
+	}
+	return n
+}
+
+// jsonShape says how encoding/json treats the values of a type.
+type jsonShape struct {
+	marshals, unmarshals bool // a pointer to the value has such a method
+	needsAddress         bool // only the pointer has the marshaler
+	isTextKey            bool // UnmarshalText reads it as a map's key
+	fields               []jsonField
+}
+
+// jsonField is a field that a struct sends, or that it promotes from an embedded struct.
+type jsonField struct {
+	name, options string
+	index         []int
+	rank          int // among fields of one name, only the lowest is sent
+}
+
+func (f *jsonField) has(option string) bool {
+	return strings.Contains(","+f.options+",", ","+option+",")
+}
+
+// jsonShapes has a *jsonShape for each reflect.Type.
+var jsonShapes sync.Map
+
+func shapeOf(t reflect.Type) *jsonShape {
+	if s, found := jsonShapes.Load(t); found {
+		return s.(*jsonShape)
+	}
+
+	pointer := reflect.PointerTo(t)
+	_, readsStream := pointer.MethodByName("UnmarshalJSONFrom") // from Go 1.27 on
+	s := &jsonShape{marshals: marshalerOf(pointer) != ""}
+	s.needsAddress = s.marshals && marshalerOf(t) != marshalerOf(pointer)
+	s.isTextKey = implements[encoding.TextUnmarshaler](pointer)
+	s.unmarshals = readsStream || implements[json.Unmarshaler](pointer) || s.isTextKey
+
+	if t.Kind() == reflect.Struct {
+		all := declaredFields(t, nil, nil)
+		for i := range all {
+			isHidden := false
+			for j := range all {
+				isHidden = isHidden || (j != i && all[j].name == all[i].name && all[j].rank <= all[i].rank)
+			}
+			if !isHidden {
+				s.fields = append(s.fields, all[i])
+			}
+		}
+	}
+	jsonShapes.Store(t, s)
+	return s
+}
+
+// marshalerOf returns the name of the method of t that encoding/json prefers, or "".
+func marshalerOf(t reflect.Type) string {
+	switch _, writesStream := t.MethodByName("MarshalJSONTo"); {
+	case writesStream:
+		return "MarshalJSONTo"
+	case implements[json.Marshaler](t):
+		return "MarshalJSON"
+	case implements[encoding.TextMarshaler](t):
+		return "MarshalText"
+	}
+	return ""
+}
+
+func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeOf((*I)(nil)).Elem()) }
+
+// declaredFields returns the visible fields of the struct t, which the outer ones embed at index.
+func declaredFields(t reflect.Type, index []int, outer []reflect.Type) (fields []jsonField) {
+	if slices.ContainsFunc(outer, func(o reflect.Type) bool { return o == t }) {
+		return nil
+	}
+
+	for i := 0; i < t.NumField(); i++ {
+		declared := t.Field(i)
+		inner := declared.Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		embedsStruct := declared.Anonymous && inner.Kind() == reflect.Struct
+
+		tag := declared.Tag.Get("json")
+		f := jsonField{index: append(slices.Clip(index), i), rank: 2 * len(index)}
+		f.name, f.options, _ = strings.Cut(tag, ",")
+		switch {
+		case tag == "-" || !(declared.IsExported() || embedsStruct):
+		case f.name != "":
+			fields = append(fields, f)
+		case embedsStruct:
+			fields = append(fields, declaredFields(inner, f.index, append(outer, t))...)
+		default:
+			f.name = declared.Name
+			f.rank++ // a tag wins at the same depth
+			fields = append(fields, f)
+		}
+	}
+	return fields
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
 )
 
 // A test decodes the arguments of a call in JSON as the module does, since only the program's types know their meaning.
@@ -30,8 +31,12 @@ func (l *literals) jsonArguments(fn *types.Func, message []byte) string {
 	if len(params) < fn.Signature().Params().Len() {
 		list = append(list, l.std("context", "Background()"))
 	}
+	_, exact := codec.WantsExact(message)
 	for i, p := range params {
 		expr := l.jsonScalar(p.Type(), sent[i])
+		if exact {
+			expr = cmp.Or(l.binaryString(p.Type(), sent[i]), expr)
+		}
 		if expr == "" {
 			expr = l.jsonDecoded(p.Type(), string(sent[i]))
 		}
@@ -61,6 +66,23 @@ func (l *literals) jsonScalar(t types.Type, text []byte) string {
 		}
 	}
 	return literal
+}
+
+// binaryString returns the literal of a string that is not UTF-8, or "" if the JSON of an exact call has none. A test
+// can decode a larger value only with encoding/json, which would change such a string.
+func (l *literals) binaryString(t types.Type, text []byte) string {
+	var changed, sent any
+	_ = json.Unmarshal(text, &changed) // it has been parsed
+	_ = json.Unmarshal(text, &sent)
+	if exactjson.Restore(text, &sent); reflect.DeepEqual(sent, changed) {
+		return ""
+	}
+
+	s, isString := sent.(string)
+	if !isString || !gotypes.IsBasicWith(t, types.IsString) || hasUnmarshaler(t) {
+		l.check(fmt.Errorf("a call in JSON has a %s with a string that is not UTF-8", l.typeText(t)))
+	}
+	return strconv.Quote(s)
 }
 
 func hasUnmarshaler(t types.Type) bool {

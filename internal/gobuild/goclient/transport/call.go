@@ -2,12 +2,18 @@ package transport
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strconv"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
 )
 
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.
@@ -18,48 +24,105 @@ type session struct {
 
 // update runs a method at most once. args and results are pointers, so that encoding/json finds all their methods.
 func (c *Client) update(ctx context.Context, method string, args []any, results ...any) error {
-	body, err := json.Marshal(args)
+	ctx, body, finish, err := c.beginCall(ctx, args)
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", method, ErrRefused, err)
 	}
+	defer finish()
 
-	for s := c.idleSession(); ; s = nil {
+	s := c.idleSession()
+	for pause := firstPause; ; pause = doubled(pause, longestSessionPause) {
 		if s == nil {
-			opened, _ := c.send(ctx, "sessions", nil, nil)
-			if opened.Outcome != "ok" {
-				return fmt.Errorf("%s: %w: open a session: %w", method, ErrRefused, opened.cause)
+			if s, err = c.openSession(ctx); err != nil {
+				return fmt.Errorf("%s: %w: open a session: %w", method, ErrRefused, err)
 			}
-			s = &session{id: opened.Session, identity: opened.identity}
 		}
 
 		s.sequence++
-		r, unclear := c.send(ctx, c.path("update", method), s.header(), body)
+		r, unclear := c.send(ctx, c.path("update", method, len(results)), s.header(), body)
 		if !r.endsSession() {
 			c.release(s)
-		} else if !unclear {
-			continue // no attempt has run, so a new session is safe
 		}
 
 		// Only a result from the session says what has become of an unclear attempt.
 		if unclear && (r.Status == "" || r.endsSession()) {
 			return fmt.Errorf("%s: %w: %w", method, ErrUnknown, r.cause)
 		}
-		return r.decode(method, results)
+		if !r.endsSession() {
+			return r.decode(method, results)
+		}
+
+		// No attempt has run, so a new session is safe. But it may evict that of another caller, who would do the same.
+		if err := sleepFor(ctx, pause/2+time.Duration(randomBits()%uint64(pause))); err != nil {
+			return fmt.Errorf("%s: %w: %w, after: %w", method, ErrRefused, err, r.cause)
+		}
+		s = nil
 	}
 }
 
 // query runs a method that sees every completed update. It changes nothing, so it needs no session.
 func (c *Client) query(ctx context.Context, method string, args []any, results ...any) error {
-	body, err := json.Marshal(args)
+	ctx, body, finish, err := c.beginCall(ctx, args)
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", method, ErrRefused, err)
 	}
-	r, _ := c.send(ctx, c.path("query", method), nil, body)
+	defer finish()
+
+	r, _ := c.send(ctx, c.path("query", method, len(results)), nil, body)
 	return r.decode(method, results)
 }
 
-func (c *Client) path(kind, method string) string {
-	return url.PathEscape(c.program) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names"
+// beginCall encodes the arguments, and waits for a slot. The context that it returns also ends with the client.
+func (c *Client) beginCall(ctx context.Context, args []any) (_ context.Context, body []byte, finish func(), err error) {
+	if c.lifetime.Err() != nil {
+		return nil, nil, nil, errClientClosed
+	}
+	if body, err = exactjson.Marshal(&args); err != nil {
+		return nil, nil, nil, err
+	}
+
+	if c.callSlots != nil {
+		select {
+		case c.callSlots <- struct{}{}:
+		case <-ctx.Done():
+			return nil, nil, nil, fmt.Errorf("%w, with %d other calls under way", ctx.Err(), len(c.callSlots))
+		case <-c.lifetime.Done():
+			return nil, nil, nil, errClientClosed
+		}
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(c.lifetime, func() { cancel(errClientClosed) })
+	return ctx, body, func() {
+		stop()
+		cancel(nil)
+		if c.callSlots != nil {
+			<-c.callSlots
+		}
+	}, nil
+}
+
+// path returns the path of a call. A replica or module of an earlier release ignores the options that it lacks.
+func (c *Client) path(kind, method string, results int) string {
+	return url.PathEscape(c.program) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names&exact=" +
+		strconv.Itoa(results)
+}
+
+// openSession returns a new session. A copy of the cluster's data may give another client the same one. So its numbers
+// begin at random: with equal numbers, one client would get the result of the other.
+func (c *Client) openSession(ctx context.Context) (*session, error) {
+	r, _ := c.send(ctx, "sessions", nil, nil)
+	if r.Outcome != "ok" {
+		return nil, r.cause
+	}
+	return &session{id: r.Session, identity: r.header.Get("Lockstep-Identity"), sequence: randomBits()}, nil
+}
+
+// randomBits returns 52 random bits, so that every reader of JSON keeps such a number. A program may seed math/rand.
+func randomBits() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // it does not fail on any supported system
+	return binary.LittleEndian.Uint64(b[:]) >> 12
 }
 
 // idleSession returns the session that was used last, or nil.
@@ -112,9 +175,27 @@ func decodeResults(text json.RawMessage, results []any) error {
 		return errors.New("the method has another number of results: generate the client again")
 	}
 	for i, result := range results {
+		if string(values[i]) == "null" && !isNullable(result) {
+			return fmt.Errorf("the method has returned no %v: generate the client again", reflect.TypeOf(result).Elem())
+		}
 		if err := json.Unmarshal(values[i], result); err != nil {
 			return err
 		}
+		exactjson.Restore(values[i], result)
 	}
 	return nil
+}
+
+// isNullable reports whether null can be the JSON of the value that pointer points to.
+func isNullable(pointer any) bool {
+	t := reflect.TypeOf(pointer)
+	switch t.Elem().Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
+		return true
+	}
+	_, isTime := pointer.(*time.Time)
+	_, writesJSON := pointer.(json.Marshaler)
+	_, readsJSON := pointer.(json.Unmarshaler)
+	_, readsStream := t.MethodByName("UnmarshalJSONFrom") // from Go 1.27 on
+	return (writesJSON || readsJSON || readsStream) && !isTime
 }

@@ -1,12 +1,17 @@
 package transport
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -34,6 +39,7 @@ var responses = map[string]struct {
 }{
 	"ok":        {200, `{"outcome":"ok","result":18446744073709551615,"status":"replied"}`},
 	"text":      {200, `{"outcome":"ok","result":"x","status":"replied"}`},
+	"null":      {200, `{"outcome":"ok","result":null,"status":"replied"}`},
 	"error":     {422, `{"outcome":"error","error":"busy","error_is":["app.ErrBusy","app.New"],"status":"replied"}`},
 	"list":      {422, `{"outcome":"error","error":"a","error_is":["app.ErrList"],"status":"replied"}`},
 	"panic":     {500, `{"outcome":"panic","error":"boom","status":"trapped"}`},
@@ -42,7 +48,7 @@ var responses = map[string]struct {
 	"cut":       {200, `{"outcome":"ok","res`},
 	"gateway":   {502, `<html>`},
 	"foreign":   {404, `<html>`},
-	"no-leader": {503, `{"outcome":"refused"}`},
+	"no-leader": {503, `{"outcome":"refused","error":"no leader; try again"}`},
 	"unknown":   {504, `{"outcome":"unknown"}`},
 	"forbidden": {403, `{"outcome":"refused"}`},
 	"expired":   {410, `{"outcome":"unknown","status":"session-expired"}`},
@@ -54,7 +60,8 @@ type script struct {
 	mu       sync.Mutex
 	steps    []string
 	sessions int
-	sent     []string // HOST:SESSION.SEQUENCE of each attempt
+	sent     []string // HOST:SESSION.SEQUENCE of each attempt, with each session's first sequence number as 1
+	first    map[string]uint64
 }
 
 func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -73,7 +80,12 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 		session = "no-identity"
 	}
 	step := s.steps[min(len(s.sent), len(s.steps)-1)]
-	s.sent = append(s.sent, r.URL.Host+":"+session+"."+r.Header.Get("Lockstep-Sequence"))
+	sequence, _ := strconv.ParseUint(r.Header.Get("Lockstep-Sequence"), 10, 64)
+	if s.first == nil {
+		s.first = map[string]uint64{}
+	}
+	s.first[session] = cmp.Or(s.first[session], sequence)
+	s.sent = append(s.sent, fmt.Sprintf("%s:%s.%d", r.URL.Host, session, sequence-s.first[session]+1))
 	if step == "silence" {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
@@ -121,10 +133,11 @@ func TestRetries(t *testing.T) {
 		{script: "panic", want: ErrPanic, sent: "a:1.1 a:1.2"},
 		{script: "cut ran", want: ErrResultLost, sent: "a:1.1 b:1.1 b:1.2"},
 		{script: "text", want: ErrResultLost, sent: "a:1.1 a:1.2"},
+		{script: "null", want: ErrResultLost, sent: "a:1.1 a:1.2"},
 		{script: "forbidden", want: ErrRefused, sent: "a:1.1 a:1.2"},
 		{script: "cut forbidden", want: ErrUnknown, sent: "a:1.1 b:1.1 b:1.2"},
 		{script: "cut invalid", want: ErrRefused, sent: "a:1.1 b:1.1 b:1.2"},
-		{script: "foreign foreign", want: ErrUnknown, sent: "a:1.1 b:1.1 b:1.2"},
+		{script: "foreign foreign", want: ErrUnknown, sent: "a:1.1 b:1.1 a:1.2"},
 		{script: "no-leader expired ok", sent: "a:1.1 b:1.1 b:2.1 b:2.2"},
 		{script: "stranger ok", sent: "a:1.1 a:2.1 a:2.2"},
 		{script: "unknown expired", want: ErrUnknown, sent: "a:1.1 b:1.1 b:2.1"},
@@ -160,6 +173,9 @@ func TestDeadline(t *testing.T) {
 			err := c.update(ctx, "M", []any{})
 			if checkOutcome(t, err, want); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%s: %v does not wrap the context's error", steps, err)
+			}
+			if strings.Contains(err.Error(), "try again") {
+				t.Errorf("%s: %v advises a second call", steps, err)
 			}
 			checkOutcome(t, c.update(ctx, "M", []any{}), ErrRefused)
 			checkOutcome(t, c.query(ctx, "M", []any{}), ErrRefused)
@@ -241,4 +257,56 @@ func TestSeveralResults(t *testing.T) {
 			t.Errorf("%s is taken for a number and a string", text)
 		}
 	}
+}
+
+// The module of an earlier release does not check the number of results, and answers null for none.
+func TestNullIsOnlyAResultOfNullableTypes(t *testing.T) {
+	for _, result := range []any{new(*int), new([]int), new(map[string]int), new(json.RawMessage), new(big.Int)} {
+		if err := decodeResults([]byte("null"), []any{result}); err != nil {
+			t.Errorf("%T: %v", result, err)
+		}
+	}
+	for _, result := range []any{new(int), new(string), new(struct{ A int }), new(time.Time), new(netip.Addr)} {
+		if decodeResults([]byte("null"), []any{result}) == nil {
+			t.Errorf("%T is zero without an error", result)
+		}
+	}
+}
+
+// A copy of a cluster's data gives two clients the same session. Equal numbers would give one the other's result.
+func TestSequencesBeginAtRandom(t *testing.T) {
+	var firsts []uint64
+	for range 2 {
+		s := &script{steps: []string{"ok"}}
+		checkOutcome(t, s.client(t).update(t.Context(), "M", []any{}), nil)
+		firsts = append(firsts, s.first["1"])
+	}
+	if firsts[0] == firsts[1] || max(firsts[0], firsts[1]) > 1<<53 {
+		t.Errorf("the first sequence numbers are %d", firsts)
+	}
+}
+
+func TestExpiredSessionsAreReplacedWithBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &script{steps: []string{"expired"}}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if checkOutcome(t, s.client(t).update(ctx, "M", []any{}), ErrRefused); s.sessions < 5 || s.sessions > 20 {
+			t.Errorf("%d sessions were opened in 10 s", s.sessions)
+		}
+	})
+}
+
+func TestCloseEndsCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := (&script{steps: []string{"silence"}}).client(t)
+		time.AfterFunc(time.Second, c.CloseClient)
+
+		err := c.update(t.Context(), "M", []any{})
+		if checkOutcome(t, err, ErrUnknown); !errors.Is(err, errClientClosed) {
+			t.Errorf("got %v", err)
+		}
+		checkOutcome(t, c.query(t.Context(), "M", []any{}), ErrRefused)
+		c.CloseClient()
+	})
 }

@@ -1,16 +1,17 @@
 package transport
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -21,33 +22,44 @@ type Config struct {
 	URLs []string
 	// Program is the name under which the program is installed. The default is DefaultProgram.
 	Program string
-	// Token is sent to every URL. Without it, https URLs get the token in the file $LOCKSTEP_TOKEN_FILE, or else
-	// $LOCKSTEP_TOKEN.
+	// Token is sent to every URL. Without it, https URLs get the token in the file $LOCKSTEP_TOKEN_FILE, which is read
+	// again after a denial, or else $LOCKSTEP_TOKEN.
 	Token string
 	// HTTPClient sends the requests, and must not repeat them by itself. The default trusts the certificate in the
-	// file $LOCKSTEP_CA, or else the system's authorities.
+	// file $LOCKSTEP_CA, or else the system's authorities, and has at most 256 calls under way.
+	//
+	// With a Transport other than an *http.Transport, the client sends no probes. It then takes a call 10 s to leave a
+	// replica that is frozen, and not 2 s.
 	HTTPClient *http.Client
 }
+
+const (
+	maxCalls       = 256 // each takes a connection, and so one of a replica's file descriptors
+	connectTimeout = 10 * time.Second
+)
 
 // Client calls the program. It is safe for concurrent use, and a process needs only one.
 //
 // A call tries one replica after the other, until it has a result or its context ends. So give the context a deadline.
 // An update runs at most once, however often it is sent.
 type Client struct {
-	replicas []replica
-	program  string
-	http     http.Client
-	current  atomic.Uint32 // the index of the replica to try first
+	program     string
+	http        http.Client
+	router      *replicaRouter
+	credentials bearerToken
+	// callSlots has a value for each call under way. It is nil with the user's HTTPClient.
+	callSlots chan struct{}
+	// lifetime ends when the client is closed.
+	lifetime    context.Context
+	endLifetime context.CancelFunc
 
 	mu   sync.Mutex
 	idle []*session
 }
 
-type replica struct{ url, token string }
-
 // New returns a client. It does not connect yet.
 func New(config Config) (*Client, error) {
-	c := &Client{program: config.Program}
+	c := &Client{program: config.Program, router: new(replicaRouter)}
 	if c.program == "" {
 		c.program = DefaultProgram
 	}
@@ -66,45 +78,52 @@ func New(config Config) (*Client, error) {
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 			return nil, fmt.Errorf("invalid URL %q of a replica: want http://HOST:PORT or https://HOST:PORT", text)
 		}
-		r := replica{url: strings.TrimRight(text, "/"), token: config.Token}
-		if u.Scheme == "https" && r.token == "" { // the environment may be meant for another cluster
-			if r.token, err = environmentToken(); err != nil {
-				return nil, err
-			}
-		}
-		if strings.ContainsFunc(r.token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-			return nil, errors.New("invalid token: want one word of ASCII")
-		}
 		hasTLS = hasTLS || u.Scheme == "https"
-		c.replicas = append(c.replicas, r)
-	}
 
-	var err error
+		// The environment's token may be meant for another cluster.
+		r := &replica{url: strings.TrimRight(text, "/"), getsToken: config.Token != "" || u.Scheme == "https"}
+		c.router.replicas = append(c.router.replicas, r)
+	}
+	c.router.current = c.router.replicas[0]
+
+	err := c.credentials.load(config.Token, hasTLS)
+	if err != nil {
+		return nil, err
+	}
 	if config.HTTPClient != nil {
 		c.http = *config.HTTPClient
 	} else if c.http.Transport, err = newTransport(hasTLS); err != nil {
 		return nil, err
+	} else {
+		c.callSlots = make(chan struct{}, maxCalls)
 	}
 
 	// A replica never redirects, and a redirect could take the token to a URL without TLS.
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+	c.lifetime, c.endLifetime = context.WithCancel(context.Background())
+	c.router.probe = c.sendProbe
 	return c, nil
 }
 
-func environmentToken() (string, error) {
-	token := os.Getenv("LOCKSTEP_TOKEN")
-	if path := os.Getenv("LOCKSTEP_TOKEN_FILE"); path != "" {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return "", fmt.Errorf("LOCKSTEP_TOKEN_FILE: %w", err)
-		}
-		token = strings.TrimPrefix(string(text), "\ufeff")
+// CloseClient ends the calls under way, and closes the connections, except those of Config.HTTPClient. Later calls get
+// ErrRefused.
+func (c *Client) CloseClient() {
+	c.endLifetime()
+	if c.callSlots != nil {
+		c.http.CloseIdleConnections()
 	}
-	return strings.TrimSpace(token), nil
 }
 
 func newTransport(hasTLS bool) (*http.Transport, error) {
-	t := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute}
+	// net/http goes on with a connection whose request has been canceled, so only these timeouts free its socket.
+	t := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSHandshakeTimeout: connectTimeout,
+		MaxIdleConnsPerHost: maxCalls,
+		IdleConnTimeout:     time.Minute,
+	}
 	path := os.Getenv("LOCKSTEP_CA")
 	if path == "" || !hasTLS {
 		return t, nil

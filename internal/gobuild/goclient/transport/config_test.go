@@ -1,15 +1,23 @@
 package transport
 
 import (
+	"bufio"
+	"context"
 	"encoding/pem"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
@@ -72,4 +80,113 @@ func TestInvalidConfig(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+}
+
+func TestTokenFileIsReadAgainAfterADenial(t *testing.T) {
+	var wanted atomic.Value
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := responses["ok"]
+		switch token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "); {
+		case token == "reader":
+			answer = responses["forbidden"]
+		case token != wanted.Load():
+			answer = responses["forbidden"]
+			answer.code = http.StatusUnauthorized
+		}
+		w.WriteHeader(answer.code)
+		fmt.Fprint(w, answer.body)
+	}))
+	defer server.Close()
+	file := filepath.Join(testfiles.Write(t, map[string]string{"token": "reader"}), "token")
+	t.Setenv("LOCKSTEP_TOKEN_FILE", file)
+	c := newClient(t, Config{URLs: []string{server.URL}, HTTPClient: server.Client()})
+
+	for _, step := range []struct {
+		inFile, accepted string
+		want             error
+	}{
+		{inFile: "reader", accepted: "first", want: ErrRefused},
+		{inFile: "first\n", accepted: "first"},
+		{inFile: "second", accepted: "second"},
+		{inFile: "", accepted: "third", want: ErrRefused},
+		{inFile: "", accepted: "second"}, // an empty file has not replaced the token
+	} {
+		if err := os.WriteFile(file, []byte(step.inFile), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		wanted.Store(step.accepted)
+		checkOutcome(t, c.query(t.Context(), "M", []any{}), step.want)
+	}
+}
+
+// serveInMemory makes h answer the default transport of c, and returns the count of open connections.
+func serveInMemory(t *testing.T, c *Client, h func(net.Conn)) *atomic.Int64 {
+	var open atomic.Int64
+	transport := c.http.Transport.(*http.Transport)
+	transport.Proxy = nil
+	transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		open.Add(1)
+		go func() {
+			h(far)
+			far.Close()
+			open.Add(-1)
+		}()
+		return near, nil
+	}
+	t.Cleanup(c.CloseClient)
+	return &open
+}
+
+func TestAbandonedHandshakesTimeOut(t *testing.T) {
+	clearEnvironment(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(t, Config{URLs: []string{"https://a"}})
+		open := serveInMemory(t, c, func(conn net.Conn) { io.Copy(io.Discard, conn) })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		checkOutcome(t, c.query(ctx, "M", []any{}), ErrRefused)
+
+		if time.Sleep(time.Minute); open.Load() != 0 {
+			t.Error("the connection is still open")
+		}
+	})
+}
+
+// Slow calls take all slots. The probes then need another connection, or the replica would seem to be frozen.
+func TestConnectionsAreBoundedAndClosed(t *testing.T) {
+	clearEnvironment(t)
+	synctest.Test(t, func(t *testing.T) {
+		const callers = 3 * maxCalls
+		var calls atomic.Int64
+		c := newClient(t, Config{URLs: []string{"http://a", "http://b"}})
+		open := serveInMemory(t, c, func(conn net.Conn) {
+			for reader := bufio.NewReader(conn); ; {
+				r, err := http.ReadRequest(reader)
+				if err != nil {
+					return
+				}
+				if io.Copy(io.Discard, r.Body); r.Method == http.MethodPost {
+					calls.Add(1)
+					time.Sleep(5 * time.Second)
+				}
+				body := responses["ok"].body
+				fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
+			}
+		})
+
+		var done sync.WaitGroup
+		for range callers {
+			done.Go(func() { checkOutcome(t, c.query(t.Context(), "M", []any{}), nil) })
+		}
+		if time.Sleep(4 * time.Second); open.Load() > maxCalls+1 {
+			t.Errorf("%d connections are open", open.Load())
+		}
+		done.Wait()
+
+		c.CloseClient()
+		if synctest.Wait(); open.Load() != 0 || calls.Load() != callers {
+			t.Errorf("%d connections stay open, after %d attempts", open.Load(), calls.Load())
+		}
+	})
 }

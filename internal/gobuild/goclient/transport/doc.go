@@ -2,5 +2,11 @@
 // files into the client, so no program imports it; it is a package so that it can be compiled and tested.
 //
 // The code must compile in any user's module. So it imports only the standard library, and uses nothing that is newer
-// than Go 1.21. Client has no exported method: all such names are the program's.
+// than Go 1.21. It avoids min, max and clear, which a package that the client joins may declare itself.
+//
+// The exported methods of Client are the program's, and CloseClient. The generator renames that one and all private
+// names where they would clash with the user's, so no identifier may be both the client's and the standard library's.
+//
+// A call runs on its caller's goroutine. Probes run on timers of the replicaRouter, at most one for each replica, and
+// only while a replica owes a response, a call is being retried, or another replica may be the leader.
 package transport

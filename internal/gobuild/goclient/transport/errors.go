@@ -17,6 +17,8 @@ var (
 	ErrResultLost = errors.New("the result is lost")
 )
 
+var errClientClosed = errors.New("the client is closed")
+
 // MethodError is an error that the method has returned. The method's changes stay.
 type MethodError struct {
 	text  string

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -18,6 +19,8 @@ const (
 	firstTimeout = 10 * time.Second // of an attempt; it doubles whenever it has passed
 	firstPause   = 10 * time.Millisecond
 	longestPause = 500 * time.Millisecond
+	// longestSessionPause bounds the mean pause before a call replaces an expired session.
+	longestSessionPause = 2 * time.Second
 )
 
 // response is the result of one attempt.
@@ -29,9 +32,10 @@ type response struct {
 	Session uint64
 	Status  string // empty unless the replicas have agreed on the outcome
 
-	code     int // the HTTP status, or 0
-	identity string
-	cause    error // of an outcome other than ok
+	code      int // the HTTP status, or 0
+	header    http.Header
+	isForeign bool  // the response is not a replica's
+	cause     error // of an outcome other than ok
 }
 
 // endsSession reports whether the session has expired, or is another cluster's. This attempt has then not run.
@@ -48,68 +52,82 @@ func (r *response) isFinal() bool {
 // isDenial reports whether waiting will not help at this URL: TLS or the token is wrong, or it is not a replica's.
 func (r *response) isDenial() bool {
 	var untrusted *tls.CertificateVerificationError
-	isForeign := r.Outcome == "unknown" && r.Status == "" && r.code >= 300 && r.code < 408
-	return r.code == http.StatusUnauthorized || isForeign || errors.As(r.cause, &untrusted) ||
+	isWrongURL := r.isForeign && r.code >= 300 && r.code < 408
+	return r.code == http.StatusUnauthorized || isWrongURL || errors.As(r.cause, &untrusted) ||
 		errors.Is(r.cause, http.ErrSchemeMismatch)
 }
 
 // send repeats a request at one replica after the other, until a response is final or ctx ends. It returns the last
 // response, and reports whether the outcome of any attempt is unclear.
 func (c *Client) send(ctx context.Context, path string, header http.Header, body []byte) (r *response, unclear bool) {
-	timeout, pause, denials := firstTimeout, firstPause, 0
+	timeout, denials := firstTimeout, 0
 	var cause error
-	for i := c.current.Load(); ; {
-		attempt, cancel := context.WithTimeout(ctx, timeout)
-		r = c.post(attempt, c.replicas[i], path, header, body)
-		if attempt.Err() != nil {
+	to, isScout := c.router.first(c.http.Transport)
+	for pause := firstPause; ; pause = doubled(pause, longestPause) {
+		token := c.credentials.of(to)
+		a := c.router.begin(ctx, to, timeout, isScout)
+		r = c.post(a.ctx, to.url, path, withToken(header, token), body)
+		if timedOut := c.router.end(a, r); timedOut && !isScout {
 			timeout *= 2
 		}
-		cancel()
 
-		unclear = unclear || r.Outcome == "unknown" && !r.endsSession()
+		unclear = unclear || (r.Outcome == "unknown" && !r.endsSession())
 		if denials++; !r.isDenial() {
 			denials = 0
 		}
-		if r.isFinal() || denials == len(c.replicas) {
+		blamesToken := r.code == http.StatusUnauthorized || r.code == http.StatusForbidden
+		if blamesToken && to.getsToken && c.credentials.reload() != token {
+			denials = 0
+		} else if r.isFinal() || denials == len(c.router.replicas) {
 			return r, unclear
 		}
 
 		if ctx.Err() == nil || cause == nil { // an interrupted attempt explains less than the one before
 			cause = r.cause
 		}
-		next := (i + 1) % uint32(len(c.replicas))
-		c.current.CompareAndSwap(i, next)
-		i = next
-
-		select {
-		case <-ctx.Done():
-			r.cause = fmt.Errorf("%w, after: %w", ctx.Err(), cause)
+		if err := sleepFor(ctx, pause); err != nil {
+			r.cause = fmt.Errorf("%w, after: %w", err, cause)
 			return r, unclear
-		case <-time.After(pause):
 		}
-		if pause *= 2; pause > longestPause {
-			pause = longestPause
-		}
+		to = c.router.after(a)
+		isScout = false
 	}
 }
 
-// post makes one attempt.
-func (c *Client) post(ctx context.Context, to replica, path string, header http.Header, body []byte) *response {
+// sleepFor returns after a pause, or with an error once ctx has ended.
+func sleepFor(ctx context.Context, pause time.Duration) error {
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+
+	if context.Cause(ctx) == errClientClosed {
+		return errClientClosed
+	}
+	return ctx.Err()
+}
+
+func doubled(pause, limit time.Duration) time.Duration {
+	if 2*pause > limit {
+		return limit
+	}
+	return 2 * pause
+}
+
+// post makes one attempt at the replica whose URL is base.
+func (c *Client) post(ctx context.Context, base, path string, header http.Header, body []byte) *response {
 	var dialing, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialing.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.url+"/v2/json/"+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+path, bytes.NewReader(body))
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return &response{Outcome: "refused", cause: err}
 	}
-	for name, values := range header {
-		request.Header[name] = values
-	}
-	if to.token != "" {
-		request.Header.Set("Authorization", "Bearer "+to.token)
-	}
+	request.Header = header
 
 	// A RoundTripper that does not trace its connections may always have sent the request.
 	answer, err := c.http.Do(request)
@@ -122,13 +140,43 @@ func (c *Client) post(ctx context.Context, to replica, path string, header http.
 
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
-		return &response{Outcome: "unknown", cause: fmt.Errorf("read the response of %s: %w", to.url, err)}
+		return &response{Outcome: "unknown", cause: fmt.Errorf("read the response of %s: %w", base, err)}
 	}
-	r := &response{code: answer.StatusCode, identity: answer.Header.Get("Lockstep-Identity")}
+	r := &response{code: answer.StatusCode, header: answer.Header}
 	if json.Unmarshal(text, r) != nil || r.Outcome == "" {
-		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", to.url, answer.Status, text)
-		return &response{Outcome: "unknown", code: answer.StatusCode, cause: err}
+		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", base, answer.Status, text)
+		return &response{Outcome: "unknown", code: answer.StatusCode, isForeign: true, cause: err}
 	}
-	r.cause = errors.New(r.Error)
+
+	// That advice is about one attempt. After an unclear one, calling again could run the update twice.
+	r.cause = errors.New(strings.TrimSuffix(r.Error, "; try again"))
 	return r
+}
+
+// sendProbe returns the header of a replica's response to a request that does not wait for the program.
+func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error) {
+	ctx, cancel := context.WithTimeout(c.lifetime, probeTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, to.url+"/v1/roots?max=1", nil)
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return nil, err
+	}
+	request.Header = withToken(nil, c.credentials.of(to))
+
+	// A probe must not wait for the connection of a slow call.
+	if bounded, ok := t.(*http.Transport); ok && bounded.MaxConnsPerHost > 0 {
+		unbounded := bounded.Clone()
+		unbounded.MaxConnsPerHost = 0
+		unbounded.DisableKeepAlives = true
+		t = unbounded
+	}
+
+	prober := http.Client{Transport: t, CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
+	answer, err := prober.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	_, _ = io.Copy(io.Discard, answer.Body) // so that the connection can be used again
+	return answer.Header, nil
 }

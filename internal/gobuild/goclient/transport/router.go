@@ -1,0 +1,298 @@
+package transport
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	quietTime    = 500 * time.Millisecond // without a response from a replica that owes one, before it is probed
+	probeTimeout = 1500 * time.Millisecond
+	avoidTime    = 10 * time.Second // after a replica has failed
+	seekPause    = time.Second      // before a replica is asked again whether it leads
+	scoutTimeout = time.Second
+)
+
+// replicaRouter chooses the replica for each attempt. It prefers the leader, since a follower must forward each call,
+// and takes the attempts away from a replica that has fallen silent.
+type replicaRouter struct {
+	replicas []*replica
+	// probe asks a replica for any response.
+	probe func(http.RoundTripper, *replica) (http.Header, error)
+
+	mu       sync.Mutex        // also guards the replicas
+	current  *replica          // where calls begin
+	probeVia http.RoundTripper // nil if the client sends no probes
+	scout    *replica          // or nil; without probes, the next call begins there, to learn whether it leads
+}
+
+// replica is what a client knows about one of its URLs.
+type replica struct {
+	url       string
+	getsToken bool
+
+	id       string // of the node that has answered last
+	askedFor string // the ID of the leader that it is known not to be, or is being asked about
+	askedAt  time.Time
+	failedAt time.Time
+	isSilent bool // its last failure was silence, and it has not answered since
+
+	attempts   map[*callAttempt]bool // under way
+	quietSince time.Time             // since when it owes a response and has sent none, or zero
+	isWatched  bool                  // a call of check is due, or running
+}
+
+func (r *replica) hasJustFailed() bool { return time.Since(r.failedAt) < avoidTime }
+
+// callAttempt is one request of a call.
+type callAttempt struct {
+	to      *replica
+	isScout bool
+	caller  context.Context
+	ctx     context.Context // of the request
+	cancel  context.CancelFunc
+	silence error // why the router has canceled it, or nil
+}
+
+// first returns the replica for the first attempt of a request that goes through t.
+func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+
+	// A test may replace the default at any time. Any other RoundTripper than these may be a mock that expects only calls.
+	if t == nil {
+		t = http.DefaultTransport
+	}
+	rr.probeVia = nil
+	switch t.(type) {
+	case *http.Transport, interface{ AcceptsLockstepProbes() }:
+		if len(rr.replicas) > 1 {
+			rr.probeVia = t
+		}
+	}
+
+	if to = rr.scout; to != nil {
+		rr.scout = nil
+		return to, true
+	}
+	return rr.current, false
+}
+
+// after returns the replica for the attempt that follows a.
+func (rr *replicaRouter) after(a *callAttempt) *replica {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	if a.isScout {
+		return rr.current
+	}
+	rr.probeSilent()
+	to, _ := rr.successor(a.to)
+	return to
+}
+
+// successor returns the next replica in turn that has not just been silent, which may be from itself. If there is none,
+// it returns the very next one, and false.
+func (rr *replicaRouter) successor(from *replica) (_ *replica, found bool) {
+	at, n := slices.Index(rr.replicas, from), len(rr.replicas)
+	for i := 1; i <= n; i++ {
+		if r := rr.replicas[(at+i)%n]; !r.isSilent || !r.hasJustFailed() {
+			return r, true
+		}
+	}
+	return rr.replicas[(at+1)%n], false
+}
+
+// begin starts an attempt. The caller must end it.
+func (rr *replicaRouter) begin(ctx context.Context, to *replica, timeout time.Duration, isScout bool) *callAttempt {
+	if isScout { // it must leave the call enough time for the current replica
+		timeout = scoutTimeout
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 4*timeout {
+			timeout = time.Until(deadline) / 4
+		}
+	}
+	a := &callAttempt{to: to, isScout: isScout, caller: ctx}
+	a.ctx, a.cancel = context.WithTimeout(ctx, timeout)
+
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	if to.attempts == nil {
+		to.attempts = map[*callAttempt]bool{}
+	}
+	to.attempts[a] = true
+	if to.quietSince.IsZero() && ctx.Err() == nil {
+		to.quietSince = time.Now()
+	}
+	rr.watch(to, quietTime)
+	return a
+}
+
+// end learns from the result of an attempt, and reports whether the attempt has used up its time.
+func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
+	defer a.cancel()
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	to := a.to
+	delete(to.attempts, a)
+
+	switch {
+	case r.code != 0:
+		to.heard(r.header)
+		rr.judge(to, r)
+	case a.silence != nil:
+		r.cause = a.silence
+	case a.ctx.Err() == nil: // the connection has failed
+		to.resetQuiet()
+		rr.fail(to)
+	case a.isScout && a.caller.Err() == nil:
+		to.resetQuiet()
+		rr.fail(to)
+	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
+		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
+		rr.failSilent(to)
+	}
+	return a.ctx.Err() == context.DeadlineExceeded
+}
+
+// judge moves the calls after a response of a replica, if they have a better place.
+func (rr *replicaRouter) judge(from *replica, r *response) {
+	switch {
+	case r.isDenial() || r.isForeign:
+		rr.fail(from)
+	case r.isFinal() || r.code == http.StatusTooManyRequests: // a follower would only forward to the busy leader
+		rr.seekLeader(from, r.header)
+	default:
+		rr.leave(from)
+	}
+}
+
+// heard notes that r has responded.
+func (r *replica) heard(header http.Header) {
+	r.id = header.Get("Lockstep-Node")
+	r.isSilent = false
+	r.resetQuiet()
+}
+
+func (r *replica) resetQuiet() {
+	r.quietSince = time.Time{}
+	if len(r.attempts) > 0 {
+		r.quietSince = time.Now()
+	}
+}
+
+func (rr *replicaRouter) leave(r *replica) {
+	if rr.current == r {
+		rr.current, _ = rr.successor(r)
+	}
+}
+
+func (rr *replicaRouter) fail(r *replica) {
+	r.failedAt = time.Now()
+	r.askedFor = ""
+	rr.leave(r)
+}
+
+func (rr *replicaRouter) failSilent(r *replica) {
+	r.isSilent = true
+	r.resetQuiet()
+	rr.fail(r)
+}
+
+// seekLeader moves the calls to from if its response says that it leads. Otherwise it asks a replica that may: a URL
+// can be a host name or a proxy, so only a response tells which node is behind it.
+func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
+	leader := header.Get("Lockstep-Leader")
+	if leader == "" {
+		return
+	}
+	if leader == from.id {
+		rr.current = from
+		return
+	}
+
+	from.askedFor = leader
+	var likely *replica
+	for _, r := range rr.replicas {
+		if r != from && (r.id == leader || (likely == nil && r.askedFor != leader && !r.hasJustFailed())) {
+			likely = r
+		}
+	}
+	if likely == nil || likely.hasJustFailed() || time.Since(likely.askedAt) < seekPause {
+		return
+	}
+
+	likely.askedFor = leader
+	likely.askedAt = time.Now()
+	if rr.probeVia != nil {
+		rr.probeNow(likely)
+	} else {
+		rr.scout = likely
+	}
+}
+
+// watch has r checked after a delay, unless a check is due anyway.
+func (rr *replicaRouter) watch(r *replica, delay time.Duration) {
+	if rr.probeVia != nil && !r.isWatched {
+		r.isWatched = true
+		time.AfterFunc(delay, func() { rr.check(r) })
+	}
+}
+
+func (rr *replicaRouter) probeNow(r *replica) {
+	if r.quietSince.IsZero() {
+		r.quietSince = time.Now().Add(-quietTime)
+	}
+	rr.watch(r, 0)
+}
+
+// probeSilent probes the replicas that a call in trouble would skip, so that they get their turn once they answer.
+func (rr *replicaRouter) probeSilent() {
+	for _, r := range rr.replicas {
+		if r.isSilent && rr.probeVia != nil {
+			rr.probeNow(r)
+		}
+	}
+}
+
+// check probes r if it has been quiet. So there is one probe for all calls, and a slow method causes no new attempt.
+func (rr *replicaRouter) check(r *replica) {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+
+	since, via := r.quietSince, rr.probeVia
+	if isDue := !since.IsZero() && time.Since(since) >= quietTime; isDue && via != nil {
+		rr.mu.Unlock()
+		header, err := rr.probe(via, r)
+		rr.mu.Lock()
+
+		if err == nil {
+			r.heard(header)
+			rr.seekLeader(r, header)
+		} else if r.quietSince.Equal(since) { // no call has had a response either
+			rr.failSilent(r)
+			rr.abandon(r, err)
+		}
+	}
+
+	r.isWatched = false
+	if !r.quietSince.IsZero() {
+		rr.watch(r, quietTime-time.Since(r.quietSince))
+	}
+}
+
+// abandon cancels the attempts at a silent replica, unless all others are silent too: the network may only be slow.
+func (rr *replicaRouter) abandon(r *replica, why error) {
+	if _, found := rr.successor(r); !found && len(r.attempts) > 0 {
+		rr.probeSilent()
+		return
+	}
+	for a := range r.attempts {
+		a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
+		a.cancel()
+	}
+	r.attempts = nil
+	r.resetQuiet()
+}

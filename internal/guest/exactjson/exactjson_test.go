@@ -1,0 +1,111 @@
+package exactjson
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/big"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Package valuetest has the property test. These are the forms, which clients and stored calls rely on.
+
+// tag is a string whose text differs from it.
+type tag string
+
+func (t tag) MarshalText() ([]byte, error) { return []byte("#" + t), nil }
+
+func (t *tag) UnmarshalText(text []byte) error {
+	*t = tag(strings.TrimPrefix(string(text), "#"))
+	return nil
+}
+
+type checked struct{ Name string }
+
+func (*checked) UnmarshalJSON([]byte) error { return nil }
+
+type inner struct{ Name, Hidden string }
+
+type outer struct {
+	inner
+	Hidden string
+	Up     *outer `json:"-"`
+}
+
+var localMeanTime = time.FixedZone("LMT", -17762)
+
+func pointerToCopy(v any) any { return pointerTo(reflect.ValueOf(v)) }
+
+func TestForms(t *testing.T) {
+	cyclic := &outer{inner: inner{Name: "\xff"}, Hidden: "a"}
+	cyclic.Up = cyclic
+
+	for _, c := range []struct {
+		value   any
+		want    string
+		differs bool // after the way back, for reflect.DeepEqual
+	}{
+		{value: "<é\ufffd", want: "\"\\u003cé\ufffd\""},
+		{value: "a\xff\"\ufffd\n\\udc80", want: "\"a\\udcff\\u0022\ufffd\\u000a\\u005cudc80\""},
+		{value: map[string]int{"k\xff": 1, "k\xfe": 2}, want: `{"k\udcfe":2,"k\udcff":1}`},
+		{value: []any{"\x80", map[string]any{"\x81": true}}, want: `["\udc80",{"\udc81":true}]`},
+		{value: map[int][1]big.Int{-1: {*big.NewInt(7)}}, want: `{"-1":[7]}`},
+		{value: map[tag]tag{"a": "\ufffd"}, want: "{\"#a\":\"#\ufffd\"}"},
+		{value: json.RawMessage(`"\udcff\ufffd"`), want: `"\udcff\ufffd"`},
+		{value: time.Time{}.In(localMeanTime), want: `"0001-01-01T00:00:00Z"`, differs: true},
+		{value: cyclic, want: `{"Hidden":"a","Name":"\udcff"}`, differs: true},
+	} {
+		text, err := Marshal(pointerToCopy(c.value))
+		if string(text) != c.want {
+			t.Errorf("%#v is written as %s (%v), want %s", c.value, text, err, c.want)
+		}
+
+		back := reflect.New(reflect.TypeOf(c.value))
+		if err := json.Unmarshal(text, back.Interface()); err != nil {
+			t.Fatal(err)
+		}
+		if Restore(text, back.Interface()); !c.differs && !reflect.DeepEqual(back.Elem().Interface(), c.value) {
+			t.Errorf("%s is read as %#v", text, back.Elem())
+		}
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	type quoted struct {
+		S string `json:",string"`
+	}
+	at := time.Unix(0, 0)
+	for _, c := range []struct {
+		value any
+		want  string
+	}{
+		{value: tag("\xff\ufffd"), want: "a string in exactjson.tag is not UTF-8"},
+		{value: map[tag]int{"\xff": 1}, want: "a string in exactjson.tag is not UTF-8"},
+		{value: []checked{{Name: "\xff"}}, want: "a string in exactjson.checked is not UTF-8"},
+		{value: quoted{S: "\xff"}, want: "a string in exactjson.quoted is not UTF-8"},
+		{value: map[time.Time]int{at.UTC(): 1, at.In(time.FixedZone("GMT", 0)): 2}, want: "two keys of a map[time.Time]int"},
+	} {
+		if text, err := Marshal(pointerToCopy(c.value)); !strings.HasPrefix(fmt.Sprint(err), c.want) {
+			t.Errorf("%#v is written as %s (%v), want the error %s", c.value, text, err, c.want)
+		}
+	}
+}
+
+// Other writers of JSON may use pairs of surrogates, white space, other cases and repeated names.
+func TestRestoreOfOtherWriters(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"Name": "\ud800\udc80\udc80\/"}`:             "\U00010080\x80/",
+		` { "Hidden" : "" , "name" : "\udcff\udc00" }`: "\xff\ufffd",
+		`{"Name":"\udcff","Name":"a"}`:                 "a",
+	} {
+		var got outer
+		if err := json.Unmarshal([]byte(text), &got); err != nil {
+			t.Fatal(err)
+		}
+		if Restore([]byte(text), &got); got.Name != want {
+			t.Errorf("%s is read as %q, want %q", text, got.Name, want)
+		}
+	}
+}
