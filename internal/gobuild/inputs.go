@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
 )
 
 // InputVariables are the environment variables that can change what the go command builds.
@@ -20,14 +21,45 @@ var InputVariables = []string{"GO111MODULE", "GOENV", "GOEXPERIMENT", "GOFIPS140
 
 // Inputs returns the files and directories, outside the standard library, that the build of the package in dir depends
 // on. Some do not exist, and would change the build if they did.
-func Inputs(ctx context.Context, dir string, f Flags) (paths []string, err error) {
-	if dir, err = filepath.Abs(dir); err != nil {
-		return nil, err
-	}
+func Inputs(ctx context.Context, dir string, f Flags) ([]string, error) {
 	in := inputs{}
+	_, err := in.addBuild(ctx, dir, f)
+	for _, input := range slices.Collect(maps.Keys(in)) {
+		if input.Embed != "" {
+			delete(in, input)
+			in.addEmbedDirs(input.Path, strings.TrimPrefix(input.Embed, "all:"))
+		}
+	}
+
+	var paths []string
+	for input := range in {
+		paths = append(paths, input.Path)
+	}
+	slices.Sort(paths)
+	return paths, err
+}
+
+// EditableInputs is like Inputs, without the files in the module cache, which never change. It returns the embed
+// patterns in place of the directories that they search. The order is unspecified.
+func EditableInputs(ctx context.Context, dir string) ([]filestamp.Input, error) {
+	in := inputs{}
+	modCache, err := in.addBuild(ctx, dir, Flags{})
+	isCached := func(input filestamp.Input) bool { return modCache != "" && isWithin(input.Path, modCache) }
+	return slices.DeleteFunc(slices.Collect(maps.Keys(in)), isCached), err
+}
+
+// inputs is a set of inputs with absolute paths.
+type inputs map[filestamp.Input]bool
+
+// addBuild adds the inputs of the package in dir, and returns the directory of the module cache, or "".
+func (in inputs) addBuild(ctx context.Context, dir string, f Flags) (modCache string, err error) {
+	if dir, err = filepath.Abs(dir); err != nil {
+		return "", err
+	}
 	_, err = withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, f, func(ctx context.Context) error {
 			s := settingsOf(ctx)
+			modCache = s.modCache
 			if syntax := s.scanForFSM(dir); syntax.HasTag || syntax.Type != "" {
 				if err := in.addPackages(ctx, dir); err != nil {
 					return err
@@ -40,28 +72,13 @@ func Inputs(ctx context.Context, dir string, f Flags) (paths []string, err error
 			return in.addConfiguration(ctx, dir)
 		})
 	})
-	return slices.Sorted(maps.Keys(in)), err
+	return modCache, err
 }
-
-// EditableInputs is like Inputs, without the files in the module cache, which never change.
-func EditableInputs(ctx context.Context, dir string) ([]string, error) {
-	paths, err := Inputs(ctx, dir, Flags{})
-	var env struct{ GOMODCACHE string }
-	if readGoJSON(ctx, dir, &env, "env", "-json", "GOMODCACHE") != nil || env.GOMODCACHE == "" {
-		return paths, err
-	}
-
-	prefix := filepath.Clean(env.GOMODCACHE) + string(filepath.Separator)
-	return slices.DeleteFunc(paths, func(path string) bool { return strings.HasPrefix(path, prefix) }), err
-}
-
-// inputs is a set of absolute paths.
-type inputs map[string]bool
 
 func (in inputs) add(paths ...string) {
 	for _, path := range paths {
 		if filepath.IsAbs(path) { // the go command prints "" or "off" for a file that is not used
-			in[path] = true
+			in[filestamp.Input{Path: path}] = true
 		}
 	}
 }
@@ -104,7 +121,7 @@ func (in inputs) addPackages(ctx context.Context, dir string) error {
 			in.add(filepath.Join(p.Dir, name))
 		}
 		for _, pattern := range p.EmbedPatterns {
-			in.addEmbedDirs(p.Dir, strings.TrimPrefix(pattern, "all:"))
+			in[filestamp.Input{Path: p.Dir, Embed: pattern}] = true
 		}
 		if p.Module.Dir != "" { // a vendored package has none
 			in.addAbove(p.Dir, p.Module.Dir, "go.mod") // a new one would move the package to another module

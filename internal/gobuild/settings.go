@@ -19,6 +19,8 @@ type settings struct {
 	goVersion string
 	// experiment is the user's GOEXPERIMENT.
 	experiment string
+	// modCache is GOMODCACHE, or "" if go env fails.
+	modCache string
 	// directRoot, unless it is "", is the GOROOT whose go command runs for the target, in place of that in PATH.
 	directRoot string
 	// goPath, unless it is "", is the go command for all platforms.
@@ -94,6 +96,7 @@ func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error
 		return s, nil // go list fails too, and explains why
 	}
 	s.goVersion = env.GOVERSION
+	s.modCache = env.GOMODCACHE
 	s.experiment = cmp.Or(f.Experiment, env.GOEXPERIMENT)
 
 	flags := parseFlags(slices.Concat(splitQuoted(env.GOFLAGS), f.Args))
@@ -211,10 +214,11 @@ func isSameFile(a, b string) bool {
 }
 
 // goEnv is a part of the output of go env.
-type goEnv struct{ GOFLAGS, GOMOD, GOWORK, GOENV, GOVERSION, GOEXPERIMENT string }
+type goEnv struct{ GOFLAGS, GOMOD, GOWORK, GOENV, GOVERSION, GOEXPERIMENT, GOMODCACHE string }
 
 func readGoEnv(ctx context.Context, dir string) (env goEnv, err error) {
-	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOFLAGS", "GOMOD", "GOWORK", "GOENV", "GOVERSION", "GOEXPERIMENT")
+	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOFLAGS", "GOMOD", "GOWORK", "GOENV", "GOVERSION", "GOEXPERIMENT",
+		"GOMODCACHE")
 	if env.GOWORK == "off" {
 		env.GOWORK = ""
 	}

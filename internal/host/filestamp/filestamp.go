@@ -8,18 +8,26 @@ import (
 	"strings"
 )
 
+// Input is a file or directory that a build reads. It need not exist.
+type Input struct {
+	Path string
+	// Embed, unless it is "", is a //go:embed pattern of the package in Path. The input is then the set of names that
+	// it matches, without the contents of those files.
+	Embed string
+}
+
 // Watch follows the inputs of a build. It is not safe for concurrent use.
 type Watch struct {
-	list func() []string
+	list func() []Input
 	// marked has the stamps from before the last build, and seen those of the last poll.
 	marked, seen stamps
 	// isStale is set once the last build is known to be out of date, even if the change has been undone since.
 	isStale bool
 }
 
-// NewWatch returns a Watch of the files and directories that list returns, which need not exist. A path stays watched
-// once it has been listed, since an error in the source can hide inputs. The first Poll asks for a build.
-func NewWatch(list func() []string) *Watch {
+// NewWatch returns a Watch of the inputs that list returns. An input stays watched once it has been listed, since an
+// error in the source can hide inputs. The first Poll asks for a build.
+func NewWatch(list func() []Input) *Watch {
 	return &Watch{list: list, marked: stamps{}, isStale: true}
 }
 
@@ -34,9 +42,9 @@ func (w *Watch) Mark() {
 
 // Extend lists the inputs again, and reports whether any are new. Those count as changed.
 func (w *Watch) Extend() (grown bool) {
-	for _, path := range w.list() {
-		if _, isKnown := w.marked[path]; !isKnown {
-			w.marked[path] = ""
+	for _, input := range w.list() {
+		if _, isKnown := w.marked[input]; !isKnown {
+			w.marked[input] = ""
 			grown = true
 		}
 	}
@@ -56,21 +64,25 @@ func (w *Watch) Poll() bool {
 	return w.HasChanged() && maps.Equal(w.seen, last)
 }
 
-// stamps has a stamp for each path.
-type stamps map[string]string
+// stamps has a stamp for each input.
+type stamps map[Input]string
 
-// again returns the current stamps of the same paths.
+// again returns the current stamps of the same inputs.
 func (s stamps) again() stamps {
 	now := stamps{}
-	for path := range s {
-		now[path] = stamp(path)
+	for input := range s {
+		now[input] = input.stamp()
 	}
 	return now
 }
 
 // stamp returns a text that changes with each edit of a file, and with each new or removed entry of a directory.
-func stamp(path string) string {
-	info, err := os.Stat(path)
+func (in Input) stamp() string {
+	if in.Embed != "" {
+		return strings.Join(embedded(in.Path, in.Embed), "\x00")
+	}
+
+	info, err := os.Stat(in.Path)
 	switch {
 	case err != nil:
 		return err.Error()
@@ -79,7 +91,7 @@ func stamp(path string) string {
 	}
 
 	// A directory's own time also changes with each temporary file of an editor.
-	entries, err := os.ReadDir(path)
+	entries, err := os.ReadDir(in.Path)
 	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
 		name := e.Name()
 		return strings.ContainsAny(name[:1], ".#") || strings.HasSuffix(name, "~") || strings.HasSuffix(name, "_test.go")

@@ -10,6 +10,13 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
+func inputsOf(paths ...string) (inputs []Input) {
+	for _, path := range paths {
+		inputs = append(inputs, Input{Path: path})
+	}
+	return inputs
+}
+
 func TestChanges(t *testing.T) {
 	write := func(name string) func() error {
 		return func() error { return os.WriteFile(name, []byte("new"), 0o644) }
@@ -36,7 +43,7 @@ func TestChanges(t *testing.T) {
 		if err := os.Chtimes("a.go", then, then); err != nil {
 			t.Fatal(err)
 		}
-		w := NewWatch(func() []string { return []string{".", "a.go", filepath.Join("sub", "go.work")} })
+		w := NewWatch(func() []Input { return inputsOf(".", "a.go", filepath.Join("sub", "go.work")) })
 		w.Mark()
 		if err := test.change(); err != nil {
 			t.Fatal(err)
@@ -56,11 +63,11 @@ func TestNoEditIsMissed(t *testing.T) {
 		}
 	}
 	afterList := func() {}
-	w := NewWatch(func() []string {
+	w := NewWatch(func() []Input {
 		defer afterList()
 		here, _ := filepath.Glob("*.go")
 		imported, _ := filepath.Glob("lib/*/*.go")
-		return append(append(here, imported...), ".")
+		return inputsOf(append(append(here, imported...), ".")...)
 	})
 	isDue := func() bool { // the first poll may see the change, and then waits
 		w.Poll()

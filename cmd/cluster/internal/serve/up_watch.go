@@ -54,9 +54,9 @@ func (o *upOptions) watch(ctx context.Context, c *cobra.Command, known ctl.Local
 	var packages []*watched
 	dirs := o.modules.watched()
 	for _, name := range slices.Sorted(maps.Keys(dirs)) {
-		list := func() []string {
-			paths, _ := gobuild.EditableInputs(ctx, dirs[name]) // the build reports the error
-			return append(paths, dirs[name])
+		list := func() []filestamp.Input {
+			inputs, _ := gobuild.EditableInputs(ctx, dirs[name]) // the build reports the error
+			return append(inputs, filestamp.Input{Path: dirs[name]})
 		}
 		packages = append(packages, &watched{name: name, dir: dirs[name], inputs: filestamp.NewWatch(list)})
 		cli.Printf(w.out, "Watching %s: a saved edit upgrades %s.\n", dirs[name], name)
