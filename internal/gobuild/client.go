@@ -1,9 +1,12 @@
 package gobuild
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +25,35 @@ type Client struct {
 
 // Write writes the client of the package in dir, and returns its path. The warnings name the types that it lacks.
 func (c Client) Write(ctx context.Context, dir string) (path string, warnings []string, err error) {
+	return c.writeIf(ctx, dir, func() bool { return true })
+}
+
+// Refresh is like Write, but creates no file, and returns the path only if the file has changed. It calls isCurrent
+// after it has read the source, and writes nothing if that reports false.
+func (c Client) Refresh(ctx context.Context, dir string,
+	isCurrent func() bool) (path string, warnings []string, err error) {
+	file := filepath.Join(c.Dir, "client.go")
+	var old []byte
+	exists := func() bool {
+		var err error
+		old, err = os.ReadFile(file)
+		return !errors.Is(err, fs.ErrNotExist) // goclient.Write reports other errors
+	}
+	if !exists() {
+		return "", nil, nil
+	}
+
+	// The load takes long enough for the user to remove the file.
+	path, warnings, err = c.writeIf(ctx, dir, func() bool { return isCurrent() && exists() })
+	if now, _ := os.ReadFile(file); bytes.Equal(now, old) {
+		path = ""
+	}
+	return path, warnings, err
+}
+
+// writeIf loads the package in dir, and then writes its client if isWanted reports true.
+func (c Client) writeIf(ctx context.Context, dir string,
+	isWanted func() bool) (path string, warnings []string, err error) {
 	_, err = withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, Flags{}, func(ctx context.Context) error {
 			s, err := loadProgram(ctx, dir, false)
@@ -29,7 +61,7 @@ func (c Client) Write(ctx context.Context, dir string) (path string, warnings []
 				return explainFailure(ctx, dir, err)
 			}
 			p, err := s.clientProgram(c)
-			if err == nil {
+			if err == nil && isWanted() {
 				path, err = goclient.Write(p, c.Dir)
 			}
 			warnings = s.warnings

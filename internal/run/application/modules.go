@@ -59,12 +59,27 @@ func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, err
 // WriteClient writes the typed client of the Go package in dir into the directory out, and returns its path.
 func (a *App) WriteClient(ctx context.Context, dir, out string) (string, error) {
 	done := announceBuild(ctx, dir, a.slow)
-	path, warnings, err := gobuild.Client{Dir: out, Program: ModuleName(dir)}.Write(ctx, dir)
+	path, warnings, err := clientOf(dir, out).Write(ctx, dir)
 	done()
 	for _, warning := range warnings {
 		a.Warn(warning)
 	}
 	return path, err
+}
+
+// RefreshClient is like WriteClient, with the rules of gobuild.Client.Refresh.
+func (a *App) RefreshClient(ctx context.Context, dir, out string, isCurrent func() bool) (string, error) {
+	done := a.slow("generating the client of " + dir)
+	path, warnings, err := clientOf(dir, out).Refresh(ctx, dir, isCurrent)
+	done()
+	for _, warning := range warnings {
+		a.Warn(warning)
+	}
+	return path, err
+}
+
+func clientOf(dir, out string) gobuild.Client {
+	return gobuild.Client{Dir: out, Program: ModuleName(dir)}
 }
 
 // ParseModule is workload.ParseModule with advice for a plain WASI program and for a large Go package. The refusal

@@ -71,6 +71,22 @@ func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool
 	return true, o.upgradeInspected(c, m.Name, upgrade, inspection{canister: installed})
 }
 
+// IsRunning reports whether the leader has m's code under m's name. It reports false if no leader responds in time.
+func (r *Reloader) IsRunning(ctx context.Context, m *workload.Module) bool {
+	client, err := node.NewClient(node.ClientConfig{Addresses: r.Nodes, Timeout: silentAfter})
+	if err != nil {
+		return false
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, silentAfter)
+	defer cancel()
+
+	// A follower may still have the same code from an earlier upgrade.
+	s, err := client.Status(ctx, preferLeader(ctx, client, r.Nodes))
+	hasCode := func(c node.CanisterReport) bool { return c.Name == m.Name && c.Module == m.Hash.String() }
+	return err == nil && s.Role == "leader" && slices.ContainsFunc(s.Canisters, hasCode)
+}
+
 // reasonsToHold returns why a user must look at an upgrade first. An editor saves half-written code too, and the module
 // itself refuses only the losses that the source does not ask for.
 func reasonsToHold(installed, next []byte) (reasons []string) {

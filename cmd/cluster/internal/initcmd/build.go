@@ -33,7 +33,8 @@ machine without Go. The build needs ` + goversion.Range() + `, and edits none of
   func (t *T) InvariantX() error a property, which run, fuzz and chaos check
 
 --client writes a typed Go client for the package, as the file client.go in another directory. It
-replaces no file but an earlier client. The module is then written only with --out.
+replaces no file but an earlier client. The module is then written only with --out. If a
+//go:generate line has this command, "cluster up --watch" keeps the client up to date.
 
 A package with a state machine for hashicorp/raft needs no New: see docs/raft-fsm.md.
 docs/go-programs.md has the rest. Exit codes: 0 written, 3 nothing was written.`,
@@ -43,16 +44,39 @@ docs/go-programs.md has the rest. Exit codes: 0 written, 3 nothing was written.`
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error { return o.build(c, args[0]) },
 	}
-	c.Flags().StringVarP(&o.out, "out", "o", "",
-		"`file` to write (default: DIR's name with .wasm, in the current directory)")
-	c.Flags().StringVar(&o.client, "client", "", "`directory` in which to write a typed Go client")
-	c.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
+	o.register(c)
 	return c
+}
+
+// ParseClientArgs returns DIR and --client of the arguments of `cluster build`. It reports whether they are valid, and
+// ask for a client.
+func ParseClientArgs(args []string) (dir, client string, ok bool) {
+	var o buildOptions
+	c := &cobra.Command{}
+	o.register(c)
+	if c.ParseFlags(args) != nil || c.Flags().NArg() != 1 {
+		return "", "", false
+	}
+
+	dir = c.Flags().Arg(0)
+	return dir, o.client, dir != "" && o.hasClientDir()
 }
 
 type buildOptions struct {
 	out, client string
 	asJSON      bool
+}
+
+func (o *buildOptions) register(c *cobra.Command) {
+	c.Flags().StringVarP(&o.out, "out", "o", "",
+		"`file` to write (default: DIR's name with .wasm, in the current directory)")
+	c.Flags().StringVar(&o.client, "client", "", "`directory` in which to write a typed Go client")
+	c.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
+}
+
+// hasClientDir reports whether --client can be the name of a directory.
+func (o *buildOptions) hasClientDir() bool {
+	return o.client != "" && !strings.HasSuffix(o.client, ".go")
 }
 
 // built is the result of `cluster build`.
@@ -69,7 +93,7 @@ func (o *buildOptions) build(c *cobra.Command, dir string) error {
 	} else if !gobuild.IsPackage(dir) {
 		return cli.UsageError(c, fmt.Errorf("%s is a file: name the directory of a Go package", dir))
 	}
-	if c.Flags().Changed("client") && (o.client == "" || strings.HasSuffix(o.client, ".go")) {
+	if c.Flags().Changed("client") && !o.hasClientDir() {
 		return cli.UsageError(c, fmt.Errorf("--client %q: want a directory, such as ./client", o.client))
 	}
 

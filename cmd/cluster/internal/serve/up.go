@@ -67,6 +67,8 @@ or --watch.
 
 --watch upgrades a Go package at the start and after each saved edit. After a failed build or a
 refused upgrade, the old code goes on. An edit that could lose data waits for "cluster upgrade".
+Once an edit is running, --watch regenerates each existing client of the package that a line
+"//go:generate cluster build DIR --client OUT" in its module names. It does not run that line.
 
 Exit codes: 0 stopped on request or running in the background, 3 it could not start.`,
 		Example: `  cluster up --module ./locks --port 8000 --watch

@@ -13,8 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/gogenerate"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
@@ -26,6 +28,8 @@ const (
 	pollEvery = 100 * time.Millisecond
 	// relistEvery is the time between two searches for an imported package that a failed build may have lacked.
 	relistEvery = 2 * time.Second
+	// recheckEvery is the time between two checks whether the user has installed a pending module.
+	recheckEvery = time.Second
 )
 
 // watched is one Go package.
@@ -36,6 +40,10 @@ type watched struct {
 	failed time.Time
 	// isBehind is set if the user was told that the last edit is not running.
 	isBehind bool
+	// pending is the module of the last edit, if it was built but is not known to be running, and else nil.
+	pending *workload.Module
+	// checked is when the cluster was last asked whether it runs pending.
+	checked time.Time
 }
 
 // watcher upgrades the Go packages of `cluster up --watch` after each edit, one at a time.
@@ -75,6 +83,8 @@ func (o *upOptions) watch(ctx context.Context, c *cobra.Command, known ctl.Local
 			pause += 20 * time.Since(began) // a large vendor directory must not keep a processor busy
 			if isDue {
 				w.update(ctx, p)
+			} else if p.pending != nil && time.Since(p.checked) > recheckEvery {
+				w.checkPending(ctx, p)
 			}
 		}
 	}
@@ -85,6 +95,7 @@ func (w *watcher) update(ctx context.Context, p *watched) {
 	began := time.Now()
 	defer cli.SetStep(w.Command, "")
 
+	p.pending = nil
 	p.inputs.Mark()
 	m, err := w.App.ReadNamedModule(ctx, "--module", p.name+"="+p.dir)
 	if p.inputs.HasChanged() {
@@ -98,10 +109,14 @@ func (w *watcher) update(ctx context.Context, p *watched) {
 	changed := false
 	if err == nil {
 		changed, err = w.Reload(ctx, &m)
+		if err != nil {
+			p.pending = &m
+		}
 	}
 
 	switch {
 	case ctx.Err() != nil:
+		return
 	case err != nil:
 		w.report(p, err)
 	case changed:
@@ -109,7 +124,44 @@ func (w *watcher) update(ctx context.Context, p *watched) {
 	case p.isBehind:
 		cli.Printf(w.out, "%s is running this code\n", p.name)
 	}
+
 	p.isBehind = err != nil
+	if err == nil {
+		w.refreshClients(ctx, p)
+	}
+}
+
+// checkPending notices that the last edit is running after all, usually because the user has run `cluster upgrade`.
+func (w *watcher) checkPending(ctx context.Context, p *watched) {
+	isRunning := w.IsRunning(ctx, p.pending)
+	p.checked = time.Now()
+	if !isRunning {
+		return
+	}
+
+	p.pending = nil
+	p.isBehind = false
+	cli.Printf(w.out, "%s is running this code\n", p.name)
+	w.refreshClients(ctx, p)
+}
+
+// refreshClients regenerates the package's existing clients. Call it only if the last build is running. It also serves
+// an edit that leaves the module as it is, since a client has the methods' comments.
+func (w *watcher) refreshClients(ctx context.Context, p *watched) {
+	// The source may already have the next edit, which could fail or be held.
+	isCurrent := func() bool { return !p.inputs.HasChanged() }
+
+	for _, c := range gogenerate.Clients(p.dir) {
+		path, err := w.App.RefreshClient(ctx, c.Package, c.Out, isCurrent)
+		switch {
+		case path != "":
+			cli.Printf(w.out, "wrote %s\n", path)
+		case ctx.Err() != nil || !isCurrent():
+			return
+		case err != nil: // App.Warn would not repeat it for a later edit
+			cli.Println(w.Command.ErrOrStderr(), "warning:", err)
+		}
+	}
 }
 
 // report explains why an edit is not running.
