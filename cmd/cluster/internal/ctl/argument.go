@@ -65,8 +65,6 @@ type method struct {
 	show func(reply []byte) string
 	// hint is appended to the error if the canister traps or rejects with a text that blames the argument.
 	hint string
-	// isPlain is set if the reply is a codec.JSONReply.
-	isPlain bool
 }
 
 // hintUnknown is the hint for a call without an argument to a canister that has no Candid interface.
@@ -132,9 +130,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	var names map[uint32]string
 	if d != nil {
 		typed := args[1]
-		if _, known := d.Methods[args[1]]; !known && o.goPackage {
-			args[1] = gonames.Exported(args[1]) // the user may write the method's name in Go
-		}
+		args[1] = o.exportedName(d, typed)
 		m, known := d.Methods[args[1]]
 		if args[0] == fsm.ManagementCanister && (!known || o.query && !slices.Contains(m.Modes, "query")) {
 			return unknownMethod(c, args) // the canister reports the missing method
@@ -305,12 +301,7 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 	if err != nil || did == "" {
 		return nil, nil // the call itself will report the error
 	}
-	o.goPackage = metadata.IsInterface(did)
-	if o.goPackage {
-		o.names = gonames.OfInterface(did)
-		cli.SetTerms(c, goterms.Terms{name: o.names})
-	}
-	d, err := candid.Parse(did)
+	d, err := o.parseInterface(c, name, did)
 	if err != nil {
 		return nil, wording.Errorf("the interface of canister %s: %w; give another one with --did, or use "+
 			"--text or --hex", name, err)
@@ -320,6 +311,25 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 		return nil, nil
 	}
 	return d, nil
+}
+
+// parseInterface parses the interface in the module of the canister name. For a Go package, it also notes the names
+// that messages must use.
+func (o *argOptions) parseInterface(c *cobra.Command, name, did string) (*candid.Description, error) {
+	o.goPackage = metadata.IsInterface(did)
+	if o.goPackage {
+		o.names = gonames.OfInterface(did)
+		cli.SetTerms(c, goterms.Terms{name: o.names})
+	}
+	return candid.Parse(did)
+}
+
+// exportedName returns the name that d has for a method, which the user may have typed as in a Go package's source.
+func (o *argOptions) exportedName(d *candid.Description, typed string) string {
+	if _, known := d.Methods[typed]; known || !o.goPackage {
+		return typed
+	}
+	return gonames.Exported(typed)
 }
 
 // bytes returns the contents of --file, or else ARG, decoded if --hex or --base64 is set. rest is the command line

@@ -96,7 +96,7 @@ even if it is retried.
 				}
 				r, err := session.Update(ctx, args[0], args[1], m.arg)
 				return o.finish(c, outcome{what: what, canister: args[0], method: args[1],
-					response: r, err: err, show: m.show, hint: m.hint, isPlain: m.isPlain})
+					response: r, err: err, show: m.show, hint: m.hint, isPlain: a.plain})
 			})
 		},
 	}
@@ -145,7 +145,7 @@ replica that responds.
 				}
 				what := fmt.Sprintf("query %s of %s", a.names.Method(args[1]), args[0])
 				return o.finish(c, outcome{what: what, canister: args[0], method: args[1],
-					response: r, err: err, show: m.show, hint: m.hint, isPlain: m.isPlain})
+					response: r, err: err, show: m.show, hint: m.hint, isPlain: a.plain})
 			})
 		},
 	}

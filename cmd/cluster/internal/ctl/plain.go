@@ -6,14 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -30,16 +27,14 @@ func (o *argOptions) plainMethod(ctx context.Context, c *cobra.Command, client *
 		return method{}, fmt.Errorf("an earlier release has built %s: upgrade it, or leave out --plain", args[0])
 	}
 
-	o.goPackage, o.names = true, gonames.OfInterface(did)
-	cli.SetTerms(c, goterms.Terms{args[0]: o.names})
-	d, err := candid.Parse(did)
+	d, err := o.parseInterface(c, args[0], did)
 	if err != nil {
 		return method{}, fmt.Errorf("the list of methods in the module of %s is invalid: %w", args[0], err)
 	}
-	if typed := args[1]; d.Methods[typed] == nil {
-		if args[1] = gonames.Exported(typed); d.Methods[args[1]] == nil {
-			return method{}, cli.UsageError(c, o.noMethod(d, args[0], typed))
-		}
+	typed := args[1]
+	args[1] = o.exportedName(d, typed)
+	if d.Methods[args[1]] == nil {
+		return method{}, cli.UsageError(c, o.noMethod(d, args[0], typed))
 	}
 
 	var text string
@@ -53,7 +48,7 @@ func (o *argOptions) plainMethod(ctx context.Context, c *cobra.Command, client *
 		return method{}, cli.UsageError(c, fmt.Errorf("argument of %s: %w", o.names.Method(args[1]), err))
 	}
 
-	return method{arg: arg, isPlain: true, show: func(message []byte) string {
+	return method{arg: arg, show: func(message []byte) string {
 		reply, _ := codec.ParseJSONReply(message)
 		return string(reply.Text)
 	}}, nil
