@@ -52,7 +52,13 @@ func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool
 	})
 	var installed *inspectedCanister
 	if err == nil {
-		installed, err = o.inspectCanister(c, m.Name, node.NewestRound, true)
+		err = o.withHeldState(c, node.NewestRound, func(ctx context.Context, held *node.HeldState) (err error) {
+			installed, err = readCanister(ctx, held, m.Name)
+			if err == nil && installed.Module != m.Hash {
+				installed.module, err = readModule(ctx, held, installed.CanisterContents)
+			}
+			return err
+		})
 	}
 	if err != nil {
 		return false, fmt.Errorf("read the running version of %s: %w", m.Name, err)
@@ -68,7 +74,7 @@ func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool
 	defer o.endCompiling()
 	noArguments, _ := candid.Encode("()", nil) // it is valid
 	upgrade := fsm.Message{Kind: fsm.KindUpgrade, Module: m.Wasm, Arg: noArguments}
-	return true, o.upgradeInspected(c, m.Name, upgrade, inspection{canister: installed})
+	return true, o.upgradeInspected(c, m.Name, upgrade, installed)
 }
 
 // IsRunning reports whether the leader has m's code under m's name. It reports false if no leader responds in time.

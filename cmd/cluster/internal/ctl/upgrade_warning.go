@@ -24,45 +24,55 @@ const (
 	pagesPerRead   = 64 // the limit of node.HeldState.Pages
 )
 
+// uncheckedWarning precedes the error of a failed inspection.
+const uncheckedWarning = "could not check whether the upgrade discarded unsaved state or removed methods: "
+
 // upgrade sends an upgrade and, if it succeeds, warns about removed methods and discarded state. The client computes
 // that from the states before and after the upgrade; it affects neither the outcome nor the exit code.
 func (o *ClientOptions) upgrade(c *cobra.Command, name string, m fsm.Message) error {
 	before, inspectErr := o.inspectCanister(c, name, node.NewestRound, true)
-	return o.upgradeInspected(c, name, m, inspection{before, inspectErr})
-}
+	if inspectErr == nil {
+		return o.upgradeInspected(c, name, m, before)
+	}
 
-// inspection is the result of inspectCanister.
-type inspection struct {
-	canister *inspectedCanister
-	err      error
+	if _, err := o.commitUpgrade(c, name, m); err != nil {
+		return err
+	}
+	printUpgradeWarnings(c, name, []string{uncheckedWarning + inspectErr.Error()})
+	return nil
 }
 
 // upgradeInspected is upgrade for a caller that has inspected the canister and its module.
-func (o *ClientOptions) upgradeInspected(c *cobra.Command, name string, m fsm.Message, i inspection) error {
-	before, inspectErr := i.canister, i.err
+func (o *ClientOptions) upgradeInspected(c *cobra.Command, name string, m fsm.Message,
+	before *inspectedCanister) error {
+	round, err := o.commitUpgrade(c, name, m)
+	if err != nil {
+		return err
+	}
+
+	warnings, err := upgradeWarnings(before, m, func() (*inspectedCanister, error) {
+		return o.inspectCanister(c, name, round, false)
+	})
+	if err != nil {
+		warnings = append(warnings, uncheckedWarning+err.Error())
+	}
+	printUpgradeWarnings(c, name, warnings)
+	return nil
+}
+
+// commitUpgrade sends an upgrade, prints the warnings that need no inspection, and returns the upgrade's round.
+func (o *ClientOptions) commitUpgrade(c *cobra.Command, name string, m fsm.Message) (round uint64, err error) {
 	printUpgradeWarnings(c, name, o.MemoryWarnings(c, name)) // afterwards, no replica may be left to ask
 
 	log := o.markUpgradeLog(c, m.Module)
 	o.observe = (&upgradeSteps{command: c, name: name, endCompiling: o.endCompiling}).observe
-	round, err := o.commitChange(c, name, m)
+	round, err = o.commitChange(c, name, m)
 	o.endCompiling()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	log.printWarnings(c, name, round)
-
-	var warnings []string
-	if inspectErr == nil {
-		warnings, inspectErr = upgradeWarnings(before, m, func() (*inspectedCanister, error) {
-			return o.inspectCanister(c, name, round, false)
-		})
-	}
-	if inspectErr != nil {
-		warnings = append(warnings,
-			"could not check whether the upgrade discarded unsaved state or removed methods: "+inspectErr.Error())
-	}
-	printUpgradeWarnings(c, name, warnings)
-	return nil
+	return round, nil
 }
 
 func printUpgradeWarnings(c *cobra.Command, name string, warnings []string) {
