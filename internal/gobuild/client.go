@@ -111,8 +111,8 @@ func (s *source) clientProgram(c Client) (goclient.Program, error) {
 // isVisibleFrom reports whether a package in dir may import the one with the given path. An internal package is visible
 // below the parent of its directory "internal".
 func (s *source) isVisibleFrom(dir, path string) bool {
-	at := strings.LastIndex("/"+path+"/", "/internal/")
-	if at < 0 {
+	parent, isInternal := gosource.InternalParent(path)
+	if !isInternal {
 		return true
 	}
 	i := slices.IndexFunc(s.Users, func(p *gosource.Checked) bool { return p.ImportPath == path })
@@ -120,7 +120,7 @@ func (s *source) isVisibleFrom(dir, path string) bool {
 		return false
 	}
 
-	up := strings.Repeat("/..", 1+strings.Count(path[at:], "/"))
+	up := strings.Repeat("/..", 1+strings.Count(path[len(parent):], "/"))
 	return isWithin(dir, filepath.Join(realPath(s.Users[i].Dir), up))
 }
 

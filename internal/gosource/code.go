@@ -103,9 +103,19 @@ func (c *Code) IsUnlisted(path string) bool {
 
 // CanImport reports whether the main package may import a package, without a change of go.mod.
 func (c *Code) CanImport(path string) bool {
-	at := strings.LastIndex("/"+path+"/", "/internal/")
-	isVisible := at < 0 || at > 0 && strings.HasPrefix(c.Root.ImportPath+"/", path[:at])
+	parent, isInternal := InternalParent(path)
+	isVisible := !isInternal || (parent != "" && strings.HasPrefix(c.Root.ImportPath+"/", parent))
 	return isVisible && !strings.HasPrefix(path, "vendor/") && !c.IsUnlisted(path)
+}
+
+// InternalParent returns the prefix of an import path before its last element "internal", with the slash, and whether
+// it has such an element. Only packages at or below the parent may import it. It is "" in the standard library's root.
+func InternalParent(path string) (parent string, isInternal bool) {
+	at := strings.LastIndex("/"+path+"/", "/internal/")
+	if at < 0 {
+		return "", false
+	}
+	return path[:at], true
 }
 
 // FileAt returns the user's file that has pos, or nil.
