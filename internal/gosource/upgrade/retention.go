@@ -43,7 +43,7 @@ func (a *Analysis) noteHooks(d *digester) {
 		t := gotypes.Receiver(method)
 		spec := a.Declaration(t.Obj())
 		marshalers[spec] = append(marshalers[spec], decl)
-		if hookName.MatchString(method.Name()) && !gotypes.Is[*types.Basic](t) { // numbers and strings are saved as such
+		if isHookName(method.Name()) && !gotypes.Is[*types.Basic](t) { // numbers and strings are saved as such
 			hooks[t.Obj().Name()] = append(hooks[t.Obj().Name()], decl)
 		}
 	}
@@ -56,10 +56,16 @@ func (a *Analysis) noteHooks(d *digester) {
 	}
 }
 
-var (
-	marshalerName = regexp.MustCompile(`^(Marshal|Unmarshal|Gob)`)
-	hookName      = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text)|Gob(En|De)code)$`)
-)
+// marshalerName matches the methods that any encoder may call. It is wider than marshalerPairs, since a hook may use
+// JSON or XML.
+var marshalerName = regexp.MustCompile(`^(Marshal|Unmarshal|Gob)`)
+
+// isHookName reports whether one of marshalerPairs has a method of this name.
+func isHookName(name string) bool {
+	return slices.ContainsFunc(marshalerPairs, func(pair *types.Interface) bool {
+		return gotypes.Method(pair, name) != nil
+	})
+}
 
 // structName returns the name of a struct type in messages.
 func structName(t types.Type) string {
