@@ -2,6 +2,7 @@ package goclient
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"go/build"
@@ -10,9 +11,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
@@ -57,8 +58,6 @@ func userNames(dir, packageName string) declaredNames {
 	return user
 }
 
-var notInPackageName = regexp.MustCompile(`^[^a-z]+|[^a-z0-9_]`)
-
 // packageName returns the name of the package that the user's files in dir declare, or else one like dir's.
 func packageName(dir string) string {
 	for _, path := range fsutil.Glob(dir, "*.go") {
@@ -75,9 +74,5 @@ func packageName(dir string) string {
 	}
 
 	dir, _ = filepath.Abs(dir) // without a working directory, the build has failed
-	name := notInPackageName.ReplaceAllString(strings.ToLower(filepath.Base(dir)), "")
-	if !token.IsIdentifier(name) || name == "main" || name == "init" {
-		return "client"
-	}
-	return name
+	return cmp.Or(gotypes.PackageName(filepath.Base(dir)), "client")
 }

@@ -2,11 +2,12 @@ package initcmd
 
 import (
 	"bytes"
-	"go/token"
+	"cmp"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // writeBank writes an ordinary Go package into dir, like Language.Write. The package is named after dir. It gets a
@@ -29,14 +30,8 @@ func writeBank(dir string) ([]string, error) {
 	return write(dir, files)
 }
 
-var notInPackageName = regexp.MustCompile(`^[^a-z]+|[^a-z0-9]`)
-
 func packageName(dir string) string {
-	name := notInPackageName.ReplaceAllString(strings.ToLower(filepath.Base(dir)), "")
-	if !token.IsIdentifier(name) || name == "main" || name == "init" {
-		return "bank"
-	}
-	return name
+	return cmp.Or(gotypes.PackageName(strings.ReplaceAll(filepath.Base(dir), "_", "")), "bank")
 }
 
 func inModule(dir string) bool {
