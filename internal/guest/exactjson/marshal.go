@@ -21,11 +21,25 @@ func Marshal(pointer any) ([]byte, error) {
 		return nil, err
 	}
 
+	// The walk costs as much as the text, so it needs a reason.
 	c := corrector{mayHaveLostBytes: countReplacements(text) > 0 || !utf8.Valid(text)}
+	if !c.mayHaveLostBytes && !hasZoneOffset(text) && !maySkipMarshaler(reflect.TypeOf(pointer)) {
+		return text, nil
+	}
 	if correct, err := c.value(reflect.ValueOf(pointer)); correct != nil || err != nil {
 		return correct, err
 	}
 	return text, nil
+}
+
+// hasZoneOffset reports whether a string in text ends like +01:00.
+func hasZoneOffset(text []byte) bool {
+	for i := 3; i+3 < len(text); i++ {
+		if text[i] == ':' && text[i+3] == '"' && (text[i-3] == '+' || text[i-3] == '-') {
+			return true
+		}
+	}
+	return false
 }
 
 // corrector walks the parts of a value that encoding/json has written. Its methods return the right JSON of a part, or

@@ -28,10 +28,15 @@ func (f *jsonField) has(option string) bool {
 	return strings.Contains(","+f.options+",", ","+option+",")
 }
 
-// jsonShapes has a *jsonShape for each reflect.Type.
-var jsonShapes sync.Map
+// These have the results of shapeOf and maySkipMarshaler, by reflect.Type.
+var jsonShapes, skippingTypes sync.Map
+
+var shapeWithoutMethods jsonShape
 
 func shapeOf(t reflect.Type) *jsonShape {
+	if t.Kind() != reflect.Struct && t.PkgPath() == "" { // such as string or []T; that is faster than the map
+		return &shapeWithoutMethods
+	}
 	if s, found := jsonShapes.Load(t); found {
 		return s.(*jsonShape)
 	}
@@ -57,6 +62,40 @@ func shapeOf(t reflect.Type) *jsonShape {
 	}
 	jsonShapes.Store(t, s)
 	return s
+}
+
+// maySkipMarshaler reports whether a value of the pointer type t can have a marshaler that encoding/json skips, or a
+// map with a marshaler for its keys.
+func maySkipMarshaler(t reflect.Type) bool {
+	if skips, found := skippingTypes.Load(t); found {
+		return skips.(bool)
+	}
+
+	seen := map[[2]any]bool{}
+	var visit func(t reflect.Type, hasAddress bool) bool
+	visit = func(t reflect.Type, hasAddress bool) bool {
+		if seen[[2]any{t, hasAddress}] {
+			return false
+		}
+		seen[[2]any{t, hasAddress}] = true
+
+		switch shape, kind := shapeOf(t), t.Kind(); {
+		case shape.marshals:
+			return shape.needsAddress && !hasAddress
+		case kind == reflect.Map:
+			return shapeOf(t.Key()).marshals || visit(t.Elem(), false)
+		case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array:
+			return visit(t.Elem(), hasAddress || kind != reflect.Array)
+		default:
+			return kind == reflect.Interface || slices.ContainsFunc(shape.fields, func(f jsonField) bool {
+				return visit(t.FieldByIndex(f.index).Type, hasAddress)
+			})
+		}
+	}
+
+	skips := visit(t, true)
+	skippingTypes.Store(t, skips)
+	return skips
 }
 
 // marshalerOf returns the name of the method of t that encoding/json prefers, or "".

@@ -23,12 +23,12 @@ type Codec struct {
 	plans    plainjson.Plans
 }
 
-// Prepare has encoding/json analyze the types. It runs none of their methods.
+// Prepare has encoding/json and exactjson analyze the types. It runs none of their methods.
 func (c *Codec) Prepare(types []reflect.Type) {
 	for _, t := range types {
 		// The encoder of a pointer type includes that of its element, and writes nil without calling it.
 		if !c.isMessage(t) {
-			_, _ = json.Marshal(reflect.Zero(reflect.PointerTo(t)).Interface())
+			_, _ = exactjson.Marshal(reflect.Zero(reflect.PointerTo(t)).Interface())
 		}
 	}
 }

@@ -957,11 +957,25 @@ func marshalExact(pointer any) ([]byte, error) {
 		return nil, err
 	}
 
+	// The walk costs as much as the text, so it needs a reason.
 	c := corrector{mayHaveLostBytes: countReplacements(text) > 0 || !utf8.Valid(text)}
+	if !c.mayHaveLostBytes && !hasZoneOffset(text) && !maySkipMarshaler(reflect.TypeOf(pointer)) {
+		return text, nil
+	}
 	if correct, err := c.value(reflect.ValueOf(pointer)); correct != nil || err != nil {
 		return correct, err
 	}
 	return text, nil
+}
+
+// hasZoneOffset reports whether a string in text ends like +01:00.
+func hasZoneOffset(text []byte) bool {
+	for i := 3; i+3 < len(text); i++ {
+		if text[i] == ':' && text[i+3] == '"' && (text[i-3] == '+' || text[i-3] == '-') {
+			return true
+		}
+	}
+	return false
 }
 
 // corrector walks the parts of a value that encoding/json has written. Its methods return the right JSON of a part, or
@@ -1436,10 +1450,15 @@ func (f *jsonField) has(option string) bool {
 	return strings.Contains(","+f.options+",", ","+option+",")
 }
 
-// jsonShapes has a *jsonShape for each reflect.Type.
-var jsonShapes sync.Map
+// These have the results of shapeOf and maySkipMarshaler, by reflect.Type.
+var jsonShapes, skippingTypes sync.Map
+
+var shapeWithoutMethods jsonShape
 
 func shapeOf(t reflect.Type) *jsonShape {
+	if t.Kind() != reflect.Struct && t.PkgPath() == "" { // such as string or []T; that is faster than the map
+		return &shapeWithoutMethods
+	}
 	if s, found := jsonShapes.Load(t); found {
 		return s.(*jsonShape)
 	}
@@ -1465,6 +1484,40 @@ func shapeOf(t reflect.Type) *jsonShape {
 	}
 	jsonShapes.Store(t, s)
 	return s
+}
+
+// maySkipMarshaler reports whether a value of the pointer type t can have a marshaler that encoding/json skips, or a
+// map with a marshaler for its keys.
+func maySkipMarshaler(t reflect.Type) bool {
+	if skips, found := skippingTypes.Load(t); found {
+		return skips.(bool)
+	}
+
+	seen := map[[2]any]bool{}
+	var visit func(t reflect.Type, hasAddress bool) bool
+	visit = func(t reflect.Type, hasAddress bool) bool {
+		if seen[[2]any{t, hasAddress}] {
+			return false
+		}
+		seen[[2]any{t, hasAddress}] = true
+
+		switch shape, kind := shapeOf(t), t.Kind(); {
+		case shape.marshals:
+			return shape.needsAddress && !hasAddress
+		case kind == reflect.Map:
+			return shapeOf(t.Key()).marshals || visit(t.Elem(), false)
+		case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array:
+			return visit(t.Elem(), hasAddress || kind != reflect.Array)
+		default:
+			return kind == reflect.Interface || slices.ContainsFunc(shape.fields, func(f jsonField) bool {
+				return visit(t.FieldByIndex(f.index).Type, hasAddress)
+			})
+		}
+	}
+
+	skips := visit(t, true)
+	skippingTypes.Store(t, skips)
+	return skips
 }
 
 // marshalerOf returns the name of the method of t that encoding/json prefers, or "".
