@@ -164,8 +164,7 @@ func (r *replica) checkSentinels() {
 		exact, _ := codec.ParseJSONReply(call(codec.ExactSuffix(0) + codec.SentinelsSuffix))
 		var want []string
 		for _, name := range reply.Sentinels {
-			const path = "github.com/lockstep-raft/lockstep/internal/gobuild/testdata/"
-			want = append(want, path+strings.Replace(name, ".", "#", 1), name)
+			want = append(want, "example.com/app/"+strings.Replace(name, ".", "#", 1), name)
 		}
 		if !slices.Equal(exact.Sentinels, want) {
 			r.Errorf("%s %s: an exact call got %q, want %q", step.method, step.kind, exact.Sentinels, want)

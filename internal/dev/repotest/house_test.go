@@ -19,7 +19,9 @@ import (
 const modulePath = "github.com/lockstep-raft/lockstep/"
 
 // longFiles are the production files over maxFileLines, each with its reason.
-var longFiles = map[string]string{}
+var longFiles = map[string]string{
+	"examples/leases/fixed/client/client.go": "a generated client is one file",
+}
 
 const maxFileLines = 500
 

@@ -99,7 +99,8 @@ func (s *Server) leaderFor(r *http.Request) (wire.Peer, error) {
 	if time.Since(rep.LastContact()) > s.cfg.ElectionTimeout/2 {
 		if err := wire.Probe(r.Context(), s.peerClient, peer.HTTP, wire.ProbeTime); err != nil {
 			// Whatever has become of the probe, the request itself has not been sent.
-			return peer, wire.Refused(fmt.Errorf("ask the leader, node %s at %s: %w; try again", peer.ID, peer.HTTP, err))
+			err = fmt.Errorf("ask the leader, node %s at %s: %w; try again", peer.ID, peer.HTTP, err)
+			return peer, wire.Refused(err)
 		}
 	}
 	return peer, nil

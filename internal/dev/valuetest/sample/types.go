@@ -1,4 +1,3 @@
-// Package sample has the leaves of generated types, and makes and describes values of any such type.
 package sample
 
 import (
