@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // HostCommand is a command of the user's that builds a package for the host, and is to do so with changed files. It is
@@ -46,7 +48,7 @@ func NewHostCommand(ctx context.Context, moduleDir string, args []string) (*Host
 	for _, f := range h.flags {
 		switch {
 		case f.name == "C":
-			if dir, err = filepath.EvalSymlinks(resolvePath(dir, f.value)); err != nil {
+			if dir, err = filepath.EvalSymlinks(fsutil.Resolve(dir, f.value)); err != nil {
 				return nil, err
 			}
 		case f.name == "overlay":
@@ -60,13 +62,13 @@ func NewHostCommand(ctx context.Context, moduleDir string, args []string) (*Host
 	if overlayFile == "" {
 		return h, nil
 	}
-	return h, h.own.readOverlay(resolvePath(dir, overlayFile), dir)
+	return h, h.own.readOverlay(fsutil.Resolve(dir, overlayFile), dir)
 }
 
 // pathFrom returns dir or its ancestor if that is the directory target, and otherwise target.
 func pathFrom(dir, target string) string {
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if isSameFile(dir, target) {
+		if fsutil.IsSameFile(dir, target) {
 			return dir
 		}
 	}

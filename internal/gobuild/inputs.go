@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // InputVariables are the environment variables that can change what the go command builds.
@@ -192,11 +193,11 @@ func (in inputs) addModuleFile(ctx context.Context, kind, path, dir string) erro
 
 	for _, r := range file.Replace {
 		if r.New.Version == "" {
-			in.add(filepath.Join(resolvePath(dir, r.New.Path), "go.mod"))
+			in.add(filepath.Join(fsutil.Resolve(dir, r.New.Path), "go.mod"))
 		}
 	}
 	for _, use := range file.Use {
-		module := resolvePath(dir, use.DiskPath)
+		module := fsutil.Resolve(dir, use.DiskPath)
 		if err := in.addModuleFile(ctx, "mod", filepath.Join(module, "go.mod"), module); err != nil {
 			return err
 		}

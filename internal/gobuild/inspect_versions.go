@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // This file relates an old version of a machine to the newer one, of which it reads only syntax.
@@ -34,7 +35,7 @@ func listVersion(ctx context.Context, dir string) (*listing, error) {
 	if err != nil {
 		return nil, err
 	}
-	root := ordered.Find(all, func(l *gosource.Listed) bool { return l.IsUsers() && isSameFile(l.Dir, dir) })
+	root := ordered.Find(all, func(l *gosource.Listed) bool { return l.IsUsers() && fsutil.IsSameFile(l.Dir, dir) })
 	if root == nil {
 		return nil, errors.New("it is no package of a Go module")
 	}
@@ -143,10 +144,10 @@ func readLocals(d *directives, pkg string, file *ast.File) (names []string) {
 // checkIsOlder returns an error if the machine is that of the newer version, which may be nil. The external tests in a
 // copy of a package still import the original.
 func (in *Inspection) checkIsOlder(newer *listing) error {
-	if newer == nil || in.Result == nil || isSameFile(in.Package.Dir, newer.root.Dir) {
+	if newer == nil || in.Result == nil || fsutil.IsSameFile(in.Package.Dir, newer.root.Dir) {
 		return nil
 	}
-	if own := in.Source.CheckedOf(in.Result.Type.Obj().Pkg()); own != nil && isSameFile(own.Dir, newer.root.Dir) {
+	if own := in.Source.CheckedOf(in.Result.Type.Obj().Pkg()); own != nil && fsutil.IsSameFile(own.Dir, newer.root.Dir) {
 		return in.source.refusal(fmt.Sprintf("it creates a %s of the new version", in.Result.DynamicName()))
 	}
 	return nil

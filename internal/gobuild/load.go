@@ -23,6 +23,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
@@ -217,7 +218,7 @@ func (s *source) check() error {
 
 		var files []*ast.File
 		for _, name := range l.GoFiles {
-			path := resolvePath(l.Dir, name)
+			path := fsutil.Resolve(l.Dir, name)
 			text, err := s.settings.readFile(path)
 			if err != nil {
 				return err

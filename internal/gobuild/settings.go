@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // settings are what GOFLAGS and Options.Flags ask of every go command of one build.
@@ -131,7 +132,7 @@ func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error
 	}
 
 	if path, _ := flags.last("overlay"); path != "" {
-		return s, s.readOverlay(resolvePath(f.Dir, path), f.Dir)
+		return s, s.readOverlay(fsutil.Resolve(f.Dir, path), f.Dir)
 	}
 	s.args = append(s.args, "-overlay=") // Flags may have cancelled that of GOFLAGS
 	return s, nil
@@ -150,7 +151,7 @@ func (s *settings) followModuleFlags(ctx context.Context, flags flagValues, dir 
 	}
 
 	// The go.mod and the vendor directory of one module say nothing about another.
-	if !isSameFile(own.root(), other.root()) {
+	if !fsutil.IsSameFile(own.root(), other.root()) {
 		if modfile != "" {
 			s.warnings = append(s.warnings, "-modfile does not apply to the program, which has its own "+own.root())
 		}
@@ -159,7 +160,7 @@ func (s *settings) followModuleFlags(ctx context.Context, flags flagValues, dir 
 			mode = "" // the default uses a vendor directory if there is one
 		}
 	}
-	s.modfile = resolvePath(dir, modfile)
+	s.modfile = fsutil.Resolve(dir, modfile)
 	s.args = append(s.args, "-mod="+mode, "-modfile="+s.modfile)
 	return nil
 }
@@ -178,7 +179,7 @@ func (s *settings) readOverlay(path, dir string) error {
 	s.overlayFile = path
 	s.replaced = map[string]string{}
 	for from, to := range list.Replace {
-		s.replaced[resolvePath(dir, from)] = resolvePath(dir, to)
+		s.replaced[fsutil.Resolve(dir, from)] = fsutil.Resolve(dir, to)
 	}
 	return nil
 }
@@ -194,23 +195,6 @@ func (s *settings) readFile(path string) ([]byte, error) {
 		path = replacement
 	}
 	return os.ReadFile(path)
-}
-
-// resolvePath makes a path absolute. "" stays "".
-func resolvePath(dir, path string) string {
-	switch {
-	case path == "":
-		return ""
-	case filepath.IsAbs(path):
-		return filepath.Clean(path)
-	}
-	return filepath.Join(dir, path)
-}
-
-func isSameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errors.Join(errA, errB) == nil && os.SameFile(infoA, infoB)
 }
 
 // goEnv is a part of the output of go env.

@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // hashFiles returns metadata.Source.Files. Stored modules hold its results, so they must stay the same in later
@@ -15,7 +17,7 @@ func (s *source) hashFiles() (string, error) {
 			continue
 		}
 		for _, name := range slices.Concat(l.GoFiles, l.SFiles, l.EmbedFiles) {
-			text, err := s.settings.readFile(resolvePath(l.Dir, name))
+			text, err := s.settings.readFile(fsutil.Resolve(l.Dir, name))
 			if err != nil {
 				return "", err
 			}

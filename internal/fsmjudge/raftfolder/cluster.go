@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // Cluster is the folders of some nodes of one Raft group.
@@ -144,20 +145,13 @@ func namesOf(dirs []string) []string {
 
 // sharesFiles reports whether two folders lead to one store. A node would always agree with itself.
 func sharesFiles(a, b *Node) bool {
-	if isSame(a.Dir, b.Dir) {
+	if fsutil.IsSameFile(a.Dir, b.Dir) {
 		return true
 	}
 	if a.Log != nil && b.Log != nil {
-		return isSame(a.Log.Path, b.Log.Path)
+		return fsutil.IsSameFile(a.Log.Path, b.Log.Path)
 	}
-	return a.Newest() != nil && b.Newest() != nil && isSame(a.Newest().Dir, b.Newest().Dir)
-}
-
-// isSame reports whether two paths lead to one file.
-func isSame(x, y string) bool {
-	first, errFirst := os.Stat(x)
-	second, errSecond := os.Stat(y)
-	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
+	return a.Newest() != nil && b.Newest() != nil && fsutil.IsSameFile(a.Newest().Dir, b.Newest().Dir)
 }
 
 // corruption is the error for a damaged file.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // checkStart notes why raft.NewRaft would fail although each file is valid, apart from the gaps that findTail reports.
@@ -75,7 +76,7 @@ func (n *Node) isListed(s *Snapshot) bool {
 		homes = append(homes, filepath.Dir(n.Log.file), filepath.Dir(filepath.Dir(n.Log.file)))
 	}
 	store := filepath.Dir(s.folder)
-	isHome := func(dir string) bool { return isSame(store, filepath.Join(dir, "snapshots")) }
+	isHome := func(dir string) bool { return fsutil.IsSameFile(store, filepath.Join(dir, "snapshots")) }
 	return filepath.Base(store) == "snapshots" || slices.ContainsFunc(homes, isHome)
 }
 

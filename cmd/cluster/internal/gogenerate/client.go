@@ -1,6 +1,7 @@
 package gogenerate
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // Client has the arguments of `cluster build Package --client Out`. The paths are relative if they are below the
@@ -23,7 +25,7 @@ func Clients(dir string) (clients []Client) {
 	}
 
 	// The first walk misses a package in a directory such as testdata.
-	files := goFiles(moduleRoot(dir))
+	files := goFiles(cmp.Or(fsutil.FindAbove(dir, "go.mod"), dir))
 	if !slices.ContainsFunc(files, func(file string) bool { return filepath.Dir(file) == dir }) {
 		files = append(files, goFiles(dir)...)
 	}
@@ -32,25 +34,13 @@ func Clients(dir string) (clients []Client) {
 		source, _ := os.ReadFile(file)
 		for _, words := range commands(file, source) {
 			c, ok := parseClient(filepath.Dir(file), words)
-			if ok && isSameFile(c.Package, dir) {
+			if ok && fsutil.IsSameFile(c.Package, dir) {
 				clients = slices.DeleteFunc(clients, func(old Client) bool { return old.Out == c.Out })
 				clients = append(clients, c)
 			}
 		}
 	}
 	return clients
-}
-
-// moduleRoot returns the nearest directory with a go.mod, from dir upwards, or else dir.
-func moduleRoot(dir string) string {
-	for root := dir; ; root = filepath.Dir(root) {
-		if isModule(root) {
-			return root
-		}
-		if root == filepath.Dir(root) {
-			return dir
-		}
-	}
 }
 
 func isModule(dir string) bool {
@@ -98,7 +88,7 @@ func parseClient(dir string, words []string) (Client, bool) {
 		}
 	}
 	pkg, out, ok := initcmd.ParseClientArgs(args)
-	return Client{Package: shorten(resolve(dir, pkg)), Out: shorten(resolve(dir, out))}, ok
+	return Client{Package: shorten(fsutil.Resolve(dir, pkg)), Out: shorten(fsutil.Resolve(dir, out))}, ok
 }
 
 // goValueFlags are the flags of go run and go tool that take a value.
@@ -119,7 +109,7 @@ func cutGoCommand(dir string, args []string) (workDir string, command []string) 
 				value = args[0]
 			}
 			if name == "C" {
-				dir = resolve(dir, value)
+				dir = fsutil.Resolve(dir, value)
 			}
 		case hasVerb:
 			return dir, args
@@ -133,13 +123,6 @@ func cutGoCommand(dir string, args []string) (workDir string, command []string) 
 	return dir, nil
 }
 
-func resolve(dir, path string) string {
-	if filepath.IsAbs(path) {
-		return filepath.Clean(path)
-	}
-	return filepath.Join(dir, path)
-}
-
 // shorten makes an absolute path relative, if it is below the working directory.
 func shorten(path string) string {
 	workDir, _ := os.Getwd() // Rel fails without one
@@ -147,10 +130,4 @@ func shorten(path string) string {
 		return relative
 	}
 	return path
-}
-
-func isSameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }

@@ -3,11 +3,11 @@ package initcmd
 import (
 	"bytes"
 	"cmp"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // writeBank writes an ordinary Go package into dir, like Language.Write. The package is named after dir. It gets a
@@ -21,7 +21,7 @@ func writeBank(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if inModule(abs) {
+	if fsutil.FindAbove(abs, "go.mod") != "" {
 		delete(files, "go.mod")
 	}
 	for name, text := range files {
@@ -32,11 +32,4 @@ func writeBank(dir string) ([]string, error) {
 
 func packageName(dir string) string {
 	return cmp.Or(gotypes.PackageName(strings.ReplaceAll(filepath.Base(dir), "_", "")), "bank")
-}
-
-func inModule(dir string) bool {
-	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-		return true
-	}
-	return dir != filepath.Dir(dir) && inModule(filepath.Dir(dir))
 }
