@@ -151,6 +151,11 @@ func (f *front) fail(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	}
 
+	// A generated client probes replicas with this request. A probe that fails is no call's outcome.
+	if r.URL.Path == "/v1/roots" {
+		panic(http.ErrAbortHandler)
+	}
+
 	lost, isLost := errors.AsType[*loss](err)
 	if isLost {
 		f.leaveUnanswered(x, &f.traffic.Lost)

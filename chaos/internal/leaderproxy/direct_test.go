@@ -188,6 +188,17 @@ func TestFailuresWithoutASession(t *testing.T) {
 	}
 }
 
+func TestAFailedProbeIsNoOutcome(t *testing.T) {
+	d := serveDirect(t, replica(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	if response, err := http.Get("http://" + d.addresses[0] + "/v1/roots?max=1"); err == nil {
+		response.Body.Close()
+		t.Error("the front has answered for its replica")
+	}
+	if got := d.Traffic(); got.Unknown != 0 || d.noted("roots") != 0 {
+		t.Errorf("the traffic is %+v, with %d notes", got, d.noted("roots"))
+	}
+}
+
 func TestAFrontRefusesConnectionsWhileItsReplicaDoes(t *testing.T) {
 	dead := reserve(t)
 	d := serveDirect(t, dead, replica(t, behaviors["ok"]))
