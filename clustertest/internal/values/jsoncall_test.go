@@ -181,6 +181,7 @@ func TestExactCalls(t *testing.T) {
 		{typ: "text", reply: `"\udcfe"`, model: "\xff"},
 		{typ: "text", reply: `"\ufffd"`, model: "\xff"},
 		{typ: "vec record { text; int64 }", reply: `{"\udcfe":1}`, model: map[string]int{"\xff": 1}},
+		{typ: "vec record { text; int64 }", reply: `{"\udcff":9007199254740993}`, model: map[string]int{"\xff": 1 << 53}},
 		{typ: eventType, reply: `{"Name":"\udcff","At":"2030-01-01T14:00:00+02:00"}`, model: noon, want: true},
 		{typ: "int64", goType: "values.cents", reply: "500", model: cents(5), want: true},
 		{typ: "int64", goType: "values.cents", reply: "5", model: cents(5)},

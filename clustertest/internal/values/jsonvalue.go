@@ -215,10 +215,13 @@ func sortedJSON(text []byte) string {
 
 // treeOf decodes valid JSON. Numbers keep all their digits, and strings all their bytes.
 func treeOf(text []byte) (tree any) {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if d.Decode(&tree) == nil {
-		exactjson.Restore(text, &tree)
+	decode := func(text []byte, pointer any) error {
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.UseNumber()
+		return d.Decode(pointer)
+	}
+	if decode(text, &tree) == nil {
+		exactjson.Restore(text, &tree, decode)
 	}
 	return tree
 }

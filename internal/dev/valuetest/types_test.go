@@ -9,13 +9,15 @@ import (
 var (
 	ordinaryLeaves = []string{"bool", "int8", "int64", "uint64", "float32", "float64", "string", "string", "string",
 		"sample.Name", "time.Time", "time.Duration", "big.Int", "big.Rat", "netip.Addr", "sample.Cents", "sample.Code",
-		"sample.Tag", "sample.Level", "sample.Set", "sample.Stamp", "sample.Box[string]"}
+		"sample.Tag", "sample.Level", "sample.Set", "sample.Stamp", "sample.Box[string]",
+		"sample.Box[time.Time]"}
 	ordinaryKeys = []string{"string", "string", "int64", "uint8", "sample.Name", "sample.Code", "sample.Tag",
 		"netip.Addr", "time.Time"}
 
 	// The values of these can change, or cannot be sent.
 	riskyLeaves = []string{"any", "sample.Dollars", "sample.Secret", "big.Float", "sample.Box[sample.Cents]",
-		"sample.Box[any]", "sample.Box[map[string]big.Int]", "map[sample.Level]bool"}
+		"sample.Box[any]", "sample.Box[map[string]big.Int]", "map[sample.Level]bool",
+		"struct{ sample.Box[struct{ N int }] }"}
 	riskyEmbedded = []string{"time.Time", "big.Int", "*big.Int", "sample.Cents", "sample.Set", "sample.Secret",
 		"sample.Name", "netip.Addr"}
 )

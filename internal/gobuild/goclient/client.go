@@ -103,7 +103,7 @@ func (g *generator) method(m Method) {
 	params, args := []string{"ctx " + g.scope.name("context") + ".Context"}, make([]string, len(declared))
 	for i, v := range declared {
 		name := locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "arg"))
-		typ := g.typeName(m.Func, v, name)
+		typ := g.typeName(m.Func, v, name, false)
 		if element, isSlice := strings.CutPrefix(typ, "[]"); isSlice && i == len(declared)-1 &&
 			m.Func.Signature().Variadic() {
 			typ = "..." + element
@@ -123,7 +123,7 @@ func (g *generator) method(m Method) {
 	for i := range returned {
 		v := m.Func.Signature().Results().At(i)
 		name := locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "result"))
-		results += name + " " + g.typeName(m.Func, v, name) + ", "
+		results += name + " " + g.typeName(m.Func, v, name, true) + ", "
 		values += name + ", "
 		call += ", &" + name
 	}
@@ -143,8 +143,8 @@ func (g *generator) method(m Method) {
 }
 
 // typeName returns the client's type for a parameter or result of fn, which has the given name there.
-func (g *generator) typeName(fn *types.Func, v *types.Var, name string) string {
-	t, isResult := v.Type(), slices.Contains(slices.Collect(fn.Signature().Results().Variables()), v)
+func (g *generator) typeName(fn *types.Func, v *types.Var, name string, isResult bool) string {
+	t := v.Type()
 	named, obstacle := g.nameable(t)
 	switch {
 	case gotypes.HoldsMessage(t):

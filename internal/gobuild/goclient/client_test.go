@@ -114,7 +114,8 @@ func TestNamesAvoidTheUsers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	source := "package api\nfunc min() {}\nfunc max() {}\nfunc clear() {}\nvar sentinels int\n"
+	source := "package api\nfunc min() {}\nfunc max() {}\nfunc clear() {}\nfunc new() {}\nfunc delete() {}\n" +
+		"var sentinels int\n"
 	for _, set := range []names{common.declared.topLevel, common.declared.imports} {
 		for name := range set {
 			if !token.IsExported(name) && name != "response" && name != "exactjson" {

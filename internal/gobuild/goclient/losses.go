@@ -39,6 +39,8 @@ type typeInField struct {
 type valuePlace struct {
 	path  string
 	field *types.Var
+	// isPointedTo is set for the whole value, and for the target of a pointer.
+	isPointedTo bool
 }
 
 func (p valuePlace) at(suffix string) valuePlace {
@@ -53,7 +55,7 @@ func (p valuePlace) in(f *types.Var) valuePlace {
 func (l *lossFinder) check(method *types.Func, v *types.Var, name string) {
 	l.method = method
 	l.seen = map[typeInField]bool{}
-	l.visit(v.Type(), valuePlace{path: name, field: v})
+	l.visit(v.Type(), valuePlace{path: name, field: v, isPointedTo: true})
 }
 
 func (l *lossFinder) add(p valuePlace, format string, args ...any) {
@@ -101,6 +103,7 @@ func (l *lossFinder) visit(t types.Type, p valuePlace) {
 			l.add(p, "a pointer to a nil %s arrives as a nil pointer: remove the pointer, or point to a struct",
 				shortName(u.Elem()))
 		}
+		p.isPointedTo = true
 		l.visit(u.Elem(), p)
 	case *types.Map:
 		l.visitKey(u.Key(), p.at("[key]"))
@@ -142,7 +145,7 @@ func (l *lossFinder) visitMarshaler(t types.Type, p valuePlace) {
 	// A generic type cannot know its type arguments, and usually leaves them to encoding/json.
 	if named, isNamed := t.(*types.Named); isNamed && writer == nil {
 		for argument := range named.TypeArgs().Types() {
-			l.visit(argument, p)
+			l.visit(argument, p.at(""))
 			if skipped := skippedMarshaler(argument, false, map[typeAddress]bool{}); skipped != nil {
 				l.add(p, "%s may skip the marshaler of %s, which has a pointer receiver: use a pointer to that type",
 					shortName(t), shortName(skipped))
@@ -161,6 +164,9 @@ func (l *lossFinder) visitPromoted(t types.Type, embedded *types.Var, p valuePla
 		}
 	}
 
+	if _, isNamed := t.(*types.Named); !isNamed && !p.isPointedTo {
+		l.add(p, "encoding/json does not call the unmarshaler of a struct without a name: declare a type for it")
+	}
 	if gotypes.IsPointer(embedded.Type()) {
 		l.add(p.in(embedded), "this pointer is nil when its unmarshaler is called for %s: %s", shortName(t), remedy)
 	}

@@ -54,13 +54,14 @@ func TestLosses(t *testing.T) {
 		var date Date
 		var list struct{ Items *[]int }
 		var opt Opt[Big]
+		var unnamed []struct{ Time }
 		var pointer struct{ *Big }
 		var tag struct{ N int "json:\"a'b\"" }`,
 		map[string]string{"sync": "package sync; type Mutex struct{ state int }"})
 
 	paths := map[string]string{"row": "v.Cells[][]", "booking": "v.Guest", "twins": "v.A.ID v.B.ID", "shadow": "v.A.ID",
 		"ring": "v.Ring", "defined": "v.At", "checked": "v[]", "date": "v", "list": "v.Items", "opt": "v",
-		"pointer": "v.Big", "tag": "v.N"}
+		"pointer": "v.Big", "tag": "v.N", "unnamed": "v[]"}
 	for _, v := range gotypes.Objects[*types.Var](code.Root.Types) {
 		var l lossFinder
 		l.check(nil, v, "v")

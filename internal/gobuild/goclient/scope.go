@@ -58,8 +58,10 @@ func newFileScope(t *transport, user declaredNames) *fileScope {
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		isPrivate := own.topLevel[name] && !token.IsExported(name) // the user's code needs the others as they are
-		if (isPrivate && (user.topLevel[name] || user.imports[name])) || (own.imports[name] && user.topLevel[name]) ||
-			(own.members[name] && user.members[name]) {
+		clashesInPackage := isPrivate && (user.topLevel[name] || user.imports[name])
+		clashesAsImport := own.imports[name] && user.topLevel[name]
+		clashesInClient := own.members[name] && user.members[name]
+		if clashesInPackage || clashesAsImport || clashesInClient {
 			s.newNames[name] = all.add(name)
 			s.taken[s.newNames[name]] = true
 		}

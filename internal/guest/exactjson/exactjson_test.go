@@ -26,6 +26,34 @@ type checked struct{ Name string }
 
 func (*checked) UnmarshalJSON([]byte) error { return nil }
 
+// note writes its body twice, and keeps data that it does not write.
+type note struct {
+	body  string
+	stale []byte
+}
+
+func (n note) MarshalJSON() ([]byte, error) { return json.Marshal([]string{n.body, n.body}) }
+
+func (n *note) UnmarshalJSON(text []byte) error {
+	var both [2]string
+	err := json.Unmarshal(text, &both)
+	n.body = both[0]
+	return err
+}
+
+type stamp struct {
+	time.Time
+	Note string `json:"-"`
+}
+
+// nested returns v in n lists.
+func nested(v any, n int) any {
+	for range n {
+		v = []any{v}
+	}
+	return v
+}
+
 type inner struct{ Name, Hidden string }
 
 type outer struct {
@@ -55,6 +83,10 @@ func TestForms(t *testing.T) {
 		{value: map[tag]tag{"a": "\ufffd"}, want: "{\"#a\":\"#\ufffd\"}"},
 		{value: json.RawMessage(`"\udcff\ufffd"`), want: `"\udcff\ufffd"`},
 		{value: time.Time{}.In(localMeanTime), want: `"0001-01-01T00:00:00Z"`, differs: true},
+		{value: stamp{Time: time.Time{}.In(localMeanTime)}, want: `"0001-01-01T00:00:00Z"`, differs: true},
+		{value: note{body: "\ufffd", stale: []byte("\xff")}, want: "[\"\ufffd\",\"\ufffd\"]", differs: true},
+		{value: nested("\xff", 100), want: strings.Repeat("[", 100) + `"\udcff"` + strings.Repeat("]", 100)},
+		{value: nested("\ufffd", 500), want: strings.Repeat("[", 500) + "\"\ufffd\"" + strings.Repeat("]", 500)},
 		{value: cyclic, want: `{"Hidden":"a","Name":"\udcff"}`, differs: true},
 	} {
 		text, err := Marshal(pointerToCopy(c.value))
@@ -66,7 +98,8 @@ func TestForms(t *testing.T) {
 		if err := json.Unmarshal(text, back.Interface()); err != nil {
 			t.Fatal(err)
 		}
-		if Restore(text, back.Interface()); !c.differs && !reflect.DeepEqual(back.Elem().Interface(), c.value) {
+		Restore(text, back.Interface(), json.Unmarshal)
+		if !c.differs && !reflect.DeepEqual(back.Elem().Interface(), c.value) {
 			t.Errorf("%s is read as %#v", text, back.Elem())
 		}
 	}
@@ -84,6 +117,8 @@ func TestRefusals(t *testing.T) {
 		{value: tag("\xff\ufffd"), want: "a string in exactjson.tag is not UTF-8"},
 		{value: map[tag]int{"\xff": 1}, want: "a string in exactjson.tag is not UTF-8"},
 		{value: []checked{{Name: "\xff"}}, want: "a string in exactjson.checked is not UTF-8"},
+		{value: note{body: "\xff", stale: []byte("\ufffd\ufffd")}, want: "a string in exactjson.note is not UTF-8"},
+		{value: nested("\xff", 101), want: "encoding/json would change a string, which is nested more than 100"},
 		{value: quoted{S: "\xff"}, want: "a string in exactjson.quoted is not UTF-8"},
 		{value: map[time.Time]int{at.UTC(): 1, at.In(time.FixedZone("GMT", 0)): 2}, want: "two keys of a map[time.Time]int"},
 	} {
@@ -104,7 +139,8 @@ func TestRestoreOfOtherWriters(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &got); err != nil {
 			t.Fatal(err)
 		}
-		if Restore([]byte(text), &got); got.Name != want {
+		Restore([]byte(text), &got, json.Unmarshal)
+		if got.Name != want {
 			t.Errorf("%s is read as %q, want %q", text, got.Name, want)
 		}
 	}

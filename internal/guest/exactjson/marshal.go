@@ -22,7 +22,7 @@ func Marshal(pointer any) ([]byte, error) {
 	}
 
 	// The walk costs as much as the text, so it needs a reason.
-	c := corrector{mayHaveLostBytes: countReplacements(text) > 0 || !utf8.Valid(text)}
+	c := corrector{mayHaveLostBytes: hasReplacement(text)}
 	if !c.mayHaveLostBytes && !hasZoneOffset(text) && !maySkipMarshaler(reflect.TypeOf(pointer)) {
 		return text, nil
 	}
@@ -48,9 +48,13 @@ type corrector struct {
 	mayHaveLostBytes bool
 	// parser is the enclosing type whose unmarshaler will read this part, or nil. Bytes cannot be restored below it.
 	parser reflect.Type
+	depth  int // of the enclosing arrays and objects
 }
 
-func (c corrector) value(v reflect.Value) (json.RawMessage, error) {
+// maxCorrectionDepth bounds the time of Marshal and Restore, which go over a corrected part once for each level above it.
+const maxCorrectionDepth = 100
+
+func (c corrector) value(v reflect.Value) (text json.RawMessage, err error) {
 	if v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		if v.IsNil() {
 			return nil, nil
@@ -62,19 +66,26 @@ func (c corrector) value(v reflect.Value) (json.RawMessage, error) {
 	if shape.unmarshals {
 		c.parser = v.Type()
 	}
+	isTooDeep := c.depth > maxCorrectionDepth
+	c.depth++
+
 	switch kind := v.Kind(); {
 	case shape.marshals:
-		return c.marshaler(v, shape.needsAddress && !v.CanAddr())
+		text, err = c.marshaler(v, shape.needsAddress && !v.CanAddr())
 	case kind == reflect.String && !utf8.ValidString(v.String()):
-		return c.quote(v.String())
+		text, err = c.quote(v.String())
 	case kind == reflect.Slice || kind == reflect.Array:
-		return c.list(v)
+		text, err = c.list(v)
 	case kind == reflect.Map:
-		return c.entries(v)
+		text, err = c.entries(v)
 	case kind == reflect.Struct:
-		return c.fields(v, shape.fields)
+		text, err = c.fields(v, shape.fields)
 	}
-	return nil, nil
+	if text != nil && isTooDeep {
+		return nil, fmt.Errorf("encoding/json would change a %v, which is nested more than %d levels deep", v.Type(),
+			maxCorrectionDepth)
+	}
+	return text, err
 }
 
 func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage, error) {
@@ -89,10 +100,7 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 		return nil, err
 	}
 
-	// A marshaler usually leaves its strings to encoding/json, which writes U+FFFD for each byte that is not UTF-8.
-	n := countReplacements(text)
-	isRaw := v.Type() == reflect.TypeOf(json.RawMessage{})
-	if (n > 0 && n > heldReplacements(v, map[any]bool{})) || (!isRaw && !utf8.Valid(text)) {
+	if hasReplacement(text) && losesBytes(v, text) {
 		return nil, notUTF8(v.Type())
 	}
 
@@ -102,24 +110,28 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 	return text, nil
 }
 
-// movedTime reports whether v is a time whose zone RFC 3339 cannot express, such as a zero time in a city's zone. It
-// then returns that time in UTC. A struct that only embeds a time counts if it is written like one.
+// movedTime reports whether v is written as a time whose zone RFC 3339 cannot express, such as a zero time in a city's
+// zone. It then returns that time in UTC. v may be a struct that has the time in an exported field.
 func movedTime(v reflect.Value) (utc time.Time, isMoved bool) {
-	inner := v
-	for inner.Kind() == reflect.Struct && inner.NumField() == 1 && inner.Type().Field(0).Anonymous {
-		inner = inner.Field(0)
+	for _, t := range timesIn(v) {
+		if _, offset := t.Zone(); offset%60 != 0 {
+			own, _ := marshalByPointer(v)
+			if standard, _ := t.MarshalJSON(); bytes.Equal(own, standard) {
+				return t.UTC(), true
+			}
+		}
 	}
-	if inner.Type() != reflect.TypeOf(utc) || !inner.CanInterface() {
-		return utc, false
-	}
-	t := inner.Interface().(time.Time)
-	if _, offset := t.Zone(); offset%60 == 0 {
-		return utc, false
-	}
+	return utc, false
+}
 
-	own, _ := marshalByPointer(v)
-	standard, _ := t.MarshalJSON()
-	return t.UTC(), bytes.Equal(own, standard)
+func timesIn(v reflect.Value) (times []time.Time) {
+	if v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface() {
+		return []time.Time{v.Interface().(time.Time)}
+	}
+	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
+		times = append(times, timesIn(v.Field(i))...)
+	}
+	return times
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {

@@ -9,11 +9,18 @@ import (
 	"strings"
 )
 
-// Restore completes json.Unmarshal(text, pointer), which must have succeeded. It gives the strings their bytes that
-// are not UTF-8, for which encoding/json has stored U+FFFD.
-func Restore(text []byte, pointer any) { restoreValue(bytes.TrimSpace(text), reflect.ValueOf(pointer)) }
+// Restore completes unmarshal(text, pointer), which must have succeeded. It gives the strings their bytes that are not
+// UTF-8, for which encoding/json has stored U+FFFD.
+func Restore(text []byte, pointer any, unmarshal func([]byte, any) error) {
+	restorer{unmarshal: unmarshal}.value(bytes.TrimSpace(text), reflect.ValueOf(pointer))
+}
 
-func restoreValue(text []byte, v reflect.Value) {
+// restorer walks a text and the value that has been read from it.
+type restorer struct {
+	unmarshal func([]byte, any) error // json.Unmarshal, or a decoder with options
+}
+
+func (r restorer) value(text []byte, v reflect.Value) {
 	if !v.IsValid() || !bytes.Contains(text, []byte(byteEscape)) || shapeOf(v.Type()).unmarshals {
 		return
 	}
@@ -22,43 +29,43 @@ func restoreValue(text []byte, v reflect.Value) {
 	case kind == reflect.String:
 		v.SetString(unquoteBytes(text))
 	case kind == reflect.Pointer:
-		restoreValue(text, v.Elem())
+		r.value(text, v.Elem())
 	case kind == reflect.Interface && !v.IsNil():
 		held := addressable(v.Elem())
-		restoreValue(text, held)
+		r.value(text, held)
 		v.Set(held)
 	case kind == reflect.Slice || kind == reflect.Array:
 		var items []json.RawMessage
 		_ = json.Unmarshal(text, &items)
 		for i := 0; i < len(items) && i < v.Len(); i++ {
-			restoreValue(items[i], v.Index(i))
+			r.value(items[i], v.Index(i))
 		}
 	case kind == reflect.Map:
-		restoreEntries(text, v)
+		r.entries(text, v)
 	case kind == reflect.Struct:
-		restoreFields(text, v)
+		r.fields(text, v)
 	}
 }
 
-// restoreEntries reads the map v again, one entry at a time, since keys that differ in such bytes have become one.
-func restoreEntries(text []byte, v reflect.Value) {
+// entries reads the map v again, one entry at a time, since keys that differ in such bytes have become one.
+func (r restorer) entries(text []byte, v reflect.Value) {
 	v.Set(reflect.MakeMap(v.Type()))
 	forEachMember(text, func(name, member []byte) {
 		one := reflect.New(v.Type())
-		_ = json.Unmarshal(fmt.Appendf(nil, "{%s:%s}", name, member), one.Interface())
+		_ = r.unmarshal(fmt.Appendf(nil, "{%s:%s}", name, member), one.Interface())
 
 		for i := one.Elem().MapRange(); i.Next(); {
 			key, value := addressable(i.Key()), addressable(i.Value())
 			if key.Kind() == reflect.String && !shapeOf(key.Type()).isTextKey {
 				key.SetString(unquoteBytes(name))
 			}
-			restoreValue(member, value)
+			r.value(member, value)
 			v.SetMapIndex(key, value)
 		}
 	})
 }
 
-func restoreFields(text []byte, v reflect.Value) {
+func (r restorer) fields(text []byte, v reflect.Value) {
 	fields := shapeOf(v.Type()).fields
 	members := make([][]byte, len(fields)) // of a repeated name, the last counts
 	forEachMember(text, func(quoted, member []byte) {
@@ -74,7 +81,7 @@ func restoreFields(text []byte, v reflect.Value) {
 
 	for i, f := range fields {
 		field, _ := v.FieldByIndexErr(f.index) // below a nil pointer, it is not valid
-		restoreValue(members[i], field)
+		r.value(members[i], field)
 	}
 }
 

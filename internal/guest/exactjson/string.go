@@ -71,41 +71,62 @@ func unquoteBytes(text []byte) string {
 	return string(value)
 }
 
-// countReplacements returns how often text has U+FFFD, itself or escaped.
-func countReplacements(text []byte) int {
-	return bytes.Count(text, []byte("\ufffd")) + bytes.Count(text, []byte(`\ufffd`))
+// hasReplacement reports whether text has U+FFFD, itself or escaped, or bytes for which a reader stores it.
+func hasReplacement(text []byte) bool {
+	return bytes.Contains(text, []byte("\ufffd")) || bytes.Contains(text, []byte(`\ufffd`)) || !utf8.Valid(text)
 }
 
-// heldReplacements is countReplacements for all strings and bytes in v, exported or not.
-func heldReplacements(v reflect.Value, seen map[any]bool) (n int) {
-	kind := v.Kind()
-	if kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
-		place := [2]any{v.Type(), v.Pointer()}
-		if seen[place] {
-			return 0
+// losesBytes reports whether the marshaler of v has replaced bytes that are not UTF-8 in text, as encoding/json does.
+// U+FFFD may be a part of the value too, so only reading the text can tell. If that fails, so does the receiver.
+func losesBytes(v reflect.Value, text []byte) bool {
+	read := reflect.New(v.Type())
+	return json.Unmarshal(text, read.Interface()) == nil && differsInBytes(v, read.Elem(), map[[2]any]bool{})
+}
+
+// differsInBytes reports whether sent has a string that is not UTF-8, and read another in its place. It goes only where
+// the unmarshaler has stored something: other unexported fields may lead to data that a lock guards.
+func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
+	if !sent.IsValid() || !read.IsValid() || sent.Type() != read.Type() || read.IsZero() {
+		return false
+	}
+	kind := read.Kind()
+	if kind == reflect.Pointer || kind == reflect.Map {
+		place := [2]any{sent.Type(), sent.Pointer()}
+		if sent.Pointer() == read.Pointer() || seen[place] {
+			return false
 		}
 		seen[place] = true
 	}
 
-	switch {
+	differs := false
+	switch isList := kind == reflect.Slice || kind == reflect.Array; {
 	case kind == reflect.String:
-		n = countReplacements([]byte(v.String()))
-	case kind == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
-		n = countReplacements(v.Bytes())
-	case kind == reflect.Pointer || kind == reflect.Interface:
-		n = heldReplacements(v.Elem(), seen)
-	case kind == reflect.Slice || kind == reflect.Array:
-		for i := 0; i < v.Len(); i++ {
-			n += heldReplacements(v.Index(i), seen)
+		return sent.String() != read.String() && !utf8.ValidString(sent.String())
+	case isList && read.Type().Elem().Kind() == reflect.Uint8:
+		return !bytes.Equal(bytesOf(sent), bytesOf(read)) && !utf8.Valid(bytesOf(sent))
+	case isList:
+		for i := 0; i < sent.Len() && read.Len() > 0; i++ { // items may have become one
+			differs = differs || differsInBytes(sent.Index(i), read.Index(i%read.Len()), seen)
 		}
+	case kind == reflect.Pointer || kind == reflect.Interface:
+		return differsInBytes(sent.Elem(), read.Elem(), seen)
 	case kind == reflect.Map:
-		for i := v.MapRange(); i.Next(); {
-			n += heldReplacements(i.Key(), seen) + heldReplacements(i.Value(), seen)
+		for i := sent.MapRange(); i.Next(); {
+			key, other := i.Key(), read.MapIndex(i.Key())
+			isKeyLost := !other.IsValid() && key.Kind() == reflect.String && !utf8.ValidString(key.String())
+			differs = differs || isKeyLost || differsInBytes(i.Value(), other, seen)
 		}
 	case kind == reflect.Struct:
-		for i := 0; i < v.NumField(); i++ {
-			n += heldReplacements(v.Field(i), seen)
+		for i := 0; i < read.NumField(); i++ {
+			differs = differs || differsInBytes(sent.Field(i), read.Field(i), seen)
 		}
 	}
-	return n
+	return differs
+}
+
+func bytesOf(list reflect.Value) (b []byte) {
+	for i := 0; i < list.Len(); i++ {
+		b = append(b, byte(list.Index(i).Uint()))
+	}
+	return b
 }

@@ -101,7 +101,8 @@ func (c *Codec) decode(d *json.Decoder, input []byte, v reflect.Value, exact boo
 	start := d.InputOffset()
 	err := d.Decode(v.Addr().Interface())
 	if err == nil && exact {
-		exactjson.Restore(bytes.TrimLeft(input[start:d.InputOffset()], ", \t\r\n"), v.Addr().Interface())
+		text := bytes.TrimLeft(input[start:d.InputOffset()], ", \t\r\n")
+		exactjson.Restore(text, v.Addr().Interface(), json.Unmarshal)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ package client
 
 import (
 	"bytes"
+	"container/list"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -154,7 +155,7 @@ type Client struct {
 
 // New returns a client. It does not connect yet.
 func New(config Config) (*Client, error) {
-	c := &Client{program: config.Program, router: new(replicaRouter)}
+	c := &Client{program: config.Program, router: &replicaRouter{}}
 	if c.program == "" {
 		c.program = DefaultProgram
 	}
@@ -472,7 +473,7 @@ func decodeResults(text json.RawMessage, results []any) error {
 		if err := json.Unmarshal(values[i], result); err != nil {
 			return err
 		}
-		restoreBytes(values[i], result)
+		restoreBytes(values[i], result, json.Unmarshal)
 	}
 	return nil
 }
@@ -536,25 +537,32 @@ func (r *response) isDenial() bool {
 // send repeats a request at one replica after the other, until a response is final or ctx ends. It returns the last
 // response, and reports whether the outcome of any attempt is unclear.
 func (c *Client) send(ctx context.Context, path string, header http.Header, body []byte) (r *response, unclear bool) {
-	timeout, denials := firstTimeout, 0
 	var cause error
+	var deniers []*replica // since the last response that was no denial
+	timeout := firstTimeout
 	to, isScout := c.router.first(c.http.Transport)
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
+		limit := timeout
+		if isScout {
+			limit = timeoutOfScout(ctx, header != nil)
+		}
 		token := c.credentials.of(to)
-		a := c.router.begin(ctx, to, timeout, isScout)
+		a := c.router.begin(ctx, to, limit, isScout)
 		r = c.post(a.ctx, to.url, path, withToken(header, token), body)
-		if timedOut := c.router.end(a, r); timedOut && !isScout {
+		timedOut := c.router.end(a, r)
+		if timedOut && !isScout {
 			timeout *= 2
 		}
-
 		unclear = unclear || (r.Outcome == "unknown" && !r.endsSession())
-		if denials++; !r.isDenial() {
-			denials = 0
-		}
+
 		blamesToken := r.code == http.StatusUnauthorized || r.code == http.StatusForbidden
-		if blamesToken && to.getsToken && c.credentials.reload() != token {
-			denials = 0
-		} else if r.isFinal() || denials == len(c.router.replicas) {
+		hasNewToken := blamesToken && to.getsToken && c.credentials.reload() != token
+		if hasNewToken || !r.isDenial() {
+			deniers = nil
+		} else if !slices.Contains(deniers, to) {
+			deniers = append(deniers, to)
+		}
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) {
 			return r, unclear
 		}
 
@@ -664,7 +672,8 @@ const (
 	probeTimeout = 1500 * time.Millisecond
 	avoidTime    = 10 * time.Second // after a replica has failed
 	seekPause    = time.Second      // before a replica is asked again whether it leads
-	scoutTimeout = time.Second
+	scoutTimeout = time.Second      // of a query
+	scoutPause   = time.Minute      // replaces seekPause after a scout has had no response
 )
 
 // replicaRouter chooses the replica for each attempt. It prefers the leader, since a follower must forward each call,
@@ -687,16 +696,19 @@ type replica struct {
 
 	id       string // of the node that has answered last
 	askedFor string // the ID of the leader that it is known not to be, or is being asked about
-	askedAt  time.Time
+	askAfter time.Time
 	failedAt time.Time
 	isSilent bool // its last failure was silence, and it has not answered since
 
-	attempts   map[*callAttempt]bool // under way
-	quietSince time.Time             // since when it owes a response and has sent none, or zero
-	isWatched  bool                  // a call of check is due, or running
+	attempts   list.List // the *callAttempts under way
+	endedAt    time.Time // of the last attempt
+	quietSince time.Time // since when it owes a response and has sent none, or zero
+	isWatched  bool      // a call of check is due, or running
 }
 
 func (r *replica) hasJustFailed() bool { return time.Since(r.failedAt) < avoidTime }
+
+func (r *replica) mayBeAsked() bool { return !r.hasJustFailed() && !time.Now().Before(r.askAfter) }
 
 // callAttempt is one request of a call.
 type callAttempt struct {
@@ -705,7 +717,8 @@ type callAttempt struct {
 	caller  context.Context
 	ctx     context.Context // of the request
 	cancel  context.CancelFunc
-	silence error // why the router has canceled it, or nil
+	listed  *list.Element // in to.attempts
+	silence error         // why the router has canceled it, or nil
 }
 
 // first returns the replica for the first attempt of a request that goes through t.
@@ -713,10 +726,11 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 
-	// A test may replace the default at any time. Any other RoundTripper than these may be a mock that expects only calls.
-	if t == nil {
+	if t == nil { // a test may replace the default at any time
 		t = http.DefaultTransport
 	}
+
+	// Any other RoundTripper may be a mock that expects only calls. The method is for simulated clusters and wrappers.
 	rr.probeVia = nil
 	switch t.(type) {
 	case *http.Transport, interface{ AcceptsLockstepProbes() }:
@@ -756,23 +770,30 @@ func (rr *replicaRouter) successor(from *replica) (_ *replica, found bool) {
 	return rr.replicas[(at+1)%n], false
 }
 
+// timeoutOfScout returns the time for an attempt at a replica that may be frozen. It leaves the call enough for the
+// current replica. An update gets more than a query, since its retry may find the result too long to be kept.
+func timeoutOfScout(ctx context.Context, isUpdate bool) time.Duration {
+	timeout := scoutTimeout
+	if isUpdate {
+		timeout = firstTimeout
+	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*timeout {
+		return time.Until(deadline) / 2
+	}
+	return timeout
+}
+
 // begin starts an attempt. The caller must end it.
 func (rr *replicaRouter) begin(ctx context.Context, to *replica, timeout time.Duration, isScout bool) *callAttempt {
-	if isScout { // it must leave the call enough time for the current replica
-		timeout = scoutTimeout
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 4*timeout {
-			timeout = time.Until(deadline) / 4
-		}
-	}
 	a := &callAttempt{to: to, isScout: isScout, caller: ctx}
 	a.ctx, a.cancel = context.WithTimeout(ctx, timeout)
 
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
-	if to.attempts == nil {
-		to.attempts = map[*callAttempt]bool{}
+	if rr.probeVia == nil && to.attempts.Len() == 0 && !to.quietSince.IsZero() { // only waiting counts as silence
+		to.quietSince = to.quietSince.Add(time.Since(to.endedAt))
 	}
-	to.attempts[a] = true
+	a.listed = to.attempts.PushBack(a)
 	if to.quietSince.IsZero() && ctx.Err() == nil {
 		to.quietSince = time.Now()
 	}
@@ -786,19 +807,22 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 	to := a.to
-	delete(to.attempts, a)
+	to.attempts.Remove(a.listed)
+	to.endedAt = time.Now()
 
 	switch {
 	case r.code != 0:
 		to.heard(r.header)
 		rr.judge(to, r)
 	case a.silence != nil:
+		to.resetQuiet()
 		r.cause = a.silence
 	case a.ctx.Err() == nil: // the connection has failed
 		to.resetQuiet()
 		rr.fail(to)
 	case a.isScout && a.caller.Err() == nil:
 		to.resetQuiet()
+		to.askAfter = time.Now().Add(scoutPause)
 		rr.fail(to)
 	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
 		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
@@ -828,7 +852,7 @@ func (r *replica) heard(header http.Header) {
 
 func (r *replica) resetQuiet() {
 	r.quietSince = time.Time{}
-	if len(r.attempts) > 0 {
+	if r.attempts.Len() > 0 {
 		r.quietSince = time.Now()
 	}
 }
@@ -866,16 +890,17 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
 	from.askedFor = leader
 	var likely *replica
 	for _, r := range rr.replicas {
-		if r != from && (r.id == leader || (likely == nil && r.askedFor != leader && !r.hasJustFailed())) {
+		isOpen := r.askedFor != leader && r.mayBeAsked()
+		if r != from && (r.id == leader || (likely == nil && isOpen)) {
 			likely = r
 		}
 	}
-	if likely == nil || likely.hasJustFailed() || time.Since(likely.askedAt) < seekPause {
+	if likely == nil || !likely.mayBeAsked() {
 		return
 	}
 
 	likely.askedFor = leader
-	likely.askedAt = time.Now()
+	likely.askAfter = time.Now().Add(seekPause)
 	if rr.probeVia != nil {
 		rr.probeNow(likely)
 	} else {
@@ -935,16 +960,15 @@ func (rr *replicaRouter) check(r *replica) {
 
 // abandon cancels the attempts at a silent replica, unless all others are silent too: the network may only be slow.
 func (rr *replicaRouter) abandon(r *replica, why error) {
-	if _, found := rr.successor(r); !found && len(r.attempts) > 0 {
+	if _, found := rr.successor(r); !found && r.attempts.Len() > 0 {
 		rr.probeSilent()
 		return
 	}
-	for a := range r.attempts {
+	for e := r.attempts.Front(); e != nil; e = e.Next() {
+		a := e.Value.(*callAttempt)
 		a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
 		a.cancel()
 	}
-	r.attempts = nil
-	r.resetQuiet()
 }
 
 // --- Corrections for the few values that encoding/json would change ---
@@ -958,7 +982,7 @@ func marshalExact(pointer any) ([]byte, error) {
 	}
 
 	// The walk costs as much as the text, so it needs a reason.
-	c := corrector{mayHaveLostBytes: countReplacements(text) > 0 || !utf8.Valid(text)}
+	c := corrector{mayHaveLostBytes: hasReplacement(text)}
 	if !c.mayHaveLostBytes && !hasZoneOffset(text) && !maySkipMarshaler(reflect.TypeOf(pointer)) {
 		return text, nil
 	}
@@ -984,9 +1008,13 @@ type corrector struct {
 	mayHaveLostBytes bool
 	// parser is the enclosing type whose unmarshaler will read this part, or nil. Bytes cannot be restored below it.
 	parser reflect.Type
+	depth  int // of the enclosing arrays and objects
 }
 
-func (c corrector) value(v reflect.Value) (json.RawMessage, error) {
+// maxCorrectionDepth bounds the time of Marshal and Restore, which go over a corrected part once for each level above it.
+const maxCorrectionDepth = 100
+
+func (c corrector) value(v reflect.Value) (text json.RawMessage, err error) {
 	if v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		if v.IsNil() {
 			return nil, nil
@@ -998,19 +1026,26 @@ func (c corrector) value(v reflect.Value) (json.RawMessage, error) {
 	if shape.unmarshals {
 		c.parser = v.Type()
 	}
+	isTooDeep := c.depth > maxCorrectionDepth
+	c.depth++
+
 	switch kind := v.Kind(); {
 	case shape.marshals:
-		return c.marshaler(v, shape.needsAddress && !v.CanAddr())
+		text, err = c.marshaler(v, shape.needsAddress && !v.CanAddr())
 	case kind == reflect.String && !utf8.ValidString(v.String()):
-		return c.quote(v.String())
+		text, err = c.quote(v.String())
 	case kind == reflect.Slice || kind == reflect.Array:
-		return c.list(v)
+		text, err = c.list(v)
 	case kind == reflect.Map:
-		return c.entries(v)
+		text, err = c.entries(v)
 	case kind == reflect.Struct:
-		return c.fields(v, shape.fields)
+		text, err = c.fields(v, shape.fields)
 	}
-	return nil, nil
+	if text != nil && isTooDeep {
+		return nil, fmt.Errorf("encoding/json would change a %v, which is nested more than %d levels deep", v.Type(),
+			maxCorrectionDepth)
+	}
+	return text, err
 }
 
 func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage, error) {
@@ -1025,10 +1060,7 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 		return nil, err
 	}
 
-	// A marshaler usually leaves its strings to encoding/json, which writes U+FFFD for each byte that is not UTF-8.
-	n := countReplacements(text)
-	isRaw := v.Type() == reflect.TypeOf(json.RawMessage{})
-	if (n > 0 && n > heldReplacements(v, map[any]bool{})) || (!isRaw && !utf8.Valid(text)) {
+	if hasReplacement(text) && losesBytes(v, text) {
 		return nil, notUTF8(v.Type())
 	}
 
@@ -1038,24 +1070,28 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 	return text, nil
 }
 
-// movedTime reports whether v is a time whose zone RFC 3339 cannot express, such as a zero time in a city's zone. It
-// then returns that time in UTC. A struct that only embeds a time counts if it is written like one.
+// movedTime reports whether v is written as a time whose zone RFC 3339 cannot express, such as a zero time in a city's
+// zone. It then returns that time in UTC. v may be a struct that has the time in an exported field.
 func movedTime(v reflect.Value) (utc time.Time, isMoved bool) {
-	inner := v
-	for inner.Kind() == reflect.Struct && inner.NumField() == 1 && inner.Type().Field(0).Anonymous {
-		inner = inner.Field(0)
+	for _, t := range timesIn(v) {
+		if _, offset := t.Zone(); offset%60 != 0 {
+			own, _ := marshalByPointer(v)
+			if standard, _ := t.MarshalJSON(); bytes.Equal(own, standard) {
+				return t.UTC(), true
+			}
+		}
 	}
-	if inner.Type() != reflect.TypeOf(utc) || !inner.CanInterface() {
-		return utc, false
-	}
-	t := inner.Interface().(time.Time)
-	if _, offset := t.Zone(); offset%60 == 0 {
-		return utc, false
-	}
+	return utc, false
+}
 
-	own, _ := marshalByPointer(v)
-	standard, _ := t.MarshalJSON()
-	return t.UTC(), bytes.Equal(own, standard)
+func timesIn(v reflect.Value) (times []time.Time) {
+	if v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface() {
+		return []time.Time{v.Interface().(time.Time)}
+	}
+	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
+		times = append(times, timesIn(v.Field(i))...)
+	}
+	return times
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
@@ -1243,13 +1279,18 @@ func addressable(v reflect.Value) reflect.Value {
 	return variable
 }
 
-// restoreBytes completes json.Unmarshal(text, pointer), which must have succeeded. It gives the strings their bytes that
-// are not UTF-8, for which encoding/json has stored U+FFFD.
-func restoreBytes(text []byte, pointer any) {
-	restoreValue(bytes.TrimSpace(text), reflect.ValueOf(pointer))
+// restoreBytes completes unmarshal(text, pointer), which must have succeeded. It gives the strings their bytes that are not
+// UTF-8, for which encoding/json has stored U+FFFD.
+func restoreBytes(text []byte, pointer any, unmarshal func([]byte, any) error) {
+	restorer{unmarshal: unmarshal}.value(bytes.TrimSpace(text), reflect.ValueOf(pointer))
 }
 
-func restoreValue(text []byte, v reflect.Value) {
+// restorer walks a text and the value that has been read from it.
+type restorer struct {
+	unmarshal func([]byte, any) error // json.Unmarshal, or a decoder with options
+}
+
+func (r restorer) value(text []byte, v reflect.Value) {
 	if !v.IsValid() || !bytes.Contains(text, []byte(byteEscape)) || shapeOf(v.Type()).unmarshals {
 		return
 	}
@@ -1258,43 +1299,43 @@ func restoreValue(text []byte, v reflect.Value) {
 	case kind == reflect.String:
 		v.SetString(unquoteBytes(text))
 	case kind == reflect.Pointer:
-		restoreValue(text, v.Elem())
+		r.value(text, v.Elem())
 	case kind == reflect.Interface && !v.IsNil():
 		held := addressable(v.Elem())
-		restoreValue(text, held)
+		r.value(text, held)
 		v.Set(held)
 	case kind == reflect.Slice || kind == reflect.Array:
 		var items []json.RawMessage
 		_ = json.Unmarshal(text, &items)
 		for i := 0; i < len(items) && i < v.Len(); i++ {
-			restoreValue(items[i], v.Index(i))
+			r.value(items[i], v.Index(i))
 		}
 	case kind == reflect.Map:
-		restoreEntries(text, v)
+		r.entries(text, v)
 	case kind == reflect.Struct:
-		restoreFields(text, v)
+		r.fields(text, v)
 	}
 }
 
-// restoreEntries reads the map v again, one entry at a time, since keys that differ in such bytes have become one.
-func restoreEntries(text []byte, v reflect.Value) {
+// entries reads the map v again, one entry at a time, since keys that differ in such bytes have become one.
+func (r restorer) entries(text []byte, v reflect.Value) {
 	v.Set(reflect.MakeMap(v.Type()))
 	forEachMember(text, func(name, member []byte) {
 		one := reflect.New(v.Type())
-		_ = json.Unmarshal(fmt.Appendf(nil, "{%s:%s}", name, member), one.Interface())
+		_ = r.unmarshal(fmt.Appendf(nil, "{%s:%s}", name, member), one.Interface())
 
 		for i := one.Elem().MapRange(); i.Next(); {
 			key, value := addressable(i.Key()), addressable(i.Value())
 			if key.Kind() == reflect.String && !shapeOf(key.Type()).isTextKey {
 				key.SetString(unquoteBytes(name))
 			}
-			restoreValue(member, value)
+			r.value(member, value)
 			v.SetMapIndex(key, value)
 		}
 	})
 }
 
-func restoreFields(text []byte, v reflect.Value) {
+func (r restorer) fields(text []byte, v reflect.Value) {
 	fields := shapeOf(v.Type()).fields
 	members := make([][]byte, len(fields)) // of a repeated name, the last counts
 	forEachMember(text, func(quoted, member []byte) {
@@ -1310,7 +1351,7 @@ func restoreFields(text []byte, v reflect.Value) {
 
 	for i, f := range fields {
 		field, _ := v.FieldByIndexErr(f.index) // below a nil pointer, it is not valid
-		restoreValue(members[i], field)
+		r.value(members[i], field)
 	}
 }
 
@@ -1392,43 +1433,64 @@ func unquoteBytes(text []byte) string {
 	return string(value)
 }
 
-// countReplacements returns how often text has U+FFFD, itself or escaped.
-func countReplacements(text []byte) int {
-	return bytes.Count(text, []byte("\ufffd")) + bytes.Count(text, []byte(`\ufffd`))
+// hasReplacement reports whether text has U+FFFD, itself or escaped, or bytes for which a reader stores it.
+func hasReplacement(text []byte) bool {
+	return bytes.Contains(text, []byte("\ufffd")) || bytes.Contains(text, []byte(`\ufffd`)) || !utf8.Valid(text)
 }
 
-// heldReplacements is countReplacements for all strings and bytes in v, exported or not.
-func heldReplacements(v reflect.Value, seen map[any]bool) (n int) {
-	kind := v.Kind()
-	if kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
-		place := [2]any{v.Type(), v.Pointer()}
-		if seen[place] {
-			return 0
+// losesBytes reports whether the marshaler of v has replaced bytes that are not UTF-8 in text, as encoding/json does.
+// U+FFFD may be a part of the value too, so only reading the text can tell. If that fails, so does the receiver.
+func losesBytes(v reflect.Value, text []byte) bool {
+	read := reflect.New(v.Type())
+	return json.Unmarshal(text, read.Interface()) == nil && differsInBytes(v, read.Elem(), map[[2]any]bool{})
+}
+
+// differsInBytes reports whether sent has a string that is not UTF-8, and read another in its place. It goes only where
+// the unmarshaler has stored something: other unexported fields may lead to data that a lock guards.
+func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
+	if !sent.IsValid() || !read.IsValid() || sent.Type() != read.Type() || read.IsZero() {
+		return false
+	}
+	kind := read.Kind()
+	if kind == reflect.Pointer || kind == reflect.Map {
+		place := [2]any{sent.Type(), sent.Pointer()}
+		if sent.Pointer() == read.Pointer() || seen[place] {
+			return false
 		}
 		seen[place] = true
 	}
 
-	switch {
+	differs := false
+	switch isList := kind == reflect.Slice || kind == reflect.Array; {
 	case kind == reflect.String:
-		n = countReplacements([]byte(v.String()))
-	case kind == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
-		n = countReplacements(v.Bytes())
-	case kind == reflect.Pointer || kind == reflect.Interface:
-		n = heldReplacements(v.Elem(), seen)
-	case kind == reflect.Slice || kind == reflect.Array:
-		for i := 0; i < v.Len(); i++ {
-			n += heldReplacements(v.Index(i), seen)
+		return sent.String() != read.String() && !utf8.ValidString(sent.String())
+	case isList && read.Type().Elem().Kind() == reflect.Uint8:
+		return !bytes.Equal(bytesOf(sent), bytesOf(read)) && !utf8.Valid(bytesOf(sent))
+	case isList:
+		for i := 0; i < sent.Len() && read.Len() > 0; i++ { // items may have become one
+			differs = differs || differsInBytes(sent.Index(i), read.Index(i%read.Len()), seen)
 		}
+	case kind == reflect.Pointer || kind == reflect.Interface:
+		return differsInBytes(sent.Elem(), read.Elem(), seen)
 	case kind == reflect.Map:
-		for i := v.MapRange(); i.Next(); {
-			n += heldReplacements(i.Key(), seen) + heldReplacements(i.Value(), seen)
+		for i := sent.MapRange(); i.Next(); {
+			key, other := i.Key(), read.MapIndex(i.Key())
+			isKeyLost := !other.IsValid() && key.Kind() == reflect.String && !utf8.ValidString(key.String())
+			differs = differs || isKeyLost || differsInBytes(i.Value(), other, seen)
 		}
 	case kind == reflect.Struct:
-		for i := 0; i < v.NumField(); i++ {
-			n += heldReplacements(v.Field(i), seen)
+		for i := 0; i < read.NumField(); i++ {
+			differs = differs || differsInBytes(sent.Field(i), read.Field(i), seen)
 		}
 	}
-	return n
+	return differs
+}
+
+func bytesOf(list reflect.Value) (b []byte) {
+	for i := 0; i < list.Len(); i++ {
+		b = append(b, byte(list.Index(i).Uint()))
+	}
+	return b
 }
 
 // jsonShape says how encoding/json treats the values of a type.

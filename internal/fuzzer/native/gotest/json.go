@@ -74,7 +74,8 @@ func (l *literals) binaryString(t types.Type, text []byte) string {
 	var changed, sent any
 	_ = json.Unmarshal(text, &changed) // it has been parsed
 	_ = json.Unmarshal(text, &sent)
-	if exactjson.Restore(text, &sent); reflect.DeepEqual(sent, changed) {
+	exactjson.Restore(text, &sent, json.Unmarshal)
+	if reflect.DeepEqual(sent, changed) {
 		return ""
 	}
 

@@ -181,7 +181,7 @@ func decodeResults(text json.RawMessage, results []any) error {
 		if err := json.Unmarshal(values[i], result); err != nil {
 			return err
 		}
-		exactjson.Restore(values[i], result)
+		exactjson.Restore(values[i], result, json.Unmarshal)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ type Client struct {
 
 // New returns a client. It does not connect yet.
 func New(config Config) (*Client, error) {
-	c := &Client{program: config.Program, router: new(replicaRouter)}
+	c := &Client{program: config.Program, router: &replicaRouter{}}
 	if c.program == "" {
 		c.program = DefaultProgram
 	}

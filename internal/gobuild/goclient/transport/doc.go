@@ -2,7 +2,7 @@
 // files into the client, so no program imports it; it is a package so that it can be compiled and tested.
 //
 // The code must compile in any user's module. So it imports only the standard library, and uses nothing that is newer
-// than Go 1.21. It avoids min, max and clear, which a package that the client joins may declare itself.
+// than Go 1.21. It avoids min, max, clear, new and delete, which a package that the client joins may declare.
 //
 // The exported methods of Client are the program's, and CloseClient. The generator renames that one and all private
 // names where they would clash with the user's, so no identifier may be both the client's and the standard library's.

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"container/list"
 	"context"
 	"fmt"
 	"net/http"
@@ -14,7 +15,8 @@ const (
 	probeTimeout = 1500 * time.Millisecond
 	avoidTime    = 10 * time.Second // after a replica has failed
 	seekPause    = time.Second      // before a replica is asked again whether it leads
-	scoutTimeout = time.Second
+	scoutTimeout = time.Second      // of a query
+	scoutPause   = time.Minute      // replaces seekPause after a scout has had no response
 )
 
 // replicaRouter chooses the replica for each attempt. It prefers the leader, since a follower must forward each call,
@@ -37,16 +39,19 @@ type replica struct {
 
 	id       string // of the node that has answered last
 	askedFor string // the ID of the leader that it is known not to be, or is being asked about
-	askedAt  time.Time
+	askAfter time.Time
 	failedAt time.Time
 	isSilent bool // its last failure was silence, and it has not answered since
 
-	attempts   map[*callAttempt]bool // under way
-	quietSince time.Time             // since when it owes a response and has sent none, or zero
-	isWatched  bool                  // a call of check is due, or running
+	attempts   list.List // the *callAttempts under way
+	endedAt    time.Time // of the last attempt
+	quietSince time.Time // since when it owes a response and has sent none, or zero
+	isWatched  bool      // a call of check is due, or running
 }
 
 func (r *replica) hasJustFailed() bool { return time.Since(r.failedAt) < avoidTime }
+
+func (r *replica) mayBeAsked() bool { return !r.hasJustFailed() && !time.Now().Before(r.askAfter) }
 
 // callAttempt is one request of a call.
 type callAttempt struct {
@@ -55,7 +60,8 @@ type callAttempt struct {
 	caller  context.Context
 	ctx     context.Context // of the request
 	cancel  context.CancelFunc
-	silence error // why the router has canceled it, or nil
+	listed  *list.Element // in to.attempts
+	silence error         // why the router has canceled it, or nil
 }
 
 // first returns the replica for the first attempt of a request that goes through t.
@@ -63,10 +69,11 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 
-	// A test may replace the default at any time. Any other RoundTripper than these may be a mock that expects only calls.
-	if t == nil {
+	if t == nil { // a test may replace the default at any time
 		t = http.DefaultTransport
 	}
+
+	// Any other RoundTripper may be a mock that expects only calls. The method is for simulated clusters and wrappers.
 	rr.probeVia = nil
 	switch t.(type) {
 	case *http.Transport, interface{ AcceptsLockstepProbes() }:
@@ -106,23 +113,30 @@ func (rr *replicaRouter) successor(from *replica) (_ *replica, found bool) {
 	return rr.replicas[(at+1)%n], false
 }
 
+// timeoutOfScout returns the time for an attempt at a replica that may be frozen. It leaves the call enough for the
+// current replica. An update gets more than a query, since its retry may find the result too long to be kept.
+func timeoutOfScout(ctx context.Context, isUpdate bool) time.Duration {
+	timeout := scoutTimeout
+	if isUpdate {
+		timeout = firstTimeout
+	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*timeout {
+		return time.Until(deadline) / 2
+	}
+	return timeout
+}
+
 // begin starts an attempt. The caller must end it.
 func (rr *replicaRouter) begin(ctx context.Context, to *replica, timeout time.Duration, isScout bool) *callAttempt {
-	if isScout { // it must leave the call enough time for the current replica
-		timeout = scoutTimeout
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 4*timeout {
-			timeout = time.Until(deadline) / 4
-		}
-	}
 	a := &callAttempt{to: to, isScout: isScout, caller: ctx}
 	a.ctx, a.cancel = context.WithTimeout(ctx, timeout)
 
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
-	if to.attempts == nil {
-		to.attempts = map[*callAttempt]bool{}
+	if rr.probeVia == nil && to.attempts.Len() == 0 && !to.quietSince.IsZero() { // only waiting counts as silence
+		to.quietSince = to.quietSince.Add(time.Since(to.endedAt))
 	}
-	to.attempts[a] = true
+	a.listed = to.attempts.PushBack(a)
 	if to.quietSince.IsZero() && ctx.Err() == nil {
 		to.quietSince = time.Now()
 	}
@@ -136,19 +150,22 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 	to := a.to
-	delete(to.attempts, a)
+	to.attempts.Remove(a.listed)
+	to.endedAt = time.Now()
 
 	switch {
 	case r.code != 0:
 		to.heard(r.header)
 		rr.judge(to, r)
 	case a.silence != nil:
+		to.resetQuiet()
 		r.cause = a.silence
 	case a.ctx.Err() == nil: // the connection has failed
 		to.resetQuiet()
 		rr.fail(to)
 	case a.isScout && a.caller.Err() == nil:
 		to.resetQuiet()
+		to.askAfter = time.Now().Add(scoutPause)
 		rr.fail(to)
 	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
 		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
@@ -178,7 +195,7 @@ func (r *replica) heard(header http.Header) {
 
 func (r *replica) resetQuiet() {
 	r.quietSince = time.Time{}
-	if len(r.attempts) > 0 {
+	if r.attempts.Len() > 0 {
 		r.quietSince = time.Now()
 	}
 }
@@ -216,16 +233,17 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
 	from.askedFor = leader
 	var likely *replica
 	for _, r := range rr.replicas {
-		if r != from && (r.id == leader || (likely == nil && r.askedFor != leader && !r.hasJustFailed())) {
+		isOpen := r.askedFor != leader && r.mayBeAsked()
+		if r != from && (r.id == leader || (likely == nil && isOpen)) {
 			likely = r
 		}
 	}
-	if likely == nil || likely.hasJustFailed() || time.Since(likely.askedAt) < seekPause {
+	if likely == nil || !likely.mayBeAsked() {
 		return
 	}
 
 	likely.askedFor = leader
-	likely.askedAt = time.Now()
+	likely.askAfter = time.Now().Add(seekPause)
 	if rr.probeVia != nil {
 		rr.probeNow(likely)
 	} else {
@@ -285,14 +303,13 @@ func (rr *replicaRouter) check(r *replica) {
 
 // abandon cancels the attempts at a silent replica, unless all others are silent too: the network may only be slow.
 func (rr *replicaRouter) abandon(r *replica, why error) {
-	if _, found := rr.successor(r); !found && len(r.attempts) > 0 {
+	if _, found := rr.successor(r); !found && r.attempts.Len() > 0 {
 		rr.probeSilent()
 		return
 	}
-	for a := range r.attempts {
+	for e := r.attempts.Front(); e != nil; e = e.Next() {
+		a := e.Value.(*callAttempt)
 		a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
 		a.cancel()
 	}
-	r.attempts = nil
-	r.resetQuiet()
 }

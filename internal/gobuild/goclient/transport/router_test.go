@@ -264,3 +264,42 @@ func TestAllReplicasDown(t *testing.T) {
 		})
 	}
 }
+
+// Without probes, callers that give up are the only sign of silence. The time between their calls is none.
+func TestOnlyWaitingCountsAsSilence(t *testing.T) {
+	for timeout, want := range map[time.Duration]string{10 * time.Millisecond: "aaaa", 900 * time.Millisecond: "aaab"} {
+		runScenario(t, "abc", false, func(s scenario) {
+			s.set(func() { s.delay = time.Second })
+			for range 3 {
+				checkOutcome(t, s.call(timeout), ErrRefused)
+				time.Sleep(time.Hour)
+			}
+			s.expect(1, want)
+		})
+	}
+}
+
+// A retry may find the result lost. So an update that is slow, but well within its deadline, is not cut short.
+func TestScoutingUpdateGetsItsTime(t *testing.T) {
+	runScenario(t, "ba", false, func(s scenario) {
+		s.set(func() { s.delay = 3 * time.Second })
+		s.client.release(&session{id: 1})
+		for range 3 {
+			ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+			checkOutcome(t, s.client.update(ctx, "M", []any{}), nil)
+			cancel()
+		}
+		s.expect(0, "baa")
+	})
+}
+
+// One URL is wrong, and the other is silent for a while.
+func TestOneDenierIsNotAll(t *testing.T) {
+	for _, isProbed := range []bool{true, false} {
+		runScenario(t, "ab", isProbed, func(s scenario) {
+			s.set(func() { s.faults = map[string]string{"a": "frozen", "b": "denying"} })
+			time.AfterFunc(3*time.Second, func() { s.set(func() { s.faults["a"] = "" }) })
+			checkOutcome(t, s.call(time.Minute), nil)
+		})
+	}
+}

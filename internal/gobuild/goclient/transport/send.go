@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -60,25 +61,32 @@ func (r *response) isDenial() bool {
 // send repeats a request at one replica after the other, until a response is final or ctx ends. It returns the last
 // response, and reports whether the outcome of any attempt is unclear.
 func (c *Client) send(ctx context.Context, path string, header http.Header, body []byte) (r *response, unclear bool) {
-	timeout, denials := firstTimeout, 0
 	var cause error
+	var deniers []*replica // since the last response that was no denial
+	timeout := firstTimeout
 	to, isScout := c.router.first(c.http.Transport)
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
+		limit := timeout
+		if isScout {
+			limit = timeoutOfScout(ctx, header != nil)
+		}
 		token := c.credentials.of(to)
-		a := c.router.begin(ctx, to, timeout, isScout)
+		a := c.router.begin(ctx, to, limit, isScout)
 		r = c.post(a.ctx, to.url, path, withToken(header, token), body)
-		if timedOut := c.router.end(a, r); timedOut && !isScout {
+		timedOut := c.router.end(a, r)
+		if timedOut && !isScout {
 			timeout *= 2
 		}
-
 		unclear = unclear || (r.Outcome == "unknown" && !r.endsSession())
-		if denials++; !r.isDenial() {
-			denials = 0
-		}
+
 		blamesToken := r.code == http.StatusUnauthorized || r.code == http.StatusForbidden
-		if blamesToken && to.getsToken && c.credentials.reload() != token {
-			denials = 0
-		} else if r.isFinal() || denials == len(c.router.replicas) {
+		hasNewToken := blamesToken && to.getsToken && c.credentials.reload() != token
+		if hasNewToken || !r.isDenial() {
+			deniers = nil
+		} else if !slices.Contains(deniers, to) {
+			deniers = append(deniers, to)
+		}
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) {
 			return r, unclear
 		}
 
