@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
@@ -83,10 +84,11 @@ func (m *model) judge(call Call, arg []byte) (want *expectation, err error) {
 	}
 	if n := len(out); n > 0 && fn.Type().Out(n-1) == reflect.TypeFor[error]() {
 		if expected, _ := out[n-1].Interface().(error); expected != nil {
-			if got := call.Reply.err; got != nil && got.Error() == expected.Error() {
+			text := strings.ToValidUTF8(expected.Error(), "\uFFFD") // as a module does
+			if got := call.Reply.err; got != nil && (got.Error() == text || got.Error() == expected.Error()) {
 				return nil, nil
 			}
-			return &expectation{text: "error: " + expected.Error()}, nil
+			return &expectation{text: "error: " + text}, nil
 		}
 		out = out[:n-1]
 	}

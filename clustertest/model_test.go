@@ -2,7 +2,10 @@ package clustertest
 
 import (
 	"encoding/binary"
+	"errors"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 )
 
 type sleeperModel struct{}
@@ -31,4 +34,20 @@ func TestTimeOfACallFollowsSleeps(t *testing.T) {
 			})
 		})
 	})
+}
+
+type binaryErrorModel struct{}
+
+func (binaryErrorModel) Get() error { return errors.New("\xff: no such key") }
+
+// A module replaces the bytes of an error's text that are not UTF-8.
+func TestErrorThatIsNotUTF8(t *testing.T) {
+	get := &method{Signature: values.NewSignature(nil, nil), name: "get"}
+	for text, isRight := range map[string]bool{"\ufffd: no such key": true, "a: no such key": false} {
+		call := Call{Reply: Reply{method: get, err: methodError(text)}}
+		want, err := newModel(func() any { return binaryErrorModel{} }).judge(call, nil)
+		if (want == nil) != isRight || err != nil {
+			t.Errorf("for %q, the model wants %v (%v)", text, want, err)
+		}
+	}
 }
