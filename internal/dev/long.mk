@@ -99,6 +99,7 @@ other-go:: ## the tests that depend on the version of Go, with the toolchain of 
 other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gobuild
 other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^TestHooks$$' ./internal/gobuild/stdlib
 other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^TestRecordingsRepeat$$' ./internal/fuzzer/native/record
+other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) ./internal/dev/valuetest
 other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) $(call scripts,$(OTHER_SCRIPTS))
 other-go:: ; @export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) -short ./internal/text/frozen ./exact
 other-go:: ; @export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) '-run=^Test(OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./fsm

@@ -17,7 +17,7 @@ var (
 	// The values of these can change, or cannot be sent.
 	riskyLeaves = []string{"any", "sample.Dollars", "sample.Secret", "big.Float", "sample.Box[sample.Cents]",
 		"sample.Box[any]", "sample.Box[map[string]big.Int]", "map[sample.Level]bool",
-		"struct{ sample.Box[struct{ N int }] }"}
+		"struct{ sample.Box[struct{ N int }] }", "sample.Account"}
 	riskyEmbedded = []string{"time.Time", "big.Int", "*big.Int", "sample.Cents", "sample.Set", "sample.Secret",
 		"sample.Name", "netip.Addr"}
 )

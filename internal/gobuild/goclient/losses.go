@@ -142,15 +142,41 @@ func (l *lossFinder) visitMarshaler(t types.Type, p valuePlace) {
 		l.visitPromoted(t, writer, p)
 	}
 
-	// A generic type cannot know its type arguments, and usually leaves them to encoding/json.
 	if named, isNamed := t.(*types.Named); isNamed && writer == nil {
-		for argument := range named.TypeArgs().Types() {
-			l.visit(argument, p.at(""))
-			if skipped := skippedMarshaler(argument, false, map[typeAddress]bool{}); skipped != nil {
-				l.add(p, "%s may skip the marshaler of %s, which has a pointer receiver: use a pointer to that type",
-					shortName(t), shortName(skipped))
-			}
+		l.visitDelegated(named, write, p)
+	}
+}
+
+// visitDelegated checks the parts of t that its own marshaler is likely to leave to encoding/json: its exported fields,
+// which it can pass on as a type without methods, and its type arguments, which it cannot know.
+func (l *lossFinder) visitDelegated(t *types.Named, write *types.Func, p valuePlace) {
+	hasAddress := gotypes.IsPointer(write.Signature().Recv().Type())
+	skipped := skippedMarshaler(t.Underlying(), hasAddress, map[typeAddress]bool{})
+	if write.Name() == "MarshalText" {
+		skipped = nil
+	}
+
+	for argument := range t.TypeArgs().Types() {
+		l.visit(argument, p.at(""))
+		skipped = cmp.Or(skipped, skippedMarshaler(argument, false, map[typeAddress]bool{}))
+
+		isValue := func(f *types.Var) bool {
+			return types.Identical(f.Type(), argument) || types.Identical(f.Type(), types.NewPointer(argument))
 		}
+		value := ordered.Find(gotypes.Fields(t), isValue)
+		if value != nil && isNilable(argument) {
+			l.add(p, "a nil %s is written as null, which %s may read as no value: use a struct with that field",
+				shortName(argument), shortName(t))
+		}
+		if gotypes.IsNamed(argument, "time", "Time") && (value == nil || !value.Exported()) {
+			l.add(p, "in %s, a time moves by seconds if its zone's offset has some, as in the years before 1972: "+
+				"convert it to UTC, or use *time.Time", shortName(t))
+		}
+	}
+
+	if skipped != nil {
+		l.add(p, "%s of %s may skip the marshaler of %s, which has a pointer receiver: use a pointer to that type",
+			write.Name(), shortName(t), shortName(skipped))
 	}
 }
 
@@ -168,7 +194,7 @@ func (l *lossFinder) visitPromoted(t types.Type, embedded *types.Var, p valuePla
 		l.add(p, "encoding/json does not call the unmarshaler of a struct without a name: declare a type for it")
 	}
 	if gotypes.IsPointer(embedded.Type()) {
-		l.add(p.in(embedded), "this pointer is nil when its unmarshaler is called for %s: %s", shortName(t), remedy)
+		l.add(p.in(embedded), "the unmarshaler of %s is called on this nil pointer, and panics: %s", shortName(t), remedy)
 	}
 	l.visit(embedded.Type(), p.in(embedded))
 }

@@ -12,7 +12,7 @@ import (
 // Package valuetest checks that no loss lacks a warning. This checks their paths, and the nearest types without one.
 func TestLosses(t *testing.T) {
 	code := sourcetest.Load(t, "m", `package m
-		import "sync"
+		import ("sync"; "time")
 		type Time struct{ wall int }
 		func (Time) MarshalJSON() ([]byte, error)
 		func (*Time) UnmarshalJSON([]byte) error
@@ -29,6 +29,12 @@ func TestLosses(t *testing.T) {
 		type Own struct{ Time; Extra any }
 		func (Own) MarshalJSON() ([]byte, error)
 		func (*Own) UnmarshalJSON([]byte) error
+		type ByValue struct{ N Big }
+		func (ByValue) MarshalJSON() ([]byte, error)
+		func (*ByValue) UnmarshalJSON([]byte) error
+		type ByPointer struct{ N Big }
+		func (*ByPointer) MarshalJSON() ([]byte, error)
+		func (*ByPointer) UnmarshalJSON([]byte) error
 		type A struct{ ID int }
 		type B struct{ ID int }
 		type Ring struct{ *Ring; N int }
@@ -41,7 +47,8 @@ func TestLosses(t *testing.T) {
 		var fineRenamed struct{ A; B "json:\"b\"" }
 		var fineKey map[Checked]int
 		var fineOwn Own
-		var fineOpt Opt[[]Big]
+		var fineOpt Opt[int]
+		var fineByPointer ByPointer
 		var fineTree Tree
 
 		var row struct{ Cells []map[string]any }
@@ -54,14 +61,20 @@ func TestLosses(t *testing.T) {
 		var date Date
 		var list struct{ Items *[]int }
 		var opt Opt[Big]
+		var optList Opt[[]Big]
+		var optTime Opt[time.Time]
+		var byValue ByValue
 		var unnamed []struct{ Time }
 		var pointer struct{ *Big }
 		var tag struct{ N int "json:\"a'b\"" }`,
-		map[string]string{"sync": "package sync; type Mutex struct{ state int }"})
+		map[string]string{"sync": "package sync; type Mutex struct{ state int }", "time": `package time
+			type Time struct{ wall int }
+			func (Time) MarshalJSON() ([]byte, error)
+			func (*Time) UnmarshalJSON([]byte) error`})
 
 	paths := map[string]string{"row": "v.Cells[][]", "booking": "v.Guest", "twins": "v.A.ID v.B.ID", "shadow": "v.A.ID",
 		"ring": "v.Ring", "defined": "v.At", "checked": "v[]", "date": "v", "list": "v.Items", "opt": "v",
-		"pointer": "v.Big", "tag": "v.N", "unnamed": "v[]"}
+		"pointer": "v.Big", "tag": "v.N", "unnamed": "v[]", "optList": "v", "optTime": "v", "byValue": "v"}
 	for _, v := range gotypes.Objects[*types.Var](code.Root.Types) {
 		var l lossFinder
 		l.check(nil, v, "v")

@@ -11,7 +11,9 @@
 //     A reader without Restore gets U+FFFD for it, as it would from encoding/json;
 //   - a time whose zone has an offset with seconds, which RFC 3339 drops. It is written in UTC.
 //
+// What a type's own marshaler writes stays, except for the times in its exported fields. Lost bytes there are an error.
+//
 // Modules import this package. Clients get a copy of its files, in which Marshal and Restore are not exported. So it
-// uses only the standard library of Go 1.21, and none of the built-in functions of that release, which a user's package
-// may declare itself. Its cache draws a random number on first use.
+// uses only the standard library of Go 1.21, and not min, max, clear, new or delete, which a user's package may
+// declare itself. Its cache draws a random number on first use.
 package exactjson

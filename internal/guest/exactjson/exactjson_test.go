@@ -46,6 +46,16 @@ type stamp struct {
 	Note string `json:"-"`
 }
 
+// period leaves its fields to encoding/json.
+type period struct {
+	From time.Time
+	To   *time.Time
+}
+
+func (p period) MarshalJSON() ([]byte, error) { return json.Marshal([]any{p.From, p.To}) }
+
+func (p *period) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &[]any{&p.From, &p.To}) }
+
 // nested returns v in n lists.
 func nested(v any, n int) any {
 	for range n {
@@ -87,6 +97,8 @@ func TestForms(t *testing.T) {
 		{value: note{body: "\ufffd", stale: []byte("\xff")}, want: "[\"\ufffd\",\"\ufffd\"]", differs: true},
 		{value: nested("\xff", 100), want: strings.Repeat("[", 100) + `"\udcff"` + strings.Repeat("]", 100)},
 		{value: nested("\ufffd", 500), want: strings.Repeat("[", 500) + "\"\ufffd\"" + strings.Repeat("]", 500)},
+		{value: period{From: time.Unix(0, 0).In(localMeanTime), To: new(time.Unix(1, 0).In(localMeanTime))},
+			want: `["1970-01-01T00:00:00Z","1970-01-01T00:00:01Z"]`, differs: true},
 		{value: cyclic, want: `{"Hidden":"a","Name":"\udcff"}`, differs: true},
 	} {
 		text, err := Marshal(pointerToCopy(c.value))

@@ -89,49 +89,59 @@ func (c corrector) value(v reflect.Value) (text json.RawMessage, err error) {
 }
 
 func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage, error) {
-	if utc, isMoved := movedTime(v); isMoved {
-		return json.Marshal(utc)
-	}
-	if !wasSkipped && !c.mayHaveLostBytes {
+	moved := movedTimes(v)
+	if !wasSkipped && moved == nil && !c.mayHaveLostBytes {
 		return nil, nil
 	}
 	text, err := marshalByPointer(v)
 	if err != nil {
 		return nil, err
 	}
-
 	if hasReplacement(text) && losesBytes(v, text) {
 		return nil, notUTF8(v.Type())
 	}
 
-	if !wasSkipped {
+	if !wasSkipped && moved == nil {
 		return nil, nil
 	}
-	return text, nil
+	return inUTC(text, moved), nil
 }
 
-// movedTime reports whether v is written as a time whose zone RFC 3339 cannot express, such as a zero time in a city's
-// zone. It then returns that time in UTC. v may be a struct that has the time in an exported field.
-func movedTime(v reflect.Value) (utc time.Time, isMoved bool) {
-	for _, t := range timesIn(v) {
+// movedTimes returns the times in v whose zones RFC 3339 cannot express, such as a zero time in a city's zone. It
+// follows pointers and slices only of times: v's marshaler may leave others out, and they may have cycles.
+func movedTimes(v reflect.Value) (times []time.Time) {
+	if v.Type() == reflect.TypeOf(&time.Time{}) && !v.IsNil() {
+		v = v.Elem()
+	}
+
+	switch kind := v.Kind(); {
+	case v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface():
+		t := v.Interface().(time.Time)
 		if _, offset := t.Zone(); offset%60 != 0 {
-			own, _ := marshalByPointer(v)
-			if standard, _ := t.MarshalJSON(); bytes.Equal(own, standard) {
-				return t.UTC(), true
-			}
+			times = append(times, t)
+		}
+	case kind == reflect.Struct:
+		for i := 0; i < v.NumField(); i++ {
+			times = append(times, movedTimes(v.Field(i))...)
+		}
+	case kind == reflect.Slice && v.CanInterface() && v.Type().Elem() == reflect.TypeOf(time.Time{}):
+		for i := 0; i < v.Len(); i++ {
+			times = append(times, movedTimes(v.Index(i))...)
 		}
 	}
-	return utc, false
+	return times
 }
 
-func timesIn(v reflect.Value) (times []time.Time) {
-	if v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface() {
-		return []time.Time{v.Interface().(time.Time)}
+// inUTC returns text with the given times in UTC, where they are written as usual.
+func inUTC(text []byte, times []time.Time) []byte {
+	if times == nil {
+		return text
 	}
-	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
-		times = append(times, timesIn(v.Field(i))...)
+	var pairs []string
+	for _, t := range times {
+		pairs = append(pairs, t.Format(`"`+time.RFC3339Nano+`"`), t.UTC().Format(`"`+time.RFC3339Nano+`"`))
 	}
-	return times
+	return []byte(strings.NewReplacer(pairs...).Replace(string(text)))
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
@@ -240,10 +250,6 @@ func (c corrector) entries(v reflect.Value) (json.RawMessage, error) {
 
 // keyName returns the name of a map's key in JSON, and reports whether encoding/json has written that name.
 func keyName(key reflect.Value) (name string, isRight bool, err error) {
-	if utc, isMoved := movedTime(key); isMoved {
-		return utc.Format(time.RFC3339Nano), false, nil
-	}
-
 	t := key.Type()
 	var marshaler encoding.TextMarshaler
 	if shape := shapeOf(t); shape.isTextKey || (shape.marshals && t.Kind() != reflect.String) {
@@ -267,6 +273,9 @@ func keyName(key reflect.Value) (name string, isRight bool, err error) {
 	text, err := marshaler.MarshalText()
 	if err == nil {
 		err = checkKeyText(t, text)
+	}
+	if moved := movedTimes(key); len(moved) == 1 && string(text) == moved[0].Format(time.RFC3339Nano) {
+		return moved[0].UTC().Format(time.RFC3339Nano), false, err
 	}
 	_, wasCalled := key.Interface().(encoding.TextMarshaler)
 	return string(text), wasCalled && t.Kind() != reflect.String, err

@@ -308,6 +308,8 @@ func withToken(header http.Header, token string) http.Header {
 
 // --- A call: update or query, then send, then post ---
 
+const sessionsPath = "sessions"
+
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.
 type session struct {
 	id, sequence uint64
@@ -403,7 +405,7 @@ func (c *Client) path(kind, method string, results int) string {
 // openSession returns a new session. A copy of the cluster's data may give another client the same one. So its numbers
 // begin at random: with equal numbers, one client would get the result of the other.
 func (c *Client) openSession(ctx context.Context) (*session, error) {
-	r, _ := c.send(ctx, "sessions", nil, nil)
+	r, _ := c.send(ctx, sessionsPath, nil, nil)
 	if r.Outcome != "ok" {
 		return nil, r.cause
 	}
@@ -541,6 +543,10 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
 	to, isScout := c.router.first(c.http.Transport)
+	if path == sessionsPath && c.router.lacksProbes() { // it runs no method, so it can stand in for a probe
+		timeout = quietTime + probeTimeout
+	}
+
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
 		if isScout {
@@ -746,6 +752,13 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 	return rr.current, false
 }
 
+// lacksProbes reports whether only the timeouts of its attempts can take a call to another replica.
+func (rr *replicaRouter) lacksProbes() bool {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	return rr.probeVia == nil && len(rr.replicas) > 1
+}
+
 // after returns the replica for the attempt that follows a.
 func (rr *replicaRouter) after(a *callAttempt) *replica {
 	rr.mu.Lock()
@@ -826,7 +839,13 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 		rr.fail(to)
 	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
 		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
-		rr.failSilent(to)
+		// That is not held against the replica: if it leads, a scout returns to it at once.
+		if a.caller.Err() == nil {
+			rr.failSilent(to)
+		} else {
+			to.resetQuiet()
+			rr.leave(to)
+		}
 	}
 	return a.ctx.Err() == context.DeadlineExceeded
 }
@@ -1049,49 +1068,59 @@ func (c corrector) value(v reflect.Value) (text json.RawMessage, err error) {
 }
 
 func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage, error) {
-	if utc, isMoved := movedTime(v); isMoved {
-		return json.Marshal(utc)
-	}
-	if !wasSkipped && !c.mayHaveLostBytes {
+	moved := movedTimes(v)
+	if !wasSkipped && moved == nil && !c.mayHaveLostBytes {
 		return nil, nil
 	}
 	text, err := marshalByPointer(v)
 	if err != nil {
 		return nil, err
 	}
-
 	if hasReplacement(text) && losesBytes(v, text) {
 		return nil, notUTF8(v.Type())
 	}
 
-	if !wasSkipped {
+	if !wasSkipped && moved == nil {
 		return nil, nil
 	}
-	return text, nil
+	return inUTC(text, moved), nil
 }
 
-// movedTime reports whether v is written as a time whose zone RFC 3339 cannot express, such as a zero time in a city's
-// zone. It then returns that time in UTC. v may be a struct that has the time in an exported field.
-func movedTime(v reflect.Value) (utc time.Time, isMoved bool) {
-	for _, t := range timesIn(v) {
+// movedTimes returns the times in v whose zones RFC 3339 cannot express, such as a zero time in a city's zone. It
+// follows pointers and slices only of times: v's marshaler may leave others out, and they may have cycles.
+func movedTimes(v reflect.Value) (times []time.Time) {
+	if v.Type() == reflect.TypeOf(&time.Time{}) && !v.IsNil() {
+		v = v.Elem()
+	}
+
+	switch kind := v.Kind(); {
+	case v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface():
+		t := v.Interface().(time.Time)
 		if _, offset := t.Zone(); offset%60 != 0 {
-			own, _ := marshalByPointer(v)
-			if standard, _ := t.MarshalJSON(); bytes.Equal(own, standard) {
-				return t.UTC(), true
-			}
+			times = append(times, t)
+		}
+	case kind == reflect.Struct:
+		for i := 0; i < v.NumField(); i++ {
+			times = append(times, movedTimes(v.Field(i))...)
+		}
+	case kind == reflect.Slice && v.CanInterface() && v.Type().Elem() == reflect.TypeOf(time.Time{}):
+		for i := 0; i < v.Len(); i++ {
+			times = append(times, movedTimes(v.Index(i))...)
 		}
 	}
-	return utc, false
+	return times
 }
 
-func timesIn(v reflect.Value) (times []time.Time) {
-	if v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface() {
-		return []time.Time{v.Interface().(time.Time)}
+// inUTC returns text with the given times in UTC, where they are written as usual.
+func inUTC(text []byte, times []time.Time) []byte {
+	if times == nil {
+		return text
 	}
-	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
-		times = append(times, timesIn(v.Field(i))...)
+	var pairs []string
+	for _, t := range times {
+		pairs = append(pairs, t.Format(`"`+time.RFC3339Nano+`"`), t.UTC().Format(`"`+time.RFC3339Nano+`"`))
 	}
-	return times
+	return []byte(strings.NewReplacer(pairs...).Replace(string(text)))
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
@@ -1200,10 +1229,6 @@ func (c corrector) entries(v reflect.Value) (json.RawMessage, error) {
 
 // keyName returns the name of a map's key in JSON, and reports whether encoding/json has written that name.
 func keyName(key reflect.Value) (name string, isRight bool, err error) {
-	if utc, isMoved := movedTime(key); isMoved {
-		return utc.Format(time.RFC3339Nano), false, nil
-	}
-
 	t := key.Type()
 	var marshaler encoding.TextMarshaler
 	if shape := shapeOf(t); shape.isTextKey || (shape.marshals && t.Kind() != reflect.String) {
@@ -1227,6 +1252,9 @@ func keyName(key reflect.Value) (name string, isRight bool, err error) {
 	text, err := marshaler.MarshalText()
 	if err == nil {
 		err = checkKeyText(t, text)
+	}
+	if moved := movedTimes(key); len(moved) == 1 && string(text) == moved[0].Format(time.RFC3339Nano) {
+		return moved[0].UTC().Format(time.RFC3339Nano), false, err
 	}
 	_, wasCalled := key.Interface().(encoding.TextMarshaler)
 	return string(text), wasCalled && t.Kind() != reflect.String, err

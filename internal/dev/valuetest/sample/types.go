@@ -108,3 +108,12 @@ type Stamp struct{ time.Time }
 
 // Secret has only unexported data, and no methods.
 type Secret struct{ n int64 }
+
+// Account passes a copy of its fields to encoding/json, which then skips the marshaler of Cents.
+type Account struct{ Balance Cents }
+
+type plainAccount Account
+
+func (a Account) MarshalJSON() ([]byte, error) { return json.Marshal(plainAccount(a)) }
+
+func (a *Account) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, (*plainAccount)(a)) }

@@ -89,6 +89,13 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 	return rr.current, false
 }
 
+// lacksProbes reports whether only the timeouts of its attempts can take a call to another replica.
+func (rr *replicaRouter) lacksProbes() bool {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	return rr.probeVia == nil && len(rr.replicas) > 1
+}
+
 // after returns the replica for the attempt that follows a.
 func (rr *replicaRouter) after(a *callAttempt) *replica {
 	rr.mu.Lock()
@@ -169,7 +176,13 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 		rr.fail(to)
 	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
 		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
-		rr.failSilent(to)
+		// That is not held against the replica: if it leads, a scout returns to it at once.
+		if a.caller.Err() == nil {
+			rr.failSilent(to)
+		} else {
+			to.resetQuiet()
+			rr.leave(to)
+		}
 	}
 	return a.ctx.Err() == context.DeadlineExceeded
 }

@@ -303,3 +303,22 @@ func TestOneDenierIsNotAll(t *testing.T) {
 		})
 	}
 }
+
+func TestFirstUpdateLeavesAFrozenReplicaWithoutProbes(t *testing.T) {
+	runScenario(t, "ba", false, func(s scenario) {
+		s.set(func() { s.faults["b"] = "frozen" })
+		ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Second)
+		defer cancel()
+		checkOutcome(t, s.client.update(ctx, "M", []any{}), nil)
+	})
+}
+
+func TestSlowLeaderGetsItsCallsBackWithoutProbes(t *testing.T) {
+	runScenario(t, "abc", false, func(s scenario) {
+		s.expect(1, "a")
+		s.set(func() { s.delay = time.Minute })
+		checkOutcome(t, s.call(5*time.Second), ErrRefused)
+		s.set(func() { s.delay = time.Millisecond })
+		s.expect(3, "abaa")
+	})
+}
