@@ -85,7 +85,7 @@ func (m *model) judge(call Call, arg []byte) (want *expectation, err error) {
 	if n := len(out); n > 0 && fn.Type().Out(n-1) == reflect.TypeFor[error]() {
 		if expected, _ := out[n-1].Interface().(error); expected != nil {
 			text := strings.ToValidUTF8(expected.Error(), "\uFFFD") // as a module does
-			if got := call.Reply.err; got != nil && (got.Error() == text || got.Error() == expected.Error()) {
+			if got := call.Reply.err; got != nil && strings.ToValidUTF8(got.Error(), "\uFFFD") == text {
 				return nil, nil
 			}
 			return &expectation{text: "error: " + text}, nil

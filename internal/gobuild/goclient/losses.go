@@ -150,12 +150,7 @@ func (l *lossFinder) visitMarshaler(t types.Type, p valuePlace) {
 // visitDelegated checks the parts of t that its own marshaler is likely to leave to encoding/json: its exported fields,
 // which it can pass on as a type without methods, and its type arguments, which it cannot know.
 func (l *lossFinder) visitDelegated(t *types.Named, write *types.Func, p valuePlace) {
-	hasAddress := gotypes.IsPointer(write.Signature().Recv().Type())
-	skipped := skippedMarshaler(t.Underlying(), hasAddress, map[typeAddress]bool{})
-	if write.Name() == "MarshalText" {
-		skipped = nil
-	}
-
+	skipped := skippedMarshaler(t, true, map[typeAddress]bool{})
 	for argument := range t.TypeArgs().Types() {
 		l.visit(argument, p.at(""))
 		skipped = cmp.Or(skipped, skippedMarshaler(argument, false, map[typeAddress]bool{}))
@@ -163,14 +158,17 @@ func (l *lossFinder) visitDelegated(t *types.Named, write *types.Func, p valuePl
 		isValue := func(f *types.Var) bool {
 			return types.Identical(f.Type(), argument) || types.Identical(f.Type(), types.NewPointer(argument))
 		}
-		value := ordered.Find(gotypes.Fields(t), isValue)
-		if value != nil && isNilable(argument) {
+		isCorrected := func(f *types.Var) bool { // by exactjson, if it holds times
+			return f.Exported() && (isValue(f) || types.Identical(f.Type(), types.NewSlice(argument)))
+		}
+
+		if slices.ContainsFunc(gotypes.Fields(t), isValue) && isNilable(argument) {
 			l.add(p, "a nil %s is written as null, which %s may read as no value: use a struct with that field",
 				shortName(argument), shortName(t))
 		}
-		if gotypes.IsNamed(argument, "time", "Time") && (value == nil || !value.Exported()) {
+		if gotypes.IsNamed(argument, "time", "Time") && !slices.ContainsFunc(gotypes.Fields(t), isCorrected) {
 			l.add(p, "in %s, a time moves by seconds if its zone's offset has some, as in the years before 1972: "+
-				"convert it to UTC, or use *time.Time", shortName(t))
+				"convert it to UTC, or use a plain *time.Time in place of that type", shortName(t))
 		}
 	}
 
@@ -260,7 +258,12 @@ func skippedMarshaler(t types.Type, hasAddress bool, seen map[typeAddress]bool) 
 		if !hasAddress && types.NewMethodSet(t).Lookup(nil, write.Name()) == nil {
 			return t
 		}
-		return nil
+
+		// Its own marshaler may pass its fields on, unless it writes text, or wraps an embedded marshaler.
+		if write.Name() == "MarshalText" || gotypes.HasMarshaler(t.Underlying()) {
+			return nil
+		}
+		hasAddress = gotypes.IsPointer(write.Signature().Recv().Type())
 	}
 	switch u := t.Underlying().(type) {
 	case *types.Struct:

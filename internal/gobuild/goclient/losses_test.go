@@ -35,6 +35,12 @@ func TestLosses(t *testing.T) {
 		type ByPointer struct{ N Big }
 		func (*ByPointer) MarshalJSON() ([]byte, error)
 		func (*ByPointer) UnmarshalJSON([]byte) error
+		type Outer struct{ Inner ByValue }
+		func (*Outer) MarshalJSON() ([]byte, error)
+		func (*Outer) UnmarshalJSON([]byte) error
+		type Wrap struct{ Big }
+		func (Wrap) MarshalJSON() ([]byte, error)
+		func (*Wrap) UnmarshalJSON([]byte) error
 		type A struct{ ID int }
 		type B struct{ ID int }
 		type Ring struct{ *Ring; N int }
@@ -47,6 +53,7 @@ func TestLosses(t *testing.T) {
 		var fineRenamed struct{ A; B "json:\"b\"" }
 		var fineKey map[Checked]int
 		var fineOwn Own
+		var fineWrap Wrap
 		var fineOpt Opt[int]
 		var fineByPointer ByPointer
 		var fineTree Tree
@@ -64,6 +71,7 @@ func TestLosses(t *testing.T) {
 		var optList Opt[[]Big]
 		var optTime Opt[time.Time]
 		var byValue ByValue
+		var outer Outer
 		var unnamed []struct{ Time }
 		var pointer struct{ *Big }
 		var tag struct{ N int "json:\"a'b\"" }`,
@@ -74,7 +82,8 @@ func TestLosses(t *testing.T) {
 
 	paths := map[string]string{"row": "v.Cells[][]", "booking": "v.Guest", "twins": "v.A.ID v.B.ID", "shadow": "v.A.ID",
 		"ring": "v.Ring", "defined": "v.At", "checked": "v[]", "date": "v", "list": "v.Items", "opt": "v",
-		"pointer": "v.Big", "tag": "v.N", "unnamed": "v[]", "optList": "v", "optTime": "v", "byValue": "v"}
+		"pointer": "v.Big", "tag": "v.N", "unnamed": "v[]", "optList": "v", "optTime": "v", "byValue": "v",
+		"outer": "v"}
 	for _, v := range gotypes.Objects[*types.Var](code.Root.Types) {
 		var l lossFinder
 		l.check(nil, v, "v")

@@ -11,7 +11,8 @@
 //     A reader without Restore gets U+FFFD for it, as it would from encoding/json;
 //   - a time whose zone has an offset with seconds, which RFC 3339 drops. It is written in UTC.
 //
-// What a type's own marshaler writes stays, except for the times in its exported fields. Lost bytes there are an error.
+// What a type's own marshaler writes stays, except for the times that movedTimes finds. Bytes that losesBytes finds
+// lost there are an error.
 //
 // Modules import this package. Clients get a copy of its files, in which Marshal and Restore are not exported. So it
 // uses only the standard library of Go 1.21, and not min, max, clear, new or delete, which a user's package may

@@ -3,8 +3,10 @@ package exactjson
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/big"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -54,7 +56,37 @@ type period struct {
 
 func (p period) MarshalJSON() ([]byte, error) { return json.Marshal([]any{p.From, p.To}) }
 
-func (p *period) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &[]any{&p.From, &p.To}) }
+func (p *period) UnmarshalJSON(text []byte) error {
+	return json.Unmarshal(text, &[]any{&p.From, &p.To})
+}
+
+// labeled writes a string that can equal its time.
+type labeled struct {
+	At    time.Time
+	Label string
+}
+
+func (l labeled) MarshalJSON() ([]byte, error) { return json.Marshal([]any{l.At, l.Label}) }
+
+type instant time.Time
+
+func (i instant) MarshalJSON() ([]byte, error) { return time.Time(i).MarshalJSON() }
+
+func (i *instant) UnmarshalJSON(text []byte) error { return (*time.Time)(i).UnmarshalJSON(text) }
+
+type set map[inner]bool
+
+func (s set) MarshalJSON() ([]byte, error) { return json.Marshal(slices.Collect(maps.Keys(s))) }
+
+func (s *set) UnmarshalJSON(text []byte) error {
+	var list []inner
+	err := json.Unmarshal(text, &list)
+	*s = set{}
+	for _, member := range list {
+		(*s)[member] = true
+	}
+	return err
+}
 
 // nested returns v in n lists.
 func nested(v any, n int) any {
@@ -99,6 +131,8 @@ func TestForms(t *testing.T) {
 		{value: nested("\ufffd", 500), want: strings.Repeat("[", 500) + "\"\ufffd\"" + strings.Repeat("]", 500)},
 		{value: period{From: time.Unix(0, 0).In(localMeanTime), To: new(time.Unix(1, 0).In(localMeanTime))},
 			want: `["1970-01-01T00:00:00Z","1970-01-01T00:00:01Z"]`, differs: true},
+		{value: instant(time.Unix(0, 0).In(localMeanTime)), want: `"1970-01-01T00:00:00Z"`, differs: true},
+		{value: json.RawMessage("[ \"\xff\"]"), want: "[\"\xff\"]", differs: true},
 		{value: cyclic, want: `{"Hidden":"a","Name":"\udcff"}`, differs: true},
 	} {
 		text, err := Marshal(pointerToCopy(c.value))
@@ -131,12 +165,22 @@ func TestRefusals(t *testing.T) {
 		{value: []checked{{Name: "\xff"}}, want: "a string in exactjson.checked is not UTF-8"},
 		{value: note{body: "\xff", stale: []byte("\ufffd\ufffd")}, want: "a string in exactjson.note is not UTF-8"},
 		{value: nested("\xff", 101), want: "encoding/json would change a string, which is nested more than 100"},
+		{value: set{{Name: "\xff"}: true}, want: "a string in exactjson.set is not UTF-8"},
+		{value: labeled{At: at.In(localMeanTime), Label: "1969-12-31T19:03:58-04:56"}, want: "a marshaler would move"},
 		{value: quoted{S: "\xff"}, want: "a string in exactjson.quoted is not UTF-8"},
 		{value: map[time.Time]int{at.UTC(): 1, at.In(time.FixedZone("GMT", 0)): 2}, want: "two keys of a map[time.Time]int"},
 	} {
 		if text, err := Marshal(pointerToCopy(c.value)); !strings.HasPrefix(fmt.Sprint(err), c.want) {
 			t.Errorf("%#v is written as %s (%v), want the error %s", c.value, text, err, c.want)
 		}
+	}
+}
+
+// The receiver may take the value as a json.RawMessage.
+func TestUnmarshalerThatPanics(t *testing.T) {
+	v := struct{ *note }{&note{body: "\ufffd"}}
+	if _, err := Marshal(&v); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -32,16 +32,6 @@ func Marshal(pointer any) ([]byte, error) {
 	return text, nil
 }
 
-// hasZoneOffset reports whether a string in text ends like +01:00.
-func hasZoneOffset(text []byte) bool {
-	for i := 3; i+3 < len(text); i++ {
-		if text[i] == ':' && text[i+3] == '"' && (text[i-3] == '+' || text[i-3] == '-') {
-			return true
-		}
-	}
-	return false
-}
-
 // corrector walks the parts of a value that encoding/json has written. Its methods return the right JSON of a part, or
 // nil if that of encoding/json is right.
 type corrector struct {
@@ -104,44 +94,7 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 	if !wasSkipped && moved == nil {
 		return nil, nil
 	}
-	return inUTC(text, moved), nil
-}
-
-// movedTimes returns the times in v whose zones RFC 3339 cannot express, such as a zero time in a city's zone. It
-// follows pointers and slices only of times: v's marshaler may leave others out, and they may have cycles.
-func movedTimes(v reflect.Value) (times []time.Time) {
-	if v.Type() == reflect.TypeOf(&time.Time{}) && !v.IsNil() {
-		v = v.Elem()
-	}
-
-	switch kind := v.Kind(); {
-	case v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface():
-		t := v.Interface().(time.Time)
-		if _, offset := t.Zone(); offset%60 != 0 {
-			times = append(times, t)
-		}
-	case kind == reflect.Struct:
-		for i := 0; i < v.NumField(); i++ {
-			times = append(times, movedTimes(v.Field(i))...)
-		}
-	case kind == reflect.Slice && v.CanInterface() && v.Type().Elem() == reflect.TypeOf(time.Time{}):
-		for i := 0; i < v.Len(); i++ {
-			times = append(times, movedTimes(v.Index(i))...)
-		}
-	}
-	return times
-}
-
-// inUTC returns text with the given times in UTC, where they are written as usual.
-func inUTC(text []byte, times []time.Time) []byte {
-	if times == nil {
-		return text
-	}
-	var pairs []string
-	for _, t := range times {
-		pairs = append(pairs, t.Format(`"`+time.RFC3339Nano+`"`), t.UTC().Format(`"`+time.RFC3339Nano+`"`))
-	}
-	return []byte(strings.NewReplacer(pairs...).Replace(string(text)))
+	return inUTC(text, moved)
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {

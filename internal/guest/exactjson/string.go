@@ -79,6 +79,7 @@ func hasReplacement(text []byte) bool {
 // losesBytes reports whether the marshaler of v has replaced bytes that are not UTF-8 in text, as encoding/json does.
 // U+FFFD may be a part of the value too, so only reading the text can tell. If that fails, so does the receiver.
 func losesBytes(v reflect.Value, text []byte) bool {
+	defer func() { _ = recover() }() // of an unmarshaler, which the receiver may never call
 	read := reflect.New(v.Type())
 	return json.Unmarshal(text, read.Interface()) == nil && differsInBytes(v, read.Elem(), map[[2]any]bool{})
 }
@@ -87,6 +88,9 @@ func losesBytes(v reflect.Value, text []byte) bool {
 // the unmarshaler has stored something: other unexported fields may lead to data that a lock guards.
 func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
 	if !sent.IsValid() || !read.IsValid() || sent.Type() != read.Type() || read.IsZero() {
+		return false
+	}
+	if read.Type() == reflect.TypeOf(json.RawMessage{}) { // it keeps such bytes, but not its white space
 		return false
 	}
 	kind := read.Kind()
@@ -113,7 +117,7 @@ func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
 	case kind == reflect.Map:
 		for i := sent.MapRange(); i.Next(); {
 			key, other := i.Key(), read.MapIndex(i.Key())
-			isKeyLost := !other.IsValid() && key.Kind() == reflect.String && !utf8.ValidString(key.String())
+			isKeyLost := !other.IsValid() && hasInvalidString(key)
 			differs = differs || isKeyLost || differsInBytes(i.Value(), other, seen)
 		}
 	case kind == reflect.Struct:
@@ -122,6 +126,25 @@ func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
 		}
 	}
 	return differs
+}
+
+// hasInvalidString reports whether a map's key has a string that is not UTF-8.
+func hasInvalidString(key reflect.Value) (found bool) {
+	switch key.Kind() {
+	case reflect.String:
+		return !utf8.ValidString(key.String())
+	case reflect.Interface:
+		return hasInvalidString(key.Elem())
+	case reflect.Array:
+		for i := 0; i < key.Len(); i++ {
+			found = found || hasInvalidString(key.Index(i))
+		}
+	case reflect.Struct:
+		for i := 0; i < key.NumField(); i++ {
+			found = found || hasInvalidString(key.Field(i))
+		}
+	}
+	return found
 }
 
 func bytesOf(list reflect.Value) (b []byte) {

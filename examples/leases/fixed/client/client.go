@@ -308,8 +308,6 @@ func withToken(header http.Header, token string) http.Header {
 
 // --- A call: update or query, then send, then post ---
 
-const sessionsPath = "sessions"
-
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.
 type session struct {
 	id, sequence uint64
@@ -405,7 +403,7 @@ func (c *Client) path(kind, method string, results int) string {
 // openSession returns a new session. A copy of the cluster's data may give another client the same one. So its numbers
 // begin at random: with equal numbers, one client would get the result of the other.
 func (c *Client) openSession(ctx context.Context) (*session, error) {
-	r, _ := c.send(ctx, sessionsPath, nil, nil)
+	r, _ := c.send(ctx, "sessions", nil, nil)
 	if r.Outcome != "ok" {
 		return nil, r.cause
 	}
@@ -543,10 +541,6 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
 	to, isScout := c.router.first(c.http.Transport)
-	if path == sessionsPath && c.router.lacksProbes() { // it runs no method, so it can stand in for a probe
-		timeout = quietTime + probeTimeout
-	}
-
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
 		if isScout {
@@ -704,7 +698,7 @@ type replica struct {
 	askedFor string // the ID of the leader that it is known not to be, or is being asked about
 	askAfter time.Time
 	failedAt time.Time
-	isSilent bool // its last failure was silence, and it has not answered since
+	silentAt time.Time // when it was found silent, or zero if it has answered since
 
 	attempts   list.List // the *callAttempts under way
 	endedAt    time.Time // of the last attempt
@@ -712,9 +706,9 @@ type replica struct {
 	isWatched  bool      // a call of check is due, or running
 }
 
-func (r *replica) hasJustFailed() bool { return time.Since(r.failedAt) < avoidTime }
-
-func (r *replica) mayBeAsked() bool { return !r.hasJustFailed() && !time.Now().Before(r.askAfter) }
+func (r *replica) mayBeAsked() bool {
+	return time.Since(r.failedAt) >= avoidTime && !time.Now().Before(r.askAfter)
+}
 
 // callAttempt is one request of a call.
 type callAttempt struct {
@@ -752,13 +746,6 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 	return rr.current, false
 }
 
-// lacksProbes reports whether only the timeouts of its attempts can take a call to another replica.
-func (rr *replicaRouter) lacksProbes() bool {
-	rr.mu.Lock()
-	defer rr.mu.Unlock()
-	return rr.probeVia == nil && len(rr.replicas) > 1
-}
-
 // after returns the replica for the attempt that follows a.
 func (rr *replicaRouter) after(a *callAttempt) *replica {
 	rr.mu.Lock()
@@ -776,7 +763,7 @@ func (rr *replicaRouter) after(a *callAttempt) *replica {
 func (rr *replicaRouter) successor(from *replica) (_ *replica, found bool) {
 	at, n := slices.Index(rr.replicas, from), len(rr.replicas)
 	for i := 1; i <= n; i++ {
-		if r := rr.replicas[(at+i)%n]; !r.isSilent || !r.hasJustFailed() {
+		if r := rr.replicas[(at+i)%n]; time.Since(r.silentAt) >= avoidTime {
 			return r, true
 		}
 	}
@@ -839,13 +826,15 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 		rr.fail(to)
 	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
 		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
-		// That is not held against the replica: if it leads, a scout returns to it at once.
+		// Then the replica may only be slow, so it has not failed: if it leads, a scout returns to it at once.
+		rr.markSilent(to)
 		if a.caller.Err() == nil {
-			rr.failSilent(to)
-		} else {
-			to.resetQuiet()
-			rr.leave(to)
+			rr.fail(to)
 		}
+	}
+
+	if a.isScout && r.code == 0 { // the question is still open
+		to.askedFor = ""
 	}
 	return a.ctx.Err() == context.DeadlineExceeded
 }
@@ -865,7 +854,7 @@ func (rr *replicaRouter) judge(from *replica, r *response) {
 // heard notes that r has responded.
 func (r *replica) heard(header http.Header) {
 	r.id = header.Get("Lockstep-Node")
-	r.isSilent = false
+	r.silentAt = time.Time{}
 	r.resetQuiet()
 }
 
@@ -888,10 +877,10 @@ func (rr *replicaRouter) fail(r *replica) {
 	rr.leave(r)
 }
 
-func (rr *replicaRouter) failSilent(r *replica) {
-	r.isSilent = true
+func (rr *replicaRouter) markSilent(r *replica) {
+	r.silentAt = time.Now()
 	r.resetQuiet()
-	rr.fail(r)
+	rr.leave(r)
 }
 
 // seekLeader moves the calls to from if its response says that it leads. Otherwise it asks a replica that may: a URL
@@ -914,7 +903,7 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
 			likely = r
 		}
 	}
-	if likely == nil || !likely.mayBeAsked() {
+	if likely == nil || !likely.mayBeAsked() || rr.scout != nil {
 		return
 	}
 
@@ -945,7 +934,7 @@ func (rr *replicaRouter) probeNow(r *replica) {
 // probeSilent probes the replicas that a call in trouble would skip, so that they get their turn once they answer.
 func (rr *replicaRouter) probeSilent() {
 	for _, r := range rr.replicas {
-		if r.isSilent && rr.probeVia != nil {
+		if !r.silentAt.IsZero() && rr.probeVia != nil {
 			rr.probeNow(r)
 		}
 	}
@@ -966,7 +955,8 @@ func (rr *replicaRouter) check(r *replica) {
 			r.heard(header)
 			rr.seekLeader(r, header)
 		} else if r.quietSince.Equal(since) { // no call has had a response either
-			rr.failSilent(r)
+			rr.markSilent(r)
+			rr.fail(r)
 			rr.abandon(r, err)
 		}
 	}
@@ -1009,16 +999,6 @@ func marshalExact(pointer any) ([]byte, error) {
 		return correct, err
 	}
 	return text, nil
-}
-
-// hasZoneOffset reports whether a string in text ends like +01:00.
-func hasZoneOffset(text []byte) bool {
-	for i := 3; i+3 < len(text); i++ {
-		if text[i] == ':' && text[i+3] == '"' && (text[i-3] == '+' || text[i-3] == '-') {
-			return true
-		}
-	}
-	return false
 }
 
 // corrector walks the parts of a value that encoding/json has written. Its methods return the right JSON of a part, or
@@ -1083,44 +1063,7 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 	if !wasSkipped && moved == nil {
 		return nil, nil
 	}
-	return inUTC(text, moved), nil
-}
-
-// movedTimes returns the times in v whose zones RFC 3339 cannot express, such as a zero time in a city's zone. It
-// follows pointers and slices only of times: v's marshaler may leave others out, and they may have cycles.
-func movedTimes(v reflect.Value) (times []time.Time) {
-	if v.Type() == reflect.TypeOf(&time.Time{}) && !v.IsNil() {
-		v = v.Elem()
-	}
-
-	switch kind := v.Kind(); {
-	case v.Type() == reflect.TypeOf(time.Time{}) && v.CanInterface():
-		t := v.Interface().(time.Time)
-		if _, offset := t.Zone(); offset%60 != 0 {
-			times = append(times, t)
-		}
-	case kind == reflect.Struct:
-		for i := 0; i < v.NumField(); i++ {
-			times = append(times, movedTimes(v.Field(i))...)
-		}
-	case kind == reflect.Slice && v.CanInterface() && v.Type().Elem() == reflect.TypeOf(time.Time{}):
-		for i := 0; i < v.Len(); i++ {
-			times = append(times, movedTimes(v.Index(i))...)
-		}
-	}
-	return times
-}
-
-// inUTC returns text with the given times in UTC, where they are written as usual.
-func inUTC(text []byte, times []time.Time) []byte {
-	if times == nil {
-		return text
-	}
-	var pairs []string
-	for _, t := range times {
-		pairs = append(pairs, t.Format(`"`+time.RFC3339Nano+`"`), t.UTC().Format(`"`+time.RFC3339Nano+`"`))
-	}
-	return []byte(strings.NewReplacer(pairs...).Replace(string(text)))
+	return inUTC(text, moved)
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
@@ -1469,6 +1412,7 @@ func hasReplacement(text []byte) bool {
 // losesBytes reports whether the marshaler of v has replaced bytes that are not UTF-8 in text, as encoding/json does.
 // U+FFFD may be a part of the value too, so only reading the text can tell. If that fails, so does the receiver.
 func losesBytes(v reflect.Value, text []byte) bool {
+	defer func() { _ = recover() }() // of an unmarshaler, which the receiver may never call
 	read := reflect.New(v.Type())
 	return json.Unmarshal(text, read.Interface()) == nil && differsInBytes(v, read.Elem(), map[[2]any]bool{})
 }
@@ -1477,6 +1421,9 @@ func losesBytes(v reflect.Value, text []byte) bool {
 // the unmarshaler has stored something: other unexported fields may lead to data that a lock guards.
 func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
 	if !sent.IsValid() || !read.IsValid() || sent.Type() != read.Type() || read.IsZero() {
+		return false
+	}
+	if read.Type() == reflect.TypeOf(json.RawMessage{}) { // it keeps such bytes, but not its white space
 		return false
 	}
 	kind := read.Kind()
@@ -1503,7 +1450,7 @@ func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
 	case kind == reflect.Map:
 		for i := sent.MapRange(); i.Next(); {
 			key, other := i.Key(), read.MapIndex(i.Key())
-			isKeyLost := !other.IsValid() && key.Kind() == reflect.String && !utf8.ValidString(key.String())
+			isKeyLost := !other.IsValid() && hasInvalidString(key)
 			differs = differs || isKeyLost || differsInBytes(i.Value(), other, seen)
 		}
 	case kind == reflect.Struct:
@@ -1514,11 +1461,81 @@ func differsInBytes(sent, read reflect.Value, seen map[[2]any]bool) bool {
 	return differs
 }
 
+// hasInvalidString reports whether a map's key has a string that is not UTF-8.
+func hasInvalidString(key reflect.Value) (found bool) {
+	switch key.Kind() {
+	case reflect.String:
+		return !utf8.ValidString(key.String())
+	case reflect.Interface:
+		return hasInvalidString(key.Elem())
+	case reflect.Array:
+		for i := 0; i < key.Len(); i++ {
+			found = found || hasInvalidString(key.Index(i))
+		}
+	case reflect.Struct:
+		for i := 0; i < key.NumField(); i++ {
+			found = found || hasInvalidString(key.Field(i))
+		}
+	}
+	return found
+}
+
 func bytesOf(list reflect.Value) (b []byte) {
 	for i := 0; i < list.Len(); i++ {
 		b = append(b, byte(list.Index(i).Uint()))
 	}
 	return b
+}
+
+// hasZoneOffset reports whether a string in text ends like +01:00.
+func hasZoneOffset(text []byte) bool {
+	for i := 3; i+3 < len(text); i++ {
+		if text[i] == ':' && text[i+3] == '"' && (text[i-3] == '+' || text[i-3] == '-') {
+			return true
+		}
+	}
+	return false
+}
+
+// movedTimes returns the times in v whose zones RFC 3339 cannot express, such as a zero time in a city's zone. It looks
+// only into exported fields, and follows pointers and slices only of times: other data may have cycles, or a lock.
+func movedTimes(v reflect.Value) (times []time.Time) {
+	timeType := reflect.TypeOf(time.Time{})
+	switch kind := v.Kind(); {
+	case kind == reflect.Struct && v.Type().ConvertibleTo(timeType) && v.CanInterface():
+		t := v.Convert(timeType).Interface().(time.Time)
+		if _, offset := t.Zone(); offset%60 != 0 {
+			times = append(times, t)
+		}
+	case kind == reflect.Struct:
+		for i := 0; i < v.NumField(); i++ {
+			if f := v.Type().Field(i); f.IsExported() || (f.Anonymous && f.Type.Kind() == reflect.Struct) {
+				times = append(times, movedTimes(v.Field(i))...)
+			}
+		}
+	case kind == reflect.Pointer && v.Type().Elem() == timeType:
+		return movedTimes(v.Elem())
+	case kind == reflect.Slice && v.Type().Elem() == timeType:
+		for i := 0; i < v.Len(); i++ {
+			times = append(times, movedTimes(v.Index(i))...)
+		}
+	}
+	return times
+}
+
+// inUTC returns the JSON of a marshaler with the given times in UTC, where they are written as usual.
+func inUTC(text []byte, times []time.Time) ([]byte, error) {
+	const layout = `"` + time.RFC3339Nano + `"`
+	var pairs []string
+	for _, t := range times {
+		pairs = append(pairs, t.Format(layout), "\x00"+t.UTC().Format(layout)) // JSON has no such byte, so it counts them
+	}
+
+	marked := strings.NewReplacer(pairs...).Replace(string(text))
+	if strings.Count(marked, "\x00") > len(times) { // another value has the same text
+		return nil, fmt.Errorf("a marshaler would move the time %v by seconds: convert it to UTC", times[0])
+	}
+	return []byte(strings.ReplaceAll(marked, "\x00", "")), nil
 }
 
 // jsonShape says how encoding/json treats the values of a type.

@@ -16,8 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
 )
 
-const sessionsPath = "sessions"
-
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.
 type session struct {
 	id, sequence uint64
@@ -113,7 +111,7 @@ func (c *Client) path(kind, method string, results int) string {
 // openSession returns a new session. A copy of the cluster's data may give another client the same one. So its numbers
 // begin at random: with equal numbers, one client would get the result of the other.
 func (c *Client) openSession(ctx context.Context) (*session, error) {
-	r, _ := c.send(ctx, sessionsPath, nil, nil)
+	r, _ := c.send(ctx, "sessions", nil, nil)
 	if r.Outcome != "ok" {
 		return nil, r.cause
 	}

@@ -41,7 +41,7 @@ type replica struct {
 	askedFor string // the ID of the leader that it is known not to be, or is being asked about
 	askAfter time.Time
 	failedAt time.Time
-	isSilent bool // its last failure was silence, and it has not answered since
+	silentAt time.Time // when it was found silent, or zero if it has answered since
 
 	attempts   list.List // the *callAttempts under way
 	endedAt    time.Time // of the last attempt
@@ -49,9 +49,9 @@ type replica struct {
 	isWatched  bool      // a call of check is due, or running
 }
 
-func (r *replica) hasJustFailed() bool { return time.Since(r.failedAt) < avoidTime }
-
-func (r *replica) mayBeAsked() bool { return !r.hasJustFailed() && !time.Now().Before(r.askAfter) }
+func (r *replica) mayBeAsked() bool {
+	return time.Since(r.failedAt) >= avoidTime && !time.Now().Before(r.askAfter)
+}
 
 // callAttempt is one request of a call.
 type callAttempt struct {
@@ -89,13 +89,6 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 	return rr.current, false
 }
 
-// lacksProbes reports whether only the timeouts of its attempts can take a call to another replica.
-func (rr *replicaRouter) lacksProbes() bool {
-	rr.mu.Lock()
-	defer rr.mu.Unlock()
-	return rr.probeVia == nil && len(rr.replicas) > 1
-}
-
 // after returns the replica for the attempt that follows a.
 func (rr *replicaRouter) after(a *callAttempt) *replica {
 	rr.mu.Lock()
@@ -113,7 +106,7 @@ func (rr *replicaRouter) after(a *callAttempt) *replica {
 func (rr *replicaRouter) successor(from *replica) (_ *replica, found bool) {
 	at, n := slices.Index(rr.replicas, from), len(rr.replicas)
 	for i := 1; i <= n; i++ {
-		if r := rr.replicas[(at+i)%n]; !r.isSilent || !r.hasJustFailed() {
+		if r := rr.replicas[(at+i)%n]; time.Since(r.silentAt) >= avoidTime {
 			return r, true
 		}
 	}
@@ -176,13 +169,15 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 		rr.fail(to)
 	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
 		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
-		// That is not held against the replica: if it leads, a scout returns to it at once.
+		// Then the replica may only be slow, so it has not failed: if it leads, a scout returns to it at once.
+		rr.markSilent(to)
 		if a.caller.Err() == nil {
-			rr.failSilent(to)
-		} else {
-			to.resetQuiet()
-			rr.leave(to)
+			rr.fail(to)
 		}
+	}
+
+	if a.isScout && r.code == 0 { // the question is still open
+		to.askedFor = ""
 	}
 	return a.ctx.Err() == context.DeadlineExceeded
 }
@@ -202,7 +197,7 @@ func (rr *replicaRouter) judge(from *replica, r *response) {
 // heard notes that r has responded.
 func (r *replica) heard(header http.Header) {
 	r.id = header.Get("Lockstep-Node")
-	r.isSilent = false
+	r.silentAt = time.Time{}
 	r.resetQuiet()
 }
 
@@ -225,10 +220,10 @@ func (rr *replicaRouter) fail(r *replica) {
 	rr.leave(r)
 }
 
-func (rr *replicaRouter) failSilent(r *replica) {
-	r.isSilent = true
+func (rr *replicaRouter) markSilent(r *replica) {
+	r.silentAt = time.Now()
 	r.resetQuiet()
-	rr.fail(r)
+	rr.leave(r)
 }
 
 // seekLeader moves the calls to from if its response says that it leads. Otherwise it asks a replica that may: a URL
@@ -251,7 +246,7 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
 			likely = r
 		}
 	}
-	if likely == nil || !likely.mayBeAsked() {
+	if likely == nil || !likely.mayBeAsked() || rr.scout != nil {
 		return
 	}
 
@@ -282,7 +277,7 @@ func (rr *replicaRouter) probeNow(r *replica) {
 // probeSilent probes the replicas that a call in trouble would skip, so that they get their turn once they answer.
 func (rr *replicaRouter) probeSilent() {
 	for _, r := range rr.replicas {
-		if r.isSilent && rr.probeVia != nil {
+		if !r.silentAt.IsZero() && rr.probeVia != nil {
 			rr.probeNow(r)
 		}
 	}
@@ -303,7 +298,8 @@ func (rr *replicaRouter) check(r *replica) {
 			r.heard(header)
 			rr.seekLeader(r, header)
 		} else if r.quietSince.Equal(since) { // no call has had a response either
-			rr.failSilent(r)
+			rr.markSilent(r)
+			rr.fail(r)
 			rr.abandon(r, err)
 		}
 	}

@@ -217,6 +217,7 @@ func TestSlowCallsShareTheirProbes(t *testing.T) {
 	})
 }
 
+// Without probes, this holds only for less than 2 s of silence.
 func TestCallerWhoGivesUpMovesNoOther(t *testing.T) {
 	for _, isProbed := range []bool{true, false} {
 		runScenario(t, "abc", isProbed, func(s scenario) {
@@ -304,15 +305,6 @@ func TestOneDenierIsNotAll(t *testing.T) {
 	}
 }
 
-func TestFirstUpdateLeavesAFrozenReplicaWithoutProbes(t *testing.T) {
-	runScenario(t, "ba", false, func(s scenario) {
-		s.set(func() { s.faults["b"] = "frozen" })
-		ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Second)
-		defer cancel()
-		checkOutcome(t, s.client.update(ctx, "M", []any{}), nil)
-	})
-}
-
 func TestSlowLeaderGetsItsCallsBackWithoutProbes(t *testing.T) {
 	runScenario(t, "abc", false, func(s scenario) {
 		s.expect(1, "a")
@@ -321,4 +313,44 @@ func TestSlowLeaderGetsItsCallsBackWithoutProbes(t *testing.T) {
 		s.set(func() { s.delay = time.Millisecond })
 		s.expect(3, "abaa")
 	})
+}
+
+func TestElectionDoesNotLeadBackToAFrozenReplicaWithoutProbes(t *testing.T) {
+	runScenario(t, "abc", false, func(s scenario) {
+		s.set(func() {
+			s.faults["a"] = "frozen"
+			s.leader = ""
+		})
+		time.AfterFunc(5200*time.Millisecond, func() { s.set(func() { s.leader = "C" }) })
+		checkOutcome(t, s.call(5*time.Second), ErrRefused)
+		checkOutcome(t, s.call(5*time.Second), nil)
+	})
+}
+
+func TestLostScoutIsSentAgain(t *testing.T) {
+	for name, lose := range map[string]func(scenario){
+		"two responses before the next call": func(s scenario) {
+			var done sync.WaitGroup
+			for range 2 {
+				done.Go(func() { checkOutcome(s.t, s.call(time.Second), nil) })
+			}
+			done.Wait()
+		},
+		"its caller has given up": func(s scenario) {
+			s.expect(1, "b")
+			checkOutcome(s.t, s.call(0), ErrRefused)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runScenario(t, "bac", false, func(s scenario) {
+				lose(s)
+				for range 4 {
+					time.Sleep(seekPause)
+					checkOutcome(s.t, s.call(time.Second), nil)
+				}
+				s.take()
+				s.expect(1, "a")
+			})
+		})
+	}
 }

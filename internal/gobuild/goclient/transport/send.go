@@ -65,10 +65,6 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
 	to, isScout := c.router.first(c.http.Transport)
-	if path == sessionsPath && c.router.lacksProbes() { // it runs no method, so it can stand in for a probe
-		timeout = quietTime + probeTimeout
-	}
-
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
 		if isScout {
