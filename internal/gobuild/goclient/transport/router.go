@@ -98,6 +98,11 @@ func (rr *replicaRouter) after(a *callAttempt) *replica {
 	}
 	rr.probeSilent()
 	to, _ := rr.successor(a.to)
+
+	// Without probes, only an attempt can show that a silent replica answers again.
+	if to == a.to && rr.probeVia == nil && time.Since(to.failedAt) < avoidTime {
+		return rr.replicas[(slices.Index(rr.replicas, to)+1)%len(rr.replicas)]
+	}
 	return to
 }
 
@@ -176,7 +181,7 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 		}
 	}
 
-	if a.isScout && r.code == 0 { // the question is still open
+	if a.isScout && r.code == 0 && to.silentAt.IsZero() { // the question is still open
 		to.askedFor = ""
 	}
 	return a.ctx.Err() == context.DeadlineExceeded

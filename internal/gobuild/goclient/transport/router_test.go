@@ -354,3 +354,30 @@ func TestLostScoutIsSentAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowReplicaIsPreferredToADeadOneWithoutProbes(t *testing.T) {
+	runScenario(t, "ab", false, func(s scenario) {
+		s.set(func() {
+			s.faults["b"] = "down"
+			s.delay = time.Minute
+		})
+		checkOutcome(t, s.call(3*time.Second), ErrRefused)
+		s.set(func() { s.delay = time.Millisecond })
+		s.expect(1, "aba")
+	})
+}
+
+// Its callers cancel without a deadline, before a scout times out.
+func TestFrozenFollowerIsNotScoutedForEver(t *testing.T) {
+	runScenario(t, "bca", false, func(s scenario) {
+		s.set(func() { s.faults["c"] = "frozen" })
+		for range 12 {
+			ctx, cancel := context.WithCancel(s.t.Context())
+			time.AfterFunc(500*time.Millisecond, cancel)
+			_ = s.client.query(ctx, "M", []any{})
+			time.Sleep(seekPause)
+		}
+		s.take()
+		s.expect(2, "aa")
+	})
+}
