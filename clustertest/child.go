@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
 // The simulator starts the binary once with a further argument, to learn whether the system allows exact runs. This

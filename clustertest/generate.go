@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
 // generateNoRaft returns the case of a seed without Raft. Slow runs let leases expire, and fast ones make calls

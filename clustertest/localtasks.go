@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
 // nextTimer returns the time of the earliest timer or heartbeat, or 0.

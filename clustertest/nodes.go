@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
 // The errors of a call that has no answer from its method. Test for them with errors.Is.

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 	"github.com/lockstep-raft/lockstep/internal/harness/propertymonitor"
+	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )

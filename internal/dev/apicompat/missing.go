@@ -9,8 +9,12 @@ import (
 
 var qualifiedName = regexp.MustCompile(`\w[\w/]*\.[A-Z]\w*`)
 
-// Missing returns the released API lines that the current API lacks. Aliases of a type count as the same type, and a
-// JSON object may have gained fields.
+// movedPackages replaces the old paths of internal packages that released signatures mention. No user's program can
+// import them, so it cannot depend on their paths.
+var movedPackages = strings.NewReplacer("internal/chaosrun/simtest.", "internal/harness/simtest.")
+
+// Missing returns the released API lines that the current API lacks. Aliases of a type count as the same type, a JSON
+// object may have gained fields, and an internal package may have moved (movedPackages).
 func Missing(released, now []string) []string {
 	resolve := aliasResolver(now)
 	today := map[string]bool{}
@@ -27,7 +31,7 @@ func Missing(released, now []string) []string {
 		hasAll := func(have []string) bool {
 			return !slices.ContainsFunc(want, func(field string) bool { return !slices.Contains(have, field) })
 		}
-		if !today[resolve(line)] && (want == nil || !slices.ContainsFunc(objects, hasAll)) {
+		if !today[resolve(movedPackages.Replace(line))] && (want == nil || !slices.ContainsFunc(objects, hasAll)) {
 			missing = append(missing, line)
 		}
 	}

@@ -80,3 +80,13 @@ func TestMissing_UnexportedFieldEndsComparability(t *testing.T) {
 		t.Errorf("missing %q, want %q", missing, want)
 	}
 }
+
+func TestMissing_MovedInternalPackage(t *testing.T) {
+	released := []string{"pkg p, func Serve(internal/chaosrun/simtest.Server)"}
+	if missing := Missing(released, []string{"pkg p, func Serve(internal/harness/simtest.Server)"}); missing != nil {
+		t.Errorf("missing after the move: %q", missing)
+	}
+	if Missing(released, []string{"pkg p, func Serve(internal/harness/simtest.Test)"}) == nil {
+		t.Error("another type of the moved package is accepted")
+	}
+}
