@@ -37,11 +37,12 @@ type replica struct {
 	url       string
 	getsToken bool
 
-	id       string // of the node that has answered last
-	askedFor string // the ID of the leader that it is known not to be, or is being asked about
-	askAfter time.Time
-	failedAt time.Time
-	silentAt time.Time // when it was found silent, or zero if it has answered since
+	id        string // of the node that has answered last
+	askedFor  string // the ID of the leader that it is known not to be, or is being asked about
+	askAfter  time.Time
+	failedAt  time.Time
+	silentAt  time.Time // when it was found silent, or zero if it has answered since
+	isFailing bool      // it has failed, and has not answered since
 
 	attempts   list.List // the *callAttempts under way
 	endedAt    time.Time // of the last attempt
@@ -97,12 +98,13 @@ func (rr *replicaRouter) after(a *callAttempt) *replica {
 		return rr.current
 	}
 	rr.probeSilent()
-	to, _ := rr.successor(a.to)
 
 	// Without probes, only an attempt can show that a silent replica answers again.
-	if to == a.to && rr.probeVia == nil && time.Since(to.failedAt) < avoidTime {
-		return rr.replicas[(slices.Index(rr.replicas, to)+1)%len(rr.replicas)]
+	mayAnswer := func(r *replica) bool { return !r.isFailing && time.Since(r.silentAt) >= avoidTime }
+	if rr.probeVia == nil && !slices.ContainsFunc(rr.replicas, mayAnswer) {
+		return rr.replicas[(slices.Index(rr.replicas, a.to)+1)%len(rr.replicas)]
 	}
+	to, _ := rr.successor(a.to)
 	return to
 }
 
@@ -181,8 +183,11 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 		}
 	}
 
-	if a.isScout && r.code == 0 && to.silentAt.IsZero() { // the question is still open
+	if a.isScout && r.code == 0 { // the question is still open
 		to.askedFor = ""
+		if !to.silentAt.IsZero() {
+			to.askAfter = time.Now().Add(scoutPause)
+		}
 	}
 	return a.ctx.Err() == context.DeadlineExceeded
 }
@@ -203,6 +208,7 @@ func (rr *replicaRouter) judge(from *replica, r *response) {
 func (r *replica) heard(header http.Header) {
 	r.id = header.Get("Lockstep-Node")
 	r.silentAt = time.Time{}
+	r.isFailing = false
 	r.resetQuiet()
 }
 
@@ -221,6 +227,7 @@ func (rr *replicaRouter) leave(r *replica) {
 
 func (rr *replicaRouter) fail(r *replica) {
 	r.failedAt = time.Now()
+	r.isFailing = true
 	r.askedFor = ""
 	rr.leave(r)
 }

@@ -381,3 +381,61 @@ func TestFrozenFollowerIsNotScoutedForEver(t *testing.T) {
 		s.expect(2, "aa")
 	})
 }
+
+// Without probes, a replica that was silent is tried exactly if no other can answer.
+func TestSilentReplicaIsTheLastResort(t *testing.T) {
+	t.Run("two others are down", func(t *testing.T) {
+		runScenario(t, "abc", false, func(s scenario) {
+			s.set(func() { s.delay, s.faults["b"], s.faults["c"] = time.Minute, "down", "down" })
+			checkOutcome(t, s.call(3*time.Second), ErrRefused)
+			s.set(func() { s.delay = time.Millisecond })
+			s.expect(1, "abca")
+		})
+	})
+	t.Run("another has recovered, and awaits an election", func(t *testing.T) {
+		runScenario(t, "ab", false, func(s scenario) {
+			s.set(func() { s.faults["a"], s.faults["b"] = "frozen", "down" })
+			checkOutcome(t, s.call(3*time.Second), ErrRefused)
+			checkOutcome(t, s.call(time.Millisecond), ErrRefused)
+			s.set(func() { s.faults["b"], s.leader = "", "" })
+			time.AfterFunc(300*time.Millisecond, func() { s.set(func() { s.leader = "B" }) })
+			if err := s.call(5 * time.Second); err != nil {
+				t.Error(err)
+			}
+		})
+	})
+}
+
+// The leader is silent before its first response, and the caller of its first scout has given up.
+func TestSilentLeaderIsFoundAgainWithoutProbes(t *testing.T) {
+	runScenario(t, "ab", false, func(s scenario) {
+		s.set(func() { s.delay = time.Minute })
+		_ = s.call(3 * time.Second)
+		s.set(func() { s.delay = time.Millisecond })
+		_ = s.call(time.Second)
+		_ = s.call(0)
+
+		time.Sleep(scoutPause)
+		s.take()
+		s.expect(3, "baa")
+	})
+}
+
+func TestFrozenLeaderIsNotScoutedForEver(t *testing.T) {
+	runScenario(t, "ab", false, func(s scenario) {
+		s.expect(1, "a")
+		s.set(func() { s.faults["a"] = "frozen" })
+		for i := range 30 {
+			if i == 20 {
+				s.take()
+			}
+			ctx, cancel := context.WithCancel(s.t.Context())
+			time.AfterFunc(500*time.Millisecond, cancel)
+			_ = s.client.query(ctx, "M", []any{})
+			time.Sleep(seekPause)
+		}
+		if got, _ := s.take(); got != "bbbbbbbbbb" {
+			t.Errorf("the last calls went to %s", got)
+		}
+	})
+}
