@@ -27,6 +27,8 @@ type Style struct {
 	// ConstantName returns the name of the constant of type t that has a value, which is in decimal, or "". It may be
 	// nil.
 	ConstantName func(t *candid.Type, value string) string
+	// Order is that of the fields of records. Those that it lacks are sorted by name.
+	Order FieldOrder
 }
 
 // Call formats a call of a method. d is the canister's interface, and may be nil.

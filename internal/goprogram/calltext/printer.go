@@ -151,16 +151,14 @@ func (p *printer) variantCase(r candid.Raw, t *candid.Type) (candid.Field, candi
 	return t.Fields[i], v
 }
 
-// record prints a tuple in parentheses, and any other record in braces, with its fields sorted by name.
+// record prints a tuple in parentheses, and any other record in braces.
 func (p *printer) record(r candid.Raw, t *candid.Type) {
 	if n := len(t.Fields); n > 0 && t.Fields[n-1].ID == uint32(n-1) {
 		p.list("()", n, func(i int) { p.field(r, t.Fields[i]) })
 		return
 	}
 
-	byName := func(a, b candid.Field) int { return cmp.Compare(a.Name, b.Name) }
-	fields := slices.SortedStableFunc(slices.Values(t.Fields), byName)
-	fields = slices.DeleteFunc(fields, func(f candid.Field) bool {
+	fields := slices.DeleteFunc(p.style.Order.sorted(t.Fields), func(f candid.Field) bool {
 		if !clientjson.IsValue(f.Type) {
 			return false
 		}

@@ -42,6 +42,8 @@ type Printer struct {
 	commands command.Methods
 	style    calltext.Style
 	fsm      *metadata.FSM // nil unless the program is a raft.FSM
+	// fromJSON has the methods under their exported names. It is nil unless calls in JSON are respelled.
+	fromJSON map[string]*candid.Method
 }
 
 // NewPrinter returns the Printer of a module that was built from a Go package.
@@ -90,12 +92,12 @@ func (p Printer) Call(method string, arg []byte) string {
 	if decoded := text(arg); decoded != "" {
 		return calltext.Plain(p.names.Method(method)) + decoded
 	}
-	return p.style.Call(p.MethodName(method), arg, p.service)
+	return p.style.Call(p.MethodName(method), p.respelledArg(method, arg), p.service)
 }
 
 // Reply formats a reply of an exported method.
 func (p Printer) Reply(method string, reply []byte) string {
-	return p.style.Reply(p.MethodName(method), reply, p.service)
+	return p.style.Reply(p.MethodName(method), p.respelledReply(method, reply), p.service)
 }
 
 // WholeReply formats a reply as the JSON of `cluster call`. Unlike Reply it cuts nothing, so replies can be compared.
