@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
@@ -65,14 +66,16 @@ type app struct {
 
 func (a *app) Applied(r simtest.Round) { a.journal.applied(r) }
 
+func (a *app) Queried(ctx context.Context, q fsm.Query, answer fsm.Answer, stale bool) error {
+	return a.service.queried(ctx, q, answer, stale)
+}
+
 func (a *app) Main(s simtest.Stage) {
 	a.stage = s
 	a.cluster = s
 	a.record = s.Record
-	a.offers = needReplicas
-	if a.testCase.Scripted {
-		a.offers = needScript
-	}
+	a.service.port = s.Port
+	a.offers |= needReplicas
 
 	a.main(a.test, s.Failed())
 	if a.failure() != nil {

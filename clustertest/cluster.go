@@ -5,11 +5,13 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/clustertest/internal/trace"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -40,14 +42,14 @@ type Cluster struct {
 	judged sync.Map
 }
 
-// Start starts a cluster, and returns once the programs are installed. It is for tests that need real time or HTTP; no
-// seed repeats their failures. Several clusters can run at once. Seeds, Layer and Without must be zero.
+// Start starts a cluster, and returns once the programs are installed. It is for tests that need real time or sockets; no
+// seed repeats their failures. Several clusters can run at once. Seeds, Layer, Without and Freeze must be zero.
 //
 // The cluster stops when the test ends. The test then fails if replicas have disagreed or failed, if a program has
 // panicked, or if the model rejects a reply. The model sees all updates, but only the queries of [Cluster.Client],
 // which must also see every acknowledged write. Invariants are judged on each replica when it stops.
 //
-// Unlike in [Run], the leader calls the methods under //lockstep:every, so a model needs those too.
+// The leader always calls the methods under //lockstep:every, so a model needs those too.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c, err := newCluster(t, o)
@@ -74,6 +76,10 @@ func newCluster(t testing.TB, o Options) (*Cluster, error) {
 		return nil, errors.New("a simulation would start the cluster again: call Start and Run in separate tests")
 	case o.Seeds != 0 || o.Layer != "" || len(o.Without) > 0:
 		return nil, errors.New("the options Seeds, Layer and Without apply only to Run")
+	case o.Freeze:
+		return nil, errors.New("the option Freeze applies only to Run")
+	case o.checkRate() != nil:
+		return nil, o.checkRate()
 	case o.Duration < 0:
 		return nil, errors.New("invalid Duration: it is negative")
 	}
@@ -81,16 +87,19 @@ func newCluster(t testing.TB, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	tc := &testCase{Seed: rand.Uint64(), Duration: cmp.Or(o.Duration, defaultDuration), Rate: realRate}
+	tc := &testCase{Seed: rand.Uint64(), Duration: cmp.Or(o.Duration, defaultDuration), Rate: o.paced(realRate)}
 	e := newExecution(t, ps, tc, o.Model)
-	e.offers, e.callTimeout, e.journal.judge.origin = needScript, realCallTimeout, time.Now()
+	e.offers, e.callTimeout, e.journal.judge.origin = needScript|needReplicas, realCallTimeout, time.Now()
 	e.journal.stop = func() {} // close reports the failure: the test's goroutine cannot be ended from outside
 	c := &Cluster{t: t, run: e}
 	if c.nodes, err = newNodes(t.TempDir(), &observer{run: e}); err != nil {
 		return nil, err
 	}
 	e.cluster, c.Addrs = c.nodes, c.nodes.httpAddrs()
-	c.URL = "http://" + c.Addrs[0]
+	for _, addr := range c.Addrs {
+		e.urls = append(e.urls, "http://"+addr)
+	}
+	c.URL = e.urls[0]
 
 	// Compiling first keeps a large module from running into timeouts.
 	compiler := application.Compiler{Cache: c.nodes.moduleCache, Modules: ps.all(), Say: func(string) {},
@@ -179,8 +188,8 @@ func (c *Cluster) close() {
 	f := cmp.Or(c.run.journal.finish(), c.run.takeFailure())
 	c.run.cancel()
 	if j := c.run.journal.judge; f != nil {
-		text := f.show(c.run.programs.terms) + "\n\n" + listCalls(j.lastCalls(), shownCalls)
-		c.t.Errorf("clustertest: %s", textfile.Escape(text, "\n\t"))
+		head := paragraph(trace.Cut(strings.Split(f.show(c.run.programs.terms), "\n"), maxFailureLines))
+		c.t.Errorf("clustertest: %s", joinLines(head, j.lastCalls().Brief(maxLines-len(head))))
 	} else if j.hasModel() && j.judged == 0 && !c.t.Failed() && !c.t.Skipped() {
 		c.t.Error("clustertest: the model has judged no reply")
 	}

@@ -16,7 +16,10 @@
 //
 //	func (m *model) Add(n int) int { m.sum += n; return m.sum }
 //
-// For tests that need real time or HTTP, [Start] starts a real cluster in the test's process.
+// [Client.Serve] and [Client.Go] run a service's front end and workers as processes. They reach the replicas through
+// [Client.HTTPClient], with the generated client that ships, and suffer outages and crashes of their own.
+//
+// For tests that need real time or sockets, [Start] starts a real cluster in the test's process.
 //
 // docs/clustertest.md in the repository is the manual.
 //
@@ -35,6 +38,9 @@
 //	          Client ─▶ package sim                  │  Simulated: a child process that runs the test again
 //	                        └── rounds ─▶ journal ─▶ judge ─▶ model
 //
+//	http.Client ─▶ transport ─▶ attempt ─▶ a replica's handlers, or those of a process
+//	                               └── outage.Schedule, timeline
+//
 // # Invariants
 //
 //   - A run passes only if everything in it was judged. A layer passes only if a call succeeded in one of its runs.
@@ -42,11 +48,13 @@
 //   - A pause begins only while all of the test's code waits in Loop or Parallel. It never separates the clients' clock
 //     from the programs'.
 //   - A failure is only logged if it is the model's or a client's, and the run passes without its pauses.
+//   - Generated outages end within Options.Duration, and a service's loops last that long even without steps.
+//   - A process has no effect on a run after its crash, except through variables that the test shares.
 //   - The judge trails the log by a bounded window. A query that falls behind it is refused, never left unjudged.
 //
 // # Goroutines
 //
 // A run's goroutines are in one testing/synctest bubble: one for each client, and without Raft one for the timers and
-// one for each late request and each call between programs. The model runs on one goroutine at a time. A goroutine
-// outside the bubble watches for stalls.
+// one for each late request and each call between programs. A process has one for its function and one that restarts
+// it. The model runs on one goroutine at a time. A goroutine outside the bubble watches for stalls.
 package clustertest

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
@@ -19,6 +20,12 @@ func (ts *tester) generateNoRaft(seed uint64) *testCase {
 	if seed%3 == 0 { // 3 and the number of rates are coprime, so pauses meet every rate
 		tc.Pauses = ts.pauseLengths
 	}
+	if ts.needs.has(needScript) {
+		tc.Scripted, tc.Calm = true, true
+		tc.Pauses = nil
+	}
+	tc.Rate = ts.options.paced(tc.Rate)
+	tc.OutageKinds = ts.generateOutageKinds(tc)
 	return tc
 }
 
@@ -26,7 +33,10 @@ func (ts *tester) generateNoRaft(seed uint64) *testCase {
 func (ts *tester) generateSimulated(seed uint64) *testCase {
 	rates := []float64{10, 20, 40}
 	tc := testCase{Format: caseFormat, Seed: seed, Duration: ts.options.Duration, Rate: rates[seed%uint64(len(rates))],
-		Scripted: ts.needs == needScript}
+		Scripted: ts.needs.has(needScript)}
+	tc.Rate = ts.options.paced(tc.Rate)
+	tc.OutageKinds = ts.generateOutageKinds(&tc)
+
 	p := ts.generatePlan(seed)
 	switch {
 	case tc.Scripted: // the test's faults must not be healed while it runs
@@ -37,6 +47,16 @@ func (ts *tester) generateSimulated(seed uint64) *testCase {
 		tc.Start = max(0, f.At-between(random, min(latency, ts.took), ts.took)/2)
 	}
 	return tc.withPlan(p)
+}
+
+// generateOutageKinds returns the kinds of outages for a case. A test gets none until it has shown that it is a
+// service's, so that the cases of other tests stay in the older formats.
+func (ts *tester) generateOutageKinds(tc *testCase) []outage.Kind {
+	allowed := ts.options.outageKinds()
+	if !ts.isService || tc.Calm || tc.Scripted || len(allowed) == 0 {
+		return nil
+	}
+	return outage.Mix(tc.Seed, allowed)
 }
 
 func (ts *tester) generatePlan(seed uint64) *plan.Plan {

@@ -6,17 +6,15 @@ import (
 	"iter"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/clustertest/internal/trace"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// keptCalls is the number of calls before a failure that its report lists.
-const keptCalls = 200
-
 // bubbleStart is the time at which the clock of a testing/synctest bubble starts.
 var bubbleStart = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// judge checks calls in the order of the log, up to the first failure. Its memory does not grow with their number.
+// judge checks calls in the order of the log, up to the first failure. Its memory is bounded.
 type judge struct {
 	programs  *programs
 	newModel  func() any // nil without a model
@@ -26,9 +24,8 @@ type judge struct {
 
 	failure *failure
 	judged  uint64 // replies that the model has accepted
-	// recent is a ring of the entries to list, and shown the number that it has had.
-	recent [keptCalls]shownEntry
-	shown  int
+	// recent has the entries to list.
+	recent trace.Tail[shownEntry]
 }
 
 type shownEntry struct {
@@ -86,10 +83,7 @@ func (j *judge) undecided(err error) {
 	j.failure.withText(wording.Format("the model cannot judge the test: %v", err))
 }
 
-func (j *judge) show(e *entry, m *method) {
-	j.recent[j.shown%keptCalls] = shownEntry{e, m}
-	j.shown++
-}
+func (j *judge) show(e *entry, m *method) { j.recent.Add(shownEntry{e, m}, e.size()) }
 
 func (j *judge) check(e *entry) {
 	switch {
@@ -171,38 +165,38 @@ func (j *judge) ask(e *entry, reply Reply) (want *expectation, err error) {
 	return j.model.judge(call, e.arg)
 }
 
-// lastCalls returns the recent entries as lines.
-func (j *judge) lastCalls() (lines []string) {
-	from := max(0, j.shown-keptCalls)
-	if from > 0 {
-		lines = append(lines, fmt.Sprintf("… %d earlier lines", from))
+// lastCalls returns the recent entries, each at the time that its program saw.
+func (j *judge) lastCalls() trace.List {
+	list := trace.List{Dropped: j.recent.Dropped}
+	for _, e := range j.recent.Items {
+		list.Lines = append(list.Lines, j.line(e, time.Unix(0, e.time)))
 	}
-	for i := from; i < j.shown; i++ {
-		e := j.recent[i%keptCalls]
-		sender := e.sender
-		if e.method != nil && e.isLeaders(e.method) {
-			sender = "the leader"
-		}
-		if len(e.caller) > 0 {
-			sender += " as " + j.programs.names.Format(e.caller)
-		}
-		lines = append(lines, fmt.Sprintf("%7.3fs  %s  %s", time.Unix(0, e.time).Sub(j.origin).Seconds(), sender, e))
-	}
-	return lines
+	return list
 }
 
-func (e shownEntry) String() string {
+func (j *judge) line(e shownEntry, at time.Time) trace.Line {
+	l := trace.Line{At: at.Sub(j.origin), Who: e.sender, IsKey: e.isFault, IsMinor: e.isLog}
+	if e.method != nil && e.isLeaders(e.method) {
+		l.Who = "the leader"
+		l.IsMinor = true
+	}
+	if len(e.caller) > 0 {
+		l.Who += " as " + j.programs.names.Format(e.caller)
+	}
+
 	switch {
 	case e.program == nil:
-		return e.note
+		l.Call = e.note
 	case e.upgrade != nil:
-		text := "upgrades " + e.program.Name + " to " + e.upgrade.Path
+		l.Call = "upgrades " + e.program.Name + " to " + e.upgrade.Path
 		if err := errorOf(&e.result); err != nil {
-			text += " → error: " + shorten(err.Error())
+			l.Result = "error: " + shorten(err.Error())
 		}
-		return text
 	case e.result.Status == fsm.StatusPending:
-		return e.method.show(e.arg) + " waits for other programs"
+		l.Call = e.method.show(e.arg) + " waits for other programs"
+	default:
+		l.Call, l.Result = e.method.show(e.arg), e.method.showResult(&e.result)
+		l.IsMinor = l.IsMinor || e.method.query
 	}
-	return e.method.show(e.arg) + " → " + e.method.showResult(&e.result)
+	return l
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
-// nextTimer returns the time of the earliest timer or heartbeat, or 0.
+// nextTimer returns the time of the earliest timer, heartbeat or periodic call, or 0.
 func (m *localMachine) nextTimer() (next int64) {
 	for _, c := range m.canisters {
 		if at := int64(min(c.Timer, 1<<62)); at != 0 && c.Life == fsm.Running && (next == 0 || at < next) {
@@ -17,6 +17,11 @@ func (m *localMachine) nextTimer() (next int64) {
 		}
 		if c.Life == fsm.Running && hasHeartbeat(c) && (next == 0 || m.nextSecond() < next) {
 			next = m.nextSecond()
+		}
+	}
+	for _, due := range m.periodicCalls {
+		if next == 0 || due < next {
+			next = due
 		}
 	}
 	return next
@@ -49,6 +54,7 @@ func (m *localMachine) runTimers() {
 		if m.timer != 0 && m.timer <= time.Now().Add(m.skipped).UnixNano() {
 			m.advance(false)
 		}
+		m.callPeriodic()
 		if m.timer = m.nextTimer(); m.timer != 0 {
 			due = time.After(max(shortestRound, time.Until(time.Unix(0, m.timer))-m.skipped))
 		}

@@ -48,8 +48,9 @@ type loopState struct {
 //
 //	for c.Loop() { … }
 //
-// Steps come at random times, for Options.Duration from the first call. Shrinking removes steps, so a step should take
-// its choices from c.Rand, and not rely on the number of steps before it.
+// Steps come at random times, for Options.Duration from the first call, and no faster than Options.MaxRate.
+// Shrinking removes steps, so a step should take its choices from c.Rand, and not rely on the number of steps before
+// it.
 //
 // Unless Options.Duration is set, some runs without Raft have pauses: all clients wait in Loop for about as long as a
 // duration in a program's source. Their clock and the programs' advance together. See [Options.StrictPauses].
@@ -83,8 +84,9 @@ func (c *Client) awaitStep(first bool) (s step, ok bool) {
 	for ; e.ctx.Err() == nil; first = false {
 		s, ok = l.next(e.testCase, e.clock.since(l.began), first)
 		if !ok {
-			// A loop whose later steps were removed still lasts its time: the code after it could prevent a pause.
-			if tc := e.testCase; tc.listsPause() {
+			// A loop whose later steps were removed still lasts its time. The code after it could prevent a pause, or
+			// judge a service whose outages have not ended.
+			if tc := e.testCase; tc.listsPause() || e.service.used() {
 				e.clock.sleepUntil(l.began.Add(tc.Duration))
 			}
 			break

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,7 +49,7 @@ func newNodes(dir string, o *observer) (*nodes, error) {
 	}
 	for i := range replicas {
 		ns.peers = append(ns.peers,
-			node.Peer{ID: "n" + strconv.Itoa(i+1), Raft: ns.ports[2*i].Addr, HTTP: ns.ports[2*i+1].Addr})
+			node.Peer{ID: replicaID(i + 1), Raft: ns.ports[2*i].Addr, HTTP: ns.ports[2*i+1].Addr})
 	}
 	return ns, nil
 }

@@ -146,15 +146,14 @@ func (m *localMachine) countWork() {
 	}
 }
 
-// listPauses returns a paragraph with the pauses before a failure, or "".
-func listPauses(pauses []takenPause) string {
+// pauseLines lists the pauses before a failure, if there are any.
+func pauseLines(pauses []takenPause) []string {
 	if len(pauses) == 0 {
-		return ""
+		return nil
 	}
-	var b strings.Builder
-	b.WriteString("pauses of all clients between steps (with Options.Duration set, only saved cases have them):\n")
+	lines := []string{"pauses of all clients between steps (with Options.Duration set, only saved cases have them):"}
 	for _, p := range pauses {
-		fmt.Fprintf(&b, "%7.3fs  for %v\n", p.at.Seconds(), p.length.Round(time.Millisecond))
+		lines = append(lines, fmt.Sprintf("%7.3fs  for %v", p.at.Seconds(), p.length.Round(time.Millisecond)))
 	}
-	return b.String() + "\n"
+	return lines
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -53,8 +54,8 @@ type method struct {
 	name    string
 	title   string // the name in messages: with the program's name, if there are several
 	query   bool
-	// isPeriodic is set for an update under //lockstep:every.
-	isPeriodic bool
+	// period is that of an update under //lockstep:every, and otherwise 0.
+	period time.Duration
 	// printer is that of the version, and terms are those of all programs.
 	printer *goterms.Printer
 	terms   goterms.Terms
@@ -73,7 +74,7 @@ func (ps *programs) link() {
 		for _, v := range p.Versions {
 			v.program = p
 			if v.Go {
-				v.printer = new(goterms.NewPrinter(&v.Module))
+				v.printer = new(goterms.NewSourcePrinter(&v.Module))
 				v.goTypes = sync.OnceValue(func() *values.GoTypes {
 					return values.GoTypesOf(v.Module.Wasm, v.Module.Interface)
 				})
@@ -81,7 +82,7 @@ func (ps *programs) link() {
 			periods := metadata.ParsePeriods(gostate.CustomSections(v.Module.Wasm)[metadata.PeriodicSection])
 			for _, name := range v.Module.Updates {
 				m := ps.newMethod(v, name, false)
-				m.isPeriodic = periods[name] != 0
+				m.period = periods[name]
 				v.methods = append(v.methods, m)
 			}
 			for _, name := range v.Queries {

@@ -43,6 +43,7 @@ func (c *Client) prepare(name string, args []any) *request {
 
 func (c *Client) reply(r *request, result fsm.Result) Reply {
 	c.run.countAnswer(r.method, &result)
+	c.run.service.reached(c.caller.Name)
 	return replyOf(r.method, &result, func(err error) { c.Fatal(err) })
 }
 

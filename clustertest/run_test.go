@@ -356,7 +356,7 @@ func TestStoredCasesStillFail(t *testing.T) {
 
 func TestUnreadableCase(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"format": 4, "new": 1}`: "has format 4, and this version reads formats up to 3",
+		`{"format": 5, "new": 1}`: "has format 5, and this version reads formats up to 4",
 		`{"format": 1}`:           "is invalid",
 		`{"format": 1, "se`:       "unexpected EOF",
 
@@ -366,6 +366,10 @@ func TestUnreadableCase(t *testing.T) {
 		`{"format": 2, "rate": 1, "duration_ns": 5000000000, "pauses_ns": [1], "plan": ["x"]}`: "and no plan",
 		`{"format": 2, "rate": 1, "duration_ns": 5000000000, "pauses_ns": [0]}`:                "invalid pause 0s",
 		`{"format": 2, "rate": 1, "duration_ns": 5000000000, "steps": [{"pause_ns": -1}]}`:     "invalid pause -1ns",
+
+		`{"format": 3, "rate": 1, "duration_ns": 5000000000, "outage_kinds": ["late"]}`:      "need format 4",
+		`{"format": 4, "rate": 1, "duration_ns": 5000000000, "outage_kinds": ["lost"]}`:      `invalid kind of outage "lost"`,
+		`{"format": 4, "rate": 1, "duration_ns": 5000000000, "outages": [{"kind": "late"}]}`: "invalid length 0s",
 	} {
 		t.Run("", func(t *testing.T) {
 			dir := t.TempDir()

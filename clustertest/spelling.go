@@ -23,6 +23,11 @@ func (m *method) show(arg []byte) string {
 	return strings.TrimSuffix(m.title, m.name) + m.printer.Call(m.name, arg)
 }
 
+// sourceTitle returns the title with the method's name in the source.
+func (m *method) sourceTitle() string {
+	return strings.TrimSuffix(m.title, m.name) + m.terms[m.program.Name].Method(m.name)
+}
+
 // call returns a call in both spellings.
 func (m *method) call(arg []byte) wording.Text { return wording.Variant(m.format(arg), m.show(arg)) }
 
@@ -30,7 +35,7 @@ func (m *method) call(arg []byte) wording.Text { return wording.Variant(m.format
 func (m *method) showResult(r *fsm.Result) string {
 	reply := replyOf(m, r, nil)
 	switch {
-	case m.printer == nil, m.isJSONReply(reply.data):
+	case m.printer == nil:
 	case reply.err == nil:
 		return m.printer.Reply(m.name, reply.data)
 	case r.Status == fsm.StatusTrapped:
@@ -39,18 +44,12 @@ func (m *method) showResult(r *fsm.Result) string {
 	return shorten(reply.String())
 }
 
-// isJSONReply reports whether a reply is that of a call in JSON, which has only one spelling.
-func (m *method) isJSONReply(reply []byte) bool {
-	_, ok := m.JSONReply(reply)
-	return ok
-}
-
 // disagreement returns the reply of a call and the one that the model expects, in both spellings.
 func (m *method) disagreement(got Reply, want *expectation) wording.Text {
 	const most = 4096 // characters of each reply
 	lines := func(got, want string) string { return fmt.Sprintf(" got: %.*s\nwant: %.*s", most, got, most, want) }
 	stored := lines(got.String(), want.text)
-	if m.printer == nil || m.isJSONReply(got.data) {
+	if _, isJSON := m.JSONReply(got.data); m.printer == nil || isJSON { // a conversion could hide the difference
 		return wording.Verbatim(stored)
 	}
 

@@ -54,7 +54,7 @@ type Suite struct {
 	first    *Violation
 	// commandCounts counts the calls of a user's command, and counts those of the run's own clients.
 	commandCounts callCounts
-	// judgesCommand is set if the header has history.JudgedCommand.
+	// judgesCommand is set if the header has history.JudgedCommand, or is that of a Go test.
 	judgesCommand bool
 	// bare is the current event without its caller and data. No checker needs them, and many keep events.
 	bare history.Event
@@ -82,7 +82,8 @@ func New(c Config) *Suite {
 		c.Bounds = DefaultBounds()
 	}
 	s := &Suite{cfg: c, truth: newFirstReports(c.Header.Replicas, c.Window), logs: newLogModel(c.Header.Replicas),
-		calls: newCallLog(c.Window), judgesCommand: slices.Contains(c.Header.Parameters, history.JudgedCommand)}
+		calls:         newCallLog(c.Window),
+		judgesCommand: c.Header.Test != "" || slices.Contains(c.Header.Parameters, history.JudgedCommand)}
 	s.pace = progressTracker{nodes: make([]replicaProgress, c.Header.Replicas), excused: c.Header.Excused,
 		slow: map[string]int{}}
 	for _, e := range registry {

@@ -16,8 +16,8 @@ type Event struct {
 	Role    Role
 	Class   Class
 	Outcome Outcome
-	// Command marks the Invoked and Returned events of a call by the user's command (Header.Command). The checks skip
-	// them without JudgedCommand, and never rely on a foreign client's use of sessions.
+	// Command marks the Invoked and Returned events of a call by the user's command (Header.Command), or by a Go test
+	// over HTTP. The checks skip a command's without JudgedCommand, and never rely on a foreign client's use of sessions.
 	Command bool
 	// Node is the replica that the event happened on or was reported by, from 1; 0 means none. Peer is another replica,
 	// such as the sender of a checkpoint or the candidate of a vote.

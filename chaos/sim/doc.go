@@ -89,7 +89,8 @@
 // # Differences from a real cluster
 //
 //   - A paused replica's goroutines continue until they reach its network, disk, state machine or clients.
-//   - The log is package ground's, not a file. Clients call the node directly: there is no HTTP, stream or TLS.
+//   - The log is package ground's, not a file. Clients call the node directly. Only those of a Go test can reach its
+//     HTTP handlers (clientport.go), without sockets or TLS.
 //   - A flipped bit on a link breaks the connection. Only a checkpoint stream is delivered with the flipped bit.
 //   - A checkpoint is sent whole, with Raft's InstallSnapshot, because the network is not a node.SyncNetwork.
 //     Incremental transfers and their interruptions are tested over TCP (package node), in drills and in real runs.

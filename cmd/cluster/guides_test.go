@@ -32,8 +32,14 @@ var guideContexts = map[string]guideContext{
 		// The example's test judges the package in its working directory.
 		setup: `go test -C examples/leases/fixed -c -o "$PWD/leases.test"
 			cp -r examples/leases/buggy leases
-			printf 'module example.com/leases\n\ngo 1.24\n' >leases/go.mod`,
-		commands: []string{"cd leases && ../leases.test -test.run '^TestLeases$'"},
+			printf 'module example.com/leases\n\ngo 1.24\n' >leases/go.mod
+
+			mkdir fixed worker && cp leases/go.mod examples/leases/fixed/leases.go fixed
+			sed 's/(ctx, leases.TTL)/(ctx, time.Minute)/; /asked := /d
+				s|asked.Add(leases.TTL)|time.Now().Add(leases.TTL*9/10)|' examples/leases/worker/worker.go >worker/late
+			printf '{"Replace": {"worker.go": "%s"}}' "$PWD/worker/late" >overlay.json
+			go test -C examples/leases/worker -c -overlay "$PWD/overlay.json" -o "$PWD/worker.test"`,
+		commands: []string{"cd worker && ../worker.test", "cd leases && ../leases.test -test.run '^TestLeases$'"},
 	},
 	"tutorial.md": {from: "\n## Next"},
 }

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"context"
 	"errors"
 	"regexp"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/propertymonitor"
+	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -24,6 +26,8 @@ type Test struct {
 	// Name is the test's full name. Model reports whether a model judges its replies.
 	Name  string
 	Model bool
+	// Periodic makes the leader call the methods under //lockstep:every.
+	Periodic bool
 	// Dir is the child's working directory, and Cover its folder for coverage counters, or "".
 	Dir, Cover string
 	// Args are added to the child's arguments. Env is its environment, apart from the simulator's own variables.
@@ -58,6 +62,8 @@ type App interface {
 	Main(Stage)
 	// Applied is called for each round in log order, until the run fails. It must not block.
 	Applied(Round)
+	// Queried is inprocess.Config.Queried for the replicas' client ports.
+	Queried(ctx context.Context, q fsm.Query, a fsm.Answer, stale bool) error
 	// Finish is called after Main, when the cluster has made progress without faults or the run has failed.
 	Finish() (output []byte)
 }
@@ -88,6 +94,8 @@ var ErrRefused = errors.New("the call was refused and had no effect")
 type Route struct {
 	// Client numbers the sender. Replica receives the call; 0 leaves the choice to the Cluster.
 	Client, Replica int
+	// Sender names the client for a reader.
+	Sender string
 	// Seed decides the Cluster's random choices for this call. With 0 the Cluster adds no faults of its own.
 	Seed uint64
 }
@@ -107,6 +115,8 @@ type Cluster interface {
 // Stage is a simulated cluster.
 type Stage interface {
 	Cluster
+	// Port returns a replica's client port for the client with the given number, or nil if it does not listen.
+	Port(replica, client int) *simhttp.Server
 	// Record adds an event to the history.
 	Record(history.Event)
 	// Failed is closed when a check has found a violation.

@@ -100,26 +100,16 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Server{
-		cfg:      cfg,
-		backend:  backend,
-		listener: listener,
-		lifetime: ctx,
-		stop:     stop,
-		queries:  make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
-
-		conversions: make(chan struct{}, largeConversions),
-		peerClient: &http.Client{
-			Transport: &http.Transport{
-				MaxIdleConnsPerHost: 256,
-				IdleConnTimeout:     wire.IdleTimeout,
-				DialContext:         sockets.DialContext,
-			},
-		},
-	}
+	s := newServer(ctx, cfg, backend, &http.Transport{
+		MaxIdleConnsPerHost: 256,
+		IdleConnTimeout:     wire.IdleTimeout,
+		DialContext:         sockets.DialContext,
+	})
+	s.listener = listener
+	s.stop = stop
 	s.http = &http.Server{
 		BaseContext:       func(net.Listener) context.Context { return ctx },
-		Handler:           s.guarded(s.namingLeader(s.timed(s.routes()))),
+		Handler:           s.handler(),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: wire.HeadTimeout,
 		IdleTimeout:       wire.IdleTimeout,
@@ -130,6 +120,26 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 	s.secure(ctx)
 	return s, nil
 }
+
+// NewHandler returns the API without a port, until lifetime ends. peers carries the requests to other nodes.
+func NewHandler(lifetime context.Context, cfg Config, backend Backend, peers http.RoundTripper) http.Handler {
+	s := newServer(lifetime, cfg, backend, peers)
+	context.AfterFunc(lifetime, s.holds.close)
+	return s.handler()
+}
+
+func newServer(lifetime context.Context, cfg Config, backend Backend, peers http.RoundTripper) *Server {
+	return &Server{
+		cfg:         cfg,
+		backend:     backend,
+		lifetime:    lifetime,
+		queries:     make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+		conversions: make(chan struct{}, largeConversions),
+		peerClient:  &http.Client{Transport: peers},
+	}
+}
+
+func (s *Server) handler() http.Handler { return s.guarded(s.namingLeader(s.timed(s.routes()))) }
 
 // Start serves requests in the background until Close.
 func (s *Server) Start() {

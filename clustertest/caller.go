@@ -1,0 +1,123 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
+)
+
+// caller is the sender of requests over HTTP: a Client, or one incarnation of a process with all its Clients.
+type caller struct {
+	outage.Caller
+	service *service
+	label   string // for a reader
+	number  int    // in a history
+	// life ends with the run, and for a process when crash is called.
+	life  context.Context
+	crash context.CancelFunc
+
+	crashOnce sync.Once
+	mu        sync.Mutex
+	// instant holds the requests that the caller has made at the latest time at which it has made any.
+	instant *instant
+}
+
+type instant struct {
+	at       time.Time
+	requests []string
+	isSorted bool
+}
+
+// isDead reports whether the caller is a process that has crashed, or whose run is over.
+func (c *caller) isDead() bool { return c.IsProcess && c.life.Err() != nil }
+
+// die crashes the process.
+func (c *caller) die() {
+	c.crashOnce.Do(func() {
+		if c.life.Err() == nil {
+			c.service.run.journal.noteFault(c.label, "CRASHES")
+			c.crash()
+		}
+	})
+}
+
+// strike returns the outage that begins with a call, or nil.
+func (c *caller) strike(call string) *outage.Active {
+	if call == "" || c.life.Err() != nil {
+		return nil
+	}
+	a := c.service.outages.Strike(c.Caller, call)
+	if a == nil {
+		return nil
+	}
+
+	c.service.run.journal.noteFault(c.label, a.String())
+	if a.Kind.Crashes() { // at the latest, since the reply may be a long wait away
+		go func() {
+			if await(a.Done(), c.life.Done()) {
+				c.die()
+			}
+		}()
+	}
+	return a
+}
+
+// awaitEnd waits until the caller has no outage of the given kinds. It reports false if done is closed first.
+func (c *caller) awaitEnd(done <-chan struct{}, kinds ...outage.Kind) bool {
+	for {
+		a := c.service.outages.Current(c.Caller, kinds...)
+		if a == nil {
+			return true
+		}
+		if !await(a.Done(), done) {
+			return false
+		}
+	}
+}
+
+func (c *caller) awaitThaw(done <-chan struct{}) bool { return c.awaitEnd(done, outage.Freeze) }
+
+var errRunEnded = errors.New("clustertest: the run has ended")
+
+// awaitRunning blocks while the caller stands still. It returns an error only when the run has ended.
+//
+// So the goroutines of a crashed process stay in their requests. If they got an error, they would handle it, which no
+// dead process does. If they exited, an errgroup would take that for success.
+func (c *caller) awaitRunning() error {
+	if c.awaitThaw(c.life.Done()); c.life.Err() == nil {
+		return nil
+	}
+	<-c.service.run.ctx.Done()
+	time.Sleep(shortestDelay) // a loop that ignores its context must let the time of the run end
+	return errRunEnded
+}
+
+// awaitTurn returns the rank of a request among the caller's at this instant. Its goroutines run in an unpredictable
+// order, so their requests are ordered by content. Equal requests have one rank, and so stay together.
+func (c *caller) awaitTurn(request string) (rank int) {
+	c.mu.Lock()
+	if now := time.Now(); c.instant == nil || !c.instant.at.Equal(now) {
+		c.instant = &instant{at: now}
+	}
+	all := c.instant
+	all.requests = append(all.requests, request)
+	c.mu.Unlock()
+
+	time.Sleep(time.Nanosecond) // time advances once all goroutines have blocked
+
+	c.mu.Lock()
+	if !all.isSorted {
+		slices.Sort(all.requests)
+		all.requests = slices.Compact(all.requests)
+		all.isSorted = true
+	}
+	rank, _ = slices.BinarySearch(all.requests, request)
+	c.mu.Unlock()
+
+	time.Sleep(time.Duration(rank))
+	return rank
+}

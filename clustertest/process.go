@@ -1,0 +1,151 @@
+package clustertest
+
+import (
+	"context"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
+	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
+)
+
+const (
+	// restartDelay is the least time from a crash to the restart. It is not round, so that it ends with no timer.
+	restartDelay = 301_700 * time.Microsecond
+	// firstProcess is the number of the first process among the clients of a history.
+	firstProcess = 1001
+)
+
+// processName matches the names of processes. They are part of host names, and differ from the names of clients.
+var processName = regexp.MustCompile(`^[A-Za-z][\w-]{0,62}$`)
+
+// Go starts a named process of the service, such as a worker, and returns at once. main gets a Client of its own, whose
+// HTTPClient, Context and Output belong to that process. The process lasts until the test's function returns.
+//
+// An outage may crash the process. Its Context then ends, its requests never return, and its logs and failures are
+// ignored. Later, main runs again with a new Client. So main must create the state that a crash would lose, and return
+// when the Context ends. Go cannot stop a goroutine: check the Context before acting on something that the test shares.
+//
+// A name begins with a letter, and has only letters, digits, - and _. Go is not available under [Start].
+func (c *Client) Go(name string, main func(*Client)) {
+	c.startProcess(name, false, func(c *Client) http.Handler {
+		main(c)
+		return nil
+	})
+}
+
+// Serve is like [Client.Go] for a process that serves HTTP, such as a front end. It returns the URL at which any
+// [Client.HTTPClient] reaches the handler that start returns. While the process is down, connections are refused.
+func (c *Client) Serve(name string, start func(*Client) http.Handler) (url string) {
+	c.startProcess(name, true, start)
+	return "http://" + inprocess.Host(strings.ToLower(name))
+}
+
+// process is a named process, across its crashes.
+type process struct {
+	service *service
+	name    string
+	number  int
+	serves  bool
+	start   func(*Client) http.Handler
+	// server is that of the latest incarnation. It stays nil unless serves is set.
+	server atomic.Pointer[simhttp.Server]
+}
+
+func (c *Client) startProcess(name string, serves bool, start func(*Client) http.Handler) {
+	c.exitIfEnded()
+	s, key := c.run.service, strings.ToLower(name)
+	switch {
+	case c.run.urls != nil:
+		c.Fatal("only Run has processes: under Start, use a goroutine or httptest.NewServer")
+	case c.caller.IsProcess:
+		c.Fatalf("a process cannot start another, such as %s: its restart would do that again", name)
+	case !processName.MatchString(name):
+		c.Fatalf("invalid name %q of a process: want a letter, and then up to 62 letters, digits, - and _", name)
+	case replicaOf(key) != 0:
+		c.Fatalf("invalid name %q of a process: it is that of a replica", name)
+	}
+
+	p := &process{service: s, name: name, serves: serves, start: start}
+	var isTaken bool
+	s.update(func() {
+		if isTaken = s.processes[key] != nil; !isTaken {
+			p.number = firstProcess + len(s.processes)
+			s.processes[key] = p
+			s.result.Reached[name] = false
+			s.isUsed = true
+		}
+	})
+	if isTaken {
+		c.Fatalf("the test already has a process %s: give each its own name", name)
+	}
+
+	c.run.active.Add(1) // for good: a process may time its work, so it prevents pauses
+	go p.supervise(p.begin(1))
+}
+
+// begin starts an incarnation of the process. It listens at once, so that no request can race with its start.
+func (p *process) begin(incarnation int) *caller {
+	e := p.service.run
+	c := e.newClient(0, p.name+"/"+strconv.Itoa(incarnation))
+	own := &caller{Caller: outage.Caller{Name: p.name, IsProcess: true}, service: p.service, label: p.name,
+		number: p.number}
+	own.life, own.crash = context.WithCancel(e.ctx)
+	c.caller = own
+
+	var handler http.Handler
+	started := make(chan struct{})
+	if p.serves {
+		p.server.Store(&simhttp.Server{
+			Handler:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler.ServeHTTP(w, r) }),
+			Life:     own.life,
+			Gate:     func(done <-chan struct{}) bool { return await(started, done) && own.awaitThaw(done) },
+			Panicked: func(value any) { c.Error(describePanic(value)) },
+		})
+	}
+
+	go e.drive(c, func(c *Client) {
+		time.Sleep(time.Duration(p.number)) // goroutines that wake at one instant run in an unpredictable order
+		if handler = p.start(c); handler == nil && p.serves {
+			c.Fatal("the function of Serve has returned no handler")
+		}
+		close(started)
+		<-own.life.Done() // the goroutines that start has left are part of the process
+	})
+	return own
+}
+
+// supervise restarts the process after each crash. It does not wait for the old main, which may be in a request.
+func (p *process) supervise(own *caller) {
+	e := p.service.run
+	for incarnation := 2; ; incarnation++ {
+		<-own.life.Done()
+		if !ctxwait.Sleep(e.ctx, restartDelay) {
+			return
+		}
+		if down := p.service.outages.Current(own.Caller, outage.CrashAfter); down != nil {
+			if !await(down.Done(), e.ctx.Done()) {
+				return
+			}
+		}
+
+		e.journal.noteFault(p.name, "starts again")
+		own = p.begin(incarnation)
+	}
+}
+
+// await waits until event is closed. It reports false if done is closed first.
+func await(event, done <-chan struct{}) bool {
+	select {
+	case <-event:
+		return true
+	case <-done:
+		return false
+	}
+}

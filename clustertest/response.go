@@ -1,0 +1,135 @@
+package clustertest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+)
+
+// response is what the caller of an attempt has got. The zero value is nothing yet.
+type response struct {
+	// result is set if the replicas have decided on a call. Otherwise text is the status and the body, or else failure
+	// is the reason why there is none.
+	result        *fsm.Result
+	text, failure string
+	// succeeded is set for a result, and for a status below 400.
+	succeeded bool
+}
+
+// finish records the end of an attempt. body is nil if it is streamed, and r is nil if err is not.
+func (a *attempt) finish(r *http.Response, body []byte, err error) {
+	c, s, t := a.from, a.from.service, &a.target
+	if a.record == nil || s.run.ctx.Err() != nil {
+		return
+	}
+
+	var got response
+	switch {
+	case c.isDead():
+		got.failure = "crashed"
+	case err != nil:
+		got.failure = describeNetError(err)
+	default:
+		got = responseOf(t, r, body)
+	}
+	s.timeline.finish(a.record, got)
+
+	if got.result != nil {
+		s.run.countAnswer(t.method, got.result)
+	}
+	isAnswer := got.succeeded && !t.opensSession
+	s.update(func() {
+		if isAnswer {
+			s.result.Answered++
+		}
+		if t.process != nil && isAnswer {
+			s.served++
+		} else if t.process != nil {
+			s.lastFailure = t.line + " → " + got.text + got.failure
+		}
+	})
+
+	if isAnswer {
+		s.reached(c.Name)
+	}
+	if isAnswer && t.process != nil {
+		s.reached(t.process.name)
+	}
+}
+
+func responseOf(t *target, r *http.Response, body []byte) response {
+	// The replicas' answers to calls in JSON have the first three fields, and those to calls with bytes the last two.
+	var answer struct {
+		Outcome, Error string
+		Result         json.RawMessage
+		Status         fsm.Status
+		Reply          []byte
+		Text           string
+	}
+	isReplicas := t.replica != 0 && json.Unmarshal(body, &answer) == nil
+
+	if isReplicas && t.method != nil && answer.Status != 0 {
+		result := &fsm.Result{Status: answer.Status, Reply: answer.Reply, Text: answer.Text}
+		switch answer.Outcome {
+		case "ok":
+			result.Reply = codec.JSONReply{Text: answer.Result}.Append(nil)
+		case "error":
+			result.Reply = codec.JSONReply{Text: []byte(answer.Error), Failed: true}.Append(nil)
+		default:
+			result.Text += answer.Error
+		}
+		return response{result: result, succeeded: true}
+	}
+
+	text := strings.TrimSpace(string(body))
+	switch {
+	case isReplicas && answer.Error != "":
+		text = answer.Outcome + ": " + answer.Error
+	case r.ContentLength < 0:
+		text = "(a stream)"
+	}
+	return response{text: strings.TrimSpace(fmt.Sprint(r.StatusCode, " ", shorten(text))),
+		succeeded: r.StatusCode < http.StatusBadRequest}
+}
+
+func describeNetError(err error) string {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return "timed out"
+	case errors.Is(err, context.Canceled):
+		return "gave up"
+	case errors.Is(err, simhttp.ErrRefused):
+		return "connection refused"
+	case errors.Is(err, simhttp.ErrReset):
+		return "connection reset"
+	case errors.As(err, new(*net.DNSError)):
+		return "no such host"
+	}
+	return shorten(err.Error())
+}
+
+// noteChunk adds a part of a streamed body to the report.
+func (a *attempt) noteChunk(verb string, data []byte) {
+	if len(data) > 0 {
+		text := shorten(string(data))
+		a.from.service.run.journal.noteLog(a.from.label, fmt.Sprintf("%s %s %q", a.target.line, verb, text))
+	}
+}
+
+// noteEnd adds the end of a streamed response to the report.
+func (a *attempt) noteEnd(err error) {
+	text := a.target.line + " ends"
+	if err != io.EOF {
+		text += ": " + describeNetError(err)
+	}
+	a.from.service.run.journal.note(a.from.label, text)
+}

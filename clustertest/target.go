@@ -1,0 +1,75 @@
+package clustertest
+
+import (
+	"cmp"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
+)
+
+// target is what a request over HTTP asks for.
+type target struct {
+	// At most one of replica and process is set.
+	replica int
+	process *process
+	// line is the request's method and URL, for a reader.
+	line string
+	// call is the name by which outages know the request. It is "" for one that begins none.
+	call string
+
+	// method is set for a call of a program. session is 0 unless that is an update in a session.
+	method   *method
+	session  fsm.SessionID
+	sequence uint64
+
+	isRead, isProbe, opensSession bool
+}
+
+var (
+	callPath    = regexp.MustCompile(`^/(?:v[12]/json|v1/canisters)/([^/]+)/(update|query)/([^/]+)$`)
+	sessionPath = regexp.MustCompile(`^/(v[12]/json|v1)/sessions$`)
+	// resourcePath matches a path up to its first name. The rest often has IDs.
+	resourcePath = regexp.MustCompile(`^(/api|/v\d+)*/[^/]*`)
+)
+
+func targetOf(e *execution, r *http.Request) target {
+	verb, path := cmp.Or(r.Method, http.MethodGet), cmp.Or(r.URL.Path, "/")
+	t := target{call: verb + " " + resourcePath.FindString(path), isRead: verb == http.MethodGet}
+
+	host := strings.ToLower(r.URL.Hostname())
+	if name, _, _ := strings.Cut(host, "."); host == inprocess.Host(name) {
+		host = name
+		t.replica = replicaOf(name)
+		e.service.update(func() { t.process = e.service.processes[name] })
+	}
+	t.line = verb + " " + host + r.URL.RequestURI()
+	if t.replica == 0 {
+		return t
+	}
+
+	switch parts := callPath.FindStringSubmatch(path); {
+	case path == "/v1/roots":
+		t.isProbe, t.call = true, ""
+	case sessionPath.MatchString(path):
+		t.opensSession, t.line = true, "opens a session"
+		t.call = verb + " /sessions"
+	case parts != nil && e.programs.named(parts[1]) != nil:
+		t.method, _ = e.installedVersion(e.programs.named(parts[1])).find(parts[3]) // the replica reports an error
+		t.isRead = parts[2] == "query"
+	}
+	if t.method == nil {
+		return t
+	}
+
+	t.call = t.method.sourceTitle()
+	if !t.isRead { // the replica refuses an invalid number
+		session, _ := strconv.ParseUint(r.Header.Get("Lockstep-Session"), 10, 64)
+		t.session = fsm.SessionID(session)
+		t.sequence, _ = strconv.ParseUint(r.Header.Get("Lockstep-Sequence"), 10, 64)
+	}
+	return t
+}

@@ -1,0 +1,60 @@
+// Package worker does a job that only one process may do at a time, under a lease of the lease service.
+package worker
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	leases "github.com/lockstep-raft/lockstep/examples/leases/fixed"
+	"github.com/lockstep-raft/lockstep/examples/leases/fixed/client"
+)
+
+const (
+	lock = "job"
+	// retryEvery is the pause between two attempts to get the lease.
+	retryEvery = 300 * time.Millisecond
+)
+
+// Worker takes turns at a job with other workers.
+type Worker struct {
+	Name   string
+	Leases *client.Client
+	// Job works until its context ends.
+	Job func(context.Context)
+	Log *slog.Logger
+}
+
+// Run does the job whenever the worker gets the lease, until ctx ends.
+func (w *Worker) Run(ctx context.Context) {
+	for {
+		if err := w.takeTurn(ctx); err != nil && !errors.Is(err, leases.ErrBusy) {
+			w.Log.Warn("no lease", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(retryEvery):
+		}
+	}
+}
+
+func (w *Worker) takeTurn(ctx context.Context) error {
+	asked := time.Now()
+	call, cancel := context.WithTimeout(ctx, leases.TTL)
+	defer cancel()
+	lease, err := w.Leases.Acquire(call, lock, w.Name)
+	if err != nil {
+		return err
+	}
+
+	// The lease began at some time after the request, and the reply may have been slow.
+	turn, cancel := context.WithDeadline(ctx, asked.Add(leases.TTL))
+	defer cancel()
+	if turn.Err() == nil {
+		w.Log.Info("working", "token", lease.Token)
+		w.Job(turn)
+	}
+	return nil
+}

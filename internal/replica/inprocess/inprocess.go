@@ -1,0 +1,41 @@
+package inprocess
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+var (
+	// OfNode returns the handler of a *node.Node from node.StartOn.
+	OfNode func(node any, c Config) http.Handler
+	// OfMachine returns the handler of a leader whose state machine is m. It must get only requests for which
+	// NeedsReplicas returns false.
+	OfMachine     func(m Machine, c Config) http.Handler
+	NeedsReplicas func(*http.Request) bool
+)
+
+// Config connects a handler to its simulation.
+type Config struct {
+	// Life ends the handler's streams, and frees what it holds.
+	Life context.Context
+	// Peers carries the requests to other nodes. OfMachine ignores it.
+	Peers http.RoundTripper
+	// Queried is called with each answered query, before the client gets it. An error refuses the query. ctx is that
+	// of the request, unless the query is stale or in a stream.
+	Queried func(ctx context.Context, q fsm.Query, a fsm.Answer, stale bool) error
+}
+
+// Host returns the name under which the handlers know the node with the given ID, such as n1.
+func Host(id string) string { return id + ".invalid" }
+
+// Machine is a state machine without Raft. Its methods are safe for concurrent use.
+type Machine interface {
+	// Submit runs a message. wait returns its answer, which is late only if isPending is set.
+	Submit(fsm.Message) (wait func(context.Context) (fsm.Answer, error), isPending bool)
+	Query(q fsm.Query, stale bool) (fsm.Answer, error)
+	// Status needs only the rules, and the ID and name of each canister.
+	Status() fsm.MachineStatus
+	Interface(canister string) (did string, found bool)
+}
