@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -65,6 +66,15 @@ type app struct {
 }
 
 func (a *app) Applied(r simtest.Round) { a.journal.applied(r) }
+
+// FaultBegan puts the cluster's faults into a service's timeline, whose times do not count from the installation.
+func (a *app) FaultBegan(line string) {
+	if a.service.used() {
+		a.journal.noteFault("cluster", "FAULT "+plannedTime.ReplaceAllString(line, ""))
+	}
+}
+
+var plannedTime = regexp.MustCompile(`^at \S+ `)
 
 func (a *app) Queried(ctx context.Context, q fsm.Query, answer fsm.Answer, stale bool) error {
 	return a.service.queried(ctx, q, answer, stale)

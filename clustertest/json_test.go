@@ -128,7 +128,7 @@ func TestStartJudgesCallsInJSON(t *testing.T) {
 		{name: "the program's types", model: own, calls: append(marshaled, correct...), want: `^$`},
 		{name: "other types", model: like, calls: correct, want: `^$`},
 		{name: "wrong reply", model: func() any { return &likeShop{total: 1} }, calls: []httpCall{add},
-			want: `Add\({"name":"a","count":2}\) disagrees with the model\n` +
+			want: `Add\({Name: "a", Count: 2, .*}\) disagrees with the model\n` +
 				` got: {"name":"a","count":2,"tags":null}, 2\nwant: {"Name":"a","Count":2,.*}, 3\n`},
 		{name: "panic", calls: []httpCall{{v2 + "Crash", ``, "panic"}}, want: `Crash\(\) trapped: panic: crashed`},
 		{name: "only invalid calls", model: own, calls: correct[3:5], want: `the model has judged no reply`},

@@ -18,7 +18,7 @@ func newLocalPort(m *localMachine) func(replica, client int) *simhttp.Server {
 		life := m.run.ctx
 		api := inprocess.OfMachine(localPort{m}, inprocess.Config{Life: life, Queried: m.run.service.queried})
 		return &simhttp.Server{Life: life, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			r.Host = "localhost" // the handlers know only one replica's name
+			r.Host = "localhost"
 			api.ServeHTTP(w, r)
 		})}
 	})

@@ -68,6 +68,21 @@ func mustFail(t *testing.T, o Options, test func(*Client), patterns ...string) s
 	return mustMatch(t, run(t, o, test, folders{cases: t.TempDir(), reports: t.TempDir()}), patterns...)
 }
 
+// newTestTester returns a tester that is closed when the test ends.
+func newTestTester(t *testing.T, o Options, test func(*Client)) *tester {
+	t.Helper()
+	ts, err := newTester(t, o, test, folders{cases: t.TempDir(), reports: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := ts.close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return ts
+}
+
 func mustMatch(t *testing.T, err error, patterns ...string) string {
 	t.Helper()
 	if err == nil {

@@ -84,3 +84,25 @@ func TestStartCallsPeriodicMethods(t *testing.T) {
 	cluster.Restart(old)
 	awaitTick()
 }
+
+func TestRunCallsPeriodicMethodsOnRequest(t *testing.T) {
+	for name, periodic := range map[string]bool{"on": true, "off": false} {
+		t.Run(name, func(t *testing.T) {
+			onBothLayers(t, func(t *testing.T, layer Layer) {
+				o := tickerOptions(t)
+				o.Layer, o.Seeds, o.Periodic = layer, 1, periodic
+				Run(t, o, func(c *Client) {
+					c.Fault("for 10ms late") // this turns the generated faults off
+					_, _ = fetch(c, "GET", c.URLs()[0]+"/v1/canisters/ticker/query/get", time.Minute)
+					time.Sleep(500 * time.Millisecond)
+
+					before := number(c, c.Call("get"))
+					time.Sleep(3 * time.Second)
+					if ticks := number(c, c.Call("get")) - before; (ticks == 3) != periodic || (ticks == 0) == periodic {
+						c.Errorf("%d ticks in 3 s", ticks)
+					}
+				})
+			})
+		})
+	}
+}

@@ -45,6 +45,7 @@ func (a *attempt) finish(r *http.Response, body []byte, err error) {
 
 	if got.result != nil {
 		s.run.countAnswer(t.method, got.result)
+		a.checkAcknowledgement(got.result)
 	}
 	isAnswer := got.succeeded && !t.opensSession
 	s.update(func() {
@@ -67,18 +68,19 @@ func (a *attempt) finish(r *http.Response, body []byte, err error) {
 }
 
 func responseOf(t *target, r *http.Response, body []byte) response {
-	// The replicas' answers to calls in JSON have the first three fields, and those to calls with bytes the last two.
+	// Only the answers to calls in JSON have the first three fields, and only those to calls with bytes the last two.
 	var answer struct {
 		Outcome, Error string
 		Result         json.RawMessage
 		Status         fsm.Status
+		Round          fsm.RoundNumber
 		Reply          []byte
 		Text           string
 	}
 	isReplicas := t.replica != 0 && json.Unmarshal(body, &answer) == nil
 
 	if isReplicas && t.method != nil && answer.Status != 0 {
-		result := &fsm.Result{Status: answer.Status, Reply: answer.Reply, Text: answer.Text}
+		result := &fsm.Result{Status: answer.Status, Round: answer.Round, Reply: answer.Reply, Text: answer.Text}
 		switch answer.Outcome {
 		case "ok":
 			result.Reply = codec.JSONReply{Text: answer.Result}.Append(nil)

@@ -89,3 +89,22 @@ func TestFailuresOfAGoPackage(t *testing.T) {
 		})
 	})
 }
+
+// The list shows calls in JSON as it shows those of a Client.
+func TestCallsInJSONHaveGoSpelling(t *testing.T) {
+	longtest.Require(t, "builds a Go package")
+	o := Options{Programs: []Program{{Path: "testdata/shop"}}, Layer: NoRaft}
+	const item = `{Name: "a", Count: 2, Tags: ["b"], Added: 2030-01-01T00:00:00Z}`
+	mustFail(t, o, func(c *Client) {
+		for _, call := range []httpCall{
+			{path: "Add", body: `[{"added":"2030-01-01T00:00:00Z","tags":["b"],"count":2,"name":"a"}]`},
+			{path: "Add", body: `[{"count":-1}]`},
+			{path: "Hold", body: `[3000000000]`},
+			{path: "Reset"},
+		} {
+			_, _ = c.HTTPClient().Post(c.URLs()[0]+"/v2/json/shop/update/"+call.path, "", strings.NewReader(call.body))
+		}
+		c.Error("the end")
+	}, regexp.QuoteMeta("Add("+item+") → ("+item+", 2)\n"), `Count: -1, .* → error: negative count\n`,
+		`Hold\(3s\) → 6s\n`, `Reset\(\) → ok\n`)
+}

@@ -31,7 +31,7 @@ func needsReplicas(r *http.Request) bool {
 func machineHandler(m inprocess.Machine, c inprocess.Config) http.Handler {
 	defaults := Config{ID: machineID}.WithDefaults()
 	logger := slog.New(slog.DiscardHandler)
-	cfg := httpapi.Config{ID: machineID, AllowHosts: []string{inprocess.Host(machineID)}, QueueBytes: defaults.QueueBytes,
+	cfg := httpapi.Config{ID: machineID, QueueBytes: defaults.QueueBytes,
 		RequestTimeout: defaults.RequestTimeout, Logger: logger, Metrics: telemetry.NewMetrics(machineID, logger)}
 	backend := machineBackend{replica: machineReplica{machine: m}}
 	return httpapi.NewHandler(c.Life, cfg, simulatedBackend{Backend: backend, config: c}, nil)
@@ -108,4 +108,5 @@ func (m machineReader) Status() fsm.MachineStatus                    { return m.
 func (m machineReader) Interface(name string) (string, bool)         { return m.machine.Interface(name) }
 func (m machineReader) Limits() fsm.Limits                           { return fsm.DefaultLimits() }
 func (m machineReader) Roots(fsm.RoundNumber, int) []fsm.Attestation { return nil }
+func (m machineReader) CodeOf(*fsm.Message) (fsm.Code, bool)         { return fsm.Code{}, false }
 func (m machineReader) Inspect(*fsm.Message) (string, error)         { return "", nil }

@@ -194,7 +194,11 @@ func (s *faultScheduler) recordBegin(number int) {
 	s.mu.Lock()
 	s.faultsBegun++
 	s.mu.Unlock()
-	s.record(history.Event{Kind: history.FaultBegin, Fault: uint32(number), Text: s.plan.Faults[number-1].String()})
+	line := s.plan.Faults[number-1].String()
+	s.record(history.Event{Kind: history.FaultBegin, Fault: uint32(number), Text: line})
+	if t := s.opts.test; t != nil {
+		t.app.FaultBegan(line)
+	}
 }
 
 // endFault ends a fault, unless it is over. A fault whose moment has not come is recorded as one without an effect.

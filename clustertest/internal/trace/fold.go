@@ -76,7 +76,7 @@ func (f folding) leaders(lines []Line, endsAll func(i int) bool) []int {
 		s, result := f.keys(l)
 		leaders[i] = i
 		switch r, isOpen := open[s]; {
-		case l.IsKey || i == len(lines)-1:
+		case (l.IsKey && l.Result == "") || i == len(lines)-1:
 			delete(open, s)
 		case isOpen && r.result == result:
 			leaders[i] = r.first

@@ -23,7 +23,7 @@ type Line struct {
 	Remark string `json:",omitempty"`
 	// IsMinor is set for queries and logs, which may be folded with similar lines.
 	IsMinor bool `json:",omitempty"`
-	// IsKey is set for faults and their effects. They are never folded, and are the last to be omitted.
+	// IsKey is set for faults and their effects. They are the last to be omitted, and such a note is never folded.
 	IsKey bool `json:",omitempty"`
 }
 

@@ -55,3 +55,5 @@ func (s *Shop) Redeem(code Code) string { return string(code) }
 func (s *Shop) Password() Secret        { return "abc" }
 func (s *Shop) Reset() error            { s.Total = 0; return nil }
 func (s *Shop) Crash()                  { panic("crashed") }
+
+func (s *Shop) Hold(d time.Duration) time.Duration { return 2 * d }

@@ -62,6 +62,8 @@ type App interface {
 	Main(Stage)
 	// Applied is called for each round in log order, until the run fails. It must not block.
 	Applied(Round)
+	// FaultBegan is called with the line of each fault of the plan, when it begins. It must not block.
+	FaultBegan(line string)
 	// Queried is inprocess.Config.Queried for the replicas' client ports.
 	Queried(ctx context.Context, q fsm.Query, a fsm.Answer, stale bool) error
 	// Finish is called after Main, when the cluster has made progress without faults or the run has failed.

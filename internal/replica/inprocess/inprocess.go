@@ -10,8 +10,8 @@ import (
 var (
 	// OfNode returns the handler of a *node.Node from node.StartOn.
 	OfNode func(node any, c Config) http.Handler
-	// OfMachine returns the handler of a leader whose state machine is m. It must get only requests for which
-	// NeedsReplicas returns false.
+	// OfMachine returns the handler of a leader whose state machine is m. It must get only requests for the host
+	// localhost, and for which NeedsReplicas returns false.
 	OfMachine     func(m Machine, c Config) http.Handler
 	NeedsReplicas func(*http.Request) bool
 )

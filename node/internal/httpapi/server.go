@@ -151,7 +151,12 @@ func (s *Server) Start() {
 }
 
 // Addr returns the address of the client port.
-func (s *Server) Addr() string { return s.listener.Addr().String() }
+func (s *Server) Addr() string {
+	if s.listener == nil { // see NewHandler
+		return s.cfg.HTTPAddr
+	}
+	return s.listener.Addr().String()
+}
 
 // Close cancels the requests in progress, and waits briefly for their responses to be written. Close the replica
 // first, so that all messages have an outcome.

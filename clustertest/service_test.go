@@ -1,0 +1,287 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/chaos/sim"
+	leases "github.com/lockstep-raft/lockstep/examples/leases/fixed"
+	"github.com/lockstep-raft/lockstep/examples/leases/fixed/client"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/overlay"
+)
+
+// leaseOptions returns the options of a service around the lease example, which has a generated client.
+func leaseOptions(t *testing.T) Options {
+	longtest.Require(t, "builds a Go package")
+	return Options{Programs: []Program{{Path: "../examples/leases/fixed"}}, Model: func() any { return newLeaseModel() }}
+}
+
+// leaseModel specifies locks that nobody renews.
+type leaseModel struct {
+	leases map[string]leases.Lease
+	tokens uint64
+}
+
+func newLeaseModel() *leaseModel { return &leaseModel{leases: map[string]leases.Lease{}} }
+
+func (m *leaseModel) Holder(c Call, lock string) string {
+	if l := m.leases[lock]; c.Time.Before(l.Until) {
+		return l.Owner
+	}
+	return ""
+}
+
+func (m *leaseModel) Acquire(c Call, lock, owner string) (leases.Lease, error) {
+	if m.Holder(c, lock) != "" {
+		return leases.Lease{}, leases.ErrBusy
+	}
+	m.tokens++
+	m.leases[lock] = leases.Lease{Owner: owner, Token: m.tokens, Until: c.Time.Add(leases.TTL)}
+	return m.leases[lock], nil
+}
+
+func connect(c *Client) *client.Client {
+	q, err := client.New(client.Config{URLs: c.URLs(), HTTPClient: c.HTTPClient()})
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.Cleanup(q.CloseClient)
+	return q
+}
+
+// tokenSet fails the test if a fencing token is granted twice.
+type tokenSet struct {
+	mu   sync.Mutex
+	seen map[uint64]bool
+}
+
+func (s *tokenSet) add(c *Client, token uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.seen[token] {
+		c.Errorf("token %d was granted twice", token)
+	}
+	s.seen[token] = true
+}
+
+// withMutex is a front end whose handlers share a set of tokens.
+func withMutex(c *Client) {
+	url := c.Serve("front", func(c *Client) http.Handler {
+		q, tokens := connect(c), &tokenSet{seen: map[uint64]bool{}}
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			lease, err := q.Acquire(r.Context(), r.URL.Path, "front")
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusConflict)
+				return
+			}
+			tokens.add(c, lease.Token)
+		})
+	})
+	c.Parallel(3, func(c *Client) {
+		for c.Loop() {
+			_, _ = fetch(c, "POST", fmt.Sprint(url, "/locks/", c.Rand.IntN(9)), 2*time.Second)
+		}
+	})
+}
+
+// withTicker has workers that must work again once the faults have ended.
+func withTicker(c *Client) {
+	tokens := &tokenSet{seen: map[uint64]bool{}}
+	var grants atomic.Int32
+	for _, name := range []string{"alice", "bob"} {
+		c.Go(name, func(c *Client) {
+			q, ticker := connect(c), time.NewTicker(250*time.Millisecond)
+			defer ticker.Stop()
+			for {
+				select {
+				case <-c.Context().Done():
+					return
+				case <-ticker.C:
+				}
+				lease, err := q.Acquire(c.Context(), fmt.Sprint(time.Now().Unix()), name)
+				if err == nil {
+					tokens.add(c, lease.Token)
+					grants.Add(1)
+				} else if !errors.Is(err, leases.ErrBusy) {
+					c.Fatal(err) // without a deadline, only the end of the process ends a call
+				}
+			}
+		})
+	}
+
+	time.Sleep(defaultDuration)
+	before := grants.Load()
+	time.Sleep(defaultDuration)
+	if grants.Load() == before {
+		c.Error("the workers have stopped")
+	}
+}
+
+// withErrgroup has a worker that trusts the results of a group without an error. A crash must not end its goroutines.
+func withErrgroup(c *Client) {
+	var zeroTokens atomic.Int32
+	c.Go("worker", func(c *Client) {
+		q := connect(c)
+		for batch := 0; c.Context().Err() == nil; batch++ {
+			deadline, cancel := context.WithTimeout(c.Context(), 3*time.Second)
+			group, ctx := errgroup.WithContext(deadline)
+			granted := make([]leases.Lease, 4)
+			for i := range granted {
+				group.Go(func() (err error) {
+					granted[i], err = q.Acquire(ctx, fmt.Sprint(batch, "/", i), "worker")
+					return err
+				})
+			}
+
+			err := group.Wait()
+			cancel()
+			for _, lease := range granted {
+				if err == nil && lease.Token == 0 {
+					zeroTokens.Add(1)
+				}
+			}
+			time.Sleep(300 * time.Millisecond)
+		}
+	})
+
+	time.Sleep(defaultDuration + time.Second)
+	if zeroTokens.Load() > 0 {
+		c.Error("a group has succeeded without its results")
+	}
+}
+
+var correctServices = map[string]func(*Client){"mutex": withMutex, "ticker": withTicker, "errgroup": withErrgroup}
+
+func TestCorrectServicesPass(t *testing.T) {
+	for name, test := range correctServices {
+		t.Run(name, func(t *testing.T) {
+			o := leaseOptions(t)
+			o.MaxRate, o.Freeze = 10, true
+			Run(t, o, test)
+		})
+	}
+}
+
+// Sessions begin with random numbers, and Go orders the goroutines of an instant at random. Neither may show.
+func TestSeedOfAServiceRepeats(t *testing.T) {
+	failAtEnd := func(c *Client) {
+		withMutex(c)
+		c.Error("the end")
+	}
+	onBothLayers(t, func(t *testing.T, layer Layer) {
+		o := leaseOptions(t)
+		if childOf == t.Name() {
+			serve(t, o, failAtEnd)
+		}
+		if err := sim.Exact(); err != nil && layer == Simulated {
+			t.Skip(err)
+		}
+		ts := newTestTester(t, o, failAtEnd)
+		ts.isService = true
+
+		generate, seeds := ts.generateNoRaft, uint64(9)
+		if layer == Simulated {
+			generate, seeds = ts.generateSimulated, 2
+		}
+		for seed := range seeds {
+			first, second := ts.runCase(t.Context(), generate(seed+1)), ts.runCase(t.Context(), generate(seed+1))
+			if first.Service == nil || len(first.Service.Timeline.Lines) < 10 || !reflect.DeepEqual(first.Service, second.Service) {
+				t.Errorf("seed %d does not repeat: %+v", seed+1, first.Failure)
+			}
+		}
+	})
+}
+
+// unknownAsFailure tests a worker that takes an unknown outcome for a failure.
+func unknownAsFailure(c *Client) {
+	c.Go("worker", func(c *Client) {
+		q := connect(c)
+		for c.Context().Err() == nil {
+			lock := fmt.Sprint(time.Now().UnixMilli())
+			ctx, cancel := context.WithTimeout(c.Context(), 200*time.Millisecond)
+			_, err := q.Acquire(ctx, lock, "worker")
+			cancel()
+			if err != nil {
+				if holder, _ := q.Holder(c.Context(), lock); holder != "" {
+					c.Error("the worker holds a lock that it believes free")
+				}
+			}
+			time.Sleep(time.Second)
+		}
+	})
+	time.Sleep(defaultDuration)
+}
+
+func TestReportSaysThatAnUnansweredCallRan(t *testing.T) {
+	mustFail(t, leaseOptions(t), unknownAsFailure, "believes free", `worker +OUTAGE (lose-replies|cut-after|late)`,
+		`Acquire\("\d+", "worker"\) → no answer; it ran at \S+ → {Owner: "worker", Token: \d+, Until: 2000-`)
+}
+
+// TestBusyClients is also run with the defects of TestDefectsOfTheClusterAreFound.
+func TestBusyClients(t *testing.T) {
+	o := leaseOptions(t)
+	o.Layer, o.Seeds, o.Duration = Simulated, 2, minDuration
+	withoutShrinking(t)
+	err := run(t, o, func(c *Client) {
+		c.Parallel(3, func(c *Client) {
+			// A client with one URL stays at a follower.
+			q, _ := client.New(client.Config{URLs: c.URLs()[c.ID-1 : c.ID], HTTPClient: c.HTTPClient()})
+			for c.Loop() {
+				lock := fmt.Sprint(c.Rand.IntN(3))
+				_, _ = q.Acquire(c.Context(), lock, "owner")
+				_, _ = q.Holder(c.Context(), lock)
+			}
+		})
+	}, folders{cases: t.TempDir(), reports: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The simulation's checks, checkAcknowledgement and the model must each see the calls of the generated client.
+func TestDefectsOfTheClusterAreFound(t *testing.T) {
+	longtest.Require(t, "builds this test binary again for each defect")
+	for name, tc := range map[string]struct {
+		edit overlay.Edit
+		want string
+	}{
+		"a follower answers queries itself": {want: `query \d+ read the state after round \d+; before it began`,
+			edit: overlay.Edit{File: "node/internal/httpapi/queries.go",
+				From: "if !rep.IsLeader() {\n\t\t\ts.forwardRequest(w, r, name, body)\n\t\t\treturn",
+				To:   "if !rep.IsLeader() {\n\t\t\tconsistency = wire.ConsistencyStale\n\t\t\tbreak"}},
+		"forwarding drops the session": {want: `got Acquire.* but its session has not run it`,
+			edit: overlay.Edit{File: "node/internal/httpapi/forward.go", From: "wire.HeaderSession, wire.HeaderSequence, "}},
+		"a handler changes a result": {want: `got Acquire.*Owner: "other".* but the log has {Owner: "owner"`,
+			edit: overlay.Edit{File: "node/internal/httpapi/json_v2.go", From: "j.Result = reply.Text",
+				To: `j.Result = slices.Concat(reply.Text)
+					if len(j.Result) > 20 { copy(j.Result, "{\"Owner\":\"other") }`}},
+		"a query gets another argument": {want: `Holder\("\d"\) disagrees with the model`,
+			edit: overlay.Edit{File: "node/localapi.go", From: "result, err := r.machine.Query(q)",
+				To: `q.Arg = []byte(strings.Replace(string(q.Arg), "1", "2", 1))` + "\nresult, err := r.machine.Query(q)"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			files, err := overlay.Apply("..", []overlay.Edit{tc.edit})
+			if err != nil {
+				t.Fatal(err)
+			}
+			path, err := overlay.Write(t.TempDir(), files)
+			if err != nil {
+				t.Fatal(err)
+			}
+			out, _ := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", path,
+				"-run=^TestBusyClients$").CombinedOutput()
+			mustMatch(t, errors.New(string(out)), tc.want)
+		})
+	}
+}
