@@ -27,7 +27,7 @@ func (a *attempt) checkAcknowledgement(got *fsm.Result) {
 		return
 	}
 	e.fail(&failure{Check: checkTest, Key: "acknowledgement", Text: "a defect of the cluster: " + a.from.label +
-		" got " + t.method.show(a.record.body) + " → " + t.method.showResult(got) + ", " + defect})
+		" got " + a.record.call() + " → " + t.method.showResult(got) + ", " + defect})
 }
 
 // differInJSON reports whether two replies both have a result in JSON, and not the same one.

@@ -57,9 +57,11 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 	if !a.target.isProbe {
 		a.record = s.timeline.begin(c.label, a.target, body)
 	}
-	a.begun = c.strike(a.target.call)
 
-	to, err = a.server()
+	// A request that cannot be sent begins no outage, which would then miss it.
+	if to, err = a.server(); err == nil {
+		a.begun = c.strike(a.target.call)
+	}
 	if err == nil && s.outages.Current(c.Caller, outage.Refuse) != nil {
 		err = simhttp.ErrRefused
 	}
@@ -75,7 +77,7 @@ func (a *attempt) server() (to *simhttp.Server, _ error) {
 	s, t := a.from.service, &a.target
 	switch {
 	case t.replica != 0:
-		if inprocess.NeedsReplicas(a.request) && !s.run.demand(needReplicas) {
+		if inprocess.NeedsReplicas(a.request.URL.Path) && !s.run.demand(needReplicas) {
 			return nil, errRunEnded
 		}
 		to = s.port(t.replica, a.from.number)

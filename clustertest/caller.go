@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
@@ -20,8 +22,8 @@ type caller struct {
 	life  context.Context
 	crash context.CancelFunc
 
-	crashOnce sync.Once
-	mu        sync.Mutex
+	hasCrashed atomic.Bool
+	mu         sync.Mutex
 	// instant holds the requests that the caller has made at the latest time at which it has made any.
 	instant *instant
 }
@@ -35,14 +37,22 @@ type instant struct {
 // isDead reports whether the caller is a process that has crashed, or whose run is over.
 func (c *caller) isDead() bool { return c.IsProcess && c.life.Err() != nil }
 
+// mayFail reports whether a failure with the given text counts. That of a crashed process does not, since a real one
+// would not run at all. After the test's function, a process may check its results, but its requests fail.
+func (c *caller) mayFail(text string) bool {
+	if !c.isDead() {
+		return true
+	}
+	blamesTheEnd := strings.Contains(text, context.Canceled.Error()) || strings.Contains(text, errRunEnded.Error())
+	return !c.hasCrashed.Load() && c.service.run.returned.Load() && !blamesTheEnd
+}
+
 // die crashes the process.
 func (c *caller) die() {
-	c.crashOnce.Do(func() {
-		if c.life.Err() == nil {
-			c.service.run.journal.noteFault(c.label, "CRASHES")
-			c.crash()
-		}
-	})
+	if c.life.Err() == nil && !c.hasCrashed.Swap(true) {
+		c.service.run.journal.noteFault(c.label, "CRASHES")
+		c.crash()
+	}
 }
 
 // strike returns the outage that begins with a call, or nil.

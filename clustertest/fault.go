@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -65,5 +66,7 @@ func (s *service) script(o outage.Outage) (end func(), err error) {
 	}
 
 	s.run.require(needScript)
-	return s.outages.Script(o), nil
+	end = s.outages.Script(o)
+	context.AfterFunc(s.run.ctx, end)
+	return end, nil
 }

@@ -35,12 +35,16 @@ var buildFlags = sync.OnceValues(func() (gobuild.Flags, []string) { return testb
 
 // loadPrograms builds or reads the programs and their upgrades.
 func loadPrograms(t testing.TB, list []Program) (*programs, error) {
-	if len(list) == 0 {
+	isDefault := len(list) == 0
+	if isDefault {
 		list = []Program{{Path: "."}}
 	}
 	ps := &programs{}
 	for _, p := range list {
 		loaded, err := loadProgram(t, p)
+		if err != nil && isDefault {
+			return nil, fmt.Errorf("%w\n(if the replicated package is in another directory, set Options.Programs)", err)
+		}
 		if err != nil {
 			return nil, err
 		}

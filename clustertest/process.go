@@ -18,6 +18,8 @@ import (
 const (
 	// restartDelay is the least time from a crash to the restart. It is not round, so that it ends with no timer.
 	restartDelay = 301_700 * time.Microsecond
+	// recoveryTime is the end of Options.Duration that has no outage. It lets a crashed process start again.
+	recoveryTime = 500 * time.Millisecond
 	// firstProcess is the number of the first process among the clients of a history.
 	firstProcess = 1001
 )
@@ -28,9 +30,13 @@ var processName = regexp.MustCompile(`^[A-Za-z][\w-]{0,62}$`)
 // Go starts a named process of the service, such as a worker, and returns at once. main gets a Client of its own, whose
 // HTTPClient, Context and Output belong to that process. The process lasts until the test's function returns.
 //
-// An outage may crash the process. Its Context then ends, its requests never return, and its logs and failures are
-// ignored. Later, main runs again with a new Client. So main must create the state that a crash would lose, and return
-// when the Context ends. Go cannot stop a goroutine: check the Context before acting on something that the test shares.
+// An outage may crash a process that sends requests. Its Context then ends, its requests never return, and its logs and
+// failures are ignored. Later, main runs again with a new Client. So main must create the state that a crash would
+// lose, and return when the Context ends. Go cannot stop a goroutine: check the Context before acting on something
+// that the test shares.
+//
+// The Context also ends when the test's function returns. A failure after that counts, unless it quotes that
+// cancellation.
 //
 // A name begins with a letter, and has only letters, digits, - and _. Go is not available under [Start].
 func (c *Client) Go(name string, main func(*Client)) {

@@ -1,11 +1,13 @@
 package clustertest
 
 import (
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -59,8 +61,10 @@ func TestOutagesShrinkAndAreSaved(t *testing.T) {
 		mustMatch(t, run(t, counter(NoRaft), countInBackground(false), f), "found:  a saved case")
 	})
 	t.Run("fixed", func(t *testing.T) {
-		if err := run(t, counter(NoRaft), countInBackground(true), f); err != nil {
-			t.Error(err)
+		ts := newTestTester(t, counter(NoRaft), countInBackground(true))
+		ts.folders = f
+		if err := ts.runAll(); err != nil || strings.Contains(strings.Join(ts.logs, ""), "can be removed") {
+			t.Error(err, ts.logs)
 		}
 	})
 }
@@ -148,6 +152,11 @@ func TestServiceThatIsNeverReached(t *testing.T) {
 		"wrong program": {want: `no request over HTTP was answered; the last: .*`, test: func(c *Client) {
 			_, _ = fetch(c, "POST", c.URLs()[0]+"/v2/json/other/update/Add", time.Minute)
 		}},
+		"only rejections": {want: `no request over HTTP was answered`, test: func(c *Client) {
+			request, _ := http.NewRequest("POST", c.URLs()[0]+"/v1/canisters/counter/update/increment", nil)
+			request.Header = http.Header{"Lockstep-Session": {"99"}, "Lockstep-Sequence": {"1"}}
+			_, _ = c.HTTPClient().Do(request)
+		}},
 		"wrong host": {want: `the last: GET example.test/ → no answer \(no such host\)`, test: func(c *Client) {
 			_, _ = fetch(c, "GET", "http://example.test/", time.Minute)
 		}},
@@ -174,7 +183,13 @@ func TestMistakesWithProcesses(t *testing.T) {
 		"has started no process b":  func(c *Client) { c.Fault("refuse process=b") },
 		"needs a process of Go":     func(c *Client) { c.Fault("crash-after") },
 		`has no method "decrement"`: func(c *Client) { c.Fault("late call=decrement") },
-		"no scripted fault had an":  func(c *Client) { c.Fault("late"); c.Call("get") },
+		`a: at the end\n\(the test's function had returned`: func(c *Client) {
+			c.Go("a", func(c *Client) { c.Cleanup(func() { c.Error("at the end") }) })
+		},
+		"a: panic: at the end": func(c *Client) {
+			c.Go("a", func(c *Client) { <-c.Context().Done(); panic("at the end") })
+		},
+		"no scripted fault had an": func(c *Client) { c.Fault("late"); c.Call("get") },
 		`a: panic: in a handler\n.*\n.*process_test.go`: func(c *Client) {
 			url := c.Serve("a", handlerOf(func(http.ResponseWriter, *http.Request) { panic("in a handler") }))
 			_, _ = fetch(c, "GET", url, time.Minute)
@@ -250,4 +265,56 @@ func TestMaxRate(t *testing.T) {
 		})
 	})
 	t.Run("invalid", func(t *testing.T) { mustFail(t, Options{MaxRate: -1}, increment, "invalid MaxRate -1") })
+}
+
+// A correct test may use its service as soon as its loop has ended.
+func TestProcessesAreUpAfterTheLoop(t *testing.T) {
+	o := counter(NoRaft)
+	o.MaxRate = 5
+	ts := newTestTester(t, o, func(c *Client) {
+		url := c.Serve("front", func(c *Client) http.Handler {
+			return http.HandlerFunc(func(http.ResponseWriter, *http.Request) { _ = incrementOverHTTP(c, time.Second) })
+		})
+		for c.Loop() {
+			_, _ = fetch(c, "POST", url, 50*time.Millisecond)
+		}
+		if _, err := fetch(c, "POST", url, 50*time.Millisecond); err != nil {
+			c.Error(err)
+		}
+	})
+	ts.options.Seeds = 10
+	if err := ts.runAll(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestReportOfUpdatesInOneSession(t *testing.T) {
+	mustFail(t, counter(NoRaft), func(c *Client) {
+		client := c.HTTPClient()
+		client.Timeout = 100 * time.Millisecond
+		_, _ = client.Post(c.URLs()[0]+"/v1/sessions", "", nil)
+
+		for i, fault := range []string{"for 1s late", "for 10ms refuse", "for 10ms refuse"} {
+			c.Fault(fault)
+			var body io.Reader
+			if i == 1 {
+				body = io.MultiReader(strings.NewReader("streamed"))
+			}
+			update, _ := http.NewRequest("POST", c.URLs()[0]+"/v1/canisters/counter/update/increment", body)
+			update.Header = http.Header{"Lockstep-Session": {"1"}, "Lockstep-Sequence": {strconv.Itoa([]int{2, 1, 3}[i])}}
+			_, _ = client.Do(update)
+			time.Sleep(50 * time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		c.Error("the end")
+	}, `increment\(\) → no answer; it ran at 1\.`, `increment\(…\) → no answer; it never ran, since a later update`,
+		`increment\(\) → no answer; it has not run \(connection refused\)`)
+}
+
+func TestRequestWithoutAServerBeginsNoOutage(t *testing.T) {
+	mustFail(t, counter(NoRaft), func(c *Client) {
+		_ = incrementOverHTTP(c, time.Second)
+		c.Fault("for 1s late")
+		_, _ = fetch(c, "GET", "http://example.test/", time.Minute)
+	}, "no scripted fault had an effect")
 }

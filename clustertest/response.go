@@ -21,7 +21,7 @@ type response struct {
 	// is the reason why there is none.
 	result        *fsm.Result
 	text, failure string
-	// succeeded is set for a result, and for a status below 400.
+	// succeeded is set for a reply of the method, even with its own error, and else for a status below 400.
 	succeeded bool
 }
 
@@ -35,7 +35,7 @@ func (a *attempt) finish(r *http.Response, body []byte, err error) {
 	var got response
 	switch {
 	case c.isDead():
-		got.failure = "crashed"
+		got.failure = "the caller crashed"
 	case err != nil:
 		got.failure = describeNetError(err)
 	default:
@@ -89,7 +89,7 @@ func responseOf(t *target, r *http.Response, body []byte) response {
 		default:
 			result.Text += answer.Error
 		}
-		return response{result: result, succeeded: true}
+		return response{result: result, succeeded: errorOf(result) == nil}
 	}
 
 	text := strings.TrimSpace(string(body))

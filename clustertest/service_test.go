@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os/exec"
 	"reflect"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
 	leases "github.com/lockstep-raft/lockstep/examples/leases/fixed"
 	"github.com/lockstep-raft/lockstep/examples/leases/fixed/client"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -283,5 +285,46 @@ func TestDefectsOfTheClusterAreFound(t *testing.T) {
 				"-run=^TestBusyClients$").CombinedOutput()
 			mustMatch(t, errors.New(string(out)), tc.want)
 		})
+	}
+}
+
+// Requests wait in crashed processes, and must not outlive their run.
+func TestServicesLeaveNoGoroutines(t *testing.T) {
+	for name, test := range correctServices {
+		t.Run(name, func(t *testing.T) {
+			o := leaseOptions(t)
+			o.Layer, o.Seeds, o.MaxRate, o.Freeze = NoRaft, 2, 10, true
+			var bubbles []string
+			Run(t, o, func(c *Client) {
+				bubbles = append(bubbles, stacks.Bubble())
+				test(c)
+			})
+
+			for _, bubble := range bubbles {
+				stacks.All(bubble, func(trace string) bool {
+					t.Errorf("a goroutine is left:\n%s", trace)
+					return false
+				})
+			}
+		})
+	}
+}
+
+// Virtual time stops while a goroutine waits for a mutex. That is a limit of the test, and no failure of the service.
+func TestMutexAcrossARequestIsUndecided(t *testing.T) {
+	longtest.Require(t, "waits for a stall in real time")
+	text := mustFail(t, counter(NoRaft), func(c *Client) {
+		var mu sync.Mutex
+		for _, name := range []string{"a", "b"} {
+			c.Go(name, func(c *Client) {
+				mu.Lock()
+				defer mu.Unlock()
+				_ = incrementOverHTTP(c, time.Second)
+			})
+		}
+		time.Sleep(time.Second)
+	}, "^undecided: .* waits for a mutex whose holder sleeps or is in a call")
+	if strings.Contains(text, "saved:") {
+		t.Error("the case was saved")
 	}
 }

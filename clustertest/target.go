@@ -26,22 +26,19 @@ type target struct {
 	session  fsm.SessionID
 	sequence uint64
 
-	isRead, isProbe, opensSession bool
+	hasBody, isRead, isProbe, opensSession bool
 }
 
-var (
-	callPath    = regexp.MustCompile(`^/(?:v[12]/json|v1/canisters)/([^/]+)/(update|query)/([^/]+)$`)
-	sessionPath = regexp.MustCompile(`^/(v[12]/json|v1)/sessions$`)
-	// resourcePath matches a path up to its first name. The rest often has IDs.
-	resourcePath = regexp.MustCompile(`^(/api|/v\d+)*/[^/]*`)
-)
+// resourcePath matches a path up to its first name. The rest often has IDs.
+var resourcePath = regexp.MustCompile(`^(/api|/v\d+)*/[^/]*`)
 
 func targetOf(e *execution, r *http.Request) target {
 	verb, path := cmp.Or(r.Method, http.MethodGet), cmp.Or(r.URL.Path, "/")
-	t := target{call: verb + " " + resourcePath.FindString(path), isRead: verb == http.MethodGet}
+	t := target{call: verb + " " + resourcePath.FindString(path), isRead: verb == http.MethodGet,
+		hasBody: r.Body != nil && r.Body != http.NoBody}
 
 	host := strings.ToLower(r.URL.Hostname())
-	if name, _, _ := strings.Cut(host, "."); host == inprocess.Host(name) {
+	if name, ok := inprocess.NameOf(host); ok {
 		host = name
 		t.replica = replicaOf(name)
 		e.service.update(func() { t.process = e.service.processes[name] })
@@ -51,10 +48,10 @@ func targetOf(e *execution, r *http.Request) target {
 		return t
 	}
 
-	switch parts := callPath.FindStringSubmatch(path); {
-	case path == "/v1/roots":
+	switch parts := inprocess.CallPath.FindStringSubmatch(path); {
+	case path == inprocess.ProbePath:
 		t.isProbe, t.call = true, ""
-	case sessionPath.MatchString(path):
+	case inprocess.SessionPath.MatchString(path):
 		t.opensSession, t.line = true, "opens a session"
 		t.call = verb + " /sessions"
 	case parts != nil && e.programs.named(parts[1]) != nil:

@@ -99,8 +99,9 @@ func TestCrashedFrontEndIsDownUntilItsRestart(t *testing.T) {
 		var cleanups atomic.Int32
 		url := c.Serve("Front", func(c *Client) http.Handler {
 			c.Cleanup(func() {
-				cleanups.Add(1)
-				c.Error("a dead process cannot fail the test")
+				if cleanups.Add(1) == 1 {
+					c.Error("a crashed process cannot fail the test")
+				}
 			})
 			requests := 0
 			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"regexp"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
@@ -17,17 +15,8 @@ import (
 // machineID is the ID of the leader that a state machine without Raft stands for.
 const machineID = "n1"
 
-// machinePaths matches the paths of calls, of sessions, of the stream and of the probe. The types in this file
-// implement only the methods that their handlers use.
-var machinePaths = regexp.MustCompile(`^/(v[12]/json|v1/canisters)/[^/]+/(update|query)/[^/]+$|` +
-	`^/(v[12]/json|v1)/sessions$|^/v1/(messages|roots)$`)
-
-// needsReplicas also returns true for the management canister, whose calls may carry modules.
-func needsReplicas(r *http.Request) bool {
-	const management = "/v1/canisters/" + fsm.ManagementCanister + "/"
-	return !machinePaths.MatchString(r.URL.Path) || strings.HasPrefix(r.URL.Path, management)
-}
-
+// machineHandler is inprocess.OfMachine. The types in this file implement only the methods that the handlers use for
+// the paths that inprocess.NeedsReplicas allows.
 func machineHandler(m inprocess.Machine, c inprocess.Config) http.Handler {
 	defaults := Config{ID: machineID}.WithDefaults()
 	logger := slog.New(slog.DiscardHandler)

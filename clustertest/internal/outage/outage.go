@@ -96,12 +96,12 @@ func (o Outage) matches(c Caller, call string) bool {
 
 var descriptions = map[Kind]string{
 	Refuse:      "its connections are refused %[1]s, from %[2]s on",
-	Late:        "the network holds back one %[2]s %[1]s",
+	Late:        "the network holds back one message of %[2]s %[1]s",
 	LoseReplies: "its requests arrive but their replies are lost %[1]s, from %[2]s on",
-	CutAfter:    "%[2]s is sent, and then nothing passes %[1]s",
-	CrashAfter:  "%[2]s is sent, and the process will crash before the reply",
+	CutAfter:    "with %[2]s under way, nothing more passes %[1]s",
+	CrashAfter:  "with %[2]s under way, the process will crash",
 	CutCrash:    "nothing passes %[1]s, from %[2]s on, and then the process will crash",
-	Freeze:      "%[2]s is sent, and then the process stands still %[1]s",
+	Freeze:      "with %[2]s under way, the process stands still %[1]s",
 }
 
 // String describes an outage that has struck, without its caller.

@@ -56,7 +56,7 @@ const testDuration = 15 * time.Second
 func play(t *testing.T, seed uint64, c Config) (struck []Outage) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		c.Duration = testDuration
+		c.Duration, c.Recovery = testDuration+time.Second, time.Second
 		c.Elapsed = func() time.Duration { return time.Since(began) }
 		c.Random = func(name string) *rand.Rand {
 			return rand.New(rand.NewPCG(seed, crc64.Checksum([]byte(name), crc64.MakeTable(crc64.ISO))))

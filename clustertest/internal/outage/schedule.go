@@ -33,8 +33,9 @@ type Config struct {
 	Kinds  []Kind
 	Listed []Outage
 	// Elapsed returns the time since the start of the test's function.
-	Elapsed  func() time.Duration
-	Duration time.Duration
+	Elapsed func() time.Duration
+	// Outages end Recovery before Duration.
+	Duration, Recovery time.Duration
 	// Random returns the random source with the given name.
 	Random func(name string) *rand.Rand
 }
@@ -144,7 +145,7 @@ func (s *Schedule) Strike(c Caller, call string) *Active {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state, now := s.stateOf(c), s.config.Elapsed()
-	left := s.config.Duration - now
+	left := s.config.Duration - s.config.Recovery - now
 
 	// A late request leaves the caller's others alone, so another outage can begin meanwhile.
 	isBusy := slices.ContainsFunc(state.active, func(a *Active) bool { return a.Kind != Late })

@@ -12,8 +12,7 @@ var (
 	OfNode func(node any, c Config) http.Handler
 	// OfMachine returns the handler of a leader whose state machine is m. It must get only requests for the host
 	// localhost, and for which NeedsReplicas returns false.
-	OfMachine     func(m Machine, c Config) http.Handler
-	NeedsReplicas func(*http.Request) bool
+	OfMachine func(m Machine, c Config) http.Handler
 )
 
 // Config connects a handler to its simulation.
@@ -26,9 +25,6 @@ type Config struct {
 	// of the request, unless the query is stale or in a stream.
 	Queried func(ctx context.Context, q fsm.Query, a fsm.Answer, stale bool) error
 }
-
-// Host returns the name under which the handlers know the node with the given ID, such as n1.
-func Host(id string) string { return id + ".invalid" }
 
 // Machine is a state machine without Raft. Its methods are safe for concurrent use.
 type Machine interface {
