@@ -540,6 +540,7 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 	var cause error
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
+	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport)
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
@@ -573,7 +574,7 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 			r.cause = fmt.Errorf("%w, after: %w", err, cause)
 			return r, unclear
 		}
-		to = c.router.after(a)
+		to = c.router.after(a, began)
 		isScout = false
 	}
 }
@@ -747,8 +748,8 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 	return rr.current, false
 }
 
-// after returns the replica for the attempt that follows a.
-func (rr *replicaRouter) after(a *callAttempt) *replica {
+// after returns the replica for the attempt that follows a, in a request that began at the given time.
+func (rr *replicaRouter) after(a *callAttempt, began time.Time) *replica {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 	if a.isScout {
@@ -756,8 +757,11 @@ func (rr *replicaRouter) after(a *callAttempt) *replica {
 	}
 	rr.probeSilent()
 
-	// Without probes, only an attempt can show that a silent replica answers again.
-	mayAnswer := func(r *replica) bool { return !r.isFailing && time.Since(r.silentAt) >= avoidTime }
+	// Without probes, only an attempt can show that a silent replica answers again. It is the last resort.
+	mayAnswer := func(r *replica) bool {
+		hasJustFailed := r.isFailing && !r.failedAt.Before(began)
+		return !hasJustFailed && time.Since(r.silentAt) >= avoidTime
+	}
 	if rr.probeVia == nil && !slices.ContainsFunc(rr.replicas, mayAnswer) {
 		return rr.replicas[(slices.Index(rr.replicas, a.to)+1)%len(rr.replicas)]
 	}

@@ -382,7 +382,7 @@ func TestFrozenFollowerIsNotScoutedForEver(t *testing.T) {
 	})
 }
 
-// Without probes, a replica that was silent is tried exactly if no other can answer.
+// Without probes, a replica that was silent is tried once all others have failed the call.
 func TestSilentReplicaIsTheLastResort(t *testing.T) {
 	t.Run("two others are down", func(t *testing.T) {
 		runScenario(t, "abc", false, func(s scenario) {
@@ -390,6 +390,25 @@ func TestSilentReplicaIsTheLastResort(t *testing.T) {
 			checkOutcome(t, s.call(3*time.Second), ErrRefused)
 			s.set(func() { s.delay = time.Millisecond })
 			s.expect(1, "abca")
+		})
+	})
+	t.Run("another may have recovered", func(t *testing.T) {
+		runScenario(t, "abc", false, func(s scenario) {
+			s.set(func() { s.faults["a"], s.faults["b"], s.faults["c"] = "frozen", "down", "down" })
+			checkOutcome(t, s.call(3*time.Second), ErrRefused)
+			checkOutcome(t, s.call(time.Millisecond), ErrRefused)
+			s.set(func() { s.faults["b"], s.leader = "", "B" })
+			s.take()
+			s.expect(1, "cb")
+		})
+	})
+	t.Run("but never with probes", func(t *testing.T) {
+		runScenario(t, "ab", true, func(s scenario) {
+			s.set(func() { s.faults["a"], s.faults["b"] = "frozen", "down" })
+			checkOutcome(t, s.call(5*time.Second), ErrRefused)
+			if calls, _ := s.take(); strings.Count(calls, "a") != 1 {
+				t.Errorf("the attempts went to %s", calls)
+			}
 		})
 	})
 	t.Run("another has recovered, and awaits an election", func(t *testing.T) {

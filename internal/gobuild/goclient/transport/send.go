@@ -64,6 +64,7 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 	var cause error
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
+	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport)
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
@@ -97,7 +98,7 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 			r.cause = fmt.Errorf("%w, after: %w", err, cause)
 			return r, unclear
 		}
-		to = c.router.after(a)
+		to = c.router.after(a, began)
 		isScout = false
 	}
 }
