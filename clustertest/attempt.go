@@ -59,10 +59,11 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 	}
 
 	// A request that cannot be sent begins no outage, which would then miss it.
-	if to, err = a.server(); err == nil {
+	isRefused := func() bool { return s.outages.Current(c.Caller, outage.Refuse) != nil }
+	if to, err = a.server(); err == nil && !isRefused() {
 		a.begun = c.strike(a.target.call)
 	}
-	if err == nil && s.outages.Current(c.Caller, outage.Refuse) != nil {
+	if err == nil && isRefused() {
 		err = simhttp.ErrRefused
 	}
 	if err != nil {

@@ -23,7 +23,11 @@ type caller struct {
 	crash context.CancelFunc
 
 	hasCrashed atomic.Bool
-	mu         sync.Mutex
+	// wasInterrupted is set once the end of the run has failed a call. handlers counts the requests being served.
+	wasInterrupted atomic.Bool
+	handlers       atomic.Int64
+
+	mu sync.Mutex
 	// instant holds the requests that the caller has made at the latest time at which it has made any.
 	instant *instant
 }
@@ -37,19 +41,22 @@ type instant struct {
 // isDead reports whether the caller is a process that has crashed, or whose run is over.
 func (c *caller) isDead() bool { return c.IsProcess && c.life.Err() != nil }
 
-// mayFail reports whether a failure with the given text counts. That of a crashed process does not, since a real one
-// would not run at all. After the test's function, a process may check its results, but its requests fail.
-func (c *caller) mayFail(text string) bool {
-	if !c.isDead() {
-		return true
-	}
-	blamesTheEnd := strings.Contains(text, context.Canceled.Error()) || strings.Contains(text, errRunEnded.Error())
-	return !c.hasCrashed.Load() && c.service.run.returned.Load() && !blamesTheEnd
+// isSilenced reports whether the caller is a process whose logs and failures do not count. A crashed one would not run
+// at all, and after a failure the run is over. But after the test's function, a process may check its results.
+func (c *caller) isSilenced() bool {
+	return c.isDead() && (c.hasCrashed.Load() || !c.service.run.returned.Load())
 }
 
-// die crashes the process.
+// mayFail reports whether a failure with the given text counts. It does not if the end of the run may have caused it.
+// A generated client fails by its context alone, so only the text shows that.
+func (c *caller) mayFail(text string) bool {
+	isEffectOfEnd := c.wasInterrupted.Load() || c.handlers.Load() > 0 || strings.Contains(text, context.Canceled.Error())
+	return !c.isSilenced() && !(c.isDead() && isEffectOfEnd)
+}
+
+// die crashes the process. The end of the run reaches life only after the run's own context.
 func (c *caller) die() {
-	if c.life.Err() == nil && !c.hasCrashed.Swap(true) {
+	if c.service.run.ctx.Err() == nil && !c.hasCrashed.Swap(true) {
 		c.service.run.journal.noteFault(c.label, "CRASHES")
 		c.crash()
 	}
@@ -102,6 +109,7 @@ func (c *caller) awaitRunning() error {
 		return nil
 	}
 	<-c.service.run.ctx.Done()
+	c.wasInterrupted.Store(true)
 	time.Sleep(shortestDelay) // a loop that ignores its context must let the time of the run end
 	return errRunEnded
 }

@@ -35,8 +35,9 @@ var processName = regexp.MustCompile(`^[A-Za-z][\w-]{0,62}$`)
 // lose, and return when the Context ends. Go cannot stop a goroutine: check the Context before acting on something
 // that the test shares.
 //
-// The Context also ends when the test's function returns. A failure after that counts, unless it quotes that
-// cancellation.
+// The Context also ends when the test's function returns. A failure in the next ten seconds still counts, unless that
+// end has interrupted a request of the process, or the text has "context canceled". So make the final assertions in the
+// test's function.
 //
 // A name begins with a letter, and has only letters, digits, - and _. Go is not available under [Start].
 func (c *Client) Go(name string, main func(*Client)) {
@@ -109,10 +110,18 @@ func (p *process) begin(incarnation int) *caller {
 	started := make(chan struct{})
 	if p.serves {
 		p.server.Store(&simhttp.Server{
-			Handler:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler.ServeHTTP(w, r) }),
-			Life:     own.life,
-			Gate:     func(done <-chan struct{}) bool { return await(started, done) && own.awaitThaw(done) },
-			Panicked: func(value any) { c.Error(describePanic(value)) },
+			Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				own.handlers.Add(1)
+				defer own.handlers.Add(-1)
+				handler.ServeHTTP(w, r)
+			}),
+			Life: own.life,
+			Gate: func(done <-chan struct{}) bool { return await(started, done) && own.awaitThaw(done) },
+			Panicked: func(value any) {
+				if !own.isDead() {
+					c.Error(describePanic(value))
+				}
+			},
 		})
 	}
 

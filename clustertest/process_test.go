@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -183,8 +184,8 @@ func TestMistakesWithProcesses(t *testing.T) {
 		"has started no process b":  func(c *Client) { c.Fault("refuse process=b") },
 		"needs a process of Go":     func(c *Client) { c.Fault("crash-after") },
 		`has no method "decrement"`: func(c *Client) { c.Fault("late call=decrement") },
-		`a: at the end\n\(the test's function had returned`: func(c *Client) {
-			c.Go("a", func(c *Client) { c.Cleanup(func() { c.Error("at the end") }) })
+		`a: at the end\n\(the test's function had returned(?s).*last words`: func(c *Client) {
+			c.Go("a", func(c *Client) { c.Cleanup(func() { c.Log("last words"); c.Error("at the end") }) })
 		},
 		"a: panic: at the end": func(c *Client) {
 			c.Go("a", func(c *Client) { <-c.Context().Done(); panic("at the end") })
@@ -311,10 +312,45 @@ func TestReportOfUpdatesInOneSession(t *testing.T) {
 		`increment\(\) → no answer; it has not run \(connection refused\)`)
 }
 
-func TestRequestWithoutAServerBeginsNoOutage(t *testing.T) {
+func TestRequestThatIsNotSentBeginsNoOutage(t *testing.T) {
 	mustFail(t, counter(NoRaft), func(c *Client) {
-		_ = incrementOverHTTP(c, time.Second)
+		c.Fault("for 1s refuse")
 		c.Fault("for 1s late")
 		_, _ = fetch(c, "GET", "http://example.test/", time.Minute)
-	}, "no scripted fault had an effect")
+		_ = incrementOverHTTP(c, time.Second)
+		_ = incrementOverHTTP(c, time.Second)
+		c.Error("the end")
+	}, `no such host\)\n.*OUTAGE refuse.*\n.*refused.*\n.*refused.*\n.*test +fails`)
+}
+
+// The end of the test ends goroutines in their calls, and resets streams. Neither is the fault of a process.
+func TestEndOfTheTestAccusesNoProcess(t *testing.T) {
+	Run(t, counter(NoRaft), func(c *Client) {
+		c.Go("worker", func(c *Client) {
+			for c.Context().Err() == nil {
+				var got [2]int
+				var calls sync.WaitGroup
+				for i := range got {
+					calls.Go(func() { got[i] = number(c, c.Call("increment")) })
+				}
+				if calls.Wait(); got[0] == got[1] {
+					c.Errorf("two increments have returned %d", got[0])
+				}
+			}
+		})
+
+		url := c.Serve("sink", func(c *Client) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if _, err := io.Copy(io.Discard, r.Body); err != nil {
+					c.Error(err)
+				}
+			})
+		})
+		c.Fault("for 10ms late")
+		_, _ = fetch(c, "GET", url, time.Minute)
+
+		body, _ := io.Pipe()
+		go c.HTTPClient().Post(url, "", body)
+		time.Sleep(time.Second)
+	})
 }

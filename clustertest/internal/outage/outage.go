@@ -16,7 +16,8 @@ type Kind string
 const (
 	// Refuse refuses the caller's new connections.
 	Refuse Kind = "refuse"
-	// Late holds back one request, which arrives even if its caller has given up.
+	// Late holds back one request, which arrives even if its caller has given up. Within an exchange, it holds
+	// back the chunk or the reply with which it begins.
 	Late Kind = "late"
 	// LoseReplies lets requests run, and resets their connections.
 	LoseReplies Kind = "lose-replies"

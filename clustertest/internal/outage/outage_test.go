@@ -87,7 +87,13 @@ func TestGeneratedOutages(t *testing.T) {
 		if again := play(t, seed+1, Config{Listed: struck}); !slices.Equal(again, struck) {
 			t.Fatalf("seed %d: the list %v has led to %v", seed, struck, again)
 		}
+		busyUntil := map[string]time.Duration{}
 		for _, o := range struck {
+			if o.At < busyUntil[o.Process] {
+				t.Errorf("seed %d: %+v begins during another outage", seed, o)
+			} else if o.Kind != Late {
+				busyUntil[o.Process] = o.At + o.For - early
+			}
 			if err := o.Validate(); err != nil || (o.Process == "1" && o.Kind.NeedsProcess()) {
 				t.Errorf("seed %d has %+v: %v", seed, o, err)
 			}

@@ -34,23 +34,31 @@ func TestBrief(t *testing.T) {
 		most        int
 		byCaller    bool
 	}{
-		"twice is no poll":    {words: "aPut aPut aEnd", most: 9, want: "aPut|aPut|aEnd"},
-		"the failure stays":   {words: "aPut aPut aPut aPut", most: 9, want: "aPut[3|aPut"},
-		"a result changes":    {words: "aGet=1 aGet=1 aGet=2 aGet=1 aEnd", most: 9, want: "aGet1|aGet1|aGet2|aGet1|aEnd"},
-		"two pollers":         {words: "aGet bGet aGet bGet bGet aGet aEnd", most: 9, want: "aGet[3|bGet[3|aEnd"},
-		"the log's order":     {words: polls, most: 9, want: "aGet1[3|bPut|aGet1[3|aEnd"},
-		"unless it is long":   {words: polls, most: 5, want: "aGet1[6|bPut|aEnd"},
-		"the callers' view":   {words: polls, most: 9, byCaller: true, want: "aGet1[6|bPut|aEnd"},
-		"faults do not fold":  {words: "aOUTAGE aOUTAGE aOUTAGE aEnd", most: 9, want: "aOUTAGE|aOUTAGE|aOUTAGE|aEnd"},
-		"similar queries":     {words: "aGet(x)=1 aGet(y)=2 aGet(z)=3 aEnd", most: 4, want: "aGet(x)1[and 2 similar|aEnd"},
-		"the end":             {words: "aA aB aC aD aE", most: 5, want: "… 3 left out|aD|aE"},
-		"what is near faults": {words: "aA aB aC aOUTAGE aD aE aF aG aH", most: 9, want: "… 2 left out|aC|aOUTAGE|aD|… 2 left out|aG|aH"},
+		"twice is no poll":          {words: "aPut aPut aEnd", most: 9, want: "aPut|aPut|aEnd"},
+		"the failure stays":         {words: "aPut aPut aPut aPut", most: 9, want: "aPut[3|aPut"},
+		"a result changes":          {words: "aGet=1 aGet=1 aGet=2 aGet=1 aEnd", most: 9, want: "aGet1|aGet1|aGet2|aGet1|aEnd"},
+		"two pollers":               {words: "aGet bGet aGet bGet bGet aGet aEnd", most: 9, want: "aGet[3|bGet[3|aEnd"},
+		"the log's order":           {words: polls, most: 9, want: "aGet1[3|bPut|aGet1[3|aEnd"},
+		"unless it is long":         {words: polls, most: 5, want: "aGet1[6|bPut|aEnd"},
+		"the callers' view":         {words: polls, most: 9, byCaller: true, want: "aGet1[6|bPut|aEnd"},
+		"faults do not fold":        {words: "aOUTAGE aOUTAGE aOUTAGE aEnd", most: 9, want: "aOUTAGE|aOUTAGE|aOUTAGE|aEnd"},
+		"similar queries":           {words: "aGet(x)=1 aGet(y)=2 aGet(z)=3 aEnd", most: 4, want: "aGet(x)1[and 2 similar|aEnd"},
+		"updates are never similar": {words: "aPut(x)=1 aPut(y)=2 aPut(z)=3 aEnd", most: 4, want: "… 3 left out|aEnd"},
+		"the end":                   {words: "aA aB aC aD aE", most: 5, want: "… 3 left out|aD|aE"},
+		"what is near faults":       {words: "aA aB aC aOUTAGE aD aE aF aG aH", most: 9, want: "… 2 left out|aC|aOUTAGE|aD|… 2 left out|aG|aH"},
 	} {
 		l := listOf(tc.words)
 		l.ByCaller = tc.byCaller
 		if got := strings.ReplaceAll(short(l.Brief(tc.most)), "\n", "|"); got != tc.want {
 			t.Errorf("%s: got %s, want %s", name, got, tc.want)
 		}
+	}
+}
+
+func TestFoldedLineHasBothTimes(t *testing.T) {
+	const want = "  1.000s  a  Get → 1  [3 times, until 3.000s]"
+	if got := listOf("aPut aGet=1 aGet=1 aGet=1 aEnd").Brief(9)[2]; got != want {
+		t.Errorf("got %q", got)
 	}
 }
 

@@ -144,7 +144,12 @@ func TestOnlyAQueuedRequestOutlivesItsClient(t *testing.T) {
 	for _, queued := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			var ran atomic.Bool
-			p := pathTo(t.Context(), func(_ http.ResponseWriter, r *http.Request) { ran.Store(r.Context().Err() == nil) })
+			p := pathTo(t.Context(), func(w http.ResponseWriter, r *http.Request) {
+				wasOpen := r.Context().Err() == nil
+				w.(http.Flusher).Flush()
+				<-r.Context().Done() // no client reads this stream
+				ran.Store(wasOpen)
+			})
 			p.queued = queued
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 			defer cancel()
