@@ -23,7 +23,8 @@ type caller struct {
 	crash context.CancelFunc
 
 	hasCrashed atomic.Bool
-	// wasInterrupted is set once the end of the run has failed a call. handlers counts the requests being served.
+	// wasInterrupted is set once the end of the run has failed a call. handlers counts the requests being served, and
+	// keeps its value at that end.
 	wasInterrupted atomic.Bool
 	handlers       atomic.Int64
 
@@ -39,7 +40,9 @@ type instant struct {
 }
 
 // isDead reports whether the caller is a process that has crashed, or whose run is over.
-func (c *caller) isDead() bool { return c.IsProcess && c.life.Err() != nil }
+func (c *caller) isDead() bool {
+	return c.IsProcess && (c.hasCrashed.Load() || c.service.run.ctx.Err() != nil)
+}
 
 // isSilenced reports whether the caller is a process whose logs and failures do not count. A crashed one would not run
 // at all, and after a failure the run is over. But after the test's function, a process may check its results.
@@ -48,9 +51,10 @@ func (c *caller) isSilenced() bool {
 }
 
 // mayFail reports whether a failure with the given text counts. It does not if the end of the run may have caused it.
-// A generated client fails by its context alone, so only the text shows that.
+// Only the text shows that for a generated client, which fails by its context alone, or for another caller's client.
 func (c *caller) mayFail(text string) bool {
-	isEffectOfEnd := c.wasInterrupted.Load() || c.handlers.Load() > 0 || strings.Contains(text, context.Canceled.Error())
+	quotesEnd := strings.Contains(text, context.Canceled.Error()) || strings.Contains(text, errRunEnded.Error())
+	isEffectOfEnd := quotesEnd || c.wasInterrupted.Load() || c.handlers.Load() > 0
 	return !c.isSilenced() && !(c.isDead() && isEffectOfEnd)
 }
 
@@ -105,7 +109,8 @@ var errRunEnded = errors.New("clustertest: the run has ended")
 // So the goroutines of a crashed process stay in their requests. If they got an error, they would handle it, which no
 // dead process does. If they exited, an errgroup would take that for success.
 func (c *caller) awaitRunning() error {
-	if c.awaitThaw(c.life.Done()); c.life.Err() == nil {
+	c.awaitThaw(c.life.Done())
+	if !c.hasCrashed.Load() && c.service.run.ctx.Err() == nil {
 		return nil
 	}
 	<-c.service.run.ctx.Done()

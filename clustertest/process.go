@@ -112,16 +112,16 @@ func (p *process) begin(incarnation int) *caller {
 		p.server.Store(&simhttp.Server{
 			Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				own.handlers.Add(1)
-				defer own.handlers.Add(-1)
+				defer func() {
+					if !own.isDead() {
+						own.handlers.Add(-1)
+					}
+				}()
 				handler.ServeHTTP(w, r)
 			}),
-			Life: own.life,
-			Gate: func(done <-chan struct{}) bool { return await(started, done) && own.awaitThaw(done) },
-			Panicked: func(value any) {
-				if !own.isDead() {
-					c.Error(describePanic(value))
-				}
-			},
+			Life:     own.life,
+			Gate:     func(done <-chan struct{}) bool { return await(started, done) && own.awaitThaw(done) },
+			Panicked: func(value any) { c.Error(describePanic(value)) },
 		})
 	}
 
@@ -131,7 +131,8 @@ func (p *process) begin(incarnation int) *caller {
 			c.Fatal("the function of Serve has returned no handler")
 		}
 		close(started)
-		<-own.life.Done() // the goroutines that start has left are part of the process
+		<-own.life.Done()           // the goroutines that start has left are part of the process
+		time.Sleep(time.Nanosecond) // its requests are interrupted before its clean-ups run
 	})
 	return own
 }

@@ -340,12 +340,24 @@ func TestEndOfTheTestAccusesNoProcess(t *testing.T) {
 		})
 
 		url := c.Serve("sink", func(c *Client) http.Handler {
+			errs := make(chan error)
+			go func() { c.Error(<-errs) }()
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if _, err := io.Copy(io.Discard, r.Body); err != nil {
-					c.Error(err)
+					errs <- err
 				}
 			})
 		})
+
+		shared := c.HTTPClient()
+		c.Go("borrower", func(c *Client) {
+			for c.Context().Err() == nil {
+				if _, err := shared.Get(c.URLs()[0] + "/v1/roots"); err != nil {
+					c.Error(err)
+				}
+			}
+		})
+
 		c.Fault("for 10ms late")
 		_, _ = fetch(c, "GET", url, time.Minute)
 
