@@ -17,6 +17,8 @@ import (
 )
 
 const (
+	// maxLatency bounds the travel time of a leg without an outage.
+	maxLatency = 10 * latency
 	// longWait is the time after which a reply can begin an outage, as a new request does.
 	longWait = time.Second
 	// comparedBytes is the part of a body by which simultaneous requests are ordered.
@@ -58,6 +60,10 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 		a.record = s.timeline.begin(c.label, a.target, body)
 	}
 
+	if c.hurryLate(&a.target) && !ctxwait.Sleep(ctx, maxLatency) {
+		return nil, false, ctx.Err()
+	}
+
 	// A request that cannot be sent begins no outage, which would then miss it.
 	isRefused := func() bool { return s.outages.Current(c.Caller, outage.Refuse) != nil }
 	if to, err = a.server(); err == nil && !isRefused() {
@@ -70,7 +76,12 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 		a.travel(ctx, simhttp.Response, true)
 		return nil, false, err
 	}
-	return to, a.begun.Is(outage.Late), nil
+
+	isLate := a.begun.Is(outage.Late)
+	if isLate && a.target.session != 0 {
+		c.noteLate(&a.target, a.begun)
+	}
+	return to, isLate, nil
 }
 
 // server returns the server that listens at the request's host.
@@ -146,5 +157,5 @@ func (a *attempt) travel(ctx context.Context, leg simhttp.Leg, meetsCuts bool) b
 		return false
 	}
 	random := rand.New(rand.NewPCG(a.seed+uint64(leg), uint64(time.Now().UnixNano())))
-	return ctxwait.Sleep(ctx, between(random, latency/2, 10*latency))
+	return ctxwait.Sleep(ctx, between(random, latency/2, maxLatency))
 }

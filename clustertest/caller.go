@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
+	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // caller is the sender of requests over HTTP: a Client, or one incarnation of a process with all its Clients.
@@ -31,6 +32,13 @@ type caller struct {
 	mu sync.Mutex
 	// instant holds the requests that the caller has made at the latest time at which it has made any.
 	instant *instant
+	// late has the update of each session that an outage has held back last.
+	late map[fsm.SessionID]lateUpdate
+}
+
+type lateUpdate struct {
+	sequence uint64
+	outage   *outage.Active
 }
 
 type instant struct {
@@ -85,6 +93,25 @@ func (c *caller) strike(call string) *outage.Active {
 		}()
 	}
 	return a
+}
+
+// noteLate remembers that an outage holds back an update in a session.
+func (c *caller) noteLate(t *target, a *outage.Active) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.late == nil {
+		c.late = map[fsm.SessionID]lateUpdate{}
+	}
+	c.late[t.session] = lateUpdate{sequence: t.sequence, outage: a}
+}
+
+// hurryLate releases a late update that t would overtake, and reports whether there was one. Its session would refuse
+// it after t, so a busy caller would never see an update run after it has given up.
+func (c *caller) hurryLate(t *target) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	held, found := c.late[t.session]
+	return found && held.sequence < t.sequence && held.outage.Hurry()
 }
 
 // awaitEnd waits until the caller has no outage of the given kinds. It reports false if done is closed first.

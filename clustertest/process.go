@@ -36,8 +36,8 @@ var processName = regexp.MustCompile(`^[A-Za-z][\w-]{0,62}$`)
 // that the test shares.
 //
 // The Context also ends when the test's function returns. A failure in the next ten seconds still counts, unless that
-// end has interrupted a request of the process, or the text has "context canceled". So make the final assertions in the
-// test's function.
+// end has interrupted a request that the process sends or serves, or the text quotes the error of such a request or of
+// the Context. So make the final assertions in the test's function.
 //
 // A name begins with a letter, and has only letters, digits, - and _. Go is not available under [Start].
 func (c *Client) Go(name string, main func(*Client)) {

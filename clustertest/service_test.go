@@ -328,3 +328,26 @@ func TestMutexAcrossARequestIsUndecided(t *testing.T) {
 		t.Error("the case was saved")
 	}
 }
+
+// The worker's next update comes at once, and in the same session.
+func TestLateUpdateOfABusyCallerRuns(t *testing.T) {
+	o := leaseOptions(t)
+	o.Layer, o.Without = NoRaft, []string{"refuse", "lose-replies", "cut-after", "crash-after", "cut-crash"}
+	mustFail(t, o, func(c *Client) {
+		q := connect(c)
+		for i := 0; c.Loop(); i++ {
+			lock := fmt.Sprint(i)
+			ctx, cancel := context.WithTimeout(c.Context(), 100*time.Millisecond)
+			_, err := q.Acquire(ctx, lock, "me")
+			cancel()
+			if before, _ := q.Holder(c.Context(), lock); err == nil || before != "" {
+				continue
+			}
+
+			_, _ = q.Acquire(c.Context(), "other", "me")
+			if after, _ := q.Holder(c.Context(), lock); after != "" {
+				c.Error("a call has run after a query had found no trace of it")
+			}
+		}
+	}, "no trace of it", "OUTAGE late", "no answer; it ran at")
+}

@@ -78,6 +78,15 @@ func newActive(o Outage) *Active {
 // Done returns a channel that is closed when the outage ends.
 func (a *Active) Done() <-chan struct{} { return a.done }
 
+// Hurry ends the outage now, unless a script has set its length. It reports whether it has.
+func (a *Active) Hurry() bool {
+	if a.isScripted || a.hasEnded() {
+		return false
+	}
+	a.end()
+	return true
+}
+
 // Is reports whether a, which may be nil, is of the given kind.
 func (a *Active) Is(k Kind) bool { return a != nil && a.Kind == k }
 
