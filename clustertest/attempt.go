@@ -49,6 +49,10 @@ func newAttempt(from *caller, r *http.Request) *attempt {
 func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server, queued bool, err error) {
 	c, r, s := a.from, a.request, a.from.service
 
+	if c.hurryLate(&a.target) && !ctxwait.Sleep(ctx, maxLatency) {
+		return nil, false, ctx.Err()
+	}
+
 	// The delays depend neither on the order of goroutines, nor on the path and the body, which may have random keys.
 	rank := c.awaitTurn(r.Method + " " + r.URL.String() + " " + string(body[:min(len(body), comparedBytes)]))
 	a.seed = seeded(s.run.testCase.Seed, fmt.Sprint(c.Name, " ", a.target.call, " ", rank)).Uint64()
@@ -58,10 +62,6 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 	}
 	if !a.target.isProbe {
 		a.record = s.timeline.begin(c.label, a.target, body)
-	}
-
-	if c.hurryLate(&a.target) && !ctxwait.Sleep(ctx, maxLatency) {
-		return nil, false, ctx.Err()
 	}
 
 	// A request that cannot be sent begins no outage, which would then miss it.

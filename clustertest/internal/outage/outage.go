@@ -97,7 +97,7 @@ func (o Outage) matches(c Caller, call string) bool {
 
 var descriptions = map[Kind]string{
 	Refuse:      "its connections are refused %[1]s, from %[2]s on",
-	Late:        "the network holds back one message of %[2]s %[1]s at most",
+	Late:        "the network holds back one message of %[2]s %[1]s",
 	LoseReplies: "its requests arrive but their replies are lost %[1]s, from %[2]s on",
 	CutAfter:    "with %[2]s under way, nothing more passes %[1]s",
 	CrashAfter:  "with %[2]s under way, the process will crash",
@@ -110,6 +110,9 @@ func (o Outage) String() string {
 	length := "until the test ends that"
 	if o.For > 0 {
 		length = fmt.Sprintf("for %.3fs", o.For.Seconds())
+	}
+	if o.For > 0 && o.Kind == Late { // see Active.Hurry
+		length += " at most"
 	}
 	return fmt.Sprintf("OUTAGE %s: ", o.Kind) + fmt.Sprintf(descriptions[o.Kind], length, o.Call)
 }
