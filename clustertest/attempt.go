@@ -49,6 +49,7 @@ func newAttempt(from *caller, r *http.Request) *attempt {
 func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server, queued bool, err error) {
 	c, r, s := a.from, a.request, a.from.service
 
+	// The late update must arrive first. This wait precedes awaitTurn, since it ends at another instant.
 	if c.hurryLate(&a.target) && !ctxwait.Sleep(ctx, maxLatency) {
 		return nil, false, ctx.Err()
 	}

@@ -42,8 +42,8 @@ type Cluster struct {
 	judged sync.Map
 }
 
-// Start starts a cluster, and returns once the programs are installed. It is for tests that need real time or sockets; no
-// seed repeats their failures. Several clusters can run at once. Seeds, Layer, Without and Freeze must be zero.
+// Start starts a cluster, and returns once the programs are installed. It is for tests that need real time or sockets;
+// no seed repeats their failures. Several clusters can run at once. Seeds, Layer, Without and Freeze must be zero.
 //
 // The cluster stops when the test ends. The test then fails if replicas have disagreed or failed, if a program has
 // panicked, or if the model rejects a reply. The model sees all updates, but only the queries of [Cluster.Client],

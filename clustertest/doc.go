@@ -55,6 +55,6 @@
 // # Goroutines
 //
 // A run's goroutines are in one testing/synctest bubble: one for each client, and without Raft one for the timers and
-// one for each late request and each call between programs. A process has one for its function and one that restarts
-// it. The model runs on one goroutine at a time. A goroutine outside the bubble watches for stalls.
+// one for each late request and each call between programs. A process has two: for its function, and for its
+// restarts. The model runs on one goroutine at a time. A goroutine outside the bubble watches for stalls.
 package clustertest

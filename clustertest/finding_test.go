@@ -25,7 +25,7 @@ func TestCommandHasTheTestsOwnFlags(t *testing.T) {
 
 func TestAFindingEscapesAProgramsCodes(t *testing.T) {
 	f := finding{testCase: &testCase{}, outcome: outcome{Failure: &failure{Text: "paid \u202e01\x1b[2J"}}}
-	if got, _ := f.brief(maxLines); !strings.HasPrefix(got, `paid \u202e01\x1b[2J`+"\n") {
+	if got := f.brief(maxLines); !strings.HasPrefix(got, `paid \u202e01\x1b[2J`+"\n") {
 		t.Errorf("got %q", got)
 	}
 }

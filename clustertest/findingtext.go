@@ -22,11 +22,10 @@ const (
 	minListLines = 4
 )
 
-// brief describes the failure in at most the given number of lines. isCut is set if that has cut the failure's text.
-func (f *finding) brief(most int) (text string, isCut bool) {
+// brief describes the failure in at most the given number of lines.
+func (f *finding) brief(most int) string {
 	o := &f.outcome
-	whole := f.failureLines()
-	head := paragraph(trace.Cut(whole, maxFailureLines))
+	head := paragraph(trace.Cut(f.failureLines(), maxFailureLines))
 	tail := slices.Concat(paragraph(trace.Cut(pauseLines(o.pauses), maxPauseLines)),
 		paragraph(trace.Cut(f.faultLines(), maxFaultLines)), []string{"found:  " + f.origin})
 	room := most - len(head) - len(tail)
@@ -43,7 +42,7 @@ func (f *finding) brief(most int) (text string, isCut bool) {
 		storyRoom = min(maxStoryLines, room-minListLines)
 	}
 	told := briefStory(o.story, storyRoom)
-	return joinLines(head, list.Brief(room-len(told)), told, tail), len(whole) > maxFailureLines
+	return joinLines(head, list.Brief(room-len(told)), told, tail)
 }
 
 // briefStory returns a paragraph of at most the given number of lines. s may be nil.

@@ -61,6 +61,6 @@ func (ts *tester) logExcused(tc *testCase, o outcome) {
 
 	f := finding{testCase: tc, outcome: o, origin: fmt.Sprintf("seed %d on the layer %s", tc.Seed, NoRaft),
 		terms: ts.programs.terms}
-	text, _ := f.brief(maxLines)
-	ts.logf("this happens only after a pause, so it fails the test only with Options.StrictPauses:\n%s", text)
+	ts.logf("this happens only after a pause, so it fails the test only with Options.StrictPauses:\n%s",
+		f.brief(maxLines))
 }

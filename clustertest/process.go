@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// restartDelay is the least time from a crash to the restart. It is not round, so that it ends with no timer.
+	// restartDelay is the least time from a crash to the restart. A round one could end together with a timer.
 	restartDelay = 301_700 * time.Microsecond
 	// recoveryTime is the end of Options.Duration that has no outage. It lets a crashed process start again.
 	recoveryTime = 500 * time.Millisecond
@@ -86,7 +86,6 @@ func (c *Client) startProcess(name string, serves bool, start func(*Client) http
 			p.number = firstProcess + len(s.processes)
 			s.processes[key] = p
 			s.result.Reached[name] = false
-			s.isUsed = true
 		}
 	})
 	if isTaken {
@@ -111,6 +110,7 @@ func (p *process) begin(incarnation int) *caller {
 	if p.serves {
 		p.server.Store(&simhttp.Server{
 			Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				// A handler that the end of the run interrupts stays counted, so mayFail does not race with its return.
 				own.handlers.Add(1)
 				defer func() {
 					if !own.isDead() {

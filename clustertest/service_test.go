@@ -29,7 +29,7 @@ func leaseOptions(t *testing.T) Options {
 	return Options{Programs: []Program{{Path: "../examples/leases/fixed"}}, Model: func() any { return newLeaseModel() }}
 }
 
-// leaseModel specifies locks that nobody renews.
+// leaseModel specifies locks without renewals.
 type leaseModel struct {
 	leases map[string]leases.Lease
 	tokens uint64

@@ -18,7 +18,7 @@ type target struct {
 	process *process
 	// line is the request's method and URL, for a reader.
 	line string
-	// call is the name by which outages know the request. It is "" for one that begins none.
+	// call is the name by which outages know the request. It is "" for a probe, which begins no outage.
 	call string
 
 	// method is set for a call of a program. session is 0 unless that is an update in a session.

@@ -48,10 +48,7 @@ func (c *Client) HTTPClient() *http.Client {
 	}
 
 	s := c.run.service
-	s.update(func() {
-		s.isUsed = true
-		s.hasHTTPClient = true
-	})
+	s.update(func() { s.hasHTTPClient = true })
 	return &http.Client{Transport: &transport{from: c.caller}}
 }
 
