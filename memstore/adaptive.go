@@ -127,6 +127,8 @@ type hotPage struct {
 	page uint32
 	idle uint8
 	gap  uint8 // the most messages from one change to the next so far, up to adaptiveLimits.hotGap
+	// isSilent is set if a query has written the page and left it unchanged, as with a buffer that it clears again.
+	isSilent bool
 }
 
 // maxKinds bounds the number of message kinds with statistics. When another kind appears, all statistics are discarded.
@@ -317,7 +319,7 @@ func (t *adaptive) audit(found []uint32) error {
 }
 
 // join appends the message's candidate pages to runs: the written pages in found, and all hot pages and dense chunks,
-// whose writes are not tracked.
+// whose writes are not tracked. It overwrites found.
 func (t *adaptive) join(runs []PageRun, found []uint32) []PageRun {
 	if len(t.hot) > 0 {
 		found = t.withHot(found, false)

@@ -37,6 +37,16 @@ func (t *adaptive) writeGap(p uint32) uint8 {
 	return 0
 }
 
+// markSilent marks the hot pages among those that the running message has written, if it has left them unchanged.
+func (t *adaptive) markSilent(written []uint32) {
+	for _, p := range written {
+		k, isHot := slices.BinarySearchFunc(t.hot, p, func(h hotPage, p uint32) int { return int(h.page) - int(p) })
+		if isHot && PageCount(p) < t.m.size && t.m.unchanged(p) {
+			t.hot[k].isSilent = true
+		}
+	}
+}
+
 func (t *adaptive) sortHot() {
 	slices.SortFunc(t.hot, func(a, b hotPage) int { return int(a.page) - int(b.page) })
 }
@@ -99,6 +109,10 @@ func (t *adaptive) rearmAll(runs []PageRun) error {
 // and queries and revisits states, so more messages pass between two writes to the same page.
 const searchIdle = 48
 
+// silentIdle replaces adaptiveLimits.hotIdle for a silent page. Only a fault can show that it is still being written.
+// With adaptiveLimits.hotSweep, it must fit hotPage.idle.
+const silentIdle = 240
+
 // coolHot updates the idle counts of the hot pages, given the pages that the message changed. It write-protects those
 // that have been idle too long, or all hot pages if many of them did not change.
 //
@@ -109,7 +123,12 @@ func (t *adaptive) coolHot(changed []PageIndex) error {
 	if t.m.store.branching.Load() {
 		idle = searchIdle
 	}
-	isStale := func(h hotPage) bool { return int(h.idle) >= idle && (!few || int(h.idle) >= 3*int(h.gap)) }
+	isStale := func(h hotPage) bool {
+		if few && h.isSilent {
+			return h.idle >= silentIdle
+		}
+		return int(h.idle) >= idle && (!few || int(h.idle) >= 3*int(h.gap))
+	}
 	stale, unchanged := 0, 0
 	for k := range t.hot {
 		h := &t.hot[k]

@@ -223,11 +223,14 @@ func (t *adaptive) Rollback() error {
 	}
 	t.pages = found
 	t.remember(found)
-	t.m.runs = t.join(t.m.runs[:0], found)
 	t.ownOpened()
 	for _, p := range found {
 		t.owns(PageRun{p, p + 1})
 	}
+	if t.m.query {
+		t.markSilent(found)
+	}
+	t.m.runs = t.join(t.m.runs[:0], found)
 
 	// find has protected most written pages again. Restoring one is another write, so it must be protected once more.
 	var changed []PageIndex

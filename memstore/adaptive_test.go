@@ -136,3 +136,48 @@ func TestHotPages(t *testing.T) {
 		})
 	}
 }
+
+// A query may write a page and leave it as it was. That page must not take a fault every few queries.
+func TestSilentPagesOfQueriesStayHot(t *testing.T) {
+	_, e, m := copyInTest(t, CopyInConfig{PerWrite: -1}, 1024)
+	m.query = true
+	tracker := atWork(m.tracker).(*adaptive)
+	const changing, silent = 3, 700
+	query := func(pages ...int) (faults int) {
+		if err := m.Begin(); err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range pages {
+			if tracker.warm && !tracker.isOpen(uint32(p)) {
+				faults++
+			}
+			e.mem[p*PageSize] = 1
+		}
+		e.mem[changing*PageSize] = 1
+		for _, p := range pages {
+			e.mem[p*PageSize] = 0
+		}
+		if err := m.Rollback(e.pages()); err != nil {
+			t.Fatal(err)
+		}
+		return faults
+	}
+
+	for range 10 {
+		query(silent)
+	}
+	faults := 0
+	for range 4 * silentIdle {
+		faults += query(silent)
+	}
+	if faults > 8 {
+		t.Errorf("the page has taken %d faults, want at most two after each of its four rests", faults)
+	}
+
+	for range silentIdle + tracker.limits.hotSweep {
+		query()
+	}
+	if tracker.isOpen(silent) {
+		t.Error("the page stays hot without writes")
+	}
+}
