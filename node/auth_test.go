@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
@@ -225,29 +226,57 @@ func TestAnOpenRaftPortIsWarnedOf(t *testing.T) {
 // A stream is one long request. It goes both ways through a follower with TLS, needs the role write, and ends when
 // its token is revoked.
 func TestAStreamEndsWithItsToken(t *testing.T) {
+	for _, tc := range []struct{ name, path, line, want string }{
+		{name: "messages", path: wire.StreamPath, line: addLine, want: `"replied"`},
+		{name: "calls", path: callline.Path, line: "1 counter/query/get 0 0 - []", want: "is not a Go package"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			a := newIssuer(t)
+			c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
+			c.install(a.client(c, a.write), "counter")
+			var send io.Writer
+			var outcomes io.ReadCloser
+			open := func(token string) error {
+				r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+					"https://"+c.nodes[c.follower()].HTTPAddr()+tc.path, nil)
+				a.check(err)
+				send, outcomes, err = wire.OpenStream(a.httpClient(token), r)
+				return err
+			}
+			if err := open(a.read); !strings.Contains(fmt.Sprint(err), "403") {
+				t.Errorf("with the role read: %v", err)
+			}
+
+			answers := func() bool {
+				fmt.Fprintln(send, tc.line)
+				line, _ := bufio.NewReader(outcomes).ReadString('\n')
+				return strings.Contains(line, tc.want)
+			}
+			c.eventually("a stream answers", func() bool { return open(a.write) == nil && answers() && answers() })
+			a.check(a.RevokeToken("write"))
+			c.eventually("the stream ends", func() bool { return !answers() })
+		})
+	}
+}
+
+// To the leader, a follower's requests have the role write. Its offer must not reach a client that may only read.
+func TestOnlyAWriterIsOfferedAStream(t *testing.T) {
 	a := newIssuer(t)
 	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
 	c.install(a.client(c, a.write), "counter")
-	var send io.Writer
-	var outcomes io.ReadCloser
-	open := func(token string) error {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
-			"https://"+c.nodes[c.follower()].HTTPAddr()+wire.StreamPath, nil)
-		a.check(err)
-		send, outcomes, err = wire.OpenStream(a.httpClient(token), r)
-		return err
+	for _, n := range []*Node{c.nodes[c.leader()], c.nodes[c.follower()]} {
+		for token, want := range map[string]string{a.read: "", a.write: callline.Header} {
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+				"https://"+n.HTTPAddr()+"/v2/json/counter/query/get", nil)
+			a.check(err)
+			r.Header.Set(callline.Header, "1")
+			response, _, err := wire.ReadResponse(a.httpClient(token), r)
+			a.check(err)
+			if got := response.Header.Get("Connection"); got != want {
+				t.Errorf("%s has offered %q, want %q", n.cfg.ID, got, want)
+			}
+		}
 	}
-	if err := open(a.read); !strings.Contains(fmt.Sprint(err), "403") {
-		t.Errorf("with the role read: %v", err)
-	}
-	answers := func() bool {
-		fmt.Fprintln(send, addLine)
-		line, _ := bufio.NewReader(outcomes).ReadString('\n')
-		return strings.Contains(line, `"replied"`)
-	}
-	c.eventually("a stream answers", func() bool { return open(a.write) == nil && answers() && answers() })
-	a.check(a.RevokeToken("write"))
-	c.eventually("the stream ends", func() bool { return !answers() })
 }
 
 // httpClient returns a client for raw requests with TLS and a token.

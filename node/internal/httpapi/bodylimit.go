@@ -31,6 +31,25 @@ func (s *Server) messageLimit(r *http.Request, rep Replica, kind fsm.Kind, overh
 	}}
 }
 
+// leaderArgLimit returns the limit for the arguments of a call, on rep, which must be the leader.
+func leaderArgLimit(ctx context.Context, rep Replica) *bodyLimit {
+	return &bodyLimit{bytes: rep.Machine().Limits().ArgBytes, newest: func() (uint64, error) {
+		limits, err := leaderLimits(ctx, rep)
+		return limits.ArgBytes, err
+	}}
+}
+
+// check returns an error with the status 413 unless a body may have size bytes.
+func (l *bodyLimit) check(size int64) error {
+	if l.allows(size) {
+		return nil
+	}
+	return &wire.StatusError{
+		Code: http.StatusRequestEntityTooLarge,
+		Err:  fmt.Errorf("body has %d bytes, at most %d are allowed", size, l.bytes),
+	}
+}
+
 // allows reports whether a body may have size bytes. This replica may not have applied an acknowledged change of
 // limits yet, so allows asks for the newest limit once before it refuses. If that fails, the known limit applies.
 func (l *bodyLimit) allows(size int64) bool {

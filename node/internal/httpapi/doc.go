@@ -12,6 +12,11 @@
 // the program's interface (json_v1.go). The opt-in is a path because the other routes ignore unknown headers and
 // parameters, and accept any body.
 //
+// # Streams
+//
+// /v1/messages (stream.go) and /v2/json/stream (json_stream.go) carry many calls in one full-duplex request. They share
+// the connection's handling (stream_serve.go). Messages keep their order, and calls are independent.
+//
 // # Limits
 //
 // The header Lockstep-Timeout sets a request's time limit, an hour at most; the default is Config.RequestTimeout. A

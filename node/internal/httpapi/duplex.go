@@ -33,7 +33,7 @@ func newDuplex(ctx context.Context, w http.ResponseWriter, r *http.Request) *dup
 	if r.Header.Get("Expect") != "" {
 		w.WriteHeader(http.StatusContinue)
 	}
-	w.Header().Set("Content-Type", wire.StreamType)
+	w.Header().Set("Content-Type", wire.StreamTypeOf(r.URL.Path))
 	_, _ = d.Write(nil) // the next write fails too
 	context.AfterFunc(ctx, d.close)
 	return d

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 
@@ -18,15 +19,14 @@ func markIdentity(w http.ResponseWriter, rep Replica) {
 	}
 }
 
-// checkIdentity returns an error with the status 412 if the request is for another cluster.
-func checkIdentity(r *http.Request, rep Replica) error {
-	wanted := r.Header.Get(wire.HeaderIdentity)
+// checkIdentity returns an error with the status 412 if a client wants another cluster. "" is any.
+func checkIdentity(ctx context.Context, rep Replica, wanted string) error {
 	if wanted == "" {
 		return nil
 	}
 
 	// Until its bootstrap entry, a restored cluster has the identity of the backup.
-	if err := rep.AwaitBootstrap(r.Context()); err != nil {
+	if err := rep.AwaitBootstrap(ctx); err != nil {
 		return err
 	}
 	if rep.Identity().String() == wanted {
@@ -34,7 +34,7 @@ func checkIdentity(r *http.Request, rep Replica) error {
 	}
 
 	// Only a refusal needs the newest state. A restarted leader may not have applied that entry again yet.
-	if err := rep.WaitLinearizable(r.Context()); err != nil {
+	if err := rep.WaitLinearizable(ctx); err != nil {
 		return wire.Refused(err)
 	}
 	if own := rep.Identity().String(); own != wanted {

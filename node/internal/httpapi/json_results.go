@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"strconv"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -60,23 +61,44 @@ func (j *jsonAnswer) lose(why string) {
 
 // write sends the response. The result does not pass through an encoder, which would hold a copy of it, and might
 // change its bytes. Write errors are ignored: the client may have disconnected.
-func (j jsonAnswer) write(w http.ResponseWriter) {
+func (j *jsonAnswer) write(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(j.code)
-	_, _ = io.WriteString(w, `{"outcome":"`+j.Outcome+`"`)
-	if j.Result != nil || j.stream != nil {
-		_, _ = io.WriteString(w, `,"result":`)
-		_, _ = w.Write(j.Result)
-	}
+	buffer := j.appendHead(make([]byte, 0, usualTailBytes))
+	_, _ = w.Write(buffer)
+	_, _ = w.Write(j.Result)
 	if j.stream != nil {
 		j.stream(w)
 	}
+	_, _ = w.Write(j.appendTail(buffer[:0]))
+}
 
-	j.Outcome = ""
-	j.Result = nil
-	rest, _ := json.Marshal(j) // strings and numbers always marshal
-	rest[0] = ','
-	_, _ = w.Write(append(rest, '\n'))
+// usualTailBytes holds the fields after the result of a call that has succeeded.
+const usualTailBytes = 160
+
+// appendHead appends the part of the body before the result.
+func (j *jsonAnswer) appendHead(b []byte) []byte {
+	b = append(append(append(b, `{"outcome":"`...), j.Outcome...), '"')
+	if j.Result != nil || j.stream != nil {
+		b = append(b, `,"result":`...)
+	}
+	return b
+}
+
+// appendTail appends the part of the body after the result.
+func (j *jsonAnswer) appendTail(b []byte) []byte {
+	if j.Status != fsm.StatusReplied || j.Error != nil || j.ErrorIs != nil || j.Session != 0 {
+		rest := *j
+		rest.Outcome = ""
+		rest.Result = nil
+		text, _ := json.Marshal(rest) // strings and numbers always marshal
+		return append(append(append(b, ','), text[1:]...), '\n')
+	}
+
+	// Reflection would take a thirtieth of a small query's time.
+	b = strconv.AppendUint(append(b, `,"status":"replied","round":`...), j.Round, 10)
+	b = strconv.AppendUint(append(b, `,"index":`...), j.Index, 10)
+	return append(append(append(b, `,"root":"`...), j.Root...), "\"}\n"...)
 }
 
 // goResult is the state machine's answer to a call in JSON.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -18,17 +19,21 @@ import (
 // passes the text on, so nothing that it does depends on the version of the program that will run the call.
 
 // submitV2 is the submitJSON of /v2/json.
-func (s *Server) submitV2(request *http.Request, rep Replica, msg fsm.Message) (jsonAnswer, error) {
-	ctx := request.Context()
+func (s *Server) submitV2(r *http.Request, rep Replica, msg fsm.Message) (jsonAnswer, error) {
+	return s.submitCallV2(r.Context(), rep, msg, optionsOf(r.URL.Query()))
+}
+
+// submitCallV2 runs an update, of a single request or of a stream.
+func (s *Server) submitCallV2(ctx context.Context, rep Replica, msg fsm.Message, o callOptions) (jsonAnswer, error) {
 	q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg}
-	call, invalid := s.newCallV2(request, rep.Machine(), q)
+	call, invalid := s.newCallV2(rep.Machine(), q, o)
 
 	// Only a refusal needs the newest state. A new leader may not have applied an acknowledged upgrade yet.
 	if invalid != nil {
 		if err := rep.WaitLinearizable(ctx); err != nil {
 			return jsonAnswer{}, wire.Refused(err)
 		}
-		call, invalid = s.newCallV2(request, rep.Machine(), q)
+		call, invalid = s.newCallV2(rep.Machine(), q, o)
 	}
 
 	a, err := submitCall(ctx, rep, msg, call, invalid)
@@ -41,9 +46,15 @@ func (s *Server) submitV2(request *http.Request, rep Replica, msg fsm.Message) (
 }
 
 // readV2 is the readJSON of /v2/json.
-func (s *Server) readV2(request *http.Request, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
-	ctx := request.Context()
-	call, err := s.newCallV2(request, rep.Machine(), q)
+func (s *Server) readV2(r *http.Request, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
+	return s.readCallV2(r.Context(), rep, q, optionsOf(r.URL.Query()), consistency)
+}
+
+// readCallV2 runs a query, of a single request or of a stream, once the local state has the given consistency.
+func (s *Server) readCallV2(
+	ctx context.Context, rep Replica, q fsm.Query, o callOptions, consistency string,
+) (jsonAnswer, error) {
+	call, err := s.newCallV2(rep.Machine(), q, o)
 	if err != nil {
 		return jsonAnswer{}, err
 	}
@@ -57,7 +68,7 @@ func (s *Server) readV2(request *http.Request, rep Replica, q fsm.Query, consist
 }
 
 // newCallV2 checks the call that q describes against the local state. The error is a *wire.StatusError.
-func (s *Server) newCallV2(request *http.Request, m Machine, q fsm.Query) (goCall, error) {
+func (s *Server) newCallV2(m Machine, q fsm.Query, o callOptions) (goCall, error) {
 	p, err := s.programs.lookup(m, q.Canister)
 	if err != nil {
 		return goCall{}, err
@@ -75,12 +86,11 @@ func (s *Server) newCallV2(request *http.Request, m Machine, q fsm.Query) (goCal
 		return goCall{}, wire.BadRequest("%s: %w", q.Method, err)
 	}
 
-	suffix, err := argumentSuffix(request.URL.Query())
-	if err != nil {
-		return goCall{}, err
+	if o.invalid != nil {
+		return goCall{}, o.invalid
 	}
-	if suffix != "" {
-		call.arg = slices.Concat(call.arg, []byte(suffix))
+	if o.suffix != "" {
+		call.arg = slices.Concat(call.arg, []byte(o.suffix))
 	}
 
 	switch limit := m.Limits().ArgBytes; {
@@ -91,6 +101,17 @@ func (s *Server) newCallV2(request *http.Request, m Machine, q fsm.Query) (goCal
 	default:
 		return goCall{}, argumentsTooLarge(limit)
 	}
+}
+
+// callOptions are the parameters of a call's URL.
+type callOptions struct {
+	suffix  string // see argumentSuffix
+	invalid error
+}
+
+func optionsOf(values url.Values) (o callOptions) {
+	o.suffix, o.invalid = argumentSuffix(values)
+	return o
 }
 
 // argumentSuffix returns the white space that passes a request's options on to the module.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -116,6 +117,9 @@ func (s *Server) guarded(api http.Handler) http.Handler {
 				s.serveAtNodeHost(next, id, w, r)
 			})).ServeHTTP(w, r)
 		default:
+			if role == access.Write { // a stream can carry updates
+				callline.Offer(w, r)
+			}
 			next.ServeHTTP(w, r)
 		}
 	})

@@ -22,6 +22,8 @@ func hasModule(kind fsm.Kind) bool {
 	return kind == fsm.KindInstall || kind == fsm.KindUpgrade || kind == fsm.KindReinstall
 }
 
+var errSequenceAlone = wire.BadRequest("%s is set without %s", wire.HeaderSequence, wire.HeaderSession)
+
 func parseMessage(r *http.Request, kind fsm.Kind, body []byte) (fsm.Message, error) {
 	msg := fsm.Message{Kind: kind, Canister: r.PathValue("canister"), Method: r.PathValue("method")}
 	var err error
@@ -35,7 +37,7 @@ func parseMessage(r *http.Request, kind fsm.Kind, body []byte) (fsm.Message, err
 	}
 	msg.Session, msg.Sequence = fsm.SessionID(session), sequence
 	if session == 0 && sequence != 0 {
-		return msg, wire.BadRequest("%s is set without %s", wire.HeaderSequence, wire.HeaderSession)
+		return msg, errSequenceAlone
 	}
 	switch {
 	case hasModule(kind):
@@ -150,11 +152,8 @@ func (s *Server) body(
 	if err := plainBody(r); err != nil {
 		return nil, nil, err
 	}
-	if !limit.allows(r.ContentLength) {
-		return nil, nil, &wire.StatusError{
-			Code: http.StatusRequestEntityTooLarge,
-			Err:  fmt.Errorf("body has %d bytes, at most %d are allowed", r.ContentLength, limit.bytes),
-		}
+	if err := limit.check(r.ContentLength); err != nil {
+		return nil, nil, err
 	}
 	u := &upload{server: s}
 	if err := u.receive(w, r, limit); err != nil {
@@ -272,11 +271,11 @@ func plainLimits(changes []byte) ([]byte, error) {
 	return []byte(fsm.ExpandUnits(string(text))), nil
 }
 
-// timed sets each request's deadline from the header Lockstep-Timeout, or else from Config.RequestTimeout. A message
-// stream gets no deadline.
+// timed sets each request's deadline from the header Lockstep-Timeout, or else from Config.RequestTimeout. A stream
+// gets no deadline.
 func (s *Server) timed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == wire.StreamPath && r.Method == http.MethodPost { // each message has its own timeout
+		if isStream(r) { // each line has its own timeout
 			next.ServeHTTP(w, r)
 			return
 		}

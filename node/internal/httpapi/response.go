@@ -40,19 +40,29 @@ func (s *Server) count(name string, err error) {
 	s.cfg.Metrics.Requests.WithLabelValues(name, how).Inc()
 }
 
-// fail writes an error response. With status 429 or 503 it includes a leader hint, unless the error is that the leader
-// is unresponsive.
+// fail writes an error response.
 func (s *Server) fail(w http.ResponseWriter, code int, err error) {
-	answer := wire.Failure{Error: hostlimit.Explain(err).Error(), Outcome: wire.OutcomeOf(err)}
-	if code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests {
+	if mayPass(code) {
 		w.Header().Set("Retry-After", "1")
-		if r := s.backend.Current(); r != nil && !errors.Is(err, wire.ErrSilent) {
-			leader := r.Leader()
-			peer, _ := s.backend.Peer(leader)
-			answer.Leader, answer.LeaderHTTP = leader, peer.HTTP
-		}
 	}
-	writeJSON(w, code, answer)
+	writeJSON(w, code, s.failure(code, err))
+}
+
+// mayPass reports whether a refusal with the given status is worth another attempt.
+func mayPass(code int) bool {
+	return code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests
+}
+
+// failure returns the body of an error response. If the error may pass, it includes a leader hint, unless the error is
+// that the leader is unresponsive.
+func (s *Server) failure(code int, err error) wire.Failure {
+	answer := wire.Failure{Error: hostlimit.Explain(err).Error(), Outcome: wire.OutcomeOf(err)}
+	if r := s.backend.Current(); r != nil && mayPass(code) && !errors.Is(err, wire.ErrSilent) {
+		answer.Leader = r.Leader()
+		peer, _ := s.backend.Peer(answer.Leader)
+		answer.LeaderHTTP = peer.HTTP
+	}
+	return answer
 }
 
 // failCall writes an error response with the status that explain selects.

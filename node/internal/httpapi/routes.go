@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -35,6 +36,7 @@ func (s *Server) routeTable() []route {
 		{"GET /v2/json/{canister}/query/{method}", s.queryJSON(s.readV2), read, ""},
 		{"POST /v2/json/sessions", s.openSessionJSON, write,
 			"(exactly once: curl -X POST ~/v2/json/sessions, then the headers shown below)"},
+		{"POST " + callline.Path, s.streamCalls, write, ""},
 		{"GET /v2/json", s.listPrograms(s.examplesV2), read, "their methods\tcurl ~/v2/json"},
 		{"POST /v1/json/{canister}/update/{method}", s.updateJSON(s.submitV1), write, ""},
 		{"POST /v1/json/{canister}/query/{method}", s.queryJSON(s.readV1), read, ""},

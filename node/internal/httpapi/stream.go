@@ -1,21 +1,12 @@
 package httpapi
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
-	"context"
-	"errors"
-	"fmt"
 	"io"
 	"net/http"
-	"sync"
 	"sync/atomic"
-	"syscall"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -27,14 +18,10 @@ const streamQueries = 8
 
 // stream is one request to /v1/messages on the leader. Its updates enter rounds in the order of their lines.
 type stream struct {
-	*Server
-	ctx context.Context // ends when the client is gone, or the node stops
-	out *connbuffer.Buffer
-	// caller and defaultTimeout come from the request's headers. Each line may override them.
-	caller         string
-	defaultTimeout time.Duration
+	streamBase
+	// caller comes from the request's header. Each line may override it, and the timeout.
+	caller string
 
-	workers *streamWorkers
 	window  chan struct{} // semaphore for the messages that workers have; see wire.StreamWindow
 	reading chan struct{} // semaphore for running queries; see streamQueries
 	// encoding is a semaphore that lets only one large reply at a time be encoded and wait for the write buffer, since
@@ -48,81 +35,21 @@ type stream struct {
 	replies *replyWindow
 }
 
-func (s *Server) newStream(ctx context.Context, caller string, defaultTimeout time.Duration) *stream {
+func newStream(base streamBase, caller string) *stream {
 	return &stream{
-		Server:         s,
-		ctx:            ctx,
-		out:            connbuffer.New(),
-		caller:         caller,
-		defaultTimeout: defaultTimeout,
-		replies:        newReplyWindow(),
-		workers:        newStreamWorkers(),
-		window:         make(chan struct{}, wire.StreamWindow),
-		reading:        make(chan struct{}, streamQueries),
-		encoding:       make(chan struct{}, 1),
-		freed:          make(chan struct{}, 1),
+		streamBase: base,
+		caller:     caller,
+		replies:    newReplyWindow(),
+		window:     make(chan struct{}, wire.StreamWindow),
+		reading:    make(chan struct{}, streamQueries),
+		encoding:   make(chan struct{}, 1),
+		freed:      make(chan struct{}, 1),
 	}
 }
 
 // messages handles POST /v1/messages.
 func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
-	// Without this header, net/http would read the whole request body before it sends an error response.
-	w.Header().Set("Connection", "close")
-	usual, err := requestTime(r, s.cfg.RequestTimeout)
-	if err := cmp.Or(err, plainBody(r), sessionless(r)); err != nil {
-		s.failCall(w, err)
-		return
-	}
-	ctx, cancel := context.WithCancel(s.lifetime)
-	defer cancel()
-	if rep, err := s.backend.Serving(); err != nil {
-		s.failCall(w, wire.Refused(err))
-		return
-	} else if !rep.IsLeader() {
-		s.forwardStream(ctx, w, r)
-		return
-	} else if err := checkIdentity(r, rep); err != nil {
-		s.failCall(w, err)
-		return
-	}
-	client := newDuplex(ctx, w, r)
-	defer client.close()
-	st := s.newStream(ctx, r.Header.Get(wire.HeaderCaller), usual)
-	var reader sync.WaitGroup
-	reader.Go(func() { st.serve(client, cancel) })
-	if _, err := io.Copy(client, st.out); err == nil { // otherwise the client has disconnected
-		client.linger()
-	}
-	cancel()
-	_ = st.out.Close()
-	reader.Wait()
-}
-
-// sessionless returns an error if a stream's request has session headers. A session and sequence number identify one
-// message, so a stream carries them in each line.
-func sessionless(r *http.Request) error {
-	if r.Header.Get(wire.HeaderSession)+r.Header.Get(wire.HeaderSequence) != "" {
-		return wire.BadRequest("a stream takes session and sequence in each line, not as headers")
-	}
-	return nil
-}
-
-// serve reads and runs the client's messages until EOF or an error, and closes the write buffer after the last outcome.
-// It calls giveUp if the connection has broken.
-func (st *stream) serve(client io.Reader, giveUp func()) {
-	defer st.out.Close()
-	err := st.takeAll(client)
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
-		giveUp()
-	}
-	st.workers.wait()
-	if errors.Is(err, bufio.ErrTooLong) {
-		err = fmt.Errorf("a line has more than %d bytes: send such a message as a request of its own",
-			wire.MaxLineBytes)
-	}
-	if err != nil {
-		_, _ = st.out.Write(wire.JSONLine(wire.EndLine{End: err.Error()}))
-	}
+	s.serveStream(w, r, func(base streamBase) lineTaker { return newStream(base, r.Header.Get(wire.HeaderCaller)) })
 }
 
 func (st *stream) takeAll(client io.Reader) error {
@@ -136,10 +63,7 @@ func (st *stream) takeAll(client io.Reader) error {
 		if bytes.IndexByte(lines.Bytes(), 0) >= 0 {
 			return wire.ErrWideLines
 		}
-		rep, err := st.backend.Serving()
-		if err == nil && !rep.IsLeader() {
-			err = wire.ErrNotLeader
-		}
+		rep, err := st.leading()
 		if err != nil {
 			return err
 		}

@@ -62,7 +62,7 @@ func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *ht
 func (s *Server) streamTo(
 	ctx context.Context, leader wire.Peer, r *http.Request,
 ) (*connbuffer.Buffer, io.ReadCloser, error) {
-	request, err := requestTo(ctx, leader, http.MethodPost, wire.StreamPath, nil)
+	request, err := requestTo(ctx, leader, http.MethodPost, r.URL.Path, nil)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -78,9 +78,9 @@ func outcomeTimes(t *testing.T, confirm time.Duration, lines []string) []string 
 	cfg, times := Config{Metrics: telemetry.NewMetrics("n1", nil), QueueBytes: 1 << 20}, make([]string, len(lines))
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{cfg: cfg, backend: timedNode{fakeReplica{&fakeNode{}}, confirm}, queries: make(chan struct{}, 99)}
-		st, start := s.newStream(t.Context(), "", time.Minute), time.Now()
+		st, start := newStream(s.newStreamBase(t.Context(), time.Minute), ""), time.Now()
 		st.replies.guesses = map[string]int{"query": 0, "update": 0, "calls": 0}
-		go st.serve(bytes.NewReader(body), func() {})
+		go st.serve(st, bytes.NewReader(body), func() {})
 		for outcomes := wire.ScanLines(st.out, wire.MaxLineBytes); outcomes.Scan(); {
 			o, _, err := wire.DecodeOutcome(outcomes.Bytes())
 			if err != nil {
@@ -156,9 +156,9 @@ func TestUpdatesDoNotWaitForASlowClient(t *testing.T) {
 	for _, size := range []int{wire.StreamBuffer, wire.StreamBuffer + 1} {
 		synctest.Test(t, func(t *testing.T) {
 			n := countingNode{fakeReplica{&fakeNode{}}, size, new(atomic.Int64)}
-			st := (&Server{cfg: cfg, backend: n}).newStream(t.Context(), "", time.Minute)
+			st := newStream((&Server{cfg: cfg, backend: n}).newStreamBase(t.Context(), time.Minute), "")
 			st.replies.guesses = map[string]int{"update": 0}
-			go st.serve(bytes.NewReader(body), func() {})
+			go st.serve(st, bytes.NewReader(body), func() {})
 			if synctest.Wait(); n.taken.Load() != updates {
 				t.Errorf("%d of %d replies of %d bytes were taken", n.taken.Load(), updates, size)
 			}

@@ -91,7 +91,7 @@ func (s *Server) accept(
 		s.forwardRequest(w, r, name, body)
 		return msg, nil
 	}
-	if err := checkIdentity(r, rep); err != nil {
+	if err := checkIdentity(r.Context(), rep, r.Header.Get(wire.HeaderIdentity)); err != nil {
 		release()
 		s.end(w, name, nil, err)
 		return msg, nil

@@ -27,6 +27,7 @@ type Metrics struct {
 	Restarts          prometheus.Counter
 	Denied            prometheus.Counter
 	Forwarded         prometheus.Counter
+	Streamed          prometheus.Counter
 	Requests          *prometheus.CounterVec
 	state             *prometheus.GaugeVec
 	Transferred       *prometheus.CounterVec
@@ -78,6 +79,8 @@ func NewMetrics(node string, logger *slog.Logger) *Metrics {
 		"Restarts of the replica inside the node: to cut a log that a leader's checkpoint contradicts, "+
 			"to recover from corruption, or to end a stuck leadership transfer.")
 	m.Forwarded = counter("lockstep_requests_forwarded_total", "Requests passed on to the leader.")
+	m.Streamed = counter("lockstep_requests_streamed_total",
+		"Calls of generated clients that this node has run as lines of a stream, and not as single requests.")
 	m.Denied = counter("lockstep_requests_denied_total",
 		"Requests without TLS, a valid token or a member's certificate, where the node needs them.")
 	m.Requests = prometheus.NewCounterVec(prometheus.CounterOpts{

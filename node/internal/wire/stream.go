@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 )
 
 // POST /v1/messages is a full-duplex stream of JSON lines: messages in, and outcomes out in order of completion.
@@ -22,7 +23,7 @@ const (
 	StreamPath = "/v1/messages"
 	StreamType = "application/x-ndjson"
 	// MaxLineBytes bounds a message's line.
-	MaxLineBytes = 1 << 20
+	MaxLineBytes = callline.MaxLineBytes
 	// StreamWindow and StreamWindowBytes bound the messages of a stream that have no outcome yet. Further lines wait
 	// in the connection.
 	StreamWindow      = 1024
@@ -32,6 +33,14 @@ const (
 	// UsualLineBytes is the size of a buffer in which most lines can be encoded without an allocation.
 	UsualLineBytes = 1024
 )
+
+// StreamTypeOf returns the content type of the stream at a path, which is StreamPath or callline.Path.
+func StreamTypeOf(path string) string {
+	if path == callline.Path {
+		return callline.ContentType
+	}
+	return StreamType
+}
 
 // MessageLine is an update or a query in a stream.
 type MessageLine struct {
@@ -155,7 +164,7 @@ func (m *MessageLine) Message(usual time.Duration, argBytes uint64) (msg fsm.Mes
 	return msg, limit, err
 }
 
-// OpenStream sends the header of a request to StreamPath, and waits for the response header. The caller then writes
+// OpenStream sends the header of a request for a stream, and waits for the response header. The caller then writes
 // messages to lines and reads their results from outcomes. Canceling the request's context closes the stream.
 func OpenStream(client *http.Client, r *http.Request) (lines *connbuffer.Buffer, outcomes io.ReadCloser, err error) {
 	box := connbuffer.New()
@@ -165,12 +174,12 @@ func OpenStream(client *http.Client, r *http.Request) (lines *connbuffer.Buffer,
 	late := time.AfterFunc(HeadTimeout, func() { _ = box.Close() })
 	defer late.Stop()
 	r.Body, r.GetBody, r.ContentLength, r.Close = box, nil, -1, true
-	r.Header.Set("Content-Type", StreamType)
+	r.Header.Set("Content-Type", StreamTypeOf(r.URL.Path))
 	response, err := SendRequest(client, r)
 	if err != nil {
 		return nil, nil, err
 	}
-	if response.StatusCode != http.StatusOK || response.Header.Get("Content-Type") != StreamType {
+	if response.StatusCode != http.StatusOK || response.Header.Get("Content-Type") != StreamTypeOf(r.URL.Path) {
 		_ = response.Body.Close()
 		return nil, nil, fmt.Errorf("it opens no stream: HTTP status %d", response.StatusCode)
 	}
