@@ -34,6 +34,11 @@ type caller struct {
 	instant *instant
 	// late has the update of each session that an outage has held back last.
 	late map[fsm.SessionID]lateUpdate
+	// struck is the outage that has begun last, at struckAt.
+	struck   *outage.Active
+	struckAt time.Time
+	// unseen has a function for each streamed call that has ended during a freeze. It records that end, once.
+	unseen []func()
 }
 
 type lateUpdate struct {
@@ -74,15 +79,23 @@ func (c *caller) die() {
 	}
 }
 
-// strike returns the outage that begins with a call, or nil.
+// strike returns the outage that begins with a call, or nil. Equal requests of one instant share it: otherwise the
+// order of their goroutines would decide which one it hits.
 func (c *caller) strike(call string) *outage.Active {
 	if call == "" || c.life.Err() != nil {
 		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.struckAt.Equal(time.Now()) && c.struck.Call == call {
+		return c.struck
 	}
 	a := c.service.outages.Strike(c.Caller, call)
 	if a == nil {
 		return nil
 	}
+	c.struck = a
+	c.struckAt = time.Now()
 
 	c.service.run.journal.noteFault(c.label, a.String())
 	if a.Kind.Crashes() { // at the latest, since the reply may be a long wait away
@@ -128,6 +141,33 @@ func (c *caller) awaitEnd(done <-chan struct{}, kinds ...outage.Kind) bool {
 }
 
 func (c *caller) awaitThaw(done <-chan struct{}) bool { return c.awaitEnd(done, outage.Freeze) }
+
+func (c *caller) isFrozen() bool { return c.service.outages.Current(c.Caller, outage.Freeze) != nil }
+
+// atThaw calls record once the caller's freeze is over, and before a streamed call returns to it.
+func (c *caller) atThaw(record func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unseen = append(c.unseen, sync.OnceFunc(record))
+	go c.seeOutcomes()
+}
+
+// seeOutcomes waits until the caller is not frozen, and calls the functions of atThaw.
+func (c *caller) seeOutcomes() {
+	c.awaitThaw(c.life.Done())
+	c.mu.Lock()
+	unseen := c.unseen
+	c.mu.Unlock()
+	for _, record := range unseen {
+		record()
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.unseen) == len(unseen) {
+		c.unseen = nil
+	}
+}
 
 var errRunEnded = errors.New("clustertest: the run has ended")
 

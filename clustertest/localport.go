@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
 )
@@ -17,6 +18,7 @@ func newLocalPort(m *localMachine) func(replica, client int) *simhttp.Server {
 	server := sync.OnceValue(func() *simhttp.Server {
 		life := m.run.ctx
 		api := inprocess.OfMachine(localPort{m}, inprocess.Config{Life: life, Queried: m.run.service.queried})
+		api = callstream.JoinFor(life, api)
 		return &simhttp.Server{Life: life, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			r.Host = "localhost"
 			api.ServeHTTP(w, r)

@@ -163,7 +163,8 @@ func withErrgroup(c *Client) {
 	}
 }
 
-var correctServices = map[string]func(*Client){"mutex": withMutex, "ticker": withTicker, "errgroup": withErrgroup}
+var correctServices = map[string]func(*Client){"mutex": withMutex, "ticker": withTicker, "errgroup": withErrgroup,
+	"stream": withStream}
 
 func TestCorrectServicesPass(t *testing.T) {
 	for name, test := range correctServices {
@@ -177,8 +178,14 @@ func TestCorrectServicesPass(t *testing.T) {
 
 // Sessions begin with random numbers, and Go orders the goroutines of an instant at random. Neither may show.
 func TestSeedOfAServiceRepeats(t *testing.T) {
+	for name, test := range map[string]func(*Client){"mutex": withMutex, "stream": withStream} {
+		t.Run(name, func(t *testing.T) { checkSeedsRepeat(t, test) })
+	}
+}
+
+func checkSeedsRepeat(t *testing.T, test func(*Client)) {
 	failAtEnd := func(c *Client) {
-		withMutex(c)
+		test(c)
 		c.Error("the end")
 	}
 	onBothLayers(t, func(t *testing.T, layer Layer) {
@@ -272,20 +279,22 @@ func TestDefectsOfTheClusterAreFound(t *testing.T) {
 			edit: overlay.Edit{File: "node/localapi.go", From: "result, err := r.machine.Query(q)",
 				To: `q.Arg = []byte(strings.Replace(string(q.Arg), "1", "2", 1))` + "\nresult, err := r.machine.Query(q)"}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			files, err := overlay.Apply("..", []overlay.Edit{tc.edit})
-			if err != nil {
-				t.Fatal(err)
-			}
-			path, err := overlay.Write(t.TempDir(), files)
-			if err != nil {
-				t.Fatal(err)
-			}
-			out, _ := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", path,
-				"-run=^TestBusyClients$").CombinedOutput()
-			mustMatch(t, errors.New(string(out)), tc.want)
-		})
+		t.Run(name, func(t *testing.T) { mustMatch(t, runWithDefect(t, "TestBusyClients", tc.edit), tc.want) })
 	}
+}
+
+// runWithDefect builds and runs another test of this package with an edited source, and returns its output.
+func runWithDefect(t *testing.T, test string, edit overlay.Edit) error {
+	files, err := overlay.Apply("..", []overlay.Edit{edit})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path, err := overlay.Write(t.TempDir(), files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, _ := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", path, "-run=^"+test+"$").CombinedOutput()
+	return errors.New(string(out))
 }
 
 // Requests wait in crashed processes, and must not outlive their run.

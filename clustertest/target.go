@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
 )
 
@@ -49,7 +50,7 @@ func targetOf(e *execution, r *http.Request) target {
 	}
 
 	switch parts := inprocess.CallPath.FindStringSubmatch(path); {
-	case path == inprocess.ProbePath:
+	case path == inprocess.ProbePath, path == callline.Path: // the lines of a stream come as requests
 		t.isProbe, t.call = true, ""
 	case inprocess.SessionPath.MatchString(path):
 		t.opensSession, t.line = true, "opens a session"

@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"time"
 	"bytes"
 	"cmp"
 	"context"
@@ -9,7 +10,9 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
 )
 
@@ -52,13 +55,37 @@ func (c *Client) HTTPClient() *http.Client {
 	return &http.Client{Transport: &transport{from: c.caller}}
 }
 
+// probeLag exceeds the time that a request waits for its turn.
+const probeLag = 10 * time.Microsecond
+
 // transport is the http.RoundTripper of a caller.
 type transport struct{ from *caller }
 
 // AcceptsLockstepProbes tells a generated client that this is no mock, so that it fails over as in production.
 func (*transport) AcceptsLockstepProbes() {}
 
+// AwaitLockstepCaller tells a generated client that it may stream its calls. They then wait outside RoundTrip, so the
+// client calls this after each.
+func (t *transport) AwaitLockstepCaller() {
+	t.from.seeOutcomes()
+	_ = t.from.awaitRunning() // at the end of the run, the call's next attempt gets this error
+}
+
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if callline.IsStream(r) && targetOf(t.from.service.run, r).replica != 0 {
+		return callstream.Split(t.from.life, r, t.send)
+	}
+
+	// A probe that a freeze has made fail moves the calls. It must not race with those that go on at the thaw.
+	response, err := t.send(r)
+	if err != nil && r.URL.Path == inprocess.ProbePath {
+		time.Sleep(probeLag)
+	}
+	return response, err
+}
+
+// send carries a request, or a line of a stream of calls.
+func (t *transport) send(r *http.Request) (*http.Response, error) {
 	if err := t.from.awaitRunning(); err != nil {
 		if r.Body != nil {
 			_ = r.Body.Close() // the request has failed anyway
@@ -88,6 +115,11 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		response.Body = io.NopCloser(bytes.NewReader(body))
 	}
 
+	// A frozen process has the reply in its socket. For a streamed call, AwaitLockstepCaller then holds it back.
+	if err == nil && callstream.IsLine(r) && t.from.isFrozen() {
+		t.from.atThaw(func() { a.finish(response, body, nil) })
+		return response, nil
+	}
 	t.from.awaitThaw(t.from.life.Done())
 	a.finish(response, body, err)
 	if ended := t.from.awaitRunning(); ended != nil {

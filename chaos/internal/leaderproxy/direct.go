@@ -38,8 +38,7 @@ type front struct {
 
 // ServeDirect is like Serve, with an address for each replica.
 func ServeDirect(d Direct, wrap func(http.Handler) http.Handler) (*Proxy, error) {
-	ctx, cancel := context.WithCancel(context.Background())
-	p := newProxy(cancel)
+	p, ctx := newProxy()
 	p.open = map[callKey]openCall{}
 	losses := newLosses(d.Seed)
 
@@ -48,7 +47,7 @@ func ServeDirect(d Direct, wrap func(http.Handler) http.Handler) (*Proxy, error)
 		quiet := log.New(io.Discard, "", 0) // broken connections are expected
 		reverse := &httputil.ReverseProxy{Rewrite: func(*httputil.ProxyRequest) {}, Transport: f, FlushInterval: -1,
 			ErrorLog: quiet, ErrorHandler: f.fail}
-		f.server = &http.Server{Handler: wrap(p.handler(reverse)), ErrorLog: quiet, ReadHeaderTimeout: time.Minute}
+		f.server = &http.Server{Handler: p.handler(wrap, reverse), ErrorLog: quiet, ReadHeaderTimeout: time.Minute}
 
 		l, err := f.listen()
 		if err != nil {

@@ -3,6 +3,7 @@ package leaderproxy
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -62,9 +63,11 @@ func (f *front) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 
-	if isOwn && transient(response.StatusCode) {
+	switch {
+	case x.probe:
+	case isOwn && transient(response.StatusCode):
 		f.noteFailure(x, r, response.StatusCode, body)
-	} else {
+	default:
 		f.countCalls(x, response)
 		f.count(func(*Traffic) { delete(f.open, x.callKey) })
 	}
@@ -151,8 +154,7 @@ func (f *front) fail(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	}
 
-	// A generated client probes replicas with this request. A probe that fails is no call's outcome.
-	if r.URL.Path == "/v1/roots" {
+	if x.probe {
 		panic(http.ErrAbortHandler)
 	}
 
@@ -162,7 +164,7 @@ func (f *front) fail(w http.ResponseWriter, r *http.Request, err error) {
 		f.Note(f.number, fmt.Sprintf("lost reply to %s: it ran, and %v", x.title(r), lost))
 	} else if f.leaveUnanswered(x, &f.traffic.Unknown) {
 		reason := "the connection broke"
-		if r.Context().Err() != nil {
+		if context.Cause(r.Context()) == context.Canceled {
 			reason = "the command stopped waiting"
 		}
 		f.Note(f.number, fmt.Sprintf("unknown outcome of %s: %s", x.title(r), reason))

@@ -16,8 +16,9 @@
 //   - A direct proxy shows its client only what a replica or a network could.
 //   - Once an attempt may have run, the client is never told that its request was refused.
 //   - A request counts as a call only if the replica reports that a canister's method ran.
-//   - Every attempt has its own connection. So a refused connection proves that nothing was sent, and net/http never
-//     repeats a request by itself.
+//   - Every attempt has its own connection, or is a line of a stream. So a refused connection proves that nothing was
+//     sent, and net/http never repeats a request by itself.
+//   - Each line of a generated client's stream counts as a request; see package callstream.
 //
 // # Goroutines
 //

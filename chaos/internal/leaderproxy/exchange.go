@@ -11,6 +11,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 )
 
 const (
@@ -211,5 +213,5 @@ func (x *exchange) judge(response *http.Response, body []byte) (outcome string, 
 // transient reports whether a replica's status code means that the cluster could not answer at that time.
 func transient(code int) bool {
 	return code == http.StatusServiceUnavailable || code == http.StatusTooManyRequests ||
-		code == http.StatusGatewayTimeout
+		code == http.StatusGatewayTimeout || code == callline.NotTaken
 }

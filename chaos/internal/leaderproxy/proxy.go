@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
 )
 
 // Cluster provides the proxy with the replicas' addresses. Its methods are called concurrently and must be quick.
@@ -46,7 +48,7 @@ type Period struct{ From, To time.Time }
 // Proxy is the reverse proxy: it forwards requests to the cluster's replicas.
 type Proxy struct {
 	cluster   Cluster // nil in a direct proxy
-	transport *http.Transport
+	transport *callstream.Joiner
 	serving   sync.WaitGroup
 	// stop makes the goroutines of serving end.
 	stop func()
@@ -57,22 +59,29 @@ type Proxy struct {
 	open map[callKey]openCall
 }
 
-func newProxy(stop func()) *Proxy {
-	return &Proxy{transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}, stop: stop}
+// newProxy returns a proxy, and a context that ends when it is closed.
+func newProxy() (*Proxy, context.Context) {
+	ctx, cancel := context.WithCancel(context.Background())
+	connections := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
+	return &Proxy{transport: callstream.NewJoiner(ctx, connections), stop: cancel}, ctx
 }
 
 // Serve serves l in the background until Close. Requests pass through the middleware wrap first.
 func Serve(l net.Listener, cluster Cluster, wrap func(http.Handler) http.Handler) *Proxy {
 	quiet := log.New(io.Discard, "", 0) // broken connections are expected
 	server := &http.Server{ErrorLog: quiet, ReadHeaderTimeout: time.Minute}
-	p := newProxy(func() { _ = server.Close() }) // nothing is buffered
+	p, ctx := newProxy()
 	p.cluster = cluster
 
-	server.Handler = wrap(p.handler(&httputil.ReverseProxy{
+	server.Handler = p.handler(wrap, &httputil.ReverseProxy{
 		Rewrite:   func(*httputil.ProxyRequest) {}, // Host stays, and each attempt sets its address
 		Transport: relay{p}, FlushInterval: -1, ErrorLog: quiet, ErrorHandler: p.giveUp,
-	}))
+	})
 	p.serving.Go(func() { _ = server.Serve(l) }) // it ends when l is closed
+	p.serving.Go(func() {
+		<-ctx.Done()
+		_ = server.Close() // nothing is buffered
+	})
 	return p
 }
 
@@ -103,9 +112,10 @@ func (p *Proxy) count(change func(*Traffic)) {
 // exchangeKey is the context key of a request's *exchange.
 type exchangeKey struct{}
 
-// handler returns a handler that gives each request its exchange, and passes it to reverse.
-func (p *Proxy) handler(reverse *httputil.ReverseProxy) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.handle(reverse, w, r) })
+// handler returns a handler that passes each request through wrap, gives it its exchange, and passes it to reverse.
+func (p *Proxy) handler(wrap func(http.Handler) http.Handler, reverse *httputil.ReverseProxy) http.Handler {
+	handle := func(w http.ResponseWriter, r *http.Request) { p.handle(reverse, w, r) }
+	return callstream.SplitFor(wrap(http.HandlerFunc(handle)))
 }
 
 func (p *Proxy) handle(reverse *httputil.ReverseProxy, w http.ResponseWriter, r *http.Request) {
@@ -143,6 +153,10 @@ func (p relay) RoundTrip(r *http.Request) (*http.Response, error) {
 // giveUp writes an error response in the same format as a replica's.
 func (p *Proxy) giveUp(w http.ResponseWriter, r *http.Request, err error) {
 	x := r.Context().Value(exchangeKey{}).(*exchange)
+	if x.probe {
+		writeFailure(w, http.StatusServiceUnavailable, failure{err.Error(), refused})
+		return
+	}
 	if x.stream && !x.mayHaveRun {
 		x.refusedStream = true
 	}

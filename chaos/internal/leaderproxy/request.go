@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 )
 
 // Headers of the client protocol.
@@ -31,6 +33,8 @@ type class struct {
 	call bool
 	// update is set for a call of an update method through the HTTP API.
 	update bool
+	// probe is set for a request that a generated client makes besides its calls. Its failure is no call's outcome.
+	probe bool
 }
 
 // repeatable reports whether the request may be sent again after an unknown outcome.
@@ -54,6 +58,8 @@ func classify(r *http.Request) class {
 		return class{readOnly: true, call: true}
 	case path == "/v1/messages":
 		return class{stream: true}
+	case path == callline.Path: // it is empty: its lines come as requests
+		return class{readOnly: true, probe: true}
 	case path == "/v1/sessions", path == "/v1/json/sessions", path == "/v2/json/sessions":
 		return class{readOnly: true, call: true} // a second session does no harm
 	case programRoute.MatchString(path):
@@ -68,7 +74,7 @@ func classify(r *http.Request) class {
 	case path == "/v1/limits":
 		return class{readOnly: get, once: inSession}
 	case path == "/v1/status", path == "/v1/cluster", path == "/v1/roots", path == "/metrics":
-		return class{local: true, readOnly: get}
+		return class{local: true, readOnly: get, probe: path == "/v1/roots"}
 	}
 	return class{readOnly: get}
 }

@@ -28,8 +28,10 @@ type section struct {
 var sections = []section{
 	{heading: "Errors and configuration", from: embedded, dir: "transport",
 		files: []string{"errors.go", "config.go", "token.go"}},
-	{heading: "A call: update or query, then send, then post", from: embedded, dir: "transport",
+	{heading: "A call: update or query, then send, then attempt", from: embedded, dir: "transport",
 		files: []string{"call.go", "send.go"}},
+	{heading: "Many calls in one stream", from: embedded, dir: "transport",
+		files: []string{"streamslot.go", "stream.go"}},
 	{heading: "The choice of a replica", from: embedded, dir: "transport", files: []string{"router.go"}},
 	{heading: "Corrections for the few values that encoding/json would change", from: internal.Guest,
 		dir: "guest/exactjson", files: []string{"marshal.go", "restore.go", "string.go", "time.go", "shape.go"}},

@@ -36,8 +36,8 @@ type Path interface {
 	// Connect returns the server, or the error of a request that is not sent. body is nil if it is streamed.
 	// A queued request goes on after its client has left, as one that waits in a proxy does.
 	Connect(ctx context.Context, body []byte) (to *Server, queued bool, err error)
-	// Cross lets the travel time of a leg pass, which must not be zero. An error resets the connection. The chunks of
-	// both directions may cross concurrently.
+	// Cross lets the travel time of a leg pass. If that is zero, the order of goroutines decides whether a response is
+	// streamed. An error resets the connection. The chunks of both directions may cross concurrently.
 	Cross(ctx context.Context, leg Leg, data []byte) error
 }
 

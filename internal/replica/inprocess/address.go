@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 )
 
 // domain is reserved, so a request that misses the simulated network reaches no real host.
@@ -31,5 +32,6 @@ func NeedsReplicas(path string) bool {
 	if parts := CallPath.FindStringSubmatch(path); parts != nil {
 		return parts[1] == fsm.ManagementCanister // its calls may carry modules
 	}
-	return !SessionPath.MatchString(path) && path != "/v1/messages" && path != ProbePath
+	isStream := path == "/v1/messages" || path == callline.Path
+	return !SessionPath.MatchString(path) && !isStream && path != ProbePath
 }

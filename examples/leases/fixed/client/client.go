@@ -6,6 +6,7 @@
 package client
 
 import (
+	"bufio"
 	"bytes"
 	"container/list"
 	"context"
@@ -24,6 +25,7 @@ import (
 	"net/url"
 	"os"
 	"reflect"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -125,12 +127,13 @@ type Config struct {
 	// file $LOCKSTEP_CA, or else the system's authorities, and has at most 256 calls under way.
 	//
 	// With a Transport other than an *http.Transport, the client sends no probes. It then takes a call 10 s to leave a
-	// replica that is frozen, and not 2 s.
+	// replica that is frozen, and not 2 s. Frequent calls share one request only with an *http.Transport, and without a
+	// Timeout.
 	HTTPClient *http.Client
 }
 
 const (
-	maxCalls       = 256 // each takes a connection, and so one of a replica's file descriptors
+	maxCalls       = 256 // each may take a connection, and so one of a replica's file descriptors
 	connectTimeout = 10 * time.Second
 )
 
@@ -294,19 +297,16 @@ func isValidToken(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// withToken returns a copy of header that has the token, unless that is empty.
-func withToken(header http.Header, token string) http.Header {
-	header = header.Clone()
-	if header == nil {
-		header = http.Header{}
-	}
+// tokenHeader returns a new header, which has the token unless that is empty.
+func tokenHeader(token string) http.Header {
+	header := http.Header{}
 	if token != "" {
 		header.Set("Authorization", "Bearer "+token)
 	}
 	return header
 }
 
-// --- A call: update or query, then send, then post ---
+// --- A call: update or query, then send, then attempt ---
 
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.
 type session struct {
@@ -331,7 +331,7 @@ func (c *Client) update(ctx context.Context, method string, args []any, results 
 		}
 
 		s.sequence++
-		r, unclear := c.send(ctx, c.path("update", method, len(results)), s.header(), body)
+		r, unclear := c.send(ctx, &callRequest{path: c.path("update", method, len(results)), session: *s, body: body})
 		if !r.endsSession() {
 			c.release(s)
 		}
@@ -360,7 +360,7 @@ func (c *Client) query(ctx context.Context, method string, args []any, results .
 	}
 	defer finish()
 
-	r, _ := c.send(ctx, c.path("query", method, len(results)), nil, body)
+	r, _ := c.send(ctx, &callRequest{path: c.path("query", method, len(results)), body: body})
 	return r.decode(method, results)
 }
 
@@ -403,7 +403,7 @@ func (c *Client) path(kind, method string, results int) string {
 // openSession returns a new session. A copy of the cluster's data may give another client the same one. So its numbers
 // begin at random: with equal numbers, one client would get the result of the other.
 func (c *Client) openSession(ctx context.Context) (*session, error) {
-	r, _ := c.send(ctx, "sessions", nil, nil)
+	r, _ := c.send(ctx, &callRequest{path: "sessions"})
 	if r.Outcome != "ok" {
 		return nil, r.cause
 	}
@@ -431,14 +431,6 @@ func (c *Client) release(s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.idle = append(c.idle, s)
-}
-
-func (s *session) header() http.Header {
-	return http.Header{
-		"Lockstep-Session":  {strconv.FormatUint(s.id, 10)},
-		"Lockstep-Sequence": {strconv.FormatUint(s.sequence, 10)},
-		"Lockstep-Identity": {s.identity},
-	}
 }
 
 // decode stores the method's results, or returns the call's error.
@@ -500,6 +492,13 @@ const (
 	longestSessionPause = 2 * time.Second
 )
 
+// callRequest is what all attempts of a call have in common.
+type callRequest struct {
+	path    string  // below /v2/json/
+	session session // zero except for an update
+	body    []byte  // nil for the request that opens a session
+}
+
 // response is the result of one attempt.
 type response struct {
 	Outcome string
@@ -511,6 +510,7 @@ type response struct {
 
 	code      int // the HTTP status, or 0
 	header    http.Header
+	size      int   // of the body
 	isForeign bool  // the response is not a replica's
 	cause     error // of an outcome other than ok
 }
@@ -536,7 +536,7 @@ func (r *response) isDenial() bool {
 
 // send repeats a request at one replica after the other, until a response is final or ctx ends. It returns the last
 // response, and reports whether the outcome of any attempt is unclear.
-func (c *Client) send(ctx context.Context, path string, header http.Header, body []byte) (r *response, unclear bool) {
+func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
@@ -545,11 +545,11 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
 		if isScout {
-			limit = timeoutOfScout(ctx, header != nil)
+			limit = timeoutOfScout(ctx, call.session.id != 0)
 		}
 		token := c.credentials.of(to)
 		a := c.router.begin(ctx, to, limit, isScout)
-		r = c.post(a.ctx, to.url, path, withToken(header, token), body)
+		r = c.attempt(a.ctx, to, token, call)
 		timedOut := c.router.end(a, r)
 		if timedOut && !isScout {
 			timeout *= 2
@@ -601,14 +601,42 @@ func doubled(pause, limit time.Duration) time.Duration {
 	return 2 * pause
 }
 
-// post makes one attempt at the replica whose URL is base.
-func (c *Client) post(ctx context.Context, base, path string, header http.Header, body []byte) *response {
+// attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
+func (c *Client) attempt(ctx context.Context, to *replica, token string, call *callRequest) *response {
+	via := streamTransport(ctx, &c.http)
+	if r := to.streams.send(ctx, via, call); r != nil {
+		return r
+	}
+
+	header := call.header(token)
+	if via != nil {
+		header.Set(streamHeader, "1")
+	}
+	r := c.post(ctx, to.url, call, header)
+	if via != nil && to.streams.isDue(call, r) {
+		go c.runStream(to, via, token)
+	}
+	return r
+}
+
+func (call *callRequest) header(token string) http.Header {
+	header := tokenHeader(token)
+	if s := call.session; s.id != 0 {
+		header.Set("Lockstep-Session", strconv.FormatUint(s.id, 10))
+		header.Set("Lockstep-Sequence", strconv.FormatUint(s.sequence, 10))
+		header.Set("Lockstep-Identity", s.identity)
+	}
+	return header
+}
+
+// post sends a request to the replica whose URL is base.
+func (c *Client) post(ctx context.Context, base string, call *callRequest, header http.Header) *response {
 	var dialing, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialing.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+call.path, bytes.NewReader(call.body))
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return &response{Outcome: "refused", cause: err}
 	}
@@ -627,10 +655,15 @@ func (c *Client) post(ctx context.Context, base, path string, header http.Header
 	if err != nil {
 		return &response{Outcome: "unknown", cause: fmt.Errorf("read the response of %s: %w", base, err)}
 	}
-	r := &response{code: answer.StatusCode, header: answer.Header}
+	return parseResponse(base, answer.StatusCode, answer.Header, text)
+}
+
+// parseResponse reads the body of a response from the URL base.
+func parseResponse(base string, code int, header http.Header, text []byte) *response {
+	r := &response{code: code, header: header, size: len(text)}
 	if json.Unmarshal(text, r) != nil || r.Outcome == "" {
-		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", base, answer.Status, text)
-		return &response{Outcome: "unknown", code: answer.StatusCode, isForeign: true, cause: err}
+		err := fmt.Errorf("%s does not answer like a replica: %d %s, %.100q", base, code, http.StatusText(code), text)
+		return &response{Outcome: "unknown", code: code, isForeign: true, cause: err}
 	}
 
 	// That advice is about one attempt. After an unclear one, calling again could run the update twice.
@@ -646,7 +679,7 @@ func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return nil, err
 	}
-	request.Header = withToken(nil, c.credentials.of(to))
+	request.Header = tokenHeader(c.credentials.of(to))
 
 	// A probe must not wait for the connection of a slow call.
 	if bounded, ok := t.(*http.Transport); ok && bounded.MaxConnsPerHost > 0 {
@@ -664,6 +697,447 @@ func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error
 	defer answer.Body.Close()
 	_, _ = io.Copy(io.Discard, answer.Body) // so that the connection can be used again
 	return answer.Header, nil
+}
+
+// --- Many calls in one stream ---
+
+// A request costs a replica more than most calls do. So while calls are frequent, they are the lines of one full-duplex
+// request, the stream. No call waits for a stream: it goes alone unless there is an open one that takes it.
+
+const (
+	// streamHeader asks whether the client may open a stream. It may if the response's header Connection has this name,
+	// which a proxy does not pass on.
+	streamHeader = "Lockstep-Stream"
+	// A stream is opened after streamAfter such responses, with less than streamIdleTime between them. It takes no more
+	// calls once it has had no response for that long.
+	streamAfter    = 4
+	streamIdleTime = 250 * time.Millisecond
+	// largeBody is the size above which arguments or a response would hold up the other calls of a stream.
+	largeBody = 16 << 10
+	// After a stream has failed to open, the next one waits. The pause doubles each time.
+	firstStreamPause, longestStreamPause = time.Second, time.Minute
+)
+
+// simulatedTransport is the Transport of a simulated cluster.
+type simulatedTransport interface {
+	// AwaitLockstepCaller blocks while the simulation has frozen or crashed the calling process.
+	AwaitLockstepCaller()
+}
+
+// streamTransport returns the transport for a call's stream, or nil if the call must be a request of its own: the user's
+// code may expect to see it, or has set a limit for each request.
+func streamTransport(ctx context.Context, client *http.Client) http.RoundTripper {
+	if client.Timeout != 0 || httptrace.ContextClientTrace(ctx) != nil {
+		return nil
+	}
+	via := client.Transport
+	if via == nil { // a test may replace the default at any time
+		via = http.DefaultTransport
+	}
+
+	switch t := via.(type) {
+	case *http.Transport:
+		if t.MaxConnsPerHost == 0 && t.ResponseHeaderTimeout == 0 {
+			return via
+		}
+	case simulatedTransport:
+		return via
+	}
+	return nil
+}
+
+// streamSlot holds the stream to one replica, and decides when to open one. The zero value is ready for use.
+type streamSlot struct {
+	mu        sync.Mutex
+	current   *callStream // the newest that has opened, or nil
+	isOpening bool
+	offers    int // in a row, up to the one at offeredAt
+	offeredAt time.Time
+	openAfter time.Time
+	pause     time.Duration   // that has led to openAfter
+	isLarge   map[string]bool // by path: whether the method's last response was
+}
+
+// send makes an attempt in the stream. It returns nil if the call must go alone; no replica has then run it.
+func (slot *streamSlot) send(ctx context.Context, via http.RoundTripper, call *callRequest) *response {
+	slot.mu.Lock()
+	s, isLarge := slot.current, slot.isLarge[call.path]
+	slot.mu.Unlock()
+
+	isLine := call.body != nil && len(call.body) <= largeBody && bytes.IndexByte(call.body, '\n') < 0
+	if s == nil || s.via != via || isLarge || !isLine {
+		return nil
+	}
+	r := s.send(ctx, call)
+	if simulated, ok := via.(simulatedTransport); ok {
+		simulated.AwaitLockstepCaller()
+	}
+
+	if r != nil && r.size > largeBody {
+		slot.mu.Lock()
+		defer slot.mu.Unlock()
+		slot.noteSize(call, r)
+	}
+	return r
+}
+
+func (slot *streamSlot) noteSize(call *callRequest, r *response) {
+	if slot.isLarge == nil {
+		slot.isLarge = map[string]bool{}
+	}
+	slot.isLarge[call.path] = r.size > largeBody
+}
+
+// isDue learns from the response to a single request, and reports whether the caller must now open a stream.
+func (slot *streamSlot) isDue(call *callRequest, r *response) bool {
+	if r.Status == "" || !slices.Contains(r.header["Connection"], streamHeader) {
+		return false
+	}
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	slot.noteSize(call, r)
+	if len(call.body) > largeBody || r.size > largeBody {
+		return false
+	}
+
+	now := time.Now()
+	if now.Sub(slot.offeredAt) >= streamIdleTime {
+		slot.offers = 0
+	}
+	slot.offers++
+	slot.offeredAt = now
+
+	hasStream := slot.isOpening || (slot.current != nil && slot.current.isOpen())
+	if hasStream || slot.offers < streamAfter || now.Before(slot.openAfter) {
+		return false
+	}
+	slot.isOpening = true
+	return true
+}
+
+// opened ends the opening of a stream. s is nil if that has failed.
+func (slot *streamSlot) opened(s *callStream) {
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	slot.current = s
+	slot.isOpening = false
+	slot.offers = 0
+
+	switch {
+	case s != nil:
+		slot.pause = 0
+	case slot.pause == 0:
+		slot.pause = firstStreamPause
+	default:
+		slot.pause = doubled(slot.pause, longestStreamPause)
+	}
+	slot.openAfter = time.Now().Add(slot.pause)
+}
+
+// The lines of a stream are:
+//
+//	ID PATH SESSION SEQUENCE IDENTITY ARGUMENTS  a call
+//	ID cancel                                    its caller has given up
+//	ID STATUS CALLED BODY                        the replica's response, which every call gets, in any order
+//	{"end":"REASON"}                             the replica's last line; calls without a response have not run
+
+const (
+	streamType        = "text/x-lockstep-calls"
+	streamOpenTimeout = time.Second
+	// streamWindow is the number of calls that a replica runs for a stream at a time.
+	streamWindow = 256
+)
+
+// callStream is one request for a stream. It is also that request's body.
+type callStream struct {
+	url    string // of the replica
+	via    http.RoundTripper
+	header http.Header // of the response
+	hangUp context.CancelFunc
+
+	mu sync.Mutex
+	// queued signals that Read has something to return.
+	queued sync.Cond
+	// unsent has the calls that Read has not begun, and text the bytes that it must return before them.
+	unsent []*streamedCall
+	text   bytes.Buffer
+	// unanswered has the calls without a response, by ID. It has nil for the IDs in freeIDs.
+	unanswered []*streamedCall
+	freeIDs    []int
+	waiting    int // calls whose callers have not given up
+	heardAt    time.Time
+	// A retired stream takes no more calls, and is closed once no caller waits.
+	isRetired, isClosed bool
+}
+
+// streamedCall is an attempt in a stream.
+type streamedCall struct {
+	*callRequest
+	id int
+	// done is closed when the caller may read the other fields. If code is 0 then, the stream has ended.
+	done chan struct{}
+	code int
+	text []byte
+	// broken is why the call has no response though it may have run, or nil.
+	broken error
+
+	isSent, isWaiting bool
+}
+
+// send queues a call, and waits for its response. It returns nil if no replica has run the call, and none will.
+func (s *callStream) send(ctx context.Context, request *callRequest) *response {
+	call := &streamedCall{callRequest: request, done: make(chan struct{}), isWaiting: true}
+	if ctx.Err() != nil || !s.queue(call) {
+		return nil
+	}
+
+	select {
+	case <-call.done:
+	case <-ctx.Done():
+		s.withdraw(call, ctx.Err())
+	}
+
+	switch {
+	case call.broken != nil:
+		return &response{Outcome: "unknown", cause: fmt.Errorf("stream to %s: %w", s.url, call.broken)}
+	case call.code == 0 || call.code == http.StatusMisdirectedRequest:
+		return nil
+	}
+	return parseResponse(s.url, call.code, s.header, call.text)
+}
+
+// queue reports whether the stream has taken a call.
+func (s *callStream) queue(call *streamedCall) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retireIfIdle()
+	if len(s.freeIDs) == 0 && len(s.unanswered) < streamWindow {
+		s.freeIDs = append(s.freeIDs, len(s.unanswered))
+		s.unanswered = append(s.unanswered, nil)
+	}
+	if s.isRetired || len(s.freeIDs) == 0 {
+		return false
+	}
+
+	call.id = s.freeIDs[len(s.freeIDs)-1]
+	s.freeIDs = s.freeIDs[:len(s.freeIDs)-1]
+	s.unanswered[call.id] = call
+	s.waiting++
+	s.unsent = append(s.unsent, call)
+	s.queued.Signal()
+	return true
+}
+
+// withdraw ends the wait for a call, unless it is done. As after a broken connection, the replica then drops the call
+// if that is still possible.
+func (s *callStream) withdraw(call *streamedCall, why error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case !call.isWaiting:
+		return
+	case call.isSent:
+		call.broken = why
+		fmt.Fprintf(&s.text, "%d cancel\n", call.id)
+		s.queued.Signal()
+	default:
+		s.unsent = slices.DeleteFunc(s.unsent, func(other *streamedCall) bool { return other == call })
+		s.forget(call)
+	}
+	s.finish(call)
+}
+
+// Read gives net/http the request's body.
+func (s *callStream) Read(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.text.Len() == 0 && !s.isClosed {
+		if len(s.unsent) == 0 {
+			s.queued.Wait()
+			continue
+		}
+
+		// Callers that can run now join this write.
+		s.mu.Unlock()
+		runtime.Gosched()
+		s.mu.Lock()
+		for len(s.unsent) > 0 && s.text.Len() < len(p) {
+			s.unsent[0].appendTo(&s.text)
+			s.unsent = s.unsent[1:]
+		}
+	}
+
+	if s.isClosed {
+		return 0, io.ErrClosedPipe
+	}
+	return s.text.Read(p)
+}
+
+// appendTo writes the call's line, after which it may run.
+func (call *streamedCall) appendTo(text *bytes.Buffer) {
+	identity := call.session.identity
+	if identity == "" {
+		identity = "-"
+	}
+	fmt.Fprintf(text, "%d %s %d %d %s %s\n", call.id, call.path, call.session.id, call.session.sequence, identity, call.body)
+	call.isSent = true
+}
+
+// runStream opens a stream, and reads its responses until it ends.
+func (c *Client) runStream(to *replica, via http.RoundTripper, token string) {
+	ctx, cancel := context.WithCancel(c.lifetime)
+	defer cancel()
+	s := &callStream{url: to.url, via: via, hangUp: cancel}
+	s.queued.L = &s.mu
+
+	// net/http does not give up a request while it waits in Read.
+	context.AfterFunc(ctx, func() { s.end(ctx.Err()) })
+	lines := s.open(ctx, &c.http, token)
+	if lines == nil {
+		to.streams.opened(nil)
+		return
+	}
+	defer lines.Close()
+
+	s.heardAt = time.Now()
+	time.AfterFunc(streamIdleTime, s.watchIdle)
+	to.streams.opened(s)
+	s.end(s.readResponses(bufio.NewReaderSize(lines, 32<<10)))
+}
+
+// open returns the body of the stream's response, or nil. A proxy that buffers requests would never answer.
+func (s *callStream) open(ctx context.Context, client *http.Client, token string) io.ReadCloser {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url+"/v2/json/stream", s)
+	if err != nil {
+		return nil
+	}
+	request.Header = tokenHeader(token)
+	request.ContentLength = -1
+	request.Close = true // so that a server does not read on before it refuses
+
+	defer time.AfterFunc(streamOpenTimeout, s.hangUp).Stop()
+	opener := http.Client{Transport: s.via, CheckRedirect: client.CheckRedirect, Jar: client.Jar}
+	answer, err := opener.Do(request)
+	if err != nil {
+		return nil
+	}
+	if answer.StatusCode != http.StatusOK || answer.Header.Get("Content-Type") != streamType {
+		_ = answer.Body.Close() // the calls go alone, and get the reason themselves
+		return nil
+	}
+	s.header = answer.Header
+	return answer.Body
+}
+
+// readResponses passes each response to its call. It returns nil if the replica has ended the stream.
+func (s *callStream) readResponses(lines *bufio.Reader) error {
+	for {
+		line, err := lines.ReadBytes('\n')
+		if err != nil {
+			return err
+		}
+		if bytes.HasPrefix(line, []byte(`{"end":`)) {
+			return nil
+		}
+		if fields := bytes.SplitN(line, []byte(" "), 4); len(fields) < 4 || !s.deliver(fields[0], fields[1], fields[3]) {
+			return fmt.Errorf("invalid line %.100q", line)
+		}
+	}
+}
+
+// deliver reports whether the fields of a line are the response to a call.
+func (s *callStream) deliver(id, status, body []byte) bool {
+	number, err := strconv.ParseUint(string(id), 10, 16)
+	code, _ := strconv.Atoi(string(status))
+	if err != nil || code <= 0 {
+		return false
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if int(number) >= len(s.unanswered) || s.unanswered[number] == nil {
+		return false
+	}
+	call := s.unanswered[number]
+	s.heardAt = time.Now()
+	s.forget(call)
+	if call.isWaiting {
+		call.code = code
+		call.text = body
+		s.finish(call)
+	}
+
+	if code == http.StatusMisdirectedRequest { // the replica has stopped leading
+		s.retire()
+	}
+	return true
+}
+
+// end closes the stream. Unless broken is nil, the calls that it has sent may have run.
+func (s *callStream) end(broken error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsent = nil
+	for _, call := range s.unanswered {
+		if call == nil || !call.isWaiting {
+			continue
+		}
+		if call.isSent {
+			call.broken = broken
+		}
+		s.finish(call)
+	}
+	s.retire()
+}
+
+// watchIdle retires the stream when it has become idle. It runs on a timer.
+func (s *callStream) watchIdle() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retireIfIdle()
+	if !s.isRetired {
+		time.AfterFunc(streamIdleTime-time.Since(s.heardAt), s.watchIdle)
+	}
+}
+
+func (s *callStream) isOpen() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retireIfIdle()
+	return !s.isRetired
+}
+
+// The remaining methods need s.mu.
+
+// retireIfIdle does not care whether calls wait: they may be slow, but the connection may also be dead.
+func (s *callStream) retireIfIdle() {
+	if time.Since(s.heardAt) >= streamIdleTime {
+		s.retire()
+	}
+}
+
+func (s *callStream) retire() {
+	s.isRetired = true
+	if s.waiting == 0 {
+		s.isClosed = true
+		s.queued.Signal()
+		s.hangUp()
+	}
+}
+
+// finish lets a call's caller go on.
+func (s *callStream) finish(call *streamedCall) {
+	call.isWaiting = false
+	close(call.done)
+	s.waiting--
+	if s.isRetired {
+		s.retire()
+	}
+}
+
+func (s *callStream) forget(call *streamedCall) {
+	s.unanswered[call.id] = nil
+	s.freeIDs = append(s.freeIDs, call.id)
 }
 
 // --- The choice of a replica ---
@@ -694,6 +1168,7 @@ type replicaRouter struct {
 type replica struct {
 	url       string
 	getsToken bool
+	streams   streamSlot // has a lock of its own
 
 	id        string // of the node that has answered last
 	askedFor  string // the ID of the leader that it is known not to be, or is being asked about

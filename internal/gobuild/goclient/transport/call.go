@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"reflect"
 	"strconv"
@@ -39,7 +38,7 @@ func (c *Client) update(ctx context.Context, method string, args []any, results 
 		}
 
 		s.sequence++
-		r, unclear := c.send(ctx, c.path("update", method, len(results)), s.header(), body)
+		r, unclear := c.send(ctx, &callRequest{path: c.path("update", method, len(results)), session: *s, body: body})
 		if !r.endsSession() {
 			c.release(s)
 		}
@@ -68,7 +67,7 @@ func (c *Client) query(ctx context.Context, method string, args []any, results .
 	}
 	defer finish()
 
-	r, _ := c.send(ctx, c.path("query", method, len(results)), nil, body)
+	r, _ := c.send(ctx, &callRequest{path: c.path("query", method, len(results)), body: body})
 	return r.decode(method, results)
 }
 
@@ -111,7 +110,7 @@ func (c *Client) path(kind, method string, results int) string {
 // openSession returns a new session. A copy of the cluster's data may give another client the same one. So its numbers
 // begin at random: with equal numbers, one client would get the result of the other.
 func (c *Client) openSession(ctx context.Context) (*session, error) {
-	r, _ := c.send(ctx, "sessions", nil, nil)
+	r, _ := c.send(ctx, &callRequest{path: "sessions"})
 	if r.Outcome != "ok" {
 		return nil, r.cause
 	}
@@ -139,14 +138,6 @@ func (c *Client) release(s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.idle = append(c.idle, s)
-}
-
-func (s *session) header() http.Header {
-	return http.Header{
-		"Lockstep-Session":  {strconv.FormatUint(s.id, 10)},
-		"Lockstep-Sequence": {strconv.FormatUint(s.sequence, 10)},
-		"Lockstep-Identity": {s.identity},
-	}
 }
 
 // decode stores the method's results, or returns the call's error.

@@ -29,12 +29,13 @@ type Config struct {
 	// file $LOCKSTEP_CA, or else the system's authorities, and has at most 256 calls under way.
 	//
 	// With a Transport other than an *http.Transport, the client sends no probes. It then takes a call 10 s to leave a
-	// replica that is frozen, and not 2 s.
+	// replica that is frozen, and not 2 s. Frequent calls share one request only with an *http.Transport, and without a
+	// Timeout.
 	HTTPClient *http.Client
 }
 
 const (
-	maxCalls       = 256 // each takes a connection, and so one of a replica's file descriptors
+	maxCalls       = 256 // each may take a connection, and so one of a replica's file descriptors
 	connectTimeout = 10 * time.Second
 )
 

@@ -36,6 +36,7 @@ type replicaRouter struct {
 type replica struct {
 	url       string
 	getsToken bool
+	streams   streamSlot // has a lock of its own
 
 	id        string // of the node that has answered last
 	askedFor  string // the ID of the leader that it is known not to be, or is being asked about

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,13 @@ const (
 	longestSessionPause = 2 * time.Second
 )
 
+// callRequest is what all attempts of a call have in common.
+type callRequest struct {
+	path    string  // below /v2/json/
+	session session // zero except for an update
+	body    []byte  // nil for the request that opens a session
+}
+
 // response is the result of one attempt.
 type response struct {
 	Outcome string
@@ -35,6 +43,7 @@ type response struct {
 
 	code      int // the HTTP status, or 0
 	header    http.Header
+	size      int   // of the body
 	isForeign bool  // the response is not a replica's
 	cause     error // of an outcome other than ok
 }
@@ -60,7 +69,7 @@ func (r *response) isDenial() bool {
 
 // send repeats a request at one replica after the other, until a response is final or ctx ends. It returns the last
 // response, and reports whether the outcome of any attempt is unclear.
-func (c *Client) send(ctx context.Context, path string, header http.Header, body []byte) (r *response, unclear bool) {
+func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
@@ -69,11 +78,11 @@ func (c *Client) send(ctx context.Context, path string, header http.Header, body
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
 		if isScout {
-			limit = timeoutOfScout(ctx, header != nil)
+			limit = timeoutOfScout(ctx, call.session.id != 0)
 		}
 		token := c.credentials.of(to)
 		a := c.router.begin(ctx, to, limit, isScout)
-		r = c.post(a.ctx, to.url, path, withToken(header, token), body)
+		r = c.attempt(a.ctx, to, token, call)
 		timedOut := c.router.end(a, r)
 		if timedOut && !isScout {
 			timeout *= 2
@@ -125,14 +134,42 @@ func doubled(pause, limit time.Duration) time.Duration {
 	return 2 * pause
 }
 
-// post makes one attempt at the replica whose URL is base.
-func (c *Client) post(ctx context.Context, base, path string, header http.Header, body []byte) *response {
+// attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
+func (c *Client) attempt(ctx context.Context, to *replica, token string, call *callRequest) *response {
+	via := streamTransport(ctx, &c.http)
+	if r := to.streams.send(ctx, via, call); r != nil {
+		return r
+	}
+
+	header := call.header(token)
+	if via != nil {
+		header.Set(streamHeader, "1")
+	}
+	r := c.post(ctx, to.url, call, header)
+	if via != nil && to.streams.isDue(call, r) {
+		go c.runStream(to, via, token)
+	}
+	return r
+}
+
+func (call *callRequest) header(token string) http.Header {
+	header := tokenHeader(token)
+	if s := call.session; s.id != 0 {
+		header.Set("Lockstep-Session", strconv.FormatUint(s.id, 10))
+		header.Set("Lockstep-Sequence", strconv.FormatUint(s.sequence, 10))
+		header.Set("Lockstep-Identity", s.identity)
+	}
+	return header
+}
+
+// post sends a request to the replica whose URL is base.
+func (c *Client) post(ctx context.Context, base string, call *callRequest, header http.Header) *response {
 	var dialing, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialing.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+call.path, bytes.NewReader(call.body))
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return &response{Outcome: "refused", cause: err}
 	}
@@ -151,10 +188,15 @@ func (c *Client) post(ctx context.Context, base, path string, header http.Header
 	if err != nil {
 		return &response{Outcome: "unknown", cause: fmt.Errorf("read the response of %s: %w", base, err)}
 	}
-	r := &response{code: answer.StatusCode, header: answer.Header}
+	return parseResponse(base, answer.StatusCode, answer.Header, text)
+}
+
+// parseResponse reads the body of a response from the URL base.
+func parseResponse(base string, code int, header http.Header, text []byte) *response {
+	r := &response{code: code, header: header, size: len(text)}
 	if json.Unmarshal(text, r) != nil || r.Outcome == "" {
-		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", base, answer.Status, text)
-		return &response{Outcome: "unknown", code: answer.StatusCode, isForeign: true, cause: err}
+		err := fmt.Errorf("%s does not answer like a replica: %d %s, %.100q", base, code, http.StatusText(code), text)
+		return &response{Outcome: "unknown", code: code, isForeign: true, cause: err}
 	}
 
 	// That advice is about one attempt. After an unclear one, calling again could run the update twice.
@@ -170,7 +212,7 @@ func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return nil, err
 	}
-	request.Header = withToken(nil, c.credentials.of(to))
+	request.Header = tokenHeader(c.credentials.of(to))
 
 	// A probe must not wait for the connection of a slow call.
 	if bounded, ok := t.(*http.Transport); ok && bounded.MaxConnsPerHost > 0 {

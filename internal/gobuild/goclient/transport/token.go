@@ -67,12 +67,9 @@ func isValidToken(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// withToken returns a copy of header that has the token, unless that is empty.
-func withToken(header http.Header, token string) http.Header {
-	header = header.Clone()
-	if header == nil {
-		header = http.Header{}
-	}
+// tokenHeader returns a new header, which has the token unless that is empty.
+func tokenHeader(token string) http.Header {
+	header := http.Header{}
 	if token != "" {
 		header.Set("Authorization", "Bearer "+token)
 	}

@@ -1,0 +1,124 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/examples/leases/fixed/client"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/overlay"
+)
+
+// withStream has a worker whose goroutines share a client, and call so often that it streams. Two of them send the
+// same query at the same instant.
+func withStream(c *Client) {
+	c.Go("worker", func(c *Client) {
+		q := connect(c)
+		for c.Context().Err() == nil {
+			var callers sync.WaitGroup
+			for i := range 3 {
+				callers.Go(func() {
+					if _, err := q.Acquire(c.Context(), fmt.Sprint(time.Now().UnixNano(), i), "worker"); err != nil {
+						c.Error("a new lock:", err)
+					}
+				})
+			}
+			for range 2 {
+				callers.Go(func() { _, _ = q.Holder(c.Context(), "lock") })
+			}
+			callers.Wait()
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+	time.Sleep(defaultDuration)
+}
+
+// TestStreamingWorker is also run with the defects of TestDefectsOfStreamsAreFound.
+func TestStreamingWorker(t *testing.T) {
+	withoutShrinking(t)
+	onBothLayers(t, func(t *testing.T, layer Layer) {
+		o := leaseOptions(t)
+		o.Layer, o.Seeds = layer, 6
+		if err := run(t, o, withStream, folders{cases: t.TempDir(), reports: t.TempDir()}); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// Each defect is only in the code of streams, so it also shows that a test takes that path on both layers.
+func TestDefectsOfStreamsAreFound(t *testing.T) {
+	longtest.Require(t, "builds this test binary again for each defect")
+	for name, tc := range map[string]struct {
+		edit overlay.Edit
+		want string
+	}{
+		"the client retries without its session": {want: `a new lock: busy`,
+			edit: overlay.Edit{File: "examples/leases/fixed/client/client.go", From: "case call.broken != nil:",
+				To: "case call.broken != nil:\nrequest.session = session{}"}},
+		"a replica drops the session": {want: `got Acquire.* but its session has not run it`,
+			edit: overlay.Edit{File: "node/internal/httpapi/json_stream.go",
+				From: "Session: fsm.SessionID(c.Session), Sequence: c.Sequence}", To: "}"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mustMatch(t, runWithDefect(t, "TestStreamingWorker", tc.edit),
+				`(?s)FAIL: TestStreamingWorker/noraft.*`+tc.want+`.*FAIL: TestStreamingWorker/simulated.*`+tc.want)
+		})
+	}
+}
+
+// A streamed call waits outside the transport, but its goroutine must stand still with its process all the same.
+func TestOutagesOfAStreamedCall(t *testing.T) {
+	for kind, want := range map[string]string{
+		"crash-after":  "never returns",
+		"freeze":       "<nil> after 3s",
+		"refuse":       "refused after 1s",
+		"lose-replies": "unknown after 1s",
+	} {
+		t.Run(kind, func(t *testing.T) {
+			o := leaseOptions(t)
+			o.Layer = NoRaft
+			Run(t, o, func(c *Client) {
+				var starts atomic.Int32
+				var result atomic.Value
+				result.Store("never returns")
+				c.Go("worker", func(c *Client) {
+					if starts.Add(1) == 1 {
+						result.Store(callAfterWarmUp(c))
+					}
+				})
+				time.Sleep(time.Second)
+				c.Fault(fmt.Sprintf("for 3s %s process=worker call=Acquire", kind))
+
+				if time.Sleep(time.Minute); result.Load() != want {
+					c.Errorf("got %q, want %q", result.Load(), want)
+				}
+			})
+		})
+	}
+}
+
+// callAfterWarmUp keeps a stream open for two seconds, and describes the result of an update with a timeout of one.
+func callAfterWarmUp(c *Client) string {
+	q := connect(c)
+	_, _ = q.Acquire(c.Context(), "opens a session", "me")
+	for began := time.Now(); time.Since(began) < 2*time.Second; time.Sleep(10 * time.Millisecond) {
+		_, _ = q.Holder(c.Context(), "lock")
+	}
+
+	ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+	defer cancel()
+	began := time.Now()
+	_, err := q.Acquire(ctx, "lock", "me")
+	outcome := fmt.Sprint(err)
+	if errors.Is(err, client.ErrUnknown) {
+		outcome = "unknown"
+	} else if errors.Is(err, client.ErrRefused) {
+		outcome = "refused"
+	}
+	return fmt.Sprint(outcome, " after ", time.Since(began).Round(time.Second))
+}
