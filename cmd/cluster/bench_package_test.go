@@ -19,7 +19,7 @@ func TestBenchPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	systems := []string{"Lockstep", "native raft.FSM"}
+	systems := []string{"Lockstep", "Lockstep, generated client", "native raft.FSM"}
 	etcd, err := exec.LookPath("etcd")
 	if err == nil {
 		systems = append(systems, "etcd, HTTP", "etcd, gRPC")

@@ -21,8 +21,9 @@
 // # The Go package
 //
 // With Config.PackageMB, Lockstep runs an ordinary Go package, and the same package as a native raft.FSM replaces bare
-// raft. Clients call both through /v2/json, with random keys of a filled map. The figures are those of all slices
-// together. Further rows have reads mixed with writes, the memory at rest, and the pause of an upgrade.
+// raft. Clients call both through /v2/json, and Lockstep also through one generated client, with random keys of a
+// filled map. The figures are those of all slices together. Further rows have reads mixed with writes, the memory at
+// rest, and the pause of an upgrade.
 // docs/internals/benchmarks.md describes the method.
 //
 // # Goroutines

@@ -49,6 +49,8 @@ type store interface {
 // system is a benchmarked cluster of three replicas.
 type system struct {
 	pids []int
+	// addresses are those of the client ports. They are nil for etcd.
+	addresses []string
 	// entries returns the length of the leader's log. It is nil for systems whose entries are not rounds.
 	entries func(context.Context) (uint64, error)
 	// written holds the number of writes to each key, from which the key's expected value is derived. It needs no lock,

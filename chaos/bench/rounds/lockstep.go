@@ -77,6 +77,7 @@ func (b *bench) startCluster(ctx context.Context, name string, command []string)
 	}}
 	for i := range replicas {
 		s.pids = append(s.pids, cluster.Process(i).PID)
+		s.addresses = append(s.addresses, cluster.Members()[i].HTTP)
 	}
 	return s, leader, err
 }

@@ -1,6 +1,7 @@
 package rounds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,9 @@ func (b *bench) measureSize(ctx context.Context, module []byte) error {
 	b.Progress("starting and filling the clusters")
 	if err := b.startPackage(ctx, lockstepPackage, b.Node, module); err != nil {
 		return fmt.Errorf("start %s: %w", lockstepPackage, err)
+	}
+	if err := b.addGeneratedClient(b.ways[0].system); err != nil {
+		return err
 	}
 	if err := b.startPackage(ctx, nativeFSM, b.Bare, nil); err != nil {
 		return fmt.Errorf("start %s: %w", nativeFSM, err)
@@ -116,10 +120,15 @@ func (s jsonStore) fill(ctx context.Context, keys int) error {
 func (s jsonStore) put(ctx context.Context, key string, value []byte) error {
 	var receipt program.Receipt
 	err := s.call(ctx, "update/Put", program.Entry{Key: key, Value: string(value)}, &receipt)
-	if err == nil && !receipt.Replaced {
-		err = fmt.Errorf("%s was missing", key)
+	return cmp.Or(err, checkReceipt(key, receipt))
+}
+
+// checkReceipt returns an error unless a write has replaced a value: the map is filled before.
+func checkReceipt(key string, receipt program.Receipt) error {
+	if !receipt.Replaced {
+		return fmt.Errorf("%s was missing", key)
 	}
-	return err
+	return nil
 }
 
 func (s jsonStore) get(ctx context.Context, key string) ([]byte, error) {

@@ -14,14 +14,15 @@ import (
 
 // The names of the system and protocol pairs.
 const (
-	lockstepRequests = "Lockstep, requests"
-	lockstepStream   = "Lockstep, stream"
-	lockstepSigned   = "Lockstep, signed"
-	lockstepPackage  = "Lockstep"
-	nativeFSM        = "native raft.FSM"
-	bareRaft         = "bare raft, requests"
-	etcdHTTP         = "etcd, HTTP"
-	etcdGRPC         = "etcd, gRPC"
+	lockstepRequests  = "Lockstep, requests"
+	lockstepStream    = "Lockstep, stream"
+	lockstepSigned    = "Lockstep, signed"
+	lockstepPackage   = "Lockstep"
+	lockstepGenerated = "Lockstep, generated client"
+	nativeFSM         = "native raft.FSM"
+	bareRaft          = "bare raft, requests"
+	etcdHTTP          = "etcd, HTTP"
+	etcdGRPC          = "etcd, gRPC"
 )
 
 // Result holds the measurements of one benchmark run.

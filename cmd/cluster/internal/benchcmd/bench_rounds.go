@@ -60,10 +60,10 @@ func newBenchRoundsCommand() *cobra.Command {
 write and read 256-byte values, one request at a time each. The systems are measured in turn, and
 each result is the median of several time slices. It takes about three minutes and 3 GiB of disk.
 
---package-mb instead measures an ordinary Go package through /v2/json, the same package as a native
-raft.FSM, and etcd, by default with 1 and 64 clients. It also reports mixed calls, memory, and up to
-300 MB the pause of an upgrade, as a Markdown table. It needs the go command, and takes about four
-minutes for each size.
+--package-mb instead measures an ordinary Go package through /v2/json and its generated client, the
+same package as a native raft.FSM, and etcd, by default with 1 and 64 clients. It also reports mixed
+calls, memory, and up to 300 MB the pause of an upgrade, as a Markdown table. It needs the go
+command, and takes about five minutes for each size.
 
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json\n" +

@@ -1,0 +1,40 @@
+package rounds
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient/transport"
+	program "github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
+)
+
+// generatedStore calls package store as its generated client does.
+type generatedStore struct{ client *transport.Client }
+
+// addGeneratedClient adds a way to call s through one client that has the URLs of all replicas.
+func (b *bench) addGeneratedClient(s *system) error {
+	config := transport.Config{Program: "store"}
+	for _, address := range s.addresses {
+		config.URLs = append(config.URLs, "http://"+address)
+	}
+	client, err := transport.New(config)
+	if err != nil {
+		return err
+	}
+
+	b.closers = append(b.closers, func() error { client.CloseClient(); return nil })
+	b.ways = append(b.ways, &way{name: lockstepGenerated, system: s, store: generatedStore{client}})
+	return nil
+}
+
+func (s generatedStore) put(ctx context.Context, key string, value []byte) error {
+	var receipt program.Receipt
+	err := transport.Update(ctx, s.client, "Put", []any{&program.Entry{Key: key, Value: string(value)}}, &receipt)
+	return cmp.Or(err, checkReceipt(key, receipt))
+}
+
+func (s generatedStore) get(ctx context.Context, key string) ([]byte, error) {
+	var entry program.Entry
+	err := transport.Query(ctx, s.client, "Get", []any{&key}, &entry)
+	return []byte(entry.Value), err
+}
