@@ -57,7 +57,8 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 	// The delays depend neither on the order of goroutines, nor on the path and the body, which may have random keys.
 	// They differ between requests that wait for one cut, which would otherwise arrive together.
 	rank := c.awaitTurn(r.Method + " " + r.URL.String() + " " + string(body[:min(len(body), comparedBytes)]))
-	a.seed = seeded(s.run.testCase.Seed, fmt.Sprint(c.Name, " ", a.target.call, " ", rank, " ", time.Now().UnixNano())).Uint64()
+	name := fmt.Sprint(c.Name, " ", a.target.call, " ", rank, " ", time.Now().UnixNano())
+	a.seed = seeded(s.run.testCase.Seed, name).Uint64()
 
 	if a.target.session != 0 {
 		s.run.journal.usedOverHTTP(a.target.session, c.label)

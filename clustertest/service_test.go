@@ -293,7 +293,8 @@ func runWithDefect(t *testing.T, test string, edit overlay.Edit) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, _ := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", path, "-run=^"+test+"$").CombinedOutput()
+	command := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", path, "-run=^"+test+"$")
+	out, _ := command.CombinedOutput()
 	return errors.New(string(out))
 }
 

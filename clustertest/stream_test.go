@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -102,6 +104,14 @@ func TestOutagesOfAStreamedCall(t *testing.T) {
 	}
 }
 
+// That test would also pass if its call were not streamed.
+func TestACrashNeedsTheClientsHelp(t *testing.T) {
+	longtest.Require(t, "builds this test binary again")
+	edit := overlay.Edit{File: "examples/leases/fixed/client/client.go",
+		From: "defer simulated.AwaitLockstepCaller()", To: "_ = simulated"}
+	mustMatch(t, runWithDefect(t, "TestOutagesOfAStreamedCall", edit), `want "never returns"`, `want "<nil> after 3s"`)
+}
+
 // callAfterWarmUp keeps a stream open for two seconds, and describes the result of an update with a timeout of one.
 func callAfterWarmUp(c *Client) string {
 	q := connect(c)
@@ -121,4 +131,21 @@ func callAfterWarmUp(c *Client) string {
 		outcome = "refused"
 	}
 	return fmt.Sprint(outcome, " after ", time.Since(began).Round(time.Second))
+}
+
+// The model counts the leases, so it rejects the last call unless it has seen the streamed ones.
+func TestStartJudgesStreamedCalls(t *testing.T) {
+	c := Start(t, leaseOptions(t)).Client()
+	q, streamed := connect(c), regexp.MustCompile(`(?m)^lockstep_requests_streamed_total\S* [1-9]`)
+	hasStreamed := func(url string) bool {
+		metrics, _ := fetch(c, "GET", url+"/metrics", time.Minute)
+		return streamed.MatchString(metrics)
+	}
+
+	for i := 0; !slices.ContainsFunc(c.URLs(), hasStreamed); i++ {
+		if _, err := q.Acquire(t.Context(), fmt.Sprint(i), "me"); err != nil || i == 10_000 {
+			t.Fatalf("call %d: %v", i, err)
+		}
+	}
+	c.Call("Acquire", "last", "me")
 }

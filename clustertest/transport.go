@@ -1,7 +1,6 @@
 package clustertest
 
 import (
-	"time"
 	"bytes"
 	"cmp"
 	"context"
@@ -9,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient/transport"
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
@@ -277,6 +279,31 @@ func TestOnlyAWriterIsOfferedAStream(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The replica refuses these calls, but in their sessions, which is enough for the client to stream them.
+func TestAGeneratedClientStreamsOverTLS(t *testing.T) {
+	a := newIssuer(t)
+	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
+	c.install(a.client(c, a.write), "counter")
+	client, err := transport.New(transport.Config{URLs: []string{"https://" + c.nodes[c.follower()].HTTPAddr()},
+		Program: "counter", Token: a.write,
+		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: a.tls.Clone()}}})
+	a.check(err)
+	defer client.CloseClient()
+
+	streamed := regexp.MustCompile(`(?m)^lockstep_requests_streamed_total\S* [1-9]`)
+	c.eventually("a call is streamed", func() bool {
+		if err := transport.Update(c.ctx, client, "Add", nil); !strings.Contains(fmt.Sprint(err), "not a Go package") {
+			t.Fatal(err)
+		}
+		return streamed.MatchString(a.visit(c.nodes[c.leader()], a.read, "GET /metrics"))
+	})
+
+	a.check(a.RevokeToken("write"))
+	c.eventually("calls are denied", func() bool {
+		return strings.Contains(fmt.Sprint(transport.Update(c.ctx, client, "Add", nil)), "does not know the token")
+	})
 }
 
 // httpClient returns a client for raw requests with TLS and a token.

@@ -54,13 +54,16 @@ func TestChaosWithAStreamingClient(t *testing.T) {
 	}
 
 	for _, tc := range []struct{ name, flag, client, want string }{
-		{name: "hidden", flag: "--direct=false", client: broken, want: `(?ms)^streamed$.*^AGREED: the command exited`},
-		{name: "correct", flag: "--direct", client: correct, want: `(?ms)^streamed$.*^AGREED: .* met [1-9]\d* lost repl`},
-		{name: "broken", flag: "--direct", client: broken, want: `(?ms)a new lock: busy.*^VIOLATION: command .*lost reply`},
+		{name: "hidden", flag: "--direct=false", client: broken,
+			want: `(?ms)^streamed$.*^AGREED: the command exited`},
+		{name: "correct", flag: "--direct", client: correct,
+			want: `(?ms)^streamed$.*^AGREED: .* met [1-9]\d* lost repl`},
+		{name: "broken", flag: "--direct", client: broken,
+			want: `(?ms)a new lock: busy.*^VIOLATION: command .*lost reply`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			out, _ := exec.CommandContext(t.Context(), "cluster", "chaos", tc.flag, "--plan", plan, "--out", t.TempDir(),
-				"--module", "leases=../../examples/leases/fixed", "--", tc.client).CombinedOutput()
+			out, _ := exec.CommandContext(t.Context(), "cluster", "chaos", tc.flag, "--plan", plan,
+				"--out", t.TempDir(), "--module", "leases=../../examples/leases/fixed", "--", tc.client).CombinedOutput()
 			if !regexp.MustCompile(tc.want).Match(out) {
 				t.Errorf("want %s, got:\n%s", tc.want, out)
 			}

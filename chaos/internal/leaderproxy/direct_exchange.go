@@ -44,7 +44,8 @@ func (f *front) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	// Only the attempt that has run an update loses its reply. So a client that retries once in its session is correct.
+	// Only the attempt that has run an update loses its reply. So a client that retries a single request once in its
+	// session is correct. A loss may break a stream, and so hit the other calls in it.
 	mark := response.Header.Get(headerCalled)
 	if x.update && mark == "true" {
 		if lost := f.losses.next(); lost != nil {

@@ -23,5 +23,6 @@
 // # Goroutines
 //
 // One goroutine accepts connections. Each repeatable attempt starts another, which cancels the attempt when the leader
-// changes. Each front of a direct proxy probes its replica in a goroutine. Close ends them all.
+// changes. Each front of a direct proxy probes its replica in a goroutine. Streams of calls have those of package
+// callstream. Close ends them all, and the opening of such a stream within a second.
 package leaderproxy

@@ -141,7 +141,7 @@ type relay struct{ *Proxy }
 func (p relay) RoundTrip(r *http.Request) (*http.Response, error) {
 	x := r.Context().Value(exchangeKey{}).(*exchange)
 	response, err := x.run(r)
-	if x.attempts > 1 {
+	if x.attempts > 1 && !x.probe {
 		p.count(func(t *Traffic) { t.Repeated++ })
 	}
 	if err == nil {

@@ -16,8 +16,13 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 )
 
-// openTimeout ends the body of a stream that has not opened. net/http reports a broken connection only after that.
-const openTimeout = time.Second
+const (
+	// openTimeout is how long a generated client waits for a stream to open.
+	openTimeout = time.Second
+	// idleTimeout retires a stream after its last line. A Joiner does not see the client's stream end, and a late line
+	// may still come after that.
+	idleTimeout = 10 * time.Second
+)
 
 // Joiner is an http.RoundTripper that sends the requests that Split has made of lines in streams again. Such a request
 // goes alone if its replica opens no stream, or the stream is full. A Joiner is safe for concurrent use.
@@ -34,8 +39,8 @@ func NewJoiner(life context.Context, next http.RoundTripper) *Joiner {
 	return &Joiner{life: life, next: next, streams: map[streamKey]*joined{}}
 }
 
-// streamKey is equal for the requests that can share a stream.
-type streamKey struct{ address, sender, timeout string }
+// streamKey names the stream that stands for a client's at one replica. Each client must get its own NotTaken.
+type streamKey struct{ address, client string }
 
 // joined is one stream to a replica.
 type joined struct {
@@ -43,6 +48,8 @@ type joined struct {
 	lines *connbuffer.Buffer
 	// opened is closed when the stream has opened, or has failed to.
 	opened chan struct{}
+	// idle retires the stream. net/http reports a connection that breaks before the response only after that.
+	idle *time.Timer
 
 	// Joiner.mu guards these fields. A channel of waiting gets an outcome, or is closed if the stream breaks.
 	lastID  uint64
@@ -111,7 +118,7 @@ func responseOf(r *http.Request, o callline.Outcome) *http.Response {
 
 // streamFor returns the stream for a request, and begins to open it if there is none.
 func (j *Joiner) streamFor(r *http.Request) *joined {
-	key := streamKey{address: r.URL.Host, sender: simhttp.Sender(r.Context()), timeout: r.Header.Get(headerTimeout)}
+	key := streamKey{address: r.URL.Host, client: r.Header.Get(headerLine)}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if s := j.streams[key]; s != nil {
@@ -119,13 +126,14 @@ func (j *Joiner) streamFor(r *http.Request) *joined {
 	}
 
 	s := &joined{lines: connbuffer.New(), opened: make(chan struct{}), waiting: map[uint64]chan callline.Outcome{}}
+	s.idle = time.AfterFunc(openTimeout, func() { j.retire(key, s) })
 	j.streams[key] = s
 
 	address := *r.URL
 	address.Path, address.RawPath, address.RawQuery = callline.Path, "", ""
 	stream := &http.Request{Method: http.MethodPost, URL: &address, Host: r.Host, Body: s.lines, ContentLength: -1,
-		Close: true, Header: http.Header{headerTimeout: {key.timeout}}}
-	go j.run(key, s, stream.WithContext(simhttp.WithSender(j.life, key.sender)))
+		Close: true, Header: http.Header{headerTimeout: {r.Header.Get(headerTimeout)}}}
+	go j.run(key, s, stream.WithContext(simhttp.WithSender(j.life, simhttp.Sender(r.Context()))))
 	return s
 }
 
@@ -138,6 +146,7 @@ func (j *Joiner) queue(s *joined, call *callline.Call) <-chan callline.Outcome {
 	if len(s.waiting) >= callline.Window || !s.lines.Offer(call.Append(nil)) {
 		return nil
 	}
+	s.idle.Reset(idleTimeout)
 	s.waiting[call.ID] = make(chan callline.Outcome, 1)
 	return s.waiting[call.ID]
 }
@@ -145,9 +154,7 @@ func (j *Joiner) queue(s *joined, call *callline.Call) <-chan callline.Outcome {
 // run opens a stream, and passes on its outcomes until it ends.
 func (j *Joiner) run(key streamKey, s *joined, request *http.Request) {
 	defer context.AfterFunc(j.life, func() { j.retire(key, s) })()
-	late := time.AfterFunc(openTimeout, func() { j.retire(key, s) })
 	response, err := j.next.RoundTrip(request)
-	late.Stop()
 	if err == nil {
 		defer response.Body.Close()
 	}
@@ -162,7 +169,7 @@ func (j *Joiner) run(key streamKey, s *joined, request *http.Request) {
 	for lines := callline.NewScanner(response.Body, math.MaxInt); lines.Scan(); {
 		outcome, ok := callline.ParseOutcome(bytes.Clone(lines.Bytes()))
 		if !ok {
-			hasEnded = bytes.HasPrefix(lines.Bytes(), []byte(`{"end":`))
+			hasEnded = callline.IsEnd(lines.Bytes())
 			break
 		}
 		if outcome.Status == callline.NotTaken {
@@ -195,6 +202,7 @@ func (j *Joiner) deliver(s *joined, outcome callline.Outcome) {
 func (j *Joiner) retire(key streamKey, s *joined) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	s.idle.Stop()
 	_ = s.lines.Close() // it cannot fail
 	if j.streams[key] == s {
 		delete(j.streams, key)

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
@@ -23,7 +24,7 @@ const (
 	headerIdentity = "Lockstep-Identity"
 	headerTimeout  = "Lockstep-Timeout"
 	headerCalled   = "Lockstep-Called"
-	// headerLine exists only between Split and a Joiner.
+	// headerLine names the client's stream that a request is a line of.
 	headerLine = "Lockstep-Line"
 )
 
@@ -40,7 +41,10 @@ func (send Sender) RoundTrip(r *http.Request) (*http.Response, error) { return s
 // one, and then each line as a request. The stream breaks when life ends. The contexts of a broken stream's requests
 // have the cause simhttp.ErrReset.
 func Split(life context.Context, stream *http.Request, send Sender) (*http.Response, error) {
-	empty := stream.Clone(stream.Context())
+	// A server does not notice that a client has left before it has read the body.
+	opening, cancel := context.WithTimeout(stream.Context(), openTimeout)
+	defer cancel()
+	empty := stream.Clone(opening)
 	empty.Body = http.NoBody
 	empty.ContentLength = 0
 	empty.TransferEncoding = nil
@@ -57,7 +61,8 @@ func Split(life context.Context, stream *http.Request, send Sender) (*http.Respo
 	_ = response.Body.Close() // it is empty
 
 	outcomes, out := io.Pipe()
-	s := &splitter{empty: empty, send: send, outcomes: make(chan []byte), running: map[uint64]context.CancelFunc{}}
+	s := &splitter{empty: empty, send: send, number: strconv.FormatUint(streams.Add(1), 10),
+		outcomes: make(chan []byte)}
 	s.ctx, s.reset = context.WithCancelCause(stream.Context())
 	stop := context.AfterFunc(life, func() { s.reset(simhttp.ErrReset) })
 	context.AfterFunc(s.ctx, func() {
@@ -74,18 +79,22 @@ func Split(life context.Context, stream *http.Request, send Sender) (*http.Respo
 	return response, nil
 }
 
+// streams counts the calls of Split.
+var streams atomic.Uint64
+
 // splitter is one stream of a client.
 type splitter struct {
 	empty *http.Request
 	send  Sender
+	// number is the value of headerLine.
+	number string
 	// ctx ends with the stream. reset breaks it.
 	ctx   context.Context
 	reset context.CancelCauseFunc
-	// outcomes has the lines for the client. Writers of a pipe would wait for a mutex, which stops virtual time.
+	// outcomes has the lines for the client, for the one writer of the response's io.Pipe. Concurrent writers would
+	// wait for its mutex, which stops virtual time.
 	outcomes chan []byte
-
-	mu      sync.Mutex
-	running map[uint64]context.CancelFunc
+	running  callline.Running
 }
 
 type splitBody struct {
@@ -133,28 +142,21 @@ func (s *splitter) take(line []byte, calls *sync.WaitGroup) error {
 	if err != nil {
 		return err
 	}
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	cancel, isRunning := s.running[call.ID]
-	switch {
-	case call.IsCancel && isRunning:
-		cancel()
-	case call.IsCancel:
-	case isRunning:
-		return call.Duplicate()
-	default:
-		request, err := s.requestOf(&call)
-		if err != nil {
-			return err
-		}
-		ctx, cancel := context.WithCancel(s.ctx)
-		s.running[call.ID] = cancel
-		calls.Go(func() {
-			defer cancel()
-			s.run(call.ID, request.WithContext(ctx))
-		})
+	request, err := s.requestOf(&call)
+	if err != nil {
+		return err
 	}
+
+	ctx, cancel := context.WithCancel(s.ctx)
+	isNew, err := s.running.Take(&call, cancel)
+	if !isNew {
+		cancel()
+		return err
+	}
+	calls.Go(func() {
+		defer cancel()
+		s.run(call.ID, request.WithContext(ctx))
+	})
 	return nil
 }
 
@@ -166,7 +168,7 @@ func (s *splitter) requestOf(call *callline.Call) (_ *http.Request, err error) {
 	r.Body = io.NopCloser(bytes.NewReader(call.Args))
 	r.ContentLength = int64(len(call.Args))
 
-	r.Header.Set(headerLine, "true")
+	r.Header.Set(headerLine, s.number)
 	if call.Session != 0 || call.Sequence != 0 {
 		r.Header.Set(headerSession, strconv.FormatUint(call.Session, 10))
 		r.Header.Set(headerSequence, strconv.FormatUint(call.Sequence, 10))
@@ -191,11 +193,7 @@ func (s *splitter) run(id uint64, r *http.Request) {
 		s.reset(simhttp.ErrReset)
 	}
 
-	// The client may use the ID again once it has the outcome.
-	s.mu.Lock()
-	delete(s.running, id)
-	s.mu.Unlock()
-
+	s.running.End(id)
 	if s.ctx.Err() == nil {
 		outcome.ID = id
 		s.outcomes <- outcome.Append(nil)

@@ -223,7 +223,7 @@ func (x *exchange) pump(c *connection) {
 	}
 }
 
-// response returns the response whose head has arrived. A handler that does not wait has returned by then, since time
+// response returns the response whose head has arrived. A handler that does not wait has returned by then, if time
 // has passed.
 func (x *exchange) response(c *connection) *http.Response {
 	r := &http.Response{StatusCode: c.code, Status: fmt.Sprint(c.code, " ", http.StatusText(c.code)), Proto: "HTTP/1.1",

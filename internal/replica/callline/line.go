@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -98,9 +97,6 @@ func ParseCall(line []byte) (Call, error) {
 	return c, nil
 }
 
-// Duplicate returns the error that ends a stream in which another call without an outcome has c's ID.
-func (c *Call) Duplicate() error { return fmt.Errorf("two calls have the ID %d", c.ID) }
-
 // Append appends the line, with its end. Args must have no line break.
 func (c *Call) Append(b []byte) []byte {
 	b = strconv.AppendUint(b, c.ID, 10)
@@ -143,6 +139,9 @@ func (o *Outcome) Append(b []byte) []byte {
 	b[len(b)-1] = '\n'
 	return b
 }
+
+// IsEnd reports whether a line is the last of a stream that the replica ends. Calls without an outcome have not run.
+func IsEnd(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"end":`)) }
 
 // fields reads the words at the start of a line.
 type fields struct {

@@ -23,8 +23,8 @@ func TestCalls(t *testing.T) {
 		}
 	}
 
-	for _, line := range []string{"", "cancel", "x cancel", "7 cancel 1", "7 app/query/Get", "7  0 0 - []", "-1 a 0 0 - []",
-		"7 a 0 x - []", `{"canister":"kv"}`} {
+	for _, line := range []string{"", "cancel", "x cancel", "7 cancel 1", "7 app/query/Get", "7  0 0 - []",
+		"-1 a 0 0 - []", "7 a 0 x - []", `{"canister":"kv"}`} {
 		if got, err := ParseCall([]byte(line)); err == nil {
 			t.Errorf("%q is %+v", line, got)
 		}

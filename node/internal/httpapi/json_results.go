@@ -1,12 +1,12 @@
 package httpapi
 
 import (
-	"strconv"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -64,7 +64,7 @@ func (j *jsonAnswer) lose(why string) {
 func (j *jsonAnswer) write(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(j.code)
-	buffer := j.appendHead(make([]byte, 0, usualTailBytes))
+	buffer := j.appendHead(make([]byte, 0, usualFieldBytes))
 	_, _ = w.Write(buffer)
 	_, _ = w.Write(j.Result)
 	if j.stream != nil {
@@ -73,8 +73,8 @@ func (j *jsonAnswer) write(w http.ResponseWriter) {
 	_, _ = w.Write(j.appendTail(buffer[:0]))
 }
 
-// usualTailBytes holds the fields after the result of a call that has succeeded.
-const usualTailBytes = 160
+// usualFieldBytes holds the body of a call that has succeeded, without its result.
+const usualFieldBytes = 192
 
 // appendHead appends the part of the body before the result.
 func (j *jsonAnswer) appendHead(b []byte) []byte {

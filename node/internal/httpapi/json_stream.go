@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
@@ -19,18 +18,18 @@ import (
 const maxTargets = 64 << 10
 
 // callStream is one request to /v2/json/stream on the leader. Each line gets the checks and the response of a single
-// request. Unlike messages, calls have no order, and each has a worker of its own: a slow one holds up no other.
+// request. Unlike messages, calls have no order, and each has a worker of its own. So a call waits for another only
+// where single requests would.
 type callStream struct {
 	streamBase
-	window chan struct{} // semaphore for the calls that workers have
+	// calls is the parent of the calls' contexts. It also ends if the client disconnects after its last line.
+	calls   context.Context
+	running callline.Running
+	window  chan struct{} // semaphore for the calls that workers have
 
 	// targets caches parsed targets, whose texts have targetBytes. Only the reader uses them.
 	targets     map[string]*callTarget
 	targetBytes int
-
-	mu sync.Mutex
-	// running has the calls without an outcome, by ID.
-	running map[uint64]context.CancelFunc
 }
 
 // callTarget is what the URL of a single request would say. It is immutable.
@@ -53,8 +52,10 @@ type streamedCall struct {
 // streamCalls handles POST /v2/json/stream.
 func (s *Server) streamCalls(w http.ResponseWriter, r *http.Request) {
 	s.serveStream(w, r, func(base streamBase) lineTaker {
-		return &callStream{streamBase: base, window: make(chan struct{}, callline.Window),
-			targets: map[string]*callTarget{}, running: map[uint64]context.CancelFunc{}}
+		calls, cancel := context.WithCancel(base.ctx)
+		context.AfterFunc(r.Context(), cancel)
+		return &callStream{streamBase: base, calls: calls, window: make(chan struct{}, callline.Window),
+			targets: map[string]*callTarget{}}
 	})
 }
 
@@ -65,56 +66,45 @@ func (st *callStream) takeAll(client io.Reader) error {
 		if err != nil {
 			return err
 		}
-
-		st.mu.Lock()
-		cancel, isRunning := st.running[line.ID]
-		st.mu.Unlock()
-		switch {
-		case line.IsCancel && isRunning:
-			cancel()
-		case line.IsCancel: // it has crossed the call's outcome
-		case isRunning:
-			return line.Duplicate()
-		default:
-			st.take(line)
+		if err := st.take(&streamedCall{Call: line}); err != nil {
+			return err
 		}
 	}
 	return lines.Err()
 }
 
-// take gives a call to a worker.
-func (st *callStream) take(line callline.Call) {
-	st.window <- struct{}{}
+// take gives a call to a worker, or cancels one. An error ends the stream.
+func (st *callStream) take(c *streamedCall) error {
+	ctx, cancel := context.WithTimeout(st.calls, st.defaultTimeout)
+	isNew, err := st.running.Take(&c.Call, cancel)
+	if !isNew {
+		cancel()
+		return err
+	}
 
 	// Ending the stream would tell the client too, but only after the slowest call.
-	rep, err := st.leading()
-	if err != nil {
-		st.writeFailure(line.ID, callline.NotTaken, wire.Refused(err))
-		<-st.window
-		return
-	}
-
-	// The queries of one read from the connection can share a confirmation only if they ask for it before they yield.
-	call := &streamedCall{Call: line, callTarget: st.target(line.Target), replica: rep}
-	if call.isQuery {
-		call.awaitReadIndex = rep.BeginLinearizable()
-	}
-
-	ctx, cancel := context.WithTimeout(st.ctx, st.defaultTimeout)
-	st.mu.Lock()
-	st.running[line.ID] = cancel
-	st.mu.Unlock()
-
-	st.workers.run(func() {
-		answer, err := st.run(ctx, call)
+	if c.replica, err = st.leading(); err != nil {
 		cancel()
-		st.mu.Lock()
-		delete(st.running, call.ID)
-		st.mu.Unlock()
+		st.running.End(c.ID)
+		st.writeFailure(c.ID, callline.NotTaken, wire.Refused(err))
+		return nil
+	}
 
-		st.answer(call, answer, err)
+	// The queries of one read from the connection share a confirmation only if they ask for it before they yield.
+	c.callTarget = st.target(c.Target)
+	if c.isQuery {
+		c.awaitReadIndex = c.replica.BeginLinearizable()
+	}
+
+	st.window <- struct{}{}
+	st.workers.run(func() {
+		answer, err := st.run(ctx, c)
+		cancel()
+		st.running.End(c.ID)
+		st.answer(c, answer, err)
 		<-st.window
 	})
+	return nil
 }
 
 func (st *callStream) target(text string) *callTarget {
@@ -136,7 +126,8 @@ func parseTarget(text string) *callTarget {
 		method, methodErr := url.PathUnescape(parts[2])
 		values, _ := url.ParseQuery(query) // as URL.Query does
 		if canisterErr == nil && methodErr == nil {
-			return &callTarget{canister: canister, method: method, isQuery: parts[1] == "query", options: optionsOf(values)}
+			return &callTarget{canister: canister, method: method, isQuery: parts[1] == "query",
+				options: optionsOf(values)}
 		}
 	}
 	return &callTarget{invalid: notFound("invalid target %.100q: want NAME/update/METHOD or NAME/query/METHOD", text)}
@@ -181,7 +172,8 @@ func (st *callStream) update(ctx context.Context, c *streamedCall) (jsonAnswer, 
 		return jsonAnswer{}, err
 	}
 	answer, err := st.submitCallV2(ctx, c.replica, msg, c.options)
-	tracer.Answered(telemetry.MessageID{Session: msg.Session, Sequence: msg.Sequence}, fsm.RoundNumber(answer.Round), err)
+	id := telemetry.MessageID{Session: msg.Session, Sequence: msg.Sequence}
+	tracer.Answered(id, fsm.RoundNumber(answer.Round), err)
 	return answer, err
 }
 
@@ -198,8 +190,12 @@ func (st *callStream) answer(c *streamedCall, answer jsonAnswer, err error) {
 		return
 	}
 
-	var buffer [wire.UsualLineBytes]byte
-	body := answer.appendTail(append(answer.appendHead(buffer[:0]), answer.Result...))
+	if len(answer.Result) > wire.StreamBuffer {
+		st.encoding <- struct{}{}
+		defer func() { <-st.encoding }()
+	}
+	body := make([]byte, 0, len(answer.Result)+usualFieldBytes)
+	body = answer.appendTail(append(answer.appendHead(body), answer.Result...))
 	st.write(callline.Outcome{ID: c.ID, Status: answer.code, Called: string(answer.mark), Body: body})
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -62,10 +63,13 @@ func TestALineGetsTheResponseOfItsRequest(t *testing.T) {
 		}},
 		"over ArgBytes": {call: callline.Call{Target: put, Session: 1, Sequence: 1}, args: strings.Repeat("1", 17),
 			setUp: func(f *fakeNode) { f.did = "" }, want: 413},
-		"inspection":      {call: callline.Call{Target: put}, setUp: func(f *fakeNode) { f.refusal = "no" }, want: 403},
-		"full queue":      {call: callline.Call{Target: put}, setUp: func(f *fakeNode) { f.err = wire.Refused(wire.ErrBusy) }, want: 429},
-		"unknown outcome": {call: callline.Call{Target: put}, setUp: func(f *fakeNode) { f.err = wire.Unknown(io.EOF) }, want: 504},
-		"no read index":   {call: callline.Call{Target: fill}, setUp: func(f *fakeNode) { f.err = wire.Refused(io.EOF) }, want: 503},
+		"inspection": {call: callline.Call{Target: put}, setUp: func(f *fakeNode) { f.refusal = "no" }, want: 403},
+		"full queue": {call: callline.Call{Target: put},
+			setUp: func(f *fakeNode) { f.err = wire.Refused(wire.ErrBusy) }, want: 429},
+		"unknown outcome": {call: callline.Call{Target: put},
+			setUp: func(f *fakeNode) { f.err = wire.Unknown(io.EOF) }, want: 504},
+		"no read index": {call: callline.Call{Target: fill},
+			setUp: func(f *fakeNode) { f.err = wire.Refused(io.EOF) }, want: 503},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeNode{id: "n1", leader: "n1", did: wideInterface, reply: ok}
@@ -75,9 +79,11 @@ func TestALineGetsTheResponseOfItsRequest(t *testing.T) {
 			leader, call := serve(t, f), tc.call
 			follower := serve(t, &fakeNode{id: "n2", leader: "n1", peers: f.peers})
 
-			single, body := postBody(t, leader, callline.Prefix+call.Target, tc.args, wire.HeaderIdentity, call.Identity,
+			single, body := postBody(t, leader, callline.Prefix+call.Target, tc.args,
+				wire.HeaderIdentity, call.Identity,
 				wire.HeaderSession, fmt.Sprint(call.Session), wire.HeaderSequence, fmt.Sprint(call.Sequence))
-			outcome := callline.Outcome{Status: tc.want, Called: single.Header.Get(wire.HeaderCalled), Body: []byte(body)}
+			outcome := callline.Outcome{Status: tc.want, Called: single.Header.Get(wire.HeaderCalled),
+				Body: []byte(body)}
 			if single.StatusCode != tc.want {
 				t.Fatalf("a single request has got %d %s", single.StatusCode, body)
 			}
@@ -128,6 +134,7 @@ func TestOnlyAClientThatAsksIsOfferedAStream(t *testing.T) {
 type stuckNode struct {
 	fakeReplica
 	isDeposed atomic.Bool
+	stuck     chan context.Context // gets those contexts, unless it is nil
 }
 
 func (n *stuckNode) Serving() (Replica, error) { return n, nil }
@@ -139,10 +146,33 @@ func (n *stuckNode) Submit(ctx context.Context, m fsm.Message) (wire.Answer, err
 
 func (n *stuckNode) QueryLinearized(ctx context.Context, q fsm.Query) (wire.Answer, error) {
 	if strings.Contains(string(q.Arg), "stuck") {
+		if n.stuck != nil {
+			n.stuck <- ctx
+		}
 		<-ctx.Done()
 		return wire.Answer{}, wire.Refused(ctx.Err())
 	}
 	return echo(codec.JSONReply{Text: []byte("1")}.Append(nil)), nil
+}
+
+func TestTheCallsOfAClientThatHasLeftAreCanceled(t *testing.T) {
+	f, leader := serveGo(t, nil, 0)
+	n := &stuckNode{fakeReplica: fakeReplica{f}, stuck: make(chan context.Context)}
+	leader.backend = n
+	leader.cfg.RequestTimeout = time.Hour
+	for _, s := range []*Server{leader, serve(t, &fakeNode{id: "n2", leader: "n1", peers: f.peers})} {
+		client, err := net.Dial("tcp", s.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		const line = "1 app/update/Put 0 0 - \"stuck\"\n"
+		fmt.Fprintf(client, "POST %s HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n",
+			callline.Path, len(line), line)
+
+		call := <-n.stuck
+		client.Close()
+		<-call.Done()
+	}
 }
 
 // pipeWriter is the http.ResponseWriter of a stream in virtual time.
@@ -162,7 +192,8 @@ func TestASlowCallHoldsUpNoOther(t *testing.T) {
 		body, lines := io.Pipe()
 		response, w := io.Pipe()
 		go func() {
-			s.streamCalls(pipeWriter{httptest.NewRecorder(), w}, httptest.NewRequest(http.MethodPost, callline.Path, body))
+			r := httptest.NewRequest(http.MethodPost, callline.Path, body)
+			s.streamCalls(pipeWriter{httptest.NewRecorder(), w}, r)
 			w.Close()
 		}()
 

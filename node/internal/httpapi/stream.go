@@ -24,9 +24,6 @@ type stream struct {
 
 	window  chan struct{} // semaphore for the messages that workers have; see wire.StreamWindow
 	reading chan struct{} // semaphore for running queries; see streamQueries
-	// encoding is a semaphore that lets only one large reply at a time be encoded and wait for the write buffer, since
-	// its JSON line is several times the size of the reply.
-	encoding chan struct{}
 
 	// bytes is the size of the unanswered messages. freed is signaled when it falls.
 	bytes atomic.Int64
@@ -42,7 +39,6 @@ func newStream(base streamBase, caller string) *stream {
 		replies:    newReplyWindow(),
 		window:     make(chan struct{}, wire.StreamWindow),
 		reading:    make(chan struct{}, streamQueries),
-		encoding:   make(chan struct{}, 1),
 		freed:      make(chan struct{}, 1),
 	}
 }

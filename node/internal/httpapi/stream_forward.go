@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
+	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -38,6 +38,9 @@ func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *ht
 	sender.Go(func() {
 		_, err := io.Copy(lines, client)
 		stopped <- err
+		if isDisconnection(err) {
+			done() // so that the leader drops the client's calls
+		}
 		_ = lines.Close()
 		client.linger()
 	})
@@ -84,7 +87,7 @@ func (s *Server) copyOutcomes(client io.Writer, outcomes io.Reader) (ended bool,
 		} else if err != nil {
 			return false, errors.Join(err, to.Flush())
 		}
-		if ended = bytes.HasPrefix(line, []byte(`{"end"`)); !ended {
+		if ended = callline.IsEnd(line); !ended {
 			s.cfg.Metrics.Forwarded.Inc()
 		}
 		if _, err = to.Write(line); from.Buffered() == 0 {

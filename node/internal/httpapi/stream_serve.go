@@ -29,11 +29,14 @@ type streamBase struct {
 	// defaultTimeout is that of each line, from the request's header.
 	defaultTimeout time.Duration
 	workers        *streamWorkers
+	// encoding is a semaphore that lets only one large reply at a time be encoded and wait for the write buffer, since
+	// that takes several times the size of the reply.
+	encoding chan struct{}
 }
 
 func (s *Server) newStreamBase(ctx context.Context, defaultTimeout time.Duration) streamBase {
 	return streamBase{Server: s, ctx: ctx, out: connbuffer.New(), defaultTimeout: defaultTimeout,
-		workers: newStreamWorkers()}
+		workers: newStreamWorkers(), encoding: make(chan struct{}, 1)}
 }
 
 // lineTaker gives the lines of a client to the stream's workers, until EOF or an error that ends the stream.
@@ -92,7 +95,7 @@ func sessionless(r *http.Request) error {
 func (st *streamBase) serve(lines lineTaker, client io.Reader, giveUp func()) {
 	defer st.out.Close()
 	err := lines.takeAll(client)
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+	if isDisconnection(err) {
 		giveUp()
 	}
 	st.workers.wait()
@@ -104,6 +107,11 @@ func (st *streamBase) serve(lines lineTaker, client io.Reader, giveUp func()) {
 	if err != nil {
 		_, _ = st.out.Write(wire.JSONLine(wire.EndLine{End: err.Error()}))
 	}
+}
+
+// isDisconnection reports whether an error from reading a stream means that its client is gone.
+func isDisconnection(err error) bool {
+	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
 // leading returns the replica, or the reason why it can take no line now.

@@ -101,7 +101,7 @@ func (st *stream) free(t *task) {
 	<-st.window
 }
 
-// isLarge reports whether an answer may be encoded only with stream.encoding held.
+// isLarge reports whether an answer may be encoded only with streamBase.encoding held.
 func isLarge(a *wire.Answer) bool { return len(a.Reply)+len(a.Text) > wire.StreamBuffer }
 
 // answer writes a message's outcome.

@@ -604,16 +604,17 @@ func doubled(pause, limit time.Duration) time.Duration {
 // attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
 func (c *Client) attempt(ctx context.Context, to *replica, token string, call *callRequest) *response {
 	via := streamTransport(ctx, &c.http)
-	if r := to.streams.send(ctx, via, call); r != nil {
-		return r
+	if via == nil {
+		return c.post(ctx, to.url, call, call.header(token))
 	}
 
-	header := call.header(token)
-	if via != nil {
+	r, wasStreamed := to.streams.try(ctx, via, call)
+	if !wasStreamed {
+		header := call.header(token)
 		header.Set(streamHeader, "1")
+		r = c.post(ctx, to.url, call, header)
 	}
-	r := c.post(ctx, to.url, call, header)
-	if via != nil && to.streams.isDue(call, r) {
+	if mustOpen := to.streams.learn(call, r); mustOpen {
 		go c.runStream(to, via, token)
 	}
 	return r
@@ -636,7 +637,8 @@ func (c *Client) post(ctx context.Context, base string, call *callRequest, heade
 		GetConn: func(string) { dialing.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+call.path, bytes.NewReader(call.body))
+	address := base + "/v2/json/" + call.path
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(call.body))
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return &response{Outcome: "refused", cause: err}
 	}
@@ -662,7 +664,8 @@ func (c *Client) post(ctx context.Context, base string, call *callRequest, heade
 func parseResponse(base string, code int, header http.Header, text []byte) *response {
 	r := &response{code: code, header: header, size: len(text)}
 	if json.Unmarshal(text, r) != nil || r.Outcome == "" {
-		err := fmt.Errorf("%s does not answer like a replica: %d %s, %.100q", base, code, http.StatusText(code), text)
+		status := fmt.Sprint(code, " ", http.StatusText(code))
+		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", base, status, text)
 		return &response{Outcome: "unknown", code: code, isForeign: true, cause: err}
 	}
 
@@ -712,6 +715,9 @@ const (
 	// calls once it has had no response for that long.
 	streamAfter    = 4
 	streamIdleTime = 250 * time.Millisecond
+	// A stream uses up a connection, which is not worth it for fewer than fewCalls. If it falls idle that soon, the
+	// next one waits for twice as many responses, at most this many times. So short bursts keep their connections.
+	fewCalls, mostWasted = 16, 6
 	// largeBody is the size above which arguments or a response would hold up the other calls of a stream.
 	largeBody = 16 << 10
 	// After a stream has failed to open, the next one waits. The pause doubles each time.
@@ -724,8 +730,8 @@ type simulatedTransport interface {
 	AwaitLockstepCaller()
 }
 
-// streamTransport returns the transport for a call's stream, or nil if the call must be a request of its own: the user's
-// code may expect to see it, or has set a limit for each request.
+// streamTransport returns the transport for a call's stream, or nil if the call must be a request of its own: the
+// user's code may expect to see it, or has set a limit for each request.
 func streamTransport(ctx context.Context, client *http.Client) http.RoundTripper {
 	if client.Timeout != 0 || httptrace.ContextClientTrace(ctx) != nil {
 		return nil
@@ -749,66 +755,70 @@ func streamTransport(ctx context.Context, client *http.Client) http.RoundTripper
 // streamSlot holds the stream to one replica, and decides when to open one. The zero value is ready for use.
 type streamSlot struct {
 	mu        sync.Mutex
-	current   *callStream // the newest that has opened, or nil
+	current   *callStream // the last that has opened, or nil
 	isOpening bool
-	offers    int // in a row, up to the one at offeredAt
+	wasted    int // streams that have fallen idle after few calls
+
+	offers    int // responses in quick succession that have offered a stream
 	offeredAt time.Time
-	openAfter time.Time
-	pause     time.Duration   // that has led to openAfter
-	isLarge   map[string]bool // by path: whether the method's last response was
+
+	openAfter time.Time     // the end of the pause after a stream has failed to open
+	pause     time.Duration // its length
+
+	// hasLargeResults has true for the paths of the methods whose last response was large.
+	hasLargeResults map[string]bool
 }
 
-// send makes an attempt in the stream. It returns nil if the call must go alone; no replica has then run it.
-func (slot *streamSlot) send(ctx context.Context, via http.RoundTripper, call *callRequest) *response {
+// try makes an attempt in the stream. If it reports false, no replica has run that attempt, and the call must go alone.
+func (slot *streamSlot) try(ctx context.Context, via http.RoundTripper, call *callRequest) (*response, bool) {
 	slot.mu.Lock()
-	s, isLarge := slot.current, slot.isLarge[call.path]
+	s, hasLargeResult := slot.current, slot.hasLargeResults[call.path]
 	slot.mu.Unlock()
 
-	isLine := call.body != nil && len(call.body) <= largeBody && bytes.IndexByte(call.body, '\n') < 0
-	if s == nil || s.via != via || isLarge || !isLine {
-		return nil
+	fitsLine := call.body != nil && len(call.body) <= largeBody && bytes.IndexByte(call.body, '\n') < 0
+	if s == nil || s.via != via || hasLargeResult || !fitsLine {
+		return nil, false
 	}
-	r := s.send(ctx, call)
 	if simulated, ok := via.(simulatedTransport); ok {
-		simulated.AwaitLockstepCaller()
+		defer simulated.AwaitLockstepCaller()
 	}
-
-	if r != nil && r.size > largeBody {
-		slot.mu.Lock()
-		defer slot.mu.Unlock()
-		slot.noteSize(call, r)
-	}
-	return r
+	return s.exchange(ctx, call)
 }
 
-func (slot *streamSlot) noteSize(call *callRequest, r *response) {
-	if slot.isLarge == nil {
-		slot.isLarge = map[string]bool{}
-	}
-	slot.isLarge[call.path] = r.size > largeBody
-}
-
-// isDue learns from the response to a single request, and reports whether the caller must now open a stream.
-func (slot *streamSlot) isDue(call *callRequest, r *response) bool {
-	if r.Status == "" || !slices.Contains(r.header["Connection"], streamHeader) {
+// learn records the response to an attempt, and reports whether the caller must now open a stream.
+func (slot *streamSlot) learn(call *callRequest, r *response) (mustOpen bool) {
+	if r.Status == "" {
 		return false
 	}
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	slot.noteSize(call, r)
-	if len(call.body) > largeBody || r.size > largeBody {
+	if slot.hasLargeResults == nil {
+		slot.hasLargeResults = map[string]bool{}
+	}
+	slot.hasLargeResults[call.path] = r.size > largeBody
+
+	isLarge := len(call.body) > largeBody || r.size > largeBody
+	if isLarge || !slices.Contains(r.header["Connection"], streamHeader) {
 		return false
 	}
-
-	now := time.Now()
-	if now.Sub(slot.offeredAt) >= streamIdleTime {
+	if time.Since(slot.offeredAt) >= streamIdleTime {
 		slot.offers = 0
 	}
 	slot.offers++
-	slot.offeredAt = now
+	slot.offeredAt = time.Now()
 
-	hasStream := slot.isOpening || (slot.current != nil && slot.current.isOpen())
-	if hasStream || slot.offers < streamAfter || now.Before(slot.openAfter) {
+	if slot.current != nil {
+		isOpen, wasWasted := slot.current.state()
+		if isOpen {
+			return false
+		}
+		if wasWasted && slot.wasted < mostWasted {
+			slot.wasted++
+		}
+		slot.current = nil
+	}
+
+	if slot.isOpening || slot.offers < streamAfter<<slot.wasted || time.Now().Before(slot.openAfter) {
 		return false
 	}
 	slot.isOpening = true
@@ -865,9 +875,11 @@ type callStream struct {
 	unanswered []*streamedCall
 	freeIDs    []int
 	waiting    int // calls whose callers have not given up
+	taken      int // calls so far
 	heardAt    time.Time
 	// A retired stream takes no more calls, and is closed once no caller waits.
 	isRetired, isClosed bool
+	hasFailed           bool // the replica or the connection has ended it
 }
 
 // streamedCall is an attempt in a stream.
@@ -884,11 +896,11 @@ type streamedCall struct {
 	isSent, isWaiting bool
 }
 
-// send queues a call, and waits for its response. It returns nil if no replica has run the call, and none will.
-func (s *callStream) send(ctx context.Context, request *callRequest) *response {
+// exchange queues a call, and waits for its response. It reports false if no replica has run or will run this attempt.
+func (s *callStream) exchange(ctx context.Context, request *callRequest) (*response, bool) {
 	call := &streamedCall{callRequest: request, done: make(chan struct{}), isWaiting: true}
 	if ctx.Err() != nil || !s.queue(call) {
-		return nil
+		return nil, false
 	}
 
 	select {
@@ -899,23 +911,22 @@ func (s *callStream) send(ctx context.Context, request *callRequest) *response {
 
 	switch {
 	case call.broken != nil:
-		return &response{Outcome: "unknown", cause: fmt.Errorf("stream to %s: %w", s.url, call.broken)}
+		return &response{Outcome: "unknown", cause: fmt.Errorf("stream to %s: %w", s.url, call.broken)}, true
 	case call.code == 0 || call.code == http.StatusMisdirectedRequest:
-		return nil
+		return nil, false
 	}
-	return parseResponse(s.url, call.code, s.header, call.text)
+	return parseResponse(s.url, call.code, s.header, call.text), true
 }
 
 // queue reports whether the stream has taken a call.
 func (s *callStream) queue(call *streamedCall) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.retireIfIdle()
 	if len(s.freeIDs) == 0 && len(s.unanswered) < streamWindow {
 		s.freeIDs = append(s.freeIDs, len(s.unanswered))
 		s.unanswered = append(s.unanswered, nil)
 	}
-	if s.isRetired || len(s.freeIDs) == 0 {
+	if s.isRetired || s.isIdle() || len(s.freeIDs) == 0 {
 		return false
 	}
 
@@ -923,6 +934,7 @@ func (s *callStream) queue(call *streamedCall) bool {
 	s.freeIDs = s.freeIDs[:len(s.freeIDs)-1]
 	s.unanswered[call.id] = call
 	s.waiting++
+	s.taken++
 	s.unsent = append(s.unsent, call)
 	s.queued.Signal()
 	return true
@@ -979,7 +991,9 @@ func (call *streamedCall) appendTo(text *bytes.Buffer) {
 	if identity == "" {
 		identity = "-"
 	}
-	fmt.Fprintf(text, "%d %s %d %d %s %s\n", call.id, call.path, call.session.id, call.session.sequence, identity, call.body)
+	fmt.Fprintf(text, "%d %s %d %d %s ", call.id, call.path, call.session.id, call.session.sequence, identity)
+	text.Write(call.body)
+	text.WriteByte('\n')
 	call.isSent = true
 }
 
@@ -1039,7 +1053,8 @@ func (s *callStream) readResponses(lines *bufio.Reader) error {
 		if bytes.HasPrefix(line, []byte(`{"end":`)) {
 			return nil
 		}
-		if fields := bytes.SplitN(line, []byte(" "), 4); len(fields) < 4 || !s.deliver(fields[0], fields[1], fields[3]) {
+		fields := bytes.SplitN(line, []byte(" "), 4)
+		if len(fields) < 4 || !s.deliver(fields[0], fields[1], fields[3]) {
 			return fmt.Errorf("invalid line %.100q", line)
 		}
 	}
@@ -1068,6 +1083,7 @@ func (s *callStream) deliver(id, status, body []byte) bool {
 	}
 
 	if code == http.StatusMisdirectedRequest { // the replica has stopped leading
+		s.hasFailed = true
 		s.retire()
 	}
 	return true
@@ -1077,6 +1093,7 @@ func (s *callStream) deliver(id, status, body []byte) bool {
 func (s *callStream) end(broken error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.hasFailed = s.hasFailed || !s.isRetired
 	s.unsent = nil
 	for _, call := range s.unanswered {
 		if call == nil || !call.isWaiting {
@@ -1094,27 +1111,24 @@ func (s *callStream) end(broken error) {
 func (s *callStream) watchIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.retireIfIdle()
-	if !s.isRetired {
+	if s.isRetired || s.isIdle() {
+		s.retire()
+	} else {
 		time.AfterFunc(streamIdleTime-time.Since(s.heardAt), s.watchIdle)
 	}
 }
 
-func (s *callStream) isOpen() bool {
+// state reports whether the stream takes calls, and if not, whether it has fallen idle after only a few.
+func (s *callStream) state() (isOpen, wasWasted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.retireIfIdle()
-	return !s.isRetired
+	return !s.isRetired && !s.isIdle(), !s.hasFailed && s.taken < fewCalls
 }
 
 // The remaining methods need s.mu.
 
-// retireIfIdle does not care whether calls wait: they may be slow, but the connection may also be dead.
-func (s *callStream) retireIfIdle() {
-	if time.Since(s.heardAt) >= streamIdleTime {
-		s.retire()
-	}
-}
+// isIdle does not care whether calls wait: they may be slow, but the connection may also be dead.
+func (s *callStream) isIdle() bool { return time.Since(s.heardAt) >= streamIdleTime }
 
 func (s *callStream) retire() {
 	s.isRetired = true

@@ -137,16 +137,17 @@ func doubled(pause, limit time.Duration) time.Duration {
 // attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
 func (c *Client) attempt(ctx context.Context, to *replica, token string, call *callRequest) *response {
 	via := streamTransport(ctx, &c.http)
-	if r := to.streams.send(ctx, via, call); r != nil {
-		return r
+	if via == nil {
+		return c.post(ctx, to.url, call, call.header(token))
 	}
 
-	header := call.header(token)
-	if via != nil {
+	r, wasStreamed := to.streams.try(ctx, via, call)
+	if !wasStreamed {
+		header := call.header(token)
 		header.Set(streamHeader, "1")
+		r = c.post(ctx, to.url, call, header)
 	}
-	r := c.post(ctx, to.url, call, header)
-	if via != nil && to.streams.isDue(call, r) {
+	if mustOpen := to.streams.learn(call, r); mustOpen {
 		go c.runStream(to, via, token)
 	}
 	return r
@@ -169,7 +170,8 @@ func (c *Client) post(ctx context.Context, base string, call *callRequest, heade
 		GetConn: func(string) { dialing.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v2/json/"+call.path, bytes.NewReader(call.body))
+	address := base + "/v2/json/" + call.path
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(call.body))
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return &response{Outcome: "refused", cause: err}
 	}
@@ -195,7 +197,8 @@ func (c *Client) post(ctx context.Context, base string, call *callRequest, heade
 func parseResponse(base string, code int, header http.Header, text []byte) *response {
 	r := &response{code: code, header: header, size: len(text)}
 	if json.Unmarshal(text, r) != nil || r.Outcome == "" {
-		err := fmt.Errorf("%s does not answer like a replica: %d %s, %.100q", base, code, http.StatusText(code), text)
+		status := fmt.Sprint(code, " ", http.StatusText(code))
+		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", base, status, text)
 		return &response{Outcome: "unknown", code: code, isForeign: true, cause: err}
 	}
 

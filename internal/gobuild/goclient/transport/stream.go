@@ -45,9 +45,11 @@ type callStream struct {
 	unanswered []*streamedCall
 	freeIDs    []int
 	waiting    int // calls whose callers have not given up
+	taken      int // calls so far
 	heardAt    time.Time
 	// A retired stream takes no more calls, and is closed once no caller waits.
 	isRetired, isClosed bool
+	hasFailed           bool // the replica or the connection has ended it
 }
 
 // streamedCall is an attempt in a stream.
@@ -64,11 +66,11 @@ type streamedCall struct {
 	isSent, isWaiting bool
 }
 
-// send queues a call, and waits for its response. It returns nil if no replica has run the call, and none will.
-func (s *callStream) send(ctx context.Context, request *callRequest) *response {
+// exchange queues a call, and waits for its response. It reports false if no replica has run or will run this attempt.
+func (s *callStream) exchange(ctx context.Context, request *callRequest) (*response, bool) {
 	call := &streamedCall{callRequest: request, done: make(chan struct{}), isWaiting: true}
 	if ctx.Err() != nil || !s.queue(call) {
-		return nil
+		return nil, false
 	}
 
 	select {
@@ -79,23 +81,22 @@ func (s *callStream) send(ctx context.Context, request *callRequest) *response {
 
 	switch {
 	case call.broken != nil:
-		return &response{Outcome: "unknown", cause: fmt.Errorf("stream to %s: %w", s.url, call.broken)}
+		return &response{Outcome: "unknown", cause: fmt.Errorf("stream to %s: %w", s.url, call.broken)}, true
 	case call.code == 0 || call.code == http.StatusMisdirectedRequest:
-		return nil
+		return nil, false
 	}
-	return parseResponse(s.url, call.code, s.header, call.text)
+	return parseResponse(s.url, call.code, s.header, call.text), true
 }
 
 // queue reports whether the stream has taken a call.
 func (s *callStream) queue(call *streamedCall) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.retireIfIdle()
 	if len(s.freeIDs) == 0 && len(s.unanswered) < streamWindow {
 		s.freeIDs = append(s.freeIDs, len(s.unanswered))
 		s.unanswered = append(s.unanswered, nil)
 	}
-	if s.isRetired || len(s.freeIDs) == 0 {
+	if s.isRetired || s.isIdle() || len(s.freeIDs) == 0 {
 		return false
 	}
 
@@ -103,6 +104,7 @@ func (s *callStream) queue(call *streamedCall) bool {
 	s.freeIDs = s.freeIDs[:len(s.freeIDs)-1]
 	s.unanswered[call.id] = call
 	s.waiting++
+	s.taken++
 	s.unsent = append(s.unsent, call)
 	s.queued.Signal()
 	return true
@@ -159,7 +161,9 @@ func (call *streamedCall) appendTo(text *bytes.Buffer) {
 	if identity == "" {
 		identity = "-"
 	}
-	fmt.Fprintf(text, "%d %s %d %d %s %s\n", call.id, call.path, call.session.id, call.session.sequence, identity, call.body)
+	fmt.Fprintf(text, "%d %s %d %d %s ", call.id, call.path, call.session.id, call.session.sequence, identity)
+	text.Write(call.body)
+	text.WriteByte('\n')
 	call.isSent = true
 }
 
@@ -219,7 +223,8 @@ func (s *callStream) readResponses(lines *bufio.Reader) error {
 		if bytes.HasPrefix(line, []byte(`{"end":`)) {
 			return nil
 		}
-		if fields := bytes.SplitN(line, []byte(" "), 4); len(fields) < 4 || !s.deliver(fields[0], fields[1], fields[3]) {
+		fields := bytes.SplitN(line, []byte(" "), 4)
+		if len(fields) < 4 || !s.deliver(fields[0], fields[1], fields[3]) {
 			return fmt.Errorf("invalid line %.100q", line)
 		}
 	}
@@ -248,6 +253,7 @@ func (s *callStream) deliver(id, status, body []byte) bool {
 	}
 
 	if code == http.StatusMisdirectedRequest { // the replica has stopped leading
+		s.hasFailed = true
 		s.retire()
 	}
 	return true
@@ -257,6 +263,7 @@ func (s *callStream) deliver(id, status, body []byte) bool {
 func (s *callStream) end(broken error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.hasFailed = s.hasFailed || !s.isRetired
 	s.unsent = nil
 	for _, call := range s.unanswered {
 		if call == nil || !call.isWaiting {
@@ -274,27 +281,24 @@ func (s *callStream) end(broken error) {
 func (s *callStream) watchIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.retireIfIdle()
-	if !s.isRetired {
+	if s.isRetired || s.isIdle() {
+		s.retire()
+	} else {
 		time.AfterFunc(streamIdleTime-time.Since(s.heardAt), s.watchIdle)
 	}
 }
 
-func (s *callStream) isOpen() bool {
+// state reports whether the stream takes calls, and if not, whether it has fallen idle after only a few.
+func (s *callStream) state() (isOpen, wasWasted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.retireIfIdle()
-	return !s.isRetired
+	return !s.isRetired && !s.isIdle(), !s.hasFailed && s.taken < fewCalls
 }
 
 // The remaining methods need s.mu.
 
-// retireIfIdle does not care whether calls wait: they may be slow, but the connection may also be dead.
-func (s *callStream) retireIfIdle() {
-	if time.Since(s.heardAt) >= streamIdleTime {
-		s.retire()
-	}
-}
+// isIdle does not care whether calls wait: they may be slow, but the connection may also be dead.
+func (s *callStream) isIdle() bool { return time.Since(s.heardAt) >= streamIdleTime }
 
 func (s *callStream) retire() {
 	s.isRetired = true

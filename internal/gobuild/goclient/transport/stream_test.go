@@ -92,7 +92,7 @@ func (s *streamingReplica) expectSingle(arg string) {
 // open makes calls until the client opens a stream.
 func (s *streamingReplica) open() *peerStream {
 	s.t.Helper()
-	for i := 0; i < streamAfter && len(s.opened) == 0; i++ {
+	for i := 0; i < 2*streamAfter && len(s.opened) == 0; i++ {
 		s.expectSingle("")
 	}
 	if len(s.opened) == 0 {
@@ -130,7 +130,8 @@ func TestResponsesReachTheirCallsInAnyOrder(t *testing.T) {
 		first := s.read(p)
 		quick := s.start(s.t.Context(), "quick")
 		second := s.read(p)
-		if first.Target != "app/update/Put?errors=names&exact=1" || string(first.Args) != `["slow"]` || first.Session != 1 {
+		const target = "app/update/Put?errors=names&exact=1"
+		if first.Target != target || string(first.Args) != `["slow"]` || first.Session != 1 {
 			t.Errorf("the line is %+v", first)
 		}
 
@@ -148,10 +149,10 @@ func TestEndOfAStream(t *testing.T) {
 		// written is the result of the written call; the other is always sent again at once.
 		written error
 	}{
-		"broken":       {end: func(p *peerStream, _ uint64) { p.outcomes.Close() }, written: ErrUnknown},
-		"invalid line": {end: func(p *peerStream, _ uint64) { fmt.Fprintln(p.outcomes, "<html>") }, written: ErrUnknown},
-		"unknown ID":   {end: func(p *peerStream, _ uint64) { p.answer(200, 200, okBody) }, written: ErrUnknown},
-		"ended":        {end: func(p *peerStream, _ uint64) { fmt.Fprintln(p.outcomes, `{"end":"stopping"}`) }},
+		"broken":     {end: func(p *peerStream, _ uint64) { p.outcomes.Close() }, written: ErrUnknown},
+		"invalid":    {end: func(p *peerStream, _ uint64) { fmt.Fprintln(p.outcomes, "<html>") }, written: ErrUnknown},
+		"unknown ID": {end: func(p *peerStream, _ uint64) { p.answer(200, 200, okBody) }, written: ErrUnknown},
+		"ended":      {end: func(p *peerStream, _ uint64) { fmt.Fprintln(p.outcomes, `{"end":"stopping"}`) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withStreamingReplica(t, func(s *streamingReplica) {
@@ -291,6 +292,26 @@ func TestWhenAStreamIsOpened(t *testing.T) {
 		}
 		if asks := callFor(time.Minute, 100*time.Millisecond); asks != 6 {
 			t.Errorf("got %d requests for a stream, want those after 0, 1, 3, 7, 15 and 31 s", asks)
+		}
+	})
+}
+
+// Each stream uses up a connection.
+func TestShortBurstsStopOpeningStreams(t *testing.T) {
+	withStreamingReplica(t, func(s *streamingReplica) {
+		for range 60 {
+			for range 8 {
+				if len(s.opened) == 0 {
+					s.expectSingle("")
+				}
+			}
+			time.Sleep(time.Second)
+			if len(s.opened) > 0 {
+				<-s.opened
+			}
+		}
+		if asks := s.asks.Load(); asks != 2 {
+			t.Errorf("got %d streams, want those after 4 and after 8 responses", asks)
 		}
 	})
 }

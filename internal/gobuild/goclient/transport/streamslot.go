@@ -21,6 +21,9 @@ const (
 	// calls once it has had no response for that long.
 	streamAfter    = 4
 	streamIdleTime = 250 * time.Millisecond
+	// A stream uses up a connection, which is not worth it for fewer than fewCalls. If it falls idle that soon, the
+	// next one waits for twice as many responses, at most this many times. So short bursts keep their connections.
+	fewCalls, mostWasted = 16, 6
 	// largeBody is the size above which arguments or a response would hold up the other calls of a stream.
 	largeBody = 16 << 10
 	// After a stream has failed to open, the next one waits. The pause doubles each time.
@@ -33,8 +36,8 @@ type simulatedTransport interface {
 	AwaitLockstepCaller()
 }
 
-// streamTransport returns the transport for a call's stream, or nil if the call must be a request of its own: the user's
-// code may expect to see it, or has set a limit for each request.
+// streamTransport returns the transport for a call's stream, or nil if the call must be a request of its own: the
+// user's code may expect to see it, or has set a limit for each request.
 func streamTransport(ctx context.Context, client *http.Client) http.RoundTripper {
 	if client.Timeout != 0 || httptrace.ContextClientTrace(ctx) != nil {
 		return nil
@@ -58,66 +61,70 @@ func streamTransport(ctx context.Context, client *http.Client) http.RoundTripper
 // streamSlot holds the stream to one replica, and decides when to open one. The zero value is ready for use.
 type streamSlot struct {
 	mu        sync.Mutex
-	current   *callStream // the newest that has opened, or nil
+	current   *callStream // the last that has opened, or nil
 	isOpening bool
-	offers    int // in a row, up to the one at offeredAt
+	wasted    int // streams that have fallen idle after few calls
+
+	offers    int // responses in quick succession that have offered a stream
 	offeredAt time.Time
-	openAfter time.Time
-	pause     time.Duration   // that has led to openAfter
-	isLarge   map[string]bool // by path: whether the method's last response was
+
+	openAfter time.Time     // the end of the pause after a stream has failed to open
+	pause     time.Duration // its length
+
+	// hasLargeResults has true for the paths of the methods whose last response was large.
+	hasLargeResults map[string]bool
 }
 
-// send makes an attempt in the stream. It returns nil if the call must go alone; no replica has then run it.
-func (slot *streamSlot) send(ctx context.Context, via http.RoundTripper, call *callRequest) *response {
+// try makes an attempt in the stream. If it reports false, no replica has run that attempt, and the call must go alone.
+func (slot *streamSlot) try(ctx context.Context, via http.RoundTripper, call *callRequest) (*response, bool) {
 	slot.mu.Lock()
-	s, isLarge := slot.current, slot.isLarge[call.path]
+	s, hasLargeResult := slot.current, slot.hasLargeResults[call.path]
 	slot.mu.Unlock()
 
-	isLine := call.body != nil && len(call.body) <= largeBody && bytes.IndexByte(call.body, '\n') < 0
-	if s == nil || s.via != via || isLarge || !isLine {
-		return nil
+	fitsLine := call.body != nil && len(call.body) <= largeBody && bytes.IndexByte(call.body, '\n') < 0
+	if s == nil || s.via != via || hasLargeResult || !fitsLine {
+		return nil, false
 	}
-	r := s.send(ctx, call)
 	if simulated, ok := via.(simulatedTransport); ok {
-		simulated.AwaitLockstepCaller()
+		defer simulated.AwaitLockstepCaller()
 	}
-
-	if r != nil && r.size > largeBody {
-		slot.mu.Lock()
-		defer slot.mu.Unlock()
-		slot.noteSize(call, r)
-	}
-	return r
+	return s.exchange(ctx, call)
 }
 
-func (slot *streamSlot) noteSize(call *callRequest, r *response) {
-	if slot.isLarge == nil {
-		slot.isLarge = map[string]bool{}
-	}
-	slot.isLarge[call.path] = r.size > largeBody
-}
-
-// isDue learns from the response to a single request, and reports whether the caller must now open a stream.
-func (slot *streamSlot) isDue(call *callRequest, r *response) bool {
-	if r.Status == "" || !slices.Contains(r.header["Connection"], streamHeader) {
+// learn records the response to an attempt, and reports whether the caller must now open a stream.
+func (slot *streamSlot) learn(call *callRequest, r *response) (mustOpen bool) {
+	if r.Status == "" {
 		return false
 	}
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	slot.noteSize(call, r)
-	if len(call.body) > largeBody || r.size > largeBody {
+	if slot.hasLargeResults == nil {
+		slot.hasLargeResults = map[string]bool{}
+	}
+	slot.hasLargeResults[call.path] = r.size > largeBody
+
+	isLarge := len(call.body) > largeBody || r.size > largeBody
+	if isLarge || !slices.Contains(r.header["Connection"], streamHeader) {
 		return false
 	}
-
-	now := time.Now()
-	if now.Sub(slot.offeredAt) >= streamIdleTime {
+	if time.Since(slot.offeredAt) >= streamIdleTime {
 		slot.offers = 0
 	}
 	slot.offers++
-	slot.offeredAt = now
+	slot.offeredAt = time.Now()
 
-	hasStream := slot.isOpening || (slot.current != nil && slot.current.isOpen())
-	if hasStream || slot.offers < streamAfter || now.Before(slot.openAfter) {
+	if slot.current != nil {
+		isOpen, wasWasted := slot.current.state()
+		if isOpen {
+			return false
+		}
+		if wasWasted && slot.wasted < mostWasted {
+			slot.wasted++
+		}
+		slot.current = nil
+	}
+
+	if slot.isOpening || slot.offers < streamAfter<<slot.wasted || time.Now().Before(slot.openAfter) {
 		return false
 	}
 	slot.isOpening = true
