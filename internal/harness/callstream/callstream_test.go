@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -162,4 +163,29 @@ func TestAReplicaWithoutStreams(t *testing.T) {
 			t.Errorf("got %v and %v", response, err)
 		}
 	})
+}
+
+// net/http reads a request's body to its end before it closes the connection, and a client that waits sends no more.
+func TestABrokenStreamLosesItsConnection(t *testing.T) {
+	server := httptest.NewServer(SplitFor(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if IsLine(r) {
+			panic(http.ErrAbortHandler)
+		}
+		w.Header().Set("Content-Type", callline.ContentType)
+	})))
+	defer server.Close()
+
+	body, lines := io.Pipe()
+	defer lines.Close()
+	response, err := http.Post(server.URL+callline.Path, "", body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+
+	// The invalid line ends the reading. If net/http finds a Read to abort, it does not read on.
+	fmt.Fprint(lines, "1 a/update/Put 0 0 - []\ninvalid\n")
+	if got, err := io.ReadAll(response.Body); err == nil {
+		t.Errorf("the stream has ended with %q", got)
+	}
 }

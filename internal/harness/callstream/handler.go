@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"sync"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
@@ -31,11 +33,46 @@ func SplitFor(next http.Handler) http.Handler {
 			return
 		}
 
-		_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/1 always supports it
-		w.Header().Set("Connection", "close")                // the body may be left unfinished
-		r.Body = io.NopCloser(r.Body)                        // closing it would wait for its end
+		connection := http.NewResponseController(w)
+		_ = connection.EnableFullDuplex()     // HTTP/1 always supports it
+		w.Header().Set("Connection", "close") // the body may be left unfinished
+		body := &serverBody{from: r.Body, connection: connection}
+		defer body.Close()
+		r.Body = body
 		streams.ServeHTTP(w, r)
 	})
+}
+
+// serverBody is the body of a stream's request. net/http reads on to its end before it breaks the connection, and a
+// client that waits for responses never sends that end. A read deadline prevents that, but net/http clears it if a Read
+// is still under way.
+type serverBody struct {
+	from       io.Reader
+	connection *http.ResponseController
+
+	closing  sync.Once
+	mu       sync.Mutex // held during a Read
+	isClosed bool
+}
+
+func (b *serverBody) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.isClosed {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	return b.from.Read(p)
+}
+
+// Close makes all reads of the connection fail, and waits for a Read that is under way.
+func (b *serverBody) Close() error {
+	b.closing.Do(func() {
+		_ = b.connection.SetReadDeadline(time.Now()) // it fails only if the connection is closed
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.isClosed = true
+	})
+	return nil
 }
 
 // senderTo returns a Sender that calls a handler. A handler that aborts gives no response.

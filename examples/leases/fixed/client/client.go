@@ -541,7 +541,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
 	began := time.Now()
-	to, isScout := c.router.first(c.http.Transport)
+	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
 		if isScout {
@@ -709,15 +709,16 @@ func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error
 
 const (
 	// streamHeader asks whether the client may open a stream. It may if the response's header Connection has this name,
-	// which a proxy does not pass on.
+	// which a proxy does not pass on, and which a connection without keep-alives lacks.
 	streamHeader = "Lockstep-Stream"
 	// A stream is opened after streamAfter such responses, with less than streamIdleTime between them. It takes no more
 	// calls once it has had no response for that long.
 	streamAfter    = 4
 	streamIdleTime = 250 * time.Millisecond
-	// A stream uses up a connection, which is not worth it for fewer than fewCalls. If it falls idle that soon, the
-	// next one waits for twice as many responses, at most this many times. So short bursts keep their connections.
-	fewCalls, mostWasted = 16, 6
+	// A stream uses up a connection, which is not worth it for fewer than fewCalls. Each stream that falls idle that
+	// soon doubles streamAfter for good, at most mostWasted times. So short bursts keep their connections.
+	fewCalls   = 16
+	mostWasted = 6
 	// largeBody is the size above which arguments or a response would hold up the other calls of a stream.
 	largeBody = 16 << 10
 	// After a stream has failed to open, the next one waits. The pause doubles each time.
@@ -818,7 +819,8 @@ func (slot *streamSlot) learn(call *callRequest, r *response) (mustOpen bool) {
 		slot.current = nil
 	}
 
-	if slot.isOpening || slot.offers < streamAfter<<slot.wasted || time.Now().Before(slot.openAfter) {
+	needed := streamAfter << slot.wasted
+	if slot.isOpening || slot.offers < needed || time.Now().Before(slot.openAfter) {
 		return false
 	}
 	slot.isOpening = true
@@ -850,6 +852,12 @@ func (slot *streamSlot) opened(s *callStream) {
 //	ID cancel                                    its caller has given up
 //	ID STATUS CALLED BODY                        the replica's response, which every call gets, in any order
 //	{"end":"REASON"}                             the replica's last line; calls without a response have not run
+//
+// CALLED is for the proxies of tests. A call passes through three goroutines:
+//
+//	its caller's  exchange queues it, and waits
+//	net/http's    Read writes its line
+//	runStream's   readResponses and deliver give it its response, or end wakes it without one
 
 const (
 	streamType        = "text/x-lockstep-calls"
@@ -1089,7 +1097,8 @@ func (s *callStream) deliver(id, status, body []byte) bool {
 	return true
 }
 
-// end closes the stream. Unless broken is nil, the calls that it has sent may have run.
+// end closes the stream. If broken is nil, none of its waiting calls has run, and they go alone. Otherwise those that
+// it has sent get an unknown outcome.
 func (s *callStream) end(broken error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

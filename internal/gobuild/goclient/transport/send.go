@@ -74,7 +74,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 	var deniers []*replica // since the last response that was no denial
 	timeout := firstTimeout
 	began := time.Now()
-	to, isScout := c.router.first(c.http.Transport)
+	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
 		limit := timeout
 		if isScout {

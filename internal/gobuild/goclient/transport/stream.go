@@ -20,6 +20,12 @@ import (
 //	ID cancel                                    its caller has given up
 //	ID STATUS CALLED BODY                        the replica's response, which every call gets, in any order
 //	{"end":"REASON"}                             the replica's last line; calls without a response have not run
+//
+// CALLED is for the proxies of tests. A call passes through three goroutines:
+//
+//	its caller's  exchange queues it, and waits
+//	net/http's    Read writes its line
+//	runStream's   readResponses and deliver give it its response, or end wakes it without one
 
 const (
 	streamType        = "text/x-lockstep-calls"
@@ -259,7 +265,8 @@ func (s *callStream) deliver(id, status, body []byte) bool {
 	return true
 }
 
-// end closes the stream. Unless broken is nil, the calls that it has sent may have run.
+// end closes the stream. If broken is nil, none of its waiting calls has run, and they go alone. Otherwise those that
+// it has sent get an unknown outcome.
 func (s *callStream) end(broken error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,15 +15,16 @@ import (
 
 const (
 	// streamHeader asks whether the client may open a stream. It may if the response's header Connection has this name,
-	// which a proxy does not pass on.
+	// which a proxy does not pass on, and which a connection without keep-alives lacks.
 	streamHeader = "Lockstep-Stream"
 	// A stream is opened after streamAfter such responses, with less than streamIdleTime between them. It takes no more
 	// calls once it has had no response for that long.
 	streamAfter    = 4
 	streamIdleTime = 250 * time.Millisecond
-	// A stream uses up a connection, which is not worth it for fewer than fewCalls. If it falls idle that soon, the
-	// next one waits for twice as many responses, at most this many times. So short bursts keep their connections.
-	fewCalls, mostWasted = 16, 6
+	// A stream uses up a connection, which is not worth it for fewer than fewCalls. Each stream that falls idle that
+	// soon doubles streamAfter for good, at most mostWasted times. So short bursts keep their connections.
+	fewCalls   = 16
+	mostWasted = 6
 	// largeBody is the size above which arguments or a response would hold up the other calls of a stream.
 	largeBody = 16 << 10
 	// After a stream has failed to open, the next one waits. The pause doubles each time.
@@ -124,7 +125,8 @@ func (slot *streamSlot) learn(call *callRequest, r *response) (mustOpen bool) {
 		slot.current = nil
 	}
 
-	if slot.isOpening || slot.offers < streamAfter<<slot.wasted || time.Now().Before(slot.openAfter) {
+	needed := streamAfter << slot.wasted
+	if slot.isOpening || slot.offers < needed || time.Now().Before(slot.openAfter) {
 		return false
 	}
 	slot.isOpening = true
