@@ -185,7 +185,7 @@ func TestABrokenStreamLosesItsConnection(t *testing.T) {
 
 	// The invalid line ends the reading. If net/http finds a Read to abort, it does not read on.
 	fmt.Fprint(lines, "1 a/update/Put 0 0 - []\ninvalid\n")
-	if got, err := io.ReadAll(response.Body); err == nil {
+	if got, err := io.ReadAll(response.Body); err == nil || len(got) > 0 {
 		t.Errorf("the stream has ended with %q", got)
 	}
 }

@@ -19,8 +19,8 @@ import (
 const (
 	// openTimeout is how long a generated client waits for a stream to open.
 	openTimeout = time.Second
-	// idleTimeout retires a stream after its last line. A Joiner does not see the client's stream end, and a late line
-	// may still come after that.
+	// idleTimeout retires a stream without calls. A Joiner does not see the client's stream end, and a late line may
+	// still come after that.
 	idleTimeout = 10 * time.Second
 )
 
@@ -146,7 +146,7 @@ func (j *Joiner) queue(s *joined, call *callline.Call) <-chan callline.Outcome {
 	if len(s.waiting) >= callline.Window || !s.lines.Offer(call.Append(nil)) {
 		return nil
 	}
-	s.idle.Reset(idleTimeout)
+	s.idle.Stop()
 	s.waiting[call.ID] = make(chan callline.Outcome, 1)
 	return s.waiting[call.ID]
 }
@@ -195,6 +195,9 @@ func (j *Joiner) deliver(s *joined, outcome callline.Outcome) {
 	if done := s.waiting[outcome.ID]; done != nil {
 		done <- outcome
 		delete(s.waiting, outcome.ID)
+	}
+	if len(s.waiting) == 0 {
+		s.idle.Reset(idleTimeout)
 	}
 }
 

@@ -130,7 +130,7 @@ func (s *splitter) readLines(body io.Reader) {
 	}
 
 	calls.Wait()
-	if invalid != nil {
+	if invalid != nil && s.ctx.Err() == nil { // after a break, calls without an outcome may have run
 		line, _ := json.Marshal(map[string]string{"end": invalid.Error()}) // strings can be encoded
 		s.outcomes <- append(line, '\n')
 	}

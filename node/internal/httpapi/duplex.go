@@ -39,6 +39,8 @@ func newDuplex(ctx context.Context, w http.ResponseWriter, r *http.Request) *dup
 	return d
 }
 
+var errIdle = fmt.Errorf("no byte came for %v", wire.IdleTimeout)
+
 // Read reads from the request's body. It fails if no data arrives within wire.IdleTimeout.
 func (d *duplex) Read(p []byte) (int, error) {
 	d.mu.Lock()
@@ -51,7 +53,7 @@ func (d *duplex) Read(p []byte) (int, error) {
 	case d.ctx.Err() != nil:
 		return 0, wire.ErrStopping
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return n, fmt.Errorf("no byte came for %v", wire.IdleTimeout)
+		return n, errIdle
 	}
 	return n, err
 }

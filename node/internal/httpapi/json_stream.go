@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -18,14 +19,15 @@ import (
 const maxTargets = 64 << 10
 
 // callStream is one request to /v2/json/stream on the leader. Each line gets the checks and the response of a single
-// request. Unlike messages, calls have no order, and each has a worker of its own. So a call waits for another only
-// where single requests would.
+// request. Unlike messages, calls have no order, and each has a worker of its own. So the stream makes none wait for a
+// slow one, unless callline.Window are running.
 type callStream struct {
 	streamBase
-	// calls is the parent of the calls' contexts. It also ends if the client disconnects after its last line.
-	calls   context.Context
-	running callline.Running
-	window  chan struct{} // semaphore for the calls that workers have
+	// calls is the parent of the calls' contexts. watchClient makes it end when the request's connection is closed.
+	calls       context.Context
+	watchClient func()
+	running     callline.Running
+	window      chan struct{} // semaphore for the calls that workers have
 
 	// targets caches parsed targets, whose texts have targetBytes. Only the reader uses them.
 	targets     map[string]*callTarget
@@ -53,9 +55,13 @@ type streamedCall struct {
 func (s *Server) streamCalls(w http.ResponseWriter, r *http.Request) {
 	s.serveStream(w, r, func(base streamBase) lineTaker {
 		calls, cancel := context.WithCancel(base.ctx)
-		context.AfterFunc(r.Context(), cancel)
-		return &callStream{streamBase: base, calls: calls, window: make(chan struct{}, callline.Window),
-			targets: map[string]*callTarget{}}
+		return &callStream{
+			streamBase:  base,
+			calls:       calls,
+			watchClient: func() { context.AfterFunc(r.Context(), cancel) },
+			window:      make(chan struct{}, callline.Window),
+			targets:     map[string]*callTarget{},
+		}
 	})
 }
 
@@ -69,6 +75,12 @@ func (st *callStream) takeAll(client io.Reader) error {
 		if err := st.take(&streamedCall{Call: line}); err != nil {
 			return err
 		}
+	}
+
+	// A follower that has lost its client may end the body before it disconnects. After a read has timed out, the
+	// request's context says nothing about the client.
+	if !errors.Is(lines.Err(), errIdle) {
+		st.watchClient()
 	}
 	return lines.Err()
 }

@@ -160,14 +160,19 @@ func TestTheCallsOfAClientThatHasLeftAreCanceled(t *testing.T) {
 	n := &stuckNode{fakeReplica: fakeReplica{f}, stuck: make(chan context.Context)}
 	leader.backend = n
 	leader.cfg.RequestTimeout = time.Hour
-	for _, s := range []*Server{leader, serve(t, &fakeNode{id: "n2", leader: "n1", peers: f.peers})} {
-		client, err := net.Dial("tcp", s.Addr())
+	follower := serve(t, &fakeNode{id: "n2", leader: "n1", peers: f.peers})
+
+	const head = "POST " + callline.Path + " HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
+	const line = "1 app/update/Put 0 0 - \"stuck\"\n"
+	for _, tc := range []struct {
+		to        *Server
+		lastChunk string
+	}{{to: leader}, {to: leader, lastChunk: "0\r\n\r\n"}, {to: follower}} {
+		client, err := net.Dial("tcp", tc.to.Addr())
 		if err != nil {
 			t.Fatal(err)
 		}
-		const line = "1 app/update/Put 0 0 - \"stuck\"\n"
-		fmt.Fprintf(client, "POST %s HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n",
-			callline.Path, len(line), line)
+		fmt.Fprintf(client, "%s%x\r\n%s\r\n%s", head, len(line), line, tc.lastChunk)
 
 		call := <-n.stuck
 		client.Close()

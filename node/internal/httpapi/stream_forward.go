@@ -38,7 +38,7 @@ func (s *Server) forwardStream(ctx context.Context, w http.ResponseWriter, r *ht
 	sender.Go(func() {
 		_, err := io.Copy(lines, client)
 		stopped <- err
-		if isDisconnection(err) {
+		if isDisconnection(err) && callline.IsStream(r) {
 			done() // so that the leader drops the client's calls
 		}
 		_ = lines.Close()
