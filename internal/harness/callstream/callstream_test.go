@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
@@ -113,6 +114,7 @@ func (c *chain) expect(line, want string) {
 func TestLinesReachTheReplicaInOneStream(t *testing.T) {
 	withChain(t, func(c *chain) {
 		c.send("1 a/query/Get 0 0 - wait")
+		time.Sleep(2 * idleTimeout) // a stream with a waiting call is not idle
 		const call = `a%2Fb/update/Put?exact=1 3 4 c0 ["a b"]`
 		c.expect("7 "+call, "7 200 true "+call)
 		c.expect("7 a/query/Get 0 0 - ", "7 200 true a/query/Get 0 0 - ")

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -155,6 +156,9 @@ func (n *stuckNode) QueryLinearized(ctx context.Context, q fsm.Query) (wire.Answ
 	return echo(codec.JSONReply{Text: []byte("1")}.Append(nil)), nil
 }
 
+// chunkedHead follows the path in the head of a request.
+const chunkedHead = " HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
+
 func TestTheCallsOfAClientThatHasLeftAreCanceled(t *testing.T) {
 	f, leader := serveGo(t, nil, 0)
 	n := &stuckNode{fakeReplica: fakeReplica{f}, stuck: make(chan context.Context)}
@@ -162,7 +166,6 @@ func TestTheCallsOfAClientThatHasLeftAreCanceled(t *testing.T) {
 	leader.cfg.RequestTimeout = time.Hour
 	follower := serve(t, &fakeNode{id: "n2", leader: "n1", peers: f.peers})
 
-	const head = "POST " + callline.Path + " HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
 	const line = "1 app/update/Put 0 0 - \"stuck\"\n"
 	for _, tc := range []struct {
 		to        *Server
@@ -172,11 +175,40 @@ func TestTheCallsOfAClientThatHasLeftAreCanceled(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		fmt.Fprintf(client, "%s%x\r\n%s\r\n%s", head, len(line), line, tc.lastChunk)
+		fmt.Fprintf(client, "POST %s%s%x\r\n%s\r\n%s", callline.Path, chunkedHead, len(line), line, tc.lastChunk)
 
 		call := <-n.stuck
 		client.Close()
 		<-call.Done()
+	}
+}
+
+// A client that half-closes its connection without the last chunk still reads.
+func TestAFollowerAnswersTheMessagesOfAnUnfinishedBody(t *testing.T) {
+	f := &fakeNode{id: "n1", leader: "n1"}
+	serve(t, f)
+	client, err := net.Dial("tcp", serve(t, &fakeNode{id: "n2", leader: "n1", peers: f.peers}).Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+
+	const line = `{"canister":"kv","method":"put"}` + "\n"
+	fmt.Fprintf(client, "POST %s%s%x\r\n%s\r\n", wire.StreamPath, chunkedHead, len(line), line)
+	_ = client.(*net.TCPConn).CloseWrite()
+	if got, _ := io.ReadAll(client); !strings.Contains(string(got), `"replied"`) {
+		t.Errorf("got %q", got)
+	}
+}
+
+// net/http cancels a request whose read has timed out, though its client is still there.
+func TestAnIdleStreamKeepsItsCalls(t *testing.T) {
+	for end, want := range map[error]bool{errIdle: false, io.EOF: true} {
+		isWatched := false
+		st := &callStream{watchClient: func() { isWatched = true }}
+		if _ = st.takeAll(iotest.ErrReader(end)); isWatched != want {
+			t.Errorf("after %v, the calls end with the request: %v", end, isWatched)
+		}
 	}
 }
 
