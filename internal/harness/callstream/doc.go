@@ -14,5 +14,6 @@
 //
 // # Goroutines
 //
-// Split has one for each stream and each unanswered line, and a Joiner one for each stream. They end with the stream.
+// Split has two for each stream, and one for each unanswered line. They end with the stream. A Joiner has one for each
+// stream to a replica, which it closes after 10 s without calls.
 package callstream
