@@ -52,6 +52,11 @@ func (s *streamingReplica) RoundTrip(r *http.Request) (*http.Response, error) {
 		return w.Result(), nil
 	}
 
+	// While the client is being closed, calls that leave their stream can still ask for another.
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
+
 	s.asks.Add(1)
 	if s.refusals.Add(-1) >= 0 {
 		w.WriteHeader(http.StatusNotFound)
