@@ -17,7 +17,8 @@ const maxWait = time.Minute
 var watchdog = time.AfterFunc(maxWait, reportBlocked)
 
 func reportBlocked() {
-	trap("blocked: waited for over a minute" + places(true) + ": no other message runs until this one ends")
+	trap("blocked: it would wait for ever, or for over a minute" + places(true) + ": no other message runs until this " +
+		"one ends. To wait for a change, let the client watch a query")
 }
 
 func init() {
@@ -29,7 +30,7 @@ func init() {
 func run(handler func()) {
 	defer trapPanic()
 	holdBackWorker()
-	watchdog.Reset(maxWait)
+	watchdog.Reset(maxWait) // see codec.OwnClockReads
 	handler()
 	watchdog.Stop()
 }

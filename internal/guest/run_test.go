@@ -70,8 +70,9 @@ func TestBlockedMessageTraps(t *testing.T) {
 		defer close(delivery)
 		r.install(method(func() { awaitDelivery(delivery) }, ""))
 
-		r.expect(r.query(0, ""), "trap: blocked: waited for over a minute, at shop.go:30 in guest.awaitDelivery: "+
-			"no other message runs until this one ends")
+		r.expect(r.query(0, ""), "trap: blocked: it would wait for ever, or for over a minute, at shop.go:30 in "+
+			"guest.awaitDelivery: no other message runs until this one ends. To wait for a change, let the client "+
+			"watch a query")
 	})
 }
 
