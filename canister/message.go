@@ -61,6 +61,8 @@ type Outcome struct {
 	Fuel       uint64 // the fuel used
 	// Ahead is by how many nanoseconds earlier sleeps had set the canister's clock ahead of Env.Time at the start.
 	Ahead int64
+	// ClockReads is systemapi.Host.ClockReads at the end of Query or QueryLive. It is 0 for other executions.
+	ClockReads int
 
 	Calls    []Call  // outgoing calls, in order; none unless the changes are kept
 	Timer    *uint64 // the global timer's new due time in nanoseconds since 1970, 0 for never; nil if not set

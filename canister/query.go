@@ -22,8 +22,15 @@ func (c *Canister) Query(env Env, s State, msg Message) (Outcome, error) {
 	if kind != program.Query {
 		return methodNotFound("query", msg.Method), nil
 	}
-	x := systemapi.Execution{Env: env, Occasion: systemapi.InQuery, Arg: msg.Arg, Fuel: c.config.Limits.Fuel}
-	return c.onState(env.Canister, s, func(in *instance) (Outcome, error) { return in.run(target{export: export}, x) })
+	return c.onState(env.Canister, s, func(in *instance) (Outcome, error) { return in.runQuery(export, env, msg.Arg) })
+}
+
+// runQuery runs the query method with the given export. The caller must roll the instance back.
+func (in *instance) runQuery(export string, env Env, arg []byte) (Outcome, error) {
+	x := systemapi.Execution{Env: env, Occasion: systemapi.InQuery, Arg: arg, Fuel: in.config.Limits.Fuel}
+	out, err := in.run(target{export: export}, x)
+	out.ClockReads = in.host.ClockReads()
+	return out, err
 }
 
 // Inspect runs canister_inspect_message for an update, as a query on state s. Outcome.Accepted holds the decision. A

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -59,8 +58,7 @@ func (c *Canister) QueryLive(env Env, msg Message) (Outcome, error) {
 	var out Outcome
 	err := c.live.beginKind(c.State(), Input{Method: msg.Method}.kind())
 	if err == nil {
-		x := systemapi.Execution{Env: env, Occasion: systemapi.InQuery, Arg: msg.Arg, Fuel: c.config.Limits.Fuel}
-		out, err = c.live.run(target{export: export}, x)
+		out, err = c.live.runQuery(export, env, msg.Arg)
 	}
 	if err == nil {
 		err = c.rollback()

@@ -30,8 +30,7 @@ type compositeQuery struct {
 
 // runQuery runs a query of a canister, composite or not.
 func (m *Machine) runQuery(p *published, c *canisterRecord, q Query) (canister.Outcome, error) {
-	env := c.env(&p.state, callerOf(q.Caller))
-	env.Log = m.logOf(c.ID)
+	env := m.queryEnv(&p.state, c, &q)
 	if q.FromPage {
 		env.Controllers = withoutAnonymous(env.Controllers)
 	}

@@ -189,13 +189,23 @@ func (e *Explorer) Canisters(to []ExploredCanister) []ExploredCanister {
 // Query runs a query on the current state. If maxFuel is not 0, it lowers the canister's fuel limit. Query returns
 // ErrMaxFuel if the query runs out of fuel under such a lowered limit.
 func (e *Explorer) Query(q Query, maxFuel uint64) (Result, error) {
+	r, err := e.query(q, maxFuel)
+	return r.Result, err
+}
+
+// Read is like Machine.Query on the current state. The result has no index and no root.
+func (e *Explorer) Read(q Query) (QueryResult, error) { return e.query(q, 0) }
+
+func (e *Explorer) query(q Query, maxFuel uint64) (QueryResult, error) {
 	s := &e.m.state
 	c := s.canister(e.m.names[q.Canister])
 	if c == nil || c.empty() || c.Life != Running {
-		return Result{Status: StatusRefused, Text: frozen.Sprintf("canister %q is not running", q.Canister)}, nil
+		refusal := Result{Status: StatusRefused, Text: frozen.Sprintf("canister %q is not running", q.Canister)}
+		return QueryResult{Result: refusal, Time: s.Time}, nil
 	}
-	env := c.env(s, callerOf(q.Caller))
-	env.Log, env.MaxFuel = e.m.logOf(c.ID), maxFuel
+
+	env := e.m.queryEnv(s, c, &q)
+	env.MaxFuel = maxFuel
 	message := canister.Message{Method: q.Method, Arg: q.Arg}
 	var outcome canister.Outcome
 	var err error
@@ -205,12 +215,13 @@ func (e *Explorer) Query(q Query, maxFuel uint64) (Result, error) {
 		outcome, err = c.live.QueryLive(env, message)
 	}
 	if err != nil {
-		return Result{}, fmt.Errorf("query %s of canister %s: %w", q.Method, q.Canister, err)
+		return QueryResult{}, fmt.Errorf("query %s of canister %s: %w", q.Method, q.Canister, err)
 	}
+
 	if outcome.Status == canister.OutOfFuel && maxFuel != 0 && maxFuel < c.Limits.Fuel {
-		return Result{}, ErrMaxFuel
+		return QueryResult{}, ErrMaxFuel
 	}
-	return resultOf(outcome, s.Round), nil
+	return QueryResult{Result: resultOf(outcome, s.Round), Time: s.Time, WantsRecentTime: c.wantsRecentTime(&outcome)}, nil
 }
 
 // Inspect is like Machine.Inspect on the current state, and also returns the fuel used. maxFuel is as in Query.

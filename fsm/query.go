@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
@@ -19,6 +21,11 @@ type Query struct {
 	// FromPage reports that a web page sent the query. As with MessageExtra.FromPage, the canister then does not see
 	// the anonymous principal as a controller.
 	FromPage bool
+	// Forecast is the time that the query sees, if it is later than the state's. No round has had that time, so the
+	// answer must not reach a client.
+	Forecast int64
+	// Quiet drops what the query prints, and the reports of its trap and of its fuel.
+	Quiet bool
 }
 
 // QueryResult is the outcome of a query with the state that it read.
@@ -29,8 +36,8 @@ type QueryResult struct {
 	// Time is that state's time.
 	Time int64
 	Root pagetrie.Hash
-	// WantsRecentTime is set if the canister is a built Go package. A leader repeats a linearizable query of such a
-	// canister after a new round if Time is old.
+	// WantsRecentTime is set if the canister is a built Go package, and the answer may depend on Time. A leader repeats
+	// such a linearizable query after a new round if Time is old.
 	WantsRecentTime bool
 }
 
@@ -80,10 +87,64 @@ func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 	if err != nil {
 		return QueryResult{}, fmt.Errorf("query %s of canister %s at round %d: %w", q.Method, q.Canister, p.state.Round, err)
 	}
-	m.reportHeavy(site{canister: q.Canister, method: q.Method}, &outcome)
-	_, out.WantsRecentTime = record.live.Module().Program.Sections[program.PublicSection+program.GoMetadata]
+	if !q.Quiet {
+		m.reportHeavy(site{canister: q.Canister, method: q.Method}, &outcome)
+	}
+	out.WantsRecentTime = record.wantsRecentTime(&outcome)
 	out.Result = resultOf(outcome, p.state.Round)
 	return out, nil
+}
+
+// queryEnv returns the environment for a query of canister c in state s.
+func (m *Machine) queryEnv(s *State, c *canisterRecord, q *Query) canister.Env {
+	env := c.env(s, callerOf(q.Caller))
+	env.Time = max(env.Time, q.Forecast)
+	if !q.Quiet {
+		env.Log = m.logOf(c.ID)
+	}
+	return env
+}
+
+// wantsRecentTime returns QueryResult.WantsRecentTime for the outcome of a query of c.
+//
+// Go's runtime reads the same clocks as the program, so this errs towards true. It is always true for a module that does
+// not declare its own reads: a wrong guess would keep an expired lease for ever.
+func (c *canisterRecord) wantsRecentTime(o *canister.Outcome) bool {
+	sections := c.live.Module().Program.Sections
+	if _, isGo := sections[program.PublicSection+program.GoMetadata]; !isGo {
+		return false
+	}
+	declared, found := sections[codec.ClockReadsSection]
+	if !found {
+		return true
+	}
+	own, err := strconv.Atoi(string(declared))
+	return err != nil || o.ClockReads != own
+}
+
+// Head describes the newest published state, and one of its canisters.
+type Head struct {
+	Attestation
+	Index uint64
+	Time  int64
+	// Canister is the canister's hash, or zero if there is no such canister.
+	Canister pagetrie.Hash
+}
+
+// Head returns the newest state's place in the log, and the hash of the named canister. It is zero after Close.
+func (m *Machine) Head(name string) Head {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	p := m.current
+	if p == nil {
+		return Head{}
+	}
+
+	h := Head{Attestation: Attestation{Round: p.state.Round, Root: p.root}, Index: p.index, Time: p.state.Time}
+	if c := p.state.canisterNamed(name); c != nil {
+		h.Canister = c.hash
+	}
+	return h
 }
 
 // Interface returns a canister's Candid interface, or "" if it has none. It reads the module's candid:service metadata,

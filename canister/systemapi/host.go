@@ -50,6 +50,7 @@ type Host struct {
 	certified []byte // the data certificate; nil until it is first needed
 
 	cyclesSent Cycles // total cycles attached to effects.Calls
+	clockReads int
 }
 
 // Machine is the interface through which host functions access the running instance.
@@ -92,6 +93,10 @@ func (h *Host) Start(x Execution, certified []byte) {
 
 // Effects returns the side effects of the execution so far.
 func (h *Host) Effects() Effects { return h.effects }
+
+// ClockReads returns how often the execution has read a clock so far. The first use of random numbers counts as a read,
+// since they too differ from round to round.
+func (h *Host) ClockReads() int { return h.clockReads }
 
 // Stopped returns the error with which a host function stopped the execution: a Trap or a host failure.
 func (h *Host) Stopped() error { return h.stopped }
@@ -213,11 +218,15 @@ func (h *Host) print(text string) {
 }
 
 // now returns the canister's clock: the round's time, unless a wait has advanced it further. It never goes back.
-func (h *Host) now() int64 { return max(h.x.Env.Time, h.machine.Clock()) }
+func (h *Host) now() int64 {
+	h.clockReads++
+	return max(h.x.Env.Time, h.machine.Clock())
+}
 
 // rand returns the execution's source of randomness.
 func (h *Host) rand() *rand.ChaCha8 {
 	if h.random == nil {
+		h.clockReads++
 		e := &h.x.Env
 		b := []byte("lockstep/random/2\n")
 		for _, v := range []uint64{e.Canister, e.Round, e.Message, uint64(h.x.Occasion), uint64(h.x.Step)} {

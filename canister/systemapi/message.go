@@ -131,7 +131,10 @@ func (h *Host) inReplicatedExecution([]uint64) (uint64, error) {
 	return 1, nil
 }
 
-func (h *Host) time([]uint64) (uint64, error) { return uint64(h.x.Env.Time), nil }
+func (h *Host) time([]uint64) (uint64, error) {
+	h.clockReads++
+	return uint64(h.x.Env.Time), nil
+}
 
 // globalTimerSet sets the timer and returns its previous value.
 func (h *Host) globalTimerSet(a []uint64) (uint64, error) {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"os"
 	"path/filepath"
 	"strings"
@@ -134,6 +135,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn))
 	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
 	wasm = appendSection(wasm, metadata.SourceSection, identity.Encode())
+	if s.settings.isSupported() {
+		wasm = appendSection(wasm, codec.ClockReadsSection, codec.OwnClockReads)
+	}
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}
