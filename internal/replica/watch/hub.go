@@ -1,0 +1,125 @@
+package watch
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// MaxAge is how old the time may be for which a linearizable answer of a Go package holds. The state's time advances
+// only with rounds, so in an idle cluster a lease would otherwise never expire.
+const MaxAge = 250 * time.Millisecond
+
+var (
+	errDeposed = errors.New("this node has stopped leading; try again")
+	errClosed  = errors.New("this node is stopping; try again")
+)
+
+// Source is the replica behind a Hub. Its methods are called concurrently. Only Query and WaitIndex may block.
+type Source interface {
+	// Query, Head and WaitIndex are those of fsm.Machine.
+	Query(fsm.Query) (fsm.QueryResult, error)
+	Head(canister string) fsm.Head
+	WaitIndex(ctx context.Context, index uint64) error
+	// RoundTime returns the time that a new round would get, and Advance asks for one.
+	RoundTime() time.Time
+	Advance()
+	IsLeader() bool
+}
+
+// Poll is one request of a watch.
+type Poll struct {
+	// Query needs only the canister, the method and the argument.
+	Query fsm.Query
+	// Seen is the token of the answer that the client has, or "".
+	Seen string
+	// Wait bounds the wait for another answer.
+	Wait time.Duration
+	// Observer may be nil. Title is for its reports: the program and the method, as the client has spelled them.
+	Observer Observer
+	Title    string
+}
+
+// Observer lets a test judge a hub.
+type Observer interface {
+	// Begin is called before the hub sees a poll, and end with its outcome before the client does.
+	Begin(Source, Poll) (end func(Answer, error))
+}
+
+// Answer is the outcome of a poll. If Token is Poll.Seen, it has no result.
+type Answer struct {
+	fsm.QueryResult
+	Token string
+}
+
+// AnswerOf adds the token to a query's result.
+func AnswerOf(r fsm.QueryResult) Answer {
+	h := sha256.New()
+	fmt.Fprintf(h, "%d %d %s", r.Status, len(r.Text), r.Text)
+	h.Write(r.Reply)
+	return Answer{QueryResult: r, Token: base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])}
+}
+
+// Hub holds the watches of one replica. It is safe for concurrent use.
+type Hub struct {
+	source Source
+	// ownRuns is a semaphore for the queries that polls run themselves.
+	ownRuns chan struct{}
+
+	// mu guards the fields below, the table and its entries.
+	mu       sync.Mutex
+	isClosed bool
+	// table is nil without entries. It is atomic so that an update need not lock mu then.
+	table atomic.Pointer[table]
+}
+
+// New returns a hub without watches.
+func New(s Source) *Hub {
+	return &Hub{source: s, ownRuns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+}
+
+// Close makes all polls fail, now and later. It does not wait for a query that is running.
+func (h *Hub) Close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.isClosed = true
+	if t := h.table.Load(); t != nil {
+		t.end(errClosed)
+	}
+}
+
+// Await returns the query's answer as soon as its token is not p.Seen, or else that token after p.Wait. It fails if the
+// replica stops leading.
+func (h *Hub) Await(ctx context.Context, p Poll) (a Answer, err error) {
+	if p.Observer != nil {
+		end := p.Observer.Begin(h.source, p)
+		defer func() { end(a, err) }()
+	}
+
+	w, err := h.join(p)
+	if err != nil {
+		return Answer{}, err
+	}
+	defer w.leave()
+	return w.await(ctx)
+}
+
+func (h *Hub) join(p Poll) (*waiter, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.isClosed {
+		return nil, errClosed
+	}
+	if h.table.Load() == nil {
+		h.table.Store(startTable(h))
+	}
+	return newWaiter(h.table.Load(), p), nil
+}

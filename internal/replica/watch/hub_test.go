@@ -1,0 +1,316 @@
+package watch
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+func (l *leader) expect(c *client, want ...string) {
+	l.t.Helper()
+	if got, _ := c.state(); !slices.Equal(got, want) {
+		l.t.Errorf("got the answers %q, want %q", got, want)
+	}
+}
+
+func TestEqualWatchesShareTheirRuns(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		l.put("a", record{value: "1"})
+		first, second := l.watch("a"), l.watch("a")
+		l.put("a", record{value: "2"})
+		l.expect(first, "1", "2")
+		l.expect(second, "1", "2")
+		if runs := l.takeRuns()["a"]; runs != 2 || l.loudRuns != 1 {
+			t.Errorf("%d runs, of which %d may print; want 2 and 1", runs, l.loudRuns)
+		}
+
+		// An equal answer is none.
+		l.put("a", record{value: "2"})
+		l.expect(first, "1", "2")
+	})
+}
+
+func TestAnUnchangedCanisterCostsNoRun(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		l.watch("a")
+		l.takeRuns()
+		for range 60 {
+			l.round(nil)
+			time.Sleep(time.Second)
+		}
+
+		// A new watch gets the cached answer, with the newest round.
+		a, err := l.poll("a", "", usualWait)
+		if runs := l.takeRuns()["a"]; err != nil || runs != 0 || a.Round != l.head.Round || a.Index != l.head.Index {
+			t.Errorf("%v; %d runs; round %d of %d", err, runs, a.Round, l.head.Round)
+		}
+	})
+}
+
+func TestTimeCausesARoundOnlyIfItChangesTheAnswer(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		until := time.Now().Add(time.Minute)
+		l.put("lease", record{value: "ann", until: until})
+		c, before := l.watch("lease"), l.Head("").Round
+		time.Sleep(time.Hour)
+
+		l.expect(c, "ann", "")
+		_, seenAt := c.state()
+		if late, rounds := seenAt.Sub(until), l.Head("").Round-before; late > MaxAge+2*tick || rounds != 1 {
+			t.Errorf("the expiry was seen %v late, with %d rounds", late, rounds)
+		}
+	})
+}
+
+func TestAForecastNeverReachesAClient(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		l.put("lease", record{value: "ann", until: time.Now().Add(time.Second)})
+		old := l.watch("lease")
+		l.locked(func() { l.stalled = true })
+		time.Sleep(2 * time.Second)
+
+		// Nor does the expired lease, for a new watch.
+		fresh := l.watch("lease")
+		time.Sleep(10 * time.Second)
+		l.expect(old, "ann")
+		l.expect(fresh)
+
+		l.locked(func() { l.stalled = false })
+		time.Sleep(time.Second)
+		l.expect(old, "ann", "")
+		l.expect(fresh, "")
+	})
+}
+
+func TestAShortPollIsAQuery(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		// The lane is deep in debt after the first change.
+		l.put("a", record{value: "1", fuel: 4e10})
+		c := l.watch("a")
+		l.put("a", record{value: "2", fuel: 4e10})
+		seen, _ := l.poll("a", "", usualWait)
+		time.Sleep(time.Millisecond)
+		l.put("b", record{})
+		time.Sleep(time.Millisecond)
+		l.put("a", record{value: "3", fuel: 4e10})
+		l.expect(c, "1", "2")
+
+		if a, err := l.poll("a", seen.Token, time.Nanosecond); err != nil || string(a.Reply) != "3" {
+			t.Errorf("got %q, %v", a.Reply, err)
+		}
+	})
+}
+
+func TestLanesKeepToTheirShare(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		const cheap, costly = cheapFuel, 100 * cheapFuel
+		var last *client
+		for i := range 200 {
+			l.put(fmt.Sprint("cheap", i), record{fuel: cheap})
+			l.put(fmt.Sprint("costly", i), record{fuel: costly})
+			last = l.watch(fmt.Sprint("cheap", i))
+			l.watch(fmt.Sprint("costly", i))
+		}
+		l.takeRuns()
+
+		const length = 20 * time.Second
+		for range length / (2 * time.Millisecond) {
+			l.put("other", record{})
+			time.Sleep(2 * time.Millisecond)
+		}
+		work := map[uint64]time.Duration{}
+		for arg, runs := range l.takeRuns() {
+			work[l.records[arg].fuel] += time.Duration(runs) * CostOf(0, l.records[arg].fuel)
+		}
+		for _, fuel := range []uint64{cheap, costly} {
+			if share := length / laneShare; work[fuel] > share+2*laneBurst || work[fuel] < share*9/10 {
+				t.Errorf("queries of %d fuel have taken %v of %v", fuel, work[fuel], length)
+			}
+		}
+
+		// A pass over the costly ones takes 20 s.
+		l.put("cheap199", record{value: "new", fuel: cheap})
+		time.Sleep(time.Second)
+		l.expect(last, "", "new")
+	})
+}
+
+func TestAHintGoesFirst(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		var clients []*client
+		for i := range 1000 {
+			arg := fmt.Sprintf(`["key%d",true]`, i)
+			l.put(arg, record{fuel: cheapFuel})
+			clients = append(clients, l.watch(arg))
+		}
+		for range 2000 {
+			l.put("other", record{})
+			time.Sleep(time.Millisecond)
+		}
+
+		// A pass takes a second, so it cannot reach both that soon.
+		for _, i := range []int{200, 700} {
+			l.put(fmt.Sprintf(`["key%d",true]`, i), record{value: "new", fuel: cheapFuel})
+			l.hub.Hint("app", fmt.Appendf(nil, `[{"Key":"key%d","On":true}]`, i))
+		}
+		time.Sleep(3 * laneSlice * laneShare)
+		l.expect(clients[200], "", "new")
+		l.expect(clients[700], "", "new")
+	})
+}
+
+func TestHastyPollsArePaced(t *testing.T) {
+	for _, watchers := range []int{1, 100, 3000} {
+		withLeader(t, func(l *leader) {
+			var clients []*client
+			for range watchers {
+				clients = append(clients, l.watch("a"))
+			}
+			const seconds = 10
+			for i := range seconds * 1000 {
+				l.put("a", record{value: strconv.Itoa(i)})
+				time.Sleep(time.Millisecond)
+			}
+			l.put("a", record{value: "last"})
+			time.Sleep(max(hastyTime, time.Duration(watchers)*hastyTimePerPoll) + answerGap)
+
+			total := 0
+			for _, c := range clients {
+				answers, _ := c.state()
+				if total += len(answers) - 2; answers[len(answers)-1] != "last" {
+					t.Fatalf("%d watchers: one has not seen the last change", watchers)
+				}
+			}
+			if rate := total / seconds; rate < 450 || rate > 1500 {
+				t.Errorf("%d watchers: %d answers a second", watchers, rate)
+			}
+		})
+	}
+}
+
+func TestPollsEndInBatches(t *testing.T) {
+	s, began := endSchedule{}, time.Unix(1e9, 123)
+	var ends []time.Time
+	for range 5000 {
+		ends = append(ends, s.add(began, usualWait))
+	}
+
+	for end, n := range s {
+		if took := time.Unix(0, end).Sub(began); took > usualWait || took < usualWait/2 || n > 5000/7 {
+			t.Errorf("%d polls end after %v", n, took)
+		}
+	}
+	if !ends[0].Equal(ends[endsPerStep-1]) || s.add(began, time.Second) != began.Add(time.Second) {
+		t.Error("the first polls do not end together, or a short one does not end on time")
+	}
+}
+
+func TestAnIdleEntryKeepsNoLargeResult(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		large := strings.Repeat("x", keptBytes+1)
+		l.put("a", record{value: large})
+		l.expect(l.watch("a"), large)
+		for _, e := range l.hub.table.Load().entries {
+			if len(e.answer.Reply) > 0 {
+				t.Error("the entry has its result")
+			}
+		}
+
+		l.expect(l.watch("a"), large)
+		if a, err := l.poll("a", "an older token", usualWait); err != nil || string(a.Reply) != large {
+			t.Errorf("got %d bytes, %v", len(a.Reply), err)
+		}
+	})
+}
+
+func TestEndedWatchesLeaveNothing(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		l.watch("stays")
+		for i := range 1000 {
+			a, _ := l.poll(fmt.Sprint("a word", i), "", usualWait)
+			_, _ = l.poll(fmt.Sprint("a word", i), a.Token, time.Millisecond)
+		}
+		time.Sleep(linger + 2*tick)
+
+		l.hub.mu.Lock()
+		table := l.hub.table.Load()
+		sizes := []int{len(table.entries), len(table.cheap.entries), len(table.words), len(table.ends), table.polls}
+		l.hub.mu.Unlock()
+		if !slices.Equal(sizes, []int{1, 1, 1, 1, 1}) {
+			t.Errorf("got the sizes %v", sizes)
+		}
+	})
+
+	withLeader(t, func(l *leader) {
+		_, _ = l.poll("a", "", usualWait)
+		if time.Sleep(linger + 2*tick); l.hub.table.Load() != nil {
+			t.Error("the table has outlived its last entry")
+		}
+	})
+}
+
+func TestPollsFail(t *testing.T) {
+	errHost := errors.New("the host has failed")
+	for want, cause := range map[error]func(*leader){
+		errDeposed: func(l *leader) { l.locked(func() { l.deposed = true }) },
+		errClosed:  func(l *leader) { l.hub.Close() },
+		errHost:    func(l *leader) { l.round(func() { l.broken = errHost }) },
+	} {
+		withLeader(t, func(l *leader) {
+			c := l.watch("a")
+			cause(l)
+			if time.Sleep(tick); !c.failedWith(want) {
+				t.Errorf("got %v, want %v", c.err, want)
+			}
+
+			l.locked(func() { l.deposed, l.broken = false, nil })
+			if _, err := l.poll("a", "", usualWait); (err == nil) == (want == errClosed) {
+				t.Errorf("after %q, a new poll gets %v", want, err)
+			}
+		})
+	}
+}
+
+// Each client also checks that no answer is older than its poll.
+func TestEveryWatchGetsTheLastAnswer(t *testing.T) {
+	for seed := range uint64(30) {
+		withLeader(t, func(l *leader) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			clients := map[*client]string{}
+			for step := range 300 {
+				arg := strconv.Itoa(random.IntN(5))
+				r := record{value: strings.Repeat(strconv.Itoa(step%3), 1+random.IntN(2)*keptBytes),
+					fuel: uint64(random.IntN(3)) * cheapFuel}
+				switch random.IntN(6) {
+				case 0:
+					clients[l.watch(arg)] = arg
+				case 1:
+					l.round(nil)
+				case 2:
+					r.until = time.Now().Add(time.Duration(random.IntN(2000)) * time.Millisecond)
+					fallthrough
+				default:
+					l.put(arg, r)
+				}
+				time.Sleep(time.Duration(random.IntN(3)*random.IntN(200)) * time.Millisecond)
+			}
+
+			// That is less than the wait of a poll, whose renewal could hide a lost wake-up.
+			time.Sleep(3 * time.Second)
+			for c, arg := range clients {
+				want := l.records[arg]
+				if !want.until.IsZero() {
+					want.value = ""
+				}
+				if answers, _ := c.state(); answers[len(answers)-1] != want.value {
+					t.Errorf("seed %d: a watch of %s has %.5q, want %.5q", seed, arg, answers[len(answers)-1], want.value)
+				}
+			}
+		})
+	}
+}

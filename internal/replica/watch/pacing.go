@@ -1,0 +1,67 @@
+package watch
+
+import "time"
+
+const (
+	// answerGap is the time between two answers to hasty polls, and answerBurst the time that they can save up.
+	answerGap   = 2 * time.Millisecond
+	answerBurst = 200 * time.Millisecond
+	// A poll is hasty during its first hastyTime, or during hastyTimePerPoll for each of the hub's if that is longer.
+	hastyTime        = time.Second
+	hastyTimePerPoll = time.Millisecond
+)
+
+// answerPacer bounds the rate of answers. A client whose answer changes all the time would otherwise poll without a
+// pause, and take as much of the replica as a client of queries.
+type answerPacer struct{ next time.Time }
+
+// delay returns how long the answer to a poll must be held, when the hub has the given number of them. That ends when
+// the poll stops being hasty, if not before.
+func (p *answerPacer) delay(began time.Time, polls int) time.Duration {
+	now := time.Now()
+	if earliest := now.Add(-answerBurst); p.next.Before(earliest) {
+		p.next = earliest
+	}
+
+	latest := began.Add(max(hastyTime, time.Duration(polls)*hastyTimePerPoll))
+	if now.After(latest) || p.next.After(latest) {
+		return latest.Sub(now)
+	}
+	p.next = p.next.Add(answerGap)
+	return p.next.Sub(now)
+}
+
+const (
+	// Polls that wait for longWait or more end at a multiple of endStep. About endsPerStep of them end together.
+	longWait    = 2 * time.Second
+	endStep     = 500 * time.Millisecond
+	endsPerStep = 100
+)
+
+// endSchedule counts the polls by the time at which their wait ends, in nanoseconds since 1970.
+//
+// Clients renew their polls at once. If they do so in batches, they share a read index, and the replica's threads wake
+// up less often. That is most of the cost of an idle watch. But a batch of thousands would hold up calls.
+type endSchedule map[int64]int
+
+// add returns the end of a poll's wait. It is at most half of the wait early.
+func (s endSchedule) add(began time.Time, wait time.Duration) time.Time {
+	end := began.Add(wait)
+	if wait >= longWait {
+		end = end.Add(-end.Sub(end.Truncate(endStep))) // Truncate alone would drop the monotonic clock
+		earliest := began.Add(wait / 2)
+		for at := end; s[end.UnixNano()] >= endsPerStep && at.After(earliest); at = at.Add(-endStep) {
+			if s[at.UnixNano()] < s[end.UnixNano()] {
+				end = at
+			}
+		}
+	}
+	s[end.UnixNano()]++
+	return end
+}
+
+func (s endSchedule) remove(end time.Time) {
+	if s[end.UnixNano()]--; s[end.UnixNano()] == 0 {
+		delete(s, end.UnixNano())
+	}
+}

@@ -1,0 +1,164 @@
+package watch
+
+import (
+	"context"
+	"time"
+)
+
+// shortWait is the wait below which a poll runs its query itself, since a lane may take longer.
+const shortWait = time.Second
+
+// waiter is a poll in progress. It runs on the request's goroutine.
+type waiter struct {
+	Poll
+	table *table
+	entry *entry
+
+	began, end time.Time
+	// index is that of the newest state when the poll began.
+	index uint64
+	// isQuery is set if the poll must not end before it has compared a fresh answer, like an ordinary query.
+	isQuery bool
+	// mayRun is set until the poll has refreshed the entry itself, and mustPace until it has had its turn to answer.
+	mayRun, mustPace bool
+	isExpired        bool
+}
+
+// newWaiter must be called with the hub's lock.
+func newWaiter(t *table, p Poll) *waiter {
+	e := t.entryFor(key{canister: p.Query.Canister, method: p.Query.Method, arg: string(p.Query.Arg)})
+	head := t.hub.source.Head(e.canister)
+	w := &waiter{Poll: p, table: t, entry: e, began: time.Now(), index: head.Index,
+		isQuery: p.Seen == "" || p.Wait < shortWait, mayRun: true, mustPace: p.Seen != ""}
+	w.end = t.ends.add(w.began, p.Wait)
+
+	t.polls++
+	e.polls++
+	e.seenBy[p.Seen]++
+	e.wanted = w.index
+
+	// An entry that has lingered, or whose client was busy, has missed its turns.
+	if !w.isQuery && e.isDue(&head, w.began) {
+		e.lane.hurry(e)
+	}
+	return w
+}
+
+func (w *waiter) leave() {
+	t, e := w.table, w.entry
+	t.hub.mu.Lock()
+	defer t.hub.mu.Unlock()
+	t.ends.remove(w.end)
+
+	t.polls--
+	e.polls--
+	e.leftAt = time.Now()
+	if e.seenBy[w.Seen]--; e.seenBy[w.Seen] == 0 {
+		delete(e.seenBy, w.Seen)
+	}
+	e.trim()
+}
+
+// step says what a poll does next. Unless isDone is set, it waits for one of the channels, which may be nil.
+type step struct {
+	isDone bool
+	answer Answer
+	err    error
+
+	signal <-chan struct{}
+	// ownRun is Hub.ownRuns if the poll must refresh its entry.
+	ownRun chan struct{}
+	// turn fires when the poll may answer.
+	turn <-chan time.Time
+}
+
+func (w *waiter) await(ctx context.Context) (Answer, error) {
+	expiry := time.NewTimer(time.Until(w.end))
+	defer expiry.Stop()
+
+	for {
+		s := w.nextStep()
+		if s.isDone {
+			return s.answer, s.err
+		}
+
+		select {
+		case <-s.signal:
+		case <-s.turn:
+		case s.ownRun <- struct{}{}:
+			w.refresh()
+			<-s.ownRun
+		case <-expiry.C:
+			w.isExpired = true
+		case <-w.table.ctx.Done():
+			return Answer{}, context.Cause(w.table.ctx)
+		case <-ctx.Done():
+			return Answer{}, context.Cause(ctx)
+		}
+	}
+}
+
+func (w *waiter) nextStep() step {
+	t, e := w.table, w.entry
+	t.hub.mu.Lock()
+	defer t.hub.mu.Unlock()
+
+	isNew := e.answer.Token != w.Seen
+	switch {
+	case e.err != nil:
+		return step{isDone: true, err: e.err}
+	case isNew && w.isServed():
+		return w.deliver()
+	case w.isExpired && (!w.isQuery || w.isServed()):
+		return step{isDone: true, answer: Answer{Token: w.Seen}}
+	case w.mustRun():
+		return step{ownRun: t.hub.ownRuns, signal: e.refreshed}
+	case isNew || (w.isQuery && !w.isServed()):
+		return step{signal: e.refreshed}
+	}
+	return step{signal: e.changed}
+}
+
+// refresh refreshes the entry, unless another goroutine has come first.
+func (w *waiter) refresh() {
+	w.table.hub.mu.Lock()
+	defer w.table.hub.mu.Unlock()
+	if w.mustRun() {
+		w.mayRun = false
+		w.table.refresh(w.entry, w.Seen != "")
+	}
+}
+
+// The remaining methods need the hub's lock.
+
+// isServed reports whether the entry's answer is fresh enough for the poll, and has a result if the poll needs one.
+func (w *waiter) isServed() bool {
+	e := w.entry
+	lacksResult := !e.hasResult && e.answer.Token != w.Seen
+	switch {
+	case e.answer.Token == "" || lacksResult || e.answer.Index < w.index:
+		return false
+	case !e.answer.WantsRecentTime:
+		return true
+	case w.isQuery && e.checkedAt.Before(w.began): // the clock may have been set since
+		return false
+	}
+	return w.began.Sub(e.holdsAt) < MaxAge
+}
+
+func (w *waiter) mustRun() bool {
+	e := w.entry
+	isNeeded := e.answer.Token == "" || (w.isQuery && !w.isServed())
+	return isNeeded && w.mayRun && !e.isRunning && e.err == nil
+}
+
+// deliver returns the entry's answer, or the wait for the poll's turn. There may be a newer answer after that.
+func (w *waiter) deliver() step {
+	if w.mustPace && !w.isExpired {
+		w.mustPace = false
+		if delay := w.table.pacer.delay(w.began, w.table.polls); delay > 0 {
+			return step{turn: time.After(delay)}
+		}
+	}
+	return step{isDone: true, answer: w.entry.answer}
+}
