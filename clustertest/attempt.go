@@ -32,9 +32,10 @@ type attempt struct {
 	target  target
 
 	// Connect sets these. begun is the outage that begins with the request, or nil. record is nil for a probe.
-	seed   uint64
-	begun  *outage.Active
-	record *exchange
+	content string // by which simultaneous requests are ordered
+	seed    uint64
+	begun   *outage.Active
+	record  *exchange
 
 	// arrived is when the request reached its server.
 	arrived time.Time
@@ -56,7 +57,8 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 
 	// The delays depend neither on the order of goroutines, nor on the path and the body, which may have random keys.
 	// They differ between requests that wait for one cut, which would otherwise arrive together.
-	rank := c.awaitTurn(r.Method + " " + r.URL.String() + " " + string(body[:min(len(body), comparedBytes)]))
+	a.content = r.Method + " " + r.URL.String() + " " + string(body[:min(len(body), comparedBytes)])
+	rank := c.awaitTurn(a.content)
 	name := fmt.Sprint(c.Name, " ", a.target.call, " ", rank, " ", time.Now().UnixNano())
 	a.seed = seeded(s.run.testCase.Seed, name).Uint64()
 
@@ -121,6 +123,9 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 		begun = a.begun
 	case a.request.Context().Err() != nil: // the request was late, and its caller has given up
 	case len(data) > 0, leg == simhttp.Response && time.Since(a.arrived) >= longWait:
+		if a.target.isPoll { // one change wakes many at the same instant
+			c.awaitTurn(a.content)
+		}
 		begun = c.strike(a.target.call)
 	}
 	if leg == simhttp.RequestChunk {

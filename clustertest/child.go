@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"os"
 	"regexp"
 	"sync"
@@ -79,6 +80,8 @@ var plannedTime = regexp.MustCompile(`^at \S+ `)
 func (a *app) Queried(ctx context.Context, q fsm.Query, answer fsm.Answer, stale bool) error {
 	return a.service.queried(ctx, q, answer, stale)
 }
+
+func (a *app) WatchChecked(r watchreport.Report) { a.service.watchChecked(r) }
 
 func (a *app) Main(s simtest.Stage) {
 	a.stage = s

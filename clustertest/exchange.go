@@ -34,7 +34,7 @@ func (x *exchange) line(now time.Time) trace.Line {
 	l := trace.Line{At: at.Sub(bubbleStart), Who: x.who, Call: x.call(), IsMinor: t.isRead || t.opensSession}
 
 	var remarks []string
-	isSlow := at.Sub(x.sent) >= slowCall
+	isSlow := at.Sub(x.sent) >= slowCall && !(t.isPoll && got.result != nil) // a poll is meant to wait
 	if isSlow || x.attempts > 1 {
 		remarks = append(remarks, "sent at "+seconds(x.sent))
 	}
@@ -78,6 +78,8 @@ func (x *exchange) call() string {
 		return strings.TrimSpace(t.line + " " + shorten(string(x.body)))
 	case x.body == nil && t.hasBody:
 		return t.call + "(…)"
+	case t.isPoll:
+		return "watches " + t.method.show(x.body)
 	default:
 		return t.method.show(x.body)
 	}

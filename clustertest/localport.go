@@ -2,6 +2,8 @@ package clustertest
 
 import (
 	"context"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"math/rand/v2"
 	"net/http"
 	"sync"
@@ -17,7 +19,9 @@ import (
 func newLocalPort(m *localMachine) func(replica, client int) *simhttp.Server {
 	server := sync.OnceValue(func() *simhttp.Server {
 		life := m.run.ctx
-		api := inprocess.OfMachine(localPort{m}, inprocess.Config{Life: life, Queried: m.run.service.queried})
+		judge := &watchcheck.Judge{Report: m.run.service.watchChecked, RoundsNeverFail: true}
+		api := inprocess.OfMachine(localPort{m},
+			inprocess.Config{Life: life, Queried: m.run.service.queried, WatchObserver: judge})
 		api = callstream.JoinFor(life, api)
 		return &simhttp.Server{Life: life, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			r.Host = "localhost"
@@ -51,6 +55,8 @@ func (p localPort) Query(q fsm.Query, stale bool) (fsm.Answer, error) {
 	a, err := p.m.query(q, lag)
 	return fsm.Answer{Result: a.Result, Time: a.Time}, err
 }
+
+func (p localPort) WatchSource() watch.Source { return localWatches(p) }
 
 func (p localPort) Status() fsm.MachineStatus {
 	p.m.mu.Lock()

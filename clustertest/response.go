@@ -23,6 +23,8 @@ type response struct {
 	text, failure string
 	// succeeded is set for a reply of the method, even with its own error, and else for a status below 400.
 	succeeded bool
+	// isUnchanged is set for a poll whose wait has ended without a new answer.
+	isUnchanged bool
 }
 
 // finish records the end of an attempt. body is nil if it is streamed, and r is nil if err is not.
@@ -79,6 +81,9 @@ func responseOf(t *target, r *http.Response, body []byte) response {
 	}
 	isReplicas := t.replica != 0 && json.Unmarshal(body, &answer) == nil
 
+	if isReplicas && answer.Outcome == "unchanged" {
+		return response{isUnchanged: true}
+	}
 	if isReplicas && t.method != nil && answer.Status != 0 {
 		result := &fsm.Result{Status: answer.Status, Round: answer.Round, Reply: answer.Reply, Text: answer.Text}
 		switch answer.Outcome {

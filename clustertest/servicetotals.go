@@ -19,6 +19,7 @@ type serviceTotals struct {
 	outages      map[outage.Kind]int // nil if no run has used the service
 	reached      map[string]bool
 	unknownHosts []string
+	watches      watchTotals
 }
 
 func (t *serviceTotals) add(o *serviceOutcome) {
@@ -30,6 +31,7 @@ func (t *serviceTotals) add(o *serviceOutcome) {
 	}
 
 	t.answered += o.Answered
+	t.watches.add(o.Watches)
 	for _, struck := range o.Outages {
 		t.outages[struck.Kind]++
 	}
@@ -69,6 +71,7 @@ func (t *serviceTotals) lines(expected []outage.Kind) (lines []string) {
 		text += "; none of " + strings.Join(missing, ", ")
 	}
 	lines = append(lines, text)
+	lines = append(lines, t.watches.lines()...)
 
 	for _, name := range slices.Sorted(maps.Keys(t.reached)) {
 		if !t.reached[name] {

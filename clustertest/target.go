@@ -27,7 +27,7 @@ type target struct {
 	session  fsm.SessionID
 	sequence uint64
 
-	hasBody, isRead, isProbe, opensSession bool
+	hasBody, isRead, isPoll, isProbe, opensSession bool
 }
 
 // resourcePath matches a path up to its first name. The rest often has IDs.
@@ -57,7 +57,8 @@ func targetOf(e *execution, r *http.Request) target {
 		t.call = verb + " /sessions"
 	case parts != nil && e.programs.named(parts[1]) != nil:
 		t.method, _ = e.installedVersion(e.programs.named(parts[1])).find(parts[3]) // the replica reports an error
-		t.isRead = parts[2] == "query"
+		t.isRead = parts[2] != "update"
+		t.isPoll = parts[2] == "watch"
 	}
 	if t.method == nil {
 		return t

@@ -3,23 +3,19 @@ package node
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 )
 
-// maxQueryAge is how old the time may be that a linearizable query of a Go package sees. The state's time advances only
-// with rounds, so in an idle cluster a lease would otherwise never expire.
-const maxQueryAge = 250 * time.Millisecond
-
 // readLinearized runs a query after the leader has waited for a read index. If the query needs a recent time, and the
-// state is older than maxQueryAge, it asks for a round and runs the query again.
+// state is older than watch.MaxAge, it asks for a round and runs the query again.
 func (r *replica) readLinearized(ctx context.Context, q fsm.Query) (Answer, error) {
 	result, err := r.query(q)
 	if err != nil || !result.WantsRecentTime {
 		return answerOf(result), err
 	}
-	for oldest := r.clocks.RoundTime().Add(-maxQueryAge).UnixNano(); err == nil && result.Time < oldest; {
+	for oldest := r.clocks.RoundTime().Add(-watch.MaxAge).UnixNano(); err == nil && result.Time < oldest; {
 		if err = r.awaitRound(ctx, result.Round+1); err == nil {
 			result, err = r.query(q)
 		}
@@ -31,7 +27,7 @@ func (r *replica) readLinearized(ctx context.Context, q fsm.Query) (Answer, erro
 func (r *replica) awaitRound(ctx context.Context, round fsm.RoundNumber) error {
 	for {
 		r.batcher.Advance()
-		attempt, cancel := context.WithTimeout(ctx, maxQueryAge)
+		attempt, cancel := context.WithTimeout(ctx, watch.MaxAge)
 		state, err := r.machine.View(attempt, round)
 		cancel()
 		if err == nil {

@@ -29,6 +29,11 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	gauge("lockstep_round", "The newest round that the node has applied.", float64(s.Round))
 	gauge("lockstep_round_time_ahead_seconds",
 		"How far the time of rounds is ahead of the clock, if that is over 5 s.", s.TimeAhead)
+	if server := g.node.server; server != nil {
+		held, limit := server.PollFiles()
+		gauge("lockstep_watch_connections", "Connections of waiting watches; a forwarded one has two.", float64(held))
+		gauge("lockstep_watch_connections_limit", "The limit of lockstep_watch_connections.", float64(limit))
+	}
 	if !s.CertificateExpires.IsZero() {
 		gauge("lockstep_certificate_expiry_timestamp_seconds",
 			"The end of the node's certificate, in seconds since 1970.", float64(s.CertificateExpires.Unix()))

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"log/slog"
 	"net/http"
 
@@ -22,7 +23,10 @@ func machineHandler(m inprocess.Machine, c inprocess.Config) http.Handler {
 	logger := slog.New(slog.DiscardHandler)
 	cfg := httpapi.Config{ID: machineID, QueueBytes: defaults.QueueBytes,
 		RequestTimeout: defaults.RequestTimeout, Logger: logger, Metrics: telemetry.NewMetrics(machineID, logger)}
-	backend := machineBackend{replica: machineReplica{machine: m}}
+	watches := watch.New(m.WatchSource())
+	context.AfterFunc(c.Life, watches.Close)
+
+	backend := machineBackend{replica: machineReplica{machine: m, watches: watches}}
 	return httpapi.NewHandler(c.Life, cfg, simulatedBackend{Backend: backend, config: c}, nil)
 }
 
@@ -40,6 +44,7 @@ func (b machineBackend) Peer(id string) (Peer, bool)       { return Peer{ID: id}
 type machineReplica struct {
 	httpapi.Replica
 	machine inprocess.Machine
+	watches *watch.Hub
 }
 
 func (r machineReplica) IsLeader() bool                                 { return true }
@@ -68,6 +73,13 @@ func (r machineReplica) Query(q fsm.Query) (Answer, error) {
 func (r machineReplica) QueryLinearized(_ context.Context, q fsm.Query) (Answer, error) {
 	return nodeAnswer(r.machine.Query(q, false))
 }
+
+func (r machineReplica) Watch(ctx context.Context, p watch.Poll) (watch.Answer, error) {
+	return r.watches.Await(ctx, p)
+}
+
+// HintWatches does nothing, since a hint would race with the other updates of its instant.
+func (r machineReplica) HintWatches(string, []byte) {}
 
 func nodeAnswer(a fsm.Answer, err error) (Answer, error) {
 	return Answer{Result: a.Result, Time: a.Time}, err

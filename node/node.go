@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"log/slog"
 	"net"
 	"os"
@@ -35,6 +36,8 @@ type resources struct {
 	clientAddr string
 	// crashLoop belongs to the newest replica. It is nil in a node from StartOn.
 	crashLoop atomic.Pointer[crashloop.Monitor]
+	// watchObserver is nil unless a test has called inprocess.ObserveWatches.
+	watchObserver atomic.Pointer[watch.Observer]
 }
 
 // loadMembers replaces the configured peers with the stored membership, if there is one.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,7 @@ type replica struct {
 	clocks       *propose.Clocks
 	batcher      *propose.Batcher
 	reader       *propose.Reader
+	watches      *watch.Hub
 	outcalls     *outcalls.Service
 	checkpointer *checkpointer
 	watcher      *datadir.Watcher
@@ -199,6 +201,7 @@ func (r *replica) startRaft() error {
 		Rules: func() fsm.Rules { return r.machine.Status().Rules },
 	})
 	r.reader = propose.NewReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
+	r.watches = watch.New(watchSource{apiReplica{r}})
 	r.watcher = datadir.NewWatcher(r.parts.Check, r.fence.Stop)
 	r.checkpointer = newCheckpointer(r.cfg.CheckpointEvery, r)
 	r.members.Start(r.raft)
@@ -271,6 +274,7 @@ func (r *replica) close(reason error) error {
 			go r.abandonMessage(ctx, abandon)
 		}
 		r.stopPeriodic()
+		r.watches.Close()
 		r.members.StopBootstrap()
 		errs = append(errs, r.outcalls.Close(ctx))
 		errs = append(errs, r.batcher.Close(ctx, reason), r.reader.Close(ctx, reason), r.members.StopReconciler(ctx))

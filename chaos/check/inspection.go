@@ -36,7 +36,7 @@ func (c *inspection) observe(e *history.Event) *Violation {
 			delete(c.waiting, e.Round)
 			return c.compare(&shown, e)
 		}
-	case e.Kind != history.Inspected:
+	case e.Kind != history.Inspected || isPoll(e):
 	case e.Outcome == history.Refused:
 		return broken(e, "%s", e.Words())
 	case e.Outcome == history.Unknown:

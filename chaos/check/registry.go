@@ -52,7 +52,7 @@ func Names() []string {
 
 // Doc returns a short description of what a checker verifies, or "" for an unknown name.
 func Doc(name string) string {
-	all := append([]entry{commandEntry, testEntry, repliesEntry}, registry...)
+	all := append([]entry{commandEntry, testEntry, repliesEntry, watchesEntry}, registry...)
 	i := slices.IndexFunc(all, func(e entry) bool { return e.name == name })
 	if i < 0 {
 		return ""

@@ -56,6 +56,8 @@ type Suite struct {
 	commandCounts callCounts
 	// judgesCommand is set if the header has history.JudgedCommand, or is that of a Go test.
 	judgesCommand bool
+	// watches is nil until the first poll of a watch adds that checker.
+	watches *watches
 	// bare is the current event without its caller and data. No checker needs them, and many keep events.
 	bare history.Event
 	// ended is set once the Ended event was observed. The history is then complete, so an event that is missing from it
@@ -113,6 +115,10 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 	s.totals.Duration = max(s.totals.Duration, e.At)
 	if s.missing == "" {
 		s.missing = callresult.Missing(e.Text)
+	}
+	if s.watches == nil && isPoll(e) {
+		s.watches = &watches{}
+		s.checkers = append(s.checkers, running{entry: watchesEntry, checker: s.watches})
 	}
 	if e.Command {
 		s.commandCounts.learn(e)

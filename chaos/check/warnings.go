@@ -123,6 +123,7 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 	for _, note := range s.counts.noted {
 		all = append(all, wording.Ended(note))
 	}
+	all = append(all, s.watches.warnings()...)
 	for _, p := range s.cfg.Header.Parameters {
 		if p.Name == "methods left out" { // see package loadinfo
 			all = append(all, wording.Format("no message can call %s, so that code was not tested", p.Value))

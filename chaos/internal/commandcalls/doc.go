@@ -5,7 +5,7 @@
 // the Internet Computer's interface. It does not record requests for a canister's web site, or streams in UTF-16.
 //
 // A call below /v2/json or /v1/json is recorded with its arguments and result in JSON, as the command has seen them.
-// Only a Go error is recorded in Candid, so that the checks recognize it.
+// Only a Go error is recorded in Candid, so that the checks recognize it. Each poll of a watch is a query.
 //
 // # Invariants
 //

@@ -3,6 +3,7 @@ package commandcalls
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -20,7 +21,7 @@ const jsonV1, jsonV2 = "/v1/json/", "/v2/json/"
 // listenJSON is listen for a path below such a prefix.
 func (r *Recorder) listenJSON(request *http.Request, prefix string) listener {
 	parts := strings.Split(strings.TrimPrefix(request.URL.Path, prefix), "/")
-	if len(parts) != 3 || parts[1] != "update" && parts[1] != "query" {
+	if len(parts) != 3 || !slices.Contains([]string{"update", "query", "watch"}, parts[1]) {
 		return nil
 	}
 	e, ok := invocation(request, prefix)
@@ -48,6 +49,8 @@ func jsonResult(class history.Class, prefix string, body []byte) history.Event {
 	switch {
 	case json.Unmarshal(body, &answer) != nil:
 		return unknown("the response is incomplete or not readable")
+	case answer.Outcome == "unchanged": // it names no round
+		return history.Event{Outcome: history.OK, Text: answer.Outcome}
 	case answer.Status == 0 && answer.Outcome == node.OutcomeRefused.String():
 		return history.Event{Outcome: history.Refused, Text: answer.Error}
 	case answer.Status == 0:

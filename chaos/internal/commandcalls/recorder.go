@@ -102,7 +102,7 @@ func invocation(request *http.Request, prefix string) (e history.Event, ok bool)
 	switch request.Method + " " + action {
 	case "POST update":
 		arg = peekBody(request)
-	case "POST query", "GET query":
+	case "POST query", "GET query", "POST watch", "GET watch":
 		if body := peekBody(request); len(body) > 0 {
 			arg = body
 		}

@@ -21,6 +21,8 @@ func (p *Proxy) countCalls(x *exchange, response *http.Response) {
 	switch mark := response.Header.Get(headerCalled); {
 	case x.stream:
 		response.Body = &outcomeLines{ReadCloser: response.Body, exchange: x}
+	case x.waits && mark == "true":
+		p.countCall(time.Now())
 	case mark == "true", mark == "earlier" && x.mayHaveRun:
 		p.countCall(x.began)
 	}

@@ -155,7 +155,7 @@ func (f *front) fail(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	}
 
-	if x.probe {
+	if x.probe || x.isEndOfWatch(r) {
 		panic(http.ErrAbortHandler)
 	}
 

@@ -85,6 +85,9 @@ func (x *exchange) run(r *http.Request) (*http.Response, error) {
 	}
 }
 
+// isEndOfWatch reports whether the client has canceled a waiting poll, which is no trouble.
+func (x *exchange) isEndOfWatch(r *http.Request) bool { return x.waits && r.Context().Err() != nil }
+
 func (x *exchange) readBody(r *http.Request) (err error) {
 	if x.stream || r.Body == nil {
 		return nil
@@ -199,6 +202,7 @@ func (x *exchange) judge(response *http.Response, body []byte) (outcome string, 
 		(reported.Outcome == refused || reported.Outcome == unknown)
 	switch {
 	case code < http.StatusBadRequest, response.Header.Get(headerCalled) != "": // a canister's page has any status
+	case response.Header.Get(headerWatchLimit) != "": // the client decides whether to try again
 	case fromReplica && reported.Status != "": // the state machine's decision on a call in JSON, which is final
 	case transient(code) && fromReplica:
 		return reported.Outcome, errors.New(reported.Error)

@@ -153,7 +153,7 @@ func (p relay) RoundTrip(r *http.Request) (*http.Response, error) {
 // giveUp writes an error response in the same format as a replica's.
 func (p *Proxy) giveUp(w http.ResponseWriter, r *http.Request, err error) {
 	x := r.Context().Value(exchangeKey{}).(*exchange)
-	if x.probe {
+	if x.probe || x.isEndOfWatch(r) {
 		writeFailure(w, http.StatusServiceUnavailable, failure{err.Error(), refused})
 		return
 	}

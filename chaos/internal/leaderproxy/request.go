@@ -19,6 +19,8 @@ const (
 	// headerQueryOnly asks a canister's web site not to run http_request_update. A response with it says that the
 	// canister asked for that update.
 	headerQueryOnly = "Lockstep-Query-Only"
+	// headerWatchLimit marks the refusal of a poll beyond a replica's limit.
+	headerWatchLimit = "Lockstep-Watch-Limit"
 )
 
 // class says how a request may be routed and repeated.
@@ -35,6 +37,8 @@ type class struct {
 	update bool
 	// probe is set for a request that a generated client makes besides its calls. Its failure is no call's outcome.
 	probe bool
+	// waits is set for a poll that a replica holds until the answer changes.
+	waits bool
 }
 
 // repeatable reports whether the request may be sent again after an unknown outcome.
@@ -63,6 +67,9 @@ func classify(r *http.Request) class {
 	case path == "/v1/sessions", path == "/v1/json/sessions", path == "/v2/json/sessions":
 		return class{readOnly: true, call: true} // a second session does no harm
 	case programRoute.MatchString(path):
+		if len(parts) > 4 && parts[3] == "watch" {
+			return classifyPoll(r)
+		}
 		query := get || len(parts) > 3 && parts[3] == "query"
 		stale := query && r.URL.Query().Get("consistency") == "stale"
 		call := len(parts) > 4 && (parts[3] == "update" || parts[3] == "query") ||
@@ -77,6 +84,13 @@ func classify(r *http.Request) class {
 		return class{local: true, readOnly: get, probe: path == "/v1/roots"}
 	}
 	return class{readOnly: get}
+}
+
+// classifyPoll is classify for a poll of a watch. Only the first is a call. A later one is meant to wait: it must not
+// count as a call in flight during every fault, nor as unanswered when its watch ends.
+func classifyPoll(r *http.Request) class {
+	isFirst := r.URL.Query().Get("seen") == ""
+	return class{readOnly: true, call: isFirst, waits: !isFirst}
 }
 
 // IsSite reports whether a request names a canister's web site by its host or by the parameter canisterId.

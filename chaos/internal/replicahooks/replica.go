@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
+	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
 	"io"
 	"log/slog"
 	"math"
@@ -129,6 +132,7 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 		t.faults.listen(in)
 		close(over)
 	}()
+	inprocess.ObserveWatches(n, &watchcheck.Judge{Report: func(r watchreport.Report) { r.Record(t.out.emit) }})
 	finish := t.Follow(n)
 	select {
 	case <-over:

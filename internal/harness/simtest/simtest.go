@@ -3,6 +3,7 @@ package simtest
 import (
 	"context"
 	"errors"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"regexp"
 	"strings"
 	"time"
@@ -66,6 +67,8 @@ type App interface {
 	FaultBegan(line string)
 	// Queried is inprocess.Config.Queried for the replicas' client ports.
 	Queried(ctx context.Context, q fsm.Query, a fsm.Answer, stale bool) error
+	// WatchChecked is called with the report on each poll of a watch. It must not block.
+	WatchChecked(watchreport.Report)
 	// Finish is called after Main, when the cluster has made progress without faults or the run has failed.
 	Finish() (output []byte)
 }

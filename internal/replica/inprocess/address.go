@@ -21,8 +21,8 @@ func NameOf(host string) (name string, ok bool) { return strings.CutSuffix(host,
 const ProbePath = "/v1/roots"
 
 var (
-	// CallPath matches the path of a call. Its groups are the program, "update" or "query", and the method.
-	CallPath = regexp.MustCompile(`^/(?:v[12]/json|v1/canisters)/([^/]+)/(update|query)/([^/]+)$`)
+	// CallPath matches the path of a call. Its groups are the program, "update", "query" or "watch", and the method.
+	CallPath = regexp.MustCompile(`^/(?:v[12]/json|v1/canisters)/([^/]+)/(update|query|watch)/([^/]+)$`)
 	// SessionPath matches the paths that open a session.
 	SessionPath = regexp.MustCompile(`^/(v[12]/json|v1)/sessions$`)
 )

@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"context"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -13,6 +14,8 @@ var (
 	// OfMachine returns the handler of a leader whose state machine is m. It must get only requests for the host
 	// localhost, and for which NeedsReplicas returns false.
 	OfMachine func(m Machine, c Config) http.Handler
+	// ObserveWatches shows o the polls that reach the client port of a *node.Node from node.Start.
+	ObserveWatches func(node any, o watch.Observer)
 )
 
 // Config connects a handler to its simulation.
@@ -24,6 +27,8 @@ type Config struct {
 	// Queried is called with each answered query, before the client gets it. An error refuses the query. ctx is that
 	// of the request, unless the query is stale or in a stream.
 	Queried func(ctx context.Context, q fsm.Query, a fsm.Answer, stale bool) error
+	// WatchObserver sees the polls of watches. It may be nil. Queried gets their new answers.
+	WatchObserver watch.Observer
 }
 
 // Machine is a state machine without Raft. Its methods are safe for concurrent use.
@@ -34,4 +39,6 @@ type Machine interface {
 	// Status needs only the rules, and the ID and name of each canister.
 	Status() fsm.MachineStatus
 	Interface(canister string) (did string, found bool)
+	// WatchSource returns the machine as a hub of watches needs it.
+	WatchSource() watch.Source
 }

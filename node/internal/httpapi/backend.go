@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"io"
 	"time"
 
@@ -67,6 +68,9 @@ type Replica interface {
 	Query(fsm.Query) (wire.Answer, error)
 	// QueryLinearized is Query after WaitLinearizable. It may wait for a round that brings the state's time up to date.
 	QueryLinearized(context.Context, fsm.Query) (wire.Answer, error)
+	// Watch is watch.Hub.Await, after WaitLinearizable. HintWatches is watch.Hub.Hint.
+	Watch(context.Context, watch.Poll) (watch.Answer, error)
+	HintWatches(canister string, args []byte)
 	// Checkpoint takes a checkpoint, and returns it as a stream together with its length in bytes.
 	Checkpoint(context.Context) (stream io.ReadCloser, size int64, err error)
 	// Rounds calls the callback for every round in the log after the given index, committed or not. It stops at the

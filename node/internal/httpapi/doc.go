@@ -17,6 +17,11 @@
 // /v1/messages (stream.go) and /v2/json/stream (json_stream.go) carry many calls in one full-duplex request. They share
 // the connection's handling (stream_serve.go). Messages keep their order, and calls are independent.
 //
+// # Watches
+//
+// A poll of a watch is a linearizable query that waits in the replica's hub (watch.go). It holds a connection for
+// long, so polls have a limit of their own (watch_limit.go).
+//
 // # Limits
 //
 // The header Lockstep-Timeout sets a request's time limit, an hour at most; the default is Config.RequestTimeout. A

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"io"
 	"log/slog"
 	"net"
@@ -130,6 +132,18 @@ func (f fakeReplica) Query(q fsm.Query) (wire.Answer, error) {
 	f.record("query %s", q.Canister)
 	return f.answer(q.Arg), nil
 }
+
+// Watch answers a first poll, and keeps all others waiting.
+func (f fakeReplica) Watch(ctx context.Context, p watch.Poll) (watch.Answer, error) {
+	f.record("watch %s", p.Query.Canister)
+	if p.Seen == "" {
+		return watch.AnswerOf(fsm.QueryResult{Result: f.answer(p.Query.Arg).Result}), nil
+	}
+	ctxwait.Sleep(ctx, p.Wait)
+	return watch.Answer{Token: p.Seen}, ctx.Err()
+}
+
+func (fakeReplica) HintWatches(string, []byte) {}
 
 func (f fakeReplica) Checkpoint(context.Context) (io.ReadCloser, int64, error) {
 	f.record("checkpoint")

@@ -36,8 +36,13 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 		s.end(w, name, nil, wire.Refused(err))
 		return
 	}
-	ctx, done := s.whileLeading(r.Context(), peer)
+	whileLeading := s.whileLeading
+	if name == watchName {
+		whileLeading = s.whileLeadingShared
+	}
+	ctx, done := whileLeading(r.Context(), peer)
 	defer done()
+
 	request, err := requestTo(ctx, peer, r.Method, pathOf(r), body)
 	if err != nil {
 		s.end(w, name, nil, wire.Refused(err))
@@ -59,7 +64,7 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 			err = fmt.Errorf("another node leads now: %w", cause)
 		}
 		// A read changes nothing, so it counts as refused and is safe to retry.
-		if r.Method == http.MethodGet || name == queryName {
+		if r.Method == http.MethodGet || name == queryName || name == watchName {
 			outcome = wire.OutcomeRefused
 		}
 		s.end(w, name, nil, &wire.OutcomeError{

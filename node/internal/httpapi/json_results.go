@@ -36,6 +36,7 @@ type jsonAnswer struct {
 	Error   *string         `json:"error,omitempty"` // a Go error's text may be empty
 	ErrorIs []string        `json:"error_is,omitempty"`
 	Session uint64          `json:"session,omitempty"`
+	Token   string          `json:"token,omitempty"` // of a watch's answer
 	// The other fields are those of wire.Response.
 	Status fsm.Status `json:"status"`
 	Round  uint64     `json:"round"`
@@ -96,6 +97,9 @@ func (j *jsonAnswer) appendTail(b []byte) []byte {
 	}
 
 	// Reflection would take a thirtieth of a small query's time.
+	if j.Token != "" {
+		b = append(append(append(b, `,"token":"`...), j.Token...), '"')
+	}
 	b = strconv.AppendUint(append(b, `,"status":"replied","round":`...), j.Round, 10)
 	b = strconv.AppendUint(append(b, `,"index":`...), j.Index, 10)
 	return append(append(append(b, `,"root":"`...), j.Root...), "\"}\n"...)

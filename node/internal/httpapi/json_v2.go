@@ -40,6 +40,7 @@ func (s *Server) submitCallV2(ctx context.Context, rep Replica, msg fsm.Message,
 	if err != nil {
 		return jsonAnswer{}, err
 	}
+	rep.HintWatches(msg.Canister, call.arg)
 	r := goResult{Answer: a, canister: msg.Canister, invalid: invalid}
 	s.blameArgument(ctx, rep, call, &r)
 	return answerV2(r), nil

@@ -83,6 +83,9 @@ type Server struct {
 	ic    icapi.Service
 	// programs caches the interfaces of Go programs.
 	programs programCache
+	// polls counts the requests of watches, and pollLeader follows the leader to which they are forwarded.
+	polls      pollLimit
+	pollLeader sharedLeader
 }
 
 // Listen binds the client port. Requests are served after Start.
@@ -135,6 +138,7 @@ func newServer(lifetime context.Context, cfg Config, backend Backend, peers http
 		lifetime:    lifetime,
 		queries:     make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
 		conversions: make(chan struct{}, largeConversions),
+		polls:       pollLimit{files: pollFiles(hostlimit.OpenFiles())},
 		peerClient:  &http.Client{Transport: peers},
 	}
 }

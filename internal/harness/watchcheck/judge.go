@@ -1,0 +1,195 @@
+package watchcheck
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+)
+
+const (
+	// maxJudged bounds the polls that are judged at a time, and so the judge's own load.
+	maxJudged = 64
+	// samplePause is the least time between two runs of a waiting poll's query. If a run ends more than that late, the
+	// replica may have been suspended, so the earlier runs no longer count.
+	samplePause = 250 * time.Millisecond
+	// A change has lasted once it has been there for lastingTime, and for passFactor times the cost of all polls' runs.
+	// That is three passes of a lane, each with a forecast.
+	lastingTime = 3 * time.Second
+	passFactor  = 60
+	// maxShown bounds arguments and answers in a text, in characters.
+	maxShown = 80
+)
+
+// Judge implements watch.Observer. It may observe several replicas.
+type Judge struct {
+	// Report is called for each poll that has an outcome, and for a violation. It is called concurrently.
+	Report func(watchreport.Report)
+	// RoundsNeverFail also makes it a violation to miss a change that only time causes. On a real leader, the round for
+	// that can be held up for any time.
+	RoundsNeverFail bool
+
+	mu           sync.Mutex
+	open, judged int // polls
+	running      int // the judge's own queries
+	// costliest is the highest estimate of a run's CPU time so far.
+	costliest time.Duration
+	shapes    shapeCache
+}
+
+// judgedPoll is a poll under a Judge.
+type judgedPoll struct {
+	watch.Poll
+	judge  *Judge
+	source watch.Source
+	// index is that of the newest state at the start.
+	index uint64
+}
+
+// Begin implements watch.Observer.
+func (j *Judge) Begin(source watch.Source, poll watch.Poll) (end func(watch.Answer, error)) {
+	p := &judgedPoll{Poll: poll, judge: j, source: source, index: source.Head("").Index}
+	isJudged := j.admit()
+	ctx, stop := context.WithCancel(context.Background())
+	if isJudged {
+		go p.follow(ctx)
+	}
+
+	return func(a watch.Answer, err error) {
+		stop()
+		defer j.release(isJudged)
+		if err != nil {
+			return
+		}
+
+		r := watchreport.Report{IsJudged: isJudged}
+		if a.Token != p.Seen {
+			j.noteCost(0, a.Fuel)
+			r.Warning = p.checkOrder(&a)
+		}
+		if a.Token != p.Seen && isJudged {
+			r.Violation = p.checkAnswer(&a)
+		}
+		j.Report(r)
+	}
+}
+
+func (j *Judge) admit() (isJudged bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.open++
+	if isJudged = j.judged < maxJudged; isJudged {
+		j.judged++
+	}
+	return isJudged
+}
+
+func (j *Judge) release(isJudged bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.open--
+	if isJudged {
+		j.judged--
+	}
+}
+
+func (j *Judge) noteCost(elapsed time.Duration, fuel uint64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.costliest = max(j.costliest, watch.CostOf(elapsed, fuel))
+}
+
+func (j *Judge) countRunning(n int) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.running += n
+}
+
+// isOverdue reports whether a poll must have noticed a change that has lasted for the given time. The judge cannot tell
+// while one of its queries is running, whose cost it does not know yet.
+func (j *Judge) isOverdue(lasted time.Duration) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.running == 0 && lasted > lastingTime+time.Duration(j.open)*(passFactor*j.costliest+time.Millisecond)
+}
+
+// run runs the poll's query on the newest state. at is as fsm.Query.Forecast.
+func (p *judgedPoll) run(at int64) (_ watch.Answer, ok bool) {
+	q := p.Query
+	q.Quiet = true
+	q.Forecast = at
+
+	p.judge.countRunning(1)
+	defer p.judge.countRunning(-1)
+	began := time.Now()
+	r, err := p.source.Query(q)
+	p.judge.noteCost(time.Since(began), r.Fuel)
+	return watch.AnswerOf(r), err == nil
+}
+
+// checkAnswer returns what is wrong with a new answer, or "".
+func (p *judgedPoll) checkAnswer(a *watch.Answer) string {
+	if a.Index < p.index {
+		return fmt.Sprintf("the watch of %s went back: it got %s, from log entry %d, after entry %d had been applied",
+			p.title(), show(a), a.Index, p.index)
+	}
+	if p.source.Head("").Index != a.Index {
+		return ""
+	}
+	if want, ok := p.run(0); ok && want.Index == a.Index && want.Token != a.Token {
+		return fmt.Sprintf("the watch of %s went back: it got %s for round %d, whose answer is %s",
+			p.title(), show(a), a.Round, show(&want))
+	}
+	return ""
+}
+
+// follow reports a violation if the poll misses a lasting change. It returns when ctx ends.
+func (p *judgedPoll) follow(ctx context.Context) {
+	var token string
+	var since, last time.Time // of the runs that have given token
+	for pause := samplePause; ctxwait.Sleep(ctx, pause); {
+		var at int64
+		if p.judge.RoundsNeverFail {
+			at = p.source.RoundTime().UnixNano()
+		}
+		began := time.Now()
+		a, ok := p.run(at)
+		now := time.Now()
+
+		// A first poll may be waiting for a round, or for other polls' runs.
+		isMissed := ok && p.Seen != "" && a.Token != p.Seen && p.source.IsLeader()
+		if !isMissed || a.Token != token || now.Sub(last) > pause+samplePause {
+			token, since = a.Token, now
+		}
+		last = now
+
+		if lasted := now.Sub(since); p.judge.isOverdue(lasted) && ctx.Err() == nil {
+			text := fmt.Sprintf("the watch of %s missed a lasting change: it still waits, though the answer has been %s "+
+				"for %v", p.title(), show(&a), lasted.Round(time.Second))
+			p.judge.Report(watchreport.Report{IsJudged: true, Violation: text})
+			return
+		}
+		pause = max(samplePause, maxJudged*now.Sub(began)) // all polls together take at most a core
+	}
+}
+
+func (p *judgedPoll) title() string { return p.Title + " " + quote(p.Query.Arg) }
+
+func show(a *watch.Answer) string {
+	if reply, ok := codec.ParseJSONReply(a.Reply); ok && a.Status == fsm.StatusReplied {
+		return quote(reply.Text)
+	}
+	return a.Status.String() + ": " + quote([]byte(a.Text))
+}
+
+func quote(text []byte) string {
+	return textfile.Escape(textfile.Shorten(string(bytes.TrimSpace(text)), maxShown), "")
+}

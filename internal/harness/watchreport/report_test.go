@@ -1,0 +1,33 @@
+package watchreport
+
+import (
+	"io"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+)
+
+// A replica's process writes histories of format 1.
+func TestReportsSurviveAHistory(t *testing.T) {
+	recorder, err := history.NewRecorder(history.RecorderConfig{Out: io.Discard,
+		Header: history.Header{Format: 1, Replicas: 1, Layer: "real"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, want := range []Report{{}, {IsJudged: true}, {IsJudged: true, Violation: "a: b"}, {Warning: "c"}} {
+		var got Report
+		want.Record(func(e history.Event) {
+			e.Node = 1
+			recorder.Add(e)
+			if r, ok := Of(&e); ok {
+				got = r
+			} else {
+				got.Warning = e.Text[len("warning: "):]
+			}
+		})
+		if err := recorder.Flush(); err != nil || got != want {
+			t.Errorf("got %+v, %v; want %+v", got, err, want)
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+const (
+	// watchName is the metric label of polls.
+	watchName = "watch"
+	// outcomeUnchanged ends a poll without a new answer.
+	outcomeUnchanged = "unchanged"
+
+	defaultWait = 8 * time.Second
+	// maxWatchArg bounds a poll's arguments. They do not count against Config.QueueBytes while it waits, or watches
+	// could take all of that from the calls.
+	maxWatchArg = 16 << 10
+)
+
+// poll is a request for a watch.
+type poll struct {
+	watch.Poll
+	options callOptions
+}
+
+// watch handles GET or POST /v2/json/{canister}/watch/{method}.
+func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
+	r.Header.Del(wire.HeaderCaller)
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.end(w, watchName, nil, wire.Refused(err))
+		return
+	}
+	p, err := s.readPoll(w, r)
+	if err != nil {
+		s.end(w, watchName, nil, err)
+		return
+	}
+
+	isForwarded := !rep.IsLeader()
+	release, err := s.polls.admit(w, p.Seen == "", isForwarded)
+	if err != nil {
+		s.end(w, watchName, nil, err)
+		return
+	}
+	defer release()
+	if isForwarded {
+		s.forwardRequest(w, r, watchName, p.Query.Arg)
+		return
+	}
+
+	answer, err := s.awaitAnswer(r.Context(), rep, p)
+	if answer.Outcome == outcomeUnchanged {
+		s.count(watchName, nil)
+		writeJSON(w, http.StatusOK, unchanged{Outcome: outcomeUnchanged, Token: p.Seen})
+		return
+	}
+	s.endJSON(w, watchName, answer, err)
+}
+
+// unchanged is the response to a poll whose wait has ended. It names no round: under load, the query may not have run
+// on the newest.
+type unchanged struct {
+	Outcome string `json:"outcome"`
+	Token   string `json:"token"`
+}
+
+func (s *Server) readPoll(w http.ResponseWriter, r *http.Request) (p poll, _ error) {
+	arg, release, err := s.body(w, r, fixedLimit(maxWatchArg))
+	if err == nil {
+		release()
+	}
+	if len(arg) == 0 {
+		arg = argument(r)
+	}
+	if code, _ := explain(err); code == http.StatusRequestEntityTooLarge || len(arg) > maxWatchArg {
+		err = &wire.StatusError{Code: http.StatusRequestEntityTooLarge,
+			Err: fmt.Errorf("the arguments of a watch may take at most %d bytes", maxWatchArg)}
+	}
+	if err != nil {
+		return p, err
+	}
+
+	values := r.URL.Query()
+	p.Query = fsm.Query{Canister: r.PathValue("canister"), Method: r.PathValue("method"), Arg: arg}
+	p.Seen = values.Get("seen")
+	p.options = optionsOf(values)
+	p.Wait, err = waitOf(values)
+	return p, err
+}
+
+func waitOf(values url.Values) (time.Duration, error) {
+	if c := values.Get("consistency"); c != "" && c != wire.ConsistencyLinearizable {
+		return 0, wire.BadRequest("consistency is %.100q, but a watch is always %s", c, wire.ConsistencyLinearizable)
+	}
+	return wire.ParseTimeout("wait", values.Get("wait"), defaultWait)
+}
+
+// awaitAnswer serves a poll on the leader. Only an answer with a token lets the watch go on.
+func (s *Server) awaitAnswer(ctx context.Context, rep Replica, p poll) (jsonAnswer, error) {
+	if err := rep.WaitLinearizable(ctx); err != nil {
+		return jsonAnswer{}, err
+	}
+	asked := p.Query
+	call, err := s.newCallV2(rep.Machine(), asked, p.options)
+	if err != nil {
+		return jsonAnswer{}, err
+	}
+	if !isQuery(call.program.Methods[call.method]) {
+		return jsonAnswer{}, wire.BadRequest("%s is an update: only a query can be watched", asked.Method)
+	}
+
+	// The response must arrive within the request's time.
+	if end, set := ctx.Deadline(); set {
+		p.Wait = min(p.Wait, time.Until(end)*9/10)
+	}
+	p.Title = asked.Canister + "." + asked.Method
+	p.Query.Method = call.method
+	p.Query.Arg = call.arg
+	a, err := rep.Watch(ctx, p.Poll)
+	if err != nil {
+		return jsonAnswer{}, wire.Refused(err)
+	}
+	if a.Token == p.Seen {
+		return jsonAnswer{Outcome: outcomeUnchanged}, nil
+	}
+
+	// A stopped program may start again. But a deleted program or method ends the watch.
+	isRefusal := a.Status == fsm.StatusRefused
+	if _, err := s.newCallV2(rep.Machine(), asked, p.options); err != nil && isRefusal {
+		return jsonAnswer{}, err
+	}
+	r := goResult{canister: asked.Canister,
+		Answer: wire.Answer{Result: a.Result, Index: a.Index, Time: a.Time, Root: a.Root}}
+	s.blameArgument(ctx, rep, call, &r)
+	answer := answerV2(r)
+	if isRefusal || answer.Outcome != outcomeRefused {
+		answer.Token = a.Token
+	}
+	return answer, nil
+}
