@@ -55,9 +55,11 @@ type Sentinel struct {
 // generator writes one client.
 type generator struct {
 	Program
-	scope  *fileScope
-	losses lossFinder
-	body   bytes.Buffer
+	scope *fileScope
+	// members has the fields and methods of Client that the user or the program has named.
+	members names
+	losses  lossFinder
+	body    bytes.Buffer
 }
 
 // generate returns the client of p, as a file of the package with the given name. user has the names that the
@@ -72,7 +74,7 @@ func generate(p Program, packageName string, user declaredNames) ([]byte, error)
 	}
 	scope := newFileScope(common, user)
 
-	g := &generator{Program: p, scope: scope}
+	g := &generator{Program: p, scope: scope, members: user.members}
 	g.printf("// DefaultProgram is the name that cluster up gives the program.\nconst DefaultProgram = %q\n", p.Name)
 	for _, m := range p.Methods {
 		g.method(m)
@@ -95,37 +97,56 @@ func (g *generator) printf(format string, args ...any) { fmt.Fprintf(&g.body, fo
 // toolComment matches a line of a comment that gofmt or a linter would take for a directive.
 var toolComment = regexp.MustCompile(`^\s*(\+build|go:)`)
 
-// method writes a method that takes a context first, and returns an error last.
-func (g *generator) method(m Method) {
-	// The body names no type, so a parameter may hide a package.
-	locals := names{"c": true, "ctx": true, "err": true, "any": true}
-	declared := gotypes.Params(m.Func)
+// signature is what the client's methods for one of the program's have in common.
+type signature struct {
+	// locals has the names in use. The bodies name no type, so a parameter may hide a package.
+	locals names
+	// params declares the parameters, with a context first. args is a list of their addresses.
+	params, args string
+	results      []result // without an error
+}
+
+type result struct{ name, typ string }
+
+func (g *generator) signature(fn *types.Func) signature {
+	s := signature{locals: names{"c": true, "ctx": true, "err": true, "any": true, g.scope.name("watchQuery"): true}}
+	declared := gotypes.Params(fn)
 	params, args := []string{"ctx " + g.scope.name("context") + ".Context"}, make([]string, len(declared))
 	for i, v := range declared {
-		name := locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "arg"))
-		typ := g.typeName(m.Func, v, name, false)
-		if element, isSlice := strings.CutPrefix(typ, "[]"); isSlice && i == len(declared)-1 &&
-			m.Func.Signature().Variadic() {
+		name := s.locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "arg"))
+		typ := g.typeName(fn, v, name, false)
+		if element, isSlice := strings.CutPrefix(typ, "[]"); isSlice && i == len(declared)-1 && fn.Signature().Variadic() {
 			typ = "..." + element
 		}
 		params = append(params, name+" "+typ)
 		args[i] = "&" + name
 	}
+	s.params = strings.Join(params, ", ")
+	s.args = "[]any{" + strings.Join(args, ", ") + "}"
 
+	returned, _ := gotypes.Results(fn)
+	for i := range returned {
+		v := fn.Signature().Results().At(i)
+		name := s.locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "result"))
+		s.results = append(s.results, result{name: name, typ: g.typeName(fn, v, name, true)})
+	}
+	return s
+}
+
+// method writes a method that takes a context first, and returns an error last. A query also gets a watch.
+func (g *generator) method(m Method) {
+	s := g.signature(m.Func)
 	kind := "update"
 	if m.IsQuery {
 		kind = "query"
 	}
-	call := fmt.Sprintf("c.%s(ctx, %q, []any{%s}", g.scope.name(kind), m.Func.Name(), strings.Join(args, ", "))
 
 	var results, values string
-	returned, _ := gotypes.Results(m.Func)
-	for i := range returned {
-		v := m.Func.Signature().Results().At(i)
-		name := locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "result"))
-		results += name + " " + g.typeName(m.Func, v, name, true) + ", "
-		values += name + ", "
-		call += ", &" + name
+	call := fmt.Sprintf("c.%s(ctx, %q, %s", g.scope.name(kind), m.Func.Name(), s.args)
+	for _, r := range s.results {
+		results += r.name + " " + r.typ + ", "
+		values += r.name + ", "
+		call += ", &" + r.name
 	}
 
 	g.printf("\n")
@@ -134,11 +155,15 @@ func (g *generator) method(m Method) {
 			g.printf("// %s", line)
 		}
 	}
-	g.printf("func (c *Client) %s(%s) ", m.Func.Name(), strings.Join(params, ", "))
-	if len(returned) == 0 {
+	g.printf("func (c *Client) %s(%s) ", m.Func.Name(), s.params)
+	if len(s.results) == 0 {
 		g.printf("error {\nreturn %s)\n}\n", call)
 	} else {
 		g.printf("(%serr error) {\nerr = %s)\nreturn %serr\n}\n", results, call, values)
+	}
+
+	if m.IsQuery {
+		g.watch(m.Func.Name(), s)
 	}
 }
 

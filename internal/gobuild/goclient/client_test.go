@@ -133,7 +133,7 @@ func TestNamesAvoidTheUsers(t *testing.T) {
 	code := sourcetest.Load(t, "m/app", "package app\ntype T struct{}\nfunc (T) Close() any", nil)
 	p := Program{Name: "app", Path: "m/app", Warn: func(token.Pos, string, ...any) {}}
 	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
-		p.Methods = append(p.Methods, Method{Func: fn})
+		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: true})
 	}
 	if _, err := Write(p, filepath.Join(dir, "api")); err != nil {
 		t.Fatal(err)
@@ -159,5 +159,37 @@ func TestSentinelTable(t *testing.T) {
 	const want = `{ "m/a/errs#ErrX": errs.ErrX, "m/b/errs#ErrX": errs2.ErrX, "m/b/errs.ErrX": errs2.ErrX, }`
 	if !strings.Contains(strings.Join(strings.Fields(string(text)), " "), want) {
 		t.Errorf("got %v, or a table other than %s", err, want)
+	}
+}
+
+func TestWatchMethods(t *testing.T) {
+	code := sourcetest.Load(t, "m/app", `package app
+		type T struct{}
+		func (T) One(watchQuery string, answers ...int) (string, error) { panic(0) }
+		func (T) Pair() (name string, Name, 数 int) { return }
+		func (T) Check() error { return nil }
+		func (T) WatchPair() {}`, nil)
+	p := Program{Name: "app", Path: "m/app"}
+	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
+		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: fn.Name() != "WatchPair"})
+	}
+
+	// The user has written one watch by hand.
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.21", "api/api.go": `package api
+		import "context"
+		func (*Client) WatchCheck() {}
+		var c *Client
+		var _ func(context.Context) error = c.WatchPair
+		var _ func(context.Context, string, ...int) func(func(string, error) bool) = c.WatchOne
+		var _ func(context.Context) func(func(struct{ Name string; Name2, Result int }, error) bool) = c.WatchPair2
+		var _ func(context.Context) func(func(struct{}, error) bool) = c.WatchCheck2`})
+	if _, err := Write(p, filepath.Join(dir, "api")); err != nil {
+		t.Fatal(err)
+	}
+
+	vet := exec.CommandContext(t.Context(), "go", "vet", "./api")
+	vet.Dir = dir
+	if out, err := vet.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -30,6 +30,7 @@ var sections = []section{
 		files: []string{"errors.go", "config.go", "token.go"}},
 	{heading: "A call: update or query, then send, then attempt", from: embedded, dir: "transport",
 		files: []string{"call.go", "send.go"}},
+	{heading: "A watch: one poll after the other", from: embedded, dir: "transport", files: []string{"watch.go"}},
 	{heading: "Many calls in one stream", from: embedded, dir: "transport",
 		files: []string{"streamslot.go", "stream.go"}},
 	{heading: "The choice of a replica", from: embedded, dir: "transport", files: []string{"router.go"}},

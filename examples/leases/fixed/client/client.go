@@ -52,6 +52,13 @@ func (c *Client) Holder(ctx context.Context, lock string) (result string, err er
 	return result, err
 }
 
+// WatchHolder yields the answer of Holder, and then each new one. It may skip answers.
+// It goes on after an error of the program. Any other error, such as the end of ctx, is the last.
+func (c *Client) WatchHolder(ctx context.Context, lock string) (answers func(func(string, error) bool)) {
+	watchQuery(ctx, c, "Holder", []any{&lock}, 1, &answers)
+	return answers
+}
+
 // Release ends the owner's lease, if there is one.
 func (c *Client) Release(ctx context.Context, lock string, owner string) error {
 	return c.update(ctx, "Release", []any{&lock, &owner})
@@ -154,6 +161,8 @@ type Client struct {
 
 	mu   sync.Mutex
 	idle []*session
+	// pollPool, unless it is nil, is a copy of pollPoolOf with connections for the polls of watches.
+	pollPool, pollPoolOf *http.Transport
 }
 
 // New returns a client. It does not connect yet.
@@ -205,12 +214,18 @@ func New(config Config) (*Client, error) {
 	return c, nil
 }
 
-// CloseClient ends the calls under way, and closes the connections, except those of Config.HTTPClient. Later calls get
-// ErrRefused.
+// CloseClient ends the calls and watches under way, and closes the connections, except those of Config.HTTPClient.
+// Later calls get ErrRefused.
 func (c *Client) CloseClient() {
 	c.endLifetime()
 	if c.callSlots != nil {
 		c.http.CloseIdleConnections()
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pollPool != nil {
+		c.pollPool.CloseIdleConnections()
 	}
 }
 
@@ -383,15 +398,26 @@ func (c *Client) beginCall(ctx context.Context, args []any) (_ context.Context, 
 		}
 	}
 
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(c.lifetime, func() { cancel(errClientClosed) })
+	ctx, cancel := c.withLifetime(ctx)
 	return ctx, body, func() {
-		stop()
-		cancel(nil)
+		cancel()
 		if c.callSlots != nil {
 			<-c.callSlots
 		}
 	}, nil
+}
+
+// withLifetime returns a context that also ends with the client.
+func (c *Client) withLifetime(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	if c.lifetime.Err() != nil {
+		cancel(errClientClosed)
+	}
+	stop := context.AfterFunc(c.lifetime, func() { cancel(errClientClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
 }
 
 // path returns the path of a call. A replica or module of an earlier release ignores the options that it lacks.
@@ -497,6 +523,9 @@ type callRequest struct {
 	path    string  // below /v2/json/
 	session session // zero except for an update
 	body    []byte  // nil for the request that opens a session
+	// isPoll is set for a request of a watch, and wait is how long a replica may hold it.
+	isPoll bool
+	wait   time.Duration
 }
 
 // response is the result of one attempt.
@@ -506,6 +535,7 @@ type response struct {
 	Error   string
 	ErrorIs []string `json:"error_is"`
 	Session uint64
+	Token   string // of a watch's answer
 	Status  string // empty unless the replicas have agreed on the outcome
 
 	code      int // the HTTP status, or 0
@@ -523,7 +553,8 @@ func (r *response) endsSession() bool {
 // isFinal reports whether every replica would give this response.
 func (r *response) isFinal() bool {
 	isPassing := r.code == http.StatusRequestTimeout || r.code == http.StatusTooManyRequests || r.code >= 500
-	return r.Status != "" || r.Outcome == "refused" && r.code != 0 && !isPassing && !r.isDenial()
+	isLastingRefusal := r.Outcome == "refused" && r.code != 0 && !isPassing && !r.isDenial()
+	return r.Status != "" || r.Outcome == "unchanged" || isLastingRefusal
 }
 
 // isDenial reports whether waiting will not help at this URL: TLS or the token is wrong, or it is not a replica's.
@@ -543,13 +574,15 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
+		a := &callAttempt{to: to, isScout: isScout, isPoll: call.isPoll, wait: call.wait, caller: ctx}
 		limit := timeout
 		if isScout {
 			limit = timeoutOfScout(ctx, call.session.id != 0)
+			a.wait = 0
 		}
 		token := c.credentials.of(to)
-		a := c.router.begin(ctx, to, limit, isScout)
-		r = c.attempt(a.ctx, to, token, call)
+		c.router.begin(a, limit)
+		r = c.attempt(a, token, call)
 		timedOut := c.router.end(a, r)
 		if timedOut && !isScout {
 			timeout *= 2
@@ -563,7 +596,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		} else if !slices.Contains(deniers, to) {
 			deniers = append(deniers, to)
 		}
-		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) {
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || call.isOneWatchTooMany(r) {
 			return r, unclear
 		}
 
@@ -602,17 +635,22 @@ func doubled(pause, limit time.Duration) time.Duration {
 }
 
 // attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
-func (c *Client) attempt(ctx context.Context, to *replica, token string, call *callRequest) *response {
+func (c *Client) attempt(a *callAttempt, token string, call *callRequest) *response {
+	if call.isPoll {
+		return c.postPoll(a, token, call)
+	}
+
+	ctx, to := a.ctx, a.to
 	via := streamTransport(ctx, &c.http)
 	if via == nil {
-		return c.post(ctx, to.url, call, call.header(token))
+		return call.post(ctx, &c.http, to.url, call.header(token))
 	}
 
 	r, wasStreamed := to.streams.try(ctx, via, call)
 	if !wasStreamed {
 		header := call.header(token)
 		header.Set(streamHeader, "1")
-		r = c.post(ctx, to.url, call, header)
+		r = call.post(ctx, &c.http, to.url, header)
 	}
 	if mustOpen := to.streams.learn(call, r); mustOpen {
 		go c.runStream(to, via, token)
@@ -630,8 +668,8 @@ func (call *callRequest) header(token string) http.Header {
 	return header
 }
 
-// post sends a request to the replica whose URL is base.
-func (c *Client) post(ctx context.Context, base string, call *callRequest, header http.Header) *response {
+// post sends the request to the replica whose URL is base.
+func (call *callRequest) post(ctx context.Context, client *http.Client, base string, header http.Header) *response {
 	var dialing, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialing.Store(true) },
@@ -645,7 +683,7 @@ func (c *Client) post(ctx context.Context, base string, call *callRequest, heade
 	request.Header = header
 
 	// A RoundTripper that does not trace its connections may always have sent the request.
-	answer, err := c.http.Do(request)
+	answer, err := client.Do(request)
 	if err != nil && dialing.Load() && !connected.Load() {
 		return &response{Outcome: "refused", cause: err}
 	} else if err != nil {
@@ -700,6 +738,119 @@ func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error
 	defer answer.Body.Close()
 	_, _ = io.Copy(io.Discard, answer.Body) // so that the connection can be used again
 	return answer.Header, nil
+}
+
+// --- A watch: one poll after the other ---
+
+// A poll is a query that the leader holds until its answer differs from the one that the client has. The next one begins
+// only after the body of the caller's loop. So an answer is never older than an update in that body, and nothing piles
+// up behind a slow loop.
+
+const (
+	// pollWait is how long a replica may hold a poll. A frozen one goes unnoticed for that long, unless there are calls.
+	pollWait = 8 * time.Second
+	// pollIdleTime is how long a connection waits for the next poll.
+	pollIdleTime = time.Second
+)
+
+// watchQuery sets answers to an iterator, whose type is not called iter.Seq2 because that needs Go 1.23. Unless the query
+// has exactly one result, T is a struct of the results.
+func watchQuery[T any](
+	ctx context.Context, c *Client, method string, args []any, results int, answers *func(func(T, error) bool),
+) {
+	body, invalid := marshalExact(&args)
+	*answers = func(yield func(T, error) bool) {
+		var zero T
+		if invalid != nil {
+			yield(zero, fmt.Errorf("%s: %w: %w", method, ErrRefused, invalid))
+			return
+		}
+
+		c.followAnswers(ctx, c.path("watch", method, results), body, func(r *response) bool {
+			var answer T
+			if err := r.decode(method, resultPointers(&answer, results)); err != nil {
+				return yield(zero, err)
+			}
+			return yield(answer, nil)
+		})
+	}
+}
+
+func resultPointers(answer any, results int) (pointers []any) {
+	if results == 1 {
+		return []any{answer}
+	}
+	for i := 0; i < results; i++ {
+		pointers = append(pointers, reflect.ValueOf(answer).Elem().Field(i).Addr().Interface())
+	}
+	return pointers
+}
+
+// followAnswers yields the response to each poll that has a new answer. One without a token is the last.
+func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yield func(*response) bool) {
+	ctx, cancel := c.withLifetime(ctx)
+	defer cancel()
+
+	poll := &callRequest{path: path, body: body, isPoll: true}
+	for {
+		r, _ := c.send(ctx, poll)
+		if r.Outcome == "unchanged" {
+			continue
+		}
+
+		if r.code == http.StatusNotFound && strings.HasPrefix(r.Error, "there is nothing at ") {
+			r.cause = errors.New("the replica runs Lockstep 0.10 or earlier, which has no watches: upgrade it")
+		}
+		if !yield(r) || r.Token == "" {
+			return
+		}
+		poll.path = path + "&seen=" + url.QueryEscape(r.Token)
+		poll.wait = pollWait
+	}
+}
+
+// isOneWatchTooMany reports whether a new watch has met a replica's limit. A running one keeps trying.
+func (call *callRequest) isOneWatchTooMany(r *response) bool {
+	return call.isPoll && call.wait == 0 && r.header.Get("Lockstep-Watch-Limit") != ""
+}
+
+// postPoll makes one attempt of a poll. The user's Timeout is for calls.
+func (c *Client) postPoll(a *callAttempt, token string, poll *callRequest) *response {
+	request := *poll
+	if a.wait > 0 {
+		request.path += "&wait=" + a.wait.String()
+	} else { // a replica takes no wait of 0
+		request.path += "&wait=1ms"
+	}
+
+	poller := &http.Client{Transport: c.pollTransport(), CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
+	return request.post(a.ctx, poller, a.to.url, tokenHeader(token))
+}
+
+// pollTransport returns the transport for a poll. If possible, that has connections of its own, without the limits of
+// those for calls.
+func (c *Client) pollTransport() http.RoundTripper {
+	via := c.http.Transport
+	if via == nil { // a test may replace the default at any time
+		via = http.DefaultTransport
+	}
+	t, ok := via.(*http.Transport)
+	if !ok {
+		return via
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pollPoolOf != t {
+		c.pollPoolOf = t
+		c.pollPool = t.Clone()
+		c.pollPool.MaxConnsPerHost = 0
+		c.pollPool.ResponseHeaderTimeout = 0
+		c.pollPool.MaxIdleConns = 0
+		c.pollPool.MaxIdleConnsPerHost = 1 << 20
+		c.pollPool.IdleConnTimeout = pollIdleTime
+	}
+	return c.pollPool
 }
 
 // --- Many calls in one stream ---
@@ -1184,7 +1335,7 @@ type replicaRouter struct {
 	mu       sync.Mutex        // also guards the replicas
 	current  *replica          // where calls begin
 	probeVia http.RoundTripper // nil if the client sends no probes
-	scout    *replica          // or nil; without probes, the next call begins there, to learn whether it leads
+	scout    *replica          // or nil; in place of a probe, the next call begins there, to learn whether it leads
 }
 
 // replica is what a client knows about one of its URLs.
@@ -1200,7 +1351,8 @@ type replica struct {
 	silentAt  time.Time // when it was found silent, or zero if it has answered since
 	isFailing bool      // it has failed, and has not answered since
 
-	attempts   list.List // the *callAttempts under way
+	attempts   list.List // the *callAttempts under way, to which it owes a response
+	polls      list.List // those that it may still hold
 	endedAt    time.Time // of the last attempt
 	quietSince time.Time // since when it owes a response and has sent none, or zero
 	isWatched  bool      // a call of check is due, or running
@@ -1214,11 +1366,15 @@ func (r *replica) mayBeAsked() bool {
 type callAttempt struct {
 	to      *replica
 	isScout bool
+	isPoll  bool
+	wait    time.Duration // before the replica owes a response
 	caller  context.Context
+
 	ctx     context.Context // of the request
 	cancel  context.CancelFunc
-	listed  *list.Element // in to.attempts
-	silence error         // why the router has canceled it, or nil
+	listed  *list.Element // in to.attempts, or in to.polls while overdue is not nil; nil after the end
+	overdue *time.Timer
+	silence error // why the router has canceled it, or nil
 }
 
 // first returns the replica for the first attempt of a request that goes through t.
@@ -1292,22 +1448,39 @@ func timeoutOfScout(ctx context.Context, isUpdate bool) time.Duration {
 	return timeout
 }
 
-// begin starts an attempt. The caller must end it.
-func (rr *replicaRouter) begin(ctx context.Context, to *replica, timeout time.Duration, isScout bool) *callAttempt {
-	a := &callAttempt{to: to, isScout: isScout, caller: ctx}
-	a.ctx, a.cancel = context.WithTimeout(ctx, timeout)
-
+// begin starts an attempt, whose timeout counts from the end of its wait. The caller must end it.
+func (rr *replicaRouter) begin(a *callAttempt, timeout time.Duration) {
+	a.ctx, a.cancel = context.WithTimeout(a.caller, a.wait+timeout)
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
+	if a.wait == 0 {
+		rr.expect(a)
+		return
+	}
+
+	a.listed = a.to.polls.PushBack(a)
+	a.overdue = time.AfterFunc(a.wait, func() {
+		rr.mu.Lock()
+		defer rr.mu.Unlock()
+		if a.listed != nil {
+			a.to.polls.Remove(a.listed)
+			a.overdue = nil
+			rr.expect(a)
+		}
+	})
+}
+
+// expect notes that an attempt's replica owes it a response.
+func (rr *replicaRouter) expect(a *callAttempt) {
+	to := a.to
 	if rr.probeVia == nil && to.attempts.Len() == 0 && !to.quietSince.IsZero() { // only waiting counts as silence
 		to.quietSince = to.quietSince.Add(time.Since(to.endedAt))
 	}
 	a.listed = to.attempts.PushBack(a)
-	if to.quietSince.IsZero() && ctx.Err() == nil {
+	if to.quietSince.IsZero() && a.caller.Err() == nil {
 		to.quietSince = time.Now()
 	}
 	rr.watch(to, quietTime)
-	return a
 }
 
 // end learns from the result of an attempt, and reports whether the attempt has used up its time.
@@ -1316,13 +1489,19 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 	to := a.to
-	to.attempts.Remove(a.listed)
-	to.endedAt = time.Now()
+	if a.overdue != nil {
+		a.overdue.Stop()
+		to.polls.Remove(a.listed)
+	} else {
+		to.attempts.Remove(a.listed)
+		to.endedAt = time.Now()
+	}
+	a.listed = nil
 
 	switch {
 	case r.code != 0:
 		to.heard(r.header)
-		rr.judge(to, r)
+		rr.judge(a, r)
 	case a.silence != nil:
 		to.resetQuiet()
 		r.cause = a.silence
@@ -1352,14 +1531,14 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 }
 
 // judge moves the calls after a response of a replica, if they have a better place.
-func (rr *replicaRouter) judge(from *replica, r *response) {
+func (rr *replicaRouter) judge(a *callAttempt, r *response) {
 	switch {
 	case r.isDenial() || r.isForeign:
-		rr.fail(from)
+		rr.fail(a.to)
 	case r.isFinal() || r.code == http.StatusTooManyRequests: // a follower would only forward to the busy leader
-		rr.seekLeader(from, r.header)
+		rr.seekLeader(a.to, r.header, !a.isPoll)
 	default:
-		rr.leave(from)
+		rr.leave(a.to)
 	}
 }
 
@@ -1399,7 +1578,7 @@ func (rr *replicaRouter) markSilent(r *replica) {
 
 // seekLeader moves the calls to from if its response says that it leads. Otherwise it asks a replica that may: a URL
 // can be a host name or a proxy, so only a response tells which node is behind it.
-func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
+func (rr *replicaRouter) seekLeader(from *replica, header http.Header, mayProbe bool) {
 	leader := header.Get("Lockstep-Leader")
 	if leader == "" {
 		return
@@ -1423,7 +1602,7 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
 
 	likely.askedFor = leader
 	likely.askAfter = time.Now().Add(seekPause)
-	if rr.probeVia != nil {
+	if rr.probeVia != nil && mayProbe {
 		rr.probeNow(likely)
 	} else {
 		rr.scout = likely
@@ -1467,7 +1646,7 @@ func (rr *replicaRouter) check(r *replica) {
 
 		if err == nil {
 			r.heard(header)
-			rr.seekLeader(r, header)
+			rr.seekLeader(r, header, true)
 		} else if r.quietSince.Equal(since) { // no call has had a response either
 			rr.markSilent(r)
 			rr.fail(r)
@@ -1487,10 +1666,12 @@ func (rr *replicaRouter) abandon(r *replica, why error) {
 		rr.probeSilent()
 		return
 	}
-	for e := r.attempts.Front(); e != nil; e = e.Next() {
-		a := e.Value.(*callAttempt)
-		a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
-		a.cancel()
+	for _, attempts := range []*list.List{&r.attempts, &r.polls} {
+		for e := attempts.Front(); e != nil; e = e.Next() {
+			a := e.Value.(*callAttempt)
+			a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
+			a.cancel()
+		}
 	}
 }
 

@@ -90,15 +90,26 @@ func (c *Client) beginCall(ctx context.Context, args []any) (_ context.Context, 
 		}
 	}
 
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(c.lifetime, func() { cancel(errClientClosed) })
+	ctx, cancel := c.withLifetime(ctx)
 	return ctx, body, func() {
-		stop()
-		cancel(nil)
+		cancel()
 		if c.callSlots != nil {
 			<-c.callSlots
 		}
 	}, nil
+}
+
+// withLifetime returns a context that also ends with the client.
+func (c *Client) withLifetime(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	if c.lifetime.Err() != nil {
+		cancel(errClientClosed)
+	}
+	stop := context.AfterFunc(c.lifetime, func() { cancel(errClientClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
 }
 
 // path returns the path of a call. A replica or module of an earlier release ignores the options that it lacks.

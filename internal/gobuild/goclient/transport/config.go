@@ -56,6 +56,8 @@ type Client struct {
 
 	mu   sync.Mutex
 	idle []*session
+	// pollPool, unless it is nil, is a copy of pollPoolOf with connections for the polls of watches.
+	pollPool, pollPoolOf *http.Transport
 }
 
 // New returns a client. It does not connect yet.
@@ -107,12 +109,18 @@ func New(config Config) (*Client, error) {
 	return c, nil
 }
 
-// CloseClient ends the calls under way, and closes the connections, except those of Config.HTTPClient. Later calls get
-// ErrRefused.
+// CloseClient ends the calls and watches under way, and closes the connections, except those of Config.HTTPClient.
+// Later calls get ErrRefused.
 func (c *Client) CloseClient() {
 	c.endLifetime()
 	if c.callSlots != nil {
 		c.http.CloseIdleConnections()
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pollPool != nil {
+		c.pollPool.CloseIdleConnections()
 	}
 }
 

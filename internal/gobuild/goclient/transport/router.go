@@ -29,7 +29,7 @@ type replicaRouter struct {
 	mu       sync.Mutex        // also guards the replicas
 	current  *replica          // where calls begin
 	probeVia http.RoundTripper // nil if the client sends no probes
-	scout    *replica          // or nil; without probes, the next call begins there, to learn whether it leads
+	scout    *replica          // or nil; in place of a probe, the next call begins there, to learn whether it leads
 }
 
 // replica is what a client knows about one of its URLs.
@@ -45,7 +45,8 @@ type replica struct {
 	silentAt  time.Time // when it was found silent, or zero if it has answered since
 	isFailing bool      // it has failed, and has not answered since
 
-	attempts   list.List // the *callAttempts under way
+	attempts   list.List // the *callAttempts under way, to which it owes a response
+	polls      list.List // those that it may still hold
 	endedAt    time.Time // of the last attempt
 	quietSince time.Time // since when it owes a response and has sent none, or zero
 	isWatched  bool      // a call of check is due, or running
@@ -59,11 +60,15 @@ func (r *replica) mayBeAsked() bool {
 type callAttempt struct {
 	to      *replica
 	isScout bool
+	isPoll  bool
+	wait    time.Duration // before the replica owes a response
 	caller  context.Context
+
 	ctx     context.Context // of the request
 	cancel  context.CancelFunc
-	listed  *list.Element // in to.attempts
-	silence error         // why the router has canceled it, or nil
+	listed  *list.Element // in to.attempts, or in to.polls while overdue is not nil; nil after the end
+	overdue *time.Timer
+	silence error // why the router has canceled it, or nil
 }
 
 // first returns the replica for the first attempt of a request that goes through t.
@@ -137,22 +142,39 @@ func timeoutOfScout(ctx context.Context, isUpdate bool) time.Duration {
 	return timeout
 }
 
-// begin starts an attempt. The caller must end it.
-func (rr *replicaRouter) begin(ctx context.Context, to *replica, timeout time.Duration, isScout bool) *callAttempt {
-	a := &callAttempt{to: to, isScout: isScout, caller: ctx}
-	a.ctx, a.cancel = context.WithTimeout(ctx, timeout)
-
+// begin starts an attempt, whose timeout counts from the end of its wait. The caller must end it.
+func (rr *replicaRouter) begin(a *callAttempt, timeout time.Duration) {
+	a.ctx, a.cancel = context.WithTimeout(a.caller, a.wait+timeout)
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
+	if a.wait == 0 {
+		rr.expect(a)
+		return
+	}
+
+	a.listed = a.to.polls.PushBack(a)
+	a.overdue = time.AfterFunc(a.wait, func() {
+		rr.mu.Lock()
+		defer rr.mu.Unlock()
+		if a.listed != nil {
+			a.to.polls.Remove(a.listed)
+			a.overdue = nil
+			rr.expect(a)
+		}
+	})
+}
+
+// expect notes that an attempt's replica owes it a response.
+func (rr *replicaRouter) expect(a *callAttempt) {
+	to := a.to
 	if rr.probeVia == nil && to.attempts.Len() == 0 && !to.quietSince.IsZero() { // only waiting counts as silence
 		to.quietSince = to.quietSince.Add(time.Since(to.endedAt))
 	}
 	a.listed = to.attempts.PushBack(a)
-	if to.quietSince.IsZero() && ctx.Err() == nil {
+	if to.quietSince.IsZero() && a.caller.Err() == nil {
 		to.quietSince = time.Now()
 	}
 	rr.watch(to, quietTime)
-	return a
 }
 
 // end learns from the result of an attempt, and reports whether the attempt has used up its time.
@@ -161,13 +183,19 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 	to := a.to
-	to.attempts.Remove(a.listed)
-	to.endedAt = time.Now()
+	if a.overdue != nil {
+		a.overdue.Stop()
+		to.polls.Remove(a.listed)
+	} else {
+		to.attempts.Remove(a.listed)
+		to.endedAt = time.Now()
+	}
+	a.listed = nil
 
 	switch {
 	case r.code != 0:
 		to.heard(r.header)
-		rr.judge(to, r)
+		rr.judge(a, r)
 	case a.silence != nil:
 		to.resetQuiet()
 		r.cause = a.silence
@@ -197,14 +225,14 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 }
 
 // judge moves the calls after a response of a replica, if they have a better place.
-func (rr *replicaRouter) judge(from *replica, r *response) {
+func (rr *replicaRouter) judge(a *callAttempt, r *response) {
 	switch {
 	case r.isDenial() || r.isForeign:
-		rr.fail(from)
+		rr.fail(a.to)
 	case r.isFinal() || r.code == http.StatusTooManyRequests: // a follower would only forward to the busy leader
-		rr.seekLeader(from, r.header)
+		rr.seekLeader(a.to, r.header, !a.isPoll)
 	default:
-		rr.leave(from)
+		rr.leave(a.to)
 	}
 }
 
@@ -244,7 +272,7 @@ func (rr *replicaRouter) markSilent(r *replica) {
 
 // seekLeader moves the calls to from if its response says that it leads. Otherwise it asks a replica that may: a URL
 // can be a host name or a proxy, so only a response tells which node is behind it.
-func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
+func (rr *replicaRouter) seekLeader(from *replica, header http.Header, mayProbe bool) {
 	leader := header.Get("Lockstep-Leader")
 	if leader == "" {
 		return
@@ -268,7 +296,7 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header) {
 
 	likely.askedFor = leader
 	likely.askAfter = time.Now().Add(seekPause)
-	if rr.probeVia != nil {
+	if rr.probeVia != nil && mayProbe {
 		rr.probeNow(likely)
 	} else {
 		rr.scout = likely
@@ -312,7 +340,7 @@ func (rr *replicaRouter) check(r *replica) {
 
 		if err == nil {
 			r.heard(header)
-			rr.seekLeader(r, header)
+			rr.seekLeader(r, header, true)
 		} else if r.quietSince.Equal(since) { // no call has had a response either
 			rr.markSilent(r)
 			rr.fail(r)
@@ -332,9 +360,11 @@ func (rr *replicaRouter) abandon(r *replica, why error) {
 		rr.probeSilent()
 		return
 	}
-	for e := r.attempts.Front(); e != nil; e = e.Next() {
-		a := e.Value.(*callAttempt)
-		a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
-		a.cancel()
+	for _, attempts := range []*list.List{&r.attempts, &r.polls} {
+		for e := attempts.Front(); e != nil; e = e.Next() {
+			a := e.Value.(*callAttempt)
+			a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
+			a.cancel()
+		}
 	}
 }

@@ -40,6 +40,15 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	c.mu.Unlock()
 
+	// No answer ever changes.
+	answer := responses["ok"]
+	if wait, err := time.ParseDuration(r.URL.Query().Get("wait")); err == nil {
+		answer.body = `{"outcome":"ok","result":1,"token":"t","status":"replied"}`
+		if r.URL.Query().Has("seen") {
+			answer.body, delay = `{"outcome":"unchanged","token":"t"}`, delay+wait
+		}
+	}
+
 	switch fault {
 	case "down":
 		return nil, errors.New("connection refused")
@@ -52,7 +61,7 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	case <-time.After(delay):
 	}
 
-	w, answer := httptest.NewRecorder(), responses["ok"]
+	w := httptest.NewRecorder()
 	w.Header().Set("Lockstep-Node", strings.ToUpper(host))
 	w.Header().Set("Lockstep-Leader", leader)
 	if fault == "denying" && !isProbe {

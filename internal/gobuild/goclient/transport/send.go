@@ -30,6 +30,9 @@ type callRequest struct {
 	path    string  // below /v2/json/
 	session session // zero except for an update
 	body    []byte  // nil for the request that opens a session
+	// isPoll is set for a request of a watch, and wait is how long a replica may hold it.
+	isPoll bool
+	wait   time.Duration
 }
 
 // response is the result of one attempt.
@@ -39,6 +42,7 @@ type response struct {
 	Error   string
 	ErrorIs []string `json:"error_is"`
 	Session uint64
+	Token   string // of a watch's answer
 	Status  string // empty unless the replicas have agreed on the outcome
 
 	code      int // the HTTP status, or 0
@@ -56,7 +60,8 @@ func (r *response) endsSession() bool {
 // isFinal reports whether every replica would give this response.
 func (r *response) isFinal() bool {
 	isPassing := r.code == http.StatusRequestTimeout || r.code == http.StatusTooManyRequests || r.code >= 500
-	return r.Status != "" || r.Outcome == "refused" && r.code != 0 && !isPassing && !r.isDenial()
+	isLastingRefusal := r.Outcome == "refused" && r.code != 0 && !isPassing && !r.isDenial()
+	return r.Status != "" || r.Outcome == "unchanged" || isLastingRefusal
 }
 
 // isDenial reports whether waiting will not help at this URL: TLS or the token is wrong, or it is not a replica's.
@@ -76,13 +81,15 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
+		a := &callAttempt{to: to, isScout: isScout, isPoll: call.isPoll, wait: call.wait, caller: ctx}
 		limit := timeout
 		if isScout {
 			limit = timeoutOfScout(ctx, call.session.id != 0)
+			a.wait = 0
 		}
 		token := c.credentials.of(to)
-		a := c.router.begin(ctx, to, limit, isScout)
-		r = c.attempt(a.ctx, to, token, call)
+		c.router.begin(a, limit)
+		r = c.attempt(a, token, call)
 		timedOut := c.router.end(a, r)
 		if timedOut && !isScout {
 			timeout *= 2
@@ -96,7 +103,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		} else if !slices.Contains(deniers, to) {
 			deniers = append(deniers, to)
 		}
-		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) {
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || call.isOneWatchTooMany(r) {
 			return r, unclear
 		}
 
@@ -135,17 +142,22 @@ func doubled(pause, limit time.Duration) time.Duration {
 }
 
 // attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
-func (c *Client) attempt(ctx context.Context, to *replica, token string, call *callRequest) *response {
+func (c *Client) attempt(a *callAttempt, token string, call *callRequest) *response {
+	if call.isPoll {
+		return c.postPoll(a, token, call)
+	}
+
+	ctx, to := a.ctx, a.to
 	via := streamTransport(ctx, &c.http)
 	if via == nil {
-		return c.post(ctx, to.url, call, call.header(token))
+		return call.post(ctx, &c.http, to.url, call.header(token))
 	}
 
 	r, wasStreamed := to.streams.try(ctx, via, call)
 	if !wasStreamed {
 		header := call.header(token)
 		header.Set(streamHeader, "1")
-		r = c.post(ctx, to.url, call, header)
+		r = call.post(ctx, &c.http, to.url, header)
 	}
 	if mustOpen := to.streams.learn(call, r); mustOpen {
 		go c.runStream(to, via, token)
@@ -163,8 +175,8 @@ func (call *callRequest) header(token string) http.Header {
 	return header
 }
 
-// post sends a request to the replica whose URL is base.
-func (c *Client) post(ctx context.Context, base string, call *callRequest, header http.Header) *response {
+// post sends the request to the replica whose URL is base.
+func (call *callRequest) post(ctx context.Context, client *http.Client, base string, header http.Header) *response {
 	var dialing, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialing.Store(true) },
@@ -178,7 +190,7 @@ func (c *Client) post(ctx context.Context, base string, call *callRequest, heade
 	request.Header = header
 
 	// A RoundTripper that does not trace its connections may always have sent the request.
-	answer, err := c.http.Do(request)
+	answer, err := client.Do(request)
 	if err != nil && dialing.Load() && !connected.Load() {
 		return &response{Outcome: "refused", cause: err}
 	} else if err != nil {
