@@ -164,7 +164,7 @@ func withErrgroup(c *Client) {
 }
 
 var correctServices = map[string]func(*Client){"mutex": withMutex, "ticker": withTicker, "errgroup": withErrgroup,
-	"stream": withStream}
+	"stream": withStream, "watches": withWatches}
 
 func TestCorrectServicesPass(t *testing.T) {
 	for name, test := range correctServices {
@@ -178,7 +178,7 @@ func TestCorrectServicesPass(t *testing.T) {
 
 // Sessions begin with random numbers, and Go orders the goroutines of an instant at random. Neither may show.
 func TestSeedOfAServiceRepeats(t *testing.T) {
-	for name, test := range map[string]func(*Client){"mutex": withMutex, "stream": withStream} {
+	for name, test := range map[string]func(*Client){"mutex": withMutex, "stream": withStream, "watches": withWatches} {
 		t.Run(name, func(t *testing.T) { checkSeedsRepeat(t, test) })
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -22,8 +23,17 @@ workload name=demo seed=1 clients=1 rate=20
 at 1s for 500ms kill nodes=leader
 `
 
-// buildBusyClient returns the path of testdata/busyclient, built with edited sources.
-func buildBusyClient(t *testing.T, edits ...overlay.Edit) string {
+// writeKillsPlan writes killsPlan, with the given victims in place of the leader.
+func writeKillsPlan(t *testing.T, victims string) (path string) {
+	path = filepath.Join(t.TempDir(), "kills.plan")
+	if err := os.WriteFile(path, []byte(strings.Replace(killsPlan, "leader", victims, 1)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// buildEdited returns the path of a command, built with edited sources.
+func buildEdited(t *testing.T, pkg string, edits ...overlay.Edit) string {
 	files, err := overlay.Apply("../..", edits)
 	if err != nil {
 		t.Fatal(err)
@@ -34,8 +44,8 @@ func buildBusyClient(t *testing.T, edits ...overlay.Edit) string {
 		t.Fatal(err)
 	}
 
-	program := filepath.Join(dir, "busyclient")
-	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", path, "-o", program, "./testdata/busyclient")
+	program := filepath.Join(dir, "command")
+	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", path, "-o", program, pkg)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -45,13 +55,10 @@ func buildBusyClient(t *testing.T, edits ...overlay.Edit) string {
 // The broken client forgets its session only when a stream breaks, which the default proxy must never let happen.
 func TestChaosWithAStreamingClient(t *testing.T) {
 	longtest.Require(t, "starts clusters of processes")
-	correct := buildBusyClient(t)
-	broken := buildBusyClient(t, overlay.Edit{File: "examples/leases/fixed/client/client.go",
+	correct := buildEdited(t, "./testdata/busyclient")
+	broken := buildEdited(t, "./testdata/busyclient", overlay.Edit{File: "examples/leases/fixed/client/client.go",
 		From: "case call.broken != nil:", To: "case call.broken != nil:\nrequest.session = session{}"})
-	plan := filepath.Join(t.TempDir(), "kills.plan")
-	if err := os.WriteFile(plan, []byte(killsPlan), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	plan := writeKillsPlan(t, "leader")
 
 	for _, tc := range []struct{ name, flag, client, want string }{
 		{name: "hidden", flag: "--direct=false", client: broken,
