@@ -110,15 +110,21 @@ even if it is retried.
 func NewQueryCommand() *cobra.Command {
 	var o ClientOptions
 	a := argOptions{query: true}
-	var stale bool
+	var stale, watch bool
 	c := &cobra.Command{
 		Use:   "query NAME METHOD [ARG]",
 		Short: "Call a query method: it reads one replica's state and changes nothing",
 		Long: `Calls a query method of the program NAME and prints the reply. The read is linearizable: it
 reflects every write acknowledged before it. With --stale, it reads the local state of the first
 replica that responds.
+
+With --watch, it prints a line for the answer of a Go package, as with --plain, and another for each
+new answer, until Ctrl-C. A line for a failure begins with error:, panic: or refused:. The watch
+follows the leader, and --timeout bounds only the wait for the first answer. It exits with 1 if the
+program or the method is removed.
 ` + callArguments + callExits,
-		Example: `  cluster query --plain bank Balance '["alice"]'`,
+		Example: `  cluster query --plain bank Balance '["alice"]'
+  cluster query --watch bank Balance '["alice"]'`,
 		Annotations: map[string]string{
 			cli.OtherLanguagesLong: callOtherLanguages,
 			cli.OtherLanguagesExample: "" +
@@ -127,6 +133,9 @@ replica that responds.
 		Args: callArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			args = splitTitle(args)
+			if watch {
+				return o.watchQuery(c, &a, args)
+			}
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 				if stale {
 					addresses, _ := o.Addresses(c) // already validated when the client was created
@@ -151,8 +160,12 @@ replica that responds.
 	}
 	c.Flags().BoolVar(&stale, "stale", false,
 		"read from the first replica that responds, even if its state is out of date")
+	c.Flags().BoolVar(&watch, "watch", false, "keep printing a Go package's answer whenever it changes")
 	a.register(c)
 	o.registerCaller(c)
+	for _, other := range []string{"stale", "text", "hex", "base64", "candid", "did"} {
+		c.MarkFlagsMutuallyExclusive("watch", other)
+	}
 	return c
 }
 

@@ -1,0 +1,111 @@
+package ctl
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient/transport"
+)
+
+// watchQuery is `cluster query --watch`. It uses the code of a generated client, so it fails over as a service does.
+// args are NAME METHOD [ARG].
+func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []string) error {
+	arguments, err := a.jsonText(c, args[2:])
+	if err != nil {
+		return err
+	}
+	client, err := o.generatedClient(c, args[0])
+	if err != nil {
+		return err
+	}
+	defer client.CloseClient()
+
+	interrupted, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	defer forget()
+	ctx, giveUp := context.WithCancel(interrupted)
+	defer giveUp()
+	timeout := time.AfterFunc(o.timeout, giveUp)
+	defer timeout.Stop()
+
+	cli.SetStep(c, "waiting for the cluster, up to "+timeoutText(c, o.timeout))
+	hasAnswer := false
+	err = transport.WatchJSON(ctx, client, args[1], []byte(arguments), func(answer transport.Answer) bool {
+		timeout.Stop()
+		hasAnswer = true
+		cli.SetStep(c, "")
+		return o.printAnswer(c, answer) == nil // otherwise the output's reader is gone
+	})
+
+	what := cli.Escape(fmt.Sprintf("watch %s of %s", args[1], args[0]), "")
+	switch {
+	case err == nil || interrupted.Err() != nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("%s: no answer within %s: %w", what, timeoutText(c, o.timeout), err)
+	case hasAnswer:
+		return &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s has ended: %s", what, cli.Escape(err.Error(), ""))}
+	}
+	return fmt.Errorf("%s: %s", what, cli.Escape(err.Error(), ""))
+}
+
+// jsonText returns ARG or the text of --file, or "" without either. rest is the command line after the method.
+func (o *argOptions) jsonText(c *cobra.Command, rest []string) (string, error) {
+	if err := o.readFile(c, rest); err != nil || (len(rest) == 0 && o.file == "") {
+		return "", err
+	}
+	return o.candidText(c, rest)
+}
+
+// printAnswer prints one line.
+func (o *ClientOptions) printAnswer(c *cobra.Command, answer transport.Answer) error {
+	if o.JSON {
+		return cli.PrintJSON(c, answer)
+	}
+	line := string(answer.Result)
+	if answer.Result == nil {
+		line = answer.Outcome + ": " + cli.Escape(answer.Error, "")
+	}
+	_, err := fmt.Fprintln(c.OutOrStdout(), line)
+	return err
+}
+
+// generatedClient returns a client for a Go package, with the command's addresses and credentials.
+func (o *ClientOptions) generatedClient(c *cobra.Command, program string) (*transport.Client, error) {
+	addresses, err := o.Addresses(c)
+	if err != nil {
+		return nil, err
+	}
+	own, err := o.clientConfig(c, addresses)
+	if err != nil {
+		return nil, err
+	}
+
+	sockets := &http.Transport{DialContext: own.Dial, TLSClientConfig: own.TLS, TLSHandshakeTimeout: o.timeout}
+	if own.Dial == nil {
+		sockets.DialContext = (&net.Dialer{Timeout: o.timeout}).DialContext
+	}
+	scheme := "http://"
+	if own.TLS != nil {
+		scheme = "https://"
+		own.TLS.MinVersion = tls.VersionTLS13
+	}
+
+	config := transport.Config{Program: program, Token: own.Token, HTTPClient: &http.Client{Transport: sockets}}
+	for _, address := range addresses {
+		config.URLs = append(config.URLs, scheme+address)
+	}
+	client, err := transport.New(config)
+	if err != nil {
+		return nil, cli.UsageError(c, fmt.Errorf("--node: %w", err))
+	}
+	return client, nil
+}
