@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -55,5 +56,25 @@ func TestBenchPackage(t *testing.T) {
 	}
 	if !regexp.MustCompile(`\| upgrade +\| 1 +\| Lockstep( +\|){5}( +\| [1-9]\d*){3}`).MatchString(table.String()) {
 		t.Errorf("want the pause of an upgrade:\n%s", &table)
+	}
+}
+
+func TestBenchWatches(t *testing.T) {
+	longtest.Require(t, "starts clusters of processes")
+	cluster, err := exec.LookPath("cluster")
+	if err != nil {
+		t.Fatal(err)
+	}
+	etcd, _ := exec.LookPath("etcd") // without it, its column is empty
+
+	result, err := rounds.Run(t.Context(), rounds.Config{Node: []string{cluster, "node", "--opt-level", "baseline"},
+		Etcd: etcd, Watches: true, LogStore: "bolt", Dir: t.TempDir(), Keys: 1, Slices: 1, Slice: 100 * time.Millisecond,
+		Progress: func(what string) { t.Log(what) }})
+	var table strings.Builder
+	if err := errors.Join(err, result.WriteText(&table)); err != nil {
+		t.Fatal(err)
+	}
+	if rows := regexp.MustCompile(`(?m)^\| [^|]+ \| -?\d+\.\d \|`).FindAllString(table.String(), -1); len(rows) != 7 {
+		t.Errorf("want 7 figures:\n%s", &table)
 	}
 }

@@ -26,8 +26,14 @@
 // rest, and the pause of an upgrade.
 // docs/internals/benchmarks.md describes the method.
 //
+// # Watches
+//
+// With Config.Watches, the generated client watches keys of that package, and gRPC clients those of etcd. Each watcher
+// has a connection of its own to the leader. Updates come at a fixed rate. Slices with and without watchers alternate,
+// and after each, every watcher must have its key's last value.
+//
 // # Goroutines
 //
-// There is one per client during a slice, one for an upgrade, two for the gRPC connection, and one per etcd process.
-// ServeBare starts one that proposes rounds. No process or directory outlives Run.
+// There is one per client or watcher during a slice, one for an upgrade, two for each gRPC connection, and one per
+// etcd process. ServeBare starts one that proposes rounds. No process or directory outlives Run.
 package rounds

@@ -115,9 +115,10 @@ type etcdService struct{ conn *grpcConn }
 
 // Numbers of fields in etcd's rpc.proto and kv.proto.
 const (
-	requestKey, putValue = 1, 2
-	rangeKvs, kvValue    = 2, 5
-	txnSuccess, opPut    = 2, 2
+	requestKey, putValue              = 1, 2
+	rangeKvs, kvValue                 = 2, 5
+	txnSuccess, opPut                 = 2, 2
+	watchCreate, watchEvents, eventKv = 1, 11, 2
 )
 
 // txnKeys is the number of puts in a transaction of the fill. They fit into one HTTP/2 frame of 16 KiB.
@@ -154,4 +155,22 @@ func (s etcdService) put(ctx context.Context, key string, value []byte) error {
 func (s etcdService) get(ctx context.Context, key string) ([]byte, error) {
 	answer, err := s.conn.call(ctx, "/etcdserverpb.KV/Range", appendField(nil, requestKey, []byte(key)))
 	return field(field(answer, rangeKvs), kvValue), err
+}
+
+// watch uses a connection of its own, as a poll of Lockstep does.
+func (s etcdService) watch(ctx context.Context, key string, got func([]byte)) error {
+	conn, err := dialGRPC(s.conn.conn.RemoteAddr().String())
+	if err != nil {
+		return err
+	}
+	defer conn.close()
+
+	request := appendField(nil, watchCreate, appendField(nil, requestKey, []byte(key)))
+	err = conn.stream(ctx, "/etcdserverpb.Watch/Watch", request, func(response []byte) {
+		got(field(field(field(response, watchEvents), eventKv), kvValue))
+	})
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
 }

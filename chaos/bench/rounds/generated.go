@@ -3,6 +3,7 @@ package rounds
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient/transport"
 	program "github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
@@ -37,4 +38,17 @@ func (s generatedStore) get(ctx context.Context, key string) ([]byte, error) {
 	var entry program.Entry
 	err := transport.Query(ctx, s.client, "Get", []any{&key}, &entry)
 	return []byte(entry.Value), err
+}
+
+func (s generatedStore) watch(ctx context.Context, key string, got func([]byte)) error {
+	for entry, err := range transport.Watch[program.Entry](ctx, s.client, "Get", []any{&key}) {
+		if ctx.Err() != nil {
+			break
+		}
+		if _, isMissing := errors.AsType[*transport.MethodError](err); err != nil && !isMissing {
+			return err
+		}
+		got([]byte(entry.Value))
+	}
+	return nil
 }

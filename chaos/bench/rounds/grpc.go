@@ -45,6 +45,20 @@ type grpcConn struct {
 type grpcCall struct {
 	answer []byte
 	done   chan error
+	// got, unless it is nil, takes each message of a stream, which stays open.
+	got func([]byte)
+}
+
+// deliver passes the complete messages of a stream to got.
+func (call *grpcCall) deliver() {
+	for call.got != nil && len(call.answer) >= 5 {
+		end := 5 + int(binary.BigEndian.Uint32(call.answer[1:]))
+		if len(call.answer) < end {
+			return
+		}
+		call.got(call.answer[5:end])
+		call.answer = call.answer[end:]
+	}
 }
 
 func dialGRPC(address string) (*grpcConn, error) {
@@ -56,7 +70,8 @@ func dialGRPC(address string) (*grpcConn, error) {
 	c.opened.L, c.framer, c.encoder = &c.mu, http2.NewFramer(c.out, bufio.NewReaderSize(conn, 64<<10)), hpack.NewEncoder(&c.block)
 	c.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	_, err = c.out.Write([]byte(http2.ClientPreface))
-	err = errors.Join(err, c.framer.WriteSettings(), c.framer.WriteWindowUpdate(0, receiveWindow))
+	err = errors.Join(err, c.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: receiveWindow}),
+		c.framer.WriteWindowUpdate(0, receiveWindow))
 	go func() { _, _ = io.Copy(conn, c.out) }() // receive finds a broken connection too
 	go c.receive()
 	return c, err
@@ -66,14 +81,27 @@ func (c *grpcConn) close() error { return errors.Join(c.out.Close(), c.conn.Clos
 
 func (c *grpcConn) call(ctx context.Context, path string, message []byte) ([]byte, error) {
 	call := &grpcCall{done: make(chan error, 1)}
-	if err := c.send(call, path, append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)); err != nil {
+	if err := c.await(ctx, call, path, message); err != nil {
 		return nil, err
+	}
+	return call.answer[min(5, len(call.answer)):], nil
+}
+
+// stream sends one message, and passes each response to got.
+func (c *grpcConn) stream(ctx context.Context, path string, message []byte, got func([]byte)) error {
+	return c.await(ctx, &grpcCall{done: make(chan error, 1), got: got}, path, message)
+}
+
+func (c *grpcConn) await(ctx context.Context, call *grpcCall, path string, message []byte) error {
+	framed := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
+	if err := c.send(call, path, framed); err != nil {
+		return err
 	}
 	select {
 	case err := <-call.done:
-		return call.answer[min(5, len(call.answer)):], err
+		return err
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
 }
 
@@ -91,7 +119,7 @@ func (c *grpcConn) send(call *grpcCall, path string, data []byte) error {
 		_ = c.encoder.WriteField(hpack.HeaderField{Name: h[0], Value: h[1]}) // into memory
 	}
 	return errors.Join(c.broken, c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true}),
-		c.framer.WriteData(id, true, data))
+		c.framer.WriteData(id, call.got == nil, data))
 }
 
 func (c *grpcConn) receive() {
@@ -122,6 +150,7 @@ func (c *grpcConn) take(frame http2.Frame) error {
 	switch f := frame.(type) {
 	case *http2.DataFrame:
 		call.answer = append(call.answer, f.Data()...)
+		call.deliver()
 		if c.taken += f.Length; c.taken >= receiveWindow/2 {
 			c.taken -= receiveWindow / 2
 			return c.framer.WriteWindowUpdate(0, receiveWindow/2)
@@ -161,16 +190,15 @@ func appendField(message []byte, number protowire.Number, value []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(message, number, protowire.BytesType), value)
 }
 
-// field returns the bytes of a protobuf field, or nil if it is absent.
-func field(message []byte, want protowire.Number) []byte {
+// field returns the bytes of a protobuf field, or nil if it is absent. Of a repeated one, it returns the last.
+func field(message []byte, want protowire.Number) (value []byte) {
 	for {
 		number, _, n := protowire.ConsumeField(message)
 		if n < 0 {
-			return nil
+			return value
 		}
 		if number == want {
-			value, _ := protowire.ConsumeBytes(message[protowire.SizeTag(number):])
-			return value
+			value, _ = protowire.ConsumeBytes(message[protowire.SizeTag(number):])
 		}
 		message = message[n:]
 	}

@@ -32,6 +32,8 @@ type Result struct {
 	Etcd  string          `json:"etcd,omitempty"`
 	Rows  []Row           `json:"rows"`
 	Goals []figure.Figure `json:"goals"`
+	// Watches is set only with Config.Watches, in place of Rows.
+	Watches []WatchRow `json:"watches,omitempty"`
 }
 
 // Row holds the measurements of one system and protocol under one load.
@@ -132,6 +134,9 @@ func streamLead(own Row) float64 {
 
 // WriteText writes the rows, then the goals.
 func (r Result) WriteText(w io.Writer) error {
+	if r.Watches != nil {
+		return r.writeWatches(w)
+	}
 	etcd := "etcd " + r.Etcd
 	if r.Etcd == "" {
 		etcd = "without etcd: install it, or name it with --etcd"

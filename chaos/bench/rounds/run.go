@@ -34,6 +34,8 @@ type Config struct {
 	// megabytes of values to measure with, each from 1 to 1000, and replaces Keys. Bare must then run the package as a
 	// native raft.FSM, as `cluster bench native-replica` does.
 	PackageMB []int
+	// Watches measures the watches of that package and of etcd, in place of their calls. It ignores Clients and Keys.
+	Watches bool
 	// LogStore is the store of Lockstep and of bare raft: wal or bolt.
 	LogStore string
 	// Dir is where the replicas' folders are made; "" is the system's folder for temporary files.
@@ -65,6 +67,9 @@ func (c Config) Validate() error {
 	}
 	if c.Signed && len(c.PackageMB) > 0 {
 		errs = append(errs, errors.New("signed requests and the Go package are separate measurements: choose one"))
+	}
+	if c.Watches && (c.Signed || len(c.PackageMB) > 0) {
+		errs = append(errs, errors.New("watches are a separate measurement: choose one"))
 	}
 	least := slices.Max(append([]int{1}, c.Clients...))
 	if invalid := c.Keys < least || c.Keys > maxKeys; invalid && len(c.PackageMB) == 0 {
@@ -106,6 +111,10 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	b := &bench{Config: c, dir: dir.Path, closers: []func() error{dir.Remove}, result: Result{LogStore: c.LogStore}}
 	defer func() { err = errors.Join(err, b.close()) }()
 
+	if c.Watches {
+		err := b.measureWatches(ctx)
+		return b.result, err
+	}
 	if len(c.PackageMB) > 0 {
 		err := b.measurePackage(ctx)
 		return b.result, err

@@ -65,6 +65,8 @@ same package as a native raft.FSM, and etcd, by default with 1 and 64 clients. I
 calls, memory, and up to 300 MB the pause of an upgrade, as a Markdown table. It needs the go
 command, and takes about five minutes for each size.
 
+--watches instead measures the watches of that package and of etcd, in about five minutes.
+
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json\n" +
 			"  cluster bench rounds --package-mb 12,120",
@@ -87,6 +89,7 @@ Computer HTTP API (/api), on one cluster, by default with 16 clients. It takes h
 		"Raft log store of Lockstep and of plain raft: bolt (raft-boltdb) or wal (Lockstep's own)")
 	f.IntSliceVar(&b.config.PackageMB, "package-mb", nil,
 		"instead measure a Go package that holds these `megabytes` of values, such as 12,120")
+	f.BoolVar(&b.config.Watches, "watches", false, "instead measure the watches of a Go package")
 	f.BoolVar(&b.config.Signed, "signed", false,
 		"instead compare Lockstep's own HTTP API with signed requests to its Internet Computer API")
 	f.StringVar(&b.config.Etcd, "etcd", "etcd", "etcd `program` to run; empty skips etcd, and so does --signed")
@@ -132,7 +135,7 @@ func (b *benchRounds) run(c *cobra.Command) error {
 	result, err := rounds.Run(ctx, b.config)
 	if err != nil {
 		err = fmt.Errorf("measure rounds: %w", cmp.Or(context.Cause(ctx), err))
-		if len(result.Rows) == 0 {
+		if len(result.Rows)+len(result.Watches) == 0 {
 			return err
 		}
 	}
