@@ -13,7 +13,7 @@ import (
 
 const (
 	lock = "job"
-	// retryEvery is the pause between two attempts to get the lease.
+	// retryEvery is the pause after a failure.
 	retryEvery = 300 * time.Millisecond
 )
 
@@ -28,16 +28,32 @@ type Worker struct {
 
 // Run does the job whenever the worker gets the lease, until ctx ends.
 func (w *Worker) Run(ctx context.Context) {
-	for {
-		if err := w.takeTurn(ctx); err != nil && !errors.Is(err, leases.ErrBusy) {
-			w.Log.Warn("no lease", "err", err)
+	for ctx.Err() == nil {
+		err := w.awaitFreeLock(ctx)
+		if err == nil {
+			err = w.takeTurn(ctx)
 		}
+		if err == nil || errors.Is(err, leases.ErrBusy) || ctx.Err() != nil {
+			continue
+		}
+
+		w.Log.Warn("no lease", "err", err)
 		select {
 		case <-ctx.Done():
-			return
 		case <-time.After(retryEvery):
 		}
 	}
+}
+
+// awaitFreeLock returns once the lock has no holder, which may be at once. Each turn needs a new watch: one that has
+// seen the lock free would not report that it is still free after a failed attempt.
+func (w *Worker) awaitFreeLock(ctx context.Context) error {
+	for holder, err := range w.Leases.WatchHolder(ctx, lock) {
+		if err != nil || holder == "" {
+			return err
+		}
+	}
+	return nil
 }
 
 func (w *Worker) takeTurn(ctx context.Context) error {
