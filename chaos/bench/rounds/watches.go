@@ -131,6 +131,11 @@ func (b *bench) compareAllWatches(ctx context.Context) error {
 				{"the same without them, ms",
 					func(_, without *watchSample) float64 { return medianMillis(without.latencies) }}}},
 	} {
+		// etcd would deliver every change to every watcher, 400,000 a second, until its updates time out.
+		if c.load.sameKey {
+			b.ways = b.ways[:1]
+		}
+
 		b.Progress(c.figures[0].name)
 		with, without, err := b.compareWatches(ctx, c.load)
 		if err != nil {

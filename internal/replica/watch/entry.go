@@ -109,6 +109,9 @@ func (t *table) refresh(e *entry, isQuiet bool) (fuel uint64) {
 
 	e.knowledge = r.knowledge
 	e.trim()
+	if e.answer.WantsRecentTime {
+		t.noteClockReader()
+	}
 	if e.answer.Fuel > cheapFuel {
 		t.costly.adopt(e)
 	} else {

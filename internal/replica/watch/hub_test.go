@@ -235,7 +235,7 @@ func TestEndedWatchesLeaveNothing(t *testing.T) {
 			a, _ := l.poll(fmt.Sprint("a word", i), "", usualWait)
 			_, _ = l.poll(fmt.Sprint("a word", i), a.Token, time.Millisecond)
 		}
-		time.Sleep(linger + 2*tick)
+		time.Sleep(linger + 2*slowTick)
 
 		l.hub.mu.Lock()
 		table := l.hub.table.Load()
@@ -248,7 +248,7 @@ func TestEndedWatchesLeaveNothing(t *testing.T) {
 
 	withLeader(t, func(l *leader) {
 		_, _ = l.poll("a", "", usualWait)
-		if time.Sleep(linger + 2*tick); l.hub.table.Load() != nil {
+		if time.Sleep(linger + 2*slowTick); l.hub.table.Load() != nil {
 			t.Error("the table has outlived its last entry")
 		}
 	})
@@ -264,7 +264,7 @@ func TestPollsFail(t *testing.T) {
 		withLeader(t, func(l *leader) {
 			c := l.watch("a")
 			cause(l)
-			if time.Sleep(tick); !c.failedWith(want) {
+			if time.Sleep(slowTick); !c.failedWith(want) {
 				t.Errorf("got %v, want %v", c.err, want)
 			}
 

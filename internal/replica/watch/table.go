@@ -9,8 +9,10 @@ import (
 )
 
 const (
-	// tick is the pause between two checks of the leadership and of the entries' times.
-	tick = 50 * time.Millisecond
+	// tick is the pause between two checks of the leadership and of the entries' times, and slowTick that while no entry
+	// has read the clock. Waking up an idle process is expensive.
+	tick     = 50 * time.Millisecond
+	slowTick = 250 * time.Millisecond
 	// linger is how long an entry outlives its last poll, so that the next one need not run the query.
 	linger = time.Second
 )
@@ -28,11 +30,16 @@ type table struct {
 	words         wordIndex
 	pacer         answerPacer
 	ends          endSchedule
+
+	// timer starts the next check. Its pause is tick if hasClockReaders is set.
+	timer           *time.Timer
+	hasClockReaders bool
 }
 
 // startTable must be called with the hub's lock.
 func startTable(h *Hub) *table {
-	t := &table{hub: h, entries: map[key]*entry{}, words: wordIndex{}, ends: endSchedule{}}
+	t := &table{hub: h, entries: map[key]*entry{}, words: wordIndex{}, ends: endSchedule{},
+		timer: time.NewTimer(slowTick)}
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
 	t.cheap, t.costly = newLane(t), newLane(t)
 
@@ -63,15 +70,21 @@ func (t *table) followRounds() {
 // followTime does the work that no round causes. A leader without a majority steps down within its lease.
 func (t *table) followTime() {
 	h := t.hub
-	for ctxwait.Sleep(t.ctx, tick) {
+	defer t.timer.Stop()
+	for t.ctx.Err() == nil {
+		ctxwait.Receive(t.ctx, t.timer.C)
 		isLeader := h.source.IsLeader()
 
 		h.mu.Lock()
-		hasClockReaders := t.sweep()
-		if !isLeader || len(t.entries) == 0 {
+		t.hasClockReaders = t.sweep()
+		switch {
+		case !isLeader || len(t.entries) == 0:
 			t.end(errDeposed)
-		} else if hasClockReaders {
+		case t.hasClockReaders:
 			t.wakeLanes()
+			t.timer.Reset(tick)
+		default:
+			t.timer.Reset(slowTick)
 		}
 		h.mu.Unlock()
 	}
@@ -88,6 +101,14 @@ func (t *table) end(err error) {
 func (t *table) wakeLanes() {
 	t.cheap.wake()
 	t.costly.wake()
+}
+
+// noteClockReader makes the checks frequent.
+func (t *table) noteClockReader() {
+	if !t.hasClockReaders {
+		t.hasClockReaders = true
+		t.timer.Reset(tick)
+	}
 }
 
 // entryFor returns the entry for a key, which may be new.
