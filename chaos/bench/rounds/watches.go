@@ -26,8 +26,8 @@ const (
 	updateRate   = 400 // a second
 	// One in watchedEvery updates changes the answer of a distinct watcher.
 	watchedEvery = 40
-	// endedPerSlice is the number of watches for each of Config.Slices that begin and end before the memory is read.
-	endedPerSlice = 20_000
+	// endedPerSecond is the number of watches that begin and end for each second of all slices.
+	endedPerSecond = 20_000
 )
 
 // WatchRow is a figure of Config.Watches.
@@ -286,6 +286,7 @@ func (w *way) awaitWatchers(ctx context.Context, l watchLoad, updates []timedUpd
 // measureEndedWatches reads the leader's memory after one slice's watches have begun and ended, and after all.
 func (b *bench) measureEndedWatches(ctx context.Context, w *way) error {
 	b.Progress("beginning and ending watches")
+	endedPerSlice := int(endedPerSecond * b.Slice.Seconds())
 	for slice := 1; slice <= b.Slices; slice++ {
 		watches, running := errgroup.WithContext(ctx)
 		watches.SetLimit(64)

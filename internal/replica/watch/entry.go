@@ -29,7 +29,9 @@ type entry struct {
 	seenBy map[string]int // the polls, by Poll.Seen
 	// wanted is the log index at the start of the newest poll.
 	wanted uint64
-	leftAt time.Time // when the last poll has left
+	// leftAt is when the last poll has left. awaitsRenewal is set if its wait was over.
+	leftAt        time.Time
+	awaitsRenewal bool
 }
 
 // knowledge is the outcome of a refresh.
@@ -102,9 +104,15 @@ func (t *table) refresh(e *entry, isQuiet bool) (fuel uint64) {
 	if err != nil || r.answer.Token != e.answer.Token {
 		announce(&e.changed)
 	}
-	if e.err = err; err != nil {
+	if err != nil {
+		e.err = err
 		t.forget(e)
 		return r.fuel
+	}
+
+	// An expiry must not wait for a second pass.
+	if r.awaitsRound && (!e.awaitsRound || r.answer.Index != e.answer.Index) {
+		t.awaitingRound = append(t.awaitingRound, e)
 	}
 
 	e.knowledge = r.knowledge
@@ -119,7 +127,11 @@ func (t *table) refresh(e *entry, isQuiet bool) (fuel uint64) {
 	}
 
 	// The lane has skipped the entry while it was running.
-	if head := t.hub.source.Head(e.canister); e.isDue(&head, time.Now()) {
+	switch head := t.hub.source.Head(e.canister); {
+	case !e.isDue(&head, time.Now()):
+	case e.awaitsRound:
+		e.lane.hurry(e)
+	default:
 		e.lane.wake()
 	}
 	return r.fuel

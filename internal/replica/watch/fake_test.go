@@ -153,7 +153,7 @@ type client struct {
 	err     error
 }
 
-// watch starts a client, and returns once it has its first answer.
+// watch starts a client, and returns once it can have its first answer.
 func (l *leader) watch(arg string) *client {
 	c := &client{}
 	go func() {
@@ -176,6 +176,7 @@ func (l *leader) watch(arg string) *client {
 			seen = a.Token
 		}
 	}()
+	time.Sleep(firstAnswerGap)
 	synctest.Wait()
 	return c
 }

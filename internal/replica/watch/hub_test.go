@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -191,6 +193,42 @@ func TestHastyPollsArePaced(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A client that follows a cursor begins a new watch after each answer.
+func TestFirstPollsArePaced(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		const seconds = 10
+		var answers atomic.Int64
+		var clients sync.WaitGroup
+		for i := range 300 {
+			clients.Go(func() {
+				for end := time.Now().Add(seconds * time.Second); time.Now().Before(end); answers.Add(1) {
+					time.Sleep(time.Millisecond + time.Duration(i))
+					_, _ = l.poll("a", "", usualWait)
+				}
+			})
+		}
+		if clients.Wait(); answers.Load()/seconds > 1100 {
+			t.Errorf("%d answers a second", answers.Load()/seconds)
+		}
+	})
+}
+
+func TestAnExpiryTakesOnePass(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		// A pass with forecasts takes a second.
+		for i := range 1000 {
+			l.put(strconv.Itoa(i), record{until: time.Now().Add(time.Hour), fuel: cheapFuel})
+			l.watch(strconv.Itoa(i))
+		}
+		l.put("lease", record{value: "ann", until: time.Now().Add(time.Second)})
+		time.Sleep(5 * time.Second)
+
+		c := l.watch("lease")
+		time.Sleep(3 * laneSlice * laneShare)
+		l.expect(c, "")
+	})
 }
 
 func TestPollsEndInBatches(t *testing.T) {

@@ -3,9 +3,11 @@ package watch
 import "time"
 
 const (
-	// answerGap is the time between two answers to hasty polls, and answerBurst the time that they can save up.
-	answerGap   = 2 * time.Millisecond
-	answerBurst = 200 * time.Millisecond
+	// answerGap is the time between two answers to hasty polls, and firstAnswerGap that for the first polls of watches.
+	// A client that follows a cursor begins a new watch for each answer. answerBurst is the time that each can save up.
+	answerGap      = 2 * time.Millisecond
+	firstAnswerGap = time.Millisecond
+	answerBurst    = 200 * time.Millisecond
 	// A poll is hasty during its first hastyTime, or during hastyTimePerPoll for each of the hub's if that is longer.
 	hastyTime        = time.Second
 	hastyTimePerPoll = time.Millisecond
@@ -13,7 +15,13 @@ const (
 
 // answerPacer bounds the rate of answers. A client whose answer changes all the time would otherwise poll without a
 // pause, and take as much of the replica as a client of queries.
-type answerPacer struct{ next time.Time }
+type answerPacer struct {
+	gap time.Duration
+	// next is the first turn that is free.
+	next time.Time
+	// All polls that ask at askedAt share turn. In a simulation, their order is random.
+	askedAt, turn time.Time
+}
 
 // delay returns how long the answer to a poll must be held, when the hub has the given number of them. That ends when
 // the poll stops being hasty, if not before.
@@ -22,13 +30,16 @@ func (p *answerPacer) delay(began time.Time, polls int) time.Duration {
 	if earliest := now.Add(-answerBurst); p.next.Before(earliest) {
 		p.next = earliest
 	}
+	if !now.Equal(p.askedAt) {
+		p.askedAt, p.turn = now, p.next
+	}
 
 	latest := began.Add(max(hastyTime, time.Duration(polls)*hastyTimePerPoll))
-	if now.After(latest) || p.next.After(latest) {
+	if now.After(latest) || p.turn.After(latest) {
 		return latest.Sub(now)
 	}
-	p.next = p.next.Add(answerGap)
-	return p.next.Sub(now)
+	p.next = p.next.Add(p.gap)
+	return p.turn.Sub(now)
 }
 
 const (

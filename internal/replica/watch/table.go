@@ -28,7 +28,10 @@ type table struct {
 	entries       map[key]*entry
 	cheap, costly *lane
 	words         wordIndex
-	pacer         answerPacer
+	// firstAnswers is separate, so that a new watch need not queue behind running ones.
+	answers, firstAnswers answerPacer
+	// awaitingRound has the entries that have asked for a round since the last one.
+	awaitingRound []*entry
 	ends          endSchedule
 
 	// timer starts the next check. Its pause is tick if hasClockReaders is set.
@@ -41,6 +44,7 @@ func startTable(h *Hub) *table {
 	t := &table{hub: h, entries: map[key]*entry{}, words: wordIndex{}, ends: endSchedule{},
 		timer: time.NewTimer(slowTick)}
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
+	t.answers.gap, t.firstAnswers.gap = answerGap, firstAnswerGap
 	t.cheap, t.costly = newLane(t), newLane(t)
 
 	go t.cheap.run()
@@ -62,6 +66,10 @@ func (t *table) followRounds() {
 		if err != nil {
 			t.end(err)
 		}
+		for _, e := range t.awaitingRound {
+			e.lane.hurry(e)
+		}
+		t.awaitingRound = nil
 		t.wakeLanes()
 		h.mu.Unlock()
 	}

@@ -29,7 +29,7 @@ func newWaiter(t *table, p Poll) *waiter {
 	e := t.entryFor(key{canister: p.Query.Canister, method: p.Query.Method, arg: string(p.Query.Arg)})
 	head := t.hub.source.Head(e.canister)
 	w := &waiter{Poll: p, table: t, entry: e, began: time.Now(), index: head.Index,
-		isQuery: p.Seen == "" || p.Wait < shortWait, mayRun: true, mustPace: p.Seen != ""}
+		isQuery: p.Seen == "" || p.Wait < shortWait, mayRun: true, mustPace: true}
 	w.end = t.ends.add(w.began, p.Wait)
 
 	t.polls++
@@ -37,8 +37,12 @@ func newWaiter(t *table, p Poll) *waiter {
 	e.seenBy[p.Seen]++
 	e.wanted = w.index
 
-	// An entry that has lingered, or whose client was busy, has missed its turns.
-	if !w.isQuery && e.isDue(&head, w.began) {
+	// A client that was busy with an answer may have missed the entry's turn. Mere renewals would crowd out the hints.
+	switch {
+	case w.isQuery || !e.isDue(&head, w.began):
+	case e.awaitsRenewal:
+		e.lane.wake()
+	default:
 		e.lane.hurry(e)
 	}
 	return w
@@ -53,6 +57,7 @@ func (w *waiter) leave() {
 	t.polls--
 	e.polls--
 	e.leftAt = time.Now()
+	e.awaitsRenewal = w.isExpired
 	if e.seenBy[w.Seen]--; e.seenBy[w.Seen] == 0 {
 		delete(e.seenBy, w.Seen)
 	}
@@ -156,7 +161,11 @@ func (w *waiter) mustRun() bool {
 func (w *waiter) deliver() step {
 	if w.mustPace && !w.isExpired {
 		w.mustPace = false
-		if delay := w.table.pacer.delay(w.began, w.table.polls); delay > 0 {
+		pacer := &w.table.answers
+		if w.Seen == "" {
+			pacer = &w.table.firstAnswers
+		}
+		if delay := pacer.delay(w.began, w.table.polls); delay > 0 {
 			return step{turn: time.After(delay)}
 		}
 	}

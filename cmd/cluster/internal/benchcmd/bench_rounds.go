@@ -65,7 +65,7 @@ same package as a native raft.FSM, and etcd, by default with 1 and 64 clients. I
 calls, memory, and up to 300 MB the pause of an upgrade, as a Markdown table. It needs the go
 command, and takes about five minutes for each size.
 
---watches instead measures the watches of that package and of etcd, in about five minutes.
+--watches instead measures the watches of that package and of etcd, in about eight minutes.
 
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json\n" +
