@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 

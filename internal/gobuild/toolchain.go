@@ -125,6 +125,7 @@ func (s *source) warnOfToolchain() {
 	}
 	cause, advice := s.settings.unsupportedGo()
 	s.warnings = append(s.warnings, cause+". So upgrades are refused; stories, inspect and diff show no fields; "+
+		"every query counts as reading the clock; "+
 		"one call may pay for a whole garbage collection; the depth at which a recursion traps may vary; "+
 		"and os.Exit and file errors are not explained. "+advice)
 }

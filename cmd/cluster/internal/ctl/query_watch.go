@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -38,15 +39,19 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 
 	cli.SetStep(c, "waiting for the cluster, up to "+timeoutText(c, o.timeout))
 	hasAnswer := false
+	var unprinted error
 	err = transport.WatchJSON(ctx, client, args[1], []byte(arguments), func(answer transport.Answer) bool {
 		timeout.Stop()
 		hasAnswer = true
 		cli.SetStep(c, "")
-		return o.printAnswer(c, answer) == nil // otherwise the output's reader is gone
+		unprinted = o.printAnswer(c, answer)
+		return unprinted == nil
 	})
 
 	what := cli.Escape(fmt.Sprintf("watch %s of %s", args[1], args[0]), "")
 	switch {
+	case unprinted != nil && !errors.Is(unprinted, syscall.EPIPE):
+		return fmt.Errorf("%s: %w", what, unprinted)
 	case err == nil || interrupted.Err() != nil:
 		return nil
 	case ctx.Err() != nil:

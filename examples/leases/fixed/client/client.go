@@ -769,7 +769,7 @@ func watchQuery[T any](
 		c.followAnswers(ctx, c.path("watch", method, results), body, func(r *response) bool {
 			var answer T
 			if err := r.decode(method, resultPointers(&answer, results)); err != nil {
-				return yield(zero, err)
+				return yield(zero, err) && !errors.Is(err, ErrResultLost)
 			}
 			return yield(answer, nil)
 		})

@@ -53,6 +53,8 @@ func TestAnswersOfAWatch(t *testing.T) {
 		"a running watch outlasts elections and the limit": {
 			script: []string{first, `503 {"outcome":"refused","error":"no leader"}`, tooMany, deleted},
 			want:   "1 <nil>|0 M: the call did not run: there is no program|", seen: " a+ a+ a+"},
+		"a result of another type": {script: []string{strings.Replace(first, ":1,", ":null,", 1)},
+			want: "0 M: the result is lost: the method has returned no int: generate the client again|"},
 		"a new watch meets the limit": {script: []string{tooMany}, want: "0 M: the call did not run: too many watches|"},
 		"an older replica": {script: []string{`404 {"outcome":"refused","error":"there is nothing at /v2/json/x"}`},
 			want: "0 M: the call did not run: the replica runs Lockstep 0.10 or earlier, which has no watches: upgrade it|"},
