@@ -123,7 +123,8 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 		begun = a.begun
 	case a.request.Context().Err() != nil: // the request was late, and its caller has given up
 	case len(data) > 0, leg == simhttp.Response && time.Since(a.arrived) >= longWait:
-		if a.target.isPoll { // one change wakes many at the same instant
+		if a.target.isPoll { // one change wakes many at the same instant, also those of other callers
+			time.Sleep(time.Duration(seeded(0, c.Name).Uint64() % uint64(latency/2)))
 			c.awaitTurn(a.content)
 		}
 		begun = c.strike(a.target.call)

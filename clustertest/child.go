@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"os"
 	"regexp"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 )
 
 // The simulator starts the binary once with a further argument, to learn whether the system allows exact runs. This

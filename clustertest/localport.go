@@ -2,8 +2,6 @@ package clustertest
 
 import (
 	"context"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"math/rand/v2"
 	"net/http"
 	"sync"
@@ -12,7 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
 	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 )
 
 // newLocalPort returns service.port for the layer NoRaft. All replicas are the one machine, behind a leader's handlers.

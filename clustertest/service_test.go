@@ -178,7 +178,8 @@ func TestCorrectServicesPass(t *testing.T) {
 
 // Sessions begin with random numbers, and Go orders the goroutines of an instant at random. Neither may show.
 func TestSeedOfAServiceRepeats(t *testing.T) {
-	for name, test := range map[string]func(*Client){"mutex": withMutex, "stream": withStream, "watches": withWatches} {
+	for name, test := range map[string]func(*Client){"mutex": withMutex, "stream": withStream, "watches": withWatches,
+		"crowd": withCrowdOfWatches} {
 		t.Run(name, func(t *testing.T) { checkSeedsRepeat(t, test) })
 	}
 }

@@ -2,8 +2,9 @@ package clustertest
 
 import (
 	"fmt"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 )
 
 const (
@@ -56,7 +57,7 @@ func (t *watchTotals) lines() (lines []string) {
 	}
 	text := count(t.Judged, "poll") + " of watches judged"
 	if t.Skipped > 0 {
-		text += fmt.Sprintf("; %d more were not, since too many waited at once", t.Skipped)
+		text += fmt.Sprintf("; %d more were not, since the watches were too many or too costly", t.Skipped)
 	}
 
 	lines = append(lines, text)

@@ -34,6 +34,33 @@ func withWatches(c *Client) {
 	time.Sleep(2 * defaultDuration)
 }
 
+// withCrowdOfWatches has watches of several processes, which one change wakes together, and which must be paced.
+func withCrowdOfWatches(c *Client) {
+	for _, name := range []string{"ann", "bob", "cy"} {
+		c.Go(name, func(c *Client) {
+			q := connect(c)
+			for range 20 {
+				go func() {
+					for range q.WatchHolder(c.Context(), "a") {
+					}
+				}()
+			}
+			<-c.Context().Done()
+		})
+	}
+
+	q := connect(c)
+	for range 4 {
+		time.Sleep(1500 * time.Millisecond)
+		for range 5 {
+			_, _ = q.Acquire(c.Context(), "a", "owner")
+			time.Sleep(10 * time.Millisecond)
+			_ = q.Release(c.Context(), "a", "owner")
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+}
+
 // TestWatchesUnderFaults is also run with the defects of TestDefectsOfWatchesAreFound. It has no model, so that only
 // the judge of watches can find them.
 func TestWatchesUnderFaults(t *testing.T) {

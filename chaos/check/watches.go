@@ -1,6 +1,8 @@
 package check
 
 import (
+	"slices"
+
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -15,10 +17,14 @@ with a watch has this check.`
 var watchesEntry = entry{name: "watches", doc: watchesDoc, losable: true}
 
 // watches is the checker of the polls that leaders have judged (package watchcheck).
-type watches struct{ judged, skipped uint64 }
+type watches struct {
+	judged, skipped uint64
+	warned          []string
+}
 
 func (c *watches) observe(e *history.Event) *Violation {
-	switch r, ok := watchreport.Of(e); {
+	r, ok := watchreport.Of(e)
+	switch {
 	case !ok:
 	case r.Violation != "":
 		return broken(e, "node %d: %s", e.Node, r.Violation)
@@ -27,18 +33,28 @@ func (c *watches) observe(e *history.Event) *Violation {
 	default:
 		c.skipped++
 	}
+
+	if r.Warning != "" && len(c.warned) < maxWarnings && !slices.Contains(c.warned, r.Warning) {
+		c.warned = append(c.warned, r.Warning)
+	}
 	return nil
 }
 
 func (c *watches) finish() Finding { return seen(c.judged, "polls of watches") }
 
-// warnings says what was not judged. c may be nil.
-func (c *watches) warnings() []wording.Text {
-	if c == nil || c.skipped == 0 {
+// warnings returns those of the leaders, and says what was not judged. c may be nil.
+func (c *watches) warnings() (all []wording.Text) {
+	if c == nil {
 		return nil
 	}
-	return []wording.Text{wording.Format("too many watches waited at once, so %s not judged",
-		plural(c.skipped, "poll was", "polls were"))}
+	for _, text := range c.warned {
+		all = append(all, wording.Verbatim(text).Escaped())
+	}
+	if c.skipped > 0 {
+		all = append(all, wording.Format("the watches were too many or too costly, so %s not judged",
+			plural(c.skipped, "poll was", "polls were")))
+	}
+	return all
 }
 
 func isPoll(e *history.Event) bool {

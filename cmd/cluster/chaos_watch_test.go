@@ -2,6 +2,7 @@ package main
 
 import (
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"testing"
 
@@ -41,5 +42,19 @@ func TestChaosJudgesWatches(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestChaosWarnsOfTheOrderOfAMap(t *testing.T) {
+	longtest.Require(t, "starts a cluster of processes")
+	const script = `: > "$0"; cluster query --watch tags Unsorted > "$0" &
+		until [ "$(wc -l < "$0")" -gt 5 ]; do cluster call --plain tags Visit; done; kill $!`
+	answers := filepath.Join(t.TempDir(), "answers")
+
+	out, _ := exec.CommandContext(t.Context(), "cluster", "chaos", "--plan", writeKillsPlan(t, "follower"),
+		"--out", t.TempDir(), "--module", "../../clustertest/testdata/tags", "--", "sh", "-c", script,
+		answers).CombinedOutput()
+	if !regexp.MustCompile(`(?s)WARNING: a watch of tags.Unsorted got .* only in its order`).Match(out) {
+		t.Errorf("got no warning:\n%s", out)
 	}
 }

@@ -3,7 +3,6 @@ package simtest
 import (
 	"context"
 	"errors"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"regexp"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/propertymonitor"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

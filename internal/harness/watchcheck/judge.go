@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -43,6 +43,7 @@ type Judge struct {
 	// costliest is the highest estimate of a run's CPU time so far.
 	costliest time.Duration
 	shapes    shapeCache
+	warned    []string // titles
 }
 
 // judgedPoll is a poll under a Judge.
@@ -70,12 +71,14 @@ func (j *Judge) Begin(source watch.Source, poll watch.Poll) (end func(watch.Answ
 			return
 		}
 
-		r := watchreport.Report{IsJudged: isJudged}
-		if a.Token != p.Seen {
-			j.noteCost(0, a.Fuel)
-			r.Warning = p.checkOrder(&a)
+		if a.Token == p.Seen {
+			j.Report(watchreport.Report{IsJudged: isJudged && !p.mayHaveMissed()})
+			return
 		}
-		if a.Token != p.Seen && isJudged {
+
+		j.noteCost(0, a.Fuel)
+		r := watchreport.Report{IsJudged: isJudged, Warning: p.checkOrder(&a)}
+		if isJudged {
 			r.Violation = p.checkAnswer(&a)
 		}
 		j.Report(r)
@@ -118,7 +121,12 @@ func (j *Judge) countRunning(n int) {
 func (j *Judge) isOverdue(lasted time.Duration) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.running == 0 && lasted > lastingTime+time.Duration(j.open)*(passFactor*j.costliest+time.Millisecond)
+	return j.running == 0 && lasted > j.allowance()
+}
+
+// allowance returns the time that a correct hub may take to notice a change. The caller must hold j.mu.
+func (j *Judge) allowance() time.Duration {
+	return lastingTime + time.Duration(j.open)*(passFactor*j.costliest+time.Millisecond)
 }
 
 // run runs the poll's query on the newest state. at is as fsm.Query.Forecast.
@@ -151,21 +159,41 @@ func (p *judgedPoll) checkAnswer(a *watch.Answer) string {
 	return ""
 }
 
+// dueAnswer returns the answer that the poll should get now, and reports whether there is one.
+func (p *judgedPoll) dueAnswer() (a watch.Answer, isDue bool) {
+	a, ok := p.run(0)
+	if ok && a.WantsRecentTime {
+		stored := a.Token
+		a, ok = p.run(p.source.RoundTime().UnixNano())
+		ok = ok && (a.Token == stored || p.judge.RoundsNeverFail) // otherwise the hub rightly waits for a round
+	}
+
+	// A first poll may be waiting for other polls' runs.
+	return a, ok && p.Seen != "" && a.Token != p.Seen && p.source.IsLeader()
+}
+
+// mayHaveMissed reports whether a poll that ends without a new answer has one due, and was too short to be accused.
+func (p *judgedPoll) mayHaveMissed() bool {
+	j := p.judge
+	j.mu.Lock()
+	wasTooShort := p.Wait < j.allowance()+time.Second
+	j.mu.Unlock()
+	if !wasTooShort {
+		return false
+	}
+	_, isDue := p.dueAnswer()
+	return isDue
+}
+
 // follow reports a violation if the poll misses a lasting change. It returns when ctx ends.
 func (p *judgedPoll) follow(ctx context.Context) {
 	var token string
 	var since, last time.Time // of the runs that have given token
 	for pause := samplePause; ctxwait.Sleep(ctx, pause); {
-		var at int64
-		if p.judge.RoundsNeverFail {
-			at = p.source.RoundTime().UnixNano()
-		}
 		began := time.Now()
-		a, ok := p.run(at)
+		a, isMissed := p.dueAnswer()
 		now := time.Now()
 
-		// A first poll may be waiting for a round, or for other polls' runs.
-		isMissed := ok && p.Seen != "" && a.Token != p.Seen && p.source.IsLeader()
 		if !isMissed || a.Token != token || now.Sub(last) > pause+samplePause {
 			token, since = a.Token, now
 		}

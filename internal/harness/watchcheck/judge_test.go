@@ -1,7 +1,6 @@
 package watchcheck
 
 import (
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"strings"
 	"sync"
 	"testing"
@@ -10,15 +9,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 )
 
 // source is a leader at log entry 5, whose query has the result that answer returns.
 type source struct {
 	watch.Source
-	answer  func(q fsm.Query) string
-	fuel    uint64
-	deposed bool
+	answer              func(q fsm.Query) string
+	fuel                uint64
+	deposed, readsClock bool
 }
 
 func result(json string, index uint64) fsm.QueryResult {
@@ -29,6 +29,7 @@ func result(json string, index uint64) fsm.QueryResult {
 func (s source) Query(q fsm.Query) (fsm.QueryResult, error) {
 	r := result(s.answer(q), 5)
 	r.Fuel = s.fuel
+	r.WantsRecentTime = s.readsClock
 	return r, nil
 }
 
@@ -55,7 +56,7 @@ func (all *reports) add(r watchreport.Report) {
 }
 
 func pollAfter(json string) watch.Poll {
-	return watch.Poll{Query: fsm.Query{Arg: []byte("[1] ")}, Title: "app.get",
+	return watch.Poll{Query: fsm.Query{Arg: []byte("[1] ")}, Title: "app.get", Wait: 8 * time.Second,
 		Seen: watch.AnswerOf(result(json, 0)).Token}
 }
 
@@ -68,13 +69,14 @@ func TestJudge(t *testing.T) {
 		roundsNeverFail bool
 		got             fsm.QueryResult
 		want            string
+		skipped         int
 	}{
 		"no change": {source: source{answer: always(old)}, got: result(old, 0)},
 		"a missed change": {source: source{answer: always(fresh)}, got: result(old, 0),
 			want: `the watch of app.get [1] missed a lasting change: it still waits, though the answer has been "new" for 3s`},
 		"a change that is noticed only at the end": {source: source{answer: always(fresh)}, got: result(fresh, 5),
 			want: "missed a lasting change"},
-		"a costly query":   {source: source{answer: always(fresh), fuel: 4e9}, got: result(old, 0)},
+		"a costly query":   {source: source{answer: always(fresh), fuel: 4e9}, got: result(old, 0), skipped: 1},
 		"a deposed leader": {source: source{answer: always(fresh), deposed: true}, got: result(old, 0)},
 		"changes that do not last": {got: result(old, 0), source: source{answer: func(fsm.Query) string {
 			return []string{old, fresh, `"other"`}[time.Now().Unix()/2%3]
@@ -85,8 +87,12 @@ func TestJudge(t *testing.T) {
 			}
 			return fresh
 		}}},
-		"an expiry whose round may be held up": {source: source{answer: expired}, got: result(old, 0)},
-		"a missed expiry": {source: source{answer: expired}, roundsNeverFail: true, got: result(old, 0),
+		"an expiry whose round may be held up": {source: source{answer: expired, readsClock: true}, got: result(old, 0)},
+		"a lease that has come and gone, while its round is held up": {got: result(old, 0),
+			source: source{readsClock: true, answer: func(q fsm.Query) string {
+				return map[bool]string{false: fresh, true: old}[q.Forecast != 0]
+			}}},
+		"a missed expiry": {source: source{answer: expired, readsClock: true}, roundsNeverFail: true, got: result(old, 0),
 			want: "missed a lasting change"},
 		"an older state": {source: source{answer: always(old)}, got: result(`"older"`, 4),
 			want: `went back: it got "older", from log entry 4, after entry 5 had been applied`},
@@ -101,8 +107,8 @@ func TestJudge(t *testing.T) {
 			end(watch.AnswerOf(tc.got), nil)
 
 			synctest.Wait()
-			if !strings.Contains(all.text, tc.want) || (tc.want == "" && all.text != "") {
-				t.Errorf("%s: got %q, want %q", name, all.text, tc.want)
+			if !strings.Contains(all.text, tc.want) || (tc.want == "" && all.text != "") || all.skipped != tc.skipped {
+				t.Errorf("%s: got %q with %d skipped, want %q", name, all.text, all.skipped, tc.want)
 			}
 		})
 	}

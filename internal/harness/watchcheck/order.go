@@ -22,6 +22,7 @@ type shape [sha256.Size]byte
 type shapeCache map[string]shape
 
 // checkOrder returns a warning if a new answer differs from the one that the client has only in an order, or else "".
+// Each query gets one.
 func (p *judgedPoll) checkOrder(a *watch.Answer) string {
 	reply, ok := codec.ParseJSONReply(a.Reply)
 	if !ok || reply.Failed {
@@ -38,9 +39,10 @@ func (p *judgedPoll) checkOrder(a *watch.Answer) string {
 	}
 	j.shapes[a.Token] = current
 
-	if !isKnown || seen != current {
+	if !isKnown || seen != current || slices.Contains(j.warned, p.Title) {
 		return ""
 	}
+	j.warned = append(j.warned, p.Title)
 	return fmt.Sprintf("a watch of %s got an answer that differs from the last only in its order. If the query "+
 		"ranges over a map, sort its result: unrelated updates change that order", p.Title)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
-// The texts of the events. A violation follows the first, after a colon.
+// The texts of the events. A violation or a warning follows, after a colon.
 const (
 	judgedText  = "poll of a watch"
 	skippedText = judgedText + ", not judged"
@@ -18,34 +18,40 @@ const (
 
 // Report is the outcome of one poll.
 type Report struct {
-	// IsJudged is false if too many polls were waiting.
+	// IsJudged is false if too many polls were waiting, or if their queries were too costly.
 	IsJudged bool
 	// Violation and Warning are sentences without a final period, or "".
 	Violation, Warning string
 }
 
-// Record adds the report to a history. record must set the events' node.
-func (r Report) Record(record func(history.Event)) {
+// Event returns the report's event, without its node. A violation displaces the warning.
+func (r Report) Event() history.Event {
 	e := history.Event{Kind: history.Inspected, Outcome: history.OK, Text: judgedText}
+	if !r.IsJudged {
+		e.Text = skippedText
+	}
+
 	if r.Violation != "" {
 		e.Outcome = history.Refused
 		e.Text += ": " + r.Violation
-	} else if !r.IsJudged {
-		e.Text = skippedText
+	} else if r.Warning != "" {
+		e.Text += ": " + r.Warning
 	}
-	record(e)
-
-	if r.Warning != "" {
-		record(history.Event{Kind: history.Note, Text: "warning: " + r.Warning})
-	}
+	return e
 }
 
-// Of returns the report that an event records, without its warning, and whether there is one.
+// Of is the inverse of Event. It reports false for any other event.
 func Of(e *history.Event) (r Report, ok bool) {
 	if e.Kind != history.Inspected || !strings.HasPrefix(e.Text, judgedText) {
 		return r, false
 	}
-	_, r.Violation, _ = strings.Cut(e.Text, ": ")
-	r.IsJudged = e.Text != skippedText
+
+	kind, sentence, _ := strings.Cut(e.Text, ": ")
+	r.IsJudged = kind != skippedText
+	if e.Outcome == history.Refused {
+		r.Violation = sentence
+	} else {
+		r.Warning = sentence
+	}
 	return r, true
 }

@@ -16,16 +16,10 @@ func TestReportsSurviveAHistory(t *testing.T) {
 	}
 
 	for _, want := range []Report{{}, {IsJudged: true}, {IsJudged: true, Violation: "a: b"}, {Warning: "c"}} {
-		var got Report
-		want.Record(func(e history.Event) {
-			e.Node = 1
-			recorder.Add(e)
-			if r, ok := Of(&e); ok {
-				got = r
-			} else {
-				got.Warning = e.Text[len("warning: "):]
-			}
-		})
+		e := want.Event()
+		e.Node = 1
+		recorder.Add(e)
+		got, _ := Of(&e)
 		if err := recorder.Flush(); err != nil || got != want {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
