@@ -2,11 +2,11 @@ package fsm
 
 import (
 	"fmt"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"

@@ -2,10 +2,10 @@ package inprocess
 
 import (
 	"context"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 )
 
 var (

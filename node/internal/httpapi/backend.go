@@ -2,12 +2,12 @@ package httpapi
 
 import (
 	"context"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"io"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
