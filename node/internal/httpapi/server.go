@@ -120,6 +120,7 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 		ErrorLog:          log.New(httpLog{cfg.Logger}, "", 0),
 	}
 	closeUnusedAtShutdown(s.http)
+	s.polls.follow(s.http)
 	s.secure(ctx)
 	return s, nil
 }

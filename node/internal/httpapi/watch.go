@@ -44,14 +44,17 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	isForwarded := !rep.IsLeader()
-	release, err := s.polls.admit(w, p.Seen == "", isForwarded)
+	a := admission{isFirst: p.Seen == "", isForwarded: !rep.IsLeader()}
+	if s.listener != nil && r.Header.Get(wire.HeaderForwarded) == "" { // a follower pools its connections
+		a.connection = r.RemoteAddr
+	}
+	release, err := s.polls.admit(w, a)
 	if err != nil {
 		s.end(w, watchName, nil, err)
 		return
 	}
-	defer release()
-	if isForwarded {
+	defer func() { release(r.Context().Err() == nil) }()
+	if a.isForwarded {
 		s.forwardRequest(w, r, watchName, p.Query.Arg)
 		return
 	}

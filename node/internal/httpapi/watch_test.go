@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // serveWatches starts a leader and a follower whose polls may hold the given number of files.
@@ -101,4 +102,45 @@ func TestLimitOfPolls(t *testing.T) {
 		awaitPollFiles(t, s, func(held int64) bool { return held == 0 })
 		awaitPollFiles(t, leader, func(held int64) bool { return held == 0 })
 	}
+}
+
+// Each watch of a burst gets its first answer before any sends a second poll.
+func TestAConnectionKeepsItsPlace(t *testing.T) {
+	leader, _ := serveWatches(t, 10)
+	poll := func(client *http.Client) int {
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+leader.Addr()+"/v2/json/app/watch/Fill", nil)
+		code, _, _ := wire.Exchange(client, r)
+		return code
+	}
+
+	var admitted []*http.Client
+	for range 9 {
+		admitted = append(admitted, &http.Client{Transport: &http.Transport{}})
+		poll(admitted[len(admitted)-1])
+	}
+
+	// The places must not expire, however slow this test is.
+	leader.polls.mu.Lock()
+	kept := 0
+	for _, p := range leader.polls.idle {
+		if p.expiry.Stop() {
+			kept++
+		}
+	}
+	leader.polls.mu.Unlock()
+	if kept == 0 {
+		t.Fatal("no connection has kept its place")
+	}
+	end := holdPolls(t, leader, 9-kept)
+
+	// The second is a client that follows a cursor.
+	if late, next := poll(&http.Client{Transport: &http.Transport{}}), poll(admitted[8]); late != 429 || next != 200 {
+		t.Errorf("a new connection gets %d, and an admitted one %d", late, next)
+	}
+
+	end()
+	for _, client := range admitted {
+		client.CloseIdleConnections()
+	}
+	awaitPollFiles(t, leader, func(held int64) bool { return held == 0 })
 }

@@ -155,19 +155,20 @@ type Client struct {
 	credentials bearerToken
 	// callSlots has a value for each call under way. It is nil with the user's HTTPClient.
 	callSlots chan struct{}
+	// firstPolls has a value for each watch whose first poll is under way.
+	firstPolls chan struct{}
+	pollConns  pollConnections
 	// lifetime ends when the client is closed.
 	lifetime    context.Context
 	endLifetime context.CancelFunc
 
 	mu   sync.Mutex
 	idle []*session
-	// pollPool, unless it is nil, is a copy of pollPoolOf with connections for the polls of watches.
-	pollPool, pollPoolOf *http.Transport
 }
 
 // New returns a client. It does not connect yet.
 func New(config Config) (*Client, error) {
-	c := &Client{program: config.Program, router: &replicaRouter{}}
+	c := &Client{program: config.Program, router: &replicaRouter{}, firstPolls: make(chan struct{}, maxFirstPolls)}
 	if c.program == "" {
 		c.program = DefaultProgram
 	}
@@ -221,12 +222,7 @@ func (c *Client) CloseClient() {
 	if c.callSlots != nil {
 		c.http.CloseIdleConnections()
 	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.pollPool != nil {
-		c.pollPool.CloseIdleConnections()
-	}
+	c.pollConns.closeAll()
 }
 
 func newTransport(hasTLS bool) (*http.Transport, error) {
@@ -523,8 +519,8 @@ type callRequest struct {
 	path    string  // below /v2/json/
 	session session // zero except for an update
 	body    []byte  // nil for the request that opens a session
-	// isPoll is set for a request of a watch, and wait is how long a replica may hold it.
-	isPoll bool
+	// poller is set only for a request of a watch, and wait is how long a replica may hold that.
+	poller *http.Client
 	wait   time.Duration
 }
 
@@ -570,11 +566,12 @@ func (r *response) isDenial() bool {
 func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
+	var refusals limitRefusals
 	timeout := firstTimeout
 	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
-		a := &callAttempt{to: to, isScout: isScout, isPoll: call.isPoll, wait: call.wait, caller: ctx}
+		a := &callAttempt{to: to, isScout: isScout, isPoll: call.poller != nil, wait: call.wait, caller: ctx}
 		limit := timeout
 		if isScout {
 			limit = timeoutOfScout(ctx, call.session.id != 0)
@@ -596,15 +593,19 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		} else if !slices.Contains(deniers, to) {
 			deniers = append(deniers, to)
 		}
-		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || call.isOneWatchTooMany(r) {
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || refusals.endWatch(call, r) {
 			return r, unclear
 		}
 
-		if ctx.Err() == nil || cause == nil { // an interrupted attempt explains less than the one before
+		// An interrupted attempt explains less than the one before, and a waiting poll nothing.
+		if ctx.Err() == nil || (cause == nil && call.wait == 0) {
 			cause = r.cause
 		}
 		if err := sleepFor(ctx, pause); err != nil {
-			r.cause = fmt.Errorf("%w, after: %w", err, cause)
+			r.cause = err
+			if cause != nil {
+				r.cause = fmt.Errorf("%w, after: %w", err, cause)
+			}
 			return r, unclear
 		}
 		to = c.router.after(a, began)
@@ -636,8 +637,8 @@ func doubled(pause, limit time.Duration) time.Duration {
 
 // attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
 func (c *Client) attempt(a *callAttempt, token string, call *callRequest) *response {
-	if call.isPoll {
-		return c.postPoll(a, token, call)
+	if a.isPoll {
+		return call.postPoll(a, token)
 	}
 
 	ctx, to := a.ctx, a.to
@@ -749,8 +750,10 @@ func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error
 const (
 	// pollWait is how long a replica may hold a poll. A frozen one goes unnoticed for that long, unless there are calls.
 	pollWait = 8 * time.Second
-	// pollIdleTime is how long a connection waits for the next poll.
-	pollIdleTime = time.Second
+	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
+	maxFirstPolls = 32
+	// limitTimeout is how long a running watch keeps trying while a replica has too many.
+	limitTimeout = 10 * time.Second
 )
 
 // watchQuery sets answers to an iterator, whose type is not called iter.Seq2 because that needs Go 1.23. Unless the query
@@ -791,9 +794,14 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 	ctx, cancel := c.withLifetime(ctx)
 	defer cancel()
 
-	poll := &callRequest{path: path, body: body, isPoll: true}
+	// The user's Timeout is for calls.
+	via, giveBack := c.pollConns.take(c.http.Transport)
+	defer giveBack()
+	poller := &http.Client{Transport: via, CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
+
+	poll := &callRequest{path: path, body: body, poller: poller}
 	for {
-		r, _ := c.send(ctx, poll)
+		r := c.sendPoll(ctx, poll)
 		if r.Outcome == "unchanged" {
 			continue
 		}
@@ -809,48 +817,111 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 	}
 }
 
-// isOneWatchTooMany reports whether a new watch has met a replica's limit. A running one keeps trying.
-func (call *callRequest) isOneWatchTooMany(r *response) bool {
-	return call.isPoll && call.wait == 0 && r.header.Get("Lockstep-Watch-Limit") != ""
+// sendPoll is send for a poll. A first one waits for its turn, unless it has no connection of its own.
+func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
+	if _, dials := poll.poller.Transport.(*http.Transport); dials && poll.wait == 0 {
+		select {
+		case c.firstPolls <- struct{}{}:
+			defer func() { <-c.firstPolls }()
+		case <-ctx.Done(): // send reports that
+		}
+	}
+	r, _ := c.send(ctx, poll)
+	return r
 }
 
-// postPoll makes one attempt of a poll. The user's Timeout is for calls.
-func (c *Client) postPoll(a *callAttempt, token string, poll *callRequest) *response {
-	request := *poll
+// limitRefusals follows the attempts of a poll that meet a replica's limit of watches.
+type limitRefusals struct{ since time.Time }
+
+// endWatch reports whether the watch must end with r. A new one ends at once.
+func (l *limitRefusals) endWatch(poll *callRequest, r *response) bool {
+	if r.header.Get("Lockstep-Watch-Limit") == "" {
+		return false
+	}
+	if l.since.IsZero() {
+		l.since = time.Now()
+	}
+	return poll.wait == 0 || time.Since(l.since) >= limitTimeout
+}
+
+// postPoll makes one attempt of a poll.
+func (call *callRequest) postPoll(a *callAttempt, token string) *response {
+	request := *call
 	if a.wait > 0 {
 		request.path += "&wait=" + a.wait.String()
 	} else { // a replica takes no wait of 0
 		request.path += "&wait=1ms"
 	}
-
-	poller := &http.Client{Transport: c.pollTransport(), CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
-	return request.post(a.ctx, poller, a.to.url, tokenHeader(token))
+	return request.post(a.ctx, call.poller, a.to.url, tokenHeader(token))
 }
 
-// pollTransport returns the transport for a poll. If possible, that has connections of its own, without the limits of
-// those for calls.
-func (c *Client) pollTransport() http.RoundTripper {
-	via := c.http.Transport
-	if via == nil { // a test may replace the default at any time
-		via = http.DefaultTransport
+const (
+	// pollIdleTime is how long a connection waits for the next poll.
+	pollIdleTime = time.Second
+	// maxSpares bounds pollConnections.spares.
+	maxSpares = 256
+)
+
+// pollConnections gives each watch a transport of its own. A replica counts watches by their connections, so in a
+// common pool, a new watch could take the place of a running one. The zero value is ready for use.
+type pollConnections struct {
+	mu sync.Mutex
+	// spares are the copies of original that no watch has, newest last. A new watch can go on with their connections.
+	original *http.Transport
+	spares   []*http.Transport
+	isClosed bool
+}
+
+// take returns the transport for a watch. If the calls have an *http.Transport, that is a copy without its limits.
+func (p *pollConnections) take(calls http.RoundTripper) (_ http.RoundTripper, giveBack func()) {
+	if calls == nil { // a test may replace the default at any time
+		calls = http.DefaultTransport
 	}
-	t, ok := via.(*http.Transport)
+	original, ok := calls.(*http.Transport)
 	if !ok {
-		return via
+		return calls, func() {}
 	}
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.pollPoolOf != t {
-		c.pollPoolOf = t
-		c.pollPool = t.Clone()
-		c.pollPool.MaxConnsPerHost = 0
-		c.pollPool.ResponseHeaderTimeout = 0
-		c.pollPool.MaxIdleConns = 0
-		c.pollPool.MaxIdleConnsPerHost = 1 << 20
-		c.pollPool.IdleConnTimeout = pollIdleTime
+	t := p.spare(original)
+	if t == nil {
+		t = original.Clone()
+		t.MaxConnsPerHost = 0
+		t.ResponseHeaderTimeout = 0
+		t.IdleConnTimeout = pollIdleTime
 	}
-	return c.pollPool
+	return t, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.isClosed || p.original != original || len(p.spares) == maxSpares {
+			t.CloseIdleConnections()
+		} else {
+			p.spares = append(p.spares, t)
+		}
+	}
+}
+
+// spare returns an unused copy of original, or nil.
+func (p *pollConnections) spare(original *http.Transport) (t *http.Transport) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.original != original {
+		p.original = original
+		p.spares = nil
+	}
+	if last := len(p.spares) - 1; last >= 0 {
+		t, p.spares = p.spares[last], p.spares[:last]
+	}
+	return t
+}
+
+func (p *pollConnections) closeAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isClosed = true
+	for _, t := range p.spares {
+		t.CloseIdleConnections()
+	}
+	p.spares = nil
 }
 
 // --- Many calls in one stream ---

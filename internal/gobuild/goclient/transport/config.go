@@ -50,19 +50,20 @@ type Client struct {
 	credentials bearerToken
 	// callSlots has a value for each call under way. It is nil with the user's HTTPClient.
 	callSlots chan struct{}
+	// firstPolls has a value for each watch whose first poll is under way.
+	firstPolls chan struct{}
+	pollConns  pollConnections
 	// lifetime ends when the client is closed.
 	lifetime    context.Context
 	endLifetime context.CancelFunc
 
 	mu   sync.Mutex
 	idle []*session
-	// pollPool, unless it is nil, is a copy of pollPoolOf with connections for the polls of watches.
-	pollPool, pollPoolOf *http.Transport
 }
 
 // New returns a client. It does not connect yet.
 func New(config Config) (*Client, error) {
-	c := &Client{program: config.Program, router: &replicaRouter{}}
+	c := &Client{program: config.Program, router: &replicaRouter{}, firstPolls: make(chan struct{}, maxFirstPolls)}
 	if c.program == "" {
 		c.program = DefaultProgram
 	}
@@ -116,12 +117,7 @@ func (c *Client) CloseClient() {
 	if c.callSlots != nil {
 		c.http.CloseIdleConnections()
 	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.pollPool != nil {
-		c.pollPool.CloseIdleConnections()
-	}
+	c.pollConns.closeAll()
 }
 
 func newTransport(hasTLS bool) (*http.Transport, error) {

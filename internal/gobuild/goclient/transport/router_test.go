@@ -17,7 +17,7 @@ import (
 type cluster struct {
 	mu     sync.Mutex
 	leader string            // an ID, or "" during an election
-	faults map[string]string // by host: frozen, down, or denying
+	faults map[string]string // by host: frozen, down, denying, or full of watches
 	delay  time.Duration     // of each call
 	calls  string            // the host of each attempt
 	probes string            // the host of each probe
@@ -64,7 +64,10 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	w.Header().Set("Lockstep-Node", strings.ToUpper(host))
 	w.Header().Set("Lockstep-Leader", leader)
-	if fault == "denying" && !isProbe {
+	if fault == "full" {
+		w.Header().Set("Lockstep-Watch-Limit", "9")
+		answer.code, answer.body = http.StatusTooManyRequests, `{"outcome":"refused","error":"too many watches"}`
+	} else if fault == "denying" && !isProbe {
 		answer = responses["foreign"]
 	} else if leader == "" {
 		answer = responses["no-leader"]

@@ -30,8 +30,8 @@ type callRequest struct {
 	path    string  // below /v2/json/
 	session session // zero except for an update
 	body    []byte  // nil for the request that opens a session
-	// isPoll is set for a request of a watch, and wait is how long a replica may hold it.
-	isPoll bool
+	// poller is set only for a request of a watch, and wait is how long a replica may hold that.
+	poller *http.Client
 	wait   time.Duration
 }
 
@@ -77,11 +77,12 @@ func (r *response) isDenial() bool {
 func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
+	var refusals limitRefusals
 	timeout := firstTimeout
 	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = doubled(pause, longestPause) {
-		a := &callAttempt{to: to, isScout: isScout, isPoll: call.isPoll, wait: call.wait, caller: ctx}
+		a := &callAttempt{to: to, isScout: isScout, isPoll: call.poller != nil, wait: call.wait, caller: ctx}
 		limit := timeout
 		if isScout {
 			limit = timeoutOfScout(ctx, call.session.id != 0)
@@ -103,15 +104,19 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		} else if !slices.Contains(deniers, to) {
 			deniers = append(deniers, to)
 		}
-		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || call.isOneWatchTooMany(r) {
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || refusals.endWatch(call, r) {
 			return r, unclear
 		}
 
-		if ctx.Err() == nil || cause == nil { // an interrupted attempt explains less than the one before
+		// An interrupted attempt explains less than the one before, and a waiting poll nothing.
+		if ctx.Err() == nil || (cause == nil && call.wait == 0) {
 			cause = r.cause
 		}
 		if err := sleepFor(ctx, pause); err != nil {
-			r.cause = fmt.Errorf("%w, after: %w", err, cause)
+			r.cause = err
+			if cause != nil {
+				r.cause = fmt.Errorf("%w, after: %w", err, cause)
+			}
 			return r, unclear
 		}
 		to = c.router.after(a, began)
@@ -143,8 +148,8 @@ func doubled(pause, limit time.Duration) time.Duration {
 
 // attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
 func (c *Client) attempt(a *callAttempt, token string, call *callRequest) *response {
-	if call.isPoll {
-		return c.postPoll(a, token, call)
+	if a.isPoll {
+		return call.postPoll(a, token)
 	}
 
 	ctx, to := a.ctx, a.to

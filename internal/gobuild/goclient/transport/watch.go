@@ -20,8 +20,10 @@ import (
 const (
 	// pollWait is how long a replica may hold a poll. A frozen one goes unnoticed for that long, unless there are calls.
 	pollWait = 8 * time.Second
-	// pollIdleTime is how long a connection waits for the next poll.
-	pollIdleTime = time.Second
+	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
+	maxFirstPolls = 32
+	// limitTimeout is how long a running watch keeps trying while a replica has too many.
+	limitTimeout = 10 * time.Second
 )
 
 // watchQuery sets answers to an iterator, whose type is not called iter.Seq2 because that needs Go 1.23. Unless the query
@@ -62,9 +64,14 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 	ctx, cancel := c.withLifetime(ctx)
 	defer cancel()
 
-	poll := &callRequest{path: path, body: body, isPoll: true}
+	// The user's Timeout is for calls.
+	via, giveBack := c.pollConns.take(c.http.Transport)
+	defer giveBack()
+	poller := &http.Client{Transport: via, CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
+
+	poll := &callRequest{path: path, body: body, poller: poller}
 	for {
-		r, _ := c.send(ctx, poll)
+		r := c.sendPoll(ctx, poll)
 		if r.Outcome == "unchanged" {
 			continue
 		}
@@ -80,46 +87,40 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 	}
 }
 
-// isOneWatchTooMany reports whether a new watch has met a replica's limit. A running one keeps trying.
-func (call *callRequest) isOneWatchTooMany(r *response) bool {
-	return call.isPoll && call.wait == 0 && r.header.Get("Lockstep-Watch-Limit") != ""
+// sendPoll is send for a poll. A first one waits for its turn, unless it has no connection of its own.
+func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
+	if _, dials := poll.poller.Transport.(*http.Transport); dials && poll.wait == 0 {
+		select {
+		case c.firstPolls <- struct{}{}:
+			defer func() { <-c.firstPolls }()
+		case <-ctx.Done(): // send reports that
+		}
+	}
+	r, _ := c.send(ctx, poll)
+	return r
 }
 
-// postPoll makes one attempt of a poll. The user's Timeout is for calls.
-func (c *Client) postPoll(a *callAttempt, token string, poll *callRequest) *response {
-	request := *poll
+// limitRefusals follows the attempts of a poll that meet a replica's limit of watches.
+type limitRefusals struct{ since time.Time }
+
+// endWatch reports whether the watch must end with r. A new one ends at once.
+func (l *limitRefusals) endWatch(poll *callRequest, r *response) bool {
+	if r.header.Get("Lockstep-Watch-Limit") == "" {
+		return false
+	}
+	if l.since.IsZero() {
+		l.since = time.Now()
+	}
+	return poll.wait == 0 || time.Since(l.since) >= limitTimeout
+}
+
+// postPoll makes one attempt of a poll.
+func (call *callRequest) postPoll(a *callAttempt, token string) *response {
+	request := *call
 	if a.wait > 0 {
 		request.path += "&wait=" + a.wait.String()
 	} else { // a replica takes no wait of 0
 		request.path += "&wait=1ms"
 	}
-
-	poller := &http.Client{Transport: c.pollTransport(), CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
-	return request.post(a.ctx, poller, a.to.url, tokenHeader(token))
-}
-
-// pollTransport returns the transport for a poll. If possible, that has connections of its own, without the limits of
-// those for calls.
-func (c *Client) pollTransport() http.RoundTripper {
-	via := c.http.Transport
-	if via == nil { // a test may replace the default at any time
-		via = http.DefaultTransport
-	}
-	t, ok := via.(*http.Transport)
-	if !ok {
-		return via
-	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.pollPoolOf != t {
-		c.pollPoolOf = t
-		c.pollPool = t.Clone()
-		c.pollPool.MaxConnsPerHost = 0
-		c.pollPool.ResponseHeaderTimeout = 0
-		c.pollPool.MaxIdleConns = 0
-		c.pollPool.MaxIdleConnsPerHost = 1 << 20
-		c.pollPool.IdleConnTimeout = pollIdleTime
-	}
-	return c.pollPool
+	return request.post(a.ctx, call.poller, a.to.url, tokenHeader(token))
 }

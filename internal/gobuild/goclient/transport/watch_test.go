@@ -9,7 +9,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -132,6 +134,44 @@ func TestPollsLeaveAFrozenReplicaWithTheCalls(t *testing.T) {
 		s.set(func() { s.faults["a"], s.leader, s.delay = "frozen", "B", time.Millisecond })
 		s.expect(1, "aaabb")
 		watcher.Wait()
+	})
+}
+
+func TestARunningWatchReportsALastingLimit(t *testing.T) {
+	runScenario(t, "a", true, func(s scenario) {
+		var last error
+		for _, last = range Watch[int](s.t.Context(), s.client, "M", []any{}) {
+			s.set(func() { s.faults["a"] = "full" })
+		}
+		if calls, _ := s.take(); !strings.Contains(fmt.Sprint(last), "too many watches") || len(calls) < 3 {
+			t.Errorf("got %v after %d polls", last, len(calls))
+		}
+	})
+}
+
+func TestABurstOfWatchesTakesTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials atomic.Int32
+		hanging := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+			dials.Add(1)
+			time.Sleep(time.Second)
+			return nil, errors.New("no route")
+		}}
+		c := newClient(t, Config{URLs: []string{"http://a"}, HTTPClient: &http.Client{Transport: hanging}})
+
+		var watchers sync.WaitGroup
+		for range 1000 {
+			watchers.Go(func() {
+				for range Watch[int](t.Context(), c, "M", []any{}) {
+				}
+			})
+		}
+		if synctest.Wait(); dials.Load() != maxFirstPolls {
+			t.Errorf("%d connections at once", dials.Load())
+		}
+		c.CloseClient()
+		watchers.Wait()
+		time.Sleep(time.Second)
 	})
 }
 
