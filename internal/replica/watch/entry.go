@@ -25,6 +25,9 @@ type entry struct {
 	// changed is closed and replaced when the token changes, and refreshed after each refresh. Both also announce err.
 	changed, refreshed chan struct{}
 
+	// changedAt and changedBefore are the times of the last two changes of the token, or zero.
+	changedAt, changedBefore time.Time
+
 	polls  int
 	seenBy map[string]int // the polls, by Poll.Seen
 	// wanted is the log index at the start of the newest poll.
@@ -108,6 +111,10 @@ func (t *table) refresh(e *entry, isQuiet bool) (fuel uint64) {
 		e.err = err
 		t.forget(e)
 		return r.fuel
+	}
+
+	if r.answer.Token != e.answer.Token && e.answer.Token != "" {
+		e.changedBefore, e.changedAt = e.changedAt, time.Now()
 	}
 
 	// An expiry must not wait for a second pass.

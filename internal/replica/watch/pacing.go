@@ -8,7 +8,8 @@ const (
 	answerGap      = 2 * time.Millisecond
 	firstAnswerGap = time.Millisecond
 	answerBurst    = 200 * time.Millisecond
-	// A poll is hasty during its first hastyTime, or during hastyTimePerPoll for each of the hub's if that is longer.
+	// A poll is hasty during its first hastyTime. If its answer keeps changing, it is so during hastyTimePerPoll for
+	// each of the hub's polls, if that is longer.
 	hastyTime        = time.Second
 	hastyTimePerPoll = time.Millisecond
 )
@@ -23,9 +24,8 @@ type answerPacer struct {
 	askedAt, turn time.Time
 }
 
-// delay returns how long the answer to a poll must be held, when the hub has the given number of them. That ends when
-// the poll stops being hasty, if not before.
-func (p *answerPacer) delay(began time.Time, polls int) time.Duration {
+// delay returns how long the answer to a poll must be held. That ends at latest, if not before.
+func (p *answerPacer) delay(latest time.Time) time.Duration {
 	now := time.Now()
 	if earliest := now.Add(-answerBurst); p.next.Before(earliest) {
 		p.next = earliest
@@ -34,7 +34,6 @@ func (p *answerPacer) delay(began time.Time, polls int) time.Duration {
 		p.askedAt, p.turn = now, p.next
 	}
 
-	latest := began.Add(max(hastyTime, time.Duration(polls)*hastyTimePerPoll))
 	if now.After(latest) || p.turn.After(latest) {
 		return latest.Sub(now)
 	}

@@ -165,9 +165,17 @@ func (w *waiter) deliver() step {
 		if w.Seen == "" {
 			pacer = &w.table.firstAnswers
 		}
-		if delay := pacer.delay(w.began, w.table.polls); delay > 0 {
+		if delay := pacer.delay(w.hastyUntil()); delay > 0 {
 			return step{turn: time.After(delay)}
 		}
 	}
 	return step{isDone: true, answer: w.entry.answer}
+}
+
+func (w *waiter) hastyUntil() time.Time {
+	e, long := w.entry, max(hastyTime, time.Duration(w.table.polls)*hastyTimePerPoll)
+	if isQuiet := e.changedAt.Sub(e.changedBefore) > long; isQuiet && w.Seen != "" {
+		return w.began.Add(hastyTime)
+	}
+	return w.began.Add(long)
 }
