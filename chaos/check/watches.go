@@ -9,7 +9,7 @@ import (
 )
 
 const watchesDoc = `A watch gets no answer of an older state than the one at the start of its poll, and none that the
-query does not give on that state. It does not keep waiting while the query gives one other answer for 3 s, or for
+query does not give on that state. It does not keep waiting while the query gives only other answers for 3 s, or for
 longer if many or costly watches share the leader. A change that only time causes is judged only once a round has
 brought it. Judged by inspected events, for which each leader runs the queries of up to 64 polls itself. Only a run
 with a watch has this check.`

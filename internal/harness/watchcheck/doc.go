@@ -5,8 +5,8 @@
 //
 //   - its answer is of an older state than the one at its start;
 //   - its answer is not what the query gives on the state that it names;
-//   - it keeps waiting while the query gives one other answer for seconds. The allowance grows with the cost of all
-//     watches, since load may delay them.
+//   - it keeps waiting while the query gives only other answers for seconds. The allowance grows with the cost of
+//     all watches, since load may delay them.
 //
 // A new answer that differs from the last only in the order of a list gets a warning: it probably ranges over a map.
 //

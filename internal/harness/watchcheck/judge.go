@@ -187,21 +187,21 @@ func (p *judgedPoll) mayHaveMissed() bool {
 
 // follow reports a violation if the poll misses a lasting change. It returns when ctx ends.
 func (p *judgedPoll) follow(ctx context.Context) {
-	var token string
-	var since, last time.Time // of the runs that have given token
+	var since, last time.Time // of the runs that have all had an answer due
+	wasMissed := false
 	for pause := samplePause; ctxwait.Sleep(ctx, pause); {
 		began := time.Now()
 		a, isMissed := p.dueAnswer()
 		now := time.Now()
 
-		if !isMissed || a.Token != token || now.Sub(last) > pause+samplePause {
-			token, since = a.Token, now
+		if !isMissed || !wasMissed || now.Sub(last) > pause+samplePause {
+			since = now
 		}
-		last = now
+		last, wasMissed = now, isMissed
 
 		if lasted := now.Sub(since); p.judge.isOverdue(lasted) && ctx.Err() == nil {
-			text := fmt.Sprintf("the watch of %s missed a lasting change: it still waits, though the answer has been %s "+
-				"for %v", p.title(), show(&a), lasted.Round(time.Second))
+			text := fmt.Sprintf("the watch of %s missed a lasting change: it still waits, though it has had an old answer "+
+				"for %v. The answer is %s", p.title(), lasted.Round(time.Second), show(&a))
 			p.judge.Report(watchreport.Report{IsJudged: true, Violation: text})
 			return
 		}

@@ -73,14 +73,17 @@ func TestJudge(t *testing.T) {
 	}{
 		"no change": {source: source{answer: always(old)}, got: result(old, 0)},
 		"a missed change": {source: source{answer: always(fresh)}, got: result(old, 0),
-			want: `the watch of app.get [1] missed a lasting change: it still waits, though the answer has been "new" for 3s`},
+			want: `the watch of app.get [1] missed a lasting change: it still waits, though it has had an old answer for 3s. ` +
+				`The answer is "new"`},
 		"a change that is noticed only at the end": {source: source{answer: always(fresh)}, got: result(fresh, 5),
 			want: "missed a lasting change"},
 		"a costly query":   {source: source{answer: always(fresh), fuel: 4e9}, got: result(old, 0), skipped: 1},
 		"a deposed leader": {source: source{answer: always(fresh), deposed: true}, got: result(old, 0)},
 		"changes that do not last": {got: result(old, 0), source: source{answer: func(fsm.Query) string {
-			return []string{old, fresh, `"other"`}[time.Now().Unix()/2%3]
+			return []string{old, fresh, `"other"`}[time.Now().Unix()%3]
 		}}},
+		"an answer that keeps changing": {got: result(old, 0), want: "missed a lasting change",
+			source: source{answer: func(fsm.Query) string { return time.Now().Format(`"5.00"`) }}},
 		"a suspended replica": {got: result(fresh, 5), source: source{answer: func(fsm.Query) string {
 			if time.Now().Second() == 1 {
 				time.Sleep(5 * time.Second)
