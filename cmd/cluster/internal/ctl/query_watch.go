@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -77,7 +78,7 @@ func (o *ClientOptions) printAnswer(c *cobra.Command, answer transport.Answer) e
 	}
 	line := string(answer.Result)
 	if answer.Result == nil {
-		line = answer.Outcome + ": " + cli.Escape(answer.Error, "")
+		line = answer.Outcome + ": " + cli.Escape(strings.TrimPrefix(answer.Error, "panic: "), "")
 	}
 	_, err := fmt.Fprintln(c.OutOrStdout(), line)
 	return err
