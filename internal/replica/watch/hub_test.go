@@ -188,6 +188,12 @@ func TestHastyPollsArePaced(t *testing.T) {
 			}
 			l.expect(quiet, "", "new")
 
+			// Nor is one whose answer has changed during a failover.
+			began := time.Now()
+			if _, err := l.poll("c", "an older token", usualWait); err != nil || time.Since(began) > hastyTime {
+				t.Errorf("%d watchers: %v after %v", watchers, err, time.Since(began))
+			}
+
 			l.put("a", record{value: "last"})
 			time.Sleep(max(hastyTime, time.Duration(watchers)*hastyTimePerPoll) + answerGap)
 
@@ -215,7 +221,7 @@ func TestFirstPollsArePaced(t *testing.T) {
 			clients.Go(func() {
 				for end := time.Now().Add(seconds * time.Second); time.Now().Before(end); answers.Add(1) {
 					time.Sleep(time.Millisecond + time.Duration(i))
-					_, _ = l.poll("a", "", usualWait)
+					_, _ = l.poll("a", "", time.Millisecond) // as a generated client does
 				}
 			})
 		}

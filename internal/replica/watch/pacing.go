@@ -12,6 +12,8 @@ const (
 	// each of the hub's polls, if that is longer.
 	hastyTime        = time.Second
 	hastyTimePerPoll = time.Millisecond
+	// firstHastyTime is that of a first poll. A client expects it to be as quick as a query, and probes after 500 ms.
+	firstHastyTime = 400 * time.Millisecond
 )
 
 // answerPacer bounds the rate of answers. A client whose answer changes all the time would otherwise poll without a
@@ -24,8 +26,8 @@ type answerPacer struct {
 	askedAt, turn time.Time
 }
 
-// delay returns how long the answer to a poll must be held. That ends at latest, if not before.
-func (p *answerPacer) delay(latest time.Time) time.Duration {
+// take returns the time until which the answer to a poll must be held. That is latest at most.
+func (p *answerPacer) take(latest time.Time) time.Time {
 	now := time.Now()
 	if earliest := now.Add(-answerBurst); p.next.Before(earliest) {
 		p.next = earliest
@@ -35,10 +37,10 @@ func (p *answerPacer) delay(latest time.Time) time.Duration {
 	}
 
 	if now.After(latest) || p.turn.After(latest) {
-		return latest.Sub(now)
+		return latest
 	}
 	p.next = p.next.Add(p.gap)
-	return p.turn.Sub(now)
+	return p.turn
 }
 
 const (

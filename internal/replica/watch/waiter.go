@@ -19,9 +19,10 @@ type waiter struct {
 	index uint64
 	// isQuery is set if the poll must not end before it has compared a fresh answer, like an ordinary query.
 	isQuery bool
-	// mayRun is set until the poll has refreshed the entry itself, and mustPace until it has had its turn to answer.
-	mayRun, mustPace bool
-	isExpired        bool
+	// mayRun is set until the poll has refreshed the entry itself.
+	mayRun, isExpired bool
+	// turn is when the poll may answer, or zero until it has an answer.
+	turn time.Time
 }
 
 // newWaiter must be called with the hub's lock.
@@ -29,7 +30,7 @@ func newWaiter(t *table, p Poll) *waiter {
 	e := t.entryFor(key{canister: p.Query.Canister, method: p.Query.Method, arg: string(p.Query.Arg)})
 	head := t.hub.source.Head(e.canister)
 	w := &waiter{Poll: p, table: t, entry: e, began: time.Now(), index: head.Index,
-		isQuery: p.Seen == "" || p.Wait < shortWait, mayRun: true, mustPace: true}
+		isQuery: p.Seen == "" || p.Wait < shortWait, mayRun: true}
 	w.end = t.ends.add(w.began, p.Wait)
 
 	t.polls++
@@ -159,23 +160,27 @@ func (w *waiter) mustRun() bool {
 
 // deliver returns the entry's answer, or the wait for the poll's turn. There may be a newer answer after that.
 func (w *waiter) deliver() step {
-	if w.mustPace && !w.isExpired {
-		w.mustPace = false
-		pacer := &w.table.answers
-		if w.Seen == "" {
-			pacer = &w.table.firstAnswers
+	// A first poll has no answer to wait for, so its Wait does not shorten its turn.
+	if !w.isExpired || w.Seen == "" {
+		if w.turn.IsZero() {
+			w.turn = w.takeTurn()
 		}
-		if delay := pacer.delay(w.hastyUntil()); delay > 0 {
+		if delay := time.Until(w.turn); delay > 0 {
 			return step{turn: time.After(delay)}
 		}
 	}
 	return step{isDone: true, answer: w.entry.answer}
 }
 
-func (w *waiter) hastyUntil() time.Time {
-	e, long := w.entry, max(hastyTime, time.Duration(w.table.polls)*hastyTimePerPoll)
-	if isQuiet := e.changedAt.Sub(e.changedBefore) > long; isQuiet && w.Seen != "" {
-		return w.began.Add(hastyTime)
+func (w *waiter) takeTurn() time.Time {
+	t, e := w.table, w.entry
+	if w.Seen == "" {
+		return t.firstAnswers.take(w.began.Add(firstHastyTime))
 	}
-	return w.began.Add(long)
+
+	hasty := max(hastyTime, time.Duration(t.polls)*hastyTimePerPoll)
+	if isQuiet := e.changedBefore.IsZero() || e.changedAt.Sub(e.changedBefore) > hasty; isQuiet {
+		hasty = hastyTime
+	}
+	return t.answers.take(w.began.Add(hasty))
 }
