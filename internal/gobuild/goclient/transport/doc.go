@@ -9,7 +9,7 @@
 //
 // Frequent calls share a stream (streamslot.go, stream.go), which has a goroutine that reads the responses.
 //
-// A watch is a sequence of long polls (watch.go), on a connection of its own (pollconns.go).
+// A watch is a sequence of long polls (watch.go), if possible on a connection of its own (pollconns.go).
 //
 // A call or watch runs on its caller's goroutine. Probes run on timers of the replicaRouter, at most one for each
 // replica, and only while a replica owes a response, a call is being retried, or another replica may be the leader.

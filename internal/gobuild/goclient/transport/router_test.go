@@ -44,7 +44,7 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer := responses["ok"]
 	if wait, err := time.ParseDuration(r.URL.Query().Get("wait")); err == nil {
 		answer.body = `{"outcome":"ok","result":1,"token":"t","status":"replied"}`
-		if r.URL.Query().Has("seen") {
+		if r.URL.Query().Has("seen") && fault != "full" {
 			answer.body, delay = `{"outcome":"unchanged","token":"t"}`, delay+wait
 		}
 	}

@@ -22,8 +22,10 @@ const (
 	pollWait = 8 * time.Second
 	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
 	maxFirstPolls = 32
-	// limitTimeout is how long a running watch keeps trying while a replica has too many.
+	// limitTimeout is how long a running watch keeps trying while a replica has too many. It begins again after
+	// limitPause without such a refusal.
 	limitTimeout = 10 * time.Second
+	limitPause   = 5 * time.Second
 )
 
 // watchQuery sets answers to an iterator, whose type is not called iter.Seq2 because that needs Go 1.23. Unless the query
@@ -93,7 +95,9 @@ func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
 		select {
 		case c.firstPolls <- struct{}{}:
 			defer func() { <-c.firstPolls }()
-		case <-ctx.Done(): // send reports that
+		case <-ctx.Done():
+			err := fmt.Errorf("%w, with %d other watches beginning", sleepFor(ctx, 0), len(c.firstPolls))
+			return &response{Outcome: "refused", cause: err}
 		}
 	}
 	r, _ := c.send(ctx, poll)
@@ -101,16 +105,17 @@ func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
 }
 
 // limitRefusals follows the attempts of a poll that meet a replica's limit of watches.
-type limitRefusals struct{ since time.Time }
+type limitRefusals struct{ since, last time.Time }
 
 // endWatch reports whether the watch must end with r. A new one ends at once.
 func (l *limitRefusals) endWatch(poll *callRequest, r *response) bool {
 	if r.header.Get("Lockstep-Watch-Limit") == "" {
 		return false
 	}
-	if l.since.IsZero() {
+	if time.Since(l.last) > limitPause {
 		l.since = time.Now()
 	}
+	l.last = time.Now()
 	return poll.wait == 0 || time.Since(l.since) >= limitTimeout
 }
 

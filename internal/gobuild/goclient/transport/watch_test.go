@@ -149,6 +149,15 @@ func TestARunningWatchReportsALastingLimit(t *testing.T) {
 	})
 }
 
+func TestRefusalsAroundAnElectionDoNotAddUp(t *testing.T) {
+	runScenario(t, "a", true, func(s scenario) {
+		for at, fault := range map[time.Duration]string{1: "full", 9: "down", 25: "full", 27: ""} {
+			time.AfterFunc(at*time.Second, func() { s.set(func() { s.faults["a"] = fault }) })
+		}
+		s.watchFor(time.Minute)
+	})
+}
+
 func TestABurstOfWatchesTakesTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dials atomic.Int32
