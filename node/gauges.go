@@ -31,7 +31,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 		"How far the time of rounds is ahead of the clock, if that is over 5 s.", s.TimeAhead)
 	if server := g.node.server; server != nil {
 		held, limit := server.PollFiles()
-		gauge("lockstep_watch_connections", "Connections of waiting watches; a forwarded one has two.", float64(held))
+		gauge("lockstep_watch_connections", "Connections that watches hold; a forwarded one has two.", float64(held))
 		gauge("lockstep_watch_connections_limit", "The limit of lockstep_watch_connections.", float64(limit))
 	}
 	if !s.CertificateExpires.IsZero() {

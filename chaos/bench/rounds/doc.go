@@ -30,7 +30,7 @@
 //
 // With Config.Watches, the generated client watches keys of that package, and gRPC clients those of etcd. Each watcher
 // has a connection of its own to the leader. Updates come at a fixed rate. Slices with and without watchers alternate,
-// and after each, every watcher must have its key's last value.
+// and after each, every watcher of an updated key must have its last value.
 //
 // # Goroutines
 //

@@ -176,7 +176,7 @@ func (b *bench) compareWatches(ctx context.Context, l watchLoad) (with, without 
 	return with, without, nil
 }
 
-// runWatched measures one slice. The watchers begin a pause before it. Afterwards, each must have its key's last value.
+// runWatched measures one slice. The watchers begin a pause before it. Afterwards, no update may be missing.
 func (w *way) runWatched(ctx context.Context, l watchLoad, pause time.Duration) (s watchSample, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, l.length+5*stepTimeout)
 	group, ctx := errgroup.WithContext(ctx)
@@ -283,7 +283,7 @@ func (w *way) awaitWatchers(ctx context.Context, l watchLoad, updates []timedUpd
 	return nil
 }
 
-// measureEndedWatches reads the leader's memory after one slice's watches have begun and ended, and after all.
+// measureEndedWatches reads the largest replica's memory after one slice's watches have begun and ended, and after all.
 func (b *bench) measureEndedWatches(ctx context.Context, w *way) error {
 	b.Progress("beginning and ending watches")
 	endedPerSlice := int(endedPerSecond * b.Slice.Seconds())

@@ -53,11 +53,12 @@ type judgedPoll struct {
 	source watch.Source
 	// index is that of the newest state at the start.
 	index uint64
+	began time.Time
 }
 
 // Begin implements watch.Observer.
 func (j *Judge) Begin(source watch.Source, poll watch.Poll) (end func(watch.Answer, error)) {
-	p := &judgedPoll{Poll: poll, judge: j, source: source, index: source.Head("").Index}
+	p := &judgedPoll{Poll: poll, judge: j, source: source, index: source.Head("").Index, began: time.Now()}
 	isJudged := j.admit()
 	ctx, stop := context.WithCancel(context.Background())
 	if isJudged {
@@ -176,7 +177,7 @@ func (p *judgedPoll) dueAnswer() (a watch.Answer, isDue bool) {
 func (p *judgedPoll) mayHaveMissed() bool {
 	j := p.judge
 	j.mu.Lock()
-	wasTooShort := p.Wait < j.allowance()+time.Second
+	wasTooShort := time.Since(p.began) < j.allowance()+time.Second
 	j.mu.Unlock()
 	if !wasTooShort {
 		return false

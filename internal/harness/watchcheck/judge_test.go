@@ -56,7 +56,7 @@ func (all *reports) add(r watchreport.Report) {
 }
 
 func pollAfter(json string) watch.Poll {
-	return watch.Poll{Query: fsm.Query{Arg: []byte("[1] ")}, Title: "app.get", Wait: 8 * time.Second,
+	return watch.Poll{Query: fsm.Query{Arg: []byte("[1] ")}, Title: "app.get",
 		Seen: watch.AnswerOf(result(json, 0)).Token}
 }
 
