@@ -204,8 +204,12 @@ func TestHastyPollsArePaced(t *testing.T) {
 					t.Fatalf("%d watchers: one has not seen the last change", watchers)
 				}
 			}
-			if rate := total / (seconds + 1); rate < 450 || rate > 1500 {
-				t.Errorf("%d watchers: %d answers a second", watchers, rate)
+
+			// Each watcher may get two answers beyond the steady rate: the first change counts as a quiet one, and the
+			// polls of one instant share a turn. The answer has changed for one more second beside the quiet watch.
+			const steadyRate = int(time.Second/answerGap + time.Second/hastyTimePerPoll)
+			if total < 450*seconds || total > steadyRate*(seconds+1)+2*watchers {
+				t.Errorf("%d watchers: %d answers", watchers, total)
 			}
 		})
 	}
