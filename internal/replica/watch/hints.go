@@ -63,7 +63,8 @@ func words(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		n := 0
 		for word := range strings.FieldsFuncSeq(text[:min(len(text), hintBytes)], isSeparator) {
-			if n++; n > hintWords || !yield(word) {
+			n++
+			if n > hintWords || !yield(word) {
 				return
 			}
 		}

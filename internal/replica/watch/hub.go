@@ -43,6 +43,8 @@ type Poll struct {
 	Seen string
 	// Wait bounds the wait for another answer.
 	Wait time.Duration
+	// Deadline is the latest end of the pacing of a first answer, which ignores Wait. It may be zero.
+	Deadline time.Time
 	// Observer may be nil. Title is for its reports: the program and the method, as the client has spelled them.
 	Observer Observer
 	Title    string

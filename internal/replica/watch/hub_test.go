@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 func (l *leader) expect(c *client, want ...string) {
@@ -206,9 +208,9 @@ func TestHastyPollsArePaced(t *testing.T) {
 			}
 
 			// Each watcher may get two answers beyond the steady rate: the first change counts as a quiet one, and the
-			// polls of one instant share a turn. The answer has changed for one more second beside the quiet watch.
+			// polls of one instant share a turn. The answer has changed for one more second during the quiet watch.
 			const steadyRate = int(time.Second/answerGap + time.Second/hastyTimePerPoll)
-			if total < 450*seconds || total > steadyRate*(seconds+1)+2*watchers {
+			if total < 450*(seconds+1) || total > steadyRate*(seconds+1)+2*watchers {
 				t.Errorf("%d watchers: %d answers", watchers, total)
 			}
 		})
@@ -217,22 +219,42 @@ func TestHastyPollsArePaced(t *testing.T) {
 
 // A client that follows a cursor begins a new watch after each answer.
 func TestFirstPollsArePaced(t *testing.T) {
-	withLeader(t, func(l *leader) {
-		const seconds = 10
-		var answers atomic.Int64
-		var clients sync.WaitGroup
-		for i := range 300 {
-			clients.Go(func() {
-				for end := time.Now().Add(seconds * time.Second); time.Now().Before(end); answers.Add(1) {
-					time.Sleep(time.Millisecond + time.Duration(i))
-					_, _ = l.poll("a", "", time.Millisecond) // as a generated client does
-				}
-			})
-		}
-		if clients.Wait(); answers.Load()/seconds > 1100 {
-			t.Errorf("%d answers a second", answers.Load()/seconds)
-		}
-	})
+	for _, tc := range []struct {
+		name             string
+		clients, maxRate int
+		timeout, longest time.Duration
+	}{
+		{name: "at the usual rate", clients: 300, maxRate: 1100, timeout: time.Minute, longest: 500 * time.Millisecond},
+		{name: "before a probe", clients: 1000, maxRate: 3500, timeout: time.Minute, longest: 500 * time.Millisecond},
+		{name: "within the request's time", clients: 300, maxRate: 4000, timeout: 100 * time.Millisecond,
+			longest: 100 * time.Millisecond},
+	} {
+		withLeader(t, func(l *leader) {
+			const seconds = 5
+			var answers, late atomic.Int64
+			var clients sync.WaitGroup
+			for i := range tc.clients {
+				clients.Go(func() {
+					for end := time.Now().Add(seconds * time.Second); time.Now().Before(end); answers.Add(1) {
+						time.Sleep(time.Millisecond + time.Duration(i))
+						began := time.Now()
+
+						// A generated client's first poll has such a short wait.
+						_, err := l.hub.Await(l.t.Context(), Poll{Query: fsm.Query{Canister: "app", Arg: []byte("a")},
+							Wait: time.Millisecond, Deadline: began.Add(tc.timeout)})
+						if err != nil || time.Since(began) > tc.longest {
+							late.Add(1)
+						}
+					}
+				})
+			}
+
+			clients.Wait()
+			if rate := int(answers.Load() / seconds); rate > tc.maxRate || late.Load() > 0 {
+				t.Errorf("%s: %d answers a second, %d late or failed", tc.name, rate, late.Load())
+			}
+		})
+	}
 }
 
 func TestAnExpiryTakesOnePass(t *testing.T) {

@@ -28,7 +28,7 @@ type lane struct {
 	// The hub's lock guards these. pass has the entries that were due at the last scan, and urgent those that go first.
 	entries      []*entry
 	pass, urgent []*entry
-	wasUrgent    bool // the last entry was
+	wasUrgent    bool // the previous entry came from urgent
 
 	// credit is the work that the lane could do at creditAt without a pause. Only its goroutine uses them.
 	credit   time.Duration

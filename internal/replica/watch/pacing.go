@@ -12,7 +12,7 @@ const (
 	// each of the hub's polls, if that is longer.
 	hastyTime        = time.Second
 	hastyTimePerPoll = time.Millisecond
-	// firstHastyTime is that of a first poll. A client expects it to be as quick as a query, and probes after 500 ms.
+	// firstHastyTime bounds the pacing of a first poll. A client expects a quick answer, and probes after 500 ms.
 	firstHastyTime = 400 * time.Millisecond
 )
 
@@ -73,7 +73,8 @@ func (s endSchedule) add(began time.Time, wait time.Duration) time.Time {
 }
 
 func (s endSchedule) remove(end time.Time) {
-	if s[end.UnixNano()]--; s[end.UnixNano()] == 0 {
+	s[end.UnixNano()]--
+	if s[end.UnixNano()] == 0 {
 		delete(s, end.UnixNano())
 	}
 }

@@ -20,7 +20,9 @@ type waiter struct {
 	// isQuery is set if the poll must not end before it has compared a fresh answer, like an ordinary query.
 	isQuery bool
 	// mayRun is set until the poll has refreshed the entry itself.
-	mayRun, isExpired bool
+	mayRun bool
+	// isExpired is set once the poll's wait is over.
+	isExpired bool
 	// turn is when the poll may answer, or zero until it has an answer.
 	turn time.Time
 }
@@ -59,7 +61,8 @@ func (w *waiter) leave() {
 	e.polls--
 	e.leftAt = time.Now()
 	e.awaitsRenewal = w.isExpired
-	if e.seenBy[w.Seen]--; e.seenBy[w.Seen] == 0 {
+	e.seenBy[w.Seen]--
+	if e.seenBy[w.Seen] == 0 {
 		delete(e.seenBy, w.Seen)
 	}
 	e.trim()
@@ -175,7 +178,11 @@ func (w *waiter) deliver() step {
 func (w *waiter) takeTurn() time.Time {
 	t, e := w.table, w.entry
 	if w.Seen == "" {
-		return t.firstAnswers.take(w.began.Add(firstHastyTime))
+		latest := w.began.Add(firstHastyTime)
+		if !w.Deadline.IsZero() && w.Deadline.Before(latest) {
+			latest = w.Deadline
+		}
+		return t.firstAnswers.take(latest)
 	}
 
 	hasty := max(hastyTime, time.Duration(t.polls)*hastyTimePerPoll)

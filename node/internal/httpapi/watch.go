@@ -122,7 +122,9 @@ func (s *Server) awaitAnswer(ctx context.Context, rep Replica, p poll) (jsonAnsw
 
 	// The response must arrive within the request's time.
 	if end, set := ctx.Deadline(); set {
-		p.Wait = min(p.Wait, time.Until(end)*9/10)
+		left := time.Until(end) * 9 / 10
+		p.Wait = min(p.Wait, left)
+		p.Deadline = time.Now().Add(left)
 	}
 	p.Title = asked.Canister + "." + asked.Method
 	p.Query.Method = call.method
@@ -137,9 +139,12 @@ func (s *Server) awaitAnswer(ctx context.Context, rep Replica, p poll) (jsonAnsw
 
 	// A stopped program may start again. But a deleted program or method ends the watch.
 	isRefusal := a.Status == fsm.StatusRefused
-	if _, err := s.newCallV2(rep.Machine(), asked, p.options); err != nil && isRefusal {
-		return jsonAnswer{}, err
+	if isRefusal {
+		if _, err := s.newCallV2(rep.Machine(), asked, p.options); err != nil {
+			return jsonAnswer{}, err
+		}
 	}
+
 	r := goResult{canister: asked.Canister,
 		Answer: wire.Answer{Result: a.Result, Index: a.Index, Time: a.Time, Root: a.Root}}
 	s.blameArgument(ctx, rep, call, &r)

@@ -42,7 +42,8 @@ func (s *Server) whileLeadingShared(ctx context.Context, leader wire.Peer) (cont
 
 		shared.mu.Lock()
 		defer shared.mu.Unlock()
-		if c.users--; c.users == 0 {
+		c.users--
+		if c.users == 0 {
 			c.end()
 		}
 	}

@@ -54,7 +54,8 @@ func (l *pollLimit) admit(w http.ResponseWriter, a admission) (release func(isCo
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	limit, needed := l.files, int64(1)
-	if hadPlace := l.vacate(a.connection); a.isFirst && !hadPlace {
+	hadPlace := l.vacate(a.connection)
+	if a.isFirst && !hadPlace {
 		limit -= limit / 10
 	}
 	if a.isForwarded {
