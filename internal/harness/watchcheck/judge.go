@@ -54,12 +54,14 @@ type judgedPoll struct {
 	// index is that of the newest state at the start.
 	index uint64
 	began time.Time
+	// mostOpen is the highest count of open polls that this one has seen. Judge.mu guards it.
+	mostOpen int
 }
 
 // Begin implements watch.Observer.
 func (j *Judge) Begin(source watch.Source, poll watch.Poll) (end func(watch.Answer, error)) {
 	p := &judgedPoll{Poll: poll, judge: j, source: source, index: source.Head("").Index, began: time.Now()}
-	isJudged := j.admit()
+	isJudged := j.admit(p)
 	ctx, stop := context.WithCancel(context.Background())
 	if isJudged {
 		go p.follow(ctx)
@@ -86,11 +88,14 @@ func (j *Judge) Begin(source watch.Source, poll watch.Poll) (end func(watch.Answ
 	}
 }
 
-func (j *Judge) admit() (isJudged bool) {
+func (j *Judge) admit(p *judgedPoll) (isJudged bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.open++
-	if isJudged = j.judged < maxJudged; isJudged {
+	p.mostOpen = j.open
+
+	isJudged = j.judged < maxJudged
+	if isJudged {
 		j.judged++
 	}
 	return isJudged
@@ -117,17 +122,21 @@ func (j *Judge) countRunning(n int) {
 	j.running += n
 }
 
-// isOverdue reports whether a poll must have noticed a change that has lasted for the given time. The judge cannot tell
-// while one of its queries is running, whose cost it does not know yet.
-func (j *Judge) isOverdue(lasted time.Duration) bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.running == 0 && lasted > j.allowance()
+// isOverdue reports whether the poll must have noticed a change that has lasted for the given time. The judge cannot
+// tell while one of its queries is running, whose cost it does not know yet.
+func (p *judgedPoll) isOverdue(lasted time.Duration) bool {
+	p.judge.mu.Lock()
+	defer p.judge.mu.Unlock()
+	allowance := p.allowance()
+	return p.judge.running == 0 && lasted > allowance
 }
 
-// allowance returns the time that a correct hub may take to notice a change. The caller must hold j.mu.
-func (j *Judge) allowance() time.Duration {
-	return lastingTime + time.Duration(j.open)*(passFactor*j.costliest+time.Millisecond)
+// allowance returns the time that a correct hub may take to deliver a change. The caller must hold Judge.mu.
+//
+// It never shrinks: a hub sets the turn of a poll once, and does not advance it when other watches end.
+func (p *judgedPoll) allowance() time.Duration {
+	p.mostOpen = max(p.mostOpen, p.judge.open)
+	return lastingTime + time.Duration(p.mostOpen)*(passFactor*p.judge.costliest+time.Millisecond)
 }
 
 // run runs the poll's query on the newest state. at is as fsm.Query.Forecast.
@@ -177,7 +186,7 @@ func (p *judgedPoll) dueAnswer() (a watch.Answer, isDue bool) {
 func (p *judgedPoll) mayHaveMissed() bool {
 	j := p.judge
 	j.mu.Lock()
-	wasTooShort := time.Since(p.began) < j.allowance()+time.Second
+	wasTooShort := time.Since(p.began) < p.allowance()+time.Second
 	j.mu.Unlock()
 	if !wasTooShort {
 		return false
@@ -200,7 +209,7 @@ func (p *judgedPoll) follow(ctx context.Context) {
 		}
 		last, wasMissed = now, isMissed
 
-		if lasted := now.Sub(since); p.judge.isOverdue(lasted) && ctx.Err() == nil {
+		if lasted := now.Sub(since); p.isOverdue(lasted) && ctx.Err() == nil {
 			text := fmt.Sprintf("the watch of %s missed a lasting change: it still waits, though it has had an old answer "+
 				"for %v. The answer is %s", p.title(), lasted.Round(time.Second), show(&a))
 			p.judge.Report(watchreport.Report{IsJudged: true, Violation: text})

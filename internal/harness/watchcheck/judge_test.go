@@ -1,6 +1,7 @@
 package watchcheck
 
 import (
+	"context"
 	"strings"
 	"sync"
 	"testing"
@@ -132,6 +133,31 @@ func TestPollsBeyondTheLimitAreCounted(t *testing.T) {
 	if all.skipped != 6 {
 		t.Errorf("%d polls were skipped, want 6", all.skipped)
 	}
+}
+
+// The hub holds the answer for 5 s because of the other watches, which end meanwhile.
+func TestAPacedPollOutlivesTheCrowd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var all reports
+		j := &Judge{Report: all.add}
+		end := j.Begin(source{answer: always("2")}, pollAfter("1"))
+		var crowd []func(watch.Answer, error)
+		for range 5000 {
+			crowd = append(crowd, j.Begin(source{answer: always("1")}, pollAfter("1")))
+		}
+
+		time.Sleep(time.Second)
+		for _, end := range crowd {
+			end(watch.Answer{}, context.Canceled)
+		}
+		time.Sleep(4 * time.Second)
+		end(watch.AnswerOf(result("2", 5)), nil)
+
+		synctest.Wait()
+		if all.text != "" {
+			t.Errorf("got %q", all.text)
+		}
+	})
 }
 
 func TestOnlyAnotherOrderGetsAWarning(t *testing.T) {
