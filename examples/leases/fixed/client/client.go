@@ -621,7 +621,11 @@ func sleepFor(ctx context.Context, pause time.Duration) error {
 	case <-ctx.Done():
 	case <-timer.C:
 	}
+	return contextError(ctx)
+}
 
+// contextError is like ctx.Err, but reports a closed client as such.
+func contextError(ctx context.Context) error {
 	if context.Cause(ctx) == errClientClosed {
 		return errClientClosed
 	}
@@ -752,7 +756,7 @@ const (
 	pollWait = 8 * time.Second
 	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
 	maxFirstPolls = 32
-	// limitTimeout is how long a running watch keeps trying while a replica has too many. It begins again after
+	// limitTimeout is how long a running watch keeps trying while a replica has too many. That time counts anew after
 	// limitPause without such a refusal.
 	limitTimeout = 10 * time.Second
 	limitPause   = 5 * time.Second
@@ -826,7 +830,10 @@ func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
 		case c.firstPolls <- struct{}{}:
 			defer func() { <-c.firstPolls }()
 		case <-ctx.Done():
-			err := fmt.Errorf("%w, with %d other watches beginning", sleepFor(ctx, 0), len(c.firstPolls))
+			err := contextError(ctx)
+			if len(c.firstPolls) == maxFirstPolls {
+				err = fmt.Errorf("%w, with %d other watches beginning", err, maxFirstPolls)
+			}
 			return &response{Outcome: "refused", cause: err}
 		}
 	}

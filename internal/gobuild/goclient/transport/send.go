@@ -132,7 +132,11 @@ func sleepFor(ctx context.Context, pause time.Duration) error {
 	case <-ctx.Done():
 	case <-timer.C:
 	}
+	return contextError(ctx)
+}
 
+// contextError is like ctx.Err, but reports a closed client as such.
+func contextError(ctx context.Context) error {
 	if context.Cause(ctx) == errClientClosed {
 		return errClientClosed
 	}

@@ -22,7 +22,7 @@ const (
 	pollWait = 8 * time.Second
 	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
 	maxFirstPolls = 32
-	// limitTimeout is how long a running watch keeps trying while a replica has too many. It begins again after
+	// limitTimeout is how long a running watch keeps trying while a replica has too many. That time counts anew after
 	// limitPause without such a refusal.
 	limitTimeout = 10 * time.Second
 	limitPause   = 5 * time.Second
@@ -96,7 +96,10 @@ func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
 		case c.firstPolls <- struct{}{}:
 			defer func() { <-c.firstPolls }()
 		case <-ctx.Done():
-			err := fmt.Errorf("%w, with %d other watches beginning", sleepFor(ctx, 0), len(c.firstPolls))
+			err := contextError(ctx)
+			if len(c.firstPolls) == maxFirstPolls {
+				err = fmt.Errorf("%w, with %d other watches beginning", err, maxFirstPolls)
+			}
 			return &response{Outcome: "refused", cause: err}
 		}
 	}
