@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
+	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 )
 
 // maxUnknownHosts bounds the unknown hosts that are remembered.
@@ -19,7 +20,7 @@ type serviceTotals struct {
 	outages      map[outage.Kind]int // nil if no run has used the service
 	reached      map[string]bool
 	unknownHosts []string
-	watches      watchTotals
+	watches      watchreport.Totals
 }
 
 func (t *serviceTotals) add(o *serviceOutcome) {
@@ -31,7 +32,7 @@ func (t *serviceTotals) add(o *serviceOutcome) {
 	}
 
 	t.answered += o.Answered
-	t.watches.add(o.Watches)
+	t.watches.Merge(o.Watches)
 	for _, struck := range o.Outages {
 		t.outages[struck.Kind]++
 	}
@@ -71,7 +72,7 @@ func (t *serviceTotals) lines(expected []outage.Kind) (lines []string) {
 		text += "; none of " + strings.Join(missing, ", ")
 	}
 	lines = append(lines, text)
-	lines = append(lines, t.watches.lines()...)
+	lines = append(lines, watchLines(t.watches)...)
 
 	for _, name := range slices.Sorted(maps.Keys(t.reached)) {
 		if !t.reached[name] {

@@ -1,8 +1,6 @@
 package check
 
 import (
-	"slices"
-
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -17,42 +15,32 @@ with a watch has this check.`
 var watchesEntry = entry{name: "watches", doc: watchesDoc, losable: true}
 
 // watches is the checker of the polls that leaders have judged (package watchcheck).
-type watches struct {
-	judged, skipped uint64
-	warned          []string
-}
+type watches struct{ totals watchreport.Totals }
 
 func (c *watches) observe(e *history.Event) *Violation {
 	r, ok := watchreport.Of(e)
 	switch {
-	case !ok:
 	case r.Violation != "":
 		return broken(e, "node %d: %s", e.Node, r.Violation)
-	case r.IsJudged:
-		c.judged++
-	default:
-		c.skipped++
-	}
-
-	if r.Warning != "" && len(c.warned) < maxWarnings && !slices.Contains(c.warned, r.Warning) {
-		c.warned = append(c.warned, r.Warning)
+	case ok:
+		c.totals.Add(r)
 	}
 	return nil
 }
 
-func (c *watches) finish() Finding { return seen(c.judged, "polls of watches") }
+func (c *watches) finish() Finding { return seen(uint64(c.totals.Judged), "polls of watches") }
 
 // warnings returns those of the leaders, and says what was not judged. c may be nil.
 func (c *watches) warnings() (all []wording.Text) {
 	if c == nil {
 		return nil
 	}
-	for _, text := range c.warned {
+	for _, text := range c.totals.Warnings {
 		all = append(all, wording.Verbatim(text).Escaped())
 	}
-	if c.skipped > 0 {
-		all = append(all, wording.Format("the watches were too many or too costly, so %s not judged",
-			plural(c.skipped, "poll was", "polls were")))
+	if c.totals.Skipped > 0 {
+		all = append(all, wording.Format(watchreport.SkipReasons+", so %s not judged",
+			plural(uint64(c.totals.Skipped), "poll was", "polls were")))
 	}
 	return all
 }

@@ -16,14 +16,18 @@ type sample struct {
 	entries   uint64
 }
 
+func (s *sample) add(other sample) {
+	s.latencies = append(s.latencies, other.latencies...)
+	s.elapsed += other.elapsed
+	s.cpuTime += other.cpuTime
+	s.entries += other.entries
+}
+
 // row returns the figures of all calls in the samples together.
 func (w *way) row(l load, samples ...sample) Row {
 	var all sample
 	for _, s := range samples {
-		all.latencies = append(all.latencies, s.latencies...)
-		all.elapsed += s.elapsed
-		all.cpuTime += s.cpuTime
-		all.entries += s.entries
+		all.add(s)
 	}
 	slices.Sort(all.latencies)
 

@@ -61,10 +61,8 @@ type watchSample struct {
 }
 
 func (s *watchSample) add(other watchSample) {
-	s.latencies = append(s.latencies, other.latencies...)
+	s.sample.add(other.sample)
 	s.delays = append(s.delays, other.delays...)
-	s.elapsed += other.elapsed
-	s.cpuTime += other.cpuTime
 }
 
 // cpuRate returns milliseconds of CPU time a second.
@@ -176,7 +174,8 @@ func (b *bench) compareWatches(ctx context.Context, l watchLoad) (with, without 
 	return with, without, nil
 }
 
-// runWatched measures one slice. The watchers begin a pause before it. Afterwards, no update may be missing.
+// runWatched measures one slice. The watchers begin a pause before it. Afterwards, every watcher of an updated key
+// must have its last value.
 func (w *way) runWatched(ctx context.Context, l watchLoad, pause time.Duration) (s watchSample, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, l.length+5*stepTimeout)
 	group, ctx := errgroup.WithContext(ctx)

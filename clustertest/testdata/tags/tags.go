@@ -19,7 +19,7 @@ func New() *Tags {
 	return t
 }
 
-// Visit draws a random number, as ranging over a map does.
+// Visit generates a random number, as ranging over a map does.
 func (t *Tags) Visit() {
 	for tag := range t.set {
 		t.visit += tag

@@ -14,7 +14,7 @@ const (
 
 // Report is the outcome of one poll.
 type Report struct {
-	// IsJudged is false if too many polls were waiting, or if their queries were too costly.
+	// IsJudged is false for one of the SkipReasons.
 	IsJudged bool
 	// Violation and Warning are sentences without a final period, or "".
 	Violation, Warning string

@@ -2,6 +2,7 @@ package watchreport
 
 import (
 	"io"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -23,5 +24,19 @@ func TestReportsSurviveAHistory(t *testing.T) {
 		if err := recorder.Flush(); err != nil || got != want {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
+	}
+}
+
+func TestTotalsKeepAFewDistinctWarnings(t *testing.T) {
+	var run, all Totals
+	run.Add(Report{})
+	for _, w := range strings.Fields("a b a c d e f") {
+		run.Add(Report{IsJudged: true, Warning: w})
+	}
+
+	all.Merge(run)
+	all.Merge(run)
+	if all.Judged != 14 || all.Skipped != 2 || strings.Join(all.Warnings, " ") != "a b c d e" {
+		t.Errorf("got %+v", all)
 	}
 }
