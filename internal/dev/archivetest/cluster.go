@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -13,6 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -160,4 +164,16 @@ func (c *Cluster) Append(w *archive.Writer, mark archive.Mark) error {
 		}
 		return nil
 	})
+}
+
+// WriteLog makes dir the folder of a stopped replica with the given rounds.
+func WriteLog(t testing.TB, dir string, rounds []archive.Record) {
+	log, err := logstore.Open(filepath.Join(dir, layout.LogFile), logstore.Bolt)
+	Must(t, err)
+	for _, r := range rounds {
+		entries := []*raft.Log{{Index: r.Index - 1, Term: 1, Type: raft.LogNoop},
+			{Index: r.Index, Term: 1, Data: r.Data}}
+		Must(t, raftguard.CheckedLog(log).StoreLogs(entries))
+	}
+	Must(t, log.Close())
 }

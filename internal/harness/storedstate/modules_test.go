@@ -54,7 +54,7 @@ func TestOtherModules(t *testing.T) {
 				cluster.Round(m)
 			}
 			cluster.Round()
-			writeLog(t, dir, cluster.Log)
+			archivetest.WriteLog(t, dir, cluster.Log)
 
 			expected := Expected{"kv": sha256.Sum256(c.expected), "absent": {}}
 			others, err := OtherModules(t.Context(), dir, expected)

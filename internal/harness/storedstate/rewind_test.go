@@ -8,15 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/harness/moment"
-	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
-	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 func openAt(t *testing.T, source string, round uint64) (*State, error) {
@@ -106,18 +100,6 @@ func TestArchiveWithAnotherRoot(t *testing.T) {
 	}
 }
 
-// writeLog makes dir the folder of a stopped replica with the given rounds.
-func writeLog(t *testing.T, dir string, rounds []archive.Record) {
-	log, err := logstore.Open(filepath.Join(dir, layout.LogFile), logstore.Bolt)
-	archivetest.Must(t, err)
-	for _, r := range rounds {
-		entries := []*raft.Log{{Index: r.Index - 1, Term: 1, Type: raft.LogNoop},
-			{Index: r.Index, Term: 1, Data: r.Data}}
-		archivetest.Must(t, raftguard.CheckedLog(log).StoreLogs(entries))
-	}
-	archivetest.Must(t, log.Close())
-}
-
 func TestDivergedBackupDoesNotVerifyItself(t *testing.T) {
 	dir, backup := t.TempDir(), filepath.Join(t.TempDir(), "backup")
 	c, diverged := archivetest.New(t, 1), archivetest.New(t, 1)
@@ -126,7 +108,7 @@ func TestDivergedBackupDoesNotVerifyItself(t *testing.T) {
 	c.RunTo(3)
 	c.AttestsNothing = true
 	c.RunTo(4)
-	writeLog(t, dir, c.Log)
+	archivetest.WriteLog(t, dir, c.Log)
 
 	found, err := Find(t.Context(), dir, Options{Scratch: t.TempDir(), To: moment.Moment{Round: 3}, Backup: backup})
 	if err != nil || found.Position.IsVerified {
@@ -142,7 +124,7 @@ func TestFolderWithAnotherRoot(t *testing.T) {
 	c.RunTo(3)
 	diverged.Round()
 	diverged.RunTo(4)
-	writeLog(t, dir, append(c.Log, diverged.Log[3]))
+	archivetest.WriteLog(t, dir, append(c.Log, diverged.Log[3]))
 
 	for _, to := range []moment.Moment{{Round: 3}, {Time: archivetest.At(3.5)}} {
 		found, err := Find(t.Context(), dir, Options{Scratch: t.TempDir(), To: to})

@@ -72,6 +72,15 @@ func (s *site) editLog(replica string, edit func(log raft.LogStore, last raft.Lo
 	s.must(errors.Join(edit(log, last), file.Close()))
 }
 
+func (s *site) corruptEntry(replica string, index uint64) {
+	file, err := logstore.Open(filepath.Join(replica, "raft.db"), logstore.Bolt)
+	s.must(err)
+	var entry raft.Log
+	s.must(file.GetLog(index, &entry))
+	entry.Data[0] ^= 1
+	s.must(errors.Join(file.StoreLog(&entry), file.Close()))
+}
+
 func (s *site) editFile(path, pattern, replacement string) {
 	text, err := os.ReadFile(path)
 	s.must(errors.Join(err, os.Remove(path)))
@@ -90,13 +99,12 @@ var folderEdits = map[string]func(s *site, dir string){
 	"corrupt-log":    func(s *site, dir string) { s.must(os.Truncate(filepath.Join(dir, "raft.db"), 100)) },
 	"no-checkpoints": func(s *site, dir string) { s.must(os.RemoveAll(filepath.Join(dir, "checkpoints"))) },
 	"corrupt-entry": func(s *site, dir string) { // the last but one
-		file, err := logstore.Open(filepath.Join(dir, "raft.db"), logstore.Bolt)
-		s.must(err)
-		var entry raft.Log
-		last, err := file.LastIndex()
-		s.must(errors.Join(err, file.GetLog(last-1, &entry)))
-		entry.Data[0] ^= 1
-		s.must(errors.Join(file.StoreLog(&entry), file.Close()))
+		var index uint64
+		s.editLog(dir, func(_ raft.LogStore, last raft.Log) error {
+			index = last.Index - 1
+			return nil
+		})
+		s.corruptEntry(dir, index)
 	},
 	"uncommitted-tail": func(s *site, dir string) {
 		s.editLog(dir, func(log raft.LogStore, last raft.Log) error {
