@@ -13,10 +13,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	archives "github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
-	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
+	archives "github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )

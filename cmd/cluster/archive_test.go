@@ -17,7 +17,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 

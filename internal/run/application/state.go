@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
-	"github.com/lockstep-raft/lockstep/internal/harness/follow"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/follow"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

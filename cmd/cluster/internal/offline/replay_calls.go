@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
-	"github.com/lockstep-raft/lockstep/internal/harness/pastcalls"
-	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
-	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/pastcalls"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

@@ -18,9 +18,9 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
-	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )

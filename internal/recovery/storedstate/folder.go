@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

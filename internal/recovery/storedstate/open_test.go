@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

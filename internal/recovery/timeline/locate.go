@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
 // ErrAmbiguous is matched by the error for a moment that could mean several states.

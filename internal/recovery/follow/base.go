@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 )
 
 const (

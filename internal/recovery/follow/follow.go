@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

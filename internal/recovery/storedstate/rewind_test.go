@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
 func openAt(t *testing.T, source string, round uint64) (*State, error) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

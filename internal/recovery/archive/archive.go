@@ -9,8 +9,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
 // Archive describes the contents of an archive when it was read.

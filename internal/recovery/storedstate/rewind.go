@@ -7,8 +7,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/pastcalls"
-	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/recovery/pastcalls"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 )
 
 // Position describes where a state lies among the rounds of its source. It is part of the JSON of `cluster restore`.

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
 // ClockSlack is how far the times of marks and rounds may disagree. A mark's time precedes its request to the leader,

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

@@ -15,9 +15,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/harness/pastcalls"
-	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
-	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/recovery/pastcalls"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 )
 
 var must = archivetest.Must

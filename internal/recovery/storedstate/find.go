@@ -9,9 +9,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
-	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/timeline"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 )
 
 const (

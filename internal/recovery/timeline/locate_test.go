@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
 func at(round float64) moment.Moment { return moment.Moment{Time: archivetest.At(round)} }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
-	"github.com/lockstep-raft/lockstep/internal/harness/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
 // Call is a client's message in the log. Its JSON is the output of `cluster replay --calls`, and cuts no value.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
-	"github.com/lockstep-raft/lockstep/internal/harness/archive"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 )
 
 // prune keeps every moment since the time of a round.
