@@ -1,6 +1,9 @@
 package chaos
 
-import "github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+import (
+	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+)
 
 // Cluster is a running local cluster: a directory and one supervised process per replica.
 type Cluster = localcluster.Cluster
@@ -71,4 +74,7 @@ func HasCluster(path string) bool { return localcluster.HasCluster(path) }
 func CheckVersions(dir string) error { return localcluster.CheckVersions(dir) }
 
 // CheckManifest is like CheckVersions, but checks only cluster.json.
-func CheckManifest(dir string) error { return localcluster.CheckManifest(dir) }
+func CheckManifest(dir string) error {
+	_, err := replicadir.ReadCluster(dir)
+	return err
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
@@ -41,7 +42,7 @@ type version struct {
 
 	program *program
 	methods []*method
-	printer *goterms.Printer // nil unless Go is set
+	printer *callprint.Printer // nil unless Go is set
 	// goTypes is nil unless Go is set. Only a call in JSON needs its result.
 	goTypes func() *values.GoTypes
 	// constants are the integers in the source of a Go package. A child does not get them.
@@ -57,7 +58,7 @@ type method struct {
 	// period is that of an update under //lockstep:every, and otherwise 0.
 	period time.Duration
 	// printer is that of the version, and terms are those of all programs.
-	printer *goterms.Printer
+	printer *callprint.Printer
 	terms   goterms.Terms
 }
 
@@ -74,7 +75,7 @@ func (ps *programs) link() {
 		for _, v := range p.Versions {
 			v.program = p
 			if v.Go {
-				v.printer = new(goterms.NewSourcePrinter(&v.Module))
+				v.printer = new(callprint.InSource(v.Module.Wasm, v.Module.Interface))
 				v.goTypes = sync.OnceValue(func() *values.GoTypes {
 					return values.GoTypesOf(v.Module.Wasm, v.Module.Interface)
 				})

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedload"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/testdata"
@@ -30,11 +31,11 @@ func (r *harness) openData() error {
 	for _, note := range s.Notes {
 		r.fact("%s", note)
 	}
-	modules, err := s.Modules()
+	start, modules, err := storedload.Of(s)
 	if err != nil {
 		return err
 	}
-	load, err := s.Start().Draw("calls", modules, nil, r.cfg.Seed)
+	load, err := start.Draw("calls", modules, nil, r.cfg.Seed)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -76,14 +77,11 @@ func (e *Ensemble) loss() error {
 		return err
 	}
 	defer os.RemoveAll(exported)
-	c, err := snapshot.OpenDir(exported)
+	c, err := replicadir.ReadManifest(exported)
 	if err != nil {
 		return err
 	}
 	at := raft.SnapshotMeta{Index: c.Index, Term: 1}
-	if err := c.Close(); err != nil {
-		return err
-	}
 	for _, v := range e.replicas {
 		if err := e.reborn(v, exported, at); err != nil {
 			return fmt.Errorf("%s: %w", v.name, err)

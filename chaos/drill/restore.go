@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedload"
 	archives "github.com/lockstep-raft/lockstep/internal/recovery/archive"
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
@@ -126,13 +127,12 @@ func (x *restoration) verify() (err error) {
 		return err
 	}
 	x.out.describe(x.state)
-	modules, err := x.state.Modules()
+	start, modules, err := storedload.Of(x.state)
 	if err != nil {
 		return err
 	}
 	x.out.terms = goterms.Of(modules...)
 	x.out.goReplies = map[int]string{}
-	start := x.state.Start()
 	if x.config.Messages != nil {
 		if x.messages, err = x.config.Messages(start, modules); err != nil {
 			return err

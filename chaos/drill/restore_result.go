@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
@@ -143,7 +144,8 @@ func (x *restoration) keepGoReply(m *workload.Message, response *node.Response) 
 		return
 	}
 
-	text := goterms.NewPrinter(&x.calls.modules[i]).Reply(m.Method, response.Reply)
+	module := &x.calls.modules[i]
+	text := callprint.New(module.Wasm, module.Interface).Reply(m.Method, response.Reply)
 	if callresult.Of(response.Status.String(), response.Reply, nil) == callresult.ErrorReply {
 		text = "error: " + text
 	}

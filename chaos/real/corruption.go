@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -64,12 +65,10 @@ func newestPages(dir string) (path string, index uint64) {
 		return "", 0
 	}
 	newest := all[len(all)-1]
-	c, err := snapshot.OpenDir(newest)
+	manifest, err := replicadir.ReadManifest(newest)
 	if err != nil { // already corrupt
 		return "", 0
 	}
-	index = c.Index
-	c.Close()
 	largest := int64(-1)
 	files, _ := os.ReadDir(newest)
 	for _, f := range files {
@@ -77,7 +76,7 @@ func newestPages(dir string) (path string, index uint64) {
 			path, largest = filepath.Join(newest, f.Name()), info.Size()
 		}
 	}
-	return path, index
+	return path, manifest.Index
 }
 
 // corruptDetectably is like corruptFile, but tries again if a checkpoint would then claim a plausible newer version.

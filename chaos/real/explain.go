@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 )
 
 // explainTimeout bounds the search for a divergence's cause. pagesShown is the number of pages per canister whose bytes
@@ -116,9 +117,8 @@ func (r *run) compare(ctx context.Context, v *check.Violation, a, b *member) ([]
 func compareLogs(who [2]*member, logs [2]raft.LogStore) ([]string, error) {
 	var first, last uint64
 	for i, log := range logs {
-		f, err := log.FirstIndex()
-		l, err2 := log.LastIndex()
-		if err := errors.Join(err, err2); err != nil {
+		f, l, err := replicadir.Ends(log)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", who[i], err)
 		}
 		first = max(first, f)

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -100,10 +101,8 @@ func (m *member) readLog() storedLog {
 		return l
 	}
 	defer store.Close()
-	first, firstErr := store.FirstIndex()
-	last, lastErr := store.LastIndex()
-	if l.err = errors.Join(firstErr, lastErr); l.err == nil {
-		l.first, l.last = first, last
+	l.first, l.last, l.err = replicadir.Ends(store)
+	if l.err == nil {
 		l.readEntries(raftguard.CheckedLog(store))
 		l.readVote(raftguard.StrictStable(store))
 	}

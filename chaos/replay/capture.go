@@ -3,11 +3,11 @@ package replay
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -35,7 +35,7 @@ func writeBehind(m Machine, before, dir string, index uint64) (string, error) {
 		return "", err
 	}
 	defer captured.Release()
-	path, err := writeStore(config, index, captured.Persist)
+	path, err := timeline.WriteStore(config, index, captured.Persist)
 	if corrupted != nil { // nothing was shared, so the full state was written
 		err = errors.Join(fmt.Errorf("build on checkpoint %s: %w", before, corrupted), err)
 	}
@@ -45,24 +45,7 @@ func writeBehind(m Machine, before, dir string, index uint64) (string, error) {
 // WriteView writes a state view to a new checkpoint store in dir, at the given log index, and returns the checkpoint's
 // directory.
 func WriteView(v *fsm.StateView, dir string, index uint64) (string, error) {
-	return writeStore(snapshot.Config{Dir: dir}, index, v.Persist)
-}
-
-// writeStore opens a store, writes a checkpoint into it and closes it.
-func writeStore(c snapshot.Config, index uint64, persist func(raft.SnapshotSink) error) (string, error) {
-	c.Hashing, c.Merge = fsm.Hashing(), snapshot.MergeWhenAsked
-	store, err := snapshot.OpenStore(c)
-	if err != nil {
-		return "", err
-	}
-	sink, err := store.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 1, nil)
-	if err != nil {
-		return "", errors.Join(err, store.Close())
-	}
-	if err := errors.Join(persist(sink), store.Close()); err != nil {
-		return "", err
-	}
-	return filepath.Join(c.Dir, sink.ID()), nil
+	return timeline.WriteStore(snapshot.Config{Dir: dir}, index, v.Persist)
 }
 
 // pageHash returns the hash of a page in the machine's newest state, or the zero hash if the page is zero or out of

@@ -11,8 +11,8 @@
 // machines differ (another tracker, another level of optimisation), the search compares them message by message. Otherwise it
 // compares the replayed state with the nearest checkpoint.
 //
-// Compare and CompareLive find what differs between two checkpoints or two live replicas. Rescue replays a log for
-// cluster import.
+// Compare and CompareLive find what differs between two checkpoints or two live replicas. Rescue rebuilds a stopped
+// replica's newest state, as cluster import does.
 //
 // # Invariants
 //

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -35,35 +37,39 @@ func Extend(e Extension, use func(stream io.Reader, size int64) error) (rounds u
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	if rounds, err = e.store(log); err != nil {
-		return 0, err
-	}
-	s, err := openSource(&Config{Log: log})
+	indexes, err := e.store(log)
 	if err != nil {
 		return 0, err
 	}
-	defer s.close()
-	m, err := s.subject(start{path: e.Checkpoint})
+
+	var runner timeline.Runner
+	defer runner.Close()
+	m, err := runner.Open(nil, &timeline.Start{Checkpoint: e.Checkpoint})
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, m.Close()) }()
-	last, err := s.applyStored(m)
-	if err != nil {
-		return 0, err
+	for _, index := range indexes {
+		round, err := replicadir.ReadRound(log, index)
+		if err == nil {
+			_, err = m.ApplyRound(index, round)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("apply log entry %d: %w", index, err)
+		}
 	}
-	return rounds, e.stream(m, last, use)
+	return uint64(len(indexes)), e.stream(m, indexes[len(indexes)-1], use)
 }
 
 // storeBatchBytes is the size of one batch of rounds written to the log.
 const storeBatchBytes = 8 << 20
 
-// store writes the rounds to log, and counts them.
-func (e *Extension) store(log raft.LogStore) (rounds uint64, err error) {
+// store writes the rounds to log, and returns their indexes.
+func (e *Extension) store(log raft.LogStore) (indexes []uint64, err error) {
 	var batch []*raft.Log
 	size := 0
 	err = e.Rounds(func(index uint64, data []byte) error {
-		rounds++
+		indexes = append(indexes, index)
 		batch = append(batch, &raft.Log{Index: index, Data: data})
 		if size += len(data); size < storeBatchBytes {
 			return nil
@@ -72,33 +78,10 @@ func (e *Extension) store(log raft.LogStore) (rounds uint64, err error) {
 		batch, size = nil, 0
 		return log.StoreLogs(full)
 	})
-	if err == nil && rounds == 0 {
+	if err == nil && len(indexes) == 0 {
 		err = errors.New("the log has no round to apply")
 	}
-	return rounds, errors.Join(err, log.StoreLogs(batch))
-}
-
-// applyStored applies all rounds in the log to m and returns the last index. The log was written by Extension.store and
-// holds only rounds, so missing indexes are skipped.
-func (s *source) applyStored(m Machine) (uint64, error) {
-	for index := s.first; index <= s.last; index++ {
-		var entry raft.Log
-		err := s.cfg.Log.GetLog(index, &entry)
-		if errors.Is(err, raft.ErrLogNotFound) {
-			continue
-		}
-		var round *fsm.Round
-		if err == nil {
-			round, err = fsm.DecodeRound(entry.Data)
-		}
-		if err == nil {
-			_, err = m.ApplyRound(index, round)
-		}
-		if err != nil {
-			return 0, fmt.Errorf("apply log entry %d: %w", index, err)
-		}
-	}
-	return s.last, nil
+	return indexes, errors.Join(err, log.StoreLogs(batch))
 }
 
 // stream writes the machine's state as a checkpoint, and passes it to use.

@@ -1,129 +1,118 @@
 package replay
 
 import (
-	"encoding/json"
+	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"syscall"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
 // LogFile is the name of a replica's log.
 const LogFile = layout.LogFile
 
-// ErrInUse marks a folder that a running replica uses.
-var ErrInUse = errors.New("is in use by another process: stop that replica first, or work on a copy")
-
-// ErrNoReplica marks a folder that is not a replica's.
-var ErrNoReplica = errors.New("is not a replica's data folder (it has no raft.db): name the folder of one replica, " +
-	"such as RUN/n1, or that of a run")
+// ErrInUse marks a folder that a running replica uses, and ErrNoReplica a folder that is not a replica's.
+var ErrInUse, ErrNoReplica = replicadir.ErrInUse, replicadir.ErrNoReplica
 
 // Folder is the data directory of a stopped replica, opened read-only. The replica cannot start until Close.
-type Folder struct {
-	Path          string
-	Node, Cluster string // the node ID and cluster ID from node.json; empty without that file
-	// Log is the replica's log. Reading a corrupt entry returns an error.
-	Log raft.LogStore
-	// Checkpoints are its checkpoint folders, oldest first.
-	Checkpoints []string
-
-	stable  raft.StableStore // the term and vote, with checksums
-	readLog func(path string) (logstore.Store, error)
-	closers []func() error
-}
+type Folder = replicadir.Folder
 
 // OpenFolder opens a replica's data directory. It fails if the directory is in use (ErrInUse), is not a replica's
 // (ErrNoReplica), is corrupt, or has another format version (*snapshot.VersionError).
-func OpenFolder(path string) (*Folder, error) { return openFolder(path, logstore.Read) }
+func OpenFolder(path string) (*Folder, error) { return replicadir.Open(path) }
 
-func openFolder(path string, readLog func(string) (logstore.Store, error)) (*Folder, error) {
-	f := &Folder{Path: path, readLog: readLog}
-	for name, needed := range map[string]bool{LogFile: true, layout.LockFile: false, layout.MetaFile: false} {
-		info, err := os.Stat(filepath.Join(path, name))
-		if errors.Is(err, fs.ErrNotExist) && !needed {
+// ListCheckpoints returns the checkpoint directories in dir, oldest first, without those that a merge has superseded.
+func ListCheckpoints(dir string) ([]string, error) { return replicadir.ListCheckpoints(dir) }
+
+// LostLogs returns the replica directories, among dir and its direct subdirectories, that had a log and have none now.
+func LostLogs(dir string) (lost []string) {
+	entries, _ := replicadir.List(dir) // reading the state reports the error
+	for _, e := range entries {
+		if e.HasLostLog {
+			lost = append(lost, e.Path)
+		}
+	}
+	return lost
+}
+
+// CanVote reports whether a replica's directory has a log, and the replica has caught up since it last lost its data.
+func CanVote(folder string) bool { return replicadir.HasJoined(folder) && layout.Has(folder, LogFile) }
+
+// Furthest returns the replica directory under dir whose log is the most up to date by Raft's rule, or "" if there is
+// none. If dir is itself a replica's directory, it returns dir. Running replicas and unreadable logs are skipped.
+func Furthest(dir string) string {
+	if _, err := os.Stat(filepath.Join(dir, LogFile)); !errors.Is(err, fs.ErrNotExist) {
+		return dir
+	}
+	var furthest node.FolderReport
+	for _, path := range replicadir.WithLog(dir) {
+		f, _, err := replicadir.Salvage(path)
+		if err != nil {
 			continue
 		}
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-			return nil, fmt.Errorf("%q %w", path, ErrNoReplica)
+		var entry raft.Log
+		if last, err := f.Log.LastIndex(); err == nil && f.Log.GetLog(last, &entry) == nil {
+			if at := (node.FolderReport{Folder: path, Term: entry.Term, Index: entry.Index}); at.Compare(furthest) > 0 {
+				furthest = at
+			}
 		}
-		if err == nil && !info.Mode().IsRegular() { // opening a pipe would wait for its other end
-			return nil, fmt.Errorf("%q %w: its %s is not a regular file", path, ErrNoReplica, name)
-		}
+		_ = f.Close() // it was only read
 	}
-	if err := node.CheckVersions(path); err != nil {
-		return nil, err
-	}
-	if err := f.open(); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
+	return furthest.Folder
 }
 
-func (f *Folder) open() error {
-	if err := f.lock(); err != nil {
-		return err
-	}
-	if text, err := os.ReadFile(filepath.Join(f.Path, layout.MetaFile)); err == nil {
-		var id struct{ Cluster, Node string }
-		if json.Unmarshal(text, &id) == nil {
-			f.Node, f.Cluster = id.Node, id.Cluster
-		}
-	}
-	var err error
-	if f.Checkpoints, err = ListCheckpoints(filepath.Join(f.Path, layout.CheckpointsDir)); err != nil {
-		return err
-	}
-	return f.openLog()
+// Rescued is the newest state that a stopped replica's folder holds.
+type Rescued struct {
+	// Checkpoint is the directory of a checkpoint with the rescued state: one of the replica's own, or a new one if
+	// rounds were replayed.
+	Checkpoint string
+	// From is the checkpoint that the rescue started from, or FromEmpty. Rounds is the number of rounds replayed after
+	// it.
+	From   string
+	Rounds uint64
+	// Lost describes the part of the log that could not be read, or is "" if nothing was lost.
+	Lost string
+	// Corrupt describes the corruption for which newer checkpoints were skipped, or is "". No data is lost by that,
+	// because their rounds are replayed from the log.
+	Corrupt string
+	// Differs is the first round whose recomputed root differs from the cluster's, or 0 if there is none.
+	Differs fsm.RoundNumber
 }
 
-// VerifyLog reads every log entry, the term and the vote, and returns an error if one is corrupt. It also returns the
-// number of entries that it has verified.
-func (f *Folder) VerifyLog() (entries uint64, err error) {
-	first, firstErr := f.Log.FirstIndex()
-	last, lastErr := f.Log.LastIndex()
-	if err := errors.Join(firstErr, lastErr); err != nil {
-		return 0, err
-	}
-	for index := max(first, 1); index <= last; index++ {
-		if err := f.Log.GetLog(index, new(raft.Log)); errors.Is(err, raft.ErrLogNotFound) {
-			return entries, fmt.Errorf("log entry %d is missing", index)
-		} else if err != nil {
-			return entries, err
-		}
-		entries++
-	}
-	_, err = logstore.ReadVote(f.stable)
-	return entries, err
-}
+// Rescue replays the log after the newest valid checkpoint in a replica's directory, as far as it is readable, and
+// writes the result as a checkpoint under scratch. It includes trailing rounds that may be uncommitted, since a client
+// may have seen their results. It does not modify the directory. An error matching ErrInUse or ErrNoReplica means that
+// there is no log to read.
+func Rescue(folder, scratch string) (r Rescued, err error) { return RescueTo(folder, scratch, 0) }
 
-// Close closes the log and releases the lock.
-func (f *Folder) Close() error {
-	var errs []error
-	for _, c := range slices.Backward(f.closers) {
-		errs = append(errs, c())
+// RescueTo is like Rescue, but stops after the given round; 0 means no limit. It fails if the folder's checkpoints and
+// log do not reach that round.
+func RescueTo(folder, scratch string, to fsm.RoundNumber) (r Rescued, err error) {
+	s, err := timeline.Salvage(folder, uint64(to))
+	if err != nil {
+		return r, err
 	}
-	f.closers = nil
-	return errors.Join(errs...)
-}
+	runner := timeline.Runner{Scratch: filepath.Join(scratch, "rescued"), Rescues: true, Progress: func(string) {}}
+	defer runner.Close()
+	b, err := runner.Rebuild(context.Background(), s.Timeline, s.Round)
+	if err := errors.Join(err, s.Close()); err != nil {
+		return r, err
+	}
 
-// ListCheckpoints returns the checkpoint directories in dir, oldest first, or none if dir does not exist. Of several
-// checkpoints with the same log index it returns only the newest, which supersedes the others.
-func ListCheckpoints(dir string) ([]string, error) {
-	all, _, err := layout.Checkpoints(dir)
-	var paths []string
-	for i, c := range all {
-		if i+1 == len(all) || all[i+1].Index != c.Index {
-			paths = append(paths, filepath.Join(dir, c.String()))
-		}
+	r = Rescued{Checkpoint: b.State.Checkpoint, From: b.From.Name, Rounds: b.State.Round - b.From.Round, Lost: s.Lost}
+	if b.Corruption != nil {
+		r.Corrupt = b.Corruption.Error()
 	}
-	return paths, err
+	if b.Mismatch != nil {
+		r.Differs = fsm.RoundNumber(b.Mismatch.Round)
+	}
+	return r, nil
 }

@@ -8,33 +8,22 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // FromEmpty is the value of Config.From that starts from the empty state of a new cluster.
-const FromEmpty = "empty"
+const FromEmpty = timeline.FromEmpty
 
 // Log is the source of the rounds: the read-only part of a raft.LogStore.
-type Log interface {
-	FirstIndex() (uint64, error)
-	LastIndex() (uint64, error)
-	GetLog(index uint64, entry *raft.Log) error
-}
+type Log = replicadir.Log
 
 // Options configures the state machine of a replay. The roots must not depend on them; replaying with different options
 // verifies that.
-type Options struct {
-	// Tracker and Workers are as in fsm.Config.
-	Tracker memstore.Tracker
-	Workers int
-	// OptLevel and ModuleCache are as in canister.EngineConfig, but an empty level is canister.OptTiered.
-	OptLevel    canister.OptLevel
-	ModuleCache string
-}
+type Options = timeline.Options
 
 // Machine is the state machine that rounds are replayed on: an *fsm.Machine or a wrapper around one.
 type Machine interface {
@@ -105,18 +94,10 @@ type CheckpointReport struct {
 }
 
 // EntryError reports a log entry that cannot be replayed.
-type EntryError struct {
-	Index uint64
-	Err   error
-}
-
-func (e *EntryError) Error() string { return fmt.Sprintf("log entry %d: %v", e.Index, e.Err) }
-
-// Unwrap returns the cause.
-func (e *EntryError) Unwrap() error { return e.Err }
+type EntryError = timeline.EntryError
 
 // ErrStart reports a starting state from which the log cannot be replayed.
-var ErrStart = errors.New("the log cannot be replayed from there")
+var ErrStart = timeline.ErrStart
 
 // Replay replays the log and compares the roots. A difference is a Finding in the report, not an error. If ctx is
 // canceled, Replay stops between two rounds.

@@ -1,20 +1,18 @@
 package replay
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/memstore"
-	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -52,11 +50,7 @@ func (s start) open() (*snapshot.Checkpoint, error) { return snapshot.OpenDirIn(
 
 // openLazily opens the start's checkpoint, verifying data only as it is read.
 func (s start) openLazily() (*snapshot.Checkpoint, error) {
-	c, err := snapshot.OpenDirLazilyIn(s.files(), s.path)
-	if err != nil {
-		return nil, fmt.Errorf("begin from checkpoint %s: %w", s.path, err)
-	}
-	return c, nil
+	return snapshot.OpenDirLazilyIn(s.files(), s.path)
 }
 
 func (s start) files() snapshot.FS {
@@ -69,21 +63,12 @@ func (s start) files() snapshot.FS {
 func openSource(c *Config) (*source, error) {
 	s := &source{cfg: c}
 	var err error
-	if s.first, err = c.Log.FirstIndex(); err != nil {
-		return nil, fmt.Errorf("find the first log entry: %w", err)
-	}
-	if s.last, err = c.Log.LastIndex(); err != nil {
-		return nil, fmt.Errorf("find the last log entry: %w", err)
+	if s.first, s.last, err = replicadir.Ends(c.Log); err != nil {
+		return nil, fmt.Errorf("find the ends of the log: %w", err)
 	}
 	for _, path := range c.Checkpoints {
 		info := &checkpointInfo{path: path}
-		opened, err := snapshot.OpenDir(path)
-		if err != nil {
-			info.err = err
-		} else {
-			info.Manifest = opened.Manifest
-			info.err = opened.Close()
-		}
+		info.Manifest, info.err = replicadir.ReadManifest(path)
 		s.checkpoints = append(s.checkpoints, info)
 	}
 	slices.SortStableFunc(s.checkpoints, func(a, b *checkpointInfo) int { return int(a.Index) - int(b.Index) })
@@ -126,14 +111,11 @@ func (s *source) chooseCheckpoint(path string) (start, error) {
 	if info, err := os.Stat(filepath.Join(path, layout.ManifestFile)); err != nil || !info.Mode().IsRegular() {
 		return start{}, fmt.Errorf("%w: %q is not a checkpoint: %s", ErrStart, path, s.checkpointNames())
 	}
-	c, err := snapshot.OpenDir(path)
+	c, err := replicadir.ReadManifest(path)
 	if err != nil {
 		return start{}, fmt.Errorf("begin from checkpoint %s: %w", path, err)
 	}
 	out := start{name: path, path: path, index: c.Index}
-	if err := c.Close(); err != nil {
-		return start{}, err
-	}
 	if !s.reaches(out.index) {
 		return start{}, fmt.Errorf("%w: checkpoint %s is of entry %d, the log holds %d to %d", ErrStart, path, out.index, s.first, s.last)
 	}
@@ -159,20 +141,9 @@ func (s *source) reaches(index uint64) bool {
 
 // round returns the round in a log entry, or nil if the entry is not a round.
 func (s *source) round(index uint64) (*fsm.Round, error) {
-	var entry raft.Log
-	if err := s.cfg.Log.GetLog(index, &entry); err != nil {
-		var corruption *raftguard.EntryError
-		if errors.As(err, &corruption) { // which names the entry too
-			err = fmt.Errorf("corrupt: %w", corruption.Err)
-		}
-		return nil, &EntryError{Index: index, Err: err}
-	}
-	if entry.Type != raft.LogCommand {
-		return nil, nil
-	}
-	round, err := fsm.DecodeRound(entry.Data)
+	round, err := replicadir.ReadRound(s.cfg.Log, index)
 	if err != nil {
-		return nil, &EntryError{Index: index, Err: err}
+		return nil, timeline.NewEntryError(index, err)
 	}
 	return round, nil
 }
@@ -180,20 +151,16 @@ func (s *source) round(index uint64) (*fsm.Round, error) {
 // subject creates the machine under test.
 func (s *source) subject(at start) (Machine, error) {
 	if s.cfg.Open != nil {
-		m, err := s.cfg.Open()
-		if err != nil {
-			return nil, err
-		}
-		return restore(m, at)
+		return at.restore(s.cfg.Open())
 	}
 	if s.engine == nil {
-		level := cmp.Or(s.cfg.Options.OptLevel, canister.OptTiered)
 		var err error
-		if s.engine, err = newEngine(level, s.cfg.Options.ModuleCache); err != nil {
+		if s.engine, err = timeline.NewEngine(s.cfg.Options); err != nil {
 			return nil, err
 		}
 	}
-	return newMachine(fsm.Config{Engine: s.engine, Tracker: s.cfg.Options.Tracker, Workers: s.cfg.Options.Workers, RootsKept: rootsKept}, at)
+	return at.restore(fsm.New(fsm.Config{Engine: s.engine, Tracker: s.cfg.Options.Tracker,
+		Workers: s.cfg.Options.Workers, RootsKept: rootsKept}))
 }
 
 // reference creates the reference state machine, which uses one worker, unoptimised code and memstore.TrackerCompare.
@@ -202,7 +169,8 @@ func (s *source) subject(at start) (Machine, error) {
 func (s *source) reference(at start) (Machine, error) {
 	if s.plain == nil {
 		var err error
-		if s.plain, err = newEngine(canister.OptNone, s.cfg.Options.ModuleCache); err != nil {
+		plain := Options{OptLevel: canister.OptNone, ModuleCache: s.cfg.Options.ModuleCache}
+		if s.plain, err = timeline.NewEngine(plain); err != nil {
 			return nil, err
 		}
 	}
@@ -215,7 +183,7 @@ func (s *source) reference(at start) (Machine, error) {
 		tracker = unlike(s.cfg.Options.Tracker)
 	}
 	s.plainly = fmt.Sprintf("a plain machine (tracker %s, one worker, no optimisation)", tracker)
-	return newMachine(fsm.Config{Engine: s.plain, Tracker: tracker, Workers: 1, RootsKept: rootsKept}, at)
+	return at.restore(fsm.New(fsm.Config{Engine: s.plain, Tracker: tracker, Workers: 1, RootsKept: rootsKept}))
 }
 
 // comparedPages is the largest state, in pages (32 MiB), for which the reference machine uses the compare tracker,
@@ -252,33 +220,13 @@ func unlike(t memstore.Tracker) memstore.Tracker {
 // itself.
 const rootsKept = 16
 
-func newEngine(level canister.OptLevel, cache string) (*canister.Engine, error) {
-	engine, err := canister.NewEngine(canister.EngineConfig{OptLevel: level, CacheDir: cache})
-	if err != nil {
-		return nil, fmt.Errorf("open engine: %w", err)
-	}
-	return engine, nil
-}
-
-func newMachine(c fsm.Config, at start) (Machine, error) {
-	m, err := fsm.New(c)
+// restore takes the results of a constructor, and restores its machine to s. It closes the machine on error.
+func (s start) restore(m Machine, err error) (Machine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open state machine: %w", err)
 	}
-	return restore(m, at)
-}
-
-// restore restores a new machine to the start state. It closes the machine on error.
-func restore(m Machine, at start) (Machine, error) {
-	if at.path == "" {
-		return m, nil
-	}
-	c, err := at.openLazily()
-	if err != nil {
+	if err := timeline.Restore(m.RestoreCheckpoint, s.files(), s.path); err != nil {
 		return nil, errors.Join(err, m.Close())
-	}
-	if err := errors.Join(m.RestoreCheckpoint(c), c.Close()); err != nil {
-		return nil, errors.Join(fmt.Errorf("begin from checkpoint %s: %w", at.path, err), m.Close())
 	}
 	return m, nil
 }

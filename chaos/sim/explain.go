@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/pagetrie"
-	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // explainTimeout bounds the CPU time of the search for a divergence's cause. maxShown is the number of pages reported
@@ -235,11 +235,11 @@ func (x *explanation) divergedStates(ctx context.Context) ([]*capturedState, err
 		if err != nil {
 			return nil, err
 		}
-		root, err := rootOf(path)
+		m, err := replicadir.ReadManifest(path)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", cs.label, err)
 		}
-		if want, ok := x.rootAtIndex[cs.index]; ok && root != want {
+		if want, ok := x.rootAtIndex[cs.index]; ok && m.Root != want {
 			wrong = append(wrong, cs)
 		}
 	}
@@ -328,12 +328,4 @@ func (x *explanation) knownRoot(round fsm.RoundNumber) (pagetrie.Hash, bool) {
 	reported, ok := x.log.reported[round]
 	root := x.roots[round]
 	return root, ok && reported == root && (x.v.Round == 0 || uint64(round) < x.v.Round)
-}
-
-func rootOf(path string) (pagetrie.Hash, error) {
-	c, err := snapshot.OpenDir(path)
-	if err != nil {
-		return pagetrie.Hash{}, err
-	}
-	return c.Root, c.Close()
 }

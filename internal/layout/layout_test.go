@@ -60,20 +60,3 @@ func TestCheckpointsAreInNumericOrder(t *testing.T) {
 		t.Errorf("a missing directory: %v, %v", valid, err)
 	}
 }
-
-func TestReplicas(t *testing.T) {
-	dir := tree(t, "cluster.json", "logs/n1.log", "n1/node.json", "n2/raft.db", "n3/node.json", "lost+found/1")
-	for _, name := range []string{"n3", "lost+found"} {
-		if err := os.Chmod(filepath.Join(dir, name), 0); err != nil {
-			t.Fatal(err)
-		}
-		defer os.Chmod(filepath.Join(dir, name), 0o755)
-	}
-	want := []string{filepath.Join(dir, "n1"), filepath.Join(dir, "n2"), filepath.Join(dir, "n3")}
-	if got, err := Replicas(dir); err != nil || !slices.Equal(got, want) {
-		t.Errorf("a cluster's directory: %q, %v", got, err)
-	}
-	if got, err := Replicas(want[0]); err != nil || !slices.Equal(got, want[:1]) {
-		t.Errorf("a replica's directory: %q, %v", got, err)
-	}
-}

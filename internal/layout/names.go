@@ -1,11 +1,8 @@
 package layout
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -14,6 +11,9 @@ const (
 	ClusterFile = "cluster.json"
 	LogsDir     = "logs"
 )
+
+// ClusterFormat is the version of ClusterFile.
+const ClusterFormat = 1
 
 // Names in a replica's data directory.
 const (
@@ -49,26 +49,7 @@ func Has(dir, name string) bool {
 	return err == nil
 }
 
-// Replicas returns the replicas' data directories among dir and its direct subdirectories, in that order. A
-// subdirectory that this user may not enter is included, so that the caller reports it instead of overlooking a
-// replica.
-func Replicas(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	paths := []string{dir}
-	for _, e := range entries {
-		paths = append(paths, filepath.Join(dir, e.Name()))
-	}
-	return slices.DeleteFunc(paths, func(path string) bool { return !isReplica(path) }), nil
-}
-
-func isReplica(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, MetaFile))
-	if errors.Is(err, fs.ErrPermission) {
-		name := filepath.Base(dir)
-		return name != "lost+found" && !strings.HasPrefix(name, ".")
-	}
-	return err == nil || Has(dir, LogFile)
+// IsCheckpointName reports whether a name begins like that of a checkpoint, also a quarantined one.
+func IsCheckpointName(name string) bool {
+	return strings.HasPrefix(strings.TrimPrefix(name, QuarantinePrefix), CheckpointPrefix)
 }

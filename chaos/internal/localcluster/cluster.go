@@ -159,7 +159,7 @@ func newManifest(nodes int) *Manifest {
 	if nodes == 0 {
 		nodes = DefaultNodes
 	}
-	m := &Manifest{Format: manifestFormat, ClusterID: newClusterID()}
+	m := &Manifest{Format: layout.ClusterFormat, ClusterID: newClusterID()}
 	for i := range nodes {
 		m.Nodes = append(m.Nodes, Member{ID: fmt.Sprintf("n%d", i+1)})
 	}

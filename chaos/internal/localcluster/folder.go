@@ -17,7 +17,6 @@ import (
 )
 
 const (
-	manifestFormat  = 1
 	maxManifestSize = 1 << 20
 	temporaryPrefix = "lockstep-run-"
 )

@@ -11,7 +11,7 @@ import (
 )
 
 func testManifest() Manifest {
-	return Manifest{Format: manifestFormat, ClusterID: "c", Nodes: []Member{{"n1", "h:1", "h:2"}, {"n2", "h:3", "h:4"}}}
+	return Manifest{Format: layout.ClusterFormat, ClusterID: "c", Nodes: []Member{{"n1", "h:1", "h:2"}, {"n2", "h:3", "h:4"}}}
 }
 
 func TestOpenFolderRefuses(t *testing.T) {

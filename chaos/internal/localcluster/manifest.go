@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -36,11 +37,11 @@ type Member struct {
 
 // Validate reports all problems of the manifest.
 func (m Manifest) Validate() error {
-	var errs []error
-	if m.Format != manifestFormat {
-		return &snapshot.VersionError{What: layout.ClusterFile, Version: uint64(m.Format),
-			Known: fmt.Sprintf("version %d", manifestFormat)}
+	if err := replicadir.CheckClusterFormat(m.Format); err != nil {
+		return err
 	}
+
+	var errs []error
 	if m.ClusterID == "" {
 		errs = append(errs, errors.New("cluster_id is empty"))
 	}
@@ -71,21 +72,16 @@ func readManifest(path string) (*Manifest, error) {
 	if info.Size() > maxManifestSize {
 		return nil, fmt.Errorf("%s is %d bytes long: it is corrupt", layout.ClusterFile, info.Size())
 	}
+	if _, err := replicadir.ReadCluster(filepath.Dir(path)); err != nil {
+		return nil, err
+	}
+
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
 	m := new(Manifest)
-	var head struct{ Format int } // other versions may have different fields
-	err = json.NewDecoder(bytes.NewReader(data)).Decode(&head)
-	if err == nil && head.Format != manifestFormat {
-		m.Format = head.Format
-		return nil, fmt.Errorf("%s cannot be used: %w", layout.ClusterFile, m.Validate())
-	}
-	if err == nil {
-		err = json.NewDecoder(bytes.NewReader(data)).Decode(m)
-	}
-	if err != nil {
+	if err := json.NewDecoder(bytes.NewReader(data)).Decode(m); err != nil {
 		return nil, fmt.Errorf("%s is corrupt or is not a cluster manifest: %w", layout.ClusterFile, err)
 	}
 	if err := m.Validate(); err != nil {
@@ -108,14 +104,6 @@ func CheckVersions(dir string) error {
 		if err := node.CheckVersions(filepath.Join(dir, n.ID)); err != nil {
 			return fmt.Errorf("replica %s: %w", n.ID, err)
 		}
-	}
-	return nil
-}
-
-// CheckManifest is like CheckVersions, but checks only cluster.json.
-func CheckManifest(dir string) error {
-	if _, err := readManifest(filepath.Join(dir, layout.ClusterFile)); snapshot.IsOtherVersion(err) {
-		return err
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package offline
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -33,9 +33,8 @@ func readLog(path string) (*logContents, error) {
 
 // contentsOf reads the stores. It leaves out missing and corrupt entries. An unreadable term or vote is left zero.
 func contentsOf(log raft.LogStore, stable raft.StableStore) (*logContents, error) {
-	first, firstErr := log.FirstIndex()
-	last, lastErr := log.LastIndex()
-	if err := errors.Join(firstErr, lastErr); err != nil {
+	first, last, err := replicadir.Ends(log)
+	if err != nil {
 		return nil, err
 	}
 	c := &logContents{entries: map[uint64]raft.Log{}}

@@ -23,7 +23,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/go-hclog":               {"chaos", "node/internal/telemetry"},
 	"github.com/hashicorp/go-msgpack/v2":          {"internal/fsmjudge/raftfolder", "internal/goprogram/command"},
 	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "internal/harness",
-		"internal/fsmjudge", "internal/dev/archivetest", "internal/dev/raftfiles",
+		"internal/fsmjudge", "internal/dev/archivetest", "internal/dev/raftfiles", "internal/recovery",
 		"internal/replica/logstore", "internal/run/diagnose", "node", "raftguard", "snapshot"},
 	"github.com/hashicorp/raft-boltdb/v2": {"internal/dev/raftfiles", "internal/replica/logstore"},
 	"github.com/ianlancetaylor/demangle":  {"internal/text/demangle"},

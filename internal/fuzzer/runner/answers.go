@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -193,7 +193,7 @@ func (r *Runner) changeText(a *App, old *answer, now *fsm.Result) wording.Text {
 			r.valueText(a.Name, old.query.Arg))
 	}
 
-	p := goterms.NewPrinter(&a.Module)
+	p := callprint.New(a.Wasm, a.Interface)
 	text := func(result *fsm.Result) wording.Text {
 		if status := result.Status.String(); result.Status != fsm.StatusReplied {
 			return wording.Format("%s (%s)", status, wording.Outcome(status, result.Text))

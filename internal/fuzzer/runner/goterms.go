@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -23,10 +24,10 @@ func (t *Target) Terms() goterms.Terms {
 // goLines is like Lines, but has the calls of Go packages as Go would write them. It returns nil if the target has no
 // Go package.
 func (t *Target) goLines(steps []sequence.Step) []string {
-	printers := map[string]goterms.Printer{}
+	printers := map[string]callprint.Printer{}
 	for _, a := range t.Apps {
 		if a.IsGoPackage() {
-			printers[a.Name] = goterms.NewPrinter(&a.Module)
+			printers[a.Name] = callprint.New(a.Wasm, a.Interface)
 		}
 	}
 	if len(printers) == 0 {

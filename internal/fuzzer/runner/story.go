@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
 )
@@ -85,7 +85,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 	}
 	a.Story = a.recorder.Story()
 	if !app.Restored && r.Config.Private == "" {
-		a.Story.Start = goterms.NewPrinter(app.First.Module).Constructor(app.Arg)
+		a.Story.Start = callprint.New(app.First.Module.Wasm, app.First.Module.Interface).Constructor(app.Arg)
 	}
 	return a.Account, nil
 }

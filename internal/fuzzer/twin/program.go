@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
 // Program is a Go package whose module was built for twins.
@@ -21,7 +21,7 @@ type Program struct {
 	// target begins with the modules under test, and app is this one in it.
 	target  *runner.Target
 	app     *runner.App
-	printer goterms.Printer
+	printer callprint.Printer
 	// isFSM is set for a raft.FSM.
 	isFSM bool
 }
@@ -57,7 +57,7 @@ func programsOf(t *runner.Target) (programs []*Program) {
 		}
 		if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
 			programs = append(programs,
-				&Program{Twins: *twins, Name: a.Name, target: t, app: a, printer: goterms.NewPrinter(&a.Module),
+				&Program{Twins: *twins, Name: a.Name, target: t, app: a, printer: callprint.New(a.Wasm, a.Interface),
 					isFSM: a.FSM != nil})
 		}
 	}

@@ -8,9 +8,7 @@
 //	    00000001.rounds                  a segment: rounds and marks (segment.go)
 //	    abandoned                        empty; present if the cluster later lost or changed some of these rounds
 //
-// A mark records the leader's round and root, and promises that the history has every call that was acknowledged before
-// the mark's time. A span is the part of a history that can be restored: from its first base to its last mark.
-// Corruption splits a history into several spans. A history's folder can be read as an archive by itself.
+// Package recovery defines these words. A history's folder can be read as an archive by itself.
 //
 // # Invariants
 //

@@ -5,13 +5,13 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
 // program formats the calls of one module. Its zero value shows arguments without their types' names.
 type program struct {
-	goterms.Printer
+	callprint.Printer
 	hash canister.ModuleHash
 }
 
@@ -35,7 +35,7 @@ func (ps programs) load(canisters []statesource.Canister) error {
 		if err != nil {
 			return err
 		}
-		ps[c.Name] = &program{Printer: goterms.PrinterOf(module), hash: c.Hash}
+		ps[c.Name] = &program{Printer: callprint.Of(module), hash: c.Hash}
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -27,8 +27,12 @@ func Checkpoints(dir string) (found, quarantined []string, err error) {
 	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
 		return nil, nil, fmt.Errorf("%q is not a folder: %s", dir, folderHint)
 	}
-	for _, folder := range clusterFolders(dir) {
-		f, q, err := checkpointsOf(folder)
+	folders, err := replicadir.List(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, folder := range folders {
+		f, q, err := checkpointsOf(folder.Path)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -58,23 +62,6 @@ func NewestCheckpoint(dir string) (path string, notes []string, err error) {
 	return opened[0].checkpoint, f.Notes, nil
 }
 
-// clusterFolders returns dir and, if it is a local cluster's directory, its subfolders other than checkpoints.
-func clusterFolders(dir string) []string {
-	folders := []string{dir}
-	if !layout.Has(dir, layout.ClusterFile) {
-		return folders
-	}
-	entries, _ := os.ReadDir(dir) // checkpointsOf reports the error
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		if info, err := os.Stat(path); err == nil && info.IsDir() && !fsutil.IsClutter(e.Name()) &&
-			e.Name() != layout.CheckpointsDir && !namedAsCheckpoint(path) {
-			folders = append(folders, path)
-		}
-	}
-	return folders
-}
-
 // checkpointsOf lists the checkpoints in a folder and in its subfolder for checkpoints, or else the folder itself if it
 // is a checkpoint. Only the prefix of a name counts, since users rename their copies.
 func checkpointsOf(folder string) (found, quarantined []string, err error) {
@@ -101,12 +88,9 @@ func checkpointsOf(folder string) (found, quarantined []string, err error) {
 
 // isCheckpoint reports whether dir has a manifest or, in case that is lost, a checkpoint's name, and holds no replica.
 func isCheckpoint(dir string) bool {
-	replicas, _ := layout.Replicas(dir) // the caller has read dir
-	return len(replicas) == 0 && (layout.Has(dir, layout.ManifestFile) || namedAsCheckpoint(dir))
-}
-
-func namedAsCheckpoint(dir string) bool {
-	return strings.HasPrefix(strings.TrimPrefix(filepath.Base(dir), layout.QuarantinePrefix), layout.CheckpointPrefix)
+	folders, _ := replicadir.List(dir) // the caller has read dir
+	looksLikeOne := layout.Has(dir, layout.ManifestFile) || layout.IsCheckpointName(filepath.Base(dir))
+	return looksLikeOne && !slices.ContainsFunc(folders, isReplica)
 }
 
 // skipped begins the note about a checkpoint that cannot be opened.
@@ -115,7 +99,7 @@ const skipped = "skipped: "
 // openCheckpoints returns a candidate for each checkpoint that opens, highest index first, and notes the others.
 func (f *finder) openCheckpoints(paths []string) (opened []candidate) {
 	for _, path := range slices.Backward(paths) { // a merged checkpoint sorts after the one that it supersedes
-		m, err := readManifest(path)
+		m, err := replicadir.ReadManifest(path)
 		if err == nil {
 			opened = append(opened, candidate{checkpoint: path, position: position{term: m.Term, index: m.Index},
 				cluster: clusterID{name: m.Cluster}})
@@ -126,16 +110,6 @@ func (f *finder) openCheckpoints(paths []string) (opened []candidate) {
 	}
 	slices.SortStableFunc(opened, func(a, b candidate) int { return cmp.Compare(b.index, a.index) })
 	return opened
-}
-
-// readManifest returns a checkpoint's manifest, after verifying everything but the pages.
-func readManifest(path string) (snapshot.Manifest, error) {
-	c, err := snapshot.OpenDir(path)
-	if err != nil {
-		return snapshot.Manifest{}, err
-	}
-	m := c.Manifest
-	return m, c.Close()
 }
 
 // otherVersion returns the error of a checkpoint that has another format version, or nil.

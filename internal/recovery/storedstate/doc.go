@@ -10,7 +10,7 @@
 // first chooses the cluster, if the candidates belong to several. It then takes the most up-to-date candidate by Raft's
 // rule: the highest term, then the highest index. If that one is corrupt, it goes on to the next replica.
 //
-// An earlier moment comes from a timeline (rewind.go). OpenPast offers the same timelines for listing their calls.
+// Package timeline replays the rounds of archives and logs (rebuild.go). OpenPast offers them for listing calls.
 // OtherModules compares the modules in a cluster's folder with the caller's, before its replicas start (modules.go).
 //
 // # Invariants
@@ -22,5 +22,5 @@
 //
 // # Goroutines
 //
-// While a checkpoint is copied or written, one goroutine reports the progress.
+// While a checkpoint is copied, one goroutine reports the progress.
 package storedstate

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -92,7 +93,7 @@ func (o *Options) needsLog() bool { return o.To.IsTime() || o.Backup != "" }
 // replica includes all rounds in its log, even those that may not have been committed. Found.Notes is set also after an
 // error.
 //
-// Canceling ctx interrupts the reading of a backup file. For a folder, ctx is checked only before a log is applied.
+// Canceling ctx interrupts the reading of a backup file. A replay ends between two rounds.
 func Find(ctx context.Context, source string, o Options) (Found, error) {
 	f := newFinder(ctx, o)
 	err := f.read(source)
@@ -150,7 +151,7 @@ func (f *finder) unpack(backup io.Reader, name string, size int64) (err error) {
 
 // checkRound returns an error unless the chosen state is that of round Options.To.
 func (f *finder) checkRound(source string) error {
-	m, err := readManifest(f.Checkpoint)
+	m, err := replicadir.ReadManifest(f.Checkpoint)
 	if err == nil && m.Round != f.To.Round {
 		err = fmt.Errorf("%s holds only round %d: another round needs the directory of a stopped replica or an archive",
 			source, m.Round)

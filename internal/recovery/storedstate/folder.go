@@ -6,35 +6,35 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // readFolder takes the most up-to-date usable state from a directory, and notes everything that it leaves out.
 func (f *finder) readFolder(source string) error {
-	if err := chaos.CheckManifest(source); err != nil {
+	cluster, err := replicadir.ReadCluster(source)
+	if err != nil {
 		return err
 	}
 	folders, err := f.survey(source)
 	if err != nil {
 		return err
 	}
-	manifest := readClusterFile(source)
-	own, foreign := rank(f.candidates, manifest.ClusterID)
+
+	own, foreign := rank(f.candidates, cluster.ID)
 	taken, err := f.takeFirst(source, own)
 	f.noteLogs(taken)
 	for _, folder := range folders {
-		f.noteQuarantined(folder, taken)
+		f.noteQuarantined(folder.Path, taken)
 	}
 	if err != nil {
 		return err
 	}
 	f.noteRivals(taken, own, foreign)
 	f.noteDiverged(taken, own)
-	f.noteMissing(source, manifest, own)
+	f.noteMissing(source, cluster, own)
 	return nil
 }
 
@@ -77,7 +77,7 @@ func (f *finder) takeFirst(source string, ranked []candidate) (candidate, error)
 		if errors.Is(err, timeline.ErrAmbiguous) { // a shorter log would only hide a candidate
 			break
 		}
-		corrupt := IsCorrupt(err) || errors.Is(err, replay.ErrStart)
+		corrupt := IsCorrupt(err) || errors.Is(err, timeline.ErrStart)
 		if corrupt && len(ranked) > 0 {
 			f.noteCorrupt("skipped %s: %v", c.folder, err)
 		}
@@ -94,32 +94,6 @@ func (f *finder) take(c candidate, isFurthest bool) error {
 	if err := f.ctx.Err(); err != nil || !c.isLog() {
 		return err
 	}
-	if f.rewinds() {
-		return f.rewind(c.folder, isFurthest)
-	}
-	return f.rescue(c.folder, 0)
-}
-
-// rescue applies the rounds after a replica's newest valid checkpoint, up to a round unless that is 0.
-func (f *finder) rescue(replica string, to uint64) error {
-	stop := WatchWrites(f.Scratch, "applying the log of "+replica, f.Progress)
-	r, err := replay.RescueTo(replica, f.Scratch, fsm.RoundNumber(to))
-	if stop(); err != nil {
-		return err
-	}
-	f.Checkpoint, f.From, f.replica = r.Checkpoint, r.From, replica
-	f.LogRounds, f.Differs = r.Rounds, uint64(r.Differs)
-	if r.From == replay.FromEmpty {
-		f.From = replica
-	}
-	if r.Lost != "" {
-		f.noteCorrupt("not included: %s", r.Lost)
-	}
-	if r.Corrupt != "" {
-		f.noteCorrupt("used the log in place of a checkpoint: %s", r.Corrupt)
-	}
-	if r.Differs > 0 {
-		f.note("recomputed: the results from round %d on, which differ from those that the cluster had", r.Differs)
-	}
-	return nil
+	f.replica = c.folder
+	return f.readLog(c.folder, isFurthest)
 }

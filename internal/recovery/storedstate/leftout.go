@@ -1,15 +1,13 @@
 package storedstate
 
 import (
-	"encoding/json"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 )
 
 // noteLogs notes the logs that cannot be read to their end. Applying the log that was taken has reported its own loss.
@@ -83,25 +81,17 @@ func (f *finder) noteQuarantined(folder string, taken candidate) {
 
 // noteMissing notes the members without any state if they are a majority, which can acknowledge a write without the
 // others.
-func (f *finder) noteMissing(source string, manifest chaos.Manifest, own []candidate) {
+func (f *finder) noteMissing(source string, cluster replicadir.Cluster, own []candidate) {
 	var missing []string
-	for _, member := range manifest.Nodes {
+	for _, member := range cluster.Nodes {
 		folder := filepath.Join(source, member.ID)
 		if !slices.Contains(f.running, folder) &&
 			!slices.ContainsFunc(own, func(c candidate) bool { return c.folder == folder && c.index > 0 }) {
 			missing = append(missing, member.ID)
 		}
 	}
-	if 2*len(missing) > len(manifest.Nodes) {
+	if 2*len(missing) > len(cluster.Nodes) {
 		f.note("%s has no state of %s: writes that only they had acknowledged are left out",
 			source, strings.Join(missing, ", "))
 	}
-}
-
-// readClusterFile returns the name and members of a local cluster. Errors are ignored: the replicas' states are usable
-// without that file.
-func readClusterFile(dir string) (m chaos.Manifest) {
-	text, _ := os.ReadFile(filepath.Join(dir, layout.ClusterFile))
-	_ = json.Unmarshal(text, &m)
-	return m
 }

@@ -1,18 +1,17 @@
 package storedstate
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
+	"os"
 	"slices"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -20,15 +19,17 @@ import (
 type Expected map[string]canister.ModuleHash
 
 // OtherModules returns the modules of the canisters that have an unexpected one, in the newest state of a stopped
-// cluster's folder. It applies the log only if that may change the result, in a temporary directory.
+// cluster's folder. It applies the log only if that may change the result, in a folder that it gets from scratch.
 //
 // It returns nothing for a folder that is new, in use or unreadable: the start of a cluster deals with those.
-func OtherModules(ctx context.Context, dir string, expected Expected) (map[string][]byte, error) {
+func OtherModules(ctx context.Context, dir string, expected Expected,
+	scratch func() (string, error)) (map[string][]byte, error) {
 	f := newFinder(ctx, Options{})
 	if _, err := f.survey(dir); err != nil || len(f.running) > 0 {
 		return nil, nil
 	}
-	own, _ := rank(f.candidates, readClusterFile(dir).ClusterID)
+	cluster, _ := replicadir.ReadCluster(dir)
+	own, _ := rank(f.candidates, cluster.ID)
 	if len(own) == 0 {
 		return nil, nil
 	}
@@ -39,7 +40,7 @@ func OtherModules(ctx context.Context, dir string, expected Expected) (map[strin
 	}
 
 	// Only a replay shows whether an upgrade has succeeded. It also gets past a corrupt replica.
-	replayed, err := expected.replay(ctx, dir)
+	replayed, err := expected.replay(ctx, dir, scratch)
 
 	// The replay needs room for the state. Its failure must not keep a cluster down that most likely has these modules.
 	if err != nil && len(others) == 0 && ctx.Err() == nil {
@@ -64,7 +65,7 @@ func (e Expected) scan(ranked []candidate) (others map[string][]byte, isFinal bo
 		return others, true, nil
 	}
 
-	folder, err := replay.OpenFolder(ranked[0].folder)
+	folder, err := replicadir.Open(ranked[0].folder)
 	if err != nil {
 		return nil, false, err
 	}
@@ -72,29 +73,17 @@ func (e Expected) scan(ranked []candidate) (others map[string][]byte, isFinal bo
 
 	isFinal = true
 	for index := checkpoint.index + 1; index <= ranked[0].index; index++ {
-		messages, err := messagesAt(folder.Log, index)
+		round, err := replicadir.ReadRound(folder.Log, index)
 		if err != nil {
 			return nil, false, err
 		}
-		for _, m := range messages {
+		for _, m := range cmp.Or(round, &fsm.Round{}).Messages {
 			if e.apply(others, &m) {
 				isFinal = false
 			}
 		}
 	}
 	return others, isFinal, nil
-}
-
-func messagesAt(log raft.LogStore, index uint64) ([]fsm.Message, error) {
-	var entry raft.Log
-	if err := log.GetLog(index, &entry); err != nil || entry.Type != raft.LogCommand {
-		return nil, err
-	}
-	round, err := fsm.DecodeRound(entry.Data)
-	if err != nil {
-		return nil, err
-	}
-	return round.Messages, nil
 }
 
 // apply updates the unexpected modules in others as if a client's message had succeeded, and reports whether its
@@ -118,14 +107,14 @@ func (e Expected) apply(others map[string][]byte, m *fsm.Message) (matters bool)
 }
 
 // replay returns the unexpected modules in the newest state of dir.
-func (e Expected) replay(ctx context.Context, dir string) (_ map[string][]byte, err error) {
-	scratch, err := tempdir.Make("", "lockstep-state-")
+func (e Expected) replay(ctx context.Context, dir string, scratch func() (string, error)) (map[string][]byte, error) {
+	path, err := scratch()
 	if err != nil {
 		return nil, fmt.Errorf("make room for a copy of the state in TMPDIR: %w", err)
 	}
-	defer func() { err = errors.Join(err, scratch.Remove()) }()
+	defer os.RemoveAll(path) // frees the space before the cluster starts
 
-	found, err := Find(ctx, dir, Options{Scratch: scratch.Path})
+	found, err := Find(ctx, dir, Options{Scratch: path})
 	if err != nil {
 		return nil, err
 	}
@@ -133,25 +122,33 @@ func (e Expected) replay(ctx context.Context, dir string) (_ map[string][]byte, 
 }
 
 // othersIn returns the unexpected modules in a checkpoint.
-func (e Expected) othersIn(checkpoint string) (others map[string][]byte, err error) {
+func (e Expected) othersIn(checkpoint string) (map[string][]byte, error) {
+	return ReadModules(checkpoint, func(k *statesource.Canister) bool {
+		hash, isExpected := e[k.Name]
+		return isExpected && hash != k.Hash
+	})
+}
+
+// ReadModules returns the modules of the selected canisters in a checkpoint, by the canister's name.
+func ReadModules(checkpoint string, isSelected func(*statesource.Canister) bool) (map[string][]byte, error) {
 	c, err := snapshot.OpenDir(checkpoint)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	contents, err := fsm.ReadContents(c)
+	defer c.Close() // it was only read
+	canisters, err := statesource.FromCheckpoint(c)
 	if err != nil {
 		return nil, err
 	}
 
-	others = map[string][]byte{}
-	for _, k := range contents.Canisters {
-		if hash, isExpected := e[k.Name]; !isExpected || hash == k.Module {
+	modules := map[string][]byte{}
+	for _, k := range canisters {
+		if !isSelected(&k) {
 			continue
 		}
-		if others[k.Name], err = readCode(c, k); err != nil {
-			return nil, err
+		if modules[k.Name], err = k.Module(); err != nil {
+			return nil, fmt.Errorf("read the module of canister %s: %w", k.Name, err)
 		}
 	}
-	return others, nil
+	return modules, nil
 }

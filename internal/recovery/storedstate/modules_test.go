@@ -14,6 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
+func inTempDir() (string, error) { return os.MkdirTemp("", "") }
+
 func TestOtherModules(t *testing.T) {
 	first, _, err := testdata.Canister("kv")
 	archivetest.Must(t, err)
@@ -57,14 +59,14 @@ func TestOtherModules(t *testing.T) {
 			archivetest.WriteLog(t, dir, cluster.Log)
 
 			expected := Expected{"kv": sha256.Sum256(c.expected), "absent": {}}
-			others, err := OtherModules(t.Context(), dir, expected)
+			others, err := OtherModules(t.Context(), dir, expected, inTempDir)
 			if got := others["kv"]; err != nil || !bytes.Equal(got, c.want) || len(others) > 1 {
 				t.Errorf("got a module of %d bytes, want %d: %v", len(got), len(c.want), err)
 			}
 
 			// A replay costs a compilation and a copy of the state. Only it needs a temporary directory.
 			t.Setenv("TMPDIR", filepath.Join(dir, layout.LogFile))
-			if _, err := OtherModules(t.Context(), dir, expected); (err != nil) != c.needsReplay {
+			if _, err := OtherModules(t.Context(), dir, expected, inTempDir); (err != nil) != c.needsReplay {
 				t.Errorf("without a temporary directory: %v", err)
 			}
 		})
@@ -82,7 +84,7 @@ func TestOtherModulesLeavesUnusableFoldersToTheStart(t *testing.T) {
 	corrupt := t.TempDir()
 	archivetest.Must(t, os.WriteFile(filepath.Join(corrupt, layout.LogFile), []byte("no log"), 0o600))
 	for _, dir := range []string{t.TempDir(), filepath.Join(t.TempDir(), "new"), corrupt} {
-		if others, err := OtherModules(t.Context(), dir, Expected{"kv": {}}); len(others) > 0 || err != nil {
+		if others, err := OtherModules(t.Context(), dir, Expected{"kv": {}}, inTempDir); len(others) > 0 || err != nil {
 			t.Errorf("%s: got %d modules, %v", dir, len(others), err)
 		}
 	}

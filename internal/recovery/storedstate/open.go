@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -54,7 +54,7 @@ func (s *State) detach(ctx context.Context, o Options) error {
 		return s.copy(o)
 	}
 	if s.Voters == 0 && s.From != s.replica { // a checkpoint that was made from a log records no members
-		m, err := readManifest(s.From)
+		m, err := replicadir.ReadManifest(s.From)
 		if err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func (s *State) detach(ctx context.Context, o Options) error {
 
 // loggedVoters returns the number of voters in the last configuration in a replica's log, or 0 if none can be read.
 func loggedVoters(replica string) int {
-	f, err := replay.OpenFolder(replica)
+	f, err := replicadir.Open(replica)
 	if err != nil {
 		return 0
 	}
@@ -84,16 +84,13 @@ func loggedVoters(replica string) int {
 
 func (s *State) copy(o Options) error {
 	defer WatchWrites(o.Scratch, "verifying and copying "+s.Checkpoint, o.Progress)()
-	c, err := snapshot.OpenDirLazily(s.Checkpoint)
+	c, err := replicadir.ReadManifest(s.Checkpoint)
 	if err != nil {
 		return err
 	}
 	at := raft.SnapshotMeta{Index: c.Index, Term: c.Term, Configuration: c.Configuration,
 		ConfigurationIndex: c.ConfigurationIndex}
 	config := snapshot.Config{Dir: o.Scratch, Cluster: c.Cluster, Hashing: fsm.Hashing(), Merge: snapshot.MergeWhenAsked}
-	if err := c.Close(); err != nil {
-		return err
-	}
 	store, err := snapshot.OpenStore(config)
 	if err != nil {
 		return err

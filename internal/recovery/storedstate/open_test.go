@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedload"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -89,7 +90,7 @@ func TestEverySourceOpensAndStaysUnchanged(t *testing.T) {
 			must(t, os.RemoveAll(dir))
 			_, err := snapshot.Verify(s.Checkpoint, fsm.Hashing())
 			must(t, err)
-			modules, err := s.Modules()
+			_, modules, err := storedload.Of(s)
 			must(t, err)
 			if len(modules) == 0 {
 				t.Error("no modules")

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
@@ -23,7 +23,7 @@ type Past struct {
 	Runner    *timeline.Runner
 	// Either Archive or folder is set.
 	Archive *archive.Archive
-	folder  *replay.Folder
+	folder  *replicadir.Folder
 
 	finder *finder
 }
@@ -41,7 +41,8 @@ func OpenPast(ctx context.Context, source string, o Options) (*Past, error) {
 		return nil, err
 	}
 
-	own, _ := rank(f.candidates, readClusterFile(source).ClusterID)
+	cluster, _ := replicadir.ReadCluster(source) // only its replicas are read
+	own, _ := rank(f.candidates, cluster.ID)
 	i := slices.IndexFunc(own, candidate.isLog)
 	if i < 0 {
 		return nil, f.errNoLog(source)
@@ -62,7 +63,7 @@ func (f *finder) noteUnread(t *timeline.Timeline) {
 
 func (f *finder) errNoLog(source string) error {
 	if len(f.running) > 0 {
-		return fmt.Errorf("%s %w", f.running[0], replay.ErrInUse)
+		return fmt.Errorf("%s %w", f.running[0], replicadir.ErrInUse)
 	}
 	return fmt.Errorf("%s has no log of rounds: name an archive, or the folder of a stopped replica", source)
 }
@@ -147,7 +148,7 @@ func (f *finder) openReplica(dir string) (_ *Past, err error) {
 		}
 	}
 
-	if p.folder, err = replay.OpenFolder(dir); err != nil {
+	if p.folder, err = replicadir.Open(dir); err != nil {
 		return nil, err
 	}
 	t, err := timeline.OfFolder(p.folder, f.backup)

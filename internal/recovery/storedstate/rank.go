@@ -2,12 +2,10 @@ package storedstate
 
 import (
 	"cmp"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
 
@@ -49,18 +47,8 @@ type clusterID struct {
 	importedIndex uint64
 }
 
-// readClusterID reads a replica's metadata. Errors are ignored: the state is usable without that file.
 func readClusterID(replica string) clusterID {
-	var meta struct {
-		Cluster  string
-		Identity link.Identity
-		Imported struct {
-			Origin link.Identity
-			Index  uint64
-		}
-	}
-	text, _ := os.ReadFile(filepath.Join(replica, layout.MetaFile))
-	_ = json.Unmarshal(text, &meta)
+	meta := replicadir.ReadMeta(replica)
 	return clusterID{name: meta.Cluster, identity: meta.Identity, importedIndex: meta.Imported.Index,
 		origin: cmp.Or(meta.Identity.Origin(), meta.Imported.Origin)}
 }

@@ -2,12 +2,10 @@ package storedstate
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -52,18 +50,6 @@ func (s *State) describe() (err error) {
 	return nil
 }
 
-// Start converts s to a workload.State, from which a drill or a chaos run can start.
-func (s *State) Start() *workload.State {
-	start := &workload.State{Checkpoint: s.Checkpoint, Round: s.Round, Index: s.Index, Root: s.Root, Time: s.Time,
-		Bytes: s.Bytes, MemoryBytes: s.MemoryBytes}
-	for _, k := range s.Contents.Canisters {
-		if k.Life != fsm.Running {
-			start.Stopped = append(start.Stopped, k.Name)
-		}
-	}
-	return start
-}
-
 func voters(c raft.Configuration) (n int) {
 	for _, server := range c.Servers {
 		if server.Suffrage == raft.Voter {
@@ -71,43 +57,4 @@ func voters(c raft.Configuration) (n int) {
 		}
 	}
 	return n
-}
-
-// Modules returns the module of each canister, in the order of Contents.Canisters. It compiles nothing.
-func (s *State) Modules() (modules []workload.Module, err error) {
-	c, err := snapshot.OpenDir(s.Checkpoint)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	for _, k := range s.Contents.Canisters {
-		wasm, err := readCode(c, k)
-		if err != nil {
-			return nil, fmt.Errorf("read the module of canister %s: %w", k.Name, err)
-		}
-		m, err := workload.InstalledModule(k, wasm)
-		if err != nil {
-			return nil, fmt.Errorf("module of canister %s: %w", k.Name, err)
-		}
-		modules = append(modules, m)
-	}
-	return modules, nil
-}
-
-func readCode(c *snapshot.Checkpoint, k fsm.CanisterContents) ([]byte, error) {
-	memory := c.Memory(k.Code)
-	if memory == nil || k.CodeBytes > fsm.MaxModuleBytes {
-		return nil, fmt.Errorf("the checkpoint has no module of %d bytes named %s", k.CodeBytes, k.Code)
-	}
-	pages := (k.CodeBytes + snapshot.PageSize - 1) / snapshot.PageSize
-	code := make([]byte, pages*snapshot.PageSize)
-	for page, at := range memory.Pages() {
-		if page >= pages {
-			break
-		}
-		if err := memory.ReadPage(at, code[page*snapshot.PageSize:][:snapshot.PageSize]); err != nil {
-			return nil, err
-		}
-	}
-	return code[:k.CodeBytes], nil
 }

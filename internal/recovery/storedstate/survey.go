@@ -7,35 +7,32 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
-	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // survey collects the candidates of all folders at or in source, and returns those folders. It fails if source is a
 // single replica's folder whose log cannot be opened; in a cluster's folder, that is only noted.
-func (f *finder) survey(source string) (folders []string, err error) {
-	replicas, err := layout.Replicas(source)
+func (f *finder) survey(source string) ([]replicadir.Entry, error) {
+	folders, err := replicadir.List(source)
 	if err != nil {
 		return nil, err
 	}
-	folders = clusterFolders(source)
-	for _, replica := range replicas {
-		if !slices.Contains(folders, replica) {
-			folders = append(folders, replica)
+	for _, e := range folders {
+		if e.HasLostLog {
+			f.noteCorrupt("%s has lost its %s; not included: the log of %[1]s after its newest checkpoint",
+				e.Path, layout.LogFile)
 		}
 	}
-	for _, folder := range replay.LostLogs(source) {
-		f.noteCorrupt("%s has lost its %s; not included: the log of %[1]s after its newest checkpoint",
-			folder, layout.LogFile)
-	}
-	for _, folder := range folders {
+
+	for _, e := range folders {
+		folder := e.Path
 		err := f.surveyFolder(folder)
 		switch {
 		case err == nil:
-		case errors.Is(err, replay.ErrInUse) && (folder != source || !f.rewinds()):
+		case errors.Is(err, replicadir.ErrInUse) && (folder != source || !f.rewinds()):
 			f.running = append(f.running, folder)
 			f.note("%s is in use: the rounds after its newest checkpoint may be left out; "+
 				"stop it first, or use cluster backup", folder)
@@ -48,7 +45,8 @@ func (f *finder) survey(source string) (folders []string, err error) {
 			return nil, err
 		}
 	}
-	if len(replicas) == 0 {
+
+	if !slices.ContainsFunc(folders, isReplica) {
 		// Loose checkpoints may be from before and after a restore, which keeps the index and resets the term.
 		for i := range f.candidates {
 			f.candidates[i].term = 0
@@ -56,6 +54,8 @@ func (f *finder) survey(source string) (folders []string, err error) {
 	}
 	return folders, nil
 }
+
+func isReplica(e replicadir.Entry) bool { return e.IsReplica }
 
 // surveyFolder adds the candidates of one folder. Its log comes first, so that it wins against an equal checkpoint: a
 // log can replace a checkpoint that turns out to be corrupt. An error says why the log is not a candidate.
@@ -83,25 +83,20 @@ func (f *finder) surveyFolder(folder string) error {
 
 // surveyLog returns the candidate for a stopped replica's log. checkpoints are the folder's, newest first.
 func surveyLog(replica string, checkpoints []candidate) (log candidate, err error) {
-	folder, err := replay.OpenFolder(replica)
-	if errors.As(err, new(*logfile.DamageError)) { // a part of it may still be readable
-		log.unread = err
-	} else if err != nil {
-		return log, err
-	} else {
-		defer folder.Close()
-	}
-	own, err := replay.ListCheckpoints(filepath.Join(replica, layout.CheckpointsDir))
+	folder, corruption, err := replicadir.Salvage(replica)
 	if err != nil {
 		return log, err
 	}
-	if i := slices.IndexFunc(checkpoints, func(c candidate) bool { return slices.Contains(own, c.checkpoint) }); i >= 0 {
+	defer folder.Close()
+
+	isOwn := func(c candidate) bool { return slices.Contains(folder.Checkpoints, c.checkpoint) }
+	if i := slices.IndexFunc(checkpoints, isOwn); i >= 0 {
 		log.position, log.cluster = checkpoints[i].position, checkpoints[i].cluster
 	}
 	last, err := logstore.Reach(filepath.Join(replica, layout.LogFile), log.index)
 	if last.Index > 0 {
 		log.position = position{term: last.Term, index: last.Index}
 	}
-	log.unread = cmp.Or(log.unread, err)
+	log.unread = cmp.Or(corruption, err)
 	return log, nil
 }

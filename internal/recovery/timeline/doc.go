@@ -1,9 +1,6 @@
 // Package timeline rebuilds the state of any past round, from an archive or from a stopped replica's log.
 //
-//	span of an archive ───────────┐                 Locate: a time ─▶ a round
-//	replica's folder (+ backup) ──┴─▶ Timeline ──▶  Runner: nearest stored state + rounds ─▶ a Player's machine
-//
-// Package replay is the tool for a root that differs, and traces it to a page. A Player only stops there.
+// Package replay is the tool for a root that differs, and traces it to a page. A Player only reports it.
 //
 // # Invariants
 //

@@ -2,26 +2,24 @@ package timeline
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"iter"
+	"io"
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // OpenStart describes the checkpoint in a folder. name is how messages refer to it.
 func OpenStart(name, checkpoint string) (*Start, error) {
-	c, err := snapshot.OpenDir(checkpoint)
+	c, err := replicadir.ReadManifest(checkpoint)
 	if err != nil {
 		return nil, err
 	}
-	return &Start{Name: name, Round: c.Round, Index: c.Index, Root: c.Root, Checkpoint: checkpoint}, c.Close()
+	return &Start{Name: name, Round: c.Round, Index: c.Index, Root: c.Root, Checkpoint: checkpoint}, nil
 }
 
 // Contents reads the state table of an unpacked state.
@@ -36,13 +34,8 @@ func (s *Start) Contents() (*fsm.Contents, error) {
 
 // OfFolder returns the timeline of a replica, which is valid while its folder is open. It includes the rounds that may
 // not have been committed. backup is a further state from which the log must continue, or nil.
-func OfFolder(folder *replay.Folder, backup *Start) (*Timeline, error) {
-	starts := []*Start{{Name: replay.FromEmpty}}
-	for _, path := range folder.Checkpoints {
-		if s, err := OpenStart(path, path); err == nil { // the log may make up for a corrupt one
-			starts = append(starts, s)
-		}
-	}
+func OfFolder(folder *replicadir.Folder, backup *Start) (*Timeline, error) {
+	starts := StartsOf(folder)
 	if backup != nil {
 		if last, err := folder.Log.LastIndex(); err == nil && backup.Index > max(last, starts[len(starts)-1].Index) {
 			return nil, fmt.Errorf("%s is newer than the log of %s: leave out --from, or restore that backup itself",
@@ -50,24 +43,37 @@ func OfFolder(folder *replay.Folder, backup *Start) (*Timeline, error) {
 		}
 		starts = append(starts, backup)
 	}
-	slices.SortStableFunc(starts, func(a, b *Start) int { return cmp.Compare(a.Index, b.Index) })
 
-	// Begin at the oldest state from which the log reaches the newest one.
-	var log *replicaLog
-	for {
-		if log = scanLog(folder.Log, starts[0]); log.reached >= starts[len(starts)-1].Index {
-			break
-		}
-		starts = slices.DeleteFunc(starts, func(s *Start) bool { return s.Index <= log.reached })
-	}
-	if backup != nil && (!slices.Contains(starts, backup) || log.unread != nil && len(log.rounds) == 0) {
+	t, log := ofLog(folder, starts)
+	isStuck := t.Unread != nil && t.First == t.Last
+	if backup != nil && (isStuck || !slices.Contains(t.starts, backup)) {
 		return nil, fmt.Errorf("the log of %s does not reach back to %s, which is of round %d: name a newer backup",
 			folder.Path, backup.Name, backup.Round)
 	}
-
-	t := &Timeline{Name: folder.Path, First: log.first, Last: log.first + uint64(len(log.rounds)), Unread: log.unread,
-		starts: starts, records: log.records}
 	return t, t.setTimes(log)
+}
+
+// StartsOf returns the empty state, and a replica's checkpoints, oldest first.
+func StartsOf(folder *replicadir.Folder) []*Start {
+	starts := []*Start{{Name: FromEmpty}}
+	for _, path := range folder.Checkpoints {
+		if s, err := OpenStart(path, path); err == nil { // the log may make up for a corrupt one
+			starts = append(starts, s)
+		}
+	}
+	return starts
+}
+
+// ofLog returns the timeline that begins at the oldest of the states from which the log reaches the newest.
+func ofLog(folder *replicadir.Folder, starts []*Start) (*Timeline, *replicaLog) {
+	slices.SortStableFunc(starts, func(a, b *Start) int { return cmp.Compare(a.Index, b.Index) })
+	log := scanLog(folder.Log, starts[0])
+	for log.reached < starts[len(starts)-1].Index {
+		starts = slices.DeleteFunc(starts, func(s *Start) bool { return s.Index <= log.reached })
+		log = scanLog(folder.Log, starts[0])
+	}
+	return &Timeline{Name: folder.Path, First: log.first, Last: log.first + uint64(len(log.rounds)), Unread: log.unread,
+		starts: starts, records: log.records}, log
 }
 
 func (t *Timeline) setTimes(log *replicaLog) error {
@@ -88,58 +94,79 @@ func (t *Timeline) setTimes(log *replicaLog) error {
 	return nil
 }
 
-// replicaLog numbers the rounds that follow a state in a Raft log.
-type replicaLog struct {
-	log    replay.Log
-	first  uint64 // the state's round
-	rounds []loggedRound
-	// reached is the last index that could be read. unread is the error for the next one, or nil at the log's end.
-	reached uint64
-	unread  error
+// ErrStart reports a starting state from which the log cannot be replayed.
+var ErrStart = errors.New("the log cannot be replayed from there")
+
+// Salvaged is the readable part of a stopped replica, around one round.
+type Salvaged struct {
+	*Timeline
+	Round uint64
+	// Lost describes the part of the log that a newer state would need, or is "".
+	Lost string
+	// IsPartial is set if a corrupt log may hide later rounds, and the roots that they attest.
+	IsPartial bool
+	// Closer closes the replica's folder.
+	io.Closer
 }
 
-type loggedRound struct {
-	index uint64
-	stamp int64
-}
+// Salvage is like OfFolder for a replica whose files may be corrupt anywhere. It fails unless they reach round to. If
+// that is 0, it takes the newest round that they reach.
+func Salvage(path string, to uint64) (_ *Salvaged, err error) {
+	folder, corruption, err := replicadir.Salvage(path)
+	if err != nil {
+		return nil, err
+	}
+	first, last, err := replicadir.Ends(folder.Log)
 
-func scanLog(log replay.Log, from *Start) *replicaLog {
-	l := &replicaLog{log: log, first: from.Round, reached: from.Index}
-	last, err := log.LastIndex()
-	for err == nil && l.reached < last {
-		err = l.scanNext()
+	// Without the later checkpoints, the timeline can end at a corrupt entry before them.
+	all := StartsOf(folder)
+	t, log := ofLog(folder, slices.DeleteFunc(slices.Clone(all), func(s *Start) bool { return to > 0 && s.Round > to }))
+	_ = t.setTimes(log) // a rescue can do without
+
+	s := &Salvaged{Timeline: t, Round: cmp.Or(to, t.Last), Closer: folder}
+	s.IsPartial = corruption != nil || t.Last < all[len(all)-1].Round
+	newest := t.starts[len(t.starts)-1]
+	hasGap, isUnreadable := first > newest.Index+1, corruption != nil && last == 0
+	switch {
+	case isUnreadable:
+		s.Lost = fmt.Sprint("what followed in the log: ", corruption)
+	case hasGap:
+		s.Lost = fmt.Sprintf("log entries %d to %d are missing, so the later ones cannot be used", newest.Index+1, first-1)
+	case t.Unread != nil:
+		s.Lost = fmt.Sprintf("log entries %d to %d: %v", t.Unread.Index, last, NewEntryError(t.Unread.Index, t.Unread.Err))
+	case corruption != nil && to == 0:
+		s.Lost = fmt.Sprintf("log entries after %d, if there were any: %v", log.reached, corruption)
+	}
+
+	switch {
+	case err != nil:
+	case isUnreadable && to > 0:
+		err = corruption
+	case isUnreadable && t.Last == 0:
+		err = fmt.Errorf("%w, and there is no valid checkpoint", corruption)
+	case to > t.Last && hasGap:
+		err = fmt.Errorf("round %d is no longer kept%s", to, oldestKept(all, first))
+	case to > t.Last:
+		err = fmt.Errorf("round %d was not reached: %s", to, cmp.Or(s.Lost, fmt.Sprint("the log ends with round ", t.Last)))
+	case to > 0:
+		s.Lost = ""
+	case t.Last == 0 && hasGap:
+		err = fmt.Errorf("%w: it begins at entry %d, and no checkpoint in %s can be read", ErrStart, first, path)
+	case t.Last == 0:
+		err = fmt.Errorf("%w: %s holds no round", ErrStart, path)
 	}
 	if err != nil {
-		l.unread = &replay.EntryError{Index: l.reached + 1, Err: err}
+		return nil, errors.Join(err, folder.Close())
 	}
-	return l
+	return s, nil
 }
 
-func (l *replicaLog) scanNext() error {
-	var entry raft.Log
-	if err := l.log.GetLog(l.reached+1, &entry); err != nil {
-		return err
+// oldestKept returns the end of an error's text, with the oldest state that a log from index first continues, or "".
+func oldestKept(starts []*Start, first uint64) string {
+	i := slices.IndexFunc(starts, func(s *Start) bool { return first <= s.Index+1 })
+	if i < 0 {
+		return ""
 	}
-	if entry.Type == raft.LogCommand {
-		round, err := fsm.DecodeRound(entry.Data)
-		if err != nil {
-			return err
-		}
-		l.rounds = append(l.rounds, loggedRound{index: l.reached + 1, stamp: round.Time})
-	}
-	l.reached++
-	return nil
-}
-
-func (l *replicaLog) records(from uint64) iter.Seq2[archive.Record, error] {
-	return func(yield func(archive.Record, error) bool) {
-		for round := max(from, l.first+1); round <= l.first+uint64(len(l.rounds)); round++ {
-			at := l.rounds[round-l.first-1]
-			var entry raft.Log
-			err := l.log.GetLog(at.index, &entry)
-			if !yield(archive.Record{Round: round, Index: at.index, Stamp: at.stamp, Data: entry.Data}, err) {
-				return
-			}
-		}
-	}
+	return fmt.Sprintf(": the log continues from round %d. With an older backup, "+
+		"cluster import --from may reach further", starts[i].Round)
 }

@@ -21,6 +21,8 @@ type Player struct {
 	progress func(string)
 	// unpacked is the folder of a base that only this Player uses, or "".
 	unpacked string
+	// tolerate receives the roots that differ, which are then no errors. It may be nil.
+	tolerate func(*MismatchError)
 }
 
 // Close frees the machine, and removes its unpacked base. Otherwise each span would leave a copy of the state behind.
@@ -64,6 +66,9 @@ func (p *Player) Advance(ctx context.Context, to uint64, visit func(*fsm.Round, 
 			continue
 		}
 
+		if p.tolerate != nil {
+			round.Attested = fsm.Attestation{} // a mismatch would stop the machine
+		}
 		p.progress(fmt.Sprintf("replaying round %d of %d", r.Round, to))
 		result, err := p.ApplyRound(r.Index, round)
 		if err != nil {
@@ -94,8 +99,12 @@ func (p *Player) Compare(recorded fsm.Attestation) error {
 	switch {
 	case round == 0 || len(own) == 0 || own[0].Round != recorded.Round:
 	case own[0].Root != recorded.Root:
-		return &MismatchError{Source: p.timeline.Name, Round: round, Confirmed: min(p.Confirmed, round-1),
+		mismatch := &MismatchError{Source: p.timeline.Name, Round: round, Confirmed: min(p.Confirmed, round-1),
 			Got: own[0].Root, Want: recorded.Root}
+		if p.tolerate == nil {
+			return mismatch
+		}
+		p.tolerate(mismatch)
 	case round > p.Confirmed:
 		p.Confirmed = round
 		p.Compared++

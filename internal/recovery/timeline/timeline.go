@@ -20,7 +20,7 @@ type Timeline struct {
 	// Span is set for an archive.
 	Span *archive.Span
 	// Unread is the reason why a replica's log cannot be read after Last, or nil.
-	Unread error
+	Unread *EntryError
 
 	// starts are sorted by round.
 	starts []*Start
@@ -30,9 +30,12 @@ type Timeline struct {
 	records func(from uint64) iter.Seq2[archive.Record, error]
 }
 
+// FromEmpty is the name of the empty state, with which a new cluster begins.
+const FromEmpty = "empty"
+
 // Start is a stored state.
 type Start struct {
-	// Name is the path of the backup or checkpoint, or replay.FromEmpty.
+	// Name is the path of the backup or checkpoint, or FromEmpty.
 	Name         string
 	Round, Index uint64
 	Root         pagetrie.Hash

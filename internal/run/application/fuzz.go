@@ -82,7 +82,7 @@ func (t *fuzzTarget) setCache() {
 
 // addStored adds the canisters of Spec.Data.
 func (t *fuzzTarget) addStored(ctx context.Context, scratch string) (err error) {
-	if t.Modules, err = t.copyState(ctx, scratch); err != nil {
+	if _, t.Modules, err = t.copyState(ctx, scratch); err != nil {
 		return err
 	}
 	t.addRestored()

@@ -63,7 +63,7 @@ func (a *App) otherModules(ctx context.Context, r Resume) (map[string][]byte, er
 	}
 
 	defer a.slow("reading the programs in " + r.Dir)()
-	return storedstate.OtherModules(ctx, r.Dir, expected)
+	return storedstate.OtherModules(ctx, r.Dir, expected, func() (string, error) { return a.tempDir("lockstep-state-") })
 }
 
 func hasSameSource(stored, built []byte) bool {

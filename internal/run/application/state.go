@@ -10,23 +10,25 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/storedload"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// copyState copies the state of Spec.Data to the directory scratch, sets a.Stored, and returns the state's modules.
-func (a *App) copyState(ctx context.Context, scratch string) (modules []workload.Module, err error) {
+// copyState copies the state of Spec.Data to the directory scratch, sets a.Stored, and is then like storedload.Of.
+func (a *App) copyState(ctx context.Context, scratch string) (start *workload.State, modules []workload.Module,
+	err error) {
 	a.Stored, err = storedstate.Open(ctx, a.Spec.Data, storedstate.Options{Scratch: scratch, Progress: a.Progress})
 	if err == nil {
 		for _, note := range a.Stored.Notes {
 			a.Warn(note)
 		}
-		modules, err = a.Stored.Modules()
+		start, modules, err = storedload.Of(a.Stored)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("--data: %w", err)
+		return nil, nil, fmt.Errorf("--data: %w", err)
 	}
-	return modules, nil
+	return start, modules, nil
 }
 
 // openData implements Open for Spec.Data.
@@ -35,11 +37,11 @@ func (a *App) openData(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	modules, err := a.copyState(ctx, scratch)
+	start, modules, err := a.copyState(ctx, scratch)
 	if err != nil {
 		return err
 	}
-	if err := a.OpenState(a.Stored.Start(), modules); err != nil {
+	if err := a.OpenState(start, modules); err != nil {
 		return err
 	}
 	for _, k := range a.Stored.Contents.Canisters {

@@ -13,7 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
-	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -73,8 +74,7 @@ const (
 // Folder returns the Source of the stopped replicas in a cluster's folder.
 func Folder(dir string) Source {
 	return func(round fsm.RoundNumber) (logs []log) {
-		replicas, _ := layout.Replicas(dir) // without a log, the story says so
-		for _, replica := range replicas {
+		for _, replica := range replicadir.WithLog(dir) {
 			if l, found := logOf(replica, round); found {
 				logs = append(logs, l)
 			}
@@ -95,7 +95,7 @@ func Imported(start *workload.State, dir string) Source {
 			return logs
 		}
 
-		replicas, _ := layout.Replicas(dir) // without a log, the story says so
+		replicas := replicadir.WithLog(dir)
 		i := slices.IndexFunc(replicas, func(replica string) bool { return hasEntry(replica, start.Index+1) })
 		if i < 0 {
 			return logs
@@ -125,18 +125,11 @@ func logOf(replica string, round fsm.RoundNumber) (l log, found bool) {
 		return l, false
 	}
 
-	if first == 1 {
-		l, found = log{entries: entriesOf(replica, 1)}, true
-	}
-	for _, path := range folder.Checkpoints {
-		c, err := snapshot.OpenDirLazily(path)
-		if err != nil {
-			continue
-		}
-		index, at := c.Index, fsm.RoundNumber(c.Round)
-		usable := c.Close() == nil && first <= index+1 && at <= round
-		if usable && (!found || round-l.round > usualRounds) {
-			l, found = log{checkpoint: path, round: at, entries: entriesOf(replica, index+1)}, true
+	for _, s := range timeline.StartsOf(folder) {
+		at := fsm.RoundNumber(s.Round)
+		isUsable := first <= s.Index+1 && at <= round
+		if isUsable && (!found || round-l.round > usualRounds) {
+			l, found = log{checkpoint: s.Checkpoint, round: at, entries: entriesOf(replica, s.Index+1)}, true
 		}
 	}
 	return l, found

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -21,7 +21,7 @@ func fsmLines(modules ...workload.Module) (lines []string) {
 
 		text := m.Name + "." + machine.Type
 		if !m.Installed {
-			text += ", created by " + goterms.NewPrinter(&m).Constructor(m.Arg)
+			text += ", created by " + callprint.New(m.Wasm, m.Interface).Constructor(m.Arg)
 		}
 		lines = append(lines, briefLabel("raft.FSM")+display.OneLine(text))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
@@ -23,7 +24,7 @@ type version struct {
 	module  workload.Module
 	hints   hints.Hints
 	enums   hints.Enums
-	printer goterms.Printer
+	printer callprint.Printer
 	// sourceName returns the name that a method has in the source.
 	sourceName func(string) string
 
@@ -56,7 +57,7 @@ func (v *version) open() (err error) {
 	sections := gostate.CustomSections(wasm)
 	v.hints = hints.InSections(sections, v.module.Interface)
 	v.enums = hints.ParseEnums(sections[program.PrivateSection+hints.Metadata])
-	v.printer = goterms.NewPrinter(&v.module)
+	v.printer = callprint.New(v.module.Wasm, v.module.Interface)
 	v.sourceName = goterms.Of(v.module)[v.module.Name].Method
 	return nil
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -189,7 +189,7 @@ func (m *merger) nameCreation(failures []*runner.Failure) {
 		if f.CrossesVersions { // it begins with the old version
 			continue
 		}
-		f.Story.Start = goterms.NewPrinter(&m.app.Module).Constructor(m.app.Arg)
+		f.Story.Start = callprint.New(m.app.Wasm, m.app.Interface).Constructor(m.app.Arg)
 	}
 }
 

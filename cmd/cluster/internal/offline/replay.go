@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -176,30 +175,16 @@ func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 	return nil
 }
 
-// replicaFolders returns the sorted data directories of the replicas in a local cluster's directory. For any other
-// directory, it returns dir itself.
+// replicaFolders returns the folders at or in dir that have a log.
 func replicaFolders(dir string) ([]string, error) {
-	if _, err := os.Stat(filepath.Join(dir, layout.ClusterFile)); err != nil {
-		return []string{dir}, nil
+	folders := replicadir.WithLog(dir)
+	switch err := chaos.CheckVersions(dir); {
+	case err != nil || len(folders) > 0:
+		return folders, err
+	case layout.Has(dir, layout.ClusterFile):
+		return nil, fmt.Errorf("the run in %s has no replica with a %s", dir, layout.LogFile)
 	}
-	if err := chaos.CheckVersions(dir); err != nil {
-		return nil, err
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	var found []string
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		if _, err := os.Stat(filepath.Join(path, replay.LogFile)); err == nil {
-			found = append(found, path)
-		}
-	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("the run in %s has no replica with a %s", dir, replay.LogFile)
-	}
-	return found, nil
+	return []string{dir}, nil // opening it reports the error
 }
 
 func (o *replayOptions) run(c *cobra.Command, dir string) error {

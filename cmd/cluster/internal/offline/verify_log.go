@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -16,22 +16,26 @@ import (
 // verifyLogs verifies the log of the replica whose folder is dir, or those of the replicas in a cluster's folder. A log
 // that a replica has lost counts as corrupt.
 func verifyLogs(dir string) (results []*checked, err error) {
-	paths := fsutil.Glob(dir, replay.LogFile)
-	if _, err := os.Stat(filepath.Join(dir, layout.ClusterFile)); err == nil {
-		paths = fsutil.Glob(dir, "*", replay.LogFile)
+	folders, err := replicadir.List(dir)
+	if err != nil {
+		return nil, err
 	}
-	for _, path := range paths {
-		result, err := verifyLog(path)
-		if err != nil {
-			return nil, err
+
+	var lost []*checked
+	for _, folder := range folders {
+		path := filepath.Join(folder.Path, layout.LogFile)
+		if folder.HasLostLog {
+			lost = append(lost, &checked{Path: path, Log: true, File: path, Fault: "the file is missing"})
 		}
-		results = append(results, result)
+		if folder.HasLog {
+			result, err := verifyLog(path)
+			if err != nil {
+				return nil, err
+			}
+			results = append(results, result)
+		}
 	}
-	for _, folder := range replay.LostLogs(dir) {
-		path := filepath.Join(folder, replay.LogFile)
-		results = append(results, &checked{Path: path, Log: true, File: path, Fault: "the file is missing"})
-	}
-	return results, nil
+	return append(results, lost...), nil
 }
 
 // verifyLog verifies a replica's log file. It skips the log of a running replica, and a folder of another format

@@ -1,4 +1,4 @@
-package goterms
+package callprint
 
 import (
 	"bytes"

@@ -1,11 +1,10 @@
-package goterms
+package callprint
 
 import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
@@ -16,11 +15,11 @@ import (
 // maxRespelled bounds the values in JSON that get Go's spelling. A printer shows only their beginning.
 const maxRespelled = 1 << 20
 
-// NewSourcePrinter is like NewPrinter, for readers who have made the calls in Go. It prints fields in the order of the
+// InSource is like New, for readers who have made the calls in Go. It prints fields in the order of the
 // source, and calls in JSON like any other. A value that has a JSON of its own may keep its whole call in JSON.
-func NewSourcePrinter(m *workload.Module) Printer {
-	p := NewPrinter(m)
-	did := string(gostate.CustomSections(m.Wasm)[program.PublicSection+"candid:service"])
+func InSource(wasm []byte, shared *candid.Description) Printer {
+	p := New(wasm, shared)
+	did := string(gostate.CustomSections(wasm)[program.PublicSection+"candid:service"])
 	p.style.Order = calltext.FieldOrderOf(did)
 	if d, err := candid.Parse(did); err == nil {
 		p.fromJSON = d.Methods

@@ -1,6 +1,6 @@
 //go:build unix
 
-package replay
+package replicadir
 
 import (
 	"errors"
@@ -30,8 +30,8 @@ func (f *Folder) lock() error {
 	return nil
 }
 
-func (f *Folder) openLog() error {
-	log, err := f.readLog(filepath.Join(f.Path, LogFile))
+func (f *Folder) openLog(read func(string) (logstore.Store, error)) error {
+	log, err := read(filepath.Join(f.Path, layout.LogFile))
 	switch {
 	case errors.Is(err, logstore.ErrInUse):
 		return fmt.Errorf("%s %w", f.Path, ErrInUse)
