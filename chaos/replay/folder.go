@@ -89,8 +89,8 @@ type Rescued struct {
 
 // Rescue replays the log after the newest valid checkpoint in a replica's directory, as far as it is readable, and
 // writes the result as a checkpoint under scratch. It includes trailing rounds that may be uncommitted, since a client
-// may have seen their results. It does not modify the directory. An error matching ErrInUse or ErrNoReplica means that
-// there is no log to read.
+// may have seen their results. It does not modify the directory. A corrupt checkpoint is skipped only if the
+// log can rebuild it. An error matching ErrInUse or ErrNoReplica means that there is no log to read.
 func Rescue(folder, scratch string) (r Rescued, err error) { return RescueTo(folder, scratch, 0) }
 
 // RescueTo is like Rescue, but stops after the given round; 0 means no limit. It fails if the folder's checkpoints and
@@ -111,7 +111,7 @@ func RescueTo(folder, scratch string, to fsm.RoundNumber) (r Rescued, err error)
 	if b.Corruption != nil {
 		r.Corrupt = b.Corruption.Error()
 	}
-	if b.Mismatch != nil {
+	if b.Mismatch != nil && b.Mismatch.Round < s.Round { // only a round beyond the rescue attests its last root
 		r.Differs = fsm.RoundNumber(b.Mismatch.Round)
 	}
 	return r, nil

@@ -87,3 +87,31 @@ func TestRescueReadsBehindACorruptHead(t *testing.T) {
 		t.Errorf("bolt: %d and %d rounds, want %d and at most one less", a, b, rounds)
 	}
 }
+
+func TestRescueOfAClustersFolder(t *testing.T) {
+	dir := t.TempDir()
+	for name, rounds := range map[string]int{"n1": 3, "n2": 5, "n3": 4} {
+		replica := filepath.Join(dir, name)
+		err := errors.Join(os.Mkdir(replica, 0o700), os.WriteFile(filepath.Join(replica, layout.LockFile), nil, 0o600),
+			os.WriteFile(filepath.Join(replica, layout.MetaFile), []byte(`{"format":7}`), 0o600))
+		disk, openErr := logstore.Open(filepath.Join(replica, LogFile), logstore.WAL)
+		if err := errors.Join(err, openErr); err != nil {
+			t.Fatal(err)
+		}
+		newRecording(t, raftguard.CheckedLog(disk)).puts(rounds)
+		if err := disk.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	n2 := filepath.Join(dir, "n2")
+	if r, err := RescueTo(Furthest(dir), t.TempDir(), 5); err != nil || r.Rounds != 5 || r.From != FromEmpty {
+		t.Errorf("rescued %+v, error %v", r, err)
+	}
+	if err := os.Remove(filepath.Join(n2, LogFile)); err != nil {
+		t.Fatal(err)
+	}
+	if lost := LostLogs(dir); len(lost) != 1 || lost[0] != n2 || Furthest(dir) != filepath.Join(dir, "n3") {
+		t.Errorf("the lost logs are %q, and the furthest is %s", lost, Furthest(dir))
+	}
+}

@@ -28,7 +28,7 @@ func TestList(t *testing.T) {
 		"bare/checkpoints/x": "",
 		"closed/node.json":   "{}",
 		"joining/node.json":  `{"joining":"new"}`, "joining/lock": "",
-		"lost/node.json": "{}", "lost/lock": "",
+		"lost/node.json": `{"identity":"corrupt"}`, "lost/lock": "",
 		"restored/node.json": "{}",
 		"whole/raft.db":      "",
 	})

@@ -8,17 +8,16 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // Meta is the part of node.json that a recovery needs.
 type Meta struct {
-	Cluster, Node string
-	Identity      link.Identity
+	// The identities stay text, so that a corrupt one hides no other field.
+	Cluster, Node, Identity string
 	// Imported describes the backup that a restored replica began with.
 	Imported struct {
-		Origin link.Identity
+		Origin string
 		Index  uint64
 	}
 	Joining  string

@@ -33,6 +33,10 @@ func Checkpoints(dir string) (found, quarantined []string, err error) {
 	}
 	for _, folder := range folders {
 		f, q, err := checkpointsOf(folder.Path)
+		isClosed := folder.Path != dir && !layout.Has(dir, layout.ClusterFile) && errors.Is(err, fs.ErrPermission)
+		if isClosed && !layout.IsCheckpointName(filepath.Base(folder.Path)) { // nothing shows that it is a replica
+			continue
+		}
 		if err != nil {
 			return nil, nil, err
 		}

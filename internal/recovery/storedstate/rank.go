@@ -49,8 +49,18 @@ type clusterID struct {
 
 func readClusterID(replica string) clusterID {
 	meta := replicadir.ReadMeta(replica)
-	return clusterID{name: meta.Cluster, identity: meta.Identity, importedIndex: meta.Imported.Index,
-		origin: cmp.Or(meta.Identity.Origin(), meta.Imported.Origin)}
+	id := clusterID{name: meta.Cluster, importedIndex: meta.Imported.Index}
+	id.identity = parseIdentity(meta.Identity)
+	id.origin = cmp.Or(id.identity.Origin(), parseIdentity(meta.Imported.Origin))
+	return id
+}
+
+// parseIdentity returns zero for a missing or corrupt identity.
+func parseIdentity(text string) (id link.Identity) {
+	if id.UnmarshalText([]byte(text)) != nil {
+		return link.Identity{}
+	}
+	return id
 }
 
 // matches reports whether c and o agree in all parts that both know.

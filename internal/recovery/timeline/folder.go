@@ -2,9 +2,7 @@ package timeline
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -68,8 +66,12 @@ func StartsOf(folder *replicadir.Folder) []*Start {
 func ofLog(folder *replicadir.Folder, starts []*Start) (*Timeline, *replicaLog) {
 	slices.SortStableFunc(starts, func(a, b *Start) int { return cmp.Compare(a.Index, b.Index) })
 	log := scanLog(folder.Log, starts[0])
-	for log.reached < starts[len(starts)-1].Index {
-		starts = slices.DeleteFunc(starts, func(s *Start) bool { return s.Index <= log.reached })
+	for {
+		i := slices.IndexFunc(starts, func(s *Start) bool { return !log.leadsTo(s) })
+		if i < 0 {
+			break
+		}
+		starts = starts[i:]
 		log = scanLog(folder.Log, starts[0])
 	}
 	return &Timeline{Name: folder.Path, First: log.first, Last: log.first + uint64(len(log.rounds)), Unread: log.unread,
@@ -92,81 +94,4 @@ func (t *Timeline) setTimes(log *replicaLog) error {
 		t.ended = time.Unix(0, log.rounds[n-1].stamp)
 	}
 	return nil
-}
-
-// ErrStart reports a starting state from which the log cannot be replayed.
-var ErrStart = errors.New("the log cannot be replayed from there")
-
-// Salvaged is the readable part of a stopped replica, around one round.
-type Salvaged struct {
-	*Timeline
-	Round uint64
-	// Lost describes the part of the log that a newer state would need, or is "".
-	Lost string
-	// IsPartial is set if a corrupt log may hide later rounds, and the roots that they attest.
-	IsPartial bool
-	// Closer closes the replica's folder.
-	io.Closer
-}
-
-// Salvage is like OfFolder for a replica whose files may be corrupt anywhere. It fails unless they reach round to. If
-// that is 0, it takes the newest round that they reach.
-func Salvage(path string, to uint64) (_ *Salvaged, err error) {
-	folder, corruption, err := replicadir.Salvage(path)
-	if err != nil {
-		return nil, err
-	}
-	first, last, err := replicadir.Ends(folder.Log)
-
-	// Without the later checkpoints, the timeline can end at a corrupt entry before them.
-	all := StartsOf(folder)
-	t, log := ofLog(folder, slices.DeleteFunc(slices.Clone(all), func(s *Start) bool { return to > 0 && s.Round > to }))
-	_ = t.setTimes(log) // a rescue can do without
-
-	s := &Salvaged{Timeline: t, Round: cmp.Or(to, t.Last), Closer: folder}
-	s.IsPartial = corruption != nil || t.Last < all[len(all)-1].Round
-	newest := t.starts[len(t.starts)-1]
-	hasGap, isUnreadable := first > newest.Index+1, corruption != nil && last == 0
-	switch {
-	case isUnreadable:
-		s.Lost = fmt.Sprint("what followed in the log: ", corruption)
-	case hasGap:
-		s.Lost = fmt.Sprintf("log entries %d to %d are missing, so the later ones cannot be used", newest.Index+1, first-1)
-	case t.Unread != nil:
-		s.Lost = fmt.Sprintf("log entries %d to %d: %v", t.Unread.Index, last, NewEntryError(t.Unread.Index, t.Unread.Err))
-	case corruption != nil && to == 0:
-		s.Lost = fmt.Sprintf("log entries after %d, if there were any: %v", log.reached, corruption)
-	}
-
-	switch {
-	case err != nil:
-	case isUnreadable && to > 0:
-		err = corruption
-	case isUnreadable && t.Last == 0:
-		err = fmt.Errorf("%w, and there is no valid checkpoint", corruption)
-	case to > t.Last && hasGap:
-		err = fmt.Errorf("round %d is no longer kept%s", to, oldestKept(all, first))
-	case to > t.Last:
-		err = fmt.Errorf("round %d was not reached: %s", to, cmp.Or(s.Lost, fmt.Sprint("the log ends with round ", t.Last)))
-	case to > 0:
-		s.Lost = ""
-	case t.Last == 0 && hasGap:
-		err = fmt.Errorf("%w: it begins at entry %d, and no checkpoint in %s can be read", ErrStart, first, path)
-	case t.Last == 0:
-		err = fmt.Errorf("%w: %s holds no round", ErrStart, path)
-	}
-	if err != nil {
-		return nil, errors.Join(err, folder.Close())
-	}
-	return s, nil
-}
-
-// oldestKept returns the end of an error's text, with the oldest state that a log from index first continues, or "".
-func oldestKept(starts []*Start, first uint64) string {
-	i := slices.IndexFunc(starts, func(s *Start) bool { return first <= s.Index+1 })
-	if i < 0 {
-		return ""
-	}
-	return fmt.Sprintf(": the log continues from round %d. With an older backup, "+
-		"cluster import --from may reach further", starts[i].Round)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sort"
 
 	"github.com/hashicorp/raft"
 
@@ -68,6 +69,13 @@ func (l *replicaLog) scanNext() error {
 	}
 	l.reached++
 	return nil
+}
+
+// leadsTo reports whether the log reaches a state, and with that state's round. A checkpoint that was copied from
+// another replica may stand for other entries.
+func (l *replicaLog) leadsTo(s *Start) bool {
+	n := sort.Search(len(l.rounds), func(i int) bool { return l.rounds[i].index > s.Index })
+	return s.Index <= l.reached && l.first+uint64(n) == s.Round
 }
 
 func (l *replicaLog) records(from uint64) iter.Seq2[archive.Record, error] {

@@ -17,7 +17,8 @@ type Rebuilt struct {
 	IsVerified bool
 	// Corruption has the errors of the stored states after From. Their rounds were replayed, so nothing is lost.
 	Corruption error
-	// Mismatch is the first root that differs from the cluster's, or nil. It is set only under Runner.Rescues.
+	// Mismatch is the first root that differs from the cluster's, or nil. That of From counts only if it is State.
+	// Mismatch is set only under Runner.Rescues.
 	Mismatch *MismatchError
 }
 

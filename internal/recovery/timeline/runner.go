@@ -28,7 +28,7 @@ type Options struct {
 	ModuleCache string
 }
 
-// Runner creates Players, which share its compiled modules.
+// Runner creates Players, which share its compiled modules. Players need Progress to advance.
 type Runner struct {
 	// Scratch is the folder for unpacked and written states. The caller removes it.
 	Scratch string
@@ -133,7 +133,7 @@ func WriteStore(c snapshot.Config, index uint64, persist func(raft.SnapshotSink)
 	return filepath.Join(c.Dir, sink.ID()), nil
 }
 
-// Open returns a Player at a stored state. The caller must close it.
+// Open returns a Player at a stored state. The caller must close it. t may be nil if the caller applies the rounds.
 func (r *Runner) Open(t *Timeline, s *Start) (_ *Player, err error) {
 	if r.engine == nil {
 		if r.engine, err = NewEngine(r.Options); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
@@ -54,6 +55,11 @@ var disasterEdits = map[string]func(s *site, dir string){
 	},
 	"corrupt-old-entry": func(s *site, dir string) { s.corruptEntry(dir, 14) },
 	"corrupt-new-entry": func(s *site, dir string) { s.corruptEntry(dir, 22) },
+	"foreign-entry": func(s *site, dir string) { // the newest checkpoint is not of this log, which ends with it
+		s.editLog(dir, func(log raft.LogStore, _ raft.Log) error {
+			return errors.Join(log.DeleteRange(17, 24), log.StoreLog(&raft.Log{Index: 16, Term: 1, Type: raft.LogNoop}))
+		})
+	},
 	"other-root": func(s *site, dir string) { // round 11 attests it for round 10
 		file, err := logstore.Open(filepath.Join(dir, "raft.db"), logstore.Bolt)
 		s.must(err)
@@ -82,7 +88,8 @@ func TestOutputsAfterADisaster(t *testing.T) {
 	s.writeStoppedReplica("intact")
 
 	for _, condition := range []string{"compacted", "corrupt-manifest", "corrupt-pages", "corrupt-pages+short-log",
-		"corrupt-log", "corrupt-new-entry", "corrupt-old-entry", "gap", "gap+no-checkpoints", "other-root", "lost-log"} {
+		"corrupt-log", "corrupt-new-entry", "corrupt-old-entry", "gap", "gap+no-checkpoints", "other-root", "lost-log",
+		"corrupt-pages+corrupt-old-entry", "foreign-entry"} {
 		s.must(errors.Join(os.RemoveAll("n1"), os.CopyFS("n1", os.DirFS("intact"))))
 		for name := range strings.SplitSeq(condition, "+") {
 			edit := disasterEdits[name]
@@ -131,4 +138,12 @@ func (s *site) expectRecord(path, got string) {
 	if got != string(want) {
 		s.t.Errorf("the output differs from %s; compare them with -update and git diff:\n%s", path, got)
 	}
+}
+
+func TestVerifyPassesOverAClosedSubfolder(t *testing.T) {
+	s := &site{t: t, root: t.TempDir()}
+	t.Chdir(s.root)
+	s.writeStoppedReplica("n1")
+	s.must(os.Mkdir("n1/private", 0))
+	s.expect(s.run("verify n1"), cli.ExitOK, "24 entries")
 }
