@@ -3,10 +3,8 @@ package archive
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
@@ -15,8 +13,9 @@ import (
 
 // Archive describes the contents of an archive when it was read.
 type Archive struct {
-	// Spans are in the order in which they were written.
-	Spans []*Span
+	// Spans are oldest first, unless IsUnordered is set. Two histories of one cluster then contradict each other.
+	Spans       []*Span
+	IsUnordered bool
 	// Bases has all bases, including those outside any span.
 	Bases []Base
 	// Gaps describes each break between two spans, the rounds that lack a base, and files that were not read.
@@ -24,42 +23,68 @@ type Archive struct {
 	// Corruption has an error for each corrupt or missing part. EndIsLost reports whether one follows the last span.
 	Corruption []error
 	EndIsLost  bool
+
+	held *heldFiles
 }
 
-// Read lists an archive, and verifies the checksums of all its rounds. It does not read the bases.
-func Read(ctx context.Context, dir string) (*Archive, error) {
-	// A running writer may delete a day's files meanwhile, one after the other. Each can end only one attempt.
-	var missing string
-	for {
-		a, err := read(ctx, dir)
-		if !errors.Is(err, fs.ErrNotExist) || err.Error() == missing {
-			return a, err
-		}
-		missing = err.Error()
-	}
+// Read lists an archive, and verifies the checksums of all its rounds. It does not read the bases. The caller must
+// close the result, whose files stay readable until then, even if they expire.
+func Read(ctx context.Context, dir string) (*Archive, error) { return read(ctx, dir, false, 0) }
+
+// Skim is like Read for the restore of one round, or of the newest if that is 0. It finds the same gaps, but reads only
+// the two ends of most files. Corruption between these is not listed, and is an error of Span.Records.
+func Skim(ctx context.Context, dir string, round uint64) (*Archive, error) {
+	return read(ctx, dir, true, round)
 }
 
-func read(ctx context.Context, dir string) (*Archive, error) {
-	histories, err := listHistories(dir)
-	if err := cmp.Or(err, checkVersion(histories)); err != nil {
+// Close releases the files.
+func (a *Archive) Close() { a.held.close() }
+
+func read(ctx context.Context, dir string, skims bool, round uint64) (_ *Archive, err error) {
+	histories, held, err := holdHistories(dir)
+	if err != nil {
 		return nil, err
 	}
-	a := &Archive{}
-	for _, h := range histories {
-		if err := a.addHistory(ctx, h); err != nil {
-			return nil, err
+	defer func() {
+		if err != nil {
+			held.close()
 		}
-		a.addStrays(h.path)
-		if layout.Has(h.path, abandonedFile) {
-			a.Gaps = append(a.Gaps, fmt.Sprintf("the cluster later lost or changed the last rounds of %s, "+
-				"so newer states may lack those acknowledged calls", h.path))
+	}()
+	if err := checkVersion(histories); err != nil {
+		return nil, err
+	}
+	for i := range histories {
+		if err := histories[i].scan(ctx, skims, round); err != nil {
+			return nil, err
 		}
 	}
 
+	doubts := sortHistories(histories)
+	a := &Archive{IsUnordered: len(doubts.unordered) > 0, Gaps: slices.Concat(doubts.unordered, doubts.clocks), held: held}
+	for i, h := range histories {
+		if err := a.addHistory(h); err != nil {
+			return nil, err
+		}
+		a.addOmissions(h, i == len(histories)-1)
+	}
 	if !isHistory(dir) {
 		a.addStrays(dir)
 	}
 	return a, nil
+}
+
+// addOmissions reports what a history may lack, apart from corrupt parts.
+func (a *Archive) addOmissions(h history, isNewest bool) {
+	a.addStrays(h.path)
+	switch {
+	case h.unreadable != nil:
+		a.addCorruption(h.unreadable)
+	case layout.Has(h.path, abandonedFile):
+		a.Gaps = append(a.Gaps, fmt.Sprintf("the cluster later lost or changed the last rounds of %s, "+
+			"so newer states may lack those acknowledged calls", h.path))
+	case isNewest && len(h.segments) == 0: // an earlier one may have expired
+		a.Gaps = append(a.Gaps, fmt.Sprintf("%s has no rounds: it may be an incomplete copy, or not mounted", h.path))
+	}
 }
 
 func (a *Archive) addStrays(dir string) {
@@ -69,38 +94,33 @@ func (a *Archive) addStrays(dir string) {
 }
 
 // addHistory adds a span for each chain of segments that continue each other.
-func (a *Archive) addHistory(ctx context.Context, h history) error {
+func (a *Archive) addHistory(h history) error {
 	var chain []segment
 	var end Mark
 	// Corruption after end is harmless once the writer has fetched those rounds again, as after a power failure.
 	var corruption error
-	for _, file := range h.segments {
-		s, err := scanSegment(file.path)
-		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return err
-		}
-		if s.first == nil {
+	for i, s := range h.scanned {
+		if len(s.blocks) == 0 {
 			corruption = cmp.Or(corruption, s.corruption)
 			continue
 		}
 
-		if chain == nil && len(h.bases) > 0 && h.bases[0].number < s.first.Round {
-			if _, err := os.Stat(h.bases[0].path); err != nil { // it may have expired since it was listed
-				return err
-			}
-			corruption = cmp.Or(corruption, errMissing(h, h.bases[0].number, file))
+		first := s.first()
+		if chain == nil && len(h.bases) > 0 && h.bases[0].number < first.Round {
+			corruption = cmp.Or(corruption, errMissing(h, h.bases[0].number, h.segments[i]))
 		}
-		continues := s.first.Round == end.Round && s.first.Root == end.Root
+		continues := first.Round == end.Round && first.Root == end.Root
 		if !continues && (chain != nil || corruption != nil) {
 			if err := a.addSpan(h, chain); err != nil {
 				return err
 			}
-			a.addCorruption(cmp.Or(corruption, errMissing(h, end.Round, file)))
+			a.addCorruption(cmp.Or(corruption, errMissing(h, end.Round, h.segments[i])))
 			chain, corruption = nil, nil
 		}
+
 		chain = append(chain, s)
-		end = *s.last
-		if hasNewMark := s.records > 1; hasNewMark || corruption == nil {
+		end = s.last()
+		if s.hasNewMark() || corruption == nil {
 			corruption = s.corruption
 		}
 	}
@@ -138,8 +158,8 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 	if len(chain) == 0 {
 		return nil
 	}
-	first := chain[0].first.Round
-	s := &Span{History: h.path, Last: *chain[len(chain)-1].last, segments: chain}
+	first := chain[0].first().Round
+	s := &Span{History: h.path, Last: chain[len(chain)-1].last(), blocks: blocksOf(chain), line: h.line}
 	for _, base := range h.bases {
 		if first <= base.number && base.number <= s.Last.Round {
 			s.Bases = append(s.Bases, base.asBase())
@@ -150,7 +170,7 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 		return nil
 	}
 	// A few rounds precede every first base, but a whole segment does only if a base has failed or was removed.
-	if chain[0].last.Round < s.Bases[0].Round {
+	if chain[0].last().Round < s.Bases[0].Round {
 		a.addWithoutBase(h, first, s.Bases[0].Round-1)
 	}
 
@@ -162,7 +182,7 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 		break
 	}
 	if n := len(a.Spans); n > 0 {
-		a.Gaps = append(a.Gaps, describeGap(a.Spans[n-1], s))
+		a.addGap(a.Spans[n-1], s)
 	}
 	a.Spans = append(a.Spans, s)
 	a.EndIsLost = false
@@ -174,15 +194,21 @@ func (a *Archive) addWithoutBase(h history, first, last uint64) {
 		h.path, first, last))
 }
 
-func describeGap(before, after *Span) string {
+// addGap describes the break between two spans, unless they overlap without one.
+func (a *Archive) addGap(before, after *Span) {
+	var text string
 	last, next := before.Last.Round, after.Bases[0].Round
 	switch {
 	case before.Last.Identity != after.Last.Identity:
-		return fmt.Sprintf("%s is of another cluster than %s", after.History, before.History)
-	case next <= last:
-		return fmt.Sprintf("the cluster went back from round %d in %s to round %d in %s", last, before.History, next,
+		text = fmt.Sprintf("%s is of another cluster than %s", after.History, before.History)
+	case next > last:
+		text = fmt.Sprintf("the archive has a gap between rounds %d and %d, from %s to %s", last, next,
+			moment.Format(before.Ended()), moment.Format(after.Began))
+	case a.IsUnordered || after.Repeats(before):
+		return
+	default:
+		text = fmt.Sprintf("the cluster went back from round %d in %s to round %d in %s", last, before.History, next,
 			after.History)
 	}
-	return fmt.Sprintf("the archive has a gap between rounds %d and %d, from %s to %s", last, next,
-		moment.Format(before.Ended()), moment.Format(after.Began))
+	a.Gaps = append(a.Gaps, text)
 }

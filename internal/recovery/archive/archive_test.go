@@ -52,7 +52,12 @@ func (f *fixture) summary() string {
 	f.t.Helper()
 	a, err := archive.Read(f.t.Context(), f.dir)
 	must(f.t, err)
+	defer a.Close()
+	return f.describe(a)
+}
 
+func (f *fixture) describe(a *archive.Archive) string {
+	f.t.Helper()
 	var parts []string
 	for _, s := range a.Spans {
 		reached := s.Bases[0].Round
@@ -72,6 +77,9 @@ func (f *fixture) summary() string {
 		parts = append(parts, fmt.Sprintf("%d-%d", s.Bases[0].Round, reached))
 	}
 
+	if a.IsUnordered {
+		parts = append(parts, "unordered")
+	}
 	if a.EndIsLost {
 		parts = append(parts, "end lost")
 	} else if len(a.Corruption) > 0 {
@@ -162,6 +170,9 @@ func TestEveryFlippedByteIsNoticed(t *testing.T) {
 		if !snapshot.IsOtherVersion(err) && (err != nil || !a.EndIsLost) {
 			t.Fatalf("offset %d: %+v, %v", offset, a, err)
 		}
+		if err == nil {
+			a.Close()
+		}
 		f.flip(last, offset)
 	}
 }
@@ -220,6 +231,13 @@ func TestHolesAreNoticed(t *testing.T) {
 			f := newFixture(t)
 			must(t, c.harm(f))
 			f.expect(c.want)
+
+			a, err := archive.Skim(t.Context(), f.dir, 0)
+			must(t, err)
+			defer a.Close()
+			if got := f.describe(a); got != c.want {
+				t.Errorf("a skim finds %q", got)
+			}
 		})
 	}
 }
@@ -398,6 +416,7 @@ func FuzzSegment(f *testing.F) {
 			return
 		}
 		must(t, err)
+		defer a.Close()
 		for _, s := range a.Spans {
 			for _, err := range s.Records(0) {
 				must(t, err)

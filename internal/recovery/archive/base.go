@@ -9,7 +9,6 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -48,16 +47,16 @@ func (w *Writer) resumeBase(h history) (err error) {
 	reached := newest.number
 	for i, file := range h.segments {
 		if i+1 < len(h.segments) {
-			if next, err := firstMark(h.segments[i+1].path); err == nil && next.Round < newest.number {
+			if next, err := firstMark(h.segments[i+1]); err == nil && next.Round < newest.number {
 				continue
 			}
 		}
-		s, err := scanSegment(file.path)
-		if err != nil || s.first == nil || s.first.Round > reached {
+		s, err := scanSegment(file)
+		if err != nil || len(s.blocks) == 0 || s.first().Round > reached {
 			return err
 		}
-		reached = max(reached, s.last.Round)
-		if info, err := os.Stat(file.path); err == nil && s.first.Round >= newest.number {
+		reached = max(reached, s.last().Round)
+		if info, err := os.Stat(file.path); err == nil && s.first().Round >= newest.number {
 			w.sinceBase += info.Size()
 		}
 	}
@@ -171,17 +170,27 @@ func CheckBases(ctx context.Context, dir string) (faults []error, err error) {
 	return faults, err
 }
 
-func (e entry) asBase() Base { return Base{Path: e.path, Round: e.number} }
+func (e entry) asBase() Base { return Base{Path: e.path, Round: e.number, held: e.held} }
 
-// Check returns an error unless b has the bytes that Receive has verified. A backup that is valid in itself may have
-// been copied over it. Check needs no disk space.
-func (b Base) Check() error {
-	file, err := os.Open(b.Path)
+// Read calls use with the bytes of b.
+func (b Base) Read(use func(*io.SectionReader) error) error {
+	file, done, err := entry{path: b.Path, held: b.held}.open()
+	defer done()
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	return use(io.NewSectionReader(file, 0, info.Size()))
+}
 
+// Check returns an error unless b has the bytes that Receive has verified. A backup that is valid in itself may have
+// been copied over it. Check needs no disk space.
+func (b Base) Check() error { return b.Read(b.check) }
+
+func (b Base) check(file *io.SectionReader) error {
 	checksum := crc32.New(castagnoli)
 	if _, err := io.Copy(checksum, file); err != nil {
 		return badSectorAsCorrupt(b.Path, err)
@@ -190,7 +199,7 @@ func (b Base) Check() error {
 		return fmt.Errorf("%s is %w: wrong checksum", b.Path, ErrCorrupt)
 	}
 
-	m, _, err := snapshot.StreamManifest(io.NewSectionReader(file, 0, math.MaxInt64))
+	m, _, err := snapshot.StreamManifest(io.NewSectionReader(file, 0, file.Size()))
 	if err == nil && m.Round != b.Round {
 		return fmt.Errorf("%s is %w: it holds round %d", b.Path, ErrCorrupt, m.Round)
 	}

@@ -19,7 +19,7 @@ const (
 	abandonedFile = "abandoned"
 )
 
-// The first group of each pattern is the number by which such entries are ordered. No order depends on a clock.
+// The first group of each pattern is the number by which one writer orders such entries.
 var (
 	historyPattern = regexp.MustCompile(`^(\d{4,18})-\d{8}T\d{6}Z$`)
 	segmentPattern = regexp.MustCompile(`^(\d{8,18})\.rounds$`)
@@ -40,6 +40,8 @@ func baseName(round uint64, checksum uint32) string {
 type entry struct {
 	path   string
 	number uint64
+	// held is the open file, or nil. It stays readable after it has expired.
+	held *os.File
 }
 
 // list returns the entries of dir that match a pattern, in order.
@@ -59,9 +61,16 @@ func list(dir string, pattern *regexp.Regexp) (found []entry, err error) {
 type history struct {
 	entry
 	bases, segments []entry
+	// unreadable is set for a link that leads nowhere.
+	unreadable error
+
+	// scanned has the summaries of the segments, once they are read.
+	scanned []segment
+	// line is the same for histories that have the same rounds wherever they overlap. It is set by sortHistories.
+	line int
 }
 
-// listHistories returns the histories in dir, oldest first, or dir itself if it is a history's folder.
+// listHistories returns the histories in dir by their numbers, or dir itself if it is a history's folder.
 func listHistories(dir string) (histories []history, err error) {
 	folders, err := list(dir, historyPattern)
 	if err != nil {
@@ -77,10 +86,13 @@ func listHistories(dir string) (histories []history, err error) {
 		if h.bases, err = list(h.path, basePattern); err == nil {
 			h.segments, err = list(h.path, segmentPattern)
 		}
-		if errors.Is(err, fs.ErrNotExist) { // it has expired meanwhile
+
+		switch {
+		case hasExpired(h.path, err):
 			continue
-		}
-		if err != nil {
+		case errors.Is(err, fs.ErrNotExist):
+			h.unreadable = fmt.Errorf("the history %s cannot be read: it is a link to a missing folder", h.path)
+		case err != nil:
 			return nil, err
 		}
 		histories = append(histories, h)

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 // still be restored. An earlier history thus stays until a later one is that old.
 //
 // Each cluster is pruned by itself. Otherwise a wiped or unrelated cluster would displace the last copy of the data.
+// Nothing is deleted of a cluster whose histories cannot be ordered.
 func (w *Writer) Prune(now time.Time, keep time.Duration) error {
 	histories, err := listHistories(w.dir)
 	if err != nil {
@@ -23,7 +25,7 @@ func (w *Writer) Prune(now time.Time, keep time.Duration) error {
 	clusters := map[fsm.ClusterIdentity][]history{}
 	for _, h := range histories {
 		for _, file := range h.segments {
-			if m, err := firstMark(file.path); err == nil { // a history of no known cluster stays
+			if m, err := firstMark(file); err == nil { // a history of no known cluster stays
 				clusters[m.Identity] = append(clusters[m.Identity], h)
 				break
 			}
@@ -36,20 +38,28 @@ func (w *Writer) Prune(now time.Time, keep time.Duration) error {
 }
 
 func pruneCluster(histories []history, now time.Time, keep time.Duration) error {
-	expired := expiredMarks(histories, now, keep)
+	if len(histories) > 1 {
+		if !mayExpire(histories, now, keep) { // ordering them reads the last segment of each
+			return nil
+		}
+		for i := range histories {
+			if err := histories[i].scan(context.Background(), true, 0); err != nil {
+				return err
+			}
+		}
+		if doubts := sortHistories(histories); len(doubts.unordered) > 0 {
+			return errors.New(doubts.unordered[0])
+		}
+	}
 
 	var corruption error
-	for i, marks := range slices.Backward(expired) {
-		for j, base := range slices.Backward(histories[i].bases) {
-			if !slices.ContainsFunc(marks, func(m segmentStart) bool { return m.round >= base.number }) {
-				continue
-			}
-
+	for i, marks := range slices.Backward(expiredMarks(histories, now, keep)) {
+		for _, j := range histories[i].expiredBases(marks) {
 			obsolete := append(slices.Clone(histories[:i]), histories[i].before(j, marks))
-			if i == 0 && len(obsolete[0].bases)+len(obsolete[0].segments) == 0 {
+			if i == 0 && obsolete[0].isEmpty() {
 				return corruption
 			}
-			if err := base.asBase().Check(); err != nil {
+			if err := histories[i].bases[j].asBase().Check(); err != nil {
 				corruption = errors.Join(corruption, err)
 				continue
 			}
@@ -58,6 +68,33 @@ func pruneCluster(histories []history, now time.Time, keep time.Duration) error 
 	}
 	return corruption
 }
+
+// mayExpire reports whether pruneCluster would delete a file in some order of the histories.
+func mayExpire(histories []history, now time.Time, keep time.Duration) bool {
+	old := 0
+	for i, h := range histories {
+		marks := expiredMarks(histories[i:i+1], now, keep)[0]
+		if bases := h.expiredBases(marks); len(bases) > 0 && !h.before(bases[0], marks).isEmpty() {
+			return true
+		}
+		if len(marks) > 0 {
+			old++
+		}
+	}
+	return old > 1
+}
+
+// expiredBases returns the indexes of the bases that precede one of the expired marks, the newest first.
+func (h history) expiredBases(marks []segmentStart) (indexes []int) {
+	for i, base := range slices.Backward(h.bases) {
+		if slices.ContainsFunc(marks, func(m segmentStart) bool { return m.round >= base.number }) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+func (h history) isEmpty() bool { return len(h.bases)+len(h.segments) == 0 }
 
 // segmentStart is the round at which the segment with an index in history.segments begins.
 type segmentStart struct {
@@ -71,7 +108,7 @@ func expiredMarks(histories []history, now time.Time, keep time.Duration) [][]se
 	expired := make([][]segmentStart, len(histories))
 	for i, h := range histories {
 		for j, file := range h.segments {
-			m, err := firstMark(file.path)
+			m, err := firstMark(file)
 			age := now.Sub(time.Unix(0, max(m.Time, m.Stamp)))
 			switch {
 			case err != nil || age < -keep: // corruption or a time far ahead must not keep all files for ever

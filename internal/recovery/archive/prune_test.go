@@ -73,7 +73,7 @@ func TestPruneNeedsBothClocks(t *testing.T) {
 	f.expect("10-21")
 }
 
-// Read starts again if a listed file has expired. A dangling link stays listed, and must not make it loop.
+// A dangling link must not pass for a file that has expired.
 func TestDanglingLinkIsAnError(t *testing.T) {
 	f := newFixture(t)
 	must(t, errors.Join(os.Remove(f.segments[1]), os.Symlink("gone", f.segments[1])))

@@ -8,8 +8,6 @@ import (
 	"hash/crc32"
 	"io"
 	"iter"
-	"os"
-	"slices"
 	"syscall"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -32,6 +30,7 @@ const (
 	kindMark  = 'M'
 	kindRound = 'R'
 
+	headerBytes      = int64(len(magic) + 1)
 	headBytes        = 13
 	roundPrefixBytes = 16
 )
@@ -67,6 +66,18 @@ func (r *Record) Time() int64 {
 	return r.Stamp
 }
 
+// Decode returns the record's round, which is nil for a mark, and the root that the record attests.
+func (r *Record) Decode() (*fsm.Round, fsm.Attestation, error) {
+	if r.Mark != nil {
+		return nil, fsm.Attestation{Round: fsm.RoundNumber(r.Round), Root: r.Mark.Root}, nil
+	}
+	round, err := fsm.DecodeRound(r.Data)
+	if err != nil {
+		return nil, fsm.Attestation{}, fmt.Errorf("round %d: %w", r.Round, err)
+	}
+	return round, round.Attested, nil
+}
+
 func (m Mark) record() Record {
 	return Record{Round: m.Round, Index: m.Index, Stamp: m.Stamp, Mark: &m}
 }
@@ -100,18 +111,18 @@ func badSectorAsCorrupt(path string, err error) error {
 	return err
 }
 
-// readSegment yields a segment's records, including any rounds after its last mark. A record that the file's end cuts
-// off is no error, unless it is the first.
-func readSegment(path string) iter.Seq2[Record, error] {
+// records yields the records of d's file from d.offset on, including any rounds after its last mark. That offset
+// is 0, or that of a mark. A record that the file's end cuts off is no error, unless it is the first.
+func (d *decoder) records() iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		file, err := os.Open(path)
+		file, done, err := d.open()
 		if err != nil {
 			yield(Record{}, err)
 			return
 		}
-		defer file.Close()
+		defer done()
 
-		d := decoder{path: path, from: bufio.NewReaderSize(file, 64<<10)}
+		d.from = bufio.NewReaderSize(io.NewSectionReader(file, d.offset, d.end-d.offset), int(min(64<<10, d.end)))
 		for {
 			r, err := d.next()
 			isCut := err == io.EOF || err == io.ErrUnexpectedEOF
@@ -130,11 +141,12 @@ func readSegment(path string) iter.Seq2[Record, error] {
 
 // decoder reads the records of one segment.
 type decoder struct {
-	path    string
-	from    io.Reader
-	offset  int    // of the next record
-	round   uint64 // of the previous record
-	hasMark bool
+	entry
+	from io.Reader
+	// offset is that of the next record, and end the offset beyond which nothing is read.
+	offset, end int64
+	round       uint64 // of the previous record
+	hasMark     bool
 }
 
 func (d *decoder) corrupt(fault string) error {
@@ -168,12 +180,12 @@ func (d *decoder) next() (r Record, err error) {
 	}
 
 	d.round = r.Round
-	d.offset += headBytes + len(payload)
+	d.offset += headBytes + int64(len(payload))
 	return r, nil
 }
 
 func (d *decoder) readHeader() error {
-	var header [len(magic) + 1]byte
+	var header [headerBytes]byte
 	if _, err := io.ReadFull(d.from, header[:]); err != nil {
 		return err
 	}
@@ -183,7 +195,7 @@ func (d *decoder) readHeader() error {
 	if found := header[len(magic)]; found != version {
 		return &snapshot.VersionError{What: d.path, Version: uint64(found), Known: fmt.Sprint("version ", version)}
 	}
-	d.offset = len(header)
+	d.offset = headerBytes
 	return nil
 }
 
@@ -206,70 +218,4 @@ func (d *decoder) readFrame() (kind byte, payload []byte, err error) {
 		return 0, nil, d.corrupt("wrong checksum")
 	}
 	return head[0], payload, nil
-}
-
-// firstMark returns the mark with which a segment begins.
-func firstMark(path string) (m Mark, err error) {
-	for r, err := range readSegment(path) {
-		if err != nil {
-			return m, err
-		}
-		return *r.Mark, nil
-	}
-	panic("archive: neither a record nor an error in " + path)
-}
-
-// segment summarizes a file up to its last valid mark.
-type segment struct {
-	path string
-	// first and last are nil if the file has no valid mark.
-	first, last *Mark
-	records     int
-	// earliest and latest bound the times of the records.
-	earliest, latest int64
-	// corruption is the reason why the rest of the file cannot be read, or nil.
-	corruption error
-}
-
-// checkVersion returns an error if a later release has written the newest segment. Before that segment, an unknown
-// version is only corruption: the byte has no checksum, and must not lock away all other segments.
-func checkVersion(histories []history) error {
-	for _, h := range slices.Backward(histories) {
-		if n := len(h.segments); n > 0 {
-			if _, err := firstMark(h.segments[n-1].path); snapshot.IsOtherVersion(err) {
-				return err
-			}
-			break
-		}
-	}
-	return nil
-}
-
-func scanSegment(path string) (segment, error) {
-	s := segment{path: path}
-	records := 0
-	for r, err := range readSegment(path) {
-		if snapshot.IsOtherVersion(err) {
-			err = fmt.Errorf("%s is %w: it has an unknown version", path, ErrCorrupt)
-		}
-		if err := badSectorAsCorrupt(path, err); errors.Is(err, ErrCorrupt) {
-			s.corruption = err
-			break
-		}
-		if err != nil {
-			return s, err
-		}
-
-		if s.first == nil {
-			s.first = r.Mark
-			s.earliest = r.Time()
-		}
-		records++
-		s.earliest, s.latest = min(s.earliest, r.Time()), max(s.latest, r.Time())
-		if r.Mark != nil {
-			s.last = r.Mark
-			s.records = records
-		}
-	}
-	return s, nil
 }

@@ -3,6 +3,7 @@ package archive
 import (
 	"fmt"
 	"iter"
+	"os"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
@@ -16,6 +17,8 @@ const ClockSlack = 5 * time.Second
 type Base struct {
 	Path  string `json:"path"`
 	Round uint64 `json:"round"`
+
+	held *os.File
 }
 
 // Span is a range of rounds of one history, each of which can be restored.
@@ -27,8 +30,13 @@ type Span struct {
 	Began time.Time
 	Last  Mark
 
-	segments []segment
+	blocks []block
+	line   int
 }
+
+// Repeats reports whether s is known to have the same rounds as another span wherever they overlap, as the archives
+// of two writers do.
+func (s *Span) Repeats(other *Span) bool { return s != nil && other != nil && s.line == other.line }
 
 // Ended returns the time up to which the span has all acknowledged calls.
 func (s *Span) Ended() time.Time { return time.Unix(0, s.Last.Time) }
@@ -40,25 +48,29 @@ func (s *Span) String() string {
 }
 
 // Records yields the rounds from the given one on, and their marks.
-func (s *Span) Records(from uint64) iter.Seq2[Record, error] {
-	return s.records(from, func(*segment) bool { return true })
-}
+func (s *Span) Records(from uint64) iter.Seq2[Record, error] { return recordsOf(s.blocks, from, nil) }
 
-// RecordsNear is like Records for the whole span. But for a segment whose times are all before or all after t by more
+// RecordsNear is like Records for the whole span. But for a block whose times are all before or all after t by more
 // than slack, it yields only the first and the last mark.
 func (s *Span) RecordsNear(t time.Time, slack time.Duration) iter.Seq2[Record, error] {
-	return s.records(s.Bases[0].Round, func(seg *segment) bool {
-		return seg.earliest <= t.Add(slack).UnixNano() && t.Add(-slack).UnixNano() <= seg.latest
+	return recordsOf(s.blocks, s.Bases[0].Round, func(b *block) bool {
+		return b.latest < t.Add(-slack).UnixNano() || t.Add(slack).UnixNano() < b.earliest
 	})
 }
 
-func (s *Span) records(from uint64, isNeeded func(*segment) bool) iter.Seq2[Record, error] {
+// recordsOf yields the records of blocks from a round on. isSkipped may be nil.
+func recordsOf(blocks []block, from uint64, isSkipped func(*block) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		for _, seg := range s.segments {
-			records := seg.read
-			if seg.last.Round < from || !isNeeded(&seg) {
-				records = seg.ends
+		for i := range blocks {
+			b := &blocks[i]
+			if b.last.Round < from {
+				continue
 			}
+			records := b.read
+			if isSkipped != nil && isSkipped(b) {
+				records = b.ends
+			}
+
 			for r, err := range records {
 				if err == nil && r.Round < from {
 					continue
@@ -71,21 +83,22 @@ func (s *Span) records(from uint64, isNeeded func(*segment) bool) iter.Seq2[Reco
 	}
 }
 
-// read yields the records that the scan has seen, and none that a running writer has added since.
-func (s *segment) read(yield func(Record, error) bool) {
-	left := s.records
-	for r, err := range readSegment(s.path) {
-		left--
-		if !yield(r, err) || err != nil || left == 0 {
+// read yields the block's records, and none that a running writer has added since the scan.
+func (b *block) read(yield func(Record, error) bool) {
+	d := &decoder{entry: b.file, offset: b.offset, end: b.end}
+	for r, err := range d.records() {
+		if !yield(r, badSectorAsCorrupt(b.file.path, err)) || err != nil {
 			return
 		}
 	}
-	yield(Record{}, fmt.Errorf("%s was truncated while it was read", s.path))
+	if d.offset < b.end {
+		yield(Record{}, d.corrupt("it was truncated while it was read"))
+	}
 }
 
 // ends yields the first and the last mark.
-func (s *segment) ends(yield func(Record, error) bool) {
-	if yield(s.first.record(), nil) {
-		yield(s.last.record(), nil)
+func (b *block) ends(yield func(Record, error) bool) {
+	if yield(b.first.record(), nil) {
+		yield(b.last.record(), nil)
 	}
 }

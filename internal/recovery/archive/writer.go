@@ -69,7 +69,8 @@ func OpenWriter(dir string) (*Writer, error) {
 	return w, nil
 }
 
-// resume finds the last valid mark of the newest history. Without one, the caller must begin a history.
+// resume finds the last valid mark of the history with the highest number. Without one, the caller must begin a
+// history.
 func (w *Writer) resume() error {
 	histories, err := listHistories(w.dir)
 	if err := cmp.Or(err, checkVersion(histories)); err != nil || len(histories) == 0 {
@@ -79,7 +80,7 @@ func (w *Writer) resume() error {
 	w.histories = h.number
 
 	for _, file := range slices.Backward(h.segments) {
-		s, err := scanSegment(file.path)
+		s, err := scanSegment(file)
 		if err != nil {
 			return err
 		}
@@ -87,9 +88,9 @@ func (w *Writer) resume() error {
 			return s.corruption
 		}
 		w.Corruption = cmp.Or(w.Corruption, s.corruption)
-		if s.last != nil {
+		if len(s.blocks) > 0 {
 			// The old segment stays as it is. Its writer may have been killed before it synced the last mark.
-			w.current = current{folder: h.path, last: *s.last, segment: h.segments[len(h.segments)-1].number,
+			w.current = current{folder: h.path, last: s.last(), segment: h.segments[len(h.segments)-1].number,
 				isFull: true}
 			return cmp.Or(syncFile(file.path), w.resumeBase(h))
 		}

@@ -25,6 +25,8 @@ type Options struct {
 	To moment.Moment
 	// Backup names a backup from which a stopped replica's log continues, or is "".
 	Backup string
+	// Skims allows to leave those rounds of an archive unread that the state does not need. Their corruption is not noted.
+	Skims bool
 	// Stdin is read for the source "-". If it is nil, /dev/stdin is opened.
 	Stdin io.Reader
 	// Progress receives a line such as "reading monday.backup: 12 of 400 MiB", a few times a second. It may be nil.

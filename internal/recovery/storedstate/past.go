@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -35,7 +36,7 @@ func OpenPast(ctx context.Context, source string, o Options) (*Past, error) {
 		return nil, cmp.Or(err, f.errNoLog(source))
 	}
 	if archive.Is(source) {
-		return f.openArchive(source)
+		return f.openArchive(source, false)
 	}
 	if _, err := f.survey(source); err != nil {
 		return nil, err
@@ -86,6 +87,9 @@ func (p *Past) HasGaps() bool {
 // Close releases the source.
 func (p *Past) Close() {
 	p.Runner.Close()
+	if p.Archive != nil {
+		p.Archive.Close()
+	}
 	if p.folder != nil {
 		_ = p.folder.Close() // it was only read
 	}
@@ -98,24 +102,33 @@ func (f *finder) newPast() *Past {
 		}
 		return IsCorrupt(err)
 	}
-	unpack := func(backup, dir string) (string, error) {
-		found, err := Find(f.ctx, backup, Options{Scratch: dir, Stdin: f.Stdin, Progress: f.Progress})
-		return found.Checkpoint, err
-	}
 	return &Past{finder: f,
-		Runner: &timeline.Runner{Scratch: f.Scratch, Unpack: unpack, Skip: skip, Progress: f.Progress}}
+		Runner: &timeline.Runner{Scratch: f.Scratch, Unpack: f.unpackBase, Skip: skip, Progress: f.Progress}}
 }
 
-func (f *finder) openArchive(dir string) (*Past, error) {
+func (f *finder) unpackBase(backup *io.SectionReader, name, dir string) (string, error) {
+	checkpoint, err := Unpack(&progressReader{Reader: backup, finder: f, name: name, size: backup.Size()}, name, dir)
+	return checkpoint, cmp.Or(f.ctx.Err(), err)
+}
+
+// openArchive reads an archive. If skims is set, it reads only what the round of Options.To needs.
+func (f *finder) openArchive(dir string, skims bool) (_ *Past, err error) {
 	if f.Backup != "" {
 		return nil, fmt.Errorf("%s is an archive, and has its own backups: leave out --from", dir)
 	}
 	f.Progress("reading the rounds of " + dir)
-	a, err := archive.Read(f.ctx, dir)
+	var a *archive.Archive
+	if skims {
+		a, err = archive.Skim(f.ctx, dir, f.To.Round)
+	} else {
+		a, err = archive.Read(f.ctx, dir)
+	}
 	if err != nil {
 		return nil, err
 	}
+
 	if len(a.Spans) == 0 {
+		a.Close()
 		reason := cmp.Or(strings.Join(a.Gaps, "; "), "it has no backup yet")
 		return nil, fmt.Errorf("nothing can be restored from the archive %s: %w", dir,
 			cmp.Or(errors.Join(a.Corruption...), errors.New(reason)))
@@ -138,7 +151,7 @@ func (f *finder) openReplica(dir string) (_ *Past, err error) {
 	}
 	p := f.newPast()
 	if f.Backup != "" && f.backup == nil { // a pipe can be read only once
-		if f.backup, err = p.Runner.OpenBackup(f.Backup); err != nil {
+		if f.backup, err = f.openBackup(); err != nil {
 			return nil, err
 		}
 	}
@@ -158,6 +171,19 @@ func (f *finder) openReplica(dir string) (_ *Past, err error) {
 	}
 	p.Timelines = []*timeline.Timeline{t}
 	return p, nil
+}
+
+// openBackup unpacks Options.Backup.
+func (f *finder) openBackup() (*timeline.Start, error) {
+	dir, err := os.MkdirTemp(f.Scratch, "")
+	if err != nil {
+		return nil, err
+	}
+	found, err := Find(f.ctx, f.Backup, Options{Scratch: dir, Stdin: f.Stdin, Progress: f.Progress})
+	if err != nil {
+		return nil, err
+	}
+	return timeline.OpenStart(f.Backup, found.Checkpoint)
 }
 
 // CheckSameCluster returns an error if a backup is of another cluster than a replica. If either has no identity, only

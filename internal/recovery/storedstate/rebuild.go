@@ -1,10 +1,12 @@
 package storedstate
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 	"github.com/lockstep-raft/lockstep/internal/recovery/pastcalls"
 	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 )
@@ -21,7 +23,17 @@ type Position struct {
 
 // readArchive takes the state of Options.To from an archive.
 func (f *finder) readArchive(dir string) error {
-	past, err := f.openArchive(dir)
+	if f.Skims && !f.To.IsTime() { // a time needs the stamps of all rounds
+		if err := f.restore(dir, true); !errors.Is(err, archive.ErrCorrupt) {
+			return err
+		}
+		f.Found = Found{} // only a whole reading shows how far the valid rounds reach
+	}
+	return f.restore(dir, false)
+}
+
+func (f *finder) restore(dir string, skims bool) error {
+	past, err := f.openArchive(dir, skims)
 	if err != nil {
 		return err
 	}

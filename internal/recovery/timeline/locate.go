@@ -73,6 +73,10 @@ func (t *Timeline) EndsBefore(m moment.Moment) bool {
 func Locate(all []*Timeline, m moment.Moment) (*Timeline, uint64, error) {
 	if m.IsZero() {
 		newest := all[len(all)-1]
+		if newest.isUnordered {
+			return nil, 0, fmt.Errorf("the newest state %w, since some histories cannot be ordered: "+
+				"name the folder of one history, or use --to%s", ErrAmbiguous, list(all))
+		}
 		return newest, newest.Last, checkOneCluster(all, "the newest state")
 	}
 
@@ -89,10 +93,14 @@ func Locate(all []*Timeline, m moment.Moment) (*Timeline, uint64, error) {
 
 		// A log does not record how long its replica ran after the last round.
 		mayHaveIdled := t.Span == nil && t.Unread == nil && m.IsTime() && m.Time.Before(time.Now())
-		if !found[0].isOutside() || found[0].isLate && mayHaveIdled {
-			holders = append(holders, t)
-			round = found[0].round
+		if found[0].isOutside() && !(found[0].isLate && mayHaveIdled) {
+			continue
 		}
+		if n := len(holders); n > 0 && round == found[0].round && t.Span.Repeats(holders[n-1].Span) {
+			holders = holders[:n-1]
+		}
+		holders = append(holders, t)
+		round = found[0].round
 	}
 
 	switch {
@@ -135,7 +143,7 @@ func Between(all []*Timeline, since, to moment.Moment) (ranges []Range, notes []
 			notes = append(notes, fmt.Sprintf("%s has no calls before round %d", t.Name, t.First+1))
 		}
 		endsEarly = end.isLate
-		ranges = append(ranges, Range{Timeline: t, After: begin.round, To: end.round})
+		ranges = addRange(ranges, Range{Timeline: t, After: begin.round, To: end.round})
 		used = append(used, t)
 	}
 
@@ -146,6 +154,25 @@ func Between(all []*Timeline, since, to moment.Moment) (ranges []Range, notes []
 		notes = append(notes, fmt.Sprintf("%s ends with round %d, before %v", t.Name, t.Last, to))
 	}
 	return ranges, notes, checkOneCluster(used, "that range")
+}
+
+// addRange appends r to ranges, so that a round which several histories have in common is in only one of them.
+func addRange(ranges []Range, r Range) []Range {
+	for len(ranges) > 0 {
+		last := ranges[len(ranges)-1]
+		switch {
+		case !r.Span.Repeats(last.Span):
+		case r.To < last.To:
+			return ranges
+		case r.After <= last.After:
+			ranges = ranges[:len(ranges)-1]
+			continue
+		default:
+			r.After = max(r.After, last.To)
+		}
+		break
+	}
+	return append(ranges, r)
 }
 
 // bounds returns the crossings before since and after to.

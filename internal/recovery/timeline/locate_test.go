@@ -27,6 +27,7 @@ func record(t *testing.T, rest func(*archivetest.Cluster, *archive.Writer)) []*T
 
 	a, err := archive.Read(t.Context(), dir)
 	archivetest.Must(t, err)
+	t.Cleanup(a.Close)
 	return OfArchive(a)
 }
 
@@ -65,6 +66,20 @@ func withGap(c *archivetest.Cluster, w *archive.Writer) {
 func TestLocateAroundAGap(t *testing.T) {
 	expect(t, record(t, withGap), map[moment.Moment]string{{}: "25", at(9.5): "9", at(21.5): "21",
 		at(15): "outside.*2 to 10.*20 to 25", number(15): "outside"})
+}
+
+// withSecondWriter adds a history with the same rounds from 8 on, and more.
+func withSecondWriter(t *testing.T) func(*archivetest.Cluster, *archive.Writer) {
+	return func(_ *archivetest.Cluster, w *archive.Writer) {
+		c := archivetest.New(t, 1)
+		c.RunTo(8)
+		c.Begin(w)
+		c.Archive(w, 14)
+	}
+}
+
+func TestLocateInHistoriesThatAgree(t *testing.T) {
+	expect(t, record(t, withSecondWriter(t)), map[moment.Moment]string{{}: "14", number(9): "9", at(9.5): "9", at(4): "4"})
 }
 
 func TestLocateAmongClusters(t *testing.T) {
@@ -122,6 +137,7 @@ func TestEndsBefore(t *testing.T) {
 
 func TestBetween(t *testing.T) {
 	gap, jump := record(t, withGap), record(t, withJump(time.Hour))
+	twice := record(t, withSecondWriter(t))
 	for _, c := range []struct {
 		all       []*Timeline
 		since, to moment.Moment
@@ -134,6 +150,8 @@ func TestBetween(t *testing.T) {
 		{all: gap, since: number(22), to: number(22), want: "22-22 "},
 		{all: gap, since: at(15), to: at(99), want: "21-25 ", notes: 2},
 		{all: gap, since: at(12), to: at(15)},
+		{all: twice, want: "3-10 11-14 "},
+		{all: twice, since: number(10), to: number(12), want: "10-12 "},
 		{all: jump, since: at(14.5), to: at(15.5), want: "11-15 ", notes: 1},
 	} {
 		ranges, notes, err := Between(c.all, c.since, c.to)

@@ -58,7 +58,7 @@ func (p *Player) Advance(ctx context.Context, to uint64, visit func(*fsm.Round, 
 		if r.Round > to {
 			break
 		}
-		round, recorded, err := decode(r)
+		round, recorded, err := r.Decode()
 		if err := cmp.Or(err, p.Compare(recorded)); err != nil {
 			return err
 		}

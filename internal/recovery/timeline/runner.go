@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 
@@ -37,7 +38,7 @@ type Runner struct {
 	// that differs is then no error, and Unpack and Skip are not used.
 	Rescues bool
 	// Unpack verifies a backup, writes it into dir, and returns the checkpoint's folder.
-	Unpack func(backup, dir string) (string, error)
+	Unpack func(backup *io.SectionReader, name, dir string) (string, error)
 	// Skip reports whether to go on with an older stored state after an error in a newer one.
 	Skip     func(error) bool
 	Progress func(step string)
@@ -85,25 +86,25 @@ func (r *Runner) load(s *Start) (*Start, error) {
 		_, err := snapshot.Verify(s.Checkpoint, fsm.Hashing())
 		return s, err
 	}
-	return r.OpenBase(archive.Base{Path: s.Name, Round: s.Round})
+	return r.OpenBase(s.base)
 }
 
-// OpenBase is like OpenBackup, but also checks that the file is the one which the archive's writer has stored.
+// OpenBase unpacks a base into the scratch folder, if it is the file that the archive's writer has stored.
 func (r *Runner) OpenBase(base archive.Base) (*Start, error) {
 	r.Progress("verifying " + base.Path)
 	if err := base.Check(); err != nil {
 		return nil, err
 	}
-	return r.OpenBackup(base.Path)
-}
 
-// OpenBackup unpacks a backup into the scratch folder.
-func (r *Runner) OpenBackup(path string) (*Start, error) {
-	checkpoint, err := r.Unpack(path, filepath.Join(r.Scratch, rand.Text()))
+	var checkpoint string
+	err := base.Read(func(backup *io.SectionReader) (err error) {
+		checkpoint, err = r.Unpack(backup, base.Path, filepath.Join(r.Scratch, rand.Text()))
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	return OpenStart(path, checkpoint)
+	return OpenStart(base.Path, checkpoint)
 }
 
 // Save writes a state into the scratch folder.

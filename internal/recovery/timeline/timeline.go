@@ -22,6 +22,8 @@ type Timeline struct {
 	// Unread is the reason why a replica's log cannot be read after Last, or nil.
 	Unread *EntryError
 
+	// isUnordered is archive.Archive.IsUnordered.
+	isUnordered bool
 	// starts are sorted by round.
 	starts []*Start
 	// began and ended bound the times that the timeline covers.
@@ -42,15 +44,17 @@ type Start struct {
 	// Checkpoint is the state's folder. It is "" for the empty state, and for a backup that has not been unpacked.
 	// Index and Root are then zero.
 	Checkpoint string
+
+	base archive.Base
 }
 
 // OfArchive returns a timeline for each span.
 func OfArchive(a *archive.Archive) (all []*Timeline) {
 	for _, s := range a.Spans {
 		t := &Timeline{Name: s.History, First: s.Bases[0].Round, Last: s.Last.Round, Span: s, began: s.Began,
-			ended: s.Ended(), records: s.Records}
+			ended: s.Ended(), records: s.Records, isUnordered: a.IsUnordered}
 		for _, base := range s.Bases {
-			t.starts = append(t.starts, &Start{Name: base.Path, Round: base.Round})
+			t.starts = append(t.starts, &Start{Name: base.Path, Round: base.Round, base: base})
 		}
 		all = append(all, t)
 	}
@@ -92,7 +96,7 @@ func (t *Timeline) Point(round uint64) (Point, error) {
 			p.Voters = int(r.Mark.Voters)
 		}
 
-		_, recorded, err := decode(r)
+		_, recorded, err := r.Decode()
 		if err != nil {
 			return p, err
 		}
@@ -113,22 +117,10 @@ func (t *Timeline) Rounds(from uint64, visit func(number uint64, round *fsm.Roun
 		if err != nil {
 			return err
 		}
-		round, _, err := decode(r)
+		round, _, err := r.Decode()
 		if err != nil || round != nil && !visit(r.Round, round) {
 			return err
 		}
 	}
 	return nil
-}
-
-// decode returns a record's round, which is nil for a mark, and the root that the record attests.
-func decode(r archive.Record) (*fsm.Round, fsm.Attestation, error) {
-	if r.Mark != nil {
-		return nil, fsm.Attestation{Round: fsm.RoundNumber(r.Round), Root: r.Mark.Root}, nil
-	}
-	round, err := fsm.DecodeRound(r.Data)
-	if err != nil {
-		return nil, fsm.Attestation{}, fmt.Errorf("round %d: %w", r.Round, err)
-	}
-	return round, round.Attested, nil
 }

@@ -37,6 +37,7 @@ func inspectArchive(c *cobra.Command, dir string, asJSON bool) error {
 	if err != nil {
 		return err
 	}
+	a.Close()
 
 	out := inspectedArchive{Path: dir, Spans: []inspectedSpan{}, Gaps: a.Gaps}
 	var text string
@@ -79,6 +80,7 @@ func verifyArchive(c *cobra.Command, dir string, report func(*checked)) (int, er
 	if err != nil {
 		return 0, err
 	}
+	defer a.Close()
 	printWarnings(c, a.Gaps)
 
 	for _, base := range a.Bases {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
 )
 
 // testdata/archive-1 has version 1 of the format. Its writer was killed once, while a cluster put three values.
@@ -75,4 +76,35 @@ func TestArchive_Refusals(t *testing.T) {
 	} {
 		s.expect(s.run(command), cli.ExitFault, want)
 	}
+}
+
+// The second segment has the rounds 4 and 5, and the later backup is of round 7.
+func TestRestoreReadsOnlyTheRoundsThatItNeeds(t *testing.T) {
+	s := withStoredArchive(t)
+	path := storedHistory + "00000002.rounds"
+	data, err := os.ReadFile(path)
+	s.must(err)
+	data[120] ^= 1
+	s.must(os.WriteFile(path, data, 0o600))
+
+	s.expect(s.intoNew("restore a"), cli.ExitOK, storedRound9)
+	s.expect(s.intoNew("restore a --to 6"), cli.ExitFault, "00000002.rounds is corrupt", "outside the rounds")
+	for _, command := range []string{"verify", "inspect", "replay"} {
+		s.expect(s.run(command+" a"), cli.ExitBad, "00000002.rounds is corrupt")
+	}
+}
+
+func TestRestoreRefusesHistoriesThatContradictEachOther(t *testing.T) {
+	s := &site{t: t, root: t.TempDir()}
+	dir := s.newPath("archive")
+	w := archivetest.OpenWriter(t, dir)
+	c, fork := archivetest.New(t, 1), archivetest.New(t, 1)
+	c.Begin(w)
+	c.Archive(w, 6)
+	fork.Round()
+	fork.Begin(w)
+	fork.Archive(w, 8)
+
+	s.expect(s.intoNew("restore "+dir), cli.ExitFault, `(?s)cannot be ordered.*rounds 2 to 6.*rounds 3 to 8`)
+	s.expect(s.intoNew("restore "+dir+" --to 8"), cli.ExitOK, "round 8, root")
 }
