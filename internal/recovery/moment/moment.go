@@ -86,6 +86,12 @@ func parseTime(text string, now time.Time) (Moment, error) {
 	if _, err := time.Parse(time.DateOnly, text); err == nil {
 		return Moment{}, fmt.Errorf("a date alone is ambiguous: add the time of day, as in '%s 14:03'", text)
 	}
+	if m, ok := parseStamp(text); ok {
+		return m, nil
+	}
+	if m, ok, err := parsePrinted(text, now); ok {
+		return m, err
+	}
 	return parseClock(text, now)
 }
 
