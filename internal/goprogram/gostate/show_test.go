@@ -59,21 +59,28 @@ func TestCommonTypes(t *testing.T) {
 
 func TestPaths(t *testing.T) {
 	k := startKinds(t)
+	k.call("audit", "4")
 	s := k.state()
 	for path, want := range map[string]string{
 		`.fixed.Current.Name`:             `fixed.Current.Name = "now"`,
 		`fixed.Recent[0].N`:               `fixed.Recent[0].N = 1`,
 		`fixed.Recent[1:]`:                `fixed.Recent[1] = "b"`,
+		`fixed.Recent[Name="a"].N`:        `fixed.Recent[Name="a"].N = 1`,
+		`fixed.Recent[Name=a].N`:          `fixed.Recent[Name=a].N = 1`,
+		`fixed.Recent[N=2]`:               `fixed.Recent has no element N=2: its length is 2`,
+		`First`:                           `audit.entered.First = 4`,
+		`audit.Count`:                     `audit has no field Count, but entered, left`,
 		`fixed.Builder[2:]`:               `fixed.Builder[2:] = "ilt"`,
 		`fixed.Mixed[1]`:                  `fixed.Mixed[1] = 1`,
 		`fixed.Mixed["1"]`:                `fixed.Mixed["1"] = 3`,
 		`fixed.Set[{X: 1, Y: -2}]`:        `fixed.Set[{X: 1, Y: -2}] = {}`,
 		`fixed.Ring.Next.Next.Next.Value`: `fixed.Ring.Next.Next.Next.Value = 2`,
 
-		`fixed.Recent["a"]`: `fixed.Recent has no element "a": select one by its position, as in fixed.Recent[0]`,
+		`fixed.Recent["a"]`: `fixed.Recent has no element "a": select one by its position or a field, as in ` +
+			`fixed.Recent[0] or fixed.Recent[ID=7]`,
 
-		`fixes`:           `the state has no field fixes, but fixed, generated, many, queue, chain, desk`,
-		`mu`:              `the state has no field mu, but fixed, generated, many, queue, chain, desk`,
+		`fixes`:           `the state has no field fixes, but fixed, generated, many, queue, chain, desk, audit`,
+		`mu`:              `the state has no field mu, but fixed, generated, many, queue, chain, desk, audit`,
 		`fixed.Recent[2]`: `fixed.Recent has no element 2: its length is 2`,
 		`fixed.Shared[3]`: `fixed.Shared has no key 3, but 2`,
 		`fixed.Count.v`:   `fixed.Count has no part v: it is -7`,

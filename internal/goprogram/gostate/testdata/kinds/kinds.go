@@ -23,7 +23,18 @@ type State struct {
 	queue     []record
 	chain     *link
 	desk      *desk
+	*audit
 }
+
+// audit and its embedded structs have promoted fields. Both of those have Count.
+type audit struct {
+	entered
+	left
+}
+
+type entered struct{ First, Count int }
+
+type left struct{ Count int }
 
 type fixed struct {
 	Lock     *sync.RWMutex
@@ -105,6 +116,9 @@ func New() *State {
 	f.Skipped = 9
 	return s
 }
+
+// Audit sets a promoted field.
+func (s *State) Audit(first int) { s.audit = &audit{entered: entered{First: first}} }
 
 // Grow adds entries to a map until it has n.
 func (s *State) Grow(n int) {
