@@ -147,3 +147,15 @@ func TestVerifyPassesOverAClosedSubfolder(t *testing.T) {
 	s.must(os.Mkdir("n1/private", 0))
 	s.expect(s.run("verify n1"), cli.ExitOK, "24 entries")
 }
+
+func TestAllCommandsListTheSameReplicas(t *testing.T) {
+	s := &site{t: t, root: t.TempDir()}
+	t.Chdir(s.root)
+	s.writeStoppedReplica("copies/n1")
+	s.must(os.CopyFS("copies/n2", os.DirFS("copies/n1")))
+	folderEdits["lost-log"](s, "copies/n2")
+
+	s.expect(s.intoNew("import copies"), cli.ExitOK, "round 12", "n2 has lost its raft.db")
+	s.expect(s.run("replay copies"), cli.ExitOK, "12 rounds", "n2 is not replayed: it has lost its raft.db")
+	s.expect(s.run("verify copies"), cli.ExitBad, "n1/raft.db", "DAMAGED +copies/n2/raft.db")
+}
