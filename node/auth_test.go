@@ -105,6 +105,7 @@ func TestRolesOnAFollower(t *testing.T) {
 	n := c.nodes[c.follower()]
 	for request, needsWrite := range map[string]bool{
 		"GET /": false, "GET /metrics": false, "GET db.test/v1/cluster": false, "GET /v1/backup": false,
+		"POST /v1/backup/hold":                 false,
 		"GET /v1/limits":                       false,
 		"POST /v1/canisters/counter/query/get": false, "GET plain.canister.localhost/": false,
 		"POST /v1/canisters/counter/update/add": true, "POST /v1/sessions": true,

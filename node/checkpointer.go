@@ -26,6 +26,8 @@ import (
 type checkpointer struct {
 	every   uint64
 	budget  *logSizeLimit
+	hold    logHold
+	dataDir string
 	machine *fsmWrapper
 	raft    *raft.Raft
 	store   Checkpoints
@@ -34,6 +36,8 @@ type checkpointer struct {
 	metrics *telemetry.Metrics
 	disk    *telemetry.DiskMonitor
 	corrupt <-chan struct{}
+	// guardedLog is log as raft sees it.
+	guardedLog raft.LogStore
 	// stop ends the replica.
 	stop func(error)
 	// failed is called after a failed checkpoint, to check whether the data directory still exists.
@@ -41,9 +45,8 @@ type checkpointer struct {
 	// mapper is nil if the replica never maps its state.
 	mapper *mapping.Mapper
 
-	// asked receives requests for an immediate checkpoint. Each request is a channel, which is closed after the
-	// attempt.
-	asked chan chan struct{}
+	// asked receives requests for an immediate checkpoint.
+	asked chan checkpointRequest
 	// ctx ends when the checkpointer is closed.
 	ctx  context.Context
 	quit context.CancelFunc
@@ -57,24 +60,32 @@ type checkpointer struct {
 	listed  []*raft.SnapshotMeta // the store's checkpoints at the last call of status
 }
 
+// checkpointRequest asks for an immediate checkpoint. tried has room for the outcome of the attempt.
+type checkpointRequest struct {
+	isOptional bool
+	tried      chan error
+}
+
 func newCheckpointer(every uint64, r *replica) *checkpointer {
 	ctx, quit := context.WithCancel(context.Background())
 	c := &checkpointer{
-		every:   every,
-		machine: r.machine,
-		raft:    r.raft,
-		store:   r.checkpoints,
-		log:     r.parts.Logs,
-		logger:  r.logger,
-		budget:  newLogSizeLimit(&r.cfg, r.checkpoints),
-		metrics: r.metrics,
-		disk:    r.disk,
-		corrupt: r.parts.Damaged,
-		stop:    r.fence.Stop,
-		failed:  r.watcher.CheckNow,
-		asked:   make(chan chan struct{}),
-		ctx:     ctx,
-		quit:    quit,
+		every:      every,
+		dataDir:    r.cfg.DataDir,
+		guardedLog: r.guards.Log(),
+		machine:    r.machine,
+		raft:       r.raft,
+		store:      r.checkpoints,
+		log:        r.parts.Logs,
+		logger:     r.logger,
+		budget:     newLogSizeLimit(&r.cfg, r.checkpoints),
+		metrics:    r.metrics,
+		disk:       r.disk,
+		corrupt:    r.parts.Damaged,
+		stop:       r.fence.Stop,
+		failed:     r.watcher.CheckNow,
+		asked:      make(chan checkpointRequest),
+		ctx:        ctx,
+		quit:       quit,
 	}
 	c.mapper = c.newMapper(r)
 	return c
@@ -111,11 +122,10 @@ func (c *checkpointer) run() {
 		case <-polls:
 			c.mapper.Poll(c.ctx)
 			continue
-		case tried := <-c.asked:
-			if saved, ok := c.take(); ok {
-				last = max(last, saved)
-			}
-			close(tried)
+		case request := <-c.asked:
+			saved, err := c.serve(request)
+			last = max(last, saved)
+			request.tried <- err
 			continue
 		case <-c.machine.applied:
 		case <-c.corrupt:
@@ -148,29 +158,49 @@ func (c *checkpointer) run() {
 
 // now takes a checkpoint as soon as any running one has ended. It returns nil once the newest checkpoint covers all
 // rounds applied before the call.
-func (c *checkpointer) now(ctx context.Context) error {
-	tried := make(chan struct{})
+func (c *checkpointer) now(ctx context.Context, isOptional bool) error {
+	request := checkpointRequest{isOptional: isOptional, tried: make(chan error, 1)}
 	select {
-	case c.asked <- tried:
+	case c.asked <- request:
 	case <-c.ctx.Done():
 		return wire.Refused(wire.ErrStopping)
 	case <-ctx.Done():
 		return wire.Refused(fmt.Errorf("wait for the running checkpoint: %w", context.Cause(ctx)))
 	}
+
+	var err error
 	select {
-	case <-tried:
+	case err = <-request.tried:
+		if c.quitting() {
+			return wire.Refused(wire.ErrStopping)
+		}
 	case <-ctx.Done():
-		return wire.Refused(fmt.Errorf("take a checkpoint: %w", context.Cause(ctx)))
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		return wire.Refused(fmt.Errorf("take a checkpoint: %w", err))
+	}
+	return nil
+}
+
+// serve takes the requested checkpoint. saved is its round if it is a regular one, and otherwise 0.
+func (c *checkpointer) serve(request checkpointRequest) (saved uint64, _ error) {
+	if request.isOptional {
+		if err := c.takeOptional(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+			return 0, hostlimit.Explain(err)
+		}
+		return 0, nil
+	}
+
+	if round, ok := c.take(); ok {
+		return round, nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
-	case c.quitting():
-		return wire.Refused(wire.ErrStopping)
-	case c.failure != "":
-		return wire.Refused(fmt.Errorf("take a checkpoint: %s", c.failure))
+	if c.failure != "" {
+		return 0, errors.New(c.failure)
 	}
-	return nil
+	return 0, nil
 }
 
 // replaceCorrupt takes a new checkpoint after a corrupt one was quarantined, so that there is one to send to followers.
@@ -231,9 +261,12 @@ func (u *untilQuit) Read(p []byte) (int, error) {
 	return u.Reader.Read(p)
 }
 
-// snapshot makes raft take a regular checkpoint, and compact the log so that it stays within the logSizeLimit.
+// snapshot makes raft take a regular checkpoint, and compact the log so that it stays within the logSizeLimit,
+// apart from the logHold.
 func (c *checkpointer) snapshot() error {
-	trailing := c.budget.checkpoint(logMark{c.machine.Status().Index, c.machine.appliedBytes.Load()})
+	now := logMark{index: c.machine.Status().Index, bytes: c.machine.appliedBytes.Load()}
+	trailing := c.budget.checkpoint(now)
+	upTo, isHeld := c.hold.checkpoint(now, c.isDiskTight())
 	if err := c.setTrailingLogs(trailing); err != nil {
 		return err
 	}
@@ -241,6 +274,9 @@ func (c *checkpointer) snapshot() error {
 	// The whole log stays until there is a second checkpoint. Raftguard would take an optional one for the first.
 	if regular, newest := c.newestIndexes(); regular == 0 && newest > 0 {
 		return c.snapshotKeepingLog()
+	}
+	if isHeld {
+		return c.snapshotHoldingLog(trailing, upTo)
 	}
 	return c.raft.Snapshot().Error()
 }

@@ -83,7 +83,9 @@ func (c *fsmWrapper) Apply(entry *raft.Log) any {
 
 	if result, ok := response.(*fsm.RoundResult); ok {
 		c.metrics.ApplySeconds.Observe(c.timer.last().Seconds())
+		c.metrics.ApplyNanoseconds.Add(uint64(c.timer.last()))
 		c.metrics.Rounds.Inc()
+		c.metrics.RoundsRun.Add(1)
 		c.metrics.Messages.Add(float64(len(result.Results)))
 		c.metrics.MessagesRun.Add(uint64(len(result.Results)))
 		c.metrics.Tracer.Applied(entry, result)

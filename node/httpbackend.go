@@ -109,8 +109,8 @@ func (r apiReplica) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	return r.batcher.Submit(ctx, m)
 }
 
-func (r apiReplica) Checkpoint(ctx context.Context) (io.ReadCloser, int64, error) {
-	if err := r.checkpointer.now(ctx); err != nil {
+func (r apiReplica) Checkpoint(ctx context.Context, isOptional bool) (io.ReadCloser, int64, error) {
+	if err := r.checkpointer.now(ctx, isOptional); err != nil {
 		return nil, 0, err
 	}
 	metas, err := r.checkpoints.List()
@@ -125,6 +125,10 @@ func (r apiReplica) Checkpoint(ctx context.Context) (io.ReadCloser, int64, error
 		return nil, 0, wire.Refused(err)
 	}
 	return stream, meta.Size, nil
+}
+
+func (r apiReplica) HoldLog(writer, after uint64) error {
+	return r.checkpointer.hold.renew(writer, after)
 }
 
 func (r apiReplica) Rounds(after uint64, each func(wire.LogRound) error) error {

@@ -28,8 +28,8 @@ func (c *checkpointer) newMapper(r *replica) *mapping.Mapper {
 	return mapping.New(cfg)
 }
 
-// takeOptional takes a checkpoint for a mapping. The log and the regular checkpoints stay as they would without it, so
-// its failure is no failure of the replica's checkpoints.
+// takeOptional takes a checkpoint for a mapping or an extra backup. The log and the regular checkpoints stay as they
+// would without it, so its failure is no failure of the replica's checkpoints.
 func (c *checkpointer) takeOptional() error {
 	c.machine.optional.Store(true)
 	defer c.machine.optional.Store(false)

@@ -34,7 +34,8 @@ func TestMonitoring(t *testing.T) {
 		served += a.visit(n, a.read, "GET /metrics")
 	}
 	for _, name := range regexp.MustCompile(`lockstep_\w+`).FindAllString(board+alerts, -1) {
-		if !strings.Contains(served, "\n"+name+"{") {
+		isOfArchive := strings.HasPrefix(name, "lockstep_archive_") // package follow checks those
+		if !isOfArchive && !strings.Contains(served, "\n"+name+"{") {
 			t.Errorf("no node has the metric %s", name)
 		}
 	}

@@ -32,6 +32,8 @@ func (n *Node) Status() StatusReport {
 		Restarts:         restarts,
 		PID:              os.Getpid(),
 		Messages:         n.metrics.MessagesRun.Load(),
+		RoundsApplied:    n.metrics.RoundsRun.Load(),
+		ApplySeconds:     time.Duration(n.metrics.ApplyNanoseconds.Load()).Seconds(),
 		CheckpointsTaken: n.metrics.CheckpointsTaken.Load(),
 		Installed:        n.metrics.CheckpointsInstalled.Load(),
 		Corruption:       corruption,

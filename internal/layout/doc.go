@@ -19,7 +19,7 @@
 //	checkpoints/  a snapshot.Store
 //	  checkpoint-INDEX-TERM-N/          a checkpoint, with a file named manifest
 //	  damaged-checkpoint-INDEX-TERM-N/  a quarantined checkpoint
-//	  optional-INDEX-TERM               marks that checkpoint as taken only for a mapping
+//	  optional-INDEX-TERM               marks that checkpoint as taken only for a mapping or an extra backup
 //	  tmp-…/                            a checkpoint that is being written or removed
 //	modules/      cache of compiled modules; may be deleted
 //	set-aside/    quarantined logs and checkpoints; a file LOST-COMMITS marks those that the cluster lacks

@@ -50,6 +50,16 @@ func (c *Client) Backup(ctx context.Context, addr string, stale bool) (*Backup, 
 	if stale {
 		path += "?consistency=" + wire.ConsistencyStale
 	}
+	return c.backup(ctx, addr, path)
+}
+
+// ExtraBackup is like Backup, but the leader keeps its older checkpoints and its log as they would be without it.
+// Frequent backups then do not shorten how far back its folder reaches.
+func (c *Client) ExtraBackup(ctx context.Context, addr string) (*Backup, error) {
+	return c.backup(ctx, addr, "/v1/backup?checkpoint=optional")
+}
+
+func (c *Client) backup(ctx context.Context, addr, path string) (*Backup, error) {
 	response, err := c.download(ctx, http.MethodGet, addr, path)
 	if err != nil {
 		return nil, err

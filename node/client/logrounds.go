@@ -44,6 +44,14 @@ func (c *Client) Rounds(ctx context.Context, addr string, after uint64, each fun
 	}
 }
 
+// HoldLog asks the node at addr to keep its log after the given index, so that Rounds can still download it. The node
+// does so for five minutes, and for up to 1 GiB or a million entries. A later request of the same writer replaces this
+// one.
+func (c *Client) HoldLog(ctx context.Context, addr string, writer uint32, after uint64) error {
+	path := fmt.Sprintf("%s?writer=%d&after=%d", wire.HoldPath, writer, after)
+	return c.try(ctx, addr, call{path: path}, new(struct{}))
+}
+
 // download sends a request whose response may be long. The caller must close its body.
 func (c *Client) download(ctx context.Context, method, addr, path string) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, nil)

@@ -71,8 +71,11 @@ type Replica interface {
 	// Watch is watch.Hub.Await, after WaitLinearizable. HintWatches is watch.Hub.Hint.
 	Watch(context.Context, watch.Poll) (watch.Answer, error)
 	HintWatches(canister string, args []byte)
-	// Checkpoint takes a checkpoint, and returns it as a stream together with its length in bytes.
-	Checkpoint(context.Context) (stream io.ReadCloser, size int64, err error)
+	// Checkpoint takes a checkpoint, and returns it as a stream together with its length in bytes. An
+	// optional one replaces no older checkpoint, and cuts no log.
+	Checkpoint(_ context.Context, isOptional bool) (stream io.ReadCloser, size int64, err error)
+	// HoldLog keeps the log after an index for an archive's writer, for some minutes and within limits.
+	HoldLog(writer, after uint64) error
 	// Rounds calls the callback for every round in the log after the given index, committed or not. It stops at the
 	// first error.
 	Rounds(after uint64, each func(wire.LogRound) error) error

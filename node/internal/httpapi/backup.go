@@ -13,7 +13,8 @@ import (
 )
 
 // backup handles GET /v1/backup. It takes and streams a checkpoint that includes all acknowledged messages. With
-// consistency=stale it uses the local state, which needs no leader.
+// consistency=stale it uses the local state, which needs no leader. With checkpoint=optional, the replica keeps its
+// older checkpoints and its log.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	rep := s.backupSource(w, r)
 	if rep == nil {
@@ -36,7 +37,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 		s.failCall(w, err)
 		return
 	}
-	stream, size, err := rep.Checkpoint(r.Context())
+	stream, size, err := rep.Checkpoint(r.Context(), r.URL.Query().Get("checkpoint") == "optional")
 	if err != nil {
 		s.failCall(w, err)
 		return
@@ -101,6 +102,26 @@ func (s *Server) backupLog(w http.ResponseWriter, r *http.Request) {
 		// This record ends the list. An error is ignored: the client may have disconnected.
 		_ = wire.WriteLogRound(w, wire.LogRound{})
 	}
+}
+
+// holdLog handles POST /v1/backup/hold?writer=NUMBER&after=INDEX. It is never forwarded to the leader.
+func (s *Server) holdLog(w http.ResponseWriter, r *http.Request) {
+	rep := s.backupSource(w, r)
+	if rep == nil {
+		return
+	}
+	writer, writerErr := queryNumber(r, "writer", numbers{high: 1 << 63})
+	after, afterErr := queryNumber(r, "after", numbers{high: 1 << 63})
+	if err := errors.Join(writerErr, afterErr); err != nil {
+		s.fail(w, http.StatusBadRequest, wire.Refused(err))
+		return
+	}
+
+	if err := rep.HoldLog(writer, after); err != nil {
+		s.fail(w, http.StatusTooManyRequests, wire.Refused(err))
+		return
+	}
+	writeJSON(w, http.StatusOK, struct{}{})
 }
 
 // stream copies a long response, with a new write deadline for each chunk.

@@ -145,7 +145,15 @@ func (f fakeReplica) Watch(ctx context.Context, p watch.Poll) (watch.Answer, err
 
 func (fakeReplica) HintWatches(string, []byte) {}
 
-func (f fakeReplica) Checkpoint(context.Context) (io.ReadCloser, int64, error) {
+func (f fakeReplica) HoldLog(writer, after uint64) error {
+	f.record("hold %d %d", writer, after)
+	return f.err
+}
+
+func (f fakeReplica) Checkpoint(_ context.Context, isOptional bool) (io.ReadCloser, int64, error) {
+	if isOptional {
+		f.record("optional")
+	}
 	f.record("checkpoint")
 	return io.NopCloser(strings.NewReader("pages")), 5, f.err
 }

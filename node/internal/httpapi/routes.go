@@ -104,6 +104,7 @@ func (s *Server) routeTable() []route {
 			"back up the cluster\tcurl -fo FILE ~/v1/backup (cluster restore FILE --data DIR begins with it)"},
 		{"GET " + wire.LogPath, s.backupLog, read, "rounds in its log\t" +
 			"curl -fo FILE '~/v1/backup/log?after=INDEX' (binary; what cluster backup --with-log uses)"},
+		{"POST " + wire.HoldPath, s.holdLog, read, ""},
 		{"GET /metrics", metrics.ServeHTTP, read, "metrics\tcurl ~/metrics"},
 		{"GET /help", s.help, read, ""},
 	}

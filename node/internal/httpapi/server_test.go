@@ -64,6 +64,8 @@ func TestHandlers_LeaderRoutes(t *testing.T) {
 		{`POST /v1/members {"action":"remove","id":"n3"}`, 200, "members", "remove n3"},
 		{`POST /v1/members {"name":"n3"}`, 400, refused, ""},
 		{"GET /v1/backup", 200, "pages", "wait; checkpoint"},
+		{"GET /v1/backup?checkpoint=optional", 200, "pages", "wait; optional; checkpoint"},
+		{"POST /v1/backup/hold?writer=7&after=9", 200, "{}", "hold 7 9"},
 		{fmt.Sprintf("POST /v1/messages "+line+line, "oh", "hi"), 200, echoed, "enqueue oh; enqueue hi"},
 	} {
 		leader := &fakeNode{id: "n1", leader: "n1"}

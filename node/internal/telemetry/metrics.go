@@ -33,7 +33,7 @@ type Metrics struct {
 	Transferred       *prometheus.CounterVec
 
 	// These duplicate some of the Prometheus counters above, so that the status report can read them.
-	MessagesRun                                                 atomic.Uint64
+	MessagesRun, RoundsRun, ApplyNanoseconds                    atomic.Uint64
 	CheckpointsTaken, CheckpointsNotTaken, CheckpointsInstalled atomic.Uint64
 
 	// Tracer logs the steps of selected messages.

@@ -22,6 +22,9 @@ const (
 	HeaderRounds = "Lockstep-Rounds"
 )
 
+// HoldPath makes a replica keep its log after the index in the query parameter "after", for the parameter "writer".
+const HoldPath = "/v1/backup/hold"
+
 // LogRound is an encoded round with its log index.
 type LogRound struct {
 	Index uint64

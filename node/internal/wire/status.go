@@ -67,6 +67,9 @@ type StatusReport struct {
 	// canister has UpgradeBytes.
 	MemoryLimit uint64 `json:"memory_limit_bytes,omitempty"`
 	Sessions    uint64 `json:"sessions"`
+	// RoundsApplied counts the rounds that this process has applied, and ApplySeconds is the time that they have taken.
+	RoundsApplied uint64  `json:"rounds_applied,omitempty"`
+	ApplySeconds  float64 `json:"apply_seconds,omitempty"`
 	// Messages counts the messages that this process has applied.
 	Messages    uint64           `json:"messages"`
 	Canisters   []CanisterReport `json:"canisters"`

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+)
+
+const (
+	// holdLease is how long a replica keeps its log for an archive's writer after that writer's last request.
+	holdLease = 5 * time.Minute
+	// maxHeldBytes and maxHeldEntries bound the log that is kept for writers, on top of the usual one.
+	maxHeldBytes   = 1 << 30
+	maxHeldEntries = 1 << 20
+	// maxHolders bounds the writers that a replica remembers.
+	maxHolders = 16
+	// heldSpareBytes is the free space that a hold leaves on the disk, in addition to two checkpoints.
+	heldSpareBytes = 256 << 20
+	// releaseStep is the most intervals between checkpoints that one compaction releases. It holds up the log's writes.
+	releaseStep = 3
+)
+
+// logHold keeps the log entries that the writers of archives have not fetched yet. It is in memory only: a writer
+// repeats its request every second.
+type logHold struct {
+	// mu guards holders.
+	mu      sync.Mutex
+	holders map[uint64]holder
+
+	// The checkpointer's goroutine owns the fields below. marks are the positions of recent checkpoints, oldest first.
+	// The log after the first is kept.
+	marks []logMark
+	// givenUp is the index up to which a limit has released the log. A writer before it has a gap.
+	givenUp uint64
+}
+
+// holder is the request of one writer.
+type holder struct {
+	after   uint64
+	expires time.Time
+}
+
+// renew records that a writer needs the entries after an index.
+func (h *logHold) renew(writer, after uint64) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(h.holders, func(_ uint64, other holder) bool { return now.After(other.expires) })
+	if _, isKnown := h.holders[writer]; !isKnown && len(h.holders) >= maxHolders {
+		return fmt.Errorf("the log is already kept for %d writers", maxHolders)
+	}
+
+	if h.holders == nil {
+		h.holders = map[uint64]holder{}
+	}
+	h.holders[writer] = holder{after: after, expires: now.Add(holdLease)}
+	return nil
+}
+
+// wanted returns the lowest index after which a writer needs the log, or math.MaxUint64.
+func (h *logHold) wanted() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	lowest := uint64(math.MaxUint64)
+	for _, w := range h.holders {
+		if w.after >= h.givenUp && !time.Now().After(w.expires) {
+			lowest = min(lowest, w.after)
+		}
+	}
+	return lowest
+}
+
+// checkpoint records a checkpoint at the given position, and returns the highest index that its compaction may remove.
+// isHeld is false if the hold does not restrict that compaction.
+func (h *logHold) checkpoint(now logMark, isDiskTight bool) (upTo uint64, isHeld bool) {
+	h.marks = append(h.marks, now)
+	for len(h.marks) > 1 {
+		oldest := h.marks[0]
+		isOver := now.bytes-oldest.bytes > maxHeldBytes || now.index-oldest.index > maxHeldEntries
+		if !isOver && !isDiskTight {
+			break
+		}
+		h.marks = h.marks[1:]
+		h.givenUp = h.marks[0].index
+	}
+
+	wanted := h.wanted()
+	for range releaseStep {
+		if len(h.marks) > 1 && h.marks[1].index <= wanted {
+			h.marks = h.marks[1:]
+		}
+	}
+	upTo = min(wanted, h.marks[0].index)
+	return upTo, upTo < now.index
+}
+
+// isDiskTight reports whether the disk has no room for a held log.
+func (c *checkpointer) isDiskTight() bool {
+	free, _, isKnown := datadir.DiskSpace(c.dataDir)
+	return isKnown && free < float64(heldSpareBytes+2*c.budget.limit())
+}
+
+// snapshotHoldingLog is like raft's own snapshot with the given TrailingLogs, but removes no entry after upTo. Raft
+// counts those entries from the log's end, which moves during the checkpoint.
+func (c *checkpointer) snapshotHoldingLog(trailing, upTo uint64) error {
+	if err := c.snapshotKeepingLog(); err != nil {
+		return err
+	}
+	first, err := c.guardedLog.FirstIndex()
+	last := c.raft.LastIndex()
+	upTo = min(upTo, last-min(last, trailing))
+	if err != nil || first == 0 || first > upTo {
+		return err
+	}
+	return c.guardedLog.DeleteRange(first, upTo)
+}

@@ -1,0 +1,127 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestLogHoldIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var h logHold
+		var now logMark
+		// next takes a checkpoint after 100 entries of 1 MiB, and returns the highest index that it may remove.
+		next := func(isDiskTight bool) uint64 {
+			now = logMark{index: now.index + 100, bytes: now.bytes + 100<<20}
+			upTo, isHeld := h.checkpoint(now, isDiskTight)
+			if isHeld != (upTo < now.index) {
+				t.Errorf("at %d: up to %d, and held is %t", now.index, upTo, isHeld)
+			}
+			return upTo
+		}
+		expect := func(what string, want ...uint64) {
+			t.Helper()
+			for _, want := range want {
+				if got := next(false); got != want {
+					t.Fatalf("%s: at %d, the log goes up to %d, want %d", what, now.index, got, want)
+				}
+			}
+		}
+		renew := func(writer, after uint64) {
+			if err := h.renew(writer, after); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		expect("no writer", 100, 200)
+		renew(1, 150)
+		renew(2, 190)
+		expect("the slower writer counts", slices.Repeat([]uint64{150}, 10)...)
+		expect("beyond the limit, the log shrinks in steps", 600, 900, 1200, 1500, 1700)
+
+		renew(1, 1750)
+		expect("the writer has begun anew", 1700, 1700, 1700)
+		time.Sleep(holdLease + 1)
+		expect("the writer is gone", 2000, 2200)
+
+		renew(1, 2200)
+		if got := next(true); got != now.index {
+			t.Errorf("on a full disk, the log stays after %d", got)
+		}
+
+		for writer := range uint64(maxHolders) {
+			renew(writer, 0)
+		}
+		if h.renew(maxHolders, 0) == nil {
+			t.Error("the writers have no limit")
+		}
+	})
+}
+
+func TestEveryReplicaHoldsItsLog(t *testing.T) {
+	c, client := startCounting(t, 2, 3, func(cfg *Config) {
+		cfg.CheckpointEvery = 4
+		cfg.TrailingLogs = 2
+	})
+	hold := func(after uint64) {
+		for _, address := range c.addresses() {
+			if err := client.HoldLog(c.ctx, address, 7, after); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	c.agree()
+	after := c.nodes[0].Status().Index
+	hold(after)
+
+	c.addUntil(client, "counter", func() bool {
+		return c.nodes[0].Status().Checkpoints.Index > after+30 && c.nodes[1].Status().Checkpoints.Index > after+30
+	})
+	for i := range c.nodes {
+		if first := c.logBegins(i); first > after+1 {
+			t.Errorf("the log of replica %d begins at %d, and is held after %d", i, first, after)
+		}
+	}
+
+	hold(after + 10)
+	c.addUntil(client, "counter", func() bool { return c.logBegins(0) > after+1 && c.logBegins(1) > after+1 })
+	if first := max(c.logBegins(0), c.logBegins(1)); first > after+11 {
+		t.Errorf("a log begins at %d, and is held after %d", first, after+10)
+	}
+}
+
+func TestExtraBackupsKeepTheWayBack(t *testing.T) {
+	c, client := startCounting(t, 1, 3, func(cfg *Config) { cfg.TrailingLogs = 1 })
+	back := func(take func(context.Context, string) (*Backup, error)) {
+		c.add(client, "counter", 3)
+		b, err := take(c.ctx, c.addresses()[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer b.Close()
+		if status := c.nodes[0].Status(); b.Round != status.Round || status.ApplySeconds <= 0 || status.RoundsApplied == 0 {
+			t.Errorf("a backup of round %d, with the status %+v", b.Round, status)
+		}
+	}
+	oldest := func() uint64 {
+		metas, err := c.nodes[0].current().checkpoints.List()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return metas[len(metas)-1].Index
+	}
+
+	for range 2 {
+		back(func(ctx context.Context, address string) (*Backup, error) { return client.Backup(ctx, address, false) })
+	}
+	checkpoint, log := oldest(), c.logBegins(0)
+	for range 3 {
+		back(client.ExtraBackup)
+	}
+	if oldest() != checkpoint || c.logBegins(0) != log {
+		t.Errorf("the oldest checkpoint has moved from %d to %d, and the log from %d to %d", checkpoint, oldest(), log,
+			c.logBegins(0))
+	}
+}
