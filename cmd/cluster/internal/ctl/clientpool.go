@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// ClientPool has one client for each replica, for a command that outlives the cluster's members. It is safe for
-// concurrent use.
+// ClientPool has one client for each replica, for a command that outlives the cluster's members and its own
+// credentials. It is safe for concurrent use.
 type ClientPool struct {
 	c       *cobra.Command
 	options *ClientOptions
@@ -18,6 +18,8 @@ type ClientPool struct {
 
 	mu      sync.Mutex
 	clients map[string]*node.Client
+	// reread is when the credentials were last read.
+	reread time.Time
 }
 
 // NewClientPool checks the addresses and reads the credentials. The caller must close the pool.
@@ -57,6 +59,7 @@ func (p *ClientPool) Timeout() time.Duration { return p.options.timeout }
 func (p *ClientPool) Client(address string) (*node.Client, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.refreshCredentials()
 	if client := p.clients[address]; client != nil {
 		return client, nil
 	}
@@ -68,6 +71,18 @@ func (p *ClientPool) Client(address string) (*node.Client, error) {
 		p.clients[address] = client
 	}
 	return client, err
+}
+
+// refreshCredentials replaces the clients if the token or the authority has changed. Their running requests go on.
+func (p *ClientPool) refreshCredentials() {
+	if time.Since(p.reread) < time.Second {
+		return
+	}
+	p.reread = time.Now()
+	if p.options.reread(&p.config) {
+		p.Close()
+		clear(p.clients)
+	}
 }
 
 // Close closes all clients.

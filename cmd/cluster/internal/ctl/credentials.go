@@ -76,6 +76,33 @@ func (o *Credentials) Secure(config *node.ClientConfig) (err error) {
 	return nil
 }
 
+// reread updates the result of Secure from the files of the token and the authority, and reports whether it has changed.
+// A file that cannot be read changes nothing, since it may be in the middle of its replacement.
+func (o *Credentials) reread(config *node.ClientConfig) (hasChanged bool) {
+	if config.TLS == nil {
+		return false
+	}
+	if path := cmp.Or(o.tokenFile, os.Getenv(tokenFileVariable)); isRegularFile(path) {
+		if token, err := access.ReadToken(path); err == nil && token != config.Token {
+			config.Token = token
+			hasChanged = true
+		}
+	}
+	if path := cmp.Or(o.ca, os.Getenv(caVariable)); isRegularFile(path) {
+		if roots, err := access.ReadAuthorities(path); err == nil && !roots.Equal(config.TLS.RootCAs) {
+			config.TLS = &tls.Config{RootCAs: roots}
+			hasChanged = true
+		}
+	}
+	return hasChanged
+}
+
+// isRegularFile reports false for a pipe, which can be read only once.
+func isRegularFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
+
 // denied reports whether a request for status or logs failed because of TLS or the token, which a retry cannot fix. A
 // TLS port answers a plain request with 400.
 func denied(err error) bool {
