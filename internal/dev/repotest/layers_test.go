@@ -28,7 +28,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/raft-boltdb/v2": {"internal/dev/raftfiles", "internal/replica/logstore"},
 	"github.com/ianlancetaylor/demangle":  {"internal/text/demangle"},
 	"github.com/klauspost/compress":       {"fsm/bench", "node/internal/statesync"},
-	"github.com/prometheus/client_golang": {"node"},
+	"github.com/prometheus/client_golang": {"internal/recovery/follow", "node"},
 	"github.com/spf13/cobra":              {"cmd/cluster"},
 	"github.com/spf13/pflag":              {"cmd/cluster"},
 	"go.etcd.io/bbolt": {"examples/counters", "internal/fsmjudge/raftfolder",

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -26,7 +27,7 @@ const minBaseDistance = 32 << 20
 func (w *Writer) HasBase() bool { return w.base != nil && layout.Has(w.folder, w.base.Name()) }
 
 // NeedsBase reports whether the history has no base, or has advanced since one that is older than maxAge or smaller
-// than the later rounds. That bounds the work of a restore, and bases then take about as much space as rounds.
+// than the later rounds. Bases then take about as much space as rounds.
 func (w *Writer) NeedsBase(maxAge time.Duration) bool {
 	if !w.HasBase() {
 		return true
@@ -35,12 +36,17 @@ func (w *Writer) NeedsBase(maxAge time.Duration) bool {
 	return w.last.Round > w.baseRound && (isOutgrown || time.Since(w.base.ModTime()) >= maxAge)
 }
 
-// resumeBase finds the newest base of h, and the size of the segments after it.
+// resumeBase finds the newest regular base of h, and the size of the segments after it.
 func (w *Writer) resumeBase(h history) (err error) {
-	if len(h.bases) == 0 {
+	regular := slices.DeleteFunc(slices.Clone(h.bases), entry.isExtra)
+	if len(regular) == 0 {
 		return nil
 	}
-	newest := h.bases[len(h.bases)-1]
+	latest := h.bases[len(h.bases)-1]
+	if info, err := os.Stat(latest.path); err == nil {
+		w.newestRound, w.newestTime = latest.number, info.ModTime()
+	}
+	newest := regular[len(regular)-1]
 	w.baseRound = newest.number
 
 	// Rounds after a hole can be restored only from a later base, so the history then counts as having none.
@@ -119,28 +125,10 @@ func (r *Received) Discard() { _ = os.RemoveAll(r.dir) }
 
 // AddBase moves a backup into the current history, whose last mark must have reached its round, and returns its path.
 func (w *Writer) AddBase(r *Received) (string, error) {
-	defer r.Discard()
-	if r.Round > w.last.Round {
-		panic(fmt.Sprintf("archive: a base of round %d follows round %d", r.Round, w.last.Round))
-	}
-
-	path := filepath.Join(w.folder, r.name)
-	if err := os.Rename(r.path(), path); err != nil {
+	path, info, err := w.place(r)
+	if err != nil {
 		return "", err
 	}
-	info, err := os.Stat(path)
-	if err := cmp.Or(err, fsutil.SyncDir(w.folder)); err != nil {
-		return "", err
-	}
-
-	// A round gets a second base only in place of a corrupt one. If that cannot be removed, readers report it.
-	bases, _ := list(w.folder, basePattern)
-	for _, other := range bases {
-		if other.number == r.Round && other.path != path {
-			_ = os.Remove(other.path)
-		}
-	}
-
 	w.base = info
 	w.baseRound = r.Round
 	w.sinceBase = 0
@@ -148,8 +136,39 @@ func (w *Writer) AddBase(r *Received) (string, error) {
 	return path, nil
 }
 
-// BaseCheck returns a function that reports whether the newest base is missing or corrupt. It reads the whole file, and
-// may run concurrently with w. The history must have a base.
+// place gives a backup its name in the current history, as a regular base.
+func (w *Writer) place(r *Received) (string, fs.FileInfo, error) {
+	defer r.Discard()
+	if r.Round > w.last.Round {
+		panic(fmt.Sprintf("archive: a base of round %d follows round %d", r.Round, w.last.Round))
+	}
+
+	// An idle cluster sends the bytes of its extra base again.
+	path := filepath.Join(w.folder, r.name)
+	if err := os.Remove(extraMarker(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", nil, err
+	}
+	if err := os.Rename(r.path(), path); err != nil {
+		return "", nil, err
+	}
+	info, err := os.Stat(path)
+	if err := cmp.Or(err, fsutil.SyncDir(w.folder)); err != nil {
+		return "", nil, err
+	}
+
+	// A round gets a second base only in place of a corrupt or an extra one. If that stays, readers report any fault.
+	bases, _ := list(w.folder, basePattern)
+	for _, other := range bases {
+		if other.number == r.Round && other.path != path {
+			_ = removeBase(other.path)
+		}
+	}
+	w.newestRound, w.newestTime = r.Round, info.ModTime()
+	return path, info, nil
+}
+
+// BaseCheck returns a function that reports whether the newest regular base is missing or corrupt. It reads the whole
+// file, and may run concurrently with w. The history must have a base.
 func (w *Writer) BaseCheck() func() error {
 	return Base{Path: filepath.Join(w.folder, w.base.Name()), Round: w.baseRound}.Check
 }

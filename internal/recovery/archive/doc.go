@@ -5,6 +5,7 @@
 //	.partial/                            files that are not complete yet
 //	0001-20270102T140000Z/               a history: one cluster's rounds, without a gap
 //	    000000010803-5f3a09c1.backup     a base: an ordinary backup, named by its round and its CRC-32C
+//	    000000010803-5f3a09c1.extra      empty; present if that base is an extra one (extra.go)
 //	    00000001.rounds                  a segment: rounds and marks (segment.go)
 //	    abandoned                        empty; present if the cluster later lost or changed some of these rounds
 //

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -17,6 +18,7 @@ const (
 	lockFile      = "archive.lock"
 	partialDir    = ".partial"
 	abandonedFile = "abandoned"
+	extraSuffix   = ".extra"
 )
 
 // The first group of each pattern is the number by which one writer orders such entries.
@@ -119,8 +121,8 @@ func strays(dir string) (paths []string) {
 
 	for _, e := range entries {
 		path, number := filepath.Join(dir, e.Name()), numberPattern.FindString(e.Name())
-		isPart := number != "" || e.IsDir() && isHistory(path)
-		if isPart && !hasOriginal[number] {
+		isPart := number != "" || (e.IsDir() && isHistory(path))
+		if isPart && !hasOriginal[number] && !strings.HasSuffix(path, extraSuffix) {
 			paths = append(paths, path)
 		}
 	}

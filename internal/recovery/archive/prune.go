@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// Prune deletes the files that precede the newest valid base which is older than keep. Every moment since then can
-// still be restored. An earlier history thus stays until a later one is that old.
+// Prune deletes the files that precede the newest valid regular base which is older than keep. Every moment since then
+// can still be restored. An earlier history thus stays until a later one is that old.
 //
 // Each cluster is pruned by itself. Otherwise a wiped or unrelated cluster would displace the last copy of the data.
 // Nothing is deleted of a cluster whose histories cannot be ordered.
@@ -84,10 +84,11 @@ func mayExpire(histories []history, now time.Time, keep time.Duration) bool {
 	return old > 1
 }
 
-// expiredBases returns the indexes of the bases that precede one of the expired marks, the newest first.
+// expiredBases returns the indexes of the regular bases before one of the expired marks, the newest first.
 func (h history) expiredBases(marks []segmentStart) (indexes []int) {
 	for i, base := range slices.Backward(h.bases) {
-		if slices.ContainsFunc(marks, func(m segmentStart) bool { return m.round >= base.number }) {
+		isExpired := slices.ContainsFunc(marks, func(m segmentStart) bool { return m.round >= base.number })
+		if isExpired && !base.isExtra() {
 			indexes = append(indexes, i)
 		}
 	}
@@ -136,7 +137,12 @@ func (h history) before(base int, expired []segmentStart) history {
 // remove deletes bases before segments, and old files first, so that an interruption leaves no hole.
 func remove(parts []history) error {
 	for _, h := range parts {
-		for _, file := range slices.Concat(h.bases, h.segments) {
+		for _, base := range h.bases {
+			if err := removeBase(base.path); err != nil {
+				return err
+			}
+		}
+		for _, file := range h.segments {
 			if err := os.Remove(file.path); err != nil {
 				return err
 			}

@@ -48,10 +48,13 @@ type current struct {
 	began   int64
 	isFull  bool
 
-	// base is the newest base, or nil. sinceBase counts the bytes of the segments after it.
+	// base is the newest regular base, or nil. sinceBase counts the bytes of the segments after it.
 	base      fs.FileInfo
 	baseRound uint64
 	sinceBase int64
+	// newestRound and newestTime are those of the newest base, which may be an extra one.
+	newestRound uint64
+	newestTime  time.Time
 }
 
 // OpenWriter locks the archive in dir, which it creates if dir is missing or empty.
@@ -113,6 +116,9 @@ func (w *Writer) Close() error {
 
 // History returns the folder of the current history and its last mark, or "" if there is none.
 func (w *Writer) History() (folder string, last Mark) { return w.folder, w.last }
+
+// Histories returns the number of the newest history. It counts those that have expired.
+func (w *Writer) Histories() uint64 { return w.histories }
 
 // Begin starts a new history at a mark. It can be restored once it has a base.
 func (w *Writer) Begin(at Mark) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 const (
@@ -27,6 +28,11 @@ type baseDownload struct {
 	done     chan struct{}
 	received *archive.Received
 	err      error
+	took     time.Duration
+
+	// isForReplay is set if only the time of a restore asks for the base. saves is that time at the download's start.
+	isForReplay bool
+	saves       time.Duration
 }
 
 // startBase begins to download a base if one is due, or if the newest one turns out to be corrupt.
@@ -36,21 +42,24 @@ func (f *follower) startBase(ctx context.Context) {
 	if f.base != nil || time.Now().Before(f.nextBase) {
 		return
 	}
+	d := &baseDownload{done: make(chan struct{}), saves: f.replay.estimate}
 	var check func() error
-	if !f.archive.NeedsBase(maxAge) {
-		if time.Since(f.baseChecked) < baseCheckInterval {
-			return
-		}
+	switch {
+	case f.archive.NeedsBase(maxAge):
+	case time.Since(f.baseChecked) >= baseCheckInterval:
 		check = f.archive.BaseCheck()
+	case f.isReplayTooLong():
+		d.isForReplay = true
+	default:
+		return
 	}
 
-	ctx, cancel := context.WithCancel(ctx)
-	d := &baseDownload{cancel: cancel, done: make(chan struct{})}
+	ctx, d.cancel = context.WithCancel(ctx)
 	f.base = d
 	leader := f.leader
 	go func() {
 		defer close(d.done)
-		defer cancel()
+		defer d.cancel()
 		if check != nil {
 			err := check()
 			if err == nil {
@@ -58,18 +67,26 @@ func (f *follower) startBase(ctx context.Context) {
 			}
 			f.Warn(fmt.Sprint("taking a new backup: ", err))
 		}
-		d.received, d.err = f.receiveBase(ctx, leader)
+
+		began := time.Now()
+		d.received, d.err = f.receiveBase(ctx, leader, d.isForReplay)
+		d.took = time.Since(began)
 	}()
 }
 
-func (f *follower) receiveBase(ctx context.Context, leader *replica) (*archive.Received, error) {
+func (f *follower) receiveBase(ctx context.Context, leader *replica, isExtra bool) (*archive.Received, error) {
 	client, err := f.Client(leader.address)
 	if err != nil {
 		return nil, err
 	}
 	ctx, progress, cancel := withStallTimeout(ctx, f.Timeout)
 	defer cancel()
-	backup, err := client.Backup(ctx, leader.address, false)
+	var backup *node.Backup
+	if isExtra {
+		backup, err = client.ExtraBackup(ctx, leader.address)
+	} else {
+		backup, err = client.Backup(ctx, leader.address, false)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +131,11 @@ func (f *follower) finishBase() {
 
 	f.base = nil
 	path, err := "", d.err
-	if d.received != nil {
+	switch {
+	case d.received == nil:
+	case d.isForReplay && f.MaxReplay == 0:
+		path, err = f.archive.AddExtraBase(d.received)
+	default:
 		path, err = f.archive.AddBase(d.received)
 	}
 	if err != nil {
@@ -125,8 +146,12 @@ func (f *follower) finishBase() {
 	}
 
 	f.baseBackoff = 0
-	f.baseChecked = time.Now()
+	if !d.isForReplay || f.MaxReplay > 0 {
+		f.baseChecked = time.Now()
+	}
 	if d.received != nil {
+		f.baseTook = d.took
+		f.replay.estimate -= d.saves
 		f.OnBase(path, d.received)
 	}
 }

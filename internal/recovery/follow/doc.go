@@ -11,6 +11,6 @@
 //
 // # Goroutines
 //
-// Replicas keep only seconds of log under load, so polling never waits for large files. One goroutine downloads a
-// base, and one deletes old files. Both end before Run returns.
+// Polling never waits for large files or for a follower. One goroutine downloads a base, one asks the replicas to keep
+// their logs, and one deletes old files. All end before Run returns.
 package follow

@@ -15,20 +15,26 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// Config configures Run. All fields but Keep are required.
+// Config configures Run. Keep, MaxReplay and Metrics are optional.
 type Config struct {
 	// Addresses returns client addresses of the cluster. It is called for each search of the leader.
 	Addresses func() []string
 	// Client returns a client that knows only the given address. It is called concurrently, and for every request.
 	Client func(address string) (*node.Client, error)
 
+	// ID tells this writer from the cluster's other writers. It should stay the same after a restart.
+	ID uint32
 	// Interval is the time between two polls.
 	Interval time.Duration
 	// Timeout bounds the wait for the first leader, and a stall of any download.
 	Timeout time.Duration
 	// Keep is how far back the archive must reach. 0 deletes nothing.
 	Keep time.Duration
+	// MaxReplay is the time of replaying after which a regular base is due. With 0, such bases are extra ones.
+	MaxReplay time.Duration
 
+	// Metrics is updated after each poll.
+	Metrics *Metrics
 	// OnBase reports a new base, and Inform other progress. Warn is called from several goroutines.
 	OnBase       func(path string, base *archive.Received)
 	Inform, Warn func(text string)
@@ -46,8 +52,12 @@ type follower struct {
 	base        *baseDownload
 	nextBase    time.Time
 	baseBackoff time.Duration
-	// baseChecked is when the newest base was last known to be valid.
+	// baseChecked is when the newest regular base was last known to be valid. baseTook is the length of the last download.
 	baseChecked time.Time
+	baseTook    time.Duration
+	replay      replayTime
+	// holds has the newest request for renewHolds.
+	holds chan holdRequest
 
 	// isCurrent reports whether the last poll has succeeded. warned is the time of the last warning since one did.
 	isCurrent bool
@@ -58,10 +68,17 @@ type follower struct {
 	agreedTime atomic.Pointer[time.Time]
 }
 
+func newFollower(w *archive.Writer, c *Config) *follower {
+	f := &follower{cluster: cluster{Config: c}, archive: w, holds: make(chan holdRequest, 1)}
+	f.replay.round, _ = w.NewestBase()
+	return f
+}
+
 // Run writes the cluster's rounds to w until ctx ends, and then once more. It fails if no leader answers at the start,
 // or if it ends before the history has a base.
 func Run(ctx context.Context, w *archive.Writer, c Config) error {
-	f := &follower{cluster: cluster{Config: &c}, archive: w}
+	f := newFollower(w, &c)
+	f.publish()
 	if w.Corruption != nil {
 		c.Warn(fmt.Sprint("continuing after the last valid round: ", w.Corruption))
 	}
@@ -69,10 +86,12 @@ func Run(ctx context.Context, w *archive.Writer, c Config) error {
 		return err
 	}
 
-	var pruning sync.WaitGroup
-	defer pruning.Wait()
+	var background sync.WaitGroup
+	defer background.Wait()
+	f.holdLog()
+	background.Go(func() { f.renewHolds(ctx) })
 	if c.Keep > 0 {
-		pruning.Go(func() { f.prune(ctx) })
+		background.Go(func() { f.prune(ctx) })
 	}
 
 	// The signal to stop does not cancel a download, which may yet finish during the last poll.
@@ -84,6 +103,8 @@ func Run(ctx context.Context, w *archive.Writer, c Config) error {
 		if ctx.Err() != nil {
 			break
 		}
+		f.holdLog()
+		f.publish()
 		f.report(err)
 		if err == nil {
 			f.startBase(lasting)
@@ -131,16 +152,26 @@ func (f *follower) poll(ctx context.Context) error {
 
 	folder, last := f.archive.History()
 	if folder == "" {
-		return f.archive.Begin(mark)
+		return f.begin(mark)
 	}
 	reason := f.extend(ctx, mark)
 	if reason == nil {
+		f.replay.add(f.leader)
 		f.checkClocks(last)
 	}
 	if !errors.As(reason, new(discontinuity)) && !errors.Is(reason, archive.ErrRemoved) {
 		return reason
 	}
 	return f.beginAfterBreak(ctx, mark, reason)
+}
+
+// begin starts a history at the leader's position.
+func (f *follower) begin(mark archive.Mark) error {
+	if err := f.archive.Begin(mark); err != nil {
+		return err
+	}
+	f.replay = replayTime{round: mark.Round, leader: f.leader}
+	return nil
 }
 
 // beginAfterBreak ends the current history for a reason, and begins another at mark or later.
@@ -163,7 +194,7 @@ func (f *follower) beginAfterBreak(ctx context.Context, mark archive.Mark, reaso
 	f.finishBase()
 	f.dropBase()
 	f.nextBase = time.Time{}
-	if err := f.archive.Begin(mark); err != nil {
+	if err := f.begin(mark); err != nil {
 		return err
 	}
 	f.Warn(fmt.Sprintf("%s ends with round %d at %s: %v. A new history begins after round %d", folder, last.Round,

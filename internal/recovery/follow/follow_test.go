@@ -32,6 +32,9 @@ type fakeReplica struct {
 	role    string
 	// timeAhead is how far the state's time is ahead of the replica's clock.
 	timeAhead time.Duration
+	// roundTime is how long each round has taken to apply. extras counts the extra backups.
+	roundTime time.Duration
+	extras    int
 	// compacted is the last log index that is gone.
 	compacted              uint64
 	isIsolated, lacksRoots bool
@@ -67,7 +70,8 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		}
 		_ = json.NewEncoder(w).Encode(node.StatusReport{Node: r.address, State: node.StateRunning, Role: r.role,
 			Identity: m.Identity.String(), Round: m.Round, Index: m.Index, Root: m.Root.String(), Time: m.Stamp,
-			TimeAhead: r.timeAhead.Seconds(), Started: time.Now()})
+			TimeAhead: r.timeAhead.Seconds(), Started: time.Now(),
+			RoundsApplied: m.Round, ApplySeconds: float64(m.Round) * r.roundTime.Seconds()})
 	case "/v1/members":
 		if r.isIsolated {
 			w.WriteHeader(http.StatusConflict) // unlike a timeout, it ends the client's retries at once
@@ -80,6 +84,9 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 			fmt.Fprintf(w, `{"roots": [{"round": %d, "root": %q}]}`, root.Round, root.Root.String())
 		}
 	case "/v1/backup":
+		if request.FormValue("checkpoint") == "optional" {
+			r.extras++
+		}
 		_, _ = w.Write(r.Backup())
 	case "/v1/backup/log":
 		r.serveLog(w, number("after"))
@@ -134,7 +141,7 @@ func newRig(t *testing.T) *rig {
 		OnBase:    func(string, *archive.Received) {},
 		Inform:    func(string) {},
 		Warn:      func(text string) { r.warnings += text }}
-	r.follower = &follower{cluster: cluster{Config: config}, archive: archivetest.OpenWriter(t, r.dir)}
+	r.follower = newFollower(archivetest.OpenWriter(t, r.dir), config)
 	r.step()
 	r.change(func(*rig) { state.RunTo(5) })
 	r.step()

@@ -70,6 +70,8 @@ func TestArchive_Refusals(t *testing.T) {
 		"replay a --calls --since 8 --to 5":    "is after",
 		"replay a --until-changed x":           "no program was built from a Go package",
 		"backup x --keep 7d":                   "goes with --follow",
+		"backup x --metrics :9190":             "goes with --follow",
+		"backup x --follow --max-replay 0":     "positive",
 		"backup x --follow --keep 0":           "positive",
 		"backup x --follow --stale":            "only committed",
 		"backup - --follow":                    "writes a folder",

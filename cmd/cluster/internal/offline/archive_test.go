@@ -110,11 +110,12 @@ func TestArchive_LongAbsenceIsAGap(t *testing.T) {
 		s.withSmallLogs()
 		dir := s.newPath("archive")
 		s.whileArchiving(dir, "n2", func() { s.writeSlowly(2) })
-		s.writeSlowly(5)
+		s.writeSlowly(80) // twice as much as the logs would keep by themselves
 		if warnings := s.whileArchiving(dir, "n2", func() {}); warnings != "" {
 			s.t.Errorf("after a short absence: %s", warnings)
 		}
 
+		time.Sleep(6 * time.Minute) // the replicas give up on the writer
 		s.writeSlowly(30)
 		inGap, _ := s.noteMoment("n2")
 		s.writeSlowly(30)

@@ -48,9 +48,10 @@ func (b backedUp) String() string {
 // backupOptions are the flags of `cluster backup`.
 type backupOptions struct {
 	ctl.ClientOptions
-	stale, withLog bool
-	follow         bool
-	keep           moment.Duration
+	stale, withLog  bool
+	follow          bool
+	keep, maxReplay moment.Duration
+	metrics         string
 }
 
 func NewBackupCommand() *cobra.Command {
@@ -68,7 +69,8 @@ may take longer.
 With --follow, FILE is the folder of an archive, and the command runs until it is interrupted. It
 adds the committed rounds every second, and a backup from time to time. "cluster restore --to" can
 then go back to any moment. After its start, it outlasts elections, outages and a full disk, with
-warnings. An archive holds the cluster's secret and every call's arguments, even of deleted data.
+warnings, and it reads the files of --token-file and --ca again when they change. An archive holds
+the cluster's secret and every call's arguments, even of deleted data.
 
 With --stale, the state comes from the first replica that responds. Use this when the cluster has
 lost its quorum. The replica's log may hold rounds that it has not applied yet, including
@@ -104,10 +106,21 @@ is left).`,
 	c.Flags().BoolVar(&o.follow, "follow", false, "keep an archive of all rounds in the folder FILE, until interrupted")
 	c.Flags().Var(&o.keep, "keep",
 		"with --follow: delete the files that no moment within this time needs, such as 7d (default: keep all)")
+	c.Flags().Var(&o.maxReplay, "max-replay",
+		"with --follow: add a backup whenever a restore would replay for this long, and keep all of them "+
+			"(default: about 1m, and only the newest two)")
+	c.Flags().StringVar(&o.metrics, "metrics", "",
+		"with --follow: serve Prometheus metrics at this `address`, such as 127.0.0.1:9190, without TLS or a token")
 	return c
 }
 
 func (o *backupOptions) check(c *cobra.Command, path string) error {
+	for _, flag := range []string{"keep", "max-replay", "metrics"} {
+		if c.Flags().Changed(flag) && !o.follow {
+			return fmt.Errorf("--%s goes with --follow", flag)
+		}
+	}
+
 	switch {
 	case o.withLog && !o.stale:
 		return errors.New("--with-log goes with --stale")
@@ -115,10 +128,10 @@ func (o *backupOptions) check(c *cobra.Command, path string) error {
 		return errors.New("--follow does not go with --stale: an archive holds only committed rounds")
 	case o.follow && path == standardStream:
 		return errors.New("--follow writes a folder, and not standard output")
-	case c.Flags().Changed("keep") && !o.follow:
-		return errors.New("--keep goes with --follow")
 	case c.Flags().Changed("keep") && o.keep <= 0:
 		return fmt.Errorf("--keep %v: use a positive duration, or leave it out to keep all", &o.keep)
+	case c.Flags().Changed("max-replay") && o.maxReplay <= 0:
+		return fmt.Errorf("--max-replay %v: use a positive duration", &o.maxReplay)
 	}
 	return nil
 }

@@ -3,7 +3,13 @@ package offline
 import (
 	"context"
 	"errors"
+	"fmt"
+	"hash/crc32"
+	"net"
+	"net/http"
+	"os"
 	"os/signal"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -26,6 +32,16 @@ func (o *backupOptions) runFollow(c *cobra.Command, dir string) (err error) {
 		return err
 	}
 	defer clients.Close()
+
+	metrics := new(follow.Metrics)
+	var listener net.Listener
+	if o.metrics != "" {
+		if listener, err = net.Listen("tcp", o.metrics); err != nil {
+			return fmt.Errorf("--metrics: %w", err)
+		}
+		defer listener.Close()
+	}
+
 	w, err := archive.OpenWriter(dir)
 	if err != nil {
 		return err
@@ -44,8 +60,13 @@ func (o *backupOptions) runFollow(c *cobra.Command, dir string) (err error) {
 		defer printing.Unlock()
 		cli.Println(c.ErrOrStderr(), text)
 	}
-	return follow.Run(ctx, w, follow.Config{Addresses: clients.Addresses, Client: clients.Client,
+	if listener != nil {
+		defer serveMetrics(listener, metrics)()
+		inform(fmt.Sprintf("metrics are at http://%s/metrics", listener.Addr()))
+	}
+	return follow.Run(ctx, w, follow.Config{Addresses: clients.Addresses, Client: clients.Client, ID: writerID(dir),
 		Interval: followInterval, Timeout: clients.Timeout(), Keep: time.Duration(o.keep),
+		MaxReplay: time.Duration(o.maxReplay), Metrics: metrics,
 		Inform: inform,
 		Warn:   func(text string) { inform("warning: " + text) },
 		OnBase: func(path string, base *archive.Received) {
@@ -56,4 +77,22 @@ func (o *backupOptions) runFollow(c *cobra.Command, dir string) (err error) {
 			}
 			cli.Println(c.OutOrStdout(), done)
 		}})
+}
+
+// serveMetrics serves /metrics until stop is called.
+func serveMetrics(listener net.Listener, metrics *follow.Metrics) (stop func()) {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", metrics.Handler())
+	server := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
+		IdleTimeout: 5 * time.Minute}
+	go func() { _ = server.Serve(listener) }() // it ends only when it is closed
+	return func() { _ = server.Close() }
+}
+
+// writerID identifies the writer of an archive by its host and folder. Errors are ignored: two writers with one ID may
+// at worst get a gap.
+func writerID(dir string) uint32 {
+	host, _ := os.Hostname()
+	path, _ := filepath.Abs(dir)
+	return crc32.ChecksumIEEE([]byte(host + path))
 }

@@ -1,0 +1,69 @@
+package archive
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+)
+
+// An extra base only shortens the restores of recent moments, and is deleted once there are newer ones. So nothing else
+// may depend on it: Prune and NeedsBase go by the regular bases. A base without its marker is a regular one, so the
+// marker is written after the base, and deleted before it.
+
+// extrasKept is the number of extra bases that a history keeps.
+const extrasKept = 2
+
+func extraMarker(base string) string {
+	return strings.TrimSuffix(base, filepath.Ext(base)) + extraSuffix
+}
+
+func (e entry) isExtra() bool {
+	_, err := os.Stat(extraMarker(e.path))
+	return err == nil
+}
+
+// AddExtraBase is like AddBase for an extra base, and deletes the older extra ones but one. If the history needs it as
+// a regular base, it becomes one.
+func (w *Writer) AddExtraBase(r *Received) (string, error) {
+	if !w.HasBase() || r.Round == w.baseRound {
+		return w.AddBase(r)
+	}
+	path, _, err := w.place(r)
+	if err != nil {
+		return "", err
+	}
+	if err := fsutil.WriteFile(extraMarker(path), nil, 0o600); err != nil {
+		return "", err
+	}
+
+	bases, err := list(w.folder, basePattern)
+	extras := slices.DeleteFunc(bases, func(base entry) bool { return !base.isExtra() })
+	for _, base := range extras[:max(len(extras)-extrasKept, 0)] {
+		err = errors.Join(err, removeBase(base.path))
+	}
+	return path, err
+}
+
+// removeBase deletes a base with any marker. The writer and Prune may both delete it.
+func removeBase(path string) error {
+	for _, file := range []string{extraMarker(path), path} {
+		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// NewestBase returns the round and the time of the current history's newest base of either kind, or zeros.
+func (w *Writer) NewestBase() (round uint64, written time.Time) {
+	if !w.HasBase() {
+		return 0, time.Time{}
+	}
+	return w.newestRound, w.newestTime
+}
