@@ -26,12 +26,12 @@ install -d "$root/usr/share/bash-completion/completions" "$root/usr/share/zsh/ve
 "$program" completion bash >"$root/usr/share/bash-completion/completions/cluster"
 "$program" completion zsh >"$root/usr/share/zsh/vendor-completions/_cluster"
 "$program" completion fish >"$root/usr/share/fish/vendor_completions.d/cluster.fish"
-install -Dm644 packaging/lockstep@.service "$root/usr/lib/systemd/system/lockstep@.service"
+install -Dm644 -t "$root/usr/lib/systemd/system" packaging/lockstep@.service packaging/lockstep-archive@.service
 install -d "$root/etc/lockstep" "$root/usr/lib/sysusers.d"
 echo 'g lockstep-keys -' >"$root/usr/lib/sysusers.d/lockstep.conf"
 install -Dm644 -t "$root/usr/share/lockstep" packaging/monitoring/grafana.json packaging/monitoring/alerts.yml packaging/monitoring/prometheus.yml
 packaging/manual.sh "$root/usr/share/doc/lockstep"
-install -m644 -t "$root/usr/share/doc/lockstep" packaging/n1.conf
+install -m644 -t "$root/usr/share/doc/lockstep" packaging/n1.conf packaging/archive-demo.conf
 install -Dm644 LICENSE "$root/usr/share/doc/lockstep/copyright"
 packaging/notices.sh "$program" >"$root/usr/share/doc/lockstep/THIRD-PARTY-NOTICES"
 

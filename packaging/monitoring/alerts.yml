@@ -64,3 +64,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.node }} ends within 14 days. Run cluster certs renew."
+      # The writer of an archive serves these metrics, with cluster backup --follow --metrics.
+      - alert: LockstepArchiveBehind
+        expr: lockstep_archive_lag_seconds > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive at {{ $labels.instance }} lacks over a minute of calls. The log of its writer says why."
+      - alert: LockstepArchiveGap
+        expr: increase(lockstep_archive_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive at {{ $labels.instance }} has begun a new history. cluster inspect shows what it covers."
+      - alert: LockstepArchiveHasNoBackup
+        expr: lockstep_archive_backup_timestamp_seconds == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The newest rounds of the archive at {{ $labels.instance }} cannot be restored: they have no backup."

@@ -36,6 +36,12 @@ tests:
       - {series: 'lockstep_round_time_ahead_seconds{job="lockstep", node="ill"}', values: 3600-60x20}
       - {series: 'lockstep_certificate_expiry_timestamp_seconds{job="lockstep", node="well"}', values: 1300000+0x20}
       - {series: 'lockstep_certificate_expiry_timestamp_seconds{job="lockstep", node="ill"}', values: 1200000+0x20}
+      - {series: 'lockstep_archive_lag_seconds{job="lockstep-archive", node="well"}', values: 1+0x8 70 1}
+      - {series: 'lockstep_archive_lag_seconds{job="lockstep-archive", node="ill"}', values: 0+60x20}
+      - {series: 'lockstep_archive_gaps_total{job="lockstep-archive", node="well"}', values: 3+0x20}
+      - {series: 'lockstep_archive_gaps_total{job="lockstep-archive", node="ill"}', values: 3+0x5 4+0x15}
+      - {series: 'lockstep_archive_backup_timestamp_seconds{job="lockstep-archive", node="well"}', values: 0+0x3 240+0x17}
+      - {series: 'lockstep_archive_backup_timestamp_seconds{job="lockstep-archive", node="ill"}', values: 0+0x20}
     promql_expr_test:
       - expr: count by (alertname, job, node) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -52,3 +58,6 @@ tests:
           - {labels: '{alertname="LockstepTimeStandsStill", job="lockstep", node="ill"}', value: 1}
           - {labels: '{alertname="LockstepCertificateExpires", job="lockstep", node="ill"}', value: 1}
           - {labels: '{alertname="LockstepDiskLow", job="lockstep", node="large"}', value: 1}
+          - {labels: '{alertname="LockstepArchiveBehind", job="lockstep-archive", node="ill"}', value: 1}
+          - {labels: '{alertname="LockstepArchiveGap", job="lockstep-archive", node="ill"}', value: 1}
+          - {labels: '{alertname="LockstepArchiveHasNoBackup", job="lockstep-archive", node="ill"}', value: 1}

@@ -13,3 +13,7 @@ scrape_configs:
       ca_file: ca.crt
     authorization:
       credentials_file: read.token
+  # The writer of an archive, with --metrics.
+  # - job_name: lockstep-archive
+  #   static_configs:
+  #     - targets: ["10.0.0.4:9190"]
