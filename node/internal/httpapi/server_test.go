@@ -65,7 +65,6 @@ func TestHandlers_LeaderRoutes(t *testing.T) {
 		{`POST /v1/members {"name":"n3"}`, 400, refused, ""},
 		{"GET /v1/backup", 200, "pages", "wait; checkpoint"},
 		{"GET /v1/backup?checkpoint=optional", 200, "pages", "wait; optional; checkpoint"},
-		{"POST /v1/backup/hold?writer=7&after=9", 200, "{}", "hold 7 9"},
 		{fmt.Sprintf("POST /v1/messages "+line+line, "oh", "hi"), 200, echoed, "enqueue oh; enqueue hi"},
 	} {
 		leader := &fakeNode{id: "n1", leader: "n1"}
@@ -86,6 +85,7 @@ func TestHandlers_NoLeader(t *testing.T) {
 		{query, 503, refused, ""},
 		{"GET /v1/canisters/kv/query/get?consistency=stale&arg=hi", 200, echoed, "query kv"},
 		{"GET /v1/backup?consistency=stale", 200, "pages", "checkpoint"},
+		{"POST /v1/backup/hold?writer=7&after=9", 200, "{}", "hold 7 9"},
 		{"GET /v1/status", 200, `"node":"n1"`, ""},
 		{"GET /v1/cluster", 200, `"node":"n1"`, ""},
 		{"GET /v1/logs", 200, `"next":1`, ""},

@@ -76,7 +76,7 @@ func (o *Credentials) Secure(config *node.ClientConfig) (err error) {
 	return nil
 }
 
-// reread updates the result of Secure from the files of the token and the authority, and reports whether it has changed.
+// reread updates the result of Secure from the files of the token and the authority, and reports any change.
 // A file that cannot be read changes nothing, since it may be in the middle of its replacement.
 func (o *Credentials) reread(config *node.ClientConfig) (hasChanged bool) {
 	if config.TLS == nil {

@@ -150,7 +150,8 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 
 	var done imported
 	err := withScratchAt(c, o.data, copies, func(scratch string) error {
-		source, err := findState(c, from, storedstate.Options{Scratch: scratch, To: o.to, Backup: o.backup, Skims: true})
+		options := storedstate.Options{Scratch: scratch, To: o.to, Backup: o.backup, Skims: true}
+		source, err := findState(c, from, options)
 		if err != nil {
 			return err
 		}
