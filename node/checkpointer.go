@@ -186,6 +186,9 @@ func (c *checkpointer) now(ctx context.Context, isOptional bool) error {
 // serve takes the requested checkpoint. saved is its round if it is a regular one, and otherwise 0.
 func (c *checkpointer) serve(request checkpointRequest) (saved uint64, _ error) {
 	if request.isOptional {
+		if c.isDiskTight() {
+			return 0, errors.New("the disk has too little room for an extra one")
+		}
 		if err := c.takeOptional(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			return 0, hostlimit.Explain(err)
 		}
@@ -266,7 +269,7 @@ func (u *untilQuit) Read(p []byte) (int, error) {
 func (c *checkpointer) snapshot() error {
 	now := logMark{index: c.machine.Status().Index, bytes: c.machine.appliedBytes.Load()}
 	trailing := c.budget.checkpoint(now)
-	upTo, isHeld := c.hold.checkpoint(now, c.isDiskTight())
+	upTo := c.heldAfter(now)
 	if err := c.setTrailingLogs(trailing); err != nil {
 		return err
 	}
@@ -275,7 +278,7 @@ func (c *checkpointer) snapshot() error {
 	if regular, newest := c.newestIndexes(); regular == 0 && newest > 0 {
 		return c.snapshotKeepingLog()
 	}
-	if isHeld {
+	if upTo < now.index {
 		return c.snapshotHoldingLog(trailing, upTo)
 	}
 	return c.raft.Snapshot().Error()

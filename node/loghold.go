@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 )
@@ -13,7 +16,7 @@ import (
 const (
 	// holdLease is how long a replica keeps its log for an archive's writer after that writer's last request.
 	holdLease = 5 * time.Minute
-	// maxHeldBytes and maxHeldEntries bound the log that is kept for writers, on top of the usual one.
+	// maxHeldBytes and maxHeldEntries bound the log that is kept for writers, up to the newest checkpoint.
 	maxHeldBytes   = 1 << 30
 	maxHeldEntries = 1 << 20
 	// maxHolders bounds the writers that a replica remembers.
@@ -22,6 +25,8 @@ const (
 	heldSpareBytes = 256 << 20
 	// releaseStep is the most intervals between checkpoints that one compaction releases. It holds up the log's writes.
 	releaseStep = 3
+	// seedEntries is the most entries between two marks of a log from before the start, unless checkpoints are rarer.
+	seedEntries = 1 << 14
 )
 
 // logHold keeps the log entries that the writers of archives have not fetched yet. It is in memory only: a writer
@@ -74,18 +79,45 @@ func (h *logHold) wanted() uint64 {
 	return lowest
 }
 
-// checkpoint records a checkpoint at the given position, and returns the highest index that its compaction may remove.
-// isHeld is false if the hold does not restrict that compaction.
-func (h *logHold) checkpoint(now logMark, isDiskTight bool) (upTo uint64, isHeld bool) {
-	h.marks = append(h.marks, now)
-	for len(h.marks) > 1 {
-		oldest := h.marks[0]
-		isOver := now.bytes-oldest.bytes > maxHeldBytes || now.index-oldest.index > maxHeldEntries
-		if !isOver && !isDiskTight {
+// seed sets the marks of the log from before the first checkpoint of this replica, which may have been held until a
+// restart. Otherwise the limits would not count it, and one compaction would remove all of it.
+func (h *logHold) seed(log raft.LogStore, now logMark, step uint64) {
+	first, err := log.FirstIndex()
+	isLong := first+releaseStep*step < now.index
+	if err != nil || first == 0 || (!isLong && h.wanted() >= now.index) {
+		return
+	}
+
+	// Only differences of bytes count, so they may wrap around.
+	at, marked := now, now
+	for at.index >= first && !at.isTooFarBefore(now) {
+		var entry raft.Log
+		if log.GetLog(at.index, &entry) != nil { // raft meets the same error
 			break
 		}
+		at = logMark{index: at.index - 1, bytes: at.bytes - uint64(len(entry.Data))}
+		if at.index < first || marked.index-at.index >= step || marked.bytes-at.bytes >= minLogSizeLimit {
+			h.marks = append(h.marks, at)
+			marked = at
+		}
+	}
+	slices.Reverse(h.marks)
+	h.givenUp = marked.index
+}
+
+func (m logMark) isTooFarBefore(now logMark) bool {
+	return now.bytes-m.bytes > maxHeldBytes || now.index-m.index > maxHeldEntries
+}
+
+// checkpoint records a checkpoint at the given position, and returns the highest index that its compaction may remove.
+func (h *logHold) checkpoint(now logMark, isDiskTight bool) (upTo uint64) {
+	h.marks = append(h.marks, now)
+	for len(h.marks) > 1 && h.marks[0].isTooFarBefore(now) {
 		h.marks = h.marks[1:]
-		h.givenUp = h.marks[0].index
+		h.givenUp = max(h.givenUp, h.marks[0].index)
+	}
+	if isDiskTight {
+		h.givenUp = now.index
 	}
 
 	wanted := h.wanted()
@@ -94,14 +126,21 @@ func (h *logHold) checkpoint(now logMark, isDiskTight bool) (upTo uint64, isHeld
 			h.marks = h.marks[1:]
 		}
 	}
-	upTo = min(wanted, h.marks[0].index)
-	return upTo, upTo < now.index
+	return min(wanted, h.marks[0].index)
 }
 
-// isDiskTight reports whether the disk has no room for a held log.
+// heldAfter passes a checkpoint to the logHold, and returns the index after which the log must stay.
+func (c *checkpointer) heldAfter(now logMark) uint64 {
+	if c.hold.marks == nil {
+		c.hold.seed(c.log, now, max(seedEntries, c.every))
+	}
+	return c.hold.checkpoint(now, c.isDiskTight())
+}
+
+// isDiskTight reports whether the disk has no room for a held log or an extra backup's checkpoint.
 func (c *checkpointer) isDiskTight() bool {
 	free, _, isKnown := datadir.DiskSpace(c.dataDir)
-	return isKnown && free < float64(heldSpareBytes+2*c.budget.limit())
+	return isKnown && free < float64(heldSpareBytes+2*c.status().Bytes)
 }
 
 // snapshotHoldingLog is like raft's own snapshot with the given TrailingLogs, but removes no entry after upTo. Raft

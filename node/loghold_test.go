@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 func TestLogHoldIsBounded(t *testing.T) {
@@ -15,11 +17,7 @@ func TestLogHoldIsBounded(t *testing.T) {
 		// next takes a checkpoint after 100 entries of 1 MiB, and returns the highest index that it may remove.
 		next := func(isDiskTight bool) uint64 {
 			now = logMark{index: now.index + 100, bytes: now.bytes + 100<<20}
-			upTo, isHeld := h.checkpoint(now, isDiskTight)
-			if isHeld != (upTo < now.index) {
-				t.Errorf("at %d: up to %d, and held is %t", now.index, upTo, isHeld)
-			}
-			return upTo
+			return h.checkpoint(now, isDiskTight)
 		}
 		expect := func(what string, want ...uint64) {
 			t.Helper()
@@ -58,6 +56,46 @@ func TestLogHoldIsBounded(t *testing.T) {
 			t.Error("the writers have no limit")
 		}
 	})
+}
+
+// sizedLog has the entries from first on, all of one size.
+type sizedLog struct {
+	raft.LogStore
+	first uint64
+	data  []byte
+}
+
+func (l sizedLog) FirstIndex() (uint64, error) { return l.first, nil }
+
+func (l sizedLog) GetLog(_ uint64, entry *raft.Log) error {
+	entry.Data = l.data
+	return nil
+}
+
+func TestLogHoldCountsTheLogFromBeforeARestart(t *testing.T) {
+	for name, tc := range map[string]struct {
+		entries, entryBytes uint64
+		hasWriter           bool
+		// want are the results of two checkpoints, with 100 entries between them.
+		want [2]uint64
+	}{
+		"a usual log":                 {entries: 12_000, want: [2]uint64{12_000, 12_100}},
+		"a long log shrinks in steps": {entries: 10 * seedEntries, want: [2]uint64{3 * seedEntries, 6 * seedEntries}},
+		"a writer reaches the limit":  {entries: 992, entryBytes: 1 << 20, hasWriter: true, want: [2]uint64{0, 192}},
+	} {
+		var h logHold
+		if tc.hasWriter {
+			_ = h.renew(1, 0) // the first writer is never refused
+		}
+		now := logMark{index: tc.entries}
+		h.seed(sizedLog{first: 1, data: make([]byte, tc.entryBytes)}, now, seedEntries)
+
+		got := [2]uint64{h.checkpoint(now, false),
+			h.checkpoint(logMark{index: now.index + 100, bytes: 100 * tc.entryBytes}, false)}
+		if got != tc.want {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
+		}
+	}
 }
 
 func TestEveryReplicaHoldsItsLog(t *testing.T) {
