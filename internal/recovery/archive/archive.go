@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
@@ -59,7 +58,7 @@ func read(ctx context.Context, dir string, skims bool, round uint64) (_ *Archive
 		}
 	}
 
-	doubts := sortHistories(histories)
+	doubts := sortHistories(histories, hasDistinctNumbers(histories))
 	a := &Archive{IsUnordered: len(doubts.unordered) > 0, Gaps: slices.Concat(doubts.unordered, doubts.clocks), held: held}
 	for i, h := range histories {
 		if err := a.addHistory(h); err != nil {
@@ -79,7 +78,7 @@ func (a *Archive) addOmissions(h history, isNewest bool) {
 	switch {
 	case h.unreadable != nil:
 		a.addCorruption(h.unreadable)
-	case layout.Has(h.path, abandonedFile):
+	case h.isAbandoned:
 		a.Gaps = append(a.Gaps, fmt.Sprintf("the cluster later lost or changed the last rounds of %s, "+
 			"so newer states may lack those acknowledged calls", h.path))
 	case isNewest && len(h.segments) == 0: // an earlier one may have expired
@@ -182,6 +181,7 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 		break
 	}
 	if n := len(a.Spans); n > 0 {
+		a.closeGaps(s)
 		a.addGap(a.Spans[n-1], s)
 	}
 	a.Spans = append(a.Spans, s)
@@ -211,4 +211,16 @@ func (a *Archive) addGap(before, after *Span) {
 			after.History)
 	}
 	a.Gaps = append(a.Gaps, text)
+	after.gap = text
+}
+
+// closeGaps withdraws the gaps between earlier spans that s covers, as the span of a second writer may.
+func (a *Archive) closeGaps(s *Span) {
+	for i, after := range a.Spans[1:] {
+		before := a.Spans[i]
+		covers := s.Bases[0].Round <= before.Last.Round && after.Bases[0].Round <= s.Last.Round
+		if covers && s.Repeats(before) && s.Repeats(after) {
+			a.Gaps = slices.DeleteFunc(a.Gaps, func(text string) bool { return text == after.gap })
+		}
+	}
 }

@@ -125,7 +125,7 @@ func (r *Received) Discard() { _ = os.RemoveAll(r.dir) }
 
 // AddBase moves a backup into the current history, whose last mark must have reached its round, and returns its path.
 func (w *Writer) AddBase(r *Received) (string, error) {
-	path, info, err := w.place(r)
+	path, info, err := w.place(r, false)
 	if err != nil {
 		return "", err
 	}
@@ -136,16 +136,16 @@ func (w *Writer) AddBase(r *Received) (string, error) {
 	return path, nil
 }
 
-// place gives a backup its name in the current history, as a regular base.
-func (w *Writer) place(r *Received) (string, fs.FileInfo, error) {
+// place gives a backup its name in the current history.
+func (w *Writer) place(r *Received, isExtra bool) (string, fs.FileInfo, error) {
 	defer r.Discard()
 	if r.Round > w.last.Round {
 		panic(fmt.Sprintf("archive: a base of round %d follows round %d", r.Round, w.last.Round))
 	}
 
-	// An idle cluster sends the bytes of its extra base again.
+	// A regular base may have a marker to delete: an idle cluster sends the bytes of its extra base again.
 	path := filepath.Join(w.folder, r.name)
-	if err := os.Remove(extraMarker(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := markExtra(path, isExtra); err != nil {
 		return "", nil, err
 	}
 	if err := os.Rename(r.path(), path); err != nil {

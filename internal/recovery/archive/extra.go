@@ -14,7 +14,7 @@ import (
 
 // An extra base only shortens the restores of recent moments, and is deleted once there are newer ones. So nothing else
 // may depend on it: Prune and NeedsBase go by the regular bases. A base without its marker is a regular one, so the
-// marker is written after the base, and deleted before it.
+// marker is written before the base, and deleted after it.
 
 // extrasKept is the number of extra bases that a history keeps.
 const extrasKept = 2
@@ -34,11 +34,8 @@ func (w *Writer) AddExtraBase(r *Received) (string, error) {
 	if !w.HasBase() || r.Round == w.baseRound {
 		return w.AddBase(r)
 	}
-	path, _, err := w.place(r)
+	path, _, err := w.place(r, true)
 	if err != nil {
-		return "", err
-	}
-	if err := fsutil.WriteFile(extraMarker(path), nil, 0o600); err != nil {
 		return "", err
 	}
 
@@ -52,10 +49,23 @@ func (w *Writer) AddExtraBase(r *Received) (string, error) {
 
 // removeBase deletes a base with any marker. The writer and Prune may both delete it.
 func removeBase(path string) error {
-	for _, file := range []string{extraMarker(path), path} {
-		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+	if err := removeIfPresent(path); err != nil {
+		return err
+	}
+	return markExtra(path, false)
+}
+
+// markExtra creates or deletes the marker of a base.
+func markExtra(base string, isExtra bool) error {
+	if isExtra {
+		return fsutil.WriteFile(extraMarker(base), nil, 0o600)
+	}
+	return removeIfPresent(extraMarker(base))
+}
+
+func removeIfPresent(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	return nil
 }

@@ -12,6 +12,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
 const (
@@ -29,7 +32,7 @@ var (
 )
 
 func historyName(number uint64, began time.Time) string {
-	return fmt.Sprintf("%04d-%s", number, began.UTC().Format("20060102T150405Z"))
+	return fmt.Sprintf("%04d-%s", number, began.UTC().Format(moment.Stamp))
 }
 
 func segmentName(number uint64) string { return fmt.Sprintf("%08d.rounds", number) }
@@ -63,6 +66,7 @@ func list(dir string, pattern *regexp.Regexp) (found []entry, err error) {
 type history struct {
 	entry
 	bases, segments []entry
+	isAbandoned     bool
 	// unreadable is set for a link that leads nowhere.
 	unreadable error
 
@@ -84,7 +88,8 @@ func listHistories(dir string) (histories []history, err error) {
 
 	for _, folder := range folders {
 		// The bases come first: a running writer adds a base only after the segment that reaches it.
-		h := history{entry: folder}
+		// The marker comes before both, since it expires last.
+		h := history{entry: folder, isAbandoned: layout.Has(folder.path, abandonedFile)}
 		if h.bases, err = list(h.path, basePattern); err == nil {
 			h.segments, err = list(h.path, segmentPattern)
 		}

@@ -3,12 +3,12 @@ package archive
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // Each writer numbers its histories from 1, and a folder may have copies from several writers. So only the contents say
@@ -18,7 +18,6 @@ import (
 type extent struct {
 	history
 	first, last Mark
-	isAbandoned bool
 }
 
 // ended returns the later of the two clocks at the last mark.
@@ -28,16 +27,22 @@ func (e *extent) ended() int64 { return max(e.last.Time, e.last.Stamp) }
 type doubts struct {
 	// unordered has a sentence for each cluster whose histories cannot be ordered.
 	unordered []string
-	// clocks has a sentence for each pair of histories that are in order except for their times.
-	clocks []string
+	// clocks has a sentence for each pair of histories that are in order except for their times. earliest is the
+	// least of the times that contradict that order.
+	clocks   []string
+	earliest int64
 }
 
-// sortHistories puts the scanned histories of each cluster into the order of its states. Other histories keep their
-// places: those of a cluster that cannot be ordered, and those without a valid mark.
-func sortHistories(histories []history) (d doubts) {
-	isOneWriter := len(slices.CompactFunc(slices.Clone(histories), func(a, b history) bool {
-		return a.number == b.number
-	})) == len(histories)
+// hasDistinctNumbers reports whether all histories of a listing could be of one writer.
+func hasDistinctNumbers(listed []history) bool {
+	isSame := func(a, b history) bool { return a.number == b.number }
+	return len(slices.CompactFunc(slices.Clone(listed), isSame)) == len(listed)
+}
+
+// sortHistories puts the scanned histories of each cluster into the order of its states. Those of a cluster that cannot
+// be ordered keep their places. isOneWriter is hasDistinctNumbers for the whole archive.
+func sortHistories(histories []history, isOneWriter bool) doubts {
+	d := doubts{earliest: math.MaxInt64}
 	if !isOneWriter {
 		slices.SortStableFunc(histories, func(a, b history) int { return strings.Compare(a.began(), b.began()) })
 	}
@@ -51,8 +56,7 @@ func sortHistories(histories []history) (d doubts) {
 			continue
 		}
 
-		e := extent{history: histories[i], first: blocks[0].first, last: blocks[len(blocks)-1].last,
-			isAbandoned: layout.Has(histories[i].path, abandonedFile)}
+		e := extent{history: histories[i], first: blocks[0].first, last: blocks[len(blocks)-1].last}
 		id := e.last.Identity
 		if extents[id] == nil {
 			identities = append(identities, id)
@@ -64,6 +68,16 @@ func sortHistories(histories []history) (d doubts) {
 	for _, id := range identities {
 		for i, e := range d.sortCluster(extents[id], isOneWriter) {
 			histories[places[id][i]] = e.history
+		}
+	}
+
+	// Only its name says when a history without a valid mark began. It must not be overlooked if that was last.
+	for i, h := range histories {
+		beganLater := func(other history) bool { return other.path != h.path && other.began() >= h.began() }
+		if len(blocksOf(h.scanned)) == 0 && !slices.ContainsFunc(histories, beganLater) {
+			copy(histories[i:], histories[i+1:])
+			histories[len(histories)-1] = h
+			break
 		}
 	}
 	return d
@@ -82,47 +96,60 @@ func (d *doubts) sortCluster(listed []extent, isOneWriter bool) []extent {
 		return cmp.Or(cmp.Compare(a.ended(), b.ended()), cmp.Compare(a.last.Round, b.last.Round))
 	})
 
-	var doubt string
-	for _, order := range [][]extent{slices.Clone(listed), byEnd} {
-		var clocks []string
-		if clocks, doubt = link(order, isOneWriter); doubt == "" {
-			d.clocks = append(d.clocks, clocks...)
+	var found doubts
+	for _, order := range [][]extent{listed, byEnd} {
+		if found = doubtsOf(order, isOneWriter); found.unordered == nil {
+			d.clocks = append(d.clocks, found.clocks...)
+			d.earliest = min(d.earliest, found.earliest)
+			setLines(order)
 			return order
 		}
 	}
-	d.unordered = append(d.unordered, doubt)
+	d.unordered = append(d.unordered, found.unordered...)
 	return listed
 }
 
-// link checks that each history leads to the next, and sets their lines. Otherwise doubt names the first two that fail.
-func link(order []extent, isOneWriter bool) (clocks []string, doubt string) {
+// doubtsOf checks that each history leads to the next. It stops at the first two that do not.
+func doubtsOf(order []extent, isOneWriter bool) doubts {
+	d := doubts{earliest: math.MaxInt64}
 	for i := 1; i < len(order); i++ {
 		a, b := &order[i-1], &order[i]
-		repeats := b.hasRoot(a.last)
-		if repeats {
-			b.line = a.line
-		}
 
 		// Rounds alone prove nothing: a cluster can lose rounds while no writer looks, and then counts them again.
 		// A writer's own numbers outweigh a clock that was set back.
-		advances := a.isAbandoned || repeats || a.last.Round < b.first.Round
+		advances := a.isAbandoned || a.last.Round < b.first.Round || b.hasRoot(a.last)
 		isLater := a.last.Time <= b.ended()
 		isNext := isOneWriter && a.number+1 == b.number
 		if !advances || (!isLater && !isNext) {
-			return nil, fmt.Sprintf("%s and %s cannot be ordered: they are of one cluster, and their rounds contradict "+
-				"each other. Move the outdated one out of the archive", a.path, b.path)
+			return doubts{unordered: []string{fmt.Sprintf("%s and %s cannot be ordered: they are of one cluster, and "+
+				"their rounds or times contradict each other. Move the outdated one out of the archive", a.path, b.path)}}
 		}
+
 		if !isLater {
-			clocks = append(clocks, fmt.Sprintf("%s counts as newer than %s, although it ends earlier: "+
+			d.clocks = append(d.clocks, fmt.Sprintf("%s counts as newer than %s, although it ends earlier: "+
 				"a clock was set back, or they are of two writers", b.path, a.path))
+			d.earliest = min(d.earliest, a.last.Time)
 		}
 	}
-	return clocks, ""
+	return d
+}
+
+// setLines gives each history the line of the last one that has its newest state. Two histories that only share a
+// beginning thus keep different lines.
+func setLines(order []extent) {
+	for i := range slices.Backward(order) {
+		for j := len(order) - 1; j > i; j-- {
+			if order[j].hasRoot(order[i].last) {
+				order[i].line = order[j].line
+				break
+			}
+		}
+	}
 }
 
 // hasRoot reports whether the history has a record of the state of a mark. Its earlier rounds are then the same too.
 func (e *extent) hasRoot(m Mark) bool {
-	if m.Round < e.first.Round {
+	if m.Round < e.first.Round || m.Round > e.last.Round {
 		return false
 	}
 	for r, err := range recordsOf(blocksOf(e.scanned), m.Round, nil) {

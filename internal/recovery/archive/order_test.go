@@ -66,7 +66,7 @@ func spansOf(t *testing.T, dir string) (spans, warnings string) {
 func TestOrderOfHistories(t *testing.T) {
 	for name, tc := range map[string]struct {
 		histories []copied
-		// pruned is what is left after everything has expired.
+		// pruned is what is left after everything has expired. If that is want, nothing may be deleted.
 		want, warning, pruned string
 	}{
 		"a replaced writer": {
@@ -85,10 +85,17 @@ func TestOrderOfHistories(t *testing.T) {
 			want: "12-14 5-7", warning: "went back", pruned: "5-7"},
 		"the same of one writer, whose clock went back too": {
 			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
-			want:      "12-14 5-7", warning: "a clock was set back", pruned: "5-7"},
+			want:      "12-14 5-7", warning: "a clock was set back", pruned: "12-14 5-7"},
 		"a clock that went back during a gap": {
 			histories: []copied{{number: 1, first: 3, last: 5, delay: 60}, {number: 2, first: 7, last: 9}},
+			want:      "3-5 7-9", warning: "a clock was set back", pruned: "3-5 7-9"},
+		"a clock that was far ahead": {
+			histories: []copied{{number: 1, first: 3, last: 5, delay: 1e5}, {number: 2, first: 7, last: 9}},
 			want:      "3-5 7-9", warning: "a clock was set back", pruned: "7-9"},
+		"a second writer without the first one's gap": {
+			histories: []copied{{number: 1, first: 4, last: 5}, {number: 2, first: 7, last: 9},
+				{number: 1, first: 3, last: 14}},
+			want: "4-5 7-9 3-14", pruned: "3-14"},
 		"a loss that no writer has seen": {
 			histories: []copied{{number: 1, first: 3, last: 9}, {number: 1, first: 7, last: 14, fork: 5, delay: 20}},
 			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
@@ -109,7 +116,7 @@ func TestOrderOfHistories(t *testing.T) {
 			files := fsutil.Glob(mirror, "*", "*")
 			err := archivetest.OpenWriter(t, mirror).Prune(archivetest.At(1000), time.Hour)
 			isKept := slices.Equal(files, fsutil.Glob(mirror, "*", "*"))
-			if got, _ := spansOf(t, mirror); got != tc.pruned || isKept != (got == "unordered") || isKept != (err != nil) {
+			if got, _ := spansOf(t, mirror); got != tc.pruned || isKept != (got == tc.want) || isKept != (err != nil) {
 				t.Errorf("after pruning: %q, %v", got, err)
 			}
 		})
@@ -118,12 +125,28 @@ func TestOrderOfHistories(t *testing.T) {
 
 func TestUnreadableHistoriesAreNamed(t *testing.T) {
 	f := newFixture(t)
-	newest := filepath.Join(f.dir, "0002-20260102T150000Z")
-	must(t, os.Symlink("unmounted", newest))
-	f.expect("2-12, end lost")
+	for _, name := range []string{"0002-20260102T150000Z", "0000-20260102T150000Z"} { // the second is of another writer
+		newest := filepath.Join(f.dir, name)
+		must(t, os.Symlink("unmounted", newest))
+		f.expect("2-12, end lost")
 
-	must(t, errors.Join(os.Remove(newest), os.Mkdir(newest, 0o700)))
-	if _, warnings := spansOf(t, f.dir); !strings.Contains(warnings, newest+" has no rounds") {
-		t.Errorf("the warnings are %q", warnings)
+		must(t, errors.Join(os.Remove(newest), os.Mkdir(newest, 0o700)))
+		if _, warnings := spansOf(t, f.dir); !strings.Contains(warnings, newest+" has no rounds") {
+			t.Errorf("the warnings are %q", warnings)
+		}
+		must(t, os.Remove(newest))
+	}
+}
+
+// The history of another cluster shows that the consecutive numbers are of two writers.
+func TestPruneSeesTheNumbersOfAllClusters(t *testing.T) {
+	mirror := t.TempDir()
+	w := archivetest.OpenWriter(t, mirror)
+	archivetest.New(t, 2).Begin(w)
+	copied{number: 2, first: 12, last: 14}.writeTo(t, mirror)
+	copied{number: 1, first: 5, last: 7, fork: 5, delay: 2000}.writeTo(t, mirror)
+
+	if err := w.Prune(archivetest.At(1000), time.Hour); err == nil || len(fsutil.Glob(mirror, "0*")) != 3 {
+		t.Errorf("got %v, and %v", err, fsutil.Glob(mirror, "0*"))
 	}
 }

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,7 +16,7 @@ import (
 // can still be restored. An earlier history thus stays until a later one is that old.
 //
 // Each cluster is pruned by itself. Otherwise a wiped or unrelated cluster would displace the last copy of the data.
-// Nothing is deleted of a cluster whose histories cannot be ordered.
+// Nothing is deleted of a cluster whose order of histories is in doubt.
 func (w *Writer) Prune(now time.Time, keep time.Duration) error {
 	histories, err := listHistories(w.dir)
 	if err != nil {
@@ -32,12 +33,12 @@ func (w *Writer) Prune(now time.Time, keep time.Duration) error {
 		}
 	}
 	for _, own := range clusters {
-		err = errors.Join(err, pruneCluster(own, now, keep))
+		err = errors.Join(err, pruneCluster(own, hasDistinctNumbers(histories), now, keep))
 	}
 	return err
 }
 
-func pruneCluster(histories []history, now time.Time, keep time.Duration) error {
+func pruneCluster(histories []history, isOneWriter bool, now time.Time, keep time.Duration) error {
 	if len(histories) > 1 {
 		if !mayExpire(histories, now, keep) { // ordering them reads the last segment of each
 			return nil
@@ -47,8 +48,13 @@ func pruneCluster(histories []history, now time.Time, keep time.Duration) error 
 				return err
 			}
 		}
-		if doubts := sortHistories(histories); len(doubts.unordered) > 0 {
+
+		// A time in the future is certainly wrong, and must not keep all files until then.
+		switch doubts := sortHistories(histories, isOneWriter); {
+		case doubts.unordered != nil:
 			return errors.New(doubts.unordered[0])
+		case doubts.earliest <= now.UnixNano():
+			return fmt.Errorf("%s. Move the outdated one out of the archive", doubts.clocks[0])
 		}
 	}
 

@@ -32,6 +32,8 @@ type Span struct {
 
 	blocks []block
 	line   int
+	// gap is the element of Archive.Gaps for the break before the span, or "".
+	gap string
 }
 
 // Repeats reports whether s is known to have the same rounds as another span wherever they overlap, as the archives

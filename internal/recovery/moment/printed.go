@@ -27,9 +27,11 @@ var printedPatterns = []*regexp.Regexp{
 	regexp.MustCompile(`^` + weekdayPart + dayPart + ` ` + monthPart + ` ` + yearPart + ` ` + clockPart + zonePart + `$`),
 }
 
-// parseStamp reads the time in the name of a history's folder.
+// Stamp is the layout of the time in the name of a history's folder, which is in UTC.
+const Stamp = "20060102T150405Z"
+
 func parseStamp(text string) (_ Moment, ok bool) {
-	t, err := time.Parse("20060102T150405Z", strings.ToUpper(text))
+	t, err := time.Parse(Stamp, strings.ToUpper(text))
 	return Moment{Time: t}, err == nil
 }
 

@@ -152,6 +152,11 @@ func TestBetween(t *testing.T) {
 		{all: gap, since: at(12), to: at(15)},
 		{all: twice, want: "3-10 11-14 "},
 		{all: twice, since: number(10), to: number(12), want: "10-12 "},
+		{all: record(t, func(c *archivetest.Cluster, w *archive.Writer) { // the second writer has no gap
+			c.RunTo(12)
+			c.Begin(w)
+			withSecondWriter(t)(c, w)
+		}), want: "3-10 11-14 "},
 		{all: jump, since: at(14.5), to: at(15.5), want: "11-15 ", notes: 1},
 	} {
 		ranges, notes, err := Between(c.all, c.since, c.to)

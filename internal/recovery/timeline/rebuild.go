@@ -10,7 +10,7 @@ import (
 
 // Rebuilt is the state after a round.
 type Rebuilt struct {
-	// State is From itself if no round was replayed.
+	// State is From itself if no round was replayed. Otherwise an unpacked From has been removed.
 	State, From *Start
 	Point
 	// IsVerified reports whether the cluster has recorded the root of State.
@@ -61,6 +61,9 @@ func (r *Runner) replay(ctx context.Context, t *Timeline, to uint64, b *Rebuilt)
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
 
+	if t.Span != nil {
+		p.unpacked = b.From.Checkpoint
+	}
 	if r.Rescues {
 		p.tolerate = func(m *MismatchError) {
 			if b.From.Round < m.Round && m.Round < to { // Rebuild compares the last root
