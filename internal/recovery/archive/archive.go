@@ -201,10 +201,12 @@ func (a *Archive) addGap(before, after *Span) {
 	switch {
 	case before.Last.Identity != after.Last.Identity:
 		text = fmt.Sprintf("%s is of another cluster than %s", after.History, before.History)
+	case a.IsUnordered && (next <= last || after.Began.Before(before.Ended())):
+		return
 	case next > last:
 		text = fmt.Sprintf("the archive has a gap between rounds %d and %d, from %s to %s", last, next,
 			moment.Format(before.Ended()), moment.Format(after.Began))
-	case a.IsUnordered || after.Repeats(before):
+	case after.Repeats(before):
 		return
 	default:
 		text = fmt.Sprintf("the cluster went back from round %d in %s to round %d in %s", last, before.History, next,

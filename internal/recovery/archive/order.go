@@ -116,9 +116,10 @@ func doubtsOf(order []extent, isOneWriter bool) doubts {
 		a, b := &order[i-1], &order[i]
 
 		// Rounds alone prove nothing: a cluster can lose rounds while no writer looks, and then counts them again.
-		// A writer's own numbers outweigh a clock that was set back.
-		advances := a.isAbandoned || a.last.Round < b.first.Round || b.hasRoot(a.last)
+		// A writer's own numbers outweigh a clock that was set back. A marker does not: a copy of the history may
+		// have gone on after it.
 		isLater := a.last.Time <= b.ended()
+		advances := (a.isAbandoned && isLater) || a.last.Round < b.first.Round || b.hasRoot(a.last)
 		isNext := isOneWriter && a.number+1 == b.number
 		if !advances || (!isLater && !isNext) {
 			return doubts{unordered: []string{fmt.Sprintf("%s and %s cannot be ordered: they are of one cluster, and "+

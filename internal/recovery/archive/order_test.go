@@ -83,9 +83,9 @@ func TestOrderOfHistories(t *testing.T) {
 			histories: []copied{{number: 3, first: 12, last: 14, isAbandoned: true},
 				{number: 1, first: 5, last: 7, fork: 5, delay: 20}},
 			want: "12-14 5-7", warning: "went back", pruned: "5-7"},
-		"the same of one writer, whose clock went back too": {
-			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
-			want:      "12-14 5-7", warning: "a clock was set back", pruned: "12-14 5-7"},
+		"an abandoned history that went on after its successor": {
+			histories: []copied{{number: 1, first: 3, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
+			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
 		"a clock that went back during a gap": {
 			histories: []copied{{number: 1, first: 3, last: 5, delay: 60}, {number: 2, first: 7, last: 9}},
 			want:      "3-5 7-9", warning: "a clock was set back", pruned: "3-5 7-9"},

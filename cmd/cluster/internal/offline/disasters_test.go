@@ -158,4 +158,9 @@ func TestAllCommandsListTheSameReplicas(t *testing.T) {
 	s.expect(s.intoNew("import copies"), cli.ExitOK, "round 12", "n2 has lost its raft.db")
 	s.expect(s.run("replay copies"), cli.ExitOK, "12 rounds", "n2 is not replayed: it has lost its raft.db")
 	s.expect(s.run("verify copies"), cli.ExitBad, "n1/raft.db", "DAMAGED +copies/n2/raft.db")
+
+	s.must(errors.Join(os.RemoveAll("copies/n2"), os.WriteFile("copies/cluster.json", []byte(threeMembers), 0o600)))
+	for _, command := range []string{"replay", "verify"} {
+		s.expect(s.run(command+" copies"), cli.ExitOK, "n2 is left out", "n3 is left out")
+	}
 }

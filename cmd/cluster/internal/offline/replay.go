@@ -151,6 +151,7 @@ func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 	if err != nil {
 		return err
 	}
+	warnOfMissingMembers(c, dir)
 	warnOfMissingLogs(c, dir)
 
 	var worst *cli.ExitError
@@ -175,20 +176,6 @@ func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 		return worst
 	}
 	return nil
-}
-
-// warnOfMissingLogs names the replicas below dir that have no log to replay.
-func warnOfMissingLogs(c *cobra.Command, dir string) {
-	entries, _ := replicadir.List(dir) // the replay reports the error
-	for _, e := range entries {
-		if e.IsReplica && !e.HasLog && e.Path != dir {
-			reason := "it has no log that can be read"
-			if e.HasLostLog {
-				reason = "it has lost its " + layout.LogFile
-			}
-			printWarnings(c, []string{fmt.Sprintf("%s is not replayed: %s", e.Path, reason)})
-		}
-	}
 }
 
 // replicaFolders returns the folders at or in dir that have a log.

@@ -115,6 +115,8 @@ func verifyFolder(c *cobra.Command, dir string, report func(*checked)) (int, err
 	if findErr != nil && !errors.Is(findErr, storedstate.ErrNoCheckpoint) {
 		return 0, findErr
 	}
+	warnOfMissingMembers(c, dir)
+
 	for _, path := range quarantined {
 		report(&checked{Path: path, Note: "quarantined by its replica as corrupt; see its file REASON"})
 	}
