@@ -80,29 +80,37 @@ func (h *logHold) wanted() uint64 {
 }
 
 // seed sets the marks of the log from before the first checkpoint of this replica, which may have been held until a
-// restart. Otherwise the limits would not count it, and one compaction would remove all of it.
-func (h *logHold) seed(log raft.LogStore, now logMark, step uint64) {
+// restart. Otherwise the limits would not count it, and one compaction would remove all of it. step is the most
+// entries between two marks, and trailing is Config.TrailingLogs.
+func (h *logHold) seed(log raft.LogStore, now logMark, step, trailing uint64) {
 	first, err := log.FirstIndex()
-	isLong := first+releaseStep*step < now.index
+	isLong := first+trailing+releaseStep*step < now.index
 	if err != nil || first == 0 || (!isLong && h.wanted() >= now.index) {
 		return
 	}
 
 	// Only differences of bytes count, so they may wrap around.
 	at, marked := now, now
+	mark := func() {
+		h.marks = append(h.marks, at)
+		marked = at
+	}
 	for at.index >= first && !at.isTooFarBefore(now) {
 		var entry raft.Log
-		if log.GetLog(at.index, &entry) != nil { // raft meets the same error
+		if log.GetLog(at.index, &entry) != nil { // an installed checkpoint leaves a hole, which no writer can cross
 			break
 		}
 		at = logMark{index: at.index - 1, bytes: at.bytes - uint64(len(entry.Data))}
-		if at.index < first || marked.index-at.index >= step || marked.bytes-at.bytes >= minLogSizeLimit {
-			h.marks = append(h.marks, at)
-			marked = at
+		if marked.index-at.index >= step || marked.bytes-at.bytes >= minLogSizeLimit {
+			mark()
 		}
 	}
+	if at != marked {
+		mark()
+	}
+
 	slices.Reverse(h.marks)
-	h.givenUp = marked.index
+	h.givenUp = at.index
 }
 
 func (m logMark) isTooFarBefore(now logMark) bool {
@@ -132,7 +140,7 @@ func (h *logHold) checkpoint(now logMark, isDiskTight bool) (upTo uint64) {
 // heldAfter passes a checkpoint to the logHold, and returns the index after which the log must stay.
 func (c *checkpointer) heldAfter(now logMark) uint64 {
 	if c.hold.marks == nil {
-		c.hold.seed(c.log, now, max(seedEntries, c.every))
+		c.hold.seed(c.log, now, max(seedEntries, c.every), c.budget.trailing)
 	}
 	return c.hold.checkpoint(now, c.isDiskTight())
 }

@@ -79,7 +79,7 @@ func TestLogHoldCountsTheLogFromBeforeARestart(t *testing.T) {
 		// want are the results of two checkpoints, with 100 entries between them.
 		want [2]uint64
 	}{
-		"a usual log":                 {entries: 12_000, want: [2]uint64{12_000, 12_100}},
+		"a usual log":                 {entries: 50_000, want: [2]uint64{50_000, 50_100}},
 		"a long log shrinks in steps": {entries: 10 * seedEntries, want: [2]uint64{3 * seedEntries, 6 * seedEntries}},
 		"a writer reaches the limit":  {entries: 992, entryBytes: 1 << 20, hasWriter: true, want: [2]uint64{0, 192}},
 	} {
@@ -88,7 +88,7 @@ func TestLogHoldCountsTheLogFromBeforeARestart(t *testing.T) {
 			_ = h.renew(1, 0) // the first writer is never refused
 		}
 		now := logMark{index: tc.entries}
-		h.seed(sizedLog{first: 1, data: make([]byte, tc.entryBytes)}, now, seedEntries)
+		h.seed(sizedLog{first: 1, data: make([]byte, tc.entryBytes)}, now, seedEntries, defaultTrailing)
 
 		got := [2]uint64{h.checkpoint(now, false),
 			h.checkpoint(logMark{index: now.index + 100, bytes: 100 * tc.entryBytes}, false)}
@@ -98,11 +98,18 @@ func TestLogHoldCountsTheLogFromBeforeARestart(t *testing.T) {
 	}
 }
 
+func (c *cluster) skipIfDiskIsTight() {
+	if c.nodes[0].current().checkpointer.isDiskTight() {
+		c.t.Skip("the disk has no room for a held log or an extra backup")
+	}
+}
+
 func TestEveryReplicaHoldsItsLog(t *testing.T) {
 	c, client := startCounting(t, 2, 3, func(cfg *Config) {
 		cfg.CheckpointEvery = 4
 		cfg.TrailingLogs = 2
 	})
+	c.skipIfDiskIsTight()
 	hold := func(after uint64) {
 		for _, address := range c.addresses() {
 			if err := client.HoldLog(c.ctx, address, 7, after); err != nil {
@@ -132,6 +139,7 @@ func TestEveryReplicaHoldsItsLog(t *testing.T) {
 
 func TestExtraBackupsKeepTheWayBack(t *testing.T) {
 	c, client := startCounting(t, 1, 3, func(cfg *Config) { cfg.TrailingLogs = 1 })
+	c.skipIfDiskIsTight()
 	back := func(take func(context.Context, string) (*Backup, error)) {
 		c.add(client, "counter", 3)
 		b, err := take(c.ctx, c.addresses()[0])

@@ -112,6 +112,7 @@ func (d *doubts) sortCluster(listed []extent, isOneWriter bool) []extent {
 // doubtsOf checks that each history leads to the next. It stops at the first two that do not.
 func doubtsOf(order []extent, isOneWriter bool) doubts {
 	d := doubts{earliest: math.MaxInt64}
+	isNext := func(a, b *extent) bool { return isOneWriter && a.number+1 == b.number }
 	for i := 1; i < len(order); i++ {
 		a, b := &order[i-1], &order[i]
 
@@ -120,8 +121,8 @@ func doubtsOf(order []extent, isOneWriter bool) doubts {
 		// have gone on after it.
 		isLater := a.last.Time <= b.ended()
 		advances := (a.isAbandoned && isLater) || a.last.Round < b.first.Round || b.hasRoot(a.last)
-		isNext := isOneWriter && a.number+1 == b.number
-		if !advances || (!isLater && !isNext) {
+		followsSuccessor := b.isAbandoned && slices.ContainsFunc(order[:i], func(e extent) bool { return isNext(b, &e) })
+		if !advances || followsSuccessor || (!isLater && !isNext(a, b)) {
 			return doubts{unordered: []string{fmt.Sprintf("%s and %s cannot be ordered: they are of one cluster, and "+
 				"their rounds or times contradict each other. Move the outdated one out of the archive", a.path, b.path)}}
 		}

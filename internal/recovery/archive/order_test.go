@@ -83,6 +83,9 @@ func TestOrderOfHistories(t *testing.T) {
 			histories: []copied{{number: 3, first: 12, last: 14, isAbandoned: true},
 				{number: 1, first: 5, last: 7, fork: 5, delay: 20}},
 			want: "12-14 5-7", warning: "went back", pruned: "5-7"},
+		"an abandoned history whose successor ends earlier": {
+			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
+			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
 		"an abandoned history that went on after its successor": {
 			histories: []copied{{number: 1, first: 3, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
 			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},

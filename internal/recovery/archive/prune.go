@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -16,7 +17,8 @@ import (
 // can still be restored. An earlier history thus stays until a later one is that old.
 //
 // Each cluster is pruned by itself. Otherwise a wiped or unrelated cluster would displace the last copy of the data.
-// Nothing is deleted of a cluster whose order of histories is in doubt.
+// Nothing is deleted of a cluster whose order of histories is in doubt, unless only a time in the future casts that
+// doubt.
 func (w *Writer) Prune(now time.Time, keep time.Duration) error {
 	histories, err := listHistories(w.dir)
 	if err != nil {
@@ -54,7 +56,7 @@ func pruneCluster(histories []history, isOneWriter bool, now time.Time, keep tim
 		case doubts.unordered != nil:
 			return errors.New(doubts.unordered[0])
 		case doubts.earliest <= now.UnixNano():
-			return fmt.Errorf("%s. Move the outdated one out of the archive", doubts.clocks[0])
+			return fmt.Errorf("%s. Move the outdated one out of the archive", strings.Join(doubts.clocks, "; "))
 		}
 	}
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
@@ -134,5 +135,17 @@ func TestFolderWithAnotherRoot(t *testing.T) {
 		if _, err := Find(t.Context(), dir, Options{Scratch: t.TempDir(), To: to, Backup: backup}); !IsCorrupt(err) {
 			t.Errorf("%v with a backup: %v", to, err)
 		}
+	}
+}
+
+func TestARestoreKeepsOneCopyOfTheState(t *testing.T) {
+	dir, scratch, c := t.TempDir(), t.TempDir(), archivetest.New(t, 1)
+	w := archivetest.OpenWriter(t, dir)
+	c.Begin(w)
+	c.Archive(w, 4)
+
+	_, err := Find(t.Context(), dir, Options{Scratch: scratch})
+	if copies := fsutil.Glob(scratch, "*", "checkpoint-*"); err != nil || len(copies) != 1 {
+		t.Errorf("got %v, %v", copies, err)
 	}
 }

@@ -55,15 +55,12 @@ func (r *Runner) Rebuild(ctx context.Context, t *Timeline, round uint64) (b Rebu
 
 // replay applies the rounds after b.From, and saves the result as b.State.
 func (r *Runner) replay(ctx context.Context, t *Timeline, to uint64, b *Rebuilt) (err error) {
-	p, err := r.Open(t, b.From)
+	p, err := r.openNearest(t, b.From)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
 
-	if t.Span != nil {
-		p.unpacked = b.From.Checkpoint
-	}
 	if r.Rescues {
 		p.tolerate = func(m *MismatchError) {
 			if b.From.Round < m.Round && m.Round < to { // Rebuild compares the last root

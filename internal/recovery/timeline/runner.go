@@ -153,6 +153,15 @@ func (r *Runner) Open(t *Timeline, s *Start) (_ *Player, err error) {
 	return &Player{Machine: m, timeline: t, progress: r.Progress}, nil
 }
 
+// openNearest is like Open for a result of nearest. If that is an unpacked base, the Player removes it.
+func (r *Runner) openNearest(t *Timeline, s *Start) (*Player, error) {
+	p, err := r.Open(t, s)
+	if err == nil && t.Span != nil {
+		p.unpacked = s.Checkpoint
+	}
+	return p, err
+}
+
 // NewEngine returns the engine for a replay.
 func NewEngine(o Options) (*canister.Engine, error) {
 	return canister.NewEngine(canister.EngineConfig{OptLevel: cmp.Or(o.OptLevel, canister.OptTiered),
@@ -180,12 +189,9 @@ func (r *Runner) OpenAt(ctx context.Context, t *Timeline, round uint64) (*Player
 	if err != nil {
 		return nil, err
 	}
-	p, err := r.Open(t, s)
+	p, err := r.openNearest(t, s)
 	if err != nil {
 		return nil, err
-	}
-	if t.Span != nil {
-		p.unpacked = s.Checkpoint
 	}
 	if err := p.Advance(ctx, round, nil); err != nil {
 		return nil, errors.Join(err, p.Close())

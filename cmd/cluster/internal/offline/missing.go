@@ -12,7 +12,10 @@ import (
 
 // warnOfMissingMembers names the members of a local cluster that have no folder in dir.
 func warnOfMissingMembers(c *cobra.Command, dir string) {
-	cluster, _ := replicadir.ReadCluster(dir) // another version has no members here
+	cluster, err := replicadir.ReadCluster(dir)
+	if err != nil { // another version may lay out its members differently
+		return
+	}
 	for _, member := range cluster.Nodes {
 		if path := filepath.Join(dir, member.ID); !isDir(path) {
 			printWarnings(c, []string{path + " is left out: the folder of that member is missing"})
