@@ -58,37 +58,43 @@ func TestLogHoldIsBounded(t *testing.T) {
 	})
 }
 
-// sizedLog has the entries from first on, all of one size.
+// sizedLog has the entries from first on except hole, all of one size.
 type sizedLog struct {
 	raft.LogStore
-	first uint64
-	data  []byte
+	first, hole uint64
+	data        []byte
 }
 
 func (l sizedLog) FirstIndex() (uint64, error) { return l.first, nil }
 
-func (l sizedLog) GetLog(_ uint64, entry *raft.Log) error {
+func (l sizedLog) GetLog(index uint64, entry *raft.Log) error {
+	if index == l.hole {
+		return raft.ErrLogNotFound
+	}
 	entry.Data = l.data
 	return nil
 }
 
 func TestLogHoldCountsTheLogFromBeforeARestart(t *testing.T) {
 	for name, tc := range map[string]struct {
-		entries, entryBytes uint64
-		hasWriter           bool
+		entries, entryBytes, hole uint64
+		hasWriter                 bool
+		after                     uint64
 		// want are the results of two checkpoints, with 100 entries between them.
 		want [2]uint64
 	}{
-		"a usual log":                 {entries: 50_000, want: [2]uint64{50_000, 50_100}},
-		"a long log shrinks in steps": {entries: 10 * seedEntries, want: [2]uint64{3 * seedEntries, 6 * seedEntries}},
-		"a writer reaches the limit":  {entries: 992, entryBytes: 1 << 20, hasWriter: true, want: [2]uint64{0, 192}},
+		"a usual log": {entries: 50_000, want: [2]uint64{50_000, 50_100}},
+		"a long log shrinks in steps": {entries: 10*seedEntries + 5,
+			want: [2]uint64{2*seedEntries + 5, 5*seedEntries + 5}},
+		"a writer after a hole":      {entries: 500, hole: 400, hasWriter: true, after: 450, want: [2]uint64{400, 400}},
+		"a writer reaches the limit": {entries: 992, entryBytes: 1 << 20, hasWriter: true, want: [2]uint64{0, 192}},
 	} {
 		var h logHold
 		if tc.hasWriter {
-			_ = h.renew(1, 0) // the first writer is never refused
+			_ = h.renew(1, tc.after) // the first writer is never refused
 		}
 		now := logMark{index: tc.entries}
-		h.seed(sizedLog{first: 1, data: make([]byte, tc.entryBytes)}, now, seedEntries, defaultTrailing)
+		h.seed(sizedLog{first: 1, hole: tc.hole, data: make([]byte, tc.entryBytes)}, now, seedEntries, defaultTrailing)
 
 		got := [2]uint64{h.checkpoint(now, false),
 			h.checkpoint(logMark{index: now.index + 100, bytes: 100 * tc.entryBytes}, false)}

@@ -121,7 +121,11 @@ func doubtsOf(order []extent, isOneWriter bool) doubts {
 		// have gone on after it.
 		isLater := a.last.Time <= b.ended()
 		advances := (a.isAbandoned && isLater) || a.last.Round < b.first.Round || b.hasRoot(a.last)
-		followsSuccessor := b.isAbandoned && slices.ContainsFunc(order[:i], func(e extent) bool { return isNext(b, &e) })
+
+		// The successor of an abandoned history may be missing, or its number may occur twice.
+		isLast := i == len(order)-1
+		maySucceed := func(e extent) bool { return isNext(b, &e) || (isLast && e.number > b.number) }
+		followsSuccessor := b.isAbandoned && slices.ContainsFunc(order[:i], maySucceed)
 		if !advances || followsSuccessor || (!isLater && !isNext(a, b)) {
 			return doubts{unordered: []string{fmt.Sprintf("%s and %s cannot be ordered: they are of one cluster, and "+
 				"their rounds or times contradict each other. Move the outdated one out of the archive", a.path, b.path)}}

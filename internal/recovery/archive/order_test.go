@@ -86,6 +86,13 @@ func TestOrderOfHistories(t *testing.T) {
 		"an abandoned history whose successor ends earlier": {
 			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
 			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
+		"the same in a mirror": {
+			histories: []copied{{number: 1, first: 3, last: 4}, {number: 1, first: 12, last: 14, isAbandoned: true},
+				{number: 2, first: 5, last: 7, fork: 5}},
+			want: "unordered", warning: "cannot be ordered", pruned: "unordered"},
+		"the same without the direct successor": {
+			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 3, first: 8, last: 9, fork: 5}},
+			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
 		"an abandoned history that went on after its successor": {
 			histories: []copied{{number: 1, first: 3, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
 			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
