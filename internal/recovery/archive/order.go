@@ -123,8 +123,8 @@ func doubtsOf(order []extent, isOneWriter bool) doubts {
 		advances := (a.isAbandoned && isLater) || a.last.Round < b.first.Round || b.hasRoot(a.last)
 
 		// The successor of an abandoned history may be missing, or its number may occur twice.
-		isLast := i == len(order)-1
-		maySucceed := func(e extent) bool { return isNext(b, &e) || (isLast && e.number > b.number) }
+		wouldBeRestored := !slices.ContainsFunc(order[i+1:], func(e extent) bool { return len(e.bases) > 0 })
+		maySucceed := func(e extent) bool { return isNext(b, &e) || (wouldBeRestored && e.number > b.number) }
 		followsSuccessor := b.isAbandoned && slices.ContainsFunc(order[:i], maySucceed)
 		if !advances || followsSuccessor || (!isLater && !isNext(a, b)) {
 			return doubts{unordered: []string{fmt.Sprintf("%s and %s cannot be ordered: they are of one cluster, and "+

@@ -22,8 +22,8 @@ type copied struct {
 	// fork is the first round that differs from the other histories', or 0.
 	fork int
 	// delay is added to the writer's clock and the leader's, in rounds, from the first round or the fork on.
-	delay       int
-	isAbandoned bool
+	delay                  int
+	isAbandoned, lacksBase bool
 }
 
 func (h copied) writeTo(t *testing.T, mirror string) {
@@ -36,7 +36,10 @@ func (h copied) writeTo(t *testing.T, mirror string) {
 
 	w := archivetest.OpenWriter(t, t.TempDir())
 	c.RunTo(h.first)
-	c.Begin(w)
+	must(t, w.Begin(c.Mark()))
+	if !h.lacksBase {
+		c.AddBase(w)
+	}
 	c.Archive(w, h.last)
 	if h.fork == 0 {
 		c.Now = c.Now.Add(time.Duration(h.delay) * time.Minute)
@@ -93,6 +96,18 @@ func TestOrderOfHistories(t *testing.T) {
 		"the same without the direct successor": {
 			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 3, first: 8, last: 9, fork: 5}},
 			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
+		"the same before a history without a base": {
+			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 3, first: 8, last: 9, fork: 5},
+				{number: 4, first: 20, last: 21, fork: 5, lacksBase: true}},
+			want: "unordered", warning: "cannot be ordered", pruned: "unordered"},
+		"an abandoned history between two of its successors": {
+			histories: []copied{{number: 1, first: 12, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5},
+				{number: 3, first: 20, last: 21, fork: 5}},
+			want: "unordered", warning: "cannot be ordered", pruned: "unordered"},
+		"an abandoned history of a later writer": {
+			histories: []copied{{number: 2, first: 3, last: 4}, {number: 1, first: 12, last: 14, isAbandoned: true},
+				{number: 2, first: 5, last: 7, fork: 5, delay: 20}},
+			want: "3-4 12-14 5-7", warning: "went back", pruned: "5-7"},
 		"an abandoned history that went on after its successor": {
 			histories: []copied{{number: 1, first: 3, last: 14, isAbandoned: true}, {number: 2, first: 5, last: 7, fork: 5}},
 			want:      "unordered", warning: "cannot be ordered", pruned: "unordered"},
