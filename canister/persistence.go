@@ -11,7 +11,20 @@ type UpgradeOptions struct {
 	SkipPreUpgrade bool
 	// Memory selects whether the new module keeps the old linear memory.
 	Memory MemoryPersistence
+	// Guard, unless it is nil, may undo an upgrade whose hooks have succeeded.
+	Guard UpgradeGuard
 }
+
+// UpgradeGuard decides whether an upgrade stays.
+type UpgradeGuard interface {
+	// Accepts is called at most once, on the goroutine of Upgrade. before queries the old module on its last state, and
+	// after the new module on the upgraded state. An error of either is a host failure, which Accepts must return.
+	Accepts(before, after QueryFunc) (bool, error)
+}
+
+// QueryFunc runs a query method as if it had been called as an update, and discards its effects. The outcome for any
+// other method, including a composite query, is MethodNotFound.
+type QueryFunc func(Message) (Outcome, error)
 
 // MemoryPersistence selects whether an upgrade keeps linear memory. Its numbers are part of the log format.
 type MemoryPersistence uint8

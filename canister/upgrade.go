@@ -22,7 +22,7 @@ import (
 // On success the outcome is Replied with an empty reply. The pages that only the old canister used are released. The
 // old canister then supports only Close, and queries on states that a memstore.Pin protects. With any other outcome,
 // the new canister is nil and the old one is unchanged. After a host error during the upgrade, the old canister is
-// unusable.
+// unusable. If o.Guard undoes the upgrade, the outcome is Rejected.
 //
 // An upgrade that keeps the linear memory reads all of it once, to find what canister_pre_upgrade has changed.
 func Upgrade(c Config, old *Canister, m *Module, env Env, arg []byte, o UpgradeOptions) (*Canister, Outcome, error) {
@@ -40,17 +40,19 @@ func Upgrade(c Config, old *Canister, m *Module, env Env, arg []byte, o UpgradeO
 	out, err := u.run(env, arg, o)
 	switch {
 	case err != nil:
-	case out.Status == Replied:
-		if err = u.finish(); err == nil {
-			return newCanister(c, u.live, u.after), out, nil
-		}
+	case out.Status != Replied:
+		err = u.abandon()
+	case o.Guard != nil:
+		out, err = u.finishIfAccepted(o.Guard, env, out)
 	default:
-		if u.live != nil {
-			err = u.live.close()
-		}
-		if err = errors.Join(err, old.rollback()); err == nil {
-			return nil, out, nil
-		}
+		err = u.finish()
+	}
+
+	switch {
+	case err == nil && out.Status == Replied:
+		return newCanister(c, u.live, u.after), out, nil
+	case err == nil:
+		return nil, out, nil
 	}
 	old.broken = fmt.Errorf("upgrade of canister %d in round %d: %w", env.Canister, env.Round, err)
 	return nil, Outcome{}, old.broken
@@ -157,11 +159,17 @@ func (in *instance) copyMemory(from *instance, v memstore.Version) (err error) {
 	return nil
 }
 
+// abandon undoes an upgrade whose hooks have failed.
+func (u *upgrade) abandon() (err error) {
+	if u.live != nil {
+		err = u.live.close()
+	}
+	return errors.Join(err, u.old.rollback())
+}
+
 // finish releases the old instance and commits the new one's changes.
 func (u *upgrade) finish() error {
-	old := u.old
-	from := old.live
-	old.live, old.broken = nil, errors.New("the canister was upgraded")
+	from := u.takeOld()
 	if from.tracked != nil {
 		if err := from.tracked.Rollback(from.size()); err != nil && !errors.Is(err, memstore.ErrGrown) {
 			return errors.Join(err, from.close())
@@ -178,4 +186,12 @@ func (u *upgrade) finish() error {
 		u.Store.Drop(u.live.kept.Memory.Without(u.before.Memory))
 	}
 	return nil
+}
+
+// takeOld makes the old canister unusable, and returns its instance for the caller to close.
+func (u *upgrade) takeOld() *instance {
+	from := u.old.live
+	u.old.live = nil
+	u.old.broken = errors.New("the canister was upgraded")
+	return from
 }

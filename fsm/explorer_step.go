@@ -97,7 +97,7 @@ func (e *Explorer) Send(msg Message, s Steering) (StepResult, error) {
 			return err
 		}
 		c := &command{kind: msg.Kind, from: w.client(0), module: msg.Module, arg: msg.Arg,
-			options: canister.UpgradeOptions{SkipPreUpgrade: msg.SkipPreUpgrade, Memory: msg.Memory}}
+			options: msg.upgradeOptions()}
 		r, err := w.command(t, c)
 		if err != nil || r.Status == 0 {
 			return err

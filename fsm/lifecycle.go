@@ -39,7 +39,7 @@ func (w *roundWork) change(i int) error {
 	}
 	msg := &w.round.Messages[i]
 	c := &command{kind: msg.Kind, from: w.client(i), number: uint64(i), module: msg.Module, arg: msg.Arg,
-		options: canister.UpgradeOptions{SkipPreUpgrade: msg.SkipPreUpgrade, Memory: msg.Memory}}
+		options: msg.upgradeOptions()}
 	id, found := w.machine.names[msg.Canister]
 	var r Result
 	var err error
@@ -278,7 +278,7 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 		return Result{}, fmt.Errorf("round %d: upgrade canister %s: %w", w.next.Round, record.Name, err)
 	}
 	w.logHookTrap(record.ID, &outcome)
-	r := resultOf(outcome, w.next.Round)
+	r := w.upgradeResult(c, outcome)
 	if live == nil {
 		return r, nil
 	}

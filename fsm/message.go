@@ -125,6 +125,9 @@ func (m *Message) Validate() error {
 	if err := m.validateRequest(); err != nil {
 		errs = append(errs, err)
 	}
+	if err := m.validateGuard(); err != nil {
+		errs = append(errs, err)
+	}
 	if m.Extra != nil && len(m.Extra.Variables) > 0 {
 		if m.Kind != KindInstall {
 			fail("only an installation can set environment variables: call update_settings")

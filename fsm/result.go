@@ -70,7 +70,7 @@ type Result struct {
 	Reply []byte
 	// RejectCode is the code of a reject; 0 otherwise.
 	RejectCode uint32
-	// Text is the reject's or the trap's message, or the reason of a refusal.
+	// Text is the reject's or the trap's message, the reason of a refusal, or the findings of a Guard.
 	Text string
 	// Fuel is the fuel that the message used in all its executions.
 	Fuel uint64

@@ -15,6 +15,8 @@ type MessageExtra struct {
 	Secret []byte `cbor:"5,keyasint,omitempty" json:"-"`
 	// Variables are the environment variables of the canister that a KindInstall creates.
 	Variables []Variable `cbor:"9,keyasint,omitempty"`
+	// Guard makes a KindUpgrade depend on the new version's invariants. It needs Rules9.
+	Guard *Guard `cbor:"10,keyasint,omitempty" json:",omitempty"`
 }
 
 // size returns an upper bound on the length of x's encoding, in bytes. x may be nil.
@@ -27,7 +29,7 @@ func (x *MessageExtra) size() int {
 	for _, v := range x.Variables {
 		size += 8 + len(v.Name) + len(v.Value)
 	}
-	return size
+	return size + x.Guard.size()
 }
 
 // Rules returns the oldest rule set under which the message may be proposed. Programs that do not know that rule set
@@ -36,6 +38,9 @@ func (m *Message) Rules() Rules {
 	// A charter names its own rule set, and may be proposed under any.
 	if m.Kind == KindCharter || m.Kind == KindRestore {
 		return Rules1
+	}
+	if m.guard() != nil {
+		return guardRules
 	}
 	if m.Extra != nil || m.Kind > KindRestore && int(m.Kind) < len(kindNames) {
 		return Rules4

@@ -87,9 +87,11 @@ const (
 	Rules7 Rules = 7
 	// Rules8 lets the hooks of an upgrade write 2 GiB of stable memory: canister/stable.go.
 	Rules8 Rules = 8
+	// Rules9 adds guarded upgrades, which the new version's invariants can undo: MessageExtra.Guard, package invariant.
+	Rules9 Rules = 9
 
 	// NewestRules is the newest rule set that this program implements.
-	NewestRules = Rules8
+	NewestRules = Rules9
 )
 
 // The first rule set with each change. Code compares with these names, so that a condition says which change it is
@@ -130,6 +132,8 @@ const (
 	largerModulesRules = Rules6 // a new cluster allows modules of MaxModuleBytes
 
 	sessionTextRules = Rules7 // SessionReplyBytes also bounds the text that a session keeps
+
+	guardRules = Rules9 // an upgrade may have a Guard
 )
 
 // boundedLimitsRules is the only rule set under which boundLimits lowers the limits of a new cluster.

@@ -47,6 +47,13 @@
   (func (export "canister_update ignore") (call $add))
   (func (export "canister_update trap") (call $add) unreachable)
 
+  ;; Guards upgrades. It is false once an upgrade has replaced the memory. Its write must be discarded.
+  (func (export "canister_query counts_agree")
+    (call $add)
+    (i32.store (i32.const 32) (i64.eq (i64.load (i32.const 0)) (i64.load (i32.const 8))))
+    (call $append (i32.const 32) (i32.const 1))
+    (call $reply))
+
   ;; Sets the timer to the time plus the argument.
   (func (export "canister_update arm")
     (call $add)

@@ -62,6 +62,9 @@ func (m *operatorModel) generate(random *rand.Rand, module []byte) fsm.Message {
 	case msg.Kind == fsm.KindUpgrade:
 		msg.Module = module
 		msg.Memory = []canister.MemoryPersistence{canister.MemoryKeep, canister.MemoryReplace}[random.IntN(2)]
+		if random.IntN(2) == 0 {
+			msg.Extra = &fsm.MessageExtra{Guard: &fsm.Guard{Invariants: []string{"counts_agree"}}}
+		}
 	case msg.Kind == fsm.KindInstall || msg.Kind == fsm.KindReinstall:
 		msg.Module = module
 	case msg.Kind == fsm.KindLimits && msg.Arg == nil:
@@ -148,6 +151,10 @@ func (m *operatorModel) change(msg *fsm.Message) fsm.Status {
 	case fsm.KindReinstall:
 		m.heap, m.stable, m.fired, m.timer = 0, 0, 0, 0
 	case fsm.KindUpgrade:
+		breaksCounts := msg.Memory == canister.MemoryReplace && m.heap == m.stable && m.heap > 0
+		if isGuarded := msg.Extra != nil; isGuarded && breaksCounts {
+			return fsm.StatusRefused
+		}
 		if m.timer = 0; msg.Memory == canister.MemoryReplace {
 			m.heap, m.fired = 0, 0
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/argcheck"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -90,15 +91,15 @@ func ParseModule(name string, file []byte) (Module, error) {
 	if err != nil {
 		return Module{}, err
 	}
-	return prepareModule(name, wasm, canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules})
+	return prepareModule(name, wasm, canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}.Prepare)
 }
 
 // InstalledModule returns the Module of a canister in a stored state. It validates wasm under the rule set that the
 // canister was installed with.
 func InstalledModule(c fsm.CanisterContents, wasm []byte) (Module, error) {
-	limits := canister.DefaultLimits()
-	limits.MemoryBytes, limits.StackUnits = 4<<30, program.MaxStackUnits // the canister's own may have been raised
-	m, err := prepareModule(c.Name, wasm, canister.Config{Limits: limits, Rules: c.Rules})
+	m, err := prepareModule(c.Name, wasm, func(wasm []byte) (*program.Program, error) {
+		return prepared.Module(wasm, c.Rules)
+	})
 	m.Installed = true
 	return m, err
 }
@@ -109,8 +110,8 @@ func InstalledGoPackage(name string, d *candid.Description) Module {
 	return Module{Name: name, Interface: d, Installed: true, goPackage: true}
 }
 
-func prepareModule(name string, wasm []byte, config canister.Config) (Module, error) {
-	p, err := config.Prepare(wasm)
+func prepareModule(name string, wasm []byte, prepare func([]byte) (*program.Program, error)) (Module, error) {
+	p, err := prepare(wasm)
 	if err != nil {
 		return Module{}, err
 	}

@@ -10,7 +10,7 @@
 //
 // # Invariants
 //
-//   - Only an explicit true holds. An unreadable reply fails, and a query that could not finish is unknown.
+//   - An answer means the same as in a guarded upgrade: package invariant judges both.
 //   - Every method with a property's name is in the Set: as a property, or as ignored with the reason.
 //
 // The package starts no goroutines and runs no canister.

@@ -1,78 +1,32 @@
 package appproperty
 
 import (
-	"fmt"
-
-	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/invariant"
 )
 
 // Verdict is the meaning of one answer to a property query.
-type Verdict uint8
+type Verdict = invariant.Verdict
 
+// The verdicts, and the reason for a plain false.
 const (
-	// Unknown means that the query produced no answer: the canister is stopped or empty, or the fuel ran out.
-	Unknown Verdict = iota
-	// Holds means that the query replied true.
-	Holds
-	// Fails means that the query replied anything else, trapped, rejected or returned without a reply.
-	Fails
+	Unknown = invariant.Unknown
+	Holds   = invariant.Holds
+	Fails   = invariant.Fails
+	False   = invariant.False
 )
 
-func (v Verdict) String() string { return [...]string{"unknown", "holds", "fails"}[v] }
+// outcomeStatus has the status of the execution behind each result. It is 0 if nothing has run.
+var outcomeStatus = [256]canister.Status{
+	fsm.StatusReplied:   canister.Replied,
+	fsm.StatusRejected:  canister.Rejected,
+	fsm.StatusNoReply:   canister.NoReply,
+	fsm.StatusTrapped:   canister.Trapped,
+	fsm.StatusOutOfFuel: canister.OutOfFuel,
+}
 
-// False is the reason that Judge returns for a plain false.
-const False = "is false"
-
-// Judge returns the verdict on the result of a property query. Unless the property holds, reason continues a sentence
-// that begins with the property's name: "is false", "trapped: …". It may contain the canister's text, unescaped.
-//
-// True is Candid's (true) or the single byte 1; false is (false) or the single byte 0.
+// Judge is [invariant.Judge] for the result of a query. That of a stopped or empty canister is Unknown.
 func Judge(r fsm.Result) (v Verdict, reason string) {
-	switch r.Status {
-	case fsm.StatusReplied:
-		return judgeReply(r.Reply)
-	case fsm.StatusTrapped:
-		return Fails, "trapped: " + r.Text
-	case fsm.StatusRejected:
-		return Fails, "failed: " + r.Text
-	case fsm.StatusNoReply:
-		return Fails, "returned without a reply"
-	case fsm.StatusOutOfFuel:
-		return Unknown, "ran out of fuel"
-	}
-	return Unknown, "was not run: " + r.Text
-}
-
-// shownBytes is how many bytes of a reply that is neither true nor false Judge quotes in its reason.
-const shownBytes = 32
-
-func judgeReply(reply []byte) (Verdict, string) {
-	value, ok := decodeBool(reply)
-	switch {
-	case !ok && len(reply) > shownBytes:
-		return Fails, fmt.Sprintf("replied %q… (%d bytes), %s", reply[:shownBytes], len(reply), wantBool)
-	case !ok:
-		return Fails, fmt.Sprintf("replied %q, %s", reply, wantBool)
-	case !value:
-		return Fails, False
-	}
-	return Holds, ""
-}
-
-const wantBool = "which is neither a Candid bool nor the byte 1 or 0"
-
-func decodeBool(reply []byte) (value, ok bool) {
-	switch string(reply) { // the usual encodings, without allocating
-	case "DIDL\x00\x01\x7e\x01", "\x01":
-		return true, true
-	case "DIDL\x00\x01\x7e\x00", "\x00":
-		return false, true
-	}
-	args, err := candid.Args(reply)
-	if err != nil || len(args) != 1 {
-		return false, false
-	}
-	value, err = args[0].Bool()
-	return value, err == nil
+	return invariant.Judge(&canister.Outcome{Status: outcomeStatus[r.Status], Reply: r.Reply, Text: r.Text})
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
 // The prefixes of property names.
@@ -69,6 +71,11 @@ func Find(exports Exports, service *candid.Description) Set {
 		}
 	}
 	return s
+}
+
+// OfProgram returns the properties of a module, by its exports and the interface that it carries.
+func OfProgram(p *program.Program) Set {
+	return Find(Exports{Updates: p.Updates, Queries: slices.Concat(p.Queries, p.CompositeQueries)}, canister.Interface(p))
 }
 
 // camelCase matches names that were probably meant as properties.

@@ -179,7 +179,8 @@ func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (
 
 // Change installs, upgrades, reinstalls, stops, starts or deletes the named canister, or sets its limits, as m.Kind
 // selects. With fsm.KindLimits, an empty name means the cluster. The only other fields of m that it uses are Module,
-// Arg, SkipPreUpgrade, Memory and Extra.Variables. It does not retry after an unknown outcome.
+// Arg, SkipPreUpgrade, Memory, Extra.Variables and Extra.Guard, whose invariants the leader finds itself. It does not
+// retry after an unknown outcome.
 func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
 	change, err := changeOf(name, m)
 	if err != nil {
@@ -194,6 +195,12 @@ func changeOf(name string, m fsm.Message) (call, error) {
 	switch m.Kind {
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
 		values := url.Values{"mode": {m.Kind.String()}, "env": m.VariableTexts()}
+		if m.Extra != nil && m.Extra.Guard != nil {
+			if m.Kind != fsm.KindUpgrade {
+				return out, errors.New("only an upgrade can have a guard")
+			}
+			values.Set("mode", wire.ModeGuardedUpgrade)
+		}
 		if len(m.Arg) > 0 {
 			values.Set("arg", string(m.Arg))
 		}

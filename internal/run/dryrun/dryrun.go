@@ -26,7 +26,7 @@ type Config struct {
 	Checkpoint *snapshot.Checkpoint
 	// Module is the new version. Its name is that of the canister, or the canister's principal.
 	Module *workload.Module
-	// Upgrade has the argument, the caller and the options.
+	// Upgrade has the argument, the caller and the options. The invariants of a guard are those of Module.
 	Upgrade fsm.Message
 	// Now is the time of the upgrade. The state's own time counts if it is later.
 	Now time.Time
@@ -41,6 +41,7 @@ type rehearsal struct {
 	Config
 	explorer *fsm.Explorer
 	limits   fsm.Limits
+	rules    fsm.Rules
 	report   *Report
 
 	// old is the program before the upgrade, and next the program after it.
@@ -90,7 +91,7 @@ func withMachine(cache string, log func(fsm.CanisterID, string), use func(*fsm.M
 }
 
 func newRehearsal(c Config, machine *fsm.Machine) *rehearsal {
-	r := &rehearsal{Config: c, limits: machine.Limits(), explorer: fsm.NewExplorer(machine)}
+	r := &rehearsal{Config: c, limits: machine.Limits(), rules: machine.Rules(), explorer: fsm.NewExplorer(machine)}
 	r.report = &Report{Name: c.Module.Name, Changes: []gostate.Change{}, Fields: []gostate.Group{},
 		Properties: []Property{}, Queries: []Method{}}
 	r.explorer.Wait(max(c.Now.UnixNano()-r.explorer.Time(), 0))
@@ -101,7 +102,11 @@ func newRehearsal(c Config, machine *fsm.Machine) *rehearsal {
 func (r *rehearsal) run() error {
 	defer func() { r.report.Verdict = r.report.decide() }()
 
-	// A round checks this before it plans a message, and an Explorer has no rounds.
+	// A round checks these before it plans a message, and an Explorer has no rounds.
+	if r.Upgrade.Rules() > r.rules {
+		r.report.Refusal = fmt.Sprintf("%s: %v", fsm.StatusRefused, GuardRulesError(r.rules))
+		return nil
+	}
 	if size := uint64(len(r.Upgrade.Arg)); size > r.limits.ArgBytes {
 		r.report.Refusal = fmt.Sprintf("%s: the argument has %d bytes, and the limit ArgBytes is %d", fsm.StatusRefused,
 			size, r.limits.ArgBytes)
@@ -110,7 +115,7 @@ func (r *rehearsal) run() error {
 
 	r.old = r.currentVersion()
 	oldModule := r.canister().Module
-	result, err := r.upgrade(0)
+	result, err := r.firstUpgrade()
 	if err != nil {
 		return err
 	}
@@ -139,8 +144,9 @@ func (r *rehearsal) run() error {
 }
 
 // upgrade upgrades the current state. The seed determines the new version's random numbers and the order of its maps.
-func (r *rehearsal) upgrade(seed uint64) (fsm.Result, error) {
+func (r *rehearsal) upgrade(seed uint64, extra *fsm.MessageExtra) (fsm.Result, error) {
 	upgrade := r.Upgrade
+	upgrade.Extra = extra
 	upgrade.Kind, upgrade.Canister, upgrade.Module = fsm.KindUpgrade, r.report.Name, r.Module.Wasm
 	step, err := r.explorer.Send(upgrade, fsm.Steering{Seed: seed})
 	return step.Result, err

@@ -210,7 +210,7 @@ func TestArgumentEffect(t *testing.T) {
 			check(t, err)
 			expect(t, "old argument", oldArgument, wantOld.Upgrade.Arg)
 
-			_, err = r.upgrade(0)
+			_, err = r.upgrade(0, nil)
 			check(t, err)
 			upgraded, err := r.memory().Open()
 			check(t, err)

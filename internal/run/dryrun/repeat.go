@@ -62,7 +62,7 @@ func (r *repetition) repeat(probes []*probe) error {
 	r.collectIfDue()
 
 	r.report.Repeats++
-	result, err := r.upgrade(uint64(r.report.Repeats))
+	result, err := r.upgrade(uint64(r.report.Repeats), nil)
 	if err != nil {
 		return err
 	}

@@ -29,8 +29,11 @@ type Report struct {
 	Verdict Verdict `json:"verdict"`
 	// Refusal says why the upgrade has failed.
 	Refusal string `json:"refusal,omitempty"`
-	// Warnings has the edits that the new version could not judge, the methods that it lacks, and the replicas that may
-	// lack memory. They do not affect the verdict.
+	// Guard sums up the findings of the upgrade's guard, if that has run. If it has refused the upgrade, the rest of the
+	// report describes the upgrade without it.
+	Guard string `json:"guard,omitempty"`
+	// Warnings has the edits that the new version could not judge, the changes that would break clients, and the
+	// replicas that may lack memory. They do not affect the verdict.
 	Warnings []string `json:"warnings,omitempty"`
 	// Fuel is what the upgrade has used of MaxFuel.
 	Fuel    uint64 `json:"fuel"`

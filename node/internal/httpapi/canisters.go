@@ -7,18 +7,21 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// install handles POST /v1/canisters/{canister}, with ?mode=upgrade or reinstall for an existing canister.
+// install handles POST /v1/canisters/{canister}, with ?mode=upgrade, guarded-upgrade or reinstall for an existing canister.
 func (s *Server) install(w http.ResponseWriter, r *http.Request) {
 	modes := map[string]fsm.Kind{
 		"":          fsm.KindInstall,
 		"install":   fsm.KindInstall,
 		"upgrade":   fsm.KindUpgrade,
 		"reinstall": fsm.KindReinstall,
+
+		wire.ModeGuardedUpgrade: fsm.KindUpgrade,
 	}
 	mode := r.URL.Query().Get("mode")
 	kind, known := modes[mode]
 	if !known {
-		s.end(w, "install", nil, wire.BadRequest("mode is %q, must be install, upgrade or reinstall", mode))
+		s.end(w, "install", nil, wire.BadRequest("mode is %q, must be install, upgrade, %s or reinstall", mode,
+			wire.ModeGuardedUpgrade))
 		return
 	}
 	s.change(w, r, kind, kind.String())
@@ -61,7 +64,13 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	var a wire.Answer
 	err := admit(ctx, in.replica, &msg)
 	if err == nil {
+		err = checkGuardRules(ctx, in.replica, &msg)
+	}
+	if err == nil {
 		err = s.precompile(ctx, in.replica, &msg)
+	}
+	if err == nil {
+		err = listInvariants(&msg)
 	}
 	if err == nil {
 		a, err = in.replica.Submit(ctx, msg)

@@ -82,9 +82,12 @@ func parseVariables(r *http.Request) (*fsm.MessageExtra, error) {
 	return &fsm.MessageExtra{Variables: variables}, nil
 }
 
-// parseUpgrade reads ?skip_pre_upgrade=true and ?wasm_memory=keep or replace.
+// parseUpgrade reads ?mode=guarded-upgrade, ?skip_pre_upgrade=true and ?wasm_memory=keep or replace.
 func parseUpgrade(r *http.Request, msg *fsm.Message) error {
 	values := r.URL.Query()
+	if values.Get("mode") == wire.ModeGuardedUpgrade {
+		addGuard(msg)
+	}
 	if text := values.Get("skip_pre_upgrade"); text != "" {
 		var err error
 		if msg.SkipPreUpgrade, err = strconv.ParseBool(text); err != nil {

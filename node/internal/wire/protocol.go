@@ -55,6 +55,10 @@ func (a *Answer) Mark(canister string) CallMark {
 	return CalledNow
 }
 
+// ModeGuardedUpgrade is the value of ?mode= for an upgrade with an fsm.Guard. It is no parameter of its own, since the
+// replicas of earlier releases ignore an unknown parameter, but refuse an unknown mode.
+const ModeGuardedUpgrade = "guarded-upgrade"
+
 // Response is the result of a call that reached the state machine, including rejects and traps.
 type Response struct {
 	Status fsm.Status `json:"status"`
@@ -62,7 +66,8 @@ type Response struct {
 	Reply      []byte `json:"reply"`
 	ReplyText  string `json:"reply_text"`
 	RejectCode uint32 `json:"reject_code"`
-	// Text is the message of a reject or a trap, or the reason of a refusal by the state machine.
+	// Text is the message of a reject or a trap, the reason of a refusal by the state machine, or the findings of a
+	// guarded upgrade.
 	Text string `json:"text"`
 	Fuel uint64 `json:"fuel"`
 	// Round is the round that first answered the message, or whose state the query read.

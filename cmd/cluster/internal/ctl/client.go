@@ -38,8 +38,6 @@ type ClientOptions struct {
 	sessionTimeout time.Duration
 	// observe, if not nil, gets the replicas' status while WithClient waits.
 	observe func(*node.StatusReport)
-	// endCompiling ends the first step of a command that sends a module. It may be called repeatedly.
-	endCompiling func()
 }
 
 const defaultTimeout = 30 * time.Second
@@ -171,7 +169,11 @@ func timeoutText(c *cobra.Command, timeout time.Duration) string {
 
 // Within returns a context that expires after --timeout.
 func (o *ClientOptions) Within(c *cobra.Command) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(c.Context(), o.timeout, fmt.Errorf("no answer within %v", o.timeout))
+	return within(c.Context(), o.timeout)
+}
+
+func within(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
 }
 
 // WithClient calls do with a client and a context that expires after --timeout.
@@ -253,12 +255,17 @@ type outcome struct {
 	isPlain bool
 }
 
+func (end *outcome) succeeded() bool {
+	status := end.response.Status
+	return end.err == nil && (status == fsm.StatusReplied || status == fsm.StatusNoReply)
+}
+
 // finish prints the result of a call and returns an error with the exit code: 0 if it succeeded, with or without a
 // reply, 1 if the canister or the state machine rejected it, 2 if its outcome is unknown, and 3 if it certainly did not
 // run.
 func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if end.err != nil {
-		return callFailed(end.what, wording.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
+		return o.failure(end, nil)
 	}
 	r := end.response
 	if o.JSON {
@@ -292,9 +299,22 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if o.JSON {
 		return &cli.ExitError{Code: cli.ExitBad}
 	}
+	return o.failure(end, cli.Terms(c))
+}
+
+// failure returns the error of a call that has not succeeded, with its exit code.
+func (o *ClientOptions) failure(end outcome, terms goterms.Terms) error {
+	if end.err != nil {
+		return callFailed(end.what, wording.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
+	}
+
+	r := end.response
 	text, code := cli.Escape(r.Text, ""), ""
-	names, isGo := cli.Terms(c)[end.canister]
+	names, isGo := terms[end.canister]
 	switch {
+	case breaksInvariant(r):
+		summary, lines := invariantLines(r.Text, names)
+		text = summary + ":\n  " + strings.Join(lines, "\n  ") + "\nTo install it anyway, leave out --fail-on properties"
 	case r.Status == fsm.StatusRejected && !isGo: // a Go package has no choice of codes
 		code = fmt.Sprintf("code %d: ", r.RejectCode)
 	case r.Status == fsm.StatusRefused && isGo:

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
@@ -70,6 +71,7 @@ func NewUpgradeCommand(rehearse Rehearser) *cobra.Command {
 	var o moduleOptions
 	var skip, dryRun bool
 	var memory string
+	var failOn []string
 	c := &cobra.Command{
 		Use:   "upgrade NAME PATH",
 		Short: "Replace a program's code and keep its state",
@@ -78,14 +80,19 @@ fields, also over new values from New or --arg. The upgrade fails if it finds on
 lost. It cannot know whether the new code gives a value the same meaning. If any step fails, the
 program is unchanged. A program with outstanding calls cannot be upgraded: stop it first.
 
+With --fail-on properties, the replicas evaluate the new version's invariants before any other
+message. If one is false that held before or is new, the old code and state stay. One that was
+false already, or runs out of fuel, only warns. Without the flag, each false invariant only warns.
+
 --dry-run changes nothing. It upgrades a copy of the cluster's state on this machine, and lists the
-fields and the answers of queries that would change, the settings that would have no effect, the
-reasons for a refusal, and the properties that would become false. It needs the rights of a backup.
-It exits with 0 if the upgrade would succeed, 1 for a refusal or a newly false property, and 2 if it
-could not rehearse or compare all fields, or if an added field may cause a new panic.
+fields and the answers of queries that would change, the changes that would break clients, the
+settings that would have no effect, the reasons for a refusal, and the properties that would become
+false. It needs the rights of a backup. It exits with 0 if the upgrade would succeed, 1 for a
+refusal or a newly false property, and 2 if it could not rehearse or compare all fields, or if an
+added field may cause a new panic.
 ` + callExits,
-		Example: `  cluster upgrade locks ./locks
-  cluster upgrade locks ./locks --dry-run`,
+		Example: `  cluster upgrade locks ./locks --fail-on properties --dry-run
+  cluster upgrade locks ./locks --fail-on properties`,
 		Annotations: map[string]string{
 			cli.OtherLanguagesLong: "" +
 				`For a module in another language, the upgrade runs canister_pre_upgrade of the old module and
@@ -107,6 +114,9 @@ and then prints a warning.
 				return cli.UsageError(c, fmt.Errorf("--wasm-memory: %w", err))
 			}
 			msg := fsm.Message{Kind: fsm.KindUpgrade, SkipPreUpgrade: skip, Memory: persistence}
+			if msg.Extra, err = parseFailOn(failOn); err != nil {
+				return cli.UsageError(c, err)
+			}
 			if dryRun {
 				return o.rehearse(c, args, msg, rehearse)
 			}
@@ -114,6 +124,7 @@ and then prints a warning.
 		},
 	}
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "rehearse on a copy of the state, and report what would change")
+	c.Flags().StringSliceVar(&failOn, "fail-on", nil, "\"properties\": undo the upgrade if it breaks an invariant")
 	c.Flags().BoolVar(&skip, "skip-pre-upgrade", false, "skip canister_pre_upgrade, losing any data that it would save")
 	c.Flags().StringVar(&memory, "wasm-memory", "",
 		"\"keep\" or \"replace\" the program's heap (its Wasm linear memory). By default, it is kept only if both "+
@@ -195,15 +206,37 @@ func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) e
 	if !c.Flags().Changed("timeout") {
 		o.sessionTimeout = defaultTimeout
 	}
-	o.endCompiling = sync.OnceFunc(app.Compiling(m))
-	defer o.endCompiling()
-	switch {
-	case msg.Kind != fsm.KindUpgrade:
+	endCompiling := sync.OnceFunc(app.Compiling(m))
+	defer endCompiling()
+	if msg.Kind != fsm.KindUpgrade {
 		return o.change(c, m.Name, msg)
-	case m.IsGoPackage() && dryrun.HasArgument(msg):
-		return o.upgradeWithArgument(c, &m, msg)
 	}
-	return o.upgrade(c, m.Name, msg)
+	return o.upgrade(c, &m, msg, endCompiling)
+}
+
+// upgrade sends an upgrade to the module m. endCompiling ends the first step of the command.
+func (o *moduleOptions) upgrade(c *cobra.Command, m *workload.Module, msg fsm.Message, endCompiling func()) error {
+	in, err := o.newInspector(c)
+	if err != nil {
+		return err
+	}
+	defer in.client.Close()
+	if isGuarded(msg) {
+		if err := in.checkGuardRules(c.Context()); err != nil {
+			return callFailed("upgrade "+m.Name, err)
+		}
+	}
+
+	o.observe = (&upgradeSteps{command: c, name: m.Name, endCompiling: endCompiling}).observe
+	u := &upgrader{inspector: in, module: m, stderr: c.ErrOrStderr()}
+	u.commit = func(msg fsm.Message) (node.Response, error) {
+		defer endCompiling()
+		return o.commitChange(c, m.Name, msg)
+	}
+	if m.IsGoPackage() && dryrun.HasArgument(msg) {
+		return u.runWithArgument(c.Context(), msg, func(step string) { cli.SetStep(c, step) })
+	}
+	return u.run(c.Context(), msg)
 }
 
 // argument encodes the install or upgrade argument. Text that looks like Candid is encoded as Candid, and other text is
@@ -247,33 +280,48 @@ func (o *ClientOptions) change(c *cobra.Command, name string, m fsm.Message) err
 	return err
 }
 
-// commitChange is like change, and also returns the round in which the message ran.
-func (o *ClientOptions) commitChange(c *cobra.Command, name string, m fsm.Message) (round uint64, err error) {
+// commitChange is like change, and also returns the result.
+func (o *ClientOptions) commitChange(c *cobra.Command, name string, m fsm.Message) (r node.Response, err error) {
 	err = o.WithClient(c, func(ctx context.Context, client *node.Client) error {
-		what := strings.TrimSpace(m.Kind.String() + " " + name)
-		session, err := o.openSession(ctx, client)
+		end, err := o.sendChange(ctx, client, name, m)
 		if err != nil {
-			return &cli.ExitError{Code: cli.ExitFault,
-				Err: fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
+			return err
 		}
-		r, err := session.Change(ctx, name, m)
-		if err == nil && r.Status == fsm.StatusSessionExpired && (m.Kind == fsm.KindLimits || m.Kind == fsm.KindStop) {
-			// Under a low Sessions limit, other clients evict every new session. These changes are safe to repeat.
-			r, err = client.Change(ctx, name, m)
+		r = end.response
+		if o.JSON || !end.succeeded() {
+			return o.finish(c, end)
 		}
-		round = uint64(r.Round)
-		if err != nil || o.JSON || r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply {
-			return o.finish(c, outcome{what: what, canister: name, kind: m.Kind, response: r, err: err,
-				show: showBytes})
-		}
-		text := fmt.Sprintf("%s: done in round %d", what, r.Round)
+
+		text := fmt.Sprintf("%s: done in round %d", end.what, r.Round)
 		if len(m.Module) > 0 {
 			text += fmt.Sprintf(", module %x", sha256.Sum256(m.Module))
+		}
+		if isGuarded(m) {
+			summary, _ := invariantLines(r.Text, gonames.Names{})
+			text += "\n" + summary
 		}
 		_, err = cli.Println(c.OutOrStdout(), text)
 		return err
 	})
-	return round, err
+	return r, err
+}
+
+// sendChange sends a lifecycle message in a session of its own. It returns an error only if it could open none.
+func (o *ClientOptions) sendChange(ctx context.Context, client *node.Client, name string,
+	m fsm.Message) (outcome, error) {
+	what := strings.TrimSpace(m.Kind.String() + " " + name)
+	session, err := o.openSession(ctx, client)
+	if err != nil {
+		return outcome{}, &cli.ExitError{Code: cli.ExitFault,
+			Err: fmt.Errorf("%s: it did not happen: open a session: %w", what, err)}
+	}
+
+	r, err := session.Change(ctx, name, m)
+	if err == nil && r.Status == fsm.StatusSessionExpired && (m.Kind == fsm.KindLimits || m.Kind == fsm.KindStop) {
+		// Under a low Sessions limit, other clients evict every new session. These changes are safe to repeat.
+		r, err = client.Change(ctx, name, m)
+	}
+	return outcome{what: what, canister: name, kind: m.Kind, response: r, err: err, show: showBytes}, nil
 }
 
 func (o *ClientOptions) openSession(ctx context.Context, client *node.Client) (*node.Session, error) {

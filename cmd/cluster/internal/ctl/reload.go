@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -16,13 +15,14 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
 // Reloader upgrades the programs of one local cluster without being asked, for `cluster up --watch`.
 type Reloader struct {
-	// Command supplies the standard error.
+	// Command is the running `cluster up`. It shows the warnings and the slow steps.
 	Command *cobra.Command
 	App     *application.App
 	// Nodes has the replicas' client addresses. The environment has no say: it may name another cluster.
@@ -34,32 +34,22 @@ type HeldError struct{ Reasons []string }
 
 func (e *HeldError) Error() string { return strings.Join(e.Reasons, "; ") }
 
-// Reload upgrades the program to m, as `cluster upgrade` does. It reports whether the program had other code.
-func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool, err error) {
-	c := &cobra.Command{Use: "upgrade"}
-	c.SetContext(ctx)
-	c.SetOut(io.Discard)
-	c.SetErr(r.Command.ErrOrStderr())
-	o := ClientOptions{timeout: moduleTimeout}
-	for _, address := range r.Nodes {
-		o.nodes = append(o.nodes, "http://"+address)
-	}
+// InvariantError means that the cluster has undone an upgrade, since it broke invariants. Each line names one.
+type InvariantError struct{ Lines []string }
 
-	// The user may have upgraded it by hand. The read first waits for a leader that has applied that.
-	err = o.WithClient(c, func(ctx context.Context, client *node.Client) error {
-		_, err := client.Limits(ctx)
-		return err
-	})
-	var installed *inspectedCanister
-	if err == nil {
-		err = o.withHeldState(c, node.NewestRound, func(ctx context.Context, held *node.HeldState) (err error) {
-			installed, err = readCanister(ctx, held, m.Name)
-			if err == nil && installed.Module != m.Hash {
-				installed.module, err = readModule(ctx, held, installed.CanisterContents)
-			}
-			return err
-		})
+func (e *InvariantError) Error() string { return strings.Join(e.Lines, "; ") }
+
+// Reload upgrades the program to m, as `cluster upgrade --fail-on properties` does. In a cluster that lacks guarded
+// upgrades, a false invariant only warns. It reports whether the program had other code.
+func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool, err error) {
+	client, err := node.NewClient(node.ClientConfig{Addresses: r.Nodes, Timeout: moduleTimeout})
+	if err != nil {
+		return false, err
 	}
+	defer client.Close()
+	in := inspector{client: client, addresses: r.Nodes, timeout: moduleTimeout}
+
+	installed, err := in.inspectOther(ctx, m)
 	if err != nil {
 		return false, fmt.Errorf("read the running version of %s: %w", m.Name, err)
 	}
@@ -70,11 +60,56 @@ func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool
 		return true, &HeldError{reasons}
 	}
 
-	o.endCompiling = sync.OnceFunc(r.App.Compiling(*m))
-	defer o.endCompiling()
 	noArguments, _ := candid.Encode("()", nil) // it is valid
 	upgrade := fsm.Message{Kind: fsm.KindUpgrade, Module: m.Wasm, Arg: noArguments}
-	return true, o.upgradeInspected(c, m.Name, upgrade, installed)
+	if in.checkGuardRules(ctx) == nil {
+		upgrade.Extra = withGuard()
+	}
+	u := &upgrader{inspector: in, module: m, stderr: r.Command.ErrOrStderr()}
+	u.commit = func(msg fsm.Message) (node.Response, error) { return r.commit(ctx, u, msg) }
+	return true, u.runInspected(ctx, upgrade, installed)
+}
+
+// inspectOther reads the program that m is to replace, and its module unless that is m's.
+func (in inspector) inspectOther(ctx context.Context, m *workload.Module) (installed *inspectedCanister, err error) {
+	// The user may have upgraded it by hand. The read first waits for a leader that has applied that.
+	if _, err := in.client.Limits(ctx); err != nil {
+		return nil, err
+	}
+
+	err = in.withHeldState(ctx, node.NewestRound, func(ctx context.Context, held *node.HeldState) (err error) {
+		installed, err = readCanister(ctx, held, m.Name)
+		if err == nil && installed.Module != m.Hash {
+			installed.module, err = readModule(ctx, held, installed.CanisterContents)
+		}
+		return err
+	})
+	return installed, err
+}
+
+// commit is the upgrader's commit. It shows the slow steps, and prints no result.
+func (r *Reloader) commit(ctx context.Context, u *upgrader, msg fsm.Message) (node.Response, error) {
+	ctx, cancel := within(ctx, moduleTimeout)
+	defer cancel()
+	steps := &upgradeSteps{command: r.Command, name: u.module.Name, endCompiling: sync.OnceFunc(r.App.Compiling(*u.module))}
+	defer steps.endCompiling()
+	stopWatching := watchBusy(ctx, u.client, r.Nodes, steps.observe)
+	defer stopWatching()
+
+	var o ClientOptions // its advice names the cluster
+	for _, address := range r.Nodes {
+		o.nodes = append(o.nodes, "http://"+address)
+	}
+	end, err := o.sendChange(ctx, u.client, u.module.Name, msg)
+	switch {
+	case err != nil:
+	case breaksInvariant(end.response):
+		_, lines := invariantLines(end.response.Text, u.names())
+		err = &InvariantError{lines}
+	case !end.succeeded():
+		err = o.failure(end, goterms.Of(*u.module))
+	}
+	return end.response, err
 }
 
 // IsRunning reports whether the leader has m's code under m's name. It reports false if no leader responds in time.

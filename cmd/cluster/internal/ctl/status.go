@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -54,7 +55,7 @@ error.`,
 
 			w := statusWatch{
 				look: func() clusterStatus {
-					s := askAll(c, &o, client, addresses)
+					s := askAll(c.Context(), o.timeout, client, addresses)
 					ctx, cancel := o.Within(c)
 					defer cancel()
 					s.fetchRoots(ctx, client)
@@ -117,8 +118,8 @@ type replicaStatus struct {
 }
 
 // askAll requests the status of the replicas at the addresses, and then of their remaining peers.
-func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses []string) clusterStatus {
-	all := ask(c, o, client, addresses)
+func askAll(ctx context.Context, timeout time.Duration, client *node.Client, addresses []string) clusterStatus {
+	all := ask(ctx, timeout, client, addresses)
 	names := map[string]string{} // by address
 	for _, r := range all {
 		if r.Status == nil || all.outdated(r.Status) {
@@ -136,7 +137,7 @@ func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses [
 			others = append(others, address)
 		}
 	}
-	all = append(all, ask(c, o, client, others)...)
+	all = append(all, ask(ctx, timeout, client, others)...)
 	for i := range all {
 		if all[i].ID == "" {
 			all[i].ID = names[all[i].Address]
@@ -150,8 +151,8 @@ func askAll(c *cobra.Command, o *ClientOptions, client *node.Client, addresses [
 }
 
 // ask requests the status of several replicas concurrently.
-func ask(c *cobra.Command, o *ClientOptions, client *node.Client, addresses []string) clusterStatus {
-	ctx, cancel := o.Within(c)
+func ask(ctx context.Context, timeout time.Duration, client *node.Client, addresses []string) clusterStatus {
+	ctx, cancel := within(ctx, timeout)
 	defer cancel()
 	answers := make(clusterStatus, len(addresses))
 	var asking sync.WaitGroup

@@ -64,7 +64,7 @@ Exit codes: 0 shown, 3 no replica logged the message or usage error.`,
 // not answer or has no line for the message.
 func (o *ClientOptions) collectTrace(c *cobra.Command, client *node.Client, id string) (steps []shownLine, gaps error) {
 	addresses, _ := o.Addresses(c) // already validated when the client was created
-	for _, r := range askAll(c, o, client, addresses) {
+	for _, r := range askAll(c.Context(), o.timeout, client, addresses) {
 		if r.Status == nil {
 			gaps = errors.Join(gaps, fmt.Errorf("%s does not answer: %s", r.Address, r.Error))
 			continue

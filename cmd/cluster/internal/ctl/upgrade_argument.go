@@ -7,33 +7,28 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// upgradeWithArgument upgrades a Go package, and then names the fields that --arg sets in New to no effect. That
-// affects neither the outcome nor the exit code.
-func (o *ClientOptions) upgradeWithArgument(c *cobra.Command, m *workload.Module, msg fsm.Message) error {
+// runWithArgument is like run for a Go package, and then names the fields that --arg sets in New to no effect.
+func (u *upgrader) runWithArgument(ctx context.Context, msg fsm.Message, setStep func(string)) error {
 	var oldArgument []byte
-	errOld := o.withGoState(c, m.Name, func(s *gostate.State) (err error) {
+	errOld := u.withGoState(ctx, func(s *gostate.State) (err error) {
 		oldArgument, err = s.Argument()
 		return err
 	})
-	if err := o.upgrade(c, m.Name, msg); err != nil {
+	if err := u.run(ctx, msg); err != nil {
 		return err
 	}
 
-	cli.SetStep(c, "checking the effect of --arg")
+	setStep("checking the effect of --arg")
 	var fields []string
-	config := dryrun.Config{Module: m, Upgrade: msg, Now: time.Now()}
+	config := dryrun.Config{Module: u.module, Upgrade: msg, Now: time.Now()}
 	err := dryrun.WithArgumentEffect(config, oldArgument, func(effect *dryrun.ArgumentEffect) error {
-		return o.withGoState(c, m.Name, func(s *gostate.State) (err error) {
+		return u.withGoState(ctx, func(s *gostate.State) (err error) {
 			if fields, err = effect.Overridden(s); err == nil && effect.Incomplete != "" {
 				return errors.New(effect.Incomplete)
 			}
@@ -42,20 +37,19 @@ func (o *ClientOptions) upgradeWithArgument(c *cobra.Command, m *workload.Module
 	})
 
 	if len(fields) > 0 {
-		cli.Printf(c.ErrOrStderr(), "warning: %s: --arg has no effect on %s: the saved state overrides New. "+
-			"Set the value in a migration or a method\n", m.Name, strings.Join(fields, ", "))
+		u.warn("--arg has no effect on " + strings.Join(fields, ", ") + ": the saved state overrides New. " +
+			"Set the value in a migration or a method")
 	}
 	if err := cmp.Or(errOld, err); err != nil {
-		cli.Printf(c.ErrOrStderr(), "warning: %s: could not check whether the saved state overrides --arg: %s\n",
-			m.Name, cli.Escape(err.Error(), ""))
+		u.warn("could not check whether the saved state overrides --arg: " + err.Error())
 	}
 	return nil
 }
 
-// withGoState calls use with the newest state of a Go program.
-func (o *ClientOptions) withGoState(c *cobra.Command, name string, use func(*gostate.State) error) error {
-	return o.withHeldState(c, node.NewestRound, func(ctx context.Context, held *node.HeldState) error {
-		found, err := readCanister(ctx, held, name)
+// withGoState calls use with the newest state of the program, which is a Go package.
+func (u *upgrader) withGoState(ctx context.Context, use func(*gostate.State) error) error {
+	return u.withHeldState(ctx, node.NewestRound, func(ctx context.Context, held *node.HeldState) error {
+		found, err := readCanister(ctx, held, u.module.Name)
 		if err != nil {
 			return err
 		}

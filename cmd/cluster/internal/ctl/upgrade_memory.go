@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -14,24 +15,20 @@ import (
 // MemoryWarnings returns a warning if an upgrade of the named program may need more memory than a replica has. A
 // replica that does not answer is left out: the upgrade reports a cluster that cannot be reached.
 func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string) []string {
-	brief := *o
-	brief.timeout = min(o.timeout, silentAfter)
-	addresses, err := brief.Addresses(c)
+	in, err := o.newInspector(c)
 	if err != nil {
 		return nil
 	}
-	client, err := brief.clientOf(c, addresses)
-	if err != nil {
-		return nil
-	}
-	defer client.Close()
+	defer in.client.Close()
+	return in.memoryWarnings(c.Context(), name)
+}
 
+func (in inspector) memoryWarnings(ctx context.Context, name string) []string {
 	// The upgrade of a small program need not wait for a replica that hangs.
-	leader := ask(c, &brief, client, []string{preferLeader(c.Context(), client, addresses)})[0]
-	if program, found := leader.canister(name); found && program.MemoryBytes < gostate.LeastCensusBytes {
+	if program, found := in.leaderStatus(ctx).canister(name); found && program.MemoryBytes < gostate.LeastCensusBytes {
 		return nil
 	}
-	return askAll(c, &brief, client, addresses).members().memoryWarnings(name)
+	return askAll(ctx, min(in.timeout, silentAfter), in.client, in.addresses).members().memoryWarnings(name)
 }
 
 func (s clusterStatus) memoryWarnings(name string) []string {

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/invariant"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
@@ -99,7 +100,7 @@ var declarationTexts = map[gostate.Declaration]string{
 func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: rehearsed on a copy of round %d; the cluster is unchanged\n", r.Name, r.Round)
-	if r.Verdict == dryrun.Refused {
+	if r.Verdict == dryrun.Refused && r.Guard == "" {
 		refusal := cli.Escape(terms.Render(wording.Answer(r.Refusal)), "")
 		fmt.Fprintf(&b, "%s\nthe upgrade would fail\n", ctl.UpgradeRefusalLines(refusal))
 		return b.String()
@@ -116,6 +117,12 @@ func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 		fmt.Fprintf(&b, "not compared: %s\n", cli.Escape(reason, ""))
 	}
 
+	if r.Verdict == dryrun.Refused {
+		return b.String() + "the upgrade would fail, since it breaks an invariant\n"
+	}
+	if r.Guard == invariant.None {
+		fmt.Fprintln(&b, r.Guard)
+	}
 	fmt.Fprintf(&b, "the upgrade would succeed, with %d%% of its fuel", r.Fuel*100/max(r.MaxFuel, 1))
 	switch {
 	case r.Verdict == dryrun.Breaks:

@@ -167,23 +167,33 @@ func (w *watcher) refreshClients(ctx context.Context, p *watched) {
 // report explains why an edit is not running.
 func (w *watcher) report(p *watched, err error) {
 	stderr := w.Command.ErrOrStderr()
-	held, isHeld := errors.AsType[*ctl.HeldError](err)
-	if !isHeld {
-		cli.PrintError(w.Command, err)
-		if exit, ok := errors.AsType[*cli.ExitError](err); ok && exit.Code == cli.ExitUndecided {
-			cli.Printf(stderr, "%s may still be upgraded. Save a file to try again.\n", p.name)
-		} else {
-			cli.Printf(stderr, "%s keeps its code and its state.\n", p.name)
-		}
+	if held, ok := errors.AsType[*ctl.HeldError](err); ok {
+		cli.Printf(stderr, "%s is not upgraded, since this edit could lose data:\n  %s\n"+
+			"When the edit is complete, rehearse it and install it:\n  %[3]s --dry-run\n  %[3]s\n",
+			p.name, strings.Join(held.Reasons, "\n  "), w.upgradeCommand(p)+" --fail-on properties")
+		return
+	}
+	if broken, ok := errors.AsType[*ctl.InvariantError](err); ok {
+		cli.Printf(stderr, "%s is not upgraded, since this edit breaks an invariant:\n  %s\n"+
+			"It keeps its code and its state. To install the edit anyway:\n  %s\n",
+			p.name, strings.Join(broken.Lines, "\n  "), w.upgradeCommand(p))
 		return
 	}
 
+	cli.PrintError(w.Command, err)
+	if exit, ok := errors.AsType[*cli.ExitError](err); ok && exit.Code == cli.ExitUndecided {
+		cli.Printf(stderr, "%s may still be upgraded. Save a file to try again.\n", p.name)
+	} else {
+		cli.Printf(stderr, "%s keeps its code and its state.\n", p.name)
+	}
+}
+
+// upgradeCommand returns the command that upgrades the program to its package, from any directory.
+func (w *watcher) upgradeCommand(p *watched) string {
 	dir, _ := filepath.Abs(p.dir) // without a working directory, the build has failed
 	command := "cluster upgrade " + p.name + " " + cli.QuoteArg(dir)
 	if os.Getenv(ctl.NodesVariable) != "" {
 		command += " --node http://" + w.Nodes[0]
 	}
-	cli.Printf(stderr, "%s is not upgraded, since this edit could lose data:\n  %s\n"+
-		"When the edit is complete, rehearse it and install it:\n  %[3]s --dry-run\n  %[3]s\n",
-		p.name, strings.Join(held.Reasons, "\n  "), command)
+	return command
 }

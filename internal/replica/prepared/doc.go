@@ -1,0 +1,4 @@
+// Package prepared reads the exports and sections of a module whose canister's limits are not at hand.
+//
+// The package starts no goroutines.
+package prepared
