@@ -84,7 +84,7 @@ func (s *State) Pages(bug string) {
 	case "item":
 		keys[0] = first
 	case "node":
-		right.mark = int(first[0])
+		left.mark = int(first[0]) // a report lists only the first differences
 	}
 	s.other = &page{count: len(keys), items: keys[i : i+1], children: &[]*page{left, right}}
 }
