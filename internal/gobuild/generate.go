@@ -109,6 +109,8 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.Durations", config.Durations)
 	set("StateConfig.Meaning", config.Meaning)
 	set("StateConfig.Unsorted", config.Unsorted)
+	set("StateConfig.Renamed", config.Renamed)
+	set("StateConfig.HookRenames", config.HookRenames)
 	set("StateConfig.Version", config.Version)
 	set("StateConfig.VersionSource", config.VersionSource)
 	set("StateConfig.VersionSharedWith", config.VersionSharedWith)

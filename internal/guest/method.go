@@ -210,11 +210,14 @@ func errorText(err error) string { return strings.ToValidUTF8(err.Error(), "\uFF
 var ConstructorName = "New"
 
 // create calls New with arg, binds the methods to the state, and returns the state.
-func (p Program) create(arg []byte) any {
+func (p Program) create(arg []byte) (any, *codec.Names) {
 	m := Method{Func: p.New, options: p.Options}
 	m.prepare()
-	out, err := m.call(arg)
+
+	var out []reflect.Value
+	in, names, err := codec.DecodeStored(arg, m.params)
 	if err == nil {
+		out = m.invoke(in)
 		err = m.failure(out)
 	}
 	if err != nil {
@@ -229,7 +232,7 @@ func (p Program) create(arg []byte) any {
 	for i := range methods {
 		methods[i].prepare()
 	}
-	return state
+	return state, names
 }
 
 // Init handles the installation.

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -56,11 +57,13 @@ func (p Program) install(arg []byte) *state.Baseline {
 	config.Build += fmt.Sprint(reflect.ValueOf(p.Bind).Pointer(), reflect.ValueOf(&installed).Pointer())
 
 	var root any
+	var names *codec.Names
 	installed.baseline = state.NewBaseline(config, bytes.Clone(arg), func() any {
-		root = p.create(bytes.Clone(arg)) // New's parameters may alias it
+		root, names = p.create(bytes.Clone(arg)) // New's parameters may alias it
 		runGoroutines()
 		return root
 	})
+	installed.baseline.NoteArgument(state.ArgumentNames{Former: names.Former, IsSkipped: names.IsSkipped})
 	installed.ofNew = markBackground()
 	publish(root)
 	prepareJSON()

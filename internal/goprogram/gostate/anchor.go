@@ -37,6 +37,8 @@ type State struct {
 	options  Options
 	inlining int  // the nesting of inlineView
 	matching bool // within matchText
+	// peer is the version that the state is compared with, if that is another one.
+	peer *Program
 	// upgradeTo is the new version during CompareUpgrade, and otherwise nil.
 	upgradeTo    *Program
 	declarations map[*goType]*typeDeclarations

@@ -80,8 +80,9 @@ type pathStep struct {
 }
 
 // Compare returns the changes from a to b at or below a path; "" is the whole state. The states may be of different
-// versions of a program: fields are matched by their names. Elements of lists are matched by their contents, so that an
-// insertion is one change. A removed element has its index in a, and all others that in b.
+// versions of a program: fields are matched by their names, or by the former names in their tags. Elements of lists are
+// matched by their contents, so that an insertion is one change. A removed element has its index in a, and all others
+// that in b.
 //
 // If no value differs, the changes are those in sharing.
 //
@@ -116,6 +117,8 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 				s.upgradeTo, s.declarations = c.b.program, map[*goType]*typeDeclarations{}
 			}
 		}
+		c.a.setPeer(c.b)
+		c.b.setPeer(c.a)
 		c.a.peerKept, c.b.peerKept = c.b.kept, c.a.kept
 		err = c.run(labels)
 	}
@@ -379,12 +382,12 @@ func (c *comparison) compareRecords(before, after view) {
 		return value{}
 	}
 
-	compareField := func(name string, old, now value) {
+	compareField := func(oldName, name string, old, now value) {
 		if before.derived[name]&after.derived[name] != 0 {
 			return
 		}
 		outer := c.scope
-		if d := cmp.Or(c.b.declarationOf(after, name), c.a.declarationOf(before, name)); d != "" {
+		if d := cmp.Or(c.b.declarationOf(after, name), c.a.declarationOf(before, oldName)); d != "" {
 			c.scope.declared, c.scope.unpaired = d, true
 		}
 		if c.a.comparesReplies() && c.scope.exposure == byFields && c.a.withholds(before.plain, name) {
@@ -395,12 +398,18 @@ func (c *comparison) compareRecords(before, after view) {
 		c.scope = outer
 	}
 
+	renamed := c.renamedFields(before, after)
+	var paired []string
 	for i, f := range before.fields {
-		compareField(f.name, f.value, fieldOf(after, i, f.name))
+		name := cmp.Or(renamed[f.name], f.name)
+		if name != f.name {
+			paired = append(paired, name)
+		}
+		compareField(f.name, name, f.value, fieldOf(after, i, name))
 	}
 	for i, f := range after.fields {
-		if fieldOf(before, i, f.name).t == nil {
-			compareField(f.name, value{}, f.value)
+		if fieldOf(before, i, f.name).t == nil && !slices.Contains(paired, f.name) {
+			compareField(f.name, f.name, value{}, f.value)
 		}
 	}
 }

@@ -8,7 +8,8 @@
 // record, a list or a table. Common types of libraries have views of their own (wellknown.go, containers.go,
 // radix.go). For people, some also have a familiar text (familiar.go). Show and Compare know only views.
 // A comparison also checks that the two states share the same objects
-// (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go).
+// (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go). A field that a tag
+// renames is one field in both versions (renamed.go).
 // CompareTwins tells the elements of containers from their layout (twins.go, layout.go), and lists each such guess
 // (guess.go). CompareReplies applies the same rules to the results of a call (reply.go). Twins have their own rules
 // for time zones (zone.go), and can name a difference by its declaration and shape (lone.go).

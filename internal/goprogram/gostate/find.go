@@ -63,8 +63,18 @@ func (s *State) findItem(w view, label string) *item {
 // maxEmbedding bounds the embedded structs that lead to a promoted field. Embedded pointers can form a cycle.
 const maxEmbedding = 8
 
-// findField returns a record's field as Go selects it. The name of a promoted one begins with its embedded structs.
+// findField is like selectField, but also tries the field's names in another version.
 func (s *State) findField(w view, name string) (_ namedValue, ok bool) {
+	for _, name := range append([]string{name}, s.otherNames(name)...) {
+		if f, ok := s.selectField(w, name); ok {
+			return f, true
+		}
+	}
+	return namedValue{}, false
+}
+
+// selectField returns a record's field as Go selects it. The name of a promoted one begins with its embedded structs.
+func (s *State) selectField(w view, name string) (_ namedValue, ok bool) {
 	type embedded struct {
 		prefix string
 		view   view

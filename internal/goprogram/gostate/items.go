@@ -56,8 +56,13 @@ func (s *State) fieldItems(w view, from, limit int) (items []item, total int) {
 		if v.form == hiddenForm {
 			continue
 		}
+
+		label := f.name
+		if s.matching && s.peer != nil { // the other version may have renamed it
+			label = ""
+		}
 		if total >= from && len(items) < limit {
-			items = append(items, item{f.name, v})
+			items = append(items, item{label, v})
 		}
 		total++
 	}

@@ -15,13 +15,17 @@ type Summary struct {
 }
 
 // Lookup returns the value at a path, or nil if the state has none there.
-func (s *State) Lookup(path string, o Options) (found *Summary, err error) {
+func (s *State) Lookup(path string, o Options) (*Summary, error) { return s.LookupFrom(nil, path, o) }
+
+// LookupFrom is like Lookup for a path of the state other, whose version may have renamed fields. other may be nil.
+func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary, err error) {
 	parsed, err := parsePath(path)
 	if err != nil {
 		return nil, nil // the path of a Change may be abridged
 	}
 
 	s.begin(o)
+	s.setPeer(other)
 	failed := catchFailure(func() {
 		var w view
 		if w, _, err = s.find(parsed.labels); err == nil {

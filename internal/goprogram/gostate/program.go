@@ -37,6 +37,7 @@ type Program struct {
 	// own has the import paths of the user's packages, and dropped the names in their //lockstep:drop directives.
 	own, dropped []string
 	droppedIn    map[string][]string // the names that apply to one package only, by its path
+	renames      []metadata.Rename
 	enums        hints.Enums
 }
 
@@ -53,6 +54,7 @@ func ReadProgram(module []byte) (*Program, error) {
 	p.hash = maphash.Bytes(moduleSeed, module)
 	p.own, p.dropped = metadata.ParseDeclarations(sections[metadata.DeclarationsSection])
 	p.droppedIn = metadata.ParseDroppedIn(sections[metadata.DeclarationsSection])
+	p.renames = metadata.ParseRenames(sections[metadata.DeclarationsSection])
 	p.enums = hints.ParseEnums(sections[program.PrivateSection+hints.Metadata])
 
 	release, supported := goversion.Lookup(p.version)

@@ -45,6 +45,7 @@ func (s *State) begin(o Options) {
 	o.Values = cmp.Or(o.Values, defaultValues)
 	s.options = o
 	s.upgradeTo, s.twins, s.matching = nil, nil, false
+	s.peer = nil
 	s.steps = cmp.Or(o.Steps, defaultSteps)
 
 	s.kept, s.peerKept = nil, nil

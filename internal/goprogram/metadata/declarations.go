@@ -9,8 +9,8 @@ import (
 )
 
 // DeclarationsSection is the custom section that tells a reader outside the module which losses an upgrade may have.
-// Each line is "package PATH" for one of the user's packages, "drop NAME", or "drop-in PATH NAME" for a name that
-// applies to one package only. Readers ignore other lines.
+// Each line is "package PATH" for one of the user's packages, "drop NAME", "drop-in PATH NAME" for a name that applies
+// to one package only, or "was FORMER CURRENT" for a renamed field. Readers ignore other lines.
 const DeclarationsSection = program.PrivateSection + program.GoMetadata + ":declarations"
 
 // Declarations returns the contents of DeclarationsSection.
@@ -52,4 +52,26 @@ func ParseDroppedIn(section []byte) map[string][]string {
 		}
 	}
 	return droppedIn
+}
+
+// Rename has two names of a field, without its struct.
+type Rename struct{ Former, Current string }
+
+// RenameLines returns the lines of DeclarationsSection for the renames.
+func RenameLines(renames []Rename) string {
+	var b strings.Builder
+	for _, r := range renames {
+		b.WriteString("was " + r.Former + " " + r.Current + "\n")
+	}
+	return b.String()
+}
+
+// ParseRenames returns the renames in a section.
+func ParseRenames(section []byte) (renames []Rename) {
+	for line := range strings.Lines(string(section)) {
+		if words := strings.Fields(line); len(words) == 3 && words[0] == "was" {
+			renames = append(renames, Rename{Former: words[1], Current: words[2]})
+		}
+	}
+	return renames
 }

@@ -33,6 +33,7 @@ func CheckState(s *Source, p Program) *Analysis {
 	d := newDigester(s)
 	a.checkFields(d)
 	a.noteHooks(d)
+	a.checkRenames(d)
 	if a.found.HasInterfaces {
 		s.checkAssertions()
 	}

@@ -8,6 +8,7 @@
 //
 //	Directives   what may be dropped, the version, migrations     drop.go, version.go, migrate.go
 //	CheckState   fields that cannot be saved                      state.go, later.go, texthook.go, dynamic.go
+//	             renamed fields, and their names in JSON          rename.go, rename_json.go
 //	             package variables, and those filled lazily       variable.go, watch.go, lazy.go
 //	             losses that memory does not show                 hazard.go
 //	             hashes of code, and random values from New       digest.go, random.go
@@ -18,7 +19,7 @@
 //
 // # Invariants
 //
-//   - Only a mistake in a directive is a refusal. All else is a warning: the upgrade itself decides by the values.
+//   - Only a mistake in a directive or tag is a refusal. All else is a warning: the upgrade decides by the values.
 //   - The same source and toolchain give the same findings, in any directory. They become part of the module's bytes.
 //   - Saved states hold the names (name.go) and hashes (digest.go). A change to either affects the upgrades of modules
 //     that earlier releases have built.

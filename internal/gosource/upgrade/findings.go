@@ -20,6 +20,8 @@ type Findings struct {
 	HasInterfaces bool
 	// Retention is for readers outside the module, which compare it with another version's.
 	Retention metadata.Retention
+	// Renames is for them too. It has each former name in a tag of the user's.
+	Renames []metadata.Rename
 
 	// Variables has the user's package variables that are in use.
 	Variables []Variable

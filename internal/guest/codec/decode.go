@@ -13,11 +13,15 @@ import (
 // Decode returns the arguments in a message as values of the given types. An empty message has no arguments. A missing
 // argument is an error unless its type is a pointer. The values may alias the message.
 func Decode(message []byte, types []*Type) ([]reflect.Value, error) {
+	return decodeNew(message, types, nil)
+}
+
+func decodeNew(message []byte, types []*Type, names *Names) ([]reflect.Value, error) {
 	values := make([]reflect.Value, len(types))
 	for i, c := range types {
 		values[i] = reflect.New(c.typ).Elem()
 	}
-	if err := new(Decoder).Decode(message, types, values); err != nil {
+	if err := new(Decoder).decode(message, types, values, names); err != nil {
 		return nil, err
 	}
 	return values, nil
@@ -33,7 +37,11 @@ type Decoder struct {
 // Decode is like the function Decode, and stores the arguments in values. The Decoder keeps a reference to the
 // message's header, which no value aliases.
 func (d *Decoder) Decode(message []byte, types []*Type, values []reflect.Value) error {
-	r := reader{data: message, values: 1024 + 8*len(message)}
+	return d.decode(message, types, values, nil)
+}
+
+func (d *Decoder) decode(message []byte, types []*Type, values []reflect.Value, names *Names) error {
+	r := reader{data: message, values: 1024 + 8*len(message), names: names}
 	switch {
 	case len(message) == 0:
 		*d = Decoder{}
@@ -191,9 +199,12 @@ func (r *reader) oneof(c *Type, v reflect.Value, t wireType) bool {
 func (r *reader) record(c *Type, v reflect.Value, t wireType) {
 	for _, sent := range t.fields {
 		i := slices.IndexFunc(c.fields, func(f field) bool { return f.id == sent.id })
-		if i >= 0 && !r.isAbsent(sent.ref) {
+		switch {
+		case i < 0 && r.names != nil:
+			r.formerField(c, v, t, sent)
+		case i >= 0 && !r.isAbsent(sent.ref):
 			r.value(c.fields[i].typ, v.Field(c.fields[i].index), sent.ref)
-		} else {
+		default:
 			r.skip(sent.ref)
 		}
 	}

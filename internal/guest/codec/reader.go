@@ -24,6 +24,7 @@ type reader struct {
 	values int // how many more values may be read: some take no bytes, so the length does not bound them
 	depth  int
 	err    error
+	names  *Names // nil unless former names count
 }
 
 func (r *reader) fail(format string, args ...any) {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 	"unicode"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
 // Candid's type constructors, numbered as in its binary format.
@@ -68,6 +70,8 @@ type field struct {
 	id    uint32
 	index int
 	typ   *Type
+	// former has the Go names in its tag, which only DecodeStored reads.
+	former []string
 	// wrapper is the pointer type that stands for a case of a oneof. Its struct has one field.
 	wrapper reflect.Type
 }
@@ -117,7 +121,7 @@ func (ts *Types) Of(t reflect.Type) *Type {
 	case k == reflect.Struct:
 		for i := range t.NumField() {
 			if f := t.Field(i); Sent(f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct, f.Tag) {
-				c.addField(SnakeCase(f.Name), field{index: i, typ: ts.Of(f.Type)})
+				c.addField(SnakeCase(f.Name), field{index: i, typ: ts.Of(f.Type), former: rename.Former(f.Tag)})
 			}
 		}
 	case k == reflect.Interface:

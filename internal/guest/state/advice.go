@@ -132,7 +132,7 @@ func (d *declarer) rootType(root *shape) string {
 	}
 	return d.structure(root, func(f *field) bool {
 		return d.migrated[f] || d.migrated[&rootField] || d.outdated[f.shape] ||
-			d.old != nil && d.old.field(f.name) != nil
+			d.old != nil && d.old.target(root, f) != nil
 	})
 }
 

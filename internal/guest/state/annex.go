@@ -31,6 +31,10 @@ type annex struct {
 	lossyHooks []member
 
 	meaning savedMeaning
+
+	// renamed is as in Config, and argumentNames has the former names by which New's argument has set fields. The annex
+	// ends before them if both are empty.
+	renamed, argumentNames []string
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -55,6 +59,9 @@ func (a *annex) String() string {
 		b = appendList(appendText(b, a.versionSource), a.migrations, appendNumber)
 		b = appendList(b, a.lossyHooks, func(b []byte, m member) []byte { return appendText(appendText(b, m.pkg), m.label) })
 		b = a.meaning.append(b)
+	}
+	if len(a.renamed)+len(a.argumentNames) > 0 {
+		b = appendList(appendList(b, a.renamed, appendText), a.argumentNames, appendText)
 	}
 	return string(b)
 }
@@ -87,6 +94,10 @@ func (t *ties) cutAnnex() {
 	}
 	if r.at < len(r.data) {
 		t.annex.meaning = r.savedMeaning()
+	}
+	if r.at < len(r.data) {
+		t.annex.renamed = readList(r, r.string)
+		t.annex.argumentNames = readList(r, r.string)
 	}
 	check(len(t.annex.digests) == len(t.presets))
 }

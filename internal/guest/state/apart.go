@@ -133,6 +133,7 @@ func (l *loader) openApart(a *apart) {
 	inner.isApart = true
 	inner.readPrelude()
 	inner.start, inner.plan, inner.config, inner.standIns = l.start, l.plan, l.config, l.standIns
+	inner.renames = l.renames
 	inner.findDropScopes()
 	inner.resetConversions()
 	for i := range inner.ties.presets {

@@ -23,6 +23,8 @@ type Baseline struct {
 	// restarted has the libraries whose metrics start again.
 	restarted []string
 	warnings  []string
+
+	argumentNames ArgumentNames
 }
 
 // NewBaseline calls create, which must run New with the argument, and wait for its goroutines to block. It returns the

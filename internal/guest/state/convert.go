@@ -142,9 +142,12 @@ func (v *converter) matchFields(c *conversion) {
 	var kept []*field
 	for i := range c.from.fields {
 		f := fieldConversion{from: &c.from.fields[i]}
-		f.dropped = v.drops(member{savedPkg, f.from.label}) || v.drops(member{c.to.pkg, c.to.name + "." + f.from.name})
-		switch to := c.to.field(f.from.name); {
-		case c.from == v.root && (v.old.field(f.from.name) != nil) != (c.to == v.old):
+		to := c.to.target(c.from, f.from)
+		f.dropped = v.drops(member{savedPkg, f.from.label}) || v.drops(member{c.to.pkg, c.to.name + "." + f.from.name}) ||
+			(to != nil && v.drops(member{c.to.pkg, to.label}))
+
+		switch {
+		case c.from == v.root && (v.old.target(c.from, f.from) != nil) != (c.to == v.old):
 			f.elsewhere = true
 			kept = append(kept, to)
 		case f.dropped && slices.Contains(v.discarded, f.from.label):

@@ -58,7 +58,7 @@ func (l *loader) differs(old, now looseSum) bool {
 // isRandom reports whether a field or variable has other data in the new version, and the source shows that it may
 // come from the time or from randomness. Untyped memory of two builds is hardly ever equal.
 func (l *loader) isRandom(name string, old, now looseSum) bool {
-	inClosure, isRandom := l.config.Random[name]
+	inClosure, isRandom := l.config.Random[l.currentLabel(name)]
 	return isRandom && (old.typed != now.typed || inClosure && old.untyped != now.untyped)
 }
 

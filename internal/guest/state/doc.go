@@ -22,6 +22,11 @@
 // If the saved state has another version than the program, Load fills the migration's struct in a second pass, and
 // then calls the migration (migrate_unsafe.go). In that struct, a stand-in takes the place of each preset.
 //
+// # Renames
+//
+// A saved field is loaded into the field that has its name, or lists it in a tag (rename.go). Paths are hashes of names,
+// so Load follows them under the saved ones (rename_path.go). A hook knows no tags, and is refused (rename_hook.go).
+//
 // # Edits
 //
 // The annex has the old version's [Meaning], and says which containers were in order. If the new Meaning differs, Load

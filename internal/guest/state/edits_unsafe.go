@@ -96,7 +96,7 @@ func (e *edits) checkMigrated() {
 	roots := e.roots()
 	state := reflect.ValueOf(e.start.root).UnsafePointer()
 	for _, f := range e.root.fields {
-		to := e.root.to.field(f.from.name)
+		to := e.root.to.target(e.root.from, f.from)
 		if f.elsewhere && to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
 			roots = append(roots, loadedValue{conversion: e.convert(f.from.shape, to.shape),
 				at: unsafe.Add(state, to.offset), holder: holder{label: f.from.label, trusted: true}})

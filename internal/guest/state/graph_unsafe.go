@@ -27,6 +27,7 @@ type graph struct {
 	dynamicTypes []reflect.Type // in the interfaces of the state
 	incomplete   bool           // maxStateNodes was reached
 	slogLengths  map[slogLength]bool
+	renamed      []renamedEdge
 
 	layouts map[reflect.Type]*layout
 	known   map[nodeKey]*node
@@ -49,12 +50,17 @@ type nodeKey struct {
 type position struct {
 	node *node
 	step uint64
+	// trail is nil unless a renamed field leads there.
+	trail *trail
 	// copied is set if the value there has no address of its own, as in a map or an interface.
 	copied bool
 }
 
 func (p position) then(step uint64) position {
 	p.step = mix(p.step, step)
+	if p.trail != nil {
+		p.trail = &trail{before: p.trail, step: step}
+	}
 	return p
 }
 
@@ -109,8 +115,15 @@ func (g *graph) link(from position, key nodeKey) *node {
 		g.known[key] = n
 		g.nodes = append(g.nodes, n)
 	}
-	from.node.edges = append(from.node.edges, edge{step: from.step, to: n})
+	g.addEdge(from, n)
 	return n
+}
+
+func (g *graph) addEdge(from position, to *node) {
+	if from.trail != nil {
+		g.renamed = append(g.renamed, renamedEdge{from: from.node, index: len(from.node.edges), trail: from.trail})
+	}
+	from.node.edges = append(from.node.edges, edge{step: from.step, to: to})
 }
 
 // array adds an edge to n values at p. It returns nil if they cover no memory.
@@ -229,7 +242,7 @@ func (g *graph) fields(at position, l *layout, p unsafe.Pointer) {
 	edges := len(at.node.edges)
 	for i := range l.fields {
 		f := &l.fields[i]
-		fieldAt, field := at.then(f.step), unsafe.Add(p, f.offset)
+		fieldAt, field := at.inField(l, f), unsafe.Add(p, f.offset)
 		known := len(g.nodes)
 		switch {
 		case f.flat:
@@ -282,7 +295,7 @@ func (g *graph) followUntyped() {
 		u := g.untyped[0]
 		g.untyped = g.untyped[1:]
 		if n := typed.containing(uintptr(u.to)); n != nil {
-			u.from.node.edges = append(u.from.node.edges, edge{step: u.from.step, to: n})
+			g.addEdge(u.from, n)
 			continue
 		}
 		if heap == nil {

@@ -3,6 +3,8 @@ package state
 import (
 	"reflect"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
 // layout caches what reflection reports of a type, for the graph. Unlike a shape, it ignores marshalers and tags.
@@ -30,7 +32,8 @@ type layout struct {
 type fieldLayout struct {
 	*layout
 	name        string
-	step        uint64 // the hash of name
+	former      []string // the names in its tag
+	step        uint64   // the hash of name
 	offset      uintptr
 	skipped     bool
 	replaceable bool
@@ -92,7 +95,8 @@ func (g *graph) addFieldLayouts(l *layout) {
 
 		part := g.layoutOf(f.Type)
 		l.fields = append(l.fields, fieldLayout{layout: part, name: f.Name, step: mixString(0, f.Name), offset: f.Offset,
-			skipped: Skipped(f.Tag), replaceable: isUsers && g.config.isReplaceable(f.Type) || isSchema(l.typ, f)})
+			former: rename.Former(f.Tag), skipped: Skipped(f.Tag),
+			replaceable: isUsers && g.config.isReplaceable(f.Type) || isSchema(l.typ, f)})
 		l.untrimmed = l.untrimmed || part.untrimmed
 		l.retyped = l.retyped || part.retyped || f.Type != l.typ.Field(f.Index[0]).Type
 		if part.flat {

@@ -48,6 +48,7 @@ type loader struct {
 	unmarshaled bool    // an unmarshaler has run
 
 	reuse
+	renames
 	metricFields map[*field]bool // the fields whose metrics start again
 	edits        *edits          // nil if the constants and comparisons are unchanged
 
@@ -95,12 +96,16 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	l.findDropScopes()
 	l.chooseMigration()
 	l.edits = l.newEdits()
+	l.findRenames()
 
 	// The conversions depend on the fields that are discarded.
-	nodes := l.followPaths()
-	l.prepareReuse(create)
-	l.findCounterparts(nodes)
-	l.discarded = append(l.findPresets(nodes), l.applyNotes()...)
+	l.start.graph.withSteps(l.savedName, func() {
+		nodes := l.followPaths()
+		l.prepareReuse(create)
+		l.findCounterparts(nodes)
+		l.discarded = append(l.findPresets(nodes), l.applyNotes()...)
+	})
+	l.checkArgumentNames()
 	l.refuseLosses(append(l.carryCounters(losses), l.unstableVariables()...)...)
 	l.findMetricFields()
 

@@ -58,7 +58,8 @@ func (l *loader) isUnusedMetric(n *node, label string) bool {
 	if t.Kind() == reflect.Map || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
-	return l.config.Metrics.libraryOfType(t) != "" && !l.drops(member{label: label})
+	return l.config.Metrics.libraryOfType(t) != "" && !l.drops(member{label: label}) &&
+		!l.drops(member{label: l.currentLabel(label)})
 }
 
 // findMetricFields sets l.metricFields, after it has restarted the libraries of the fields that were not saved.
@@ -72,7 +73,10 @@ func (l *loader) findMetricFields() {
 		for i := 0; i < len(s.fields) && !s.library; i++ {
 			f := &s.fields[i]
 			libraries[f] = l.config.Metrics.libraryOfType(f.shape.typ)
-			if slices.Contains(l.discarded, f.label) && !l.drops(member{s.pkg, f.label}) {
+			isDiscarded := slices.ContainsFunc(l.discarded, func(saved string) bool {
+				return l.currentLabel(saved) == f.label
+			})
+			if isDiscarded && !l.drops(member{s.pkg, f.label}) {
 				l.restartMetrics(libraries[f])
 			}
 		}

@@ -89,7 +89,7 @@ func (l *loader) chooseMigration() {
 
 	l.split = split{root: root, old: m.old}
 	for _, f := range m.old.fields {
-		if root.field(f.name) == nil {
+		if root.source(&f) == nil {
 			l.refuse(f.label, "%s is in the migration's struct, but the saved state has no field %s", f.name)
 		}
 	}

@@ -128,6 +128,7 @@ func (g *graph) weaken() {
 	}
 	g.known = nil
 	g.untyped = nil
+	g.renamed = nil
 }
 
 // strengthen undoes weaken for the objects that still exist.

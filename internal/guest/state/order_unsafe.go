@@ -141,7 +141,7 @@ func (e *edits) reportOrder(f testedField, test *orderTest) {
 
 	// A slice may have been sorted by chance, so any migration is taken for the user's decision.
 	isAccepted := f.trusted || e.migration != nil && f.to.order == sortedSlice
-	isInOrderOfArrival := f.to.class == asSlice && e.config.Unsorted[f.label] == structName(f.to.typ)
+	isInOrderOfArrival := f.to.class == asSlice && e.config.Unsorted[e.currentLabel(f.label)] == structName(f.to.typ)
 	switch {
 	case test.broken && !isAccepted && !isInOrderOfArrival && e.heldBefore(f.from, f.label):
 		e.refuseEdit(f.label + " was in order by the old comparison, and is not by the new one: restore the " +

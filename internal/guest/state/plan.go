@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
 // plan has the shapes of the running program's state.
@@ -126,7 +128,7 @@ func (p *plan) addFields(s *shape) {
 		}
 		label := s.name + "." + f.Name
 		s.fields = append(s.fields, field{name: f.Name, offset: f.Offset, shape: p.shapeOf(f.Type, label), label: label,
-			replaceable: !s.library && p.isReplaceable(f.Type) || isSchema(s.typ, f)})
+			former: rename.Former(f.Tag), replaceable: !s.library && p.isReplaceable(f.Type) || isSchema(s.typ, f)})
 	}
 }
 

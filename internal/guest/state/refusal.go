@@ -121,12 +121,17 @@ func (l *loader) refuseRetyped(root *conversion) {
 func (l *loader) refuseField(c *conversion, f *fieldConversion) {
 	l.outdated[c.from] = true
 	if f.retyped == nil {
-		l.refuseSaved(member{l.savedPackage(c), f.from.label},
-			"%s holds data, but the new version does not save such a field")
+		l.refuseRemoved(c, f, "holds data")
 		return
 	}
 	l.refuseSaved(member{c.to.pkg, f.retyped.label}, "%s had the type %v, and now has the type %v",
 		f.from.shape, f.retyped.shape)
+}
+
+// refuseRemoved refuses a saved field that the struct of c lacks. evidence says why the field matters.
+func (l *loader) refuseRemoved(c *conversion, f *fieldConversion, evidence string) {
+	l.refuseSaved(member{l.savedPackage(c), f.from.label}, "%s %s, but the new version does not save such a field%s",
+		evidence, l.renameHint(c, f.from))
 }
 
 // attempt calls load, and reports whether it has returned. It turns a failure into a reason, unless the input is

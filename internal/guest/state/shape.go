@@ -100,7 +100,8 @@ type field struct {
 	name   string
 	offset uintptr
 	shape  *shape
-	label  string // TYPE.FIELD; not saved
+	label  string   // TYPE.FIELD; not saved
+	former []string // the names in its tag; not saved
 	// replaceable is set if the value begins with 1 + the index of a preset, or with 0 if it is saved after all.
 	replaceable bool
 }

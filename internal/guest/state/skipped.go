@@ -82,7 +82,7 @@ func (f fitting) fits(saved, old *shape) bool {
 	}
 
 	for _, want := range old.fields {
-		if have := saved.field(want.name); have == nil || !f.fits(have.shape, want.shape) {
+		if have := saved.source(&want); have == nil || !f.fits(have.shape, want.shape) {
 			return false
 		}
 	}

@@ -148,8 +148,7 @@ func (l *loader) fields(c *conversion, p unsafe.Pointer) {
 			l.refuseField(c, f)
 		case l.origin == theRoot && !f.dropped && slices.Contains(l.nonzero, f.from.label):
 			l.outdated[c.from] = true
-			l.refuseSaved(member{l.savedPackage(c), f.from.label},
-				"%s has changed from New's value to zero, but the new version does not save such a field")
+			l.refuseRemoved(c, f, "has changed from New's value to zero")
 		}
 	}
 	l.field = outer
@@ -226,7 +225,9 @@ func (l *loader) unmarshal(c *conversion, p unsafe.Pointer) {
 	}
 
 	l.unmarshaled = true
-	if err := marshalers[c.from.class-asBinary].unmarshal(v.Interface(), bytes.Clone(l.text())); err != nil {
+	err := marshalers[c.from.class-asBinary].unmarshal(v.Interface(), bytes.Clone(l.text()))
+	l.checkHookRenames(c, v)
+	if err != nil {
 		fail("%s: %v: %w", l.field.label, c.from, MarshalerError{err})
 	}
 	for _, path := range needed {

@@ -167,7 +167,7 @@ func (r *rehearsal) judgeSetting(fresh *gostate.State, path string) error {
 
 	options := gostate.Options{Familiar: r.Familiar}
 	made, errMade := fresh.Lookup(path, options)
-	saved, errSaved := r.old.state.Lookup(path, options)
+	saved, errSaved := r.old.state.LookupFrom(fresh, path, options)
 	kept, errKept := r.next.state.Lookup(path, options)
 	isChanged, err := differAt(r.old.state, r.next.state, path)
 

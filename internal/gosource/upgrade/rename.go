@@ -1,0 +1,101 @@
+package upgrade
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"reflect"
+	"regexp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/guest/rename"
+)
+
+// meansRename matches a tag that is meant to rename its field, also with a mistake.
+var meansRename = regexp.MustCompile(`(?i)\blockstep:\s*"?([^"]*[, ])?was\b`)
+
+// checkRenames refuses the tags of renamed fields that cannot work, and describes the others.
+func (a *Analysis) checkRenames(d *digester) {
+	former := map[*types.Var][]string{}
+	for node := range gosource.Nodes[*ast.StructType](a.Files...) {
+		s, _ := a.Info.TypeOf(node).(*types.Struct)
+		claims := map[string]*types.Var{} // by former name
+		for i := 0; s != nil && i < s.NumFields(); i++ {
+			f, names := s.Field(i), a.formerNames(s, i, claims)
+			if names == nil {
+				continue
+			}
+
+			former[f] = names
+			a.found.Config.Renamed = append(a.found.Config.Renamed, f.Name())
+			for _, name := range names {
+				a.found.Renames = append(a.found.Renames, metadata.Rename{Former: name, Current: f.Name()})
+			}
+		}
+	}
+
+	if len(former) > 0 {
+		a.found.Config.HookRenames = a.hookRenames(d, former)
+		a.checkJSONNames(former)
+	}
+}
+
+// formerNames returns the names in the tag of the i-th field of s, and adds them to claims. It returns nil if there are
+// none, or if it has refused the tag.
+func (a *Analysis) formerNames(s *types.Struct, i int, claims map[string]*types.Var) []string {
+	f, names := s.Field(i), rename.Former(reflect.StructTag(s.Tag(i)))
+	if names == nil && !meansRename.MatchString(s.Tag(i)) {
+		return nil
+	}
+
+	isInvalid := func(name string) bool { return !token.IsIdentifier(name) || name == "_" }
+	if names == nil || slices.ContainsFunc(names, isInvalid) || isInvalid(f.Name()) {
+		a.refuse(f.Pos(), "invalid tag of the field %s: want %s, with the names that it had in Go", f.Name(),
+			rename.Tag("Old", "Older"))
+		return nil
+	}
+
+	for _, name := range names {
+		stillHas := slices.ContainsFunc(gotypes.Fields(s), func(other *types.Var) bool { return other.Name() == name })
+		switch other := claims[name]; {
+		case stillHas:
+			a.refuse(f.Pos(), "the tag says that the field %s was %s, but the struct still has a field %[2]s: remove "+
+				"the name from the tag or, to move data between the two, write a migration", f.Name(), name)
+			return nil
+		case other != nil && other != f:
+			a.refuse(f.Pos(), "the tags say that both %s and %s were %s: keep it in one tag or, to copy the data, "+
+				"write a migration", other.Name(), f.Name(), name)
+			return nil
+		}
+		claims[name] = f
+	}
+	return names
+}
+
+// hookRenames returns state.Config.HookRenames. A hook may pass its data through a struct that its value does not hold.
+func (a *Analysis) hookRenames(d *digester, former map[*types.Var][]string) map[string][]string {
+	isFunction := func(n ast.Node) bool { _, ok := n.(*ast.FuncDecl); return ok }
+	callees := func(n ast.Node) []ast.Node {
+		return slices.DeleteFunc(slices.Clone(d.partOf(n).uses), func(n ast.Node) bool { return !isFunction(n) })
+	}
+
+	byType := map[string][]string{}
+	for _, decl := range a.Functions() {
+		method, _ := a.Info.Defs[decl.Name].(*types.Func)
+		if method == nil || gotypes.Receiver(method) == nil || !isHookName(method.Name()) {
+			continue
+		}
+
+		typeName := gotypes.Receiver(method).Obj().Name()
+		for _, used := range a.Uses(ordered.Closure(callees, ast.Node(decl))...) {
+			if f, isVar := used.(*types.Var); isVar && former[f.Origin()] != nil {
+				byType[typeName] = ordered.Add(byType[typeName], f.Name())
+			}
+		}
+	}
+	return byType
+}

@@ -1,0 +1,85 @@
+package upgrade
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+// renameDiagnostics analyzes a program with these declarations, in which a single quote stands for a back quote.
+func renameDiagnostics(t *testing.T, declarations string) (*Findings, string) {
+	t.Helper()
+	text := "package app\ntype T struct{}\nfunc New() *T { return nil }\n" + strings.ReplaceAll(declarations, "'", "`")
+	f := newFixture(t, sample{"m", text})
+	found := &CheckState(f.Source, f.program()).found
+	return found, strings.Join(f.diagnostics, "\n")
+}
+
+func TestTagsOfRenamedFields(t *testing.T) {
+	const invalid = "refusal: invalid tag of the field b"
+	for fields, want := range map[string]string{
+		`b int 'lockstep:"was=a"'`:                           "",
+		`b int 'json:"was" lockstep:"was=a,was=c"'`:          "",
+		`b int 'lockstep:"washed"'`:                          "",
+		`b int 'lockstep:"-" note:"it was a"'`:               "",
+		`b int 'lockstep:"was=a"'; a int`:                    "refusal: the tag says that the field b was a, but",
+		`b int 'lockstep:"was=b"'`:                           "refusal: the tag says that the field b was b, but",
+		`b int 'lockstep:"was=a"'; c int 'lockstep:"was=a"'`: "refusal: the tags say that both b and c were a",
+		`b, c int 'lockstep:"was=a"'`:                        "refusal: the tags say that both b and c were a",
+		`b int 'lockstep:"was="'`:                            invalid,
+		`b int 'lockstep:"was:a"'`:                           invalid,
+		`b int 'lockstep:"Was=a"'`:                           invalid,
+		`b int 'lockstep:was=a'`:                             invalid,
+		`b int 'lockstep:"was=job.a"'`:                       invalid,
+		`b int 'lockstep:"-,was=a"'`:                         invalid,
+	} {
+		_, got := renameDiagnostics(t, "type job struct { "+fields+" }")
+		if !strings.HasPrefix(got, want) || (want == "") != (got == "") {
+			t.Errorf("%s: got %q, want %q", fields, got, want)
+		}
+	}
+}
+
+func TestRenameThatClientsSee(t *testing.T) {
+	const get, put = "func (*T) Get() (map[string][]*job, error) { return nil, nil }", "func (*T) Put(job) {}"
+	for _, c := range []struct{ name, field, code, want string }{
+		{name: "result", field: `Tries int 'lockstep:"was=Attempts"'`, code: get,
+			want: `what the clients of Get get, from "Attempts" to "Tries"`},
+		{name: "argument", field: `Tries int 'json:",omitempty" lockstep:"was=Attempts"'`, code: put,
+			want: "what the clients of Put send"},
+		{name: "case of a result", field: `ID int 'lockstep:"was=Id"'`, code: get, want: `from "Id" to "ID"`},
+		{name: "hidden", field: `tries int 'lockstep:"was=Tries"'`, code: get, want: `cannot get "Tries" any more`},
+		{name: "exposed", field: `Tries int 'lockstep:"was=tries"'`, code: get, want: "the clients of Get now get it"},
+
+		{name: "case of an argument", field: `ID int 'lockstep:"was=Id"'`, code: put},
+		{name: "named", field: `Tries int 'json:"attempts" lockstep:"was=Attempts"'`, code: get},
+		{name: "left out", field: `Tries int 'json:"-" lockstep:"was=Attempts"'`, code: get},
+		{name: "never exported", field: `tries int 'lockstep:"was=attempts"'`, code: get},
+		{name: "only in the state", field: `Tries int 'lockstep:"was=Attempts"'`},
+		{name: "embedded", field: `Meta 'lockstep:"was=Base"'`, code: get + "; type Meta struct{ N int }"},
+		{name: "own marshaler", field: `Tries int 'lockstep:"was=Attempts"'`,
+			code: get + "; func (job) MarshalJSON() ([]byte, error) { return nil, nil }"},
+	} {
+		_, got := renameDiagnostics(t, fmt.Sprintf("type job struct { %s }; %s", c.field, c.code))
+		if !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestRenamesThatHooksUse(t *testing.T) {
+	found, _ := renameDiagnostics(t, `
+		type job struct { tries int 'lockstep:"was=attempts"' }
+		type wire struct { total int 'lockstep:"was=sum"' }
+		type index struct { owner *job 'lockstep:"-"' }
+		func (*index) MarshalBinary() ([]byte, error) { return encode(), nil }
+		func encode() []byte { return []byte{byte(wire{}.total)} }`)
+
+	if want := []string{"tries", "total"}; !reflect.DeepEqual(found.Config.Renamed, want) {
+		t.Errorf("Renamed is %q, want %q", found.Config.Renamed, want)
+	}
+	if want := map[string][]string{"index": {"total"}}; !reflect.DeepEqual(found.Config.HookRenames, want) {
+		t.Errorf("HookRenames is %q, want %q", found.Config.HookRenames, want)
+	}
+}

@@ -1,0 +1,6 @@
+// Package rename reads the tag that gives a field's former names:
+//
+//	Tries int `lockstep:"was=Attempts,Count"`
+//
+// It runs inside the module and in the build, so it uses only the standard library of Go 1.24.
+package rename

@@ -1,0 +1,178 @@
+package state
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/rename"
+)
+
+// This file matches the saved fields with those that a tag renames.
+
+// source returns the field of the saved struct s that is loaded into the field to, or nil. The current name comes first,
+// so a tag has no effect once its upgrade has run.
+func (s *shape) source(to *field) *field {
+	from := s.field(to.name)
+	for i := 0; from == nil && i < len(to.former); i++ {
+		from = s.field(to.former[i])
+	}
+	return from
+}
+
+// target is the inverse of source: it returns the field of s into which a field of the struct saved is loaded, or nil.
+func (s *shape) target(saved *shape, from *field) *field {
+	if to := s.field(from.name); to != nil {
+		return to
+	}
+	for i := range s.fields {
+		if to := &s.fields[i]; to.former != nil && saved.source(to) == from {
+			return to
+		}
+	}
+	return nil
+}
+
+// renames describes the renames of one upgrade.
+type renames struct {
+	// newRenames has the names of the renamed fields whose tags the old version lacked.
+	newRenames map[string]bool
+	// savedNames has the saved name of each field with former names that is loaded.
+	savedNames map[typeField]string
+	// currentLabels has the labels of the renamed fields, by their saved ones.
+	currentLabels map[string]string
+
+	judgedHooks   map[*shape]bool       // those that have been refused, or whose loss is accepted
+	leadsToRename map[reflect.Type]bool // caches mayHoldRename
+}
+
+type typeField struct {
+	owner reflect.Type
+	name  string
+}
+
+// findRenames sets l.renames. Without a tag it costs nothing.
+func (l *loader) findRenames() {
+	hasTag := func(s *shape) bool {
+		return slices.ContainsFunc(s.fields, func(f field) bool { return f.former != nil })
+	}
+	if len(l.config.Renamed) == 0 && !slices.ContainsFunc(l.plan.shapes, hasTag) {
+		return
+	}
+	l.renames = renames{newRenames: map[string]bool{}, savedNames: map[typeField]string{},
+		currentLabels: map[string]string{}, judgedHooks: map[*shape]bool{}, leadsToRename: map[reflect.Type]bool{}}
+
+	// The names are counted, and not qualified by their types, since an upgrade may rename those too.
+	surplus := map[string]int{}
+	for _, name := range l.ties.annex.renamed {
+		surplus[name]--
+	}
+	for _, name := range l.config.Renamed {
+		surplus[name]++
+		if surplus[name] > 0 && !l.isSameSource() {
+			l.newRenames[name] = true
+		}
+	}
+
+	for _, c := range l.trialConversions() {
+		for i := range c.from.fields {
+			from := &c.from.fields[i]
+			to := c.to.target(c.from, from)
+			if to == nil || to.former == nil {
+				continue
+			}
+
+			// Several saved structs may be loaded into one type. The result must not depend on their order.
+			key := typeField{c.to.typ, to.name}
+			l.savedNames[key] = max(l.savedNames[key], from.name)
+			if from.name != to.name {
+				l.currentLabels[from.label] = max(l.currentLabels[from.label], to.label)
+			}
+		}
+	}
+}
+
+// trialConversions returns the conversions of all that can be loaded into the new state. Each pass derives its own.
+func (l *loader) trialConversions() map[shapePair]*conversion {
+	trial := *l
+	trial.plan = newPlan(l.start, l.ties.byFields, loading) // l.plan must not get the types in interfaces yet
+	trial.split = split{}                                   // New also has objects in the fields that a migration fills
+
+	trial.resetConversions()
+	root := trial.plan.shapes[0].elem
+	if compatible(l.saved[0].elem, root, map[shapePair]bool{}) {
+		trial.convertRoot(root)
+	}
+	return trial.conversions
+}
+
+// currentLabel returns the label that a saved field has in the new version.
+func (r *renames) currentLabel(saved string) string {
+	if label, isRenamed := r.currentLabels[saved]; isRenamed {
+		return label
+	}
+	return saved
+}
+
+// savedName returns the name that a field with former names had in the old version.
+//
+// The saved state does not describe a struct that only variables and presets hold. There a new tag's first name is
+// assumed. If that is wrong, the objects behind the field have no counterparts, as after a rename without a tag.
+func (r *renames) savedName(owner reflect.Type, f *fieldLayout) string {
+	if name, isLoaded := r.savedNames[typeField{owner, f.name}]; isLoaded {
+		return name
+	}
+	if r.newRenames[f.name] {
+		return f.former[0]
+	}
+	return f.name
+}
+
+// renameHint suggests a tag for a removed field of the struct that c converts, if one added field has its type.
+func (l *loader) renameHint(c *conversion, removed *field) string {
+	if l.standIns != nil || c.to.library {
+		return ""
+	}
+
+	candidates := slices.DeleteFunc(slices.Clone(c.added), func(added *field) bool {
+		isSameType := added.shape.matching(removed.shape).name == removed.shape.name &&
+			compatible(removed.shape, added.shape, map[shapePair]bool{})
+		return !isSameType || c.from.source(added) != nil
+	})
+	if len(candidates) != 1 {
+		return ""
+	}
+
+	added := candidates[0]
+	return fmt.Sprintf(" (if it is now %s, give that field the tag %s)", added.name,
+		rename.Tag(append([]string{removed.name}, added.former...)...))
+}
+
+// ArgumentNames says how the decoding of New's argument has treated the names of fields.
+type ArgumentNames struct {
+	// Former has the former names by which the argument has given data to fields.
+	Former []string
+	// IsSkipped reports whether the argument has a field of this name that New's parameters lack.
+	IsSkipped func(name string) bool
+}
+
+// NoteArgument must be called directly after NewBaseline, if New's argument was decoded.
+func (b *Baseline) NoteArgument(names ArgumentNames) { b.argumentNames = names }
+
+// checkArgumentNames refuses an upgrade that no longer reads a former name in New's argument. That is stored as it was
+// sent, so it keeps its names when the state has long got the new ones.
+func (l *loader) checkArgumentNames() {
+	isSkipped := l.start.argumentNames.IsSkipped
+	if isSkipped == nil || !bytes.Equal(l.argument, l.start.argument) {
+		return
+	}
+
+	for _, name := range l.ties.annex.argumentNames {
+		if isSkipped(name) {
+			l.refuseLosses(loss{kind: other, name: "New." + name, detail: fmt.Sprintf("the stored argument of New "+
+				"still has the field %s, which the new version does not read: keep %s, or pass --arg", name,
+				rename.Tag(name))})
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/rename"
+)
+
+// A hook knows nothing of the tag: encoding/json and encoding/gob skip the old name, and leave the field zero. This file
+// refuses the upgrade that introduces such a tag. Later ones load what a version with the new name has saved.
+
+// checkHookRenames refuses a hook whose code or value has a newly renamed field. v points to the unmarshaled value.
+func (l *loader) checkHookRenames(c *conversion, v reflect.Value) {
+	isMigrationsOwn := l.standIns != nil && c.from.name != c.to.name // it is written for the old names
+	if len(l.newRenames) == 0 || l.judgedHooks[c.to] || isMigrationsOwn {
+		return
+	}
+
+	typeName := structName(c.to.typ)
+	field := cmp.Or(l.firstNew(l.config.HookRenames[typeName]), l.renameIn(v.Elem()))
+	if field == "" {
+		return
+	}
+
+	l.judgedHooks[c.to] = true
+	hook := typeName + "." + marshalers[c.from.class-asBinary].name
+	l.refuseLosses(loss{kind: other, name: hook, detail: fmt.Sprintf("the field %s is renamed inside %s, which %s "+
+		"saves, and a tag has no effect there: remove the tag, and let the unmarshaler read the old name", field,
+		l.field.label, hook)})
+}
+
+// firstNew returns the first of the names that belongs to a newly renamed field, or "".
+func (r *renames) firstNew(names []string) string {
+	for _, name := range names {
+		if r.newRenames[name] {
+			return name
+		}
+	}
+	return ""
+}
+
+// renameIn returns the name of a newly renamed field that v holds, or "".
+func (r *renames) renameIn(v reflect.Value) string {
+	type object struct {
+		typ     reflect.Type
+		address uintptr
+		length  int
+	}
+	seen := map[object]bool{}
+
+	for stack := []reflect.Value{v}; len(stack) > 0; {
+		v, stack = stack[len(stack)-1], stack[:len(stack)-1]
+		if !v.IsValid() || !r.mayHoldRename(v.Type()) {
+			continue
+		}
+		if name := r.renameOf(v.Type()); name != "" {
+			return name
+		}
+
+		if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
+			key := object{typ: v.Type(), address: v.Pointer()}
+			if kind == reflect.Slice {
+				key.length = v.Len()
+			}
+			if seen[key] {
+				continue
+			}
+			seen[key] = true
+		}
+		stack = appendParts(stack, v)
+	}
+	return ""
+}
+
+// appendParts appends the values that v holds or points to, without its skipped fields.
+func appendParts(parts []reflect.Value, v reflect.Value) []reflect.Value {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		parts = append(parts, v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			parts = append(parts, v.Index(i))
+		}
+	case reflect.Map:
+		for entry := v.MapRange(); entry.Next(); {
+			parts = append(parts, entry.Key(), entry.Value())
+		}
+	case reflect.Struct:
+		for _, f := range fieldsOf(v.Type()) {
+			if !Skipped(f.Tag) {
+				parts = append(parts, v.Field(f.Index[0]))
+			}
+		}
+	}
+	return parts
+}
+
+// renameOf returns the name of a newly renamed field of the struct t, or "".
+func (r *renames) renameOf(t reflect.Type) string {
+	for _, f := range fieldsOf(t) {
+		if r.newRenames[f.Name] && rename.Former(f.Tag) != nil {
+			return f.Name
+		}
+	}
+	return ""
+}
+
+// mayHoldRename reports whether t reaches an interface, or a struct with a newly renamed field.
+func (r *renames) mayHoldRename(t reflect.Type) bool {
+	holds, known := r.leadsToRename[t]
+	if !known {
+		holds = r.reachesRename(t, map[reflect.Type]bool{})
+		r.leadsToRename[t] = holds
+	}
+	return holds
+}
+
+func (r *renames) reachesRename(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+
+	switch t.Kind() {
+	case reflect.Interface:
+		return true
+	case reflect.Map:
+		return r.reachesRename(t.Key(), seen) || r.reachesRename(t.Elem(), seen)
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return r.reachesRename(t.Elem(), seen)
+	}
+	return r.renameOf(t) != "" || slices.ContainsFunc(fieldsOf(t), func(f reflect.StructField) bool {
+		return !Skipped(f.Tag) && r.reachesRename(f.Type, seen)
+	})
+}
