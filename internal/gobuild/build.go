@@ -14,6 +14,7 @@ import (
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
@@ -101,7 +102,8 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 
 	table := s.jsonTable(p)
-	if !o.NoJSON || table != nil || p.hasJSONValues {
+	takesJSON := !o.NoJSON || table != nil || p.hasJSONValues
+	if takesJSON {
 		s.addJSON(files, p)
 	} else {
 		s.addJSONDraws(files)
@@ -132,7 +134,8 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+hints.Metadata, s.hints(p))
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
 	wasm = appendSection(wasm, metadata.DeclarationsSection,
-		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn))
+		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn)+
+			metadata.RenameLines(p.upgrades.Renames))
 	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
 	wasm = appendSection(wasm, metadata.SourceSection, identity.Encode())
 	if s.settings.isSupported() {
@@ -152,6 +155,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 	if table != nil {
 		wasm = appendSection(wasm, clientjson.Section, table.Encode())
+	}
+	if takesJSON && s.fsm == nil { // the clients of a raft.FSM are those of its own Raft
+		wasm = appendSection(wasm, contract.Section, s.contractSection(p))
 	}
 	wasm = s.appendPair(wasm, p)
 	if s.fsm != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/gosource/derive"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
@@ -49,4 +50,39 @@ func (s *source) jsonTable(p *program) *clientjson.Table {
 		return nil
 	}
 	return &d.Table
+}
+
+// contractSection returns the contents of contract.Section.
+func (s *source) contractSection(p *program) string {
+	sent, received := s.newDeriver(), s.newDeriver()
+	received.Writes = true
+	sent.Table.Methods = map[string]*clientjson.Method{}
+	received.Table.Methods = map[string]*clientjson.Method{}
+	for _, m := range p.methods {
+		if m.kind == property {
+			continue
+		}
+
+		var params []types.Type
+		for _, v := range gotypes.Params(m.fn) {
+			params = append(params, v.Type())
+		}
+		results, _ := gotypes.Results(m.fn)
+		sent.Table.Methods[m.name] = describeValues(sent, params)
+		received.Table.Methods[m.name] = describeValues(received, results)
+	}
+	return contract.Encode(&sent.Table, &received.Table)
+}
+
+// describeValues returns the shapes of a method's parameters or results.
+func describeValues(d *derive.Deriver, values []types.Type) *clientjson.Method {
+	described := new(clientjson.Method)
+	for _, t := range values {
+		if gotypes.HoldsMessage(t) { // protojson converts it
+			described.Params = append(described.Params, d.Unknown())
+		} else {
+			described.Params = append(described.Params, d.Shape(t))
+		}
+	}
+	return described
 }

@@ -166,6 +166,20 @@ func (t *Table) IsPlain(r Ref) bool {
 	return isPlain
 }
 
+// Shape returns a shape within the parameters of a method from Load.
+func (m *Method) Shape(r Ref) *Shape { return &m.table.Shapes[r] }
+
+// Pointee returns the shape that r has behind its pointers, if any.
+func (m *Method) Pointee(r Ref) Ref {
+	for range m.table.Shapes { // a pointer may point to itself
+		if m.Shape(r).Kind != Pointer {
+			break
+		}
+		r = m.Shape(r).Elem
+	}
+	return r
+}
+
 // HasFreeInput reports whether the method takes JSON whose structure its Candid types do not show.
 func (m *Method) HasFreeInput() bool { return m.kinds[Custom] || m.kinds[Any] || m.kinds[Raw] }
 

@@ -22,6 +22,8 @@ type Source struct {
 type Deriver struct {
 	Source
 	Table clientjson.Table
+	// Writes selects the JSON that encoding/json writes, and not what it takes.
+	Writes bool
 	// known has the type of each shape, or nil.
 	known []types.Type
 }
@@ -57,7 +59,9 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 		return clientjson.Shape{Kind: clientjson.Raw, Name: "json.RawMessage"}
 	case gotypes.IsNamed(t, "encoding/json", "Number"):
 		return clientjson.Shape{Kind: clientjson.Number, Name: "json.Number"}
-	case gotypes.Unmarshaler(t) != nil:
+	case d.Writes && gotypes.HasMarshaler(t):
+		return d.marshaled(t)
+	case !d.Writes && gotypes.Unmarshaler(t) != nil:
 		return d.unmarshaled(t)
 	}
 
@@ -67,14 +71,14 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 	case *types.Pointer:
 		return clientjson.Shape{Kind: clientjson.Pointer, Elem: d.Shape(u.Elem())}
 	case *types.Slice:
-		if types.Identical(u.Elem().Underlying(), types.Typ[types.Byte]) && gotypes.Unmarshaler(u.Elem()) == nil {
+		if types.Identical(u.Elem().Underlying(), types.Typ[types.Byte]) && !d.hasOwnJSON(u.Elem()) {
 			return clientjson.Shape{Kind: clientjson.Bytes}
 		}
 		return clientjson.Shape{Kind: clientjson.Slice, Elem: d.Shape(u.Elem())}
 	case *types.Array:
 		return clientjson.Shape{Kind: clientjson.Array, Elem: d.Shape(u.Elem()), Len: int(u.Len())}
 	case *types.Map:
-		if gotypes.Hook(u.Key(), "UnmarshalText") != nil {
+		if (d.Writes && gotypes.HasMarshaler(u.Key())) || gotypes.Hook(u.Key(), "UnmarshalText") != nil {
 			return clientjson.Shape{Kind: clientjson.Map, Key: d.Shape(u.Key()), Elem: d.Shape(u.Elem())}
 		}
 		if gotypes.IsBasicWith(u.Key(), types.IsString|types.IsInteger) { // UnmarshalJSON alone has no effect on a key
@@ -83,11 +87,32 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 	case *types.Struct:
 		return d.object(t)
 	case *types.Interface:
-		if u.NumMethods() == 0 {
+		if u.NumMethods() == 0 || d.Writes {
 			return clientjson.Shape{Kind: clientjson.Any}
 		}
 	}
 	return clientjson.Shape{Kind: clientjson.Null, Name: d.TypeName(t)}
+}
+
+// hasOwnJSON reports whether t has a marshaler or an unmarshaler, whichever counts.
+func (d *Deriver) hasOwnJSON(t types.Type) bool {
+	if d.Writes {
+		return gotypes.HasMarshaler(t)
+	}
+	return gotypes.Unmarshaler(t) != nil
+}
+
+// marshaled returns the shape of a type with MarshalJSON or MarshalText.
+func (d *Deriver) marshaled(t types.Type) clientjson.Shape {
+	if gotypes.Marshaler(t).Name() == "MarshalText" {
+		return clientjson.Shape{Kind: clientjson.Text, Name: d.TypeName(t)}
+	}
+	return clientjson.Shape{Kind: clientjson.Custom, Name: d.TypeName(t)}
+}
+
+// Unknown returns a shape that says nothing about a value, as for one that encoding/json does not convert.
+func (d *Deriver) Unknown() clientjson.Ref {
+	return d.add(nil, clientjson.Shape{Kind: clientjson.Custom})
 }
 
 var ranges = map[types.BasicKind]candid.Kind{

@@ -27,15 +27,33 @@ const (
 	absent    note = "nothing"
 )
 
-// answer returns the result of a call as a tree, with its constants by name.
-func (v *version) answer(method string, result fsm.Result) any {
+// failureOf returns the answer of a call that has no reply.
+func failureOf(result fsm.Result) (_ note, failed bool) {
 	switch {
 	case result.Status == fsm.StatusTrapped:
-		return panicked
+		return panicked, true
 	case result.Status == fsm.StatusOutOfFuel:
-		return outOfFuel
-	case !succeeded(result):
-		return refused
+		return outOfFuel, true
+	}
+	return refused, !succeeded(result)
+}
+
+// answerTo returns a result of one side of a call as a tree. The new version's lacks the fields that it has added.
+func (r *rehearsal) answerTo(p *probe, c *call, s side, result fsm.Result) any {
+	switch {
+	case c.json != nil:
+		return r.jsonAnswer(p, result, s)
+	case s == beforeUpgrade:
+		return r.old.answer(p.export, result)
+	}
+	oldType, _ := r.old.answerType(p.export)
+	return conform(r.next.answer(p.export, result), oldType, keepInteger)
+}
+
+// answer returns the result of a call in Candid as a tree, with its constants by name.
+func (v *version) answer(method string, result fsm.Result) any {
+	if failure, failed := failureOf(result); failed {
+		return failure
 	}
 
 	text, err := candidjson.Decode(result.Reply, v.signature(method).Results)

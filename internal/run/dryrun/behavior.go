@@ -34,6 +34,8 @@ type probe struct {
 	calls    []*call
 	// unordered is learned as the upgrade is repeated.
 	unordered unordered
+	// members has the paths of the structs' members in the old answers in JSON, without keys and indices.
+	members map[string]bool
 }
 
 // side is an index in the arrays of a call.
@@ -46,7 +48,9 @@ const (
 
 // call is one list of arguments, as each version takes it and answers it.
 type call struct {
-	args    [2][]byte
+	args [2][]byte
+	// json, unless it is nil, is sent to both versions in place of args.
+	json    []byte
 	results [2]fsm.Result
 	answers [2]any
 }
@@ -123,6 +127,12 @@ func (r *rehearsal) callAll(probes []*probe, s side, state fsm.SavedState) error
 				break
 			}
 			result, err := r.send(p, c, s)
+			if s == beforeUpgrade && c.json != nil && result.Status == fsm.StatusRejected {
+				// The shapes are a guess for a type with an unmarshaler, and for the module of an earlier release.
+				c.json = nil
+				p.addGap(comparedInCandid)
+				result, err = r.send(p, c, s)
+			}
 			if err != nil {
 				return err
 			}
@@ -148,12 +158,16 @@ func (r *rehearsal) callAll(probes []*probe, s side, state fsm.SavedState) error
 func (r *rehearsal) send(p *probe, c *call, s side) (result fsm.Result, err error) {
 	name, caller := r.report.Name, r.Upgrade.Caller
 	maxFuel := [...]uint64{beforeUpgrade: callFuel, afterUpgrade: 2 * callFuel}[s]
+	arg := c.args[s]
+	if c.json != nil {
+		arg = c.json
+	}
 
 	if p.isUpdate {
-		result, err = r.sendAndUndo(fsm.Message{Kind: fsm.KindUpdate, Canister: name, Method: p.export, Arg: c.args[s],
+		result, err = r.sendAndUndo(fsm.Message{Kind: fsm.KindUpdate, Canister: name, Method: p.export, Arg: arg,
 			Caller: caller}, maxFuel)
 	} else {
-		query := fsm.Query{Canister: name, Method: p.export, Arg: c.args[s], Caller: caller}
+		query := fsm.Query{Canister: name, Method: p.export, Arg: arg, Caller: caller}
 		result, err = r.explorer.Query(query, maxFuel)
 	}
 	if errors.Is(err, fsm.ErrMaxFuel) {
@@ -219,13 +233,20 @@ func panicText(c *call) string {
 }
 
 func (r *rehearsal) callText(p *probe, c *call) string {
+	if c.json != nil {
+		return r.old.printer.Call(p.export, c.args[beforeUpgrade])
+	}
 	return r.next.printer.Call(p.export, c.args[afterUpgrade])
 }
 
 // noteFailures adds a gap if no call has got past the method's checks of its arguments.
 func (r *rehearsal) noteFailures(p *probe) {
 	isInformative := func(c *call) bool {
-		_, failed := r.next.answer(p.export, c.results[afterUpgrade]).(note)
+		answer := c.answers[afterUpgrade]
+		if p.isUpdate { // its answers are not compared, and the old version may lack it
+			answer = r.next.answer(p.export, c.results[afterUpgrade])
+		}
+		_, failed := answer.(note)
 		return !failed || c.panicsNewly()
 	}
 	if len(p.calls) > 0 && !slices.ContainsFunc(p.calls, isInformative) {

@@ -3,9 +3,9 @@
 //	checkpoint ─▶ fsm.Explorer ─▶ the upgrade ─▶ the old and the next version ─▶ Report
 //
 //	their fields and properties                                   dryrun.go
-//	their methods                                                 removed.go
+//	their methods, and the JSON of their arguments and results    clients.go
 //	the next one and a new installation of its module             settings.go
-//	their answers to calls with values from the old state         behavior.go, queries.go, updates.go
+//	their answers to calls with values from the old state         behavior.go, queries.go, json.go, updates.go
 //
 // # Invariants
 //

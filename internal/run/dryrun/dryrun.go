@@ -48,6 +48,8 @@ type rehearsal struct {
 	old, next version
 	// fresh is the state after a new installation of the new version, or nil.
 	fresh *fsm.SavedState
+	// client is nil if the queries are asked in Candid.
+	client *jsonClient
 	// rows is a sample of the old state, for arguments.
 	rows []gostate.Row
 	// livePages is the number of pages after the last collection.
@@ -125,7 +127,8 @@ func (r *rehearsal) run() error {
 		return nil
 	}
 	r.next = r.currentVersion()
-	r.report.Warnings = RemovalWarnings(oldModule.Program, r.canister().Module.Program)
+	r.report.Warnings = ClientWarnings(oldModule.Program, r.canister().Module.Program)
+	r.client = newJSONClient(oldModule.Program, r.canister().Module.Program)
 
 	if err := r.compareFields(); err != nil {
 		return err

@@ -3,6 +3,7 @@
 package dryrun
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 )
 
 func check(t *testing.T, err error) {
@@ -118,7 +120,10 @@ func expectMethods(t *testing.T, methods []Method, patterns map[string]string) {
 	expect(t, "methods that are missing", patterns, map[string]string{})
 }
 
-const randomOrder = "the order of a list is random, and was not compared"
+const (
+	randomOrder = "the order of a list is random, and was not compared"
+	renumbered  = "clients will see other numbers for its constants.*"
+)
 
 // The shop's answers depend on the order of maps, on random numbers and on the clock, and so does its New.
 func TestIdenticalUpgradeChangesNothing(t *testing.T) {
@@ -151,8 +156,12 @@ func TestEditedUpgrade(t *testing.T) {
 			"1 added store.edits", "1 added store.unused", "1 removed lastID", "1 added limit"})
 	})
 
-	t.Run("removed methods", func(t *testing.T) {
-		expect(t, "warnings", report.Warnings, []string{"the upgrade removes the method Old, so calls of it fail"})
+	t.Run("clients", func(t *testing.T) {
+		expect(t, "warnings", report.Warnings, []string{
+			"the upgrade removes the method Old, so calls of it fail",
+			"for deployed clients, Page now takes 2 arguments, and not 1",
+			"for deployed clients, Totals no longer returns sum in its result, which is now grand",
+		})
 	})
 
 	t.Run("settings", func(t *testing.T) {
@@ -178,12 +187,14 @@ func TestEditedUpgrade(t *testing.T) {
 	t.Run("queries", func(t *testing.T) {
 		expectMethods(t, report.Queries, map[string]string{
 			"Get":      "", // its reply has another field
-			"Next":     "", // its constants have other numbers
+			"Next":     renumbered,
+			"Totals":   `Totals\(\).sum: 66 → nothing`,
+			"Count":    "", // its fields have other names, but not in JSON
 			"Age":      "",
-			"StatusOf": `StatusOf\("acme", 7123\): Shipped → Paid`,
-			"Timeout":  `Timeout\(\): "30s" → "30ms"`,
+			"StatusOf": `StatusOf\("acme", 7123\): Shipped → Paid; ` + renumbered,
+			"Timeout":  `Timeout\(\): 30000000000 → 30000000`,
 			"HasPrice": `HasPrice\(11\): true → false.*`,
-			"Lists":    `Lists\(\).prices: \[11,22,33\] → \[33,22,11\] \(another order\)(; ` + randomOrder + ")?",
+			"Lists":    `Lists\(\).Prices: \[11,22,33\] → \[33,22,11\] \(another order\)(; ` + randomOrder + ")?",
 			"Owner":    `Owner\(.*\): "ann" → panic: no owners.*`,
 			"Describe": `Describe\("EUR"\)\["rate"\]: 1 → 100`,
 			"Dice":     "1 answer varied by chance",
@@ -196,6 +207,31 @@ func TestEditedUpgrade(t *testing.T) {
 			"Old":      "only the old version has this query",
 			"Recent":   "only the new version has this query",
 		})
+	})
+}
+
+// The modules of earlier releases take JSON, but have no contract.
+func TestUpgradeFromAModuleWithoutAContract(t *testing.T) {
+	old := shop(t, 1)
+	t.Cleanup(func() { shops[1] = old })
+	stripped, err := workload.ParseModule("shop", bytes.Replace(old.Wasm, []byte(contract.Section),
+		[]byte(strings.ToUpper(contract.Section)), 1))
+	check(t, err)
+	shops[1] = &stripped
+
+	report := rehearse(t, configOf(t, 2, ""))
+	const guess = " (a guess from the Candid interface, since an earlier release has built a version)"
+	expect(t, "warnings", report.Warnings, []string{
+		"the upgrade removes the method Old, so calls of it fail",
+		"for deployed clients, Page now takes 2 arguments, and not 1" + guess,
+		"for deployed clients, Totals no longer returns sum in its result, which is now grand" + guess,
+	})
+
+	isOther := func(m Method) bool { return !slices.Contains([]string{"Get", "Totals", "Count"}, m.Name) }
+	const added = "members that no old answer has were taken for added ones"
+	expectMethods(t, slices.DeleteFunc(report.Queries, isOther), map[string]string{
+		"Get":    added,
+		"Totals": `Totals\(\).sum: 66 → nothing; ` + added,
 	})
 }
 

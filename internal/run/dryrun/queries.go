@@ -3,7 +3,6 @@ package dryrun
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -22,11 +21,12 @@ func (r *rehearsal) askQueries() error {
 	}
 
 	for _, p := range probes {
-		r.noteFailures(p)
-		for _, c := range p.calls {
-			c.answers[beforeUpgrade] = r.old.answer(p.export, c.results[beforeUpgrade])
-			c.answers[afterUpgrade] = r.newAnswer(p, c.results[afterUpgrade])
+		for _, s := range []side{beforeUpgrade, afterUpgrade} {
+			for _, c := range p.calls {
+				c.answers[s] = r.answerTo(p, c, s, c.results[s])
+			}
 		}
+		r.noteFailures(p)
 		p.dropUnchanged()
 	}
 	if err := r.excludeChance(probes); err != nil {
@@ -55,16 +55,12 @@ func (r *rehearsal) queryProbes() (probes []*probe) {
 		case !slices.Contains(next, export):
 			probes = append(probes, unasked(r.old.sourceName(export), "only the old version has this query"))
 		default:
-			probes = append(probes, r.newProbe(&r.old, export, len(old)))
+			p := r.newProbe(&r.old, export, len(old))
+			r.useJSON(p)
+			probes = append(probes, p)
 		}
 	}
 	return probes
-}
-
-// newAnswer returns an answer of the new version, without the fields that the old one lacks.
-func (r *rehearsal) newAnswer(p *probe, result fsm.Result) any {
-	oldType, _ := r.old.answerType(p.export)
-	return conform(r.next.answer(p.export, result), oldType, keepInteger)
 }
 
 func (p *probe) difference(c *call) *difference {

@@ -105,7 +105,7 @@ func (r *repetition) askAgain(p *probe) error {
 
 		first := c.results[afterUpgrade]
 		isSame := result.Status == first.Status && bytes.Equal(result.Reply, first.Reply)
-		if isSame || p.unordered.learn(c.answers[afterUpgrade], r.newAnswer(p, result)) {
+		if isSame || p.unordered.learn(c.answers[afterUpgrade], r.answerTo(p, c, afterUpgrade, result)) {
 			stable = append(stable, c)
 		} else {
 			p.Random++

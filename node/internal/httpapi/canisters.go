@@ -7,7 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// install handles POST /v1/canisters/{canister}, with ?mode=upgrade, guarded-upgrade or reinstall for an existing canister.
+// install handles POST /v1/canisters/{canister}, with ?mode=upgrade, guarded-upgrade or reinstall for an existing
+// canister.
 func (s *Server) install(w http.ResponseWriter, r *http.Request) {
 	modes := map[string]fsm.Kind{
 		"":          fsm.KindInstall,

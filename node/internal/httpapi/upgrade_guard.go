@@ -35,7 +35,8 @@ func checkGuardRules(ctx context.Context, rep Replica, msg *fsm.Message) error {
 	}
 	if have := rep.Machine().Status().Rules; have < need {
 		return &wire.StatusError{Code: http.StatusConflict, Err: wire.Refused(fmt.Errorf(
-			"mode %q needs rule set %d, and the cluster has %d: upgrade all members", wire.ModeGuardedUpgrade, need, have))}
+			"mode %q needs rule set %d, and the cluster has %d: upgrade all members",
+			wire.ModeGuardedUpgrade, need, have))}
 	}
 	return nil
 }

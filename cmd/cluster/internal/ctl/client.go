@@ -314,7 +314,8 @@ func (o *ClientOptions) failure(end outcome, terms goterms.Terms) error {
 	switch {
 	case breaksInvariant(r):
 		summary, lines := invariantLines(r.Text, names)
-		text = summary + ":\n  " + strings.Join(lines, "\n  ") + "\nTo install it anyway, leave out --fail-on properties"
+		text = summary + ":\n  " + strings.Join(lines, "\n  ") +
+			"\nTo install it anyway, leave out --fail-on properties"
 	case r.Status == fsm.StatusRejected && !isGo: // a Go package has no choice of codes
 		code = fmt.Sprintf("code %d: ", r.RejectCode)
 	case r.Status == fsm.StatusRefused && isGo:

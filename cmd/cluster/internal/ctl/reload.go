@@ -91,7 +91,8 @@ func (in inspector) inspectOther(ctx context.Context, m *workload.Module) (insta
 func (r *Reloader) commit(ctx context.Context, u *upgrader, msg fsm.Message) (node.Response, error) {
 	ctx, cancel := within(ctx, moduleTimeout)
 	defer cancel()
-	steps := &upgradeSteps{command: r.Command, name: u.module.Name, endCompiling: sync.OnceFunc(r.App.Compiling(*u.module))}
+	steps := &upgradeSteps{command: r.Command, name: u.module.Name,
+		endCompiling: sync.OnceFunc(r.App.Compiling(*u.module))}
 	defer steps.endCompiling()
 	stopWatching := watchBusy(ctx, u.client, r.Nodes, steps.observe)
 	defer stopWatching()

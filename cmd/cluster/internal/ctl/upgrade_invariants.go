@@ -103,7 +103,8 @@ func (u *upgrader) askInvariants(ctx context.Context) (warnings []string) {
 	}
 
 	if anyFalse {
-		warnings = append(warnings, "the new code is running; --fail-on properties refuses an upgrade that breaks an invariant")
+		warnings = append(warnings,
+			"the new code is running; --fail-on properties refuses an upgrade that breaks an invariant")
 	}
 	return warnings
 }

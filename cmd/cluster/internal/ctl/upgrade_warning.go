@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 )
 
-// upgradeWarnings describes the methods that the upgrade m removed, and the state that it discarded. With an error, it
+// upgradeWarnings describes how the upgrade m breaks clients, and the state that it discarded. With an error, it
 // returns the warnings so far.
 func upgradeWarnings(before *inspectedCanister, m fsm.Message,
 	inspectAfter func() (*inspectedCanister, error)) ([]string, error) {
@@ -22,7 +22,7 @@ func upgradeWarnings(before *inspectedCanister, m fsm.Message,
 	if err != nil {
 		return nil, err
 	}
-	warnings := dryrun.RemovalWarnings(old, next)
+	warnings := dryrun.ClientWarnings(old, next)
 
 	if m.Memory == canister.MemoryByModules && old.KeepMemory && next.KeepMemory {
 		m.Memory = canister.MemoryKeep

@@ -143,6 +143,22 @@ func (s *Shop) Lists() Lists {
 	return Lists{slices.Collect(maps.Keys(s.pair)), s.prices}
 }
 
+type Totals struct {
+	Sum int `json:"sum"` //v1
+	//v2 Sum int `json:"grand"`
+}
+
+//lockstep:query
+func (s *Shop) Totals() Totals { return Totals{s.prices[0] + s.prices[1] + s.prices[2]} }
+
+type Tally struct {
+	Orders int `json:"n"` //v1
+	//v2 Total int `json:"n"`
+}
+
+//lockstep:query
+func (s *Shop) Count() Tally { return Tally{len(s.store.orders)} }
+
 //lockstep:query
 func (s *Shop) Owner(id UUID) string {
 	//v2 if s.owners[id] != "" { panic("no owners") }

@@ -7,14 +7,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
-func TestRemovalWarnings(t *testing.T) {
+func TestClientWarnings(t *testing.T) {
 	old := &program.Program{Updates: []string{"put", "len"}, Queries: []string{"all_names", metadata.InspectExport},
 		Sections: map[string][]byte{metadata.NamesSection: []byte(`{"methods":{"all_names":"AllNames"}}`)}}
 
 	moved := &program.Program{Updates: []string{"put", "added"}, Queries: []string{"len", "all_names"}}
-	expect(t, "no method of the user's is gone", RemovalWarnings(old, moved), nil)
+	expect(t, "no method of the user's is gone", ClientWarnings(old, moved), nil)
 
-	expect(t, "two are gone", RemovalWarnings(old, &program.Program{Updates: []string{"len"}}), []string{
+	expect(t, "two are gone", ClientWarnings(old, &program.Program{Updates: []string{"len"}}), []string{
 		"the upgrade removes the method AllNames, so calls of it fail",
 		"the upgrade removes the method put, so calls of it fail",
 	})

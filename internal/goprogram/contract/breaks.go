@@ -1,0 +1,160 @@
+package contract
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Change is a pair of versions.
+type Change struct {
+	Old, Next *Contract
+	// IsApproximate is set if both are from OfInterface. Names are then compared without case and underscores.
+	IsApproximate bool
+}
+
+// Breaks describes the changes of a method that a client of the old version would notice. Each text continues a
+// sentence that begins with the method's name. It is empty if a version lacks the method.
+func (c Change) Breaks(export string) []string {
+	if c.Old.Sent[export] == nil || c.Next.Sent[export] == nil {
+		return nil
+	}
+
+	arguments := &comparison{old: c.Old.Sent[export], next: c.Next.Sent[export], isApproximate: c.IsApproximate}
+	results := &comparison{old: c.Old.Received[export], next: c.Next.Received[export], isApproximate: c.IsApproximate,
+		isResult: true}
+	return slices.Concat(arguments.run(), results.run())
+}
+
+// comparison compares the parameters or the results of one method.
+type comparison struct {
+	old, next               *clientjson.Method
+	isResult, isApproximate bool
+
+	// place names the argument or the result that is being compared.
+	place  string
+	seen   map[[2]clientjson.Ref]bool
+	breaks []string
+}
+
+func (c *comparison) run() []string {
+	noun, verb := "argument", "takes"
+	if c.isResult {
+		noun, verb = "result", "returns"
+	}
+
+	// A client that expects no result ignores any.
+	before, now := len(c.old.Params), len(c.next.Params)
+	if c.isResult && before == 0 {
+		return nil
+	}
+	if before != now {
+		return []string{fmt.Sprintf("now %s %s, and not %d", verb, display.Count(uint64(now), noun), before)}
+	}
+
+	c.seen = map[[2]clientjson.Ref]bool{}
+	for i := range before {
+		c.place = "its " + noun
+		if before > 1 {
+			c.place = fmt.Sprintf("%s %d", noun, i+1)
+		}
+		c.compare("", clientjson.Field{Shape: c.old.Params[i]}, clientjson.Field{Shape: c.next.Params[i]})
+	}
+	return c.breaks
+}
+
+// report adds a break of the value at path.
+func (c *comparison) report(format, path string, args ...any) {
+	where := c.place
+	if path != "" {
+		where = strings.TrimPrefix(path, ".") + " in " + c.place
+	}
+	c.breaks = append(c.breaks, fmt.Sprintf(format, append([]any{where}, args...)...))
+}
+
+func (c *comparison) compare(path string, oldField, nextField clientjson.Field) {
+	oldRef, nextRef := c.old.Pointee(oldField.Shape), c.next.Pointee(nextField.Shape)
+	old, next := c.old.Shape(oldRef), c.next.Shape(nextRef)
+	before, now := formOf(old, oldField.Quoted), formOf(next, nextField.Quoted)
+
+	writer, reader := before, now
+	if c.isResult {
+		writer, reader = now, before
+	}
+	switch {
+	case !reader.reads(writer):
+		c.report("changes %s from %s to %s", path, before, now)
+		return
+	case !c.isResult && before == integer && now == integer && !includes(next.Range, old.Range):
+		c.report("narrows %s from %s to %s", path, goName(old.Range), goName(next.Range))
+		return
+	case before != now || c.seen[[2]clientjson.Ref{oldRef, nextRef}]:
+		return
+	}
+
+	// A type is reported at its first path only. It may contain itself.
+	switch before {
+	case list, table:
+		c.seen[[2]clientjson.Ref{oldRef, nextRef}] = true
+		c.compare(path+"[]", clientjson.Field{Shape: old.Elem}, clientjson.Field{Shape: next.Elem})
+	case object:
+		c.seen[[2]clientjson.Ref{oldRef, nextRef}] = true
+		c.compareFields(path, old.Fields, next.Fields)
+	}
+}
+
+func (c *comparison) compareFields(path string, old, next []clientjson.Field) {
+	for _, f := range old {
+		inner := path + "." + f.Name
+		i := slices.IndexFunc(next, func(other clientjson.Field) bool { return other.Name == f.Name })
+		if i < 0 {
+			i = slices.IndexFunc(next, func(other clientjson.Field) bool { return c.passesFor(other.Name, f.Name) })
+		}
+		if i >= 0 {
+			c.compare(inner, f, next[i])
+			continue
+		}
+
+		// A field that has kept its name in Go has only another tag.
+		successor := ""
+		if j := slices.IndexFunc(next, func(other clientjson.Field) bool { return slices.Equal(other.Path, f.Path) }); j >= 0 {
+			successor = ", which is now " + next[j].Name
+		}
+		if c.isResult {
+			c.report("no longer returns %s%s", inner, successor)
+		} else {
+			c.report("refuses %s%s", inner, successor)
+		}
+	}
+}
+
+// passesFor reports whether a client does not notice the difference between two names.
+func (c *comparison) passesFor(a, b string) bool {
+	if c.isApproximate {
+		return strings.EqualFold(strings.ReplaceAll(a, "_", ""), strings.ReplaceAll(b, "_", ""))
+	}
+	return !c.isResult && strings.EqualFold(a, b) // encoding/json reads a name in any case, but other clients do not
+}
+
+// includes reports whether the integer type wide has all values of narrow.
+func includes(wide, narrow candid.Kind) bool {
+	if isSigned(wide) == isSigned(narrow) {
+		return wide.Bits() >= narrow.Bits()
+	}
+	return isSigned(wide) && wide.Bits() > narrow.Bits()
+}
+
+func isSigned(k candid.Kind) bool {
+	return slices.Contains([]candid.Kind{candid.Int8, candid.Int16, candid.Int32, candid.Int64}, k)
+}
+
+func goName(k candid.Kind) string {
+	if isSigned(k) {
+		return fmt.Sprint("int", k.Bits())
+	}
+	return fmt.Sprint("uint", k.Bits())
+}

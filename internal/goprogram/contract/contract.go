@@ -1,0 +1,47 @@
+package contract
+
+import (
+	"encoding/json"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+)
+
+// Section names the custom section that has a module's Contract. A module that has it takes calls in JSON.
+const Section = program.PrivateSection + program.GoMetadata + ":contract"
+
+// Contract describes the methods of a module, by their exported names.
+type Contract struct {
+	// Sent has the parameters of each method. In Received, a method's Params are its results without their error.
+	Sent, Received map[string]*clientjson.Method
+}
+
+// section is the form of Section, in JSON. Each member is a clientjson.Table.
+type section struct {
+	Sent     json.RawMessage `json:"sent"`
+	Received json.RawMessage `json:"received"`
+}
+
+// Encode returns the contents of Section.
+func Encode(sent, received *clientjson.Table) string {
+	return clientjson.Literal(section{Sent: []byte(sent.Encode()), Received: []byte(received.Encode())})
+}
+
+// Parse returns nil for a missing or invalid section.
+func Parse(contents []byte) *Contract {
+	var s section
+	if json.Unmarshal(contents, &s) != nil {
+		return nil
+	}
+
+	c := &Contract{Sent: clientjson.Load(s.Sent), Received: clientjson.Load(s.Received)}
+	for name := range c.Sent {
+		if c.Received[name] == nil {
+			return nil
+		}
+	}
+	if c.Sent == nil {
+		return nil
+	}
+	return c
+}

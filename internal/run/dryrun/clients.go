@@ -1,0 +1,81 @@
+package dryrun
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+)
+
+// listedBreaks bounds the warnings about the types of one method.
+const listedBreaks = 5
+
+// ClientWarnings describes the changes from old to next that would break a deployed client: the methods that are gone
+// and, for a Go package, the queries that become updates, and the changed arguments and results.
+func ClientWarnings(old, next *program.Program) (warnings []string) {
+	names := gonames.Parse(old.Sections[metadata.NamesSection])
+	change, hasContracts := contractChange(old, next)
+
+	kept := methodsOf(next)
+	for _, export := range methodsOf(old) {
+		name := names.Method(export)
+		if _, isKept := slices.BinarySearch(kept, export); !isKept {
+			warnings = append(warnings, "the upgrade removes the method "+name+", so calls of it fail")
+			continue
+		}
+		if !hasContracts {
+			continue
+		}
+
+		if slices.Contains(old.Queries, export) && slices.Contains(next.Updates, export) {
+			warnings = append(warnings, "for deployed clients, "+name+" is no longer a query, so queries of it fail")
+		}
+		warnings = append(warnings, breakWarnings(name, change.Breaks(export), change.IsApproximate)...)
+	}
+	return warnings
+}
+
+func breakWarnings(method string, breaks []string, isApproximate bool) (warnings []string) {
+	if more := len(breaks) - listedBreaks; more > 1 {
+		breaks = append(breaks[:listedBreaks], fmt.Sprintf("has %d more such changes", more))
+	}
+
+	for _, text := range breaks {
+		if isApproximate {
+			text += " (a guess from the Candid interface, since an earlier release has built a version)"
+		}
+		warnings = append(warnings, "for deployed clients, "+method+" "+text)
+	}
+	return warnings
+}
+
+// contractChange returns the contracts of two modules, and reports whether both have one.
+func contractChange(old, next *program.Program) (_ contract.Change, ok bool) {
+	change := contract.Change{Old: contractOf(old), Next: contractOf(next)}
+	if (change.Old == nil || change.Next == nil) && hasJSONClients(old) && hasJSONClients(next) {
+		change = contract.Change{Old: contract.OfInterface(interfaceOf(old)),
+			Next: contract.OfInterface(interfaceOf(next)), IsApproximate: true}
+	}
+	return change, change.Old != nil && change.Next != nil
+}
+
+func contractOf(p *program.Program) *contract.Contract {
+	return contract.Parse(p.Sections[contract.Section])
+}
+
+func interfaceOf(p *program.Program) string {
+	return string(p.Sections[program.PublicSection+"candid:service"])
+}
+
+// hasJSONClients reports whether p serves /v2/json. The clients of a raft.FSM are those of its own Raft.
+func hasJSONClients(p *program.Program) bool {
+	return metadata.TakesJSON(interfaceOf(p)) && p.Sections[metadata.FSMSection] == nil
+}
+
+// methodsOf returns the sorted methods of p, without those that the build of a Go package adds for Lockstep.
+func methodsOf(p *program.Program) []string {
+	return metadata.OwnMethods(p.Updates, p.Queries, p.CompositeQueries)
+}
