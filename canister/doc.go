@@ -83,7 +83,7 @@
 //     cannot satisfy is an error. So is a native stack that it cannot map.
 //   - A module reaches the counted limit on stack depth before the engine's limit on native stack. The native stack is
 //     sized from the frames in the compiled code (frames.go, nativestack.go).
-//   - An upgrade replaces a canister or leaves it as it was.
+//   - An upgrade replaces a canister or leaves it as it was, also if an [UpgradeGuard] undoes it.
 //   - Host functions check every address against the memory as it is now. They
 //     charge fuel for the call and for work that grows with a length.
 //

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
@@ -156,9 +157,6 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if table != nil {
 		wasm = appendSection(wasm, clientjson.Section, table.Encode())
 	}
-	if takesJSON && s.fsm == nil { // the clients of a raft.FSM are those of its own Raft
-		wasm = appendSection(wasm, contract.Section, s.contractSection(p))
-	}
 	wasm = s.appendPair(wasm, p)
 	if s.fsm != nil {
 		wasm = appendSection(wasm, metadata.FSMSection, s.describeFSM(p).Encode())
@@ -168,6 +166,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 	if o.Twins {
 		wasm = s.finishTwins(wasm, p)
+	}
+	if takesJSON && s.fsm == nil { // the clients of a raft.FSM are those of its own Raft
+		wasm = appendIfRoom(wasm, contract.Section, s.contractSection(p))
 	}
 	if s.effects.Failure != nil {
 		s.warnings = append(s.warnings, fmt.Sprintf("%s: the effects of its code are unknown (%v), so some warnings are "+
@@ -286,4 +287,22 @@ func (o overlay) write(path string, base map[string]string) error {
 func appendSection(wasm []byte, name, contents string) []byte {
 	section := append(append(binary.AppendUvarint(nil, uint64(len(name))), name...), contents...)
 	return append(binary.AppendUvarint(append(wasm, 0), uint64(len(section))), section...)
+}
+
+// maxMetadataBytes is the limit of package program on the names and contents of a module's icp: sections.
+const maxMetadataBytes = 1 << 20
+
+// appendIfRoom is appendSection for a section that a module can do without, and that must not get it refused.
+func appendIfRoom(wasm []byte, name, contents string) []byte {
+	size := len(name) + len(contents)
+	for name, contents := range gostate.CustomSections(wasm) {
+		if strings.HasPrefix(name, "icp:") {
+			size += len(name) + len(contents)
+		}
+	}
+
+	if size > maxMetadataBytes {
+		return wasm
+	}
+	return appendSection(wasm, name, contents)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
-// Section names the custom section that has a module's Contract. A module that has it takes calls in JSON.
+// Section names the custom section that has a module's Contract. Modules up to release 0.10.0 lack it, and so do those
+// of a raft.FSM, those without calls in JSON, and those whose other sections leave no room.
 const Section = program.PrivateSection + program.GoMetadata + ":contract"
 
 // Contract describes the methods of a module, by their exported names.

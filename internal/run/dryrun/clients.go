@@ -45,7 +45,7 @@ func breakWarnings(method string, breaks []string, isApproximate bool) (warnings
 
 	for _, text := range breaks {
 		if isApproximate {
-			text += " (a guess from the Candid interface, since an earlier release has built a version)"
+			text += " (a guess: one of the modules does not describe its JSON)"
 		}
 		warnings = append(warnings, "for deployed clients, "+method+" "+text)
 	}

@@ -220,7 +220,7 @@ func TestUpgradeFromAModuleWithoutAContract(t *testing.T) {
 	shops[1] = &stripped
 
 	report := rehearse(t, configOf(t, 2, ""))
-	const guess = " (a guess from the Candid interface, since an earlier release has built a version)"
+	const guess = " (a guess: one of the modules does not describe its JSON)"
 	expect(t, "warnings", report.Warnings, []string{
 		"the upgrade removes the method Old, so calls of it fail",
 		"for deployed clients, Page now takes 2 arguments, and not 1" + guess,

@@ -22,7 +22,7 @@ import (
 // jsonClient has the shapes by which the calls are written and their answers are read.
 type jsonClient struct {
 	*contract.Contract
-	// isBorrowed is set if those are the new version's, since an earlier release has built the old one.
+	// isBorrowed is set if those are the new version's, since the old one has no contract.
 	isBorrowed bool
 }
 
