@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/invariant"
 )
 
 // The model predicts every result of a state machine, whose time often advances by a single nanosecond. It refuses each
@@ -52,6 +53,7 @@ func TestOperatorModel(t *testing.T) {
 			t.Fatalf("round %d, %s: the model accepts %+v in place of %+v", last.Round, messageName(&m), wrong, r)
 		}
 	}
+	undone := 0 // upgrades, by their guards
 	for range 1500 {
 		m := model.generate(random, module)
 		if !model.accepts(&m) {
@@ -65,11 +67,17 @@ func TestOperatorModel(t *testing.T) {
 			}
 		}
 		judge(m, r)
+		if invariant.IsRefusal(r.Text) {
+			undone++
+		}
 		read, err := machine.Query(fsm.Query{Canister: operatorCanister, Method: "get"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		judge(fsm.Message{Kind: fsm.KindUpdate, Canister: operatorCanister, Method: "get"}, read.Result)
+	}
+	if undone == 0 {
+		t.Error("no guard has undone an upgrade")
 	}
 	if len(statuses) != 5 {
 		t.Errorf("statuses %v, want replied, rejected, no-reply, trapped and refused", statuses)
