@@ -47,6 +47,8 @@ func (m *operatorModel) generate(random *rand.Rand, module []byte) fsm.Message {
 		msg.Kind = []fsm.Kind{fsm.KindStart, fsm.KindStart, fsm.KindDelete}[random.IntN(3)]
 	case recovers && m.shortReplies:
 		msg.Kind, msg.Arg = fsm.KindLimits, []byte(fullReplies)
+	case m.heap == m.stable && m.heap > 0 && random.IntN(4) == 0: // only in this state can a guard undo an upgrade
+		msg.Kind = fsm.KindUpgrade
 	case random.IntN(3) == 0:
 		kinds := []fsm.Kind{fsm.KindStop, fsm.KindStop, fsm.KindStart, fsm.KindDelete, fsm.KindInstall, fsm.KindUpgrade,
 			fsm.KindUpgrade, fsm.KindReinstall, fsm.KindLimits}
@@ -62,7 +64,7 @@ func (m *operatorModel) generate(random *rand.Rand, module []byte) fsm.Message {
 	case msg.Kind == fsm.KindUpgrade:
 		msg.Module = module
 		msg.Memory = []canister.MemoryPersistence{canister.MemoryKeep, canister.MemoryReplace}[random.IntN(2)]
-		if random.IntN(2) == 0 {
+		if random.IntN(4) > 0 {
 			msg.Extra = &fsm.MessageExtra{Guard: &fsm.Guard{Invariants: []string{"counts_agree"}}}
 		}
 	case msg.Kind == fsm.KindInstall || msg.Kind == fsm.KindReinstall:
