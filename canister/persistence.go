@@ -15,7 +15,7 @@ type UpgradeOptions struct {
 	Guard UpgradeGuard
 }
 
-// UpgradeGuard decides whether an upgrade stays.
+// UpgradeGuard decides whether an upgrade stays. It is no function, so that UpgradeOptions is comparable.
 type UpgradeGuard interface {
 	// Accepts is called at most once, on the goroutine of Upgrade. before queries the old module on its last state, and
 	// after the new module on the upgraded state. An error of either is a host failure, which Accepts must return.

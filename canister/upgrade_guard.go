@@ -41,8 +41,8 @@ func (u *upgrade) finishIfAccepted(guard UpgradeGuard, env Env, out Outcome) (Ou
 	return out, err
 }
 
-// endTransactions ends the transactions of both instances, and frees no page of either state. The old instance goes first,
-// which returns the memory that canister_pre_upgrade has used.
+// endTransactions ends the transactions of both instances, and frees no page of either state. The old instance goes
+// first, which returns the memory that canister_pre_upgrade has used.
 func (u *upgrade) endTransactions() error {
 	if err := u.old.rollback(); err != nil {
 		return err

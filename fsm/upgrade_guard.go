@@ -14,7 +14,7 @@ import (
 // that of the hooks alone.
 type Guard struct {
 	// Invariants names Boolean queries of the new module, at most 4096. They run in this order, each with the fuel of a
-	// query. Over HTTP the leader fills it in, from the module's properties.
+	// query. If it is empty, package node fills it in from the module's properties.
 	Invariants []string `cbor:"1,keyasint,omitempty"`
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -23,6 +24,9 @@ func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 		return Answer{}, wire.Refused(err)
 	}
 	if err := m.Validate(); err != nil {
+		return Answer{}, wire.Refused(err)
+	}
+	if err := prepared.ListInvariants(&m); err != nil {
 		return Answer{}, wire.Refused(err)
 	}
 	if m.Kind == fsm.KindCharter || m.Kind == fsm.KindRestore {

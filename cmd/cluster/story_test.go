@@ -48,8 +48,9 @@ func TestUpgrades(t *testing.T) {
 	params := scriptParams(t, "upgrade")
 	params.Cmds["oneroot"] = scriptOneRoot
 	params.Cmds["post"] = scriptPost
-	setup := params.Setup
+	setup, goEnv := params.Setup, goEnvironment(t)
 	params.Setup = func(env *testscript.Env) error {
+		env.Vars = append(env.Vars, goEnv...)
 		commit, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(env.WorkDir), "script-"), "-")
 		old := filepath.Join(dir, "cluster-"+commit)
 		env.Setenv("OLD", old)

@@ -75,7 +75,8 @@ func Find(exports Exports, service *candid.Description) Set {
 
 // OfProgram returns the properties of a module, by its exports and the interface that it carries.
 func OfProgram(p *program.Program) Set {
-	return Find(Exports{Updates: p.Updates, Queries: slices.Concat(p.Queries, p.CompositeQueries)}, canister.Interface(p))
+	exports := Exports{Updates: p.Updates, Queries: slices.Concat(p.Queries, p.CompositeQueries)}
+	return Find(exports, canister.Interface(p))
 }
 
 // camelCase matches names that were probably meant as properties.

@@ -179,8 +179,8 @@ func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (
 
 // Change installs, upgrades, reinstalls, stops, starts or deletes the named canister, or sets its limits, as m.Kind
 // selects. With fsm.KindLimits, an empty name means the cluster. The only other fields of m that it uses are Module,
-// Arg, SkipPreUpgrade, Memory, Extra.Variables and Extra.Guard, whose invariants the leader finds itself. It does not
-// retry after an unknown outcome.
+// Arg, SkipPreUpgrade, Memory, Extra.Variables and Extra.Guard, which must be empty: the leader finds the invariants.
+// It does not retry after an unknown outcome.
 func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
 	change, err := changeOf(name, m)
 	if err != nil {
@@ -196,8 +196,8 @@ func changeOf(name string, m fsm.Message) (call, error) {
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
 		values := url.Values{"mode": {m.Kind.String()}, "env": m.VariableTexts()}
 		if m.Extra != nil && m.Extra.Guard != nil {
-			if m.Kind != fsm.KindUpgrade {
-				return out, errors.New("only an upgrade can have a guard")
+			if m.Kind != fsm.KindUpgrade || len(m.Extra.Guard.Invariants) > 0 {
+				return out, errors.New("a request can carry only the empty guard of an upgrade")
 			}
 			values.Set("mode", wire.ModeGuardedUpgrade)
 		}

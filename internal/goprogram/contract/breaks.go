@@ -121,7 +121,8 @@ func (c *comparison) compareFields(path string, old, next []clientjson.Field) {
 
 		// A field that has kept its name in Go has only another tag.
 		successor := ""
-		if j := slices.IndexFunc(next, func(other clientjson.Field) bool { return slices.Equal(other.Path, f.Path) }); j >= 0 {
+		isSameInGo := func(other clientjson.Field) bool { return slices.Equal(other.Path, f.Path) }
+		if j := slices.IndexFunc(next, isSameInGo); j >= 0 {
 			successor = ", which is now " + next[j].Name
 		}
 		if c.isResult {

@@ -33,7 +33,8 @@ func TestBreaks(t *testing.T) {
 		{name: "an error is added", old: "() -> (text, bool)",
 			next: "() -> (variant { Ok : record { text; bool }; Err : text })"},
 		{name: "a first result", old: "() -> (variant { Ok; Err : text })", next: "() -> (text)"},
-		{name: "the case of an argument's field", old: "(record { id : text }) -> ()", next: "(record { ID : text }) -> ()"},
+		{name: "the case of an argument's field", old: "(record { id : text }) -> ()",
+			next: "(record { ID : text }) -> ()"},
 		{name: "a recursive type", old: tree + "int32 };", next: tree + "int64 };"},
 
 		{name: "arguments", old: "(text) -> ()", next: "(text, bool) -> ()", want: "now takes 2 arguments, and not 1"},
@@ -42,7 +43,8 @@ func TestBreaks(t *testing.T) {
 			want: "narrows argument 2 from int64 to uint64"},
 		{name: "an argument's field", old: "(vec record { a : text }) -> ()", next: "(vec record { b : text }) -> ()",
 			want: "refuses [].a in its argument"},
-		{name: "the case of a result's field", old: "() -> (record { id : text })", next: "() -> (record { ID : text })",
+		{name: "the case of a result's field", old: "() -> (record { id : text })",
+			next: "() -> (record { ID : text })",
 			want: "no longer returns id in its result"},
 		{name: "a fraction", old: "() -> (vec record { text; int64 })", next: "() -> (vec record { text; float64 })",
 			want: "changes [] in its result from an integer to a number"},
@@ -87,7 +89,8 @@ func TestStoredContractParses(t *testing.T) {
 	received := &clientjson.Table{Methods: methods, Shapes: []clientjson.Shape{{Kind: clientjson.Custom}}}
 
 	got := Change{Old: Parse([]byte(storedContract)), Next: Parse([]byte(Encode(sent, received)))}.Breaks("put")
-	if want := []string{"changes n in its argument from an integer in a string to an integer"}; !slices.Equal(got, want) {
+	want := []string{"changes n in its argument from an integer in a string to an integer"}
+	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 

@@ -32,7 +32,8 @@ func OfInterface(did string) *Contract {
 func tagsIn(did string) (names []string) {
 	for line := range strings.Lines(did) {
 		var tags map[string]string
-		if _, list, found := strings.Cut(line, "//lockstep:tags "); found && json.Unmarshal([]byte(list), &tags) == nil {
+		_, list, found := strings.Cut(line, "//lockstep:tags ")
+		if found && json.Unmarshal([]byte(list), &tags) == nil {
 			names = slices.AppendSeq(names, maps.Keys(tags))
 		}
 	}

@@ -39,6 +39,8 @@ type State struct {
 	matching bool // within matchText
 	// peer is the version that the state is compared with, if that is another one.
 	peer *Program
+	// commonNames has one name for all that a field has in the two versions. It is set with peer.
+	commonNames map[string]string
 	// upgradeTo is the new version during CompareUpgrade, and otherwise nil.
 	upgradeTo    *Program
 	declarations map[*goType]*typeDeclarations

@@ -47,7 +47,7 @@ func (s *State) items(w view, from, limit int) (items []item, total int, reason 
 }
 
 func (s *State) fieldItems(w view, from, limit int) (items []item, total int) {
-	for _, f := range w.fields {
+	for _, f := range s.inMatchOrder(w.fields) {
 		// Entries are matched by the texts of their keys, which must not depend on what an upgrade may lose.
 		if s.matching && s.declarationOf(w, f.name) != "" {
 			continue
@@ -56,13 +56,8 @@ func (s *State) fieldItems(w view, from, limit int) (items []item, total int) {
 		if v.form == hiddenForm {
 			continue
 		}
-
-		label := f.name
-		if s.matching && s.peer != nil { // the other version may have renamed it
-			label = ""
-		}
 		if total >= from && len(items) < limit {
-			items = append(items, item{label, v})
+			items = append(items, item{s.matchLabel(f.name), v})
 		}
 		total++
 	}

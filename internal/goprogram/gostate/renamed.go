@@ -1,14 +1,17 @@
 package gostate
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
-// This file pairs the fields that a tag such as lockstep:"was=Attempts" renames. Like declared.go, it follows the manual,
-// and shares no code with the upgrade.
+// This file pairs the fields that a tag such as lockstep:"was=Attempts" renames. Like declared.go, it follows the
+// manual, and shares no code with the upgrade.
 
 // formerNames returns the names that the tags of the struct t list, by field. t may be nil.
 func (s *State) formerNames(t *goType) map[string][]string {
@@ -71,7 +74,43 @@ func (c *comparison) renamedFields(before, after view) map[string]string {
 func (s *State) setPeer(other *State) {
 	if other != nil && other.program.hash != s.program.hash {
 		s.peer = other.program
+		s.commonNames = commonNames(slices.Concat(s.program.renames, s.peer.renames))
 	}
+}
+
+// commonNames maps each name in a rename to the lowest of those that a chain of renames connects it with.
+func commonNames(renames []metadata.Rename) map[string]string {
+	common := map[string]string{}
+	for isSettled := false; !isSettled; {
+		isSettled = true
+		for _, r := range renames {
+			a, b := cmp.Or(common[r.Former], r.Former), cmp.Or(common[r.Current], r.Current)
+			isSettled = isSettled && a == b
+			common[r.Former], common[r.Current] = min(a, b), min(a, b)
+		}
+	}
+	return common
+}
+
+// Entries and elements are matched by their texts. Between two versions, those must depend neither on the order of a
+// struct's fields, nor on their renames.
+
+// matchLabel returns the name of a field in a text.
+func (s *State) matchLabel(name string) string {
+	if !s.matching || s.peer == nil {
+		return name
+	}
+	return cmp.Or(s.commonNames[name], name)
+}
+
+// inMatchOrder returns the fields in their order in a text.
+func (s *State) inMatchOrder(fields []namedValue) []namedValue {
+	if !s.matching || s.peer == nil {
+		return fields
+	}
+	return slices.SortedStableFunc(slices.Values(fields), func(a, b namedValue) int {
+		return cmp.Compare(s.matchLabel(a.name), s.matchLabel(b.name))
+	})
 }
 
 // otherNames returns the names that a field in a path may have in s, if the path was written for its peer.

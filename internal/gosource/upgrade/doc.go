@@ -8,7 +8,7 @@
 //
 //	Directives   what may be dropped, the version, migrations     drop.go, version.go, migrate.go
 //	CheckState   fields that cannot be saved                      state.go, later.go, texthook.go, dynamic.go
-//	             renamed fields, and their names in JSON          rename.go, rename_json.go
+//	             renamed fields: in hooks, and in JSON            rename.go, rename_hook.go, rename_json.go
 //	             package variables, and those filled lazily       variable.go, watch.go, lazy.go
 //	             losses that memory does not show                 hazard.go
 //	             hashes of code, and random values from New       digest.go, random.go

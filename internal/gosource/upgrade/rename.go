@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
@@ -31,7 +30,6 @@ func (a *Analysis) checkRenames(d *digester) {
 			}
 
 			former[f] = names
-			a.found.Config.Renamed = append(a.found.Config.Renamed, f.Name())
 			for _, name := range names {
 				a.found.Renames = append(a.found.Renames, metadata.Rename{Former: name, Current: f.Name()})
 			}
@@ -39,7 +37,7 @@ func (a *Analysis) checkRenames(d *digester) {
 	}
 
 	if len(former) > 0 {
-		a.found.Config.HookRenames = a.hookRenames(d, former)
+		a.describeRenames(d, former)
 		a.checkJSONNames(former)
 	}
 }
@@ -74,28 +72,4 @@ func (a *Analysis) formerNames(s *types.Struct, i int, claims map[string]*types.
 		claims[name] = f
 	}
 	return names
-}
-
-// hookRenames returns state.Config.HookRenames. A hook may pass its data through a struct that its value does not hold.
-func (a *Analysis) hookRenames(d *digester, former map[*types.Var][]string) map[string][]string {
-	isFunction := func(n ast.Node) bool { _, ok := n.(*ast.FuncDecl); return ok }
-	callees := func(n ast.Node) []ast.Node {
-		return slices.DeleteFunc(slices.Clone(d.partOf(n).uses), func(n ast.Node) bool { return !isFunction(n) })
-	}
-
-	byType := map[string][]string{}
-	for _, decl := range a.Functions() {
-		method, _ := a.Info.Defs[decl.Name].(*types.Func)
-		if method == nil || gotypes.Receiver(method) == nil || !isHookName(method.Name()) {
-			continue
-		}
-
-		typeName := gotypes.Receiver(method).Obj().Name()
-		for _, used := range a.Uses(ordered.Closure(callees, ast.Node(decl))...) {
-			if f, isVar := used.(*types.Var); isVar && former[f.Origin()] != nil {
-				byType[typeName] = ordered.Add(byType[typeName], f.Name())
-			}
-		}
-	}
-	return byType
 }

@@ -69,17 +69,37 @@ func TestRenameThatClientsSee(t *testing.T) {
 }
 
 func TestRenamesThatHooksUse(t *testing.T) {
-	found, _ := renameDiagnostics(t, `
-		type job struct { tries int 'lockstep:"was=attempts"' }
-		type wire struct { total int 'lockstep:"was=sum"' }
-		type index struct { owner *job 'lockstep:"-"' }
-		func (*index) MarshalBinary() ([]byte, error) { return encode(), nil }
-		func encode() []byte { return []byte{byte(wire{}.total)} }`)
+	const job = `type job struct { Tries int 'lockstep:"was=Attempts"' }; func encode(any) []byte { return nil }; `
+	for _, c := range []struct{ name, hook, want string }{
+		{name: "a named field", want: "job.Tries", hook: `type index struct{}
+			func (*index) MarshalBinary() ([]byte, error) { return pack(), nil }
+			func pack() []byte { return []byte{byte(job{}.Tries)} }`},
+		{name: "a value for an encoder", want: "job.Tries", hook: `type index struct{ rows map[int]*job }
+			func (x *index) MarshalBinary() ([]byte, error) { return encode(struct{ R any; S []*job }{}), nil }`},
+		{name: "a type argument", want: "job.Tries", hook: `type index[K, V any] struct{ rows []V }
+			var _ index[int, job]
+			func (x *index[K, V]) MarshalBinary() ([]byte, error) { return encode(x.rows), nil }`},
+		{name: "another type for the struct", want: "job.Tries wire.Tries", hook: `type wire job; type index struct{}
+			func (x *index) MarshalBinary() ([]byte, error) { return encode(wire{}), nil }`},
 
-	if want := []string{"tries", "total"}; !reflect.DeepEqual(found.Config.Renamed, want) {
-		t.Errorf("Renamed is %q, want %q", found.Config.Renamed, want)
+		{name: "a reference that the hook leaves out", hook: `type index struct { N int; owner *job 'lockstep:"-"' }
+			func (x *index) MarshalBinary() ([]byte, error) { return encode(x), nil }`},
+		{name: "a type argument that it leaves out", hook: `type index[K, V any] struct{ keys []K }
+			var _ index[int, job]
+			func (x *index[K, V]) MarshalBinary() ([]byte, error) { return encode(x.keys), nil }`},
+	} {
+		found, _ := renameDiagnostics(t, job+c.hook)
+		if got := strings.Join(found.Config.HookRenames["index"], " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
 	}
-	if want := map[string][]string{"index": {"total"}}; !reflect.DeepEqual(found.Config.HookRenames, want) {
-		t.Errorf("HookRenames is %q, want %q", found.Config.HookRenames, want)
+}
+
+func TestLabelsOfRenamedFields(t *testing.T) {
+	found, _ := renameDiagnostics(t, `
+		type box[T any] struct { inner struct { b T 'lockstep:"was=a"' } 'lockstep:"was=in"' }
+		type alias = box[int]`)
+	if want := []string{"box.inner", ".b"}; !reflect.DeepEqual(found.Config.Renamed, want) {
+		t.Errorf("Renamed is %q, want %q", found.Config.Renamed, want)
 	}
 }

@@ -198,15 +198,22 @@ func (r *reader) oneof(c *Type, v reflect.Value, t wireType) bool {
 
 func (r *reader) record(c *Type, v reflect.Value, t wireType) {
 	for _, sent := range t.fields {
-		i := slices.IndexFunc(c.fields, func(f field) bool { return f.id == sent.id })
-		switch {
-		case i < 0 && r.names != nil:
-			r.formerField(c, v, t, sent)
-		case i >= 0 && !r.isAbsent(sent.ref):
-			r.value(c.fields[i].typ, v.Field(c.fields[i].index), sent.ref)
-		default:
+		if r.names != nil {
+			r.storedField(c, v, t, sent)
+		} else if i := slices.IndexFunc(c.fields, func(f field) bool { return f.id == sent.id }); i >= 0 {
+			r.field(c.fields[i], v, sent)
+		} else {
 			r.skip(sent.ref)
 		}
+	}
+}
+
+// field reads the field f of the struct v.
+func (r *reader) field(f field, v reflect.Value, sent wireField) {
+	if r.isAbsent(sent.ref) {
+		r.skip(sent.ref)
+	} else {
+		r.value(f.typ, v.Field(f.index), sent.ref)
 	}
 }
 

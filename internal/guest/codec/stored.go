@@ -5,42 +5,47 @@ import (
 	"slices"
 )
 
-// Names says how DecodeStored has treated the fields of a message that no struct has under their names.
+// Names says how DecodeStored has treated the names in a message.
 type Names struct {
 	// Former has the former names that have given data to a field.
-	Former  []string
-	skipped map[uint32]bool
+	Former []string
+	// These have the IDs of the fields that were skipped, and of those that were read into a field with former names.
+	skipped, tagged map[uint32]bool
 }
 
-// IsSkipped reports whether the message has a field for this Go name that was not read.
-func (n *Names) IsSkipped(name string) bool { return n.skipped[hash(SnakeCase(name))] }
+// Follows reports whether the message's field for this Go name was read into a field with former names, and skipped in
+// no struct. The name may be that field's own, if a rename was undone.
+func (n *Names) Follows(name string) bool {
+	id := hash(SnakeCase(name))
+	return n.tagged[id] && !n.skipped[id]
+}
 
 // DecodeStored is like Decode, for a message that was written for an earlier version of the types. It also reads a
 // field under a former name in its tag.
 func DecodeStored(message []byte, types []*Type) ([]reflect.Value, *Names, error) {
-	names := &Names{}
+	names := &Names{skipped: map[uint32]bool{}, tagged: map[uint32]bool{}}
 	values, err := decodeNew(message, types, names)
 	return values, names, err
 }
 
-// formerField reads or skips a field of the record t whose name the struct v lacks.
-func (r *reader) formerField(c *Type, v reflect.Value, t wireType, sent wireField) {
+// storedField reads or skips a field of the record t for the struct v.
+func (r *reader) storedField(c *Type, v reflect.Value, t wireType, sent wireField) {
 	for _, f := range c.fields {
-		name := f.formerNameIn(t)
-		if name == "" || hash(SnakeCase(name)) != sent.id || r.isAbsent(sent.ref) {
+		former := f.formerNameIn(t)
+		if f.id != sent.id && (former == "" || hash(SnakeCase(former)) != sent.id) {
 			continue
 		}
 
-		r.value(f.typ, v.Field(f.index), sent.ref)
-		if holdsData(v.Field(f.index)) && !slices.Contains(r.names.Former, name) {
-			r.names.Former = append(r.names.Former, name)
+		r.field(f, v, sent)
+		if f.former != nil {
+			r.names.tagged[sent.id] = true
+		}
+		if former != "" && holdsData(v.Field(f.index)) && !slices.Contains(r.names.Former, former) {
+			r.names.Former = append(r.names.Former, former)
 		}
 		return
 	}
 
-	if r.names.skipped == nil {
-		r.names.skipped = map[uint32]bool{}
-	}
 	r.names.skipped[sent.id] = true
 	r.skip(sent.ref)
 }

@@ -11,20 +11,21 @@ import (
 func TestDecodeStoredReadsFormerNames(t *testing.T) {
 	type config struct {
 		MaxTries int `lockstep:"was=MaxAttempts,Retries"`
+		Plain    int
 	}
 	types := []*Type{new(Types).Of(reflect.TypeFor[[]*config]())}
 
 	for _, c := range []struct {
 		fields          string
 		want            int
-		former, skipped string
+		former, follows string
 	}{
-		{fields: "max_tries = 1", want: 1},
-		{fields: "retries = 2", want: 2, former: "Retries"},
-		{fields: "retries = 0"},
-		{fields: "retries = 2; max_attempts = 3", want: 3, former: "MaxAttempts", skipped: "Retries"},
-		{fields: "retries = 2; max_tries = 1", want: 1, skipped: "Retries"},
-		{fields: "other = 4", skipped: "Other"},
+		{fields: "max_tries = 1", want: 1, follows: "MaxTries"},
+		{fields: "retries = 2", want: 2, former: "Retries", follows: "Retries"},
+		{fields: "retries = 0", follows: "Retries"},
+		{fields: "retries = 2; max_attempts = 3", want: 3, former: "MaxAttempts", follows: "MaxAttempts"},
+		{fields: "retries = 2; max_tries = 1", want: 1, follows: "MaxTries"},
+		{fields: "other = 4; plain = 5"},
 	} {
 		message, err := candid.Encode("(vec { opt record { "+c.fields+" } })", nil)
 		if err != nil {
@@ -38,10 +39,10 @@ func TestDecodeStoredReadsFormerNames(t *testing.T) {
 		if got := values[0].Interface().([]*config)[0].MaxTries; got != c.want {
 			t.Errorf("%s: got %d, want %d", c.fields, got, c.want)
 		}
-		for _, name := range []string{"MaxAttempts", "Retries", "Other"} {
-			if slices.Contains(names.Former, name) != (name == c.former) || names.IsSkipped(name) != (name == c.skipped) {
-				t.Errorf("%s: %s is skipped: %t; the former names are %q", c.fields, name, names.IsSkipped(name),
-					names.Former)
+		for _, name := range []string{"MaxAttempts", "MaxTries", "Retries", "Other", "Plain"} {
+			isFormer, follows := slices.Contains(names.Former, name), names.Follows(name)
+			if isFormer != (name == c.former) || follows != (name == c.follows) {
+				t.Errorf("%s: %s is a former name: %t; it is followed: %t", c.fields, name, isFormer, follows)
 			}
 		}
 	}

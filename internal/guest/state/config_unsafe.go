@@ -34,9 +34,10 @@ type Config struct {
 	// Unsorted has the fields, as TYPE.FIELD, whose slices the source neither sorts nor searches although they have a
 	// method Less. The value is the name of the slices' type.
 	Unsorted map[string]string
-	// Renamed has the name of each of the user's fields whose tag lists former names. A name may occur several times.
+	// Renamed has the user's fields whose tags list former names, as TYPE.FIELD. TYPE is empty for an unnamed struct,
+	// so a label may occur several times.
 	Renamed []string
-	// HookRenames has those of Renamed that a type's marshalers use, by the name of the type.
+	// HookRenames has those of Renamed that a type's marshalers use or pass to a library, by the name of the type.
 	HookRenames map[string][]string
 
 	// Version numbers the state's fields and their meaning. 0 stands for 1.

@@ -143,8 +143,11 @@ func (v *converter) matchFields(c *conversion) {
 	for i := range c.from.fields {
 		f := fieldConversion{from: &c.from.fields[i]}
 		to := c.to.target(c.from, f.from)
-		f.dropped = v.drops(member{savedPkg, f.from.label}) || v.drops(member{c.to.pkg, c.to.name + "." + f.from.name}) ||
-			(to != nil && v.drops(member{c.to.pkg, to.label}))
+		label := c.to.name + "." + f.from.name
+		if to != nil {
+			label = to.label
+		}
+		f.dropped = v.drops(member{savedPkg, f.from.label}) || v.drops(member{c.to.pkg, label})
 
 		switch {
 		case c.from == v.root && (v.old.target(c.from, f.from) != nil) != (c.to == v.old):

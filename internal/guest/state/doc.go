@@ -24,8 +24,9 @@
 //
 // # Renames
 //
-// A saved field is loaded into the field that has its name, or lists it in a tag (rename.go). Paths are hashes of names,
-// so Load follows them under the saved ones (rename_path.go). A hook knows no tags, and is refused (rename_hook.go).
+// A saved field is loaded into the field that has its name, or lists it in a tag (rename.go). Paths are hashes of
+// names, so Load follows them under the saved ones (rename_path.go). A hook knows no tags, and is refused
+// (rename_hook_unsafe.go).
 //
 // # Edits
 //

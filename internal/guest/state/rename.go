@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -11,8 +10,8 @@ import (
 
 // This file matches the saved fields with those that a tag renames.
 
-// source returns the field of the saved struct s that is loaded into the field to, or nil. The current name comes first,
-// so a tag has no effect once its upgrade has run.
+// source returns the field of the saved struct s that is loaded into the field to, or nil. The current name comes
+// first, so a tag has no effect once its upgrade has run.
 func (s *shape) source(to *field) *field {
 	from := s.field(to.name)
 	for i := 0; from == nil && i < len(to.former); i++ {
@@ -36,7 +35,7 @@ func (s *shape) target(saved *shape, from *field) *field {
 
 // renames describes the renames of one upgrade.
 type renames struct {
-	// newRenames has the names of the renamed fields whose tags the old version lacked.
+	// newRenames has those of Config.Renamed that the old version lacked.
 	newRenames map[string]bool
 	// savedNames has the saved name of each field with former names that is loaded.
 	savedNames map[typeField]string
@@ -63,15 +62,15 @@ func (l *loader) findRenames() {
 	l.renames = renames{newRenames: map[string]bool{}, savedNames: map[typeField]string{},
 		currentLabels: map[string]string{}, judgedHooks: map[*shape]bool{}, leadsToRename: map[reflect.Type]bool{}}
 
-	// The names are counted, and not qualified by their types, since an upgrade may rename those too.
+	// An old tag in a struct that gets another name counts as new. That errs towards a refusal.
 	surplus := map[string]int{}
-	for _, name := range l.ties.annex.renamed {
-		surplus[name]--
+	for _, label := range l.ties.annex.renamed {
+		surplus[label]--
 	}
-	for _, name := range l.config.Renamed {
-		surplus[name]++
-		if surplus[name] > 0 && !l.isSameSource() {
-			l.newRenames[name] = true
+	for _, label := range l.config.Renamed {
+		surplus[label]++
+		if surplus[label] > 0 && !l.isSameSource() {
+			l.newRenames[label] = true
 		}
 	}
 
@@ -123,7 +122,7 @@ func (r *renames) savedName(owner reflect.Type, f *fieldLayout) string {
 	if name, isLoaded := r.savedNames[typeField{owner, f.name}]; isLoaded {
 		return name
 	}
-	if r.newRenames[f.name] {
+	if r.newRenames[structName(owner)+"."+f.name] {
 		return f.former[0]
 	}
 	return f.name
@@ -147,32 +146,4 @@ func (l *loader) renameHint(c *conversion, removed *field) string {
 	added := candidates[0]
 	return fmt.Sprintf(" (if it is now %s, give that field the tag %s)", added.name,
 		rename.Tag(append([]string{removed.name}, added.former...)...))
-}
-
-// ArgumentNames says how the decoding of New's argument has treated the names of fields.
-type ArgumentNames struct {
-	// Former has the former names by which the argument has given data to fields.
-	Former []string
-	// IsSkipped reports whether the argument has a field of this name that New's parameters lack.
-	IsSkipped func(name string) bool
-}
-
-// NoteArgument must be called directly after NewBaseline, if New's argument was decoded.
-func (b *Baseline) NoteArgument(names ArgumentNames) { b.argumentNames = names }
-
-// checkArgumentNames refuses an upgrade that no longer reads a former name in New's argument. That is stored as it was
-// sent, so it keeps its names when the state has long got the new ones.
-func (l *loader) checkArgumentNames() {
-	isSkipped := l.start.argumentNames.IsSkipped
-	if isSkipped == nil || !bytes.Equal(l.argument, l.start.argument) {
-		return
-	}
-
-	for _, name := range l.ties.annex.argumentNames {
-		if isSkipped(name) {
-			l.refuseLosses(loss{kind: other, name: "New." + name, detail: fmt.Sprintf("the stored argument of New "+
-				"still has the field %s, which the new version does not read: keep %s, or pass --arg", name,
-				rename.Tag(name))})
-		}
-	}
 }

@@ -83,7 +83,8 @@ func TestRenameRefusals(t *testing.T) {
 		{name: "misspelled", old: job, next: new(onlyA[misspelled]), want: `"was=Attempts,Atempts"`},
 		{name: "two candidates", old: job, next: new(onlyA[twoAdded]), want: removed + ". "},
 		{name: "the current name was saved too", old: only(withBoth{1, 2}), next: new(onlyA[jobAfter]), want: removed},
-		{name: "two former names were saved", old: only(withBothFormer{1, 2}), next: new(onlyA[jobAfter]), want: removed},
+		{name: "two former names were saved", old: only(withBothFormer{1, 2}), next: new(onlyA[jobAfter]),
+			want: removed},
 		{name: "retyped", old: job, next: new(onlyA[retyped]), want: "retyped.Tries had the type int32"},
 		{name: "retyped and dropped", old: job, next: new(onlyA[retyped]), drop: "retyped.Tries"},
 	} {
@@ -128,7 +129,7 @@ func TestObjectsOfNewAreFoundBehindRenamedFields(t *testing.T) {
 	data := saveAfter(t, own, old, func() { *old.watch = 7 })
 
 	// The second upgrade follows the paths that the renamed version has saved.
-	config := renaming("Count", "Compare", "Pieces")
+	config := renaming("partsAfter.Count", "partsAfter.Compare", "wiredAfter.Pieces")
 	for range 2 {
 		next := newWiredAfter()
 		start := starting(config, func() any { return next })()
@@ -158,7 +159,7 @@ func TestRandomFunctionIsRefusedUnderItsNewName(t *testing.T) {
 	}
 	data := saveAfter(t, own, &before{[]table{{ascending, 1}}}, func() {})
 
-	config := renaming("Salted")
+	config := renaming("after.Salted")
 	config.Initializer = "edited"
 	config.Random = map[string]bool{"after.Salted": false}
 	expectError(t, loadInto(config, data, &after{[]table{{ascending, 2}}}), "from the time or from randomness")
@@ -180,20 +181,30 @@ func TestRenameInsideAHookIsRefused(t *testing.T) {
 		return saveAfter(t, c, old, func() { old.a = jsonHook[any]{value: value, notify: func() {}} })
 	}
 	oneJob := map[string][]jobBefore{"q": {{"a", 3}}}
-	const refusal = "the field Tries is renamed inside onlyA.a, which jsonHook.MarshalBinary saves"
+	const refusal = "the field jobAfter.Tries is renamed inside onlyA.a, which jsonHook.MarshalBinary saves"
 
-	next := renaming("Tries")
+	next := renaming("jobAfter.Tries")
 	expectError(t, loadInto(next, hooked(own, oneJob), new(onlyA[jsonHook[jobs]])), refusal)
 
 	// Nothing is lost without such a value, or if the old version had the new name already.
 	expectError(t, loadInto(next, hooked(own, map[string][]jobBefore{}), new(onlyA[jsonHook[jobs]])), "")
-	expectError(t, loadInto(next, hooked(next, oneJob), new(onlyA[jsonHook[jobs]])), "")
+	got, newer := new(onlyA[jsonHook[jobs]]), hooked(next, jobs{"q": {{3, "a"}}})
+	expectError(t, loadInto(renaming("jobAfter.Tries", "other.Tries"), newer, got), "")
+	if tries := got.a.value["q"][0].Tries; tries != 3 {
+		t.Errorf("Tries is %d", tries)
+	}
 
-	// A second struct gets the same tag.
-	expectError(t, loadInto(renaming("Tries", "Tries"), hooked(next, oneJob), new(onlyA[jsonHook[jobs]])), refusal)
+	// Another struct loses the same tag.
+	expectError(t, loadInto(next, hooked(renaming("other.Tries"), oneJob), new(onlyA[jsonHook[jobs]])), refusal)
+
+	// The value lies in a skipped field.
+	type skipping struct {
+		Jobs jobs `lockstep:"-"`
+	}
+	expectError(t, loadInto(next, hooked(own, map[string]any{"Jobs": oneJob}), new(onlyA[jsonHook[skipping]])), refusal)
 
 	// The hook's code uses a renamed field that its value lacks.
-	next.HookRenames = map[string][]string{"jsonHook": {"Tries"}}
+	next.HookRenames = map[string][]string{"jsonHook": {"jobAfter.Tries"}}
 	expectError(t, loadInto(next, hooked(own, 1), new(onlyA[jsonHook[int]])), refusal)
 
 	next.Dropped = []string{"jsonHook.MarshalBinary"}
@@ -208,7 +219,7 @@ func TestMigrationReadsAFieldThatIsAlsoRenamed(t *testing.T) {
 	}
 	type v1 struct{ Limit int }
 
-	config := renaming("Tries", "Max")
+	config := renaming("after.Tries", "after.Max")
 	config.Version = 2
 	config.Migrations = []Migration{{From: 1, Method: func(s *after, old *v1) error {
 		s.Max += 10 * old.Limit
@@ -224,7 +235,7 @@ func TestMigrationReadsAFieldThatIsAlsoRenamed(t *testing.T) {
 // testdata/renames.bin has an annex with both lists.
 func TestStoredRenamesLoad(t *testing.T) {
 	if *writeFixture != "" {
-		start := starting(renaming("Tries"), func() any { return &jobAfter{3, "a"} })()
+		start := starting(renaming("jobAfter.Tries"), func() any { return &jobAfter{3, "a"} })()
 		start.NoteArgument(ArgumentNames{Former: []string{"Workers"}})
 		start.Settle()
 		data, err := saveWhole(start, Moment{})
@@ -242,18 +253,19 @@ func TestStoredRenamesLoad(t *testing.T) {
 
 	l := newLoader(data, maxMemory)
 	l.readPrelude()
-	if !reflect.DeepEqual(l.ties.annex.renamed, []string{"Tries"}) {
+	if !reflect.DeepEqual(l.ties.annex.renamed, []string{"jobAfter.Tries"}) {
 		t.Errorf("the renamed fields are %q", l.ties.annex.renamed)
 	}
 
-	loadWith := func(argument string, skipped ...string) error {
+	loadWith := func(argument string, followed ...string) error {
 		return Load(data, func() *Baseline {
 			start := NewBaseline(own, []byte(argument), func() any { return new(jobAfter) })
-			start.NoteArgument(ArgumentNames{IsSkipped: func(name string) bool { return slices.Contains(skipped, name) }})
+			follows := func(name string) bool { return slices.Contains(followed, name) }
+			start.NoteArgument(ArgumentNames{Follows: follows})
 			return start
 		})
 	}
-	expectError(t, loadWith("argument", "Workers"), "the stored argument of New still has the field Workers")
-	expectError(t, loadWith("argument", "Other"), "")
-	expectError(t, loadWith("another argument", "Workers"), "")
+	expectError(t, loadWith("argument", "Other"), "the stored argument of New still has the old name Workers")
+	expectError(t, loadWith("argument", "Workers"), "")
+	expectError(t, loadWith("another argument"), "")
 }

@@ -47,7 +47,8 @@ func (r *rehearsal) answerTo(p *probe, c *call, s side, result fsm.Result) any {
 		return r.old.answer(p.export, result)
 	}
 	oldType, _ := r.old.answerType(p.export)
-	return conform(r.next.answer(p.export, result), oldType, keepInteger)
+	toOld := conversion{integer: keepInteger, otherNames: r.currentNames}
+	return toOld.conform(r.next.answer(p.export, result), oldType)
 }
 
 // answer returns the result of a call in Candid as a tree, with its constants by name.

@@ -2,6 +2,7 @@ package dryrun
 
 import (
 	"errors"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -49,6 +50,8 @@ const (
 // call is one list of arguments, as each version takes it and answers it.
 type call struct {
 	args [2][]byte
+	// keepsNames is set if the new version's parameters have all fields of the argument, by their names in Go.
+	keepsNames bool
 	// json, unless it is nil, is sent to both versions in place of args.
 	json    []byte
 	results [2]fsm.Result
@@ -62,6 +65,13 @@ func (c *call) panicsNewly() bool {
 func (p *probe) addGap(text string) {
 	if !slices.Contains(p.Gaps, text) {
 		p.Gaps = append(p.Gaps, text)
+	}
+}
+
+// addAnswerGap is addGap for a gap in the comparison of answers, which updates lack.
+func (p *probe) addAnswerGap(text string) {
+	if !p.isUpdate {
+		p.addGap(text)
 	}
 }
 
@@ -98,13 +108,17 @@ func (r *rehearsal) newProbe(from *version, export string, methods int) *probe {
 		}
 
 		named := conform(list, tupleOf(oldTypes), from.toName)
-		conformed := conform(named, tupleOf(newTypes), r.next.toNumber)
+		conformed := conversion{integer: r.next.toNumber, otherNames: r.formerNames}.conform(named, tupleOf(newTypes))
 		newArg, err := candidjson.Encode(clientjson.Literal(conformed), newTypes)
 		if err != nil {
 			p.addGap("its parameters have changed")
 			continue
 		}
-		p.calls = append(p.calls, &call{args: [2][]byte{oldArg, newArg}})
+
+		// The two differ if the new types lack a field under its old name.
+		keepsNames := reflect.DeepEqual(conform(list, tupleOf(oldTypes), keepInteger),
+			conform(list, tupleOf(newTypes), keepInteger))
+		p.calls = append(p.calls, &call{args: [2][]byte{oldArg, newArg}, keepsNames: keepsNames})
 	}
 
 	if len(p.calls) == 0 && len(p.Gaps) == 0 {
@@ -130,7 +144,7 @@ func (r *rehearsal) callAll(probes []*probe, s side, state fsm.SavedState) error
 			if s == beforeUpgrade && c.json != nil && result.Status == fsm.StatusRejected {
 				// The shapes are a guess for a type with an unmarshaler, and for the module of an earlier release.
 				c.json = nil
-				p.addGap(comparedInCandid)
+				p.addAnswerGap(comparedInCandid)
 				result, err = r.send(p, c, s)
 			}
 			if err != nil {

@@ -50,6 +50,8 @@ type rehearsal struct {
 	fresh *fsm.SavedState
 	// client is nil if the queries are asked in Candid.
 	client *jsonClient
+	// formerNames and currentNames are the results of renamesOf.
+	formerNames, currentNames map[string][]string
 	// rows is a sample of the old state, for arguments.
 	rows []gostate.Row
 	// livePages is the number of pages after the last collection.
@@ -127,7 +129,8 @@ func (r *rehearsal) run() error {
 		return nil
 	}
 	r.next = r.currentVersion()
-	r.report.Warnings = ClientWarnings(oldModule.Program, r.canister().Module.Program)
+	r.report.Warnings = append(r.report.Warnings, ClientWarnings(oldModule.Program, r.canister().Module.Program)...)
+	r.formerNames, r.currentNames = renamesOf(r.canister().Module.Program)
 	r.client = newJSONClient(oldModule.Program, r.canister().Module.Program)
 
 	if err := r.compareFields(); err != nil {

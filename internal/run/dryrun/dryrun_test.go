@@ -189,6 +189,7 @@ func TestEditedUpgrade(t *testing.T) {
 			"Get":      "", // its reply has another field
 			"Next":     renumbered,
 			"Totals":   `Totals\(\).sum: 66 → nothing`,
+			"Find":     `Find\(.*"acme".*\): true → false`,
 			"Count":    "", // its fields have other names, but not in JSON
 			"Age":      "",
 			"StatusOf": `StatusOf\("acme", 7123\): Shipped → Paid; ` + renumbered,
@@ -227,10 +228,11 @@ func TestUpgradeFromAModuleWithoutAContract(t *testing.T) {
 		"for deployed clients, Totals no longer returns sum in its result, which is now grand" + guess,
 	})
 
-	isOther := func(m Method) bool { return !slices.Contains([]string{"Get", "Totals", "Count"}, m.Name) }
+	isOther := func(m Method) bool { return !slices.Contains([]string{"Get", "Totals", "Count", "Find"}, m.Name) }
 	const added = "members that no old answer has were taken for added ones"
 	expectMethods(t, slices.DeleteFunc(report.Queries, isOther), map[string]string{
 		"Get":    added,
+		"Find":   `Find\(.*"acme".*\): true → false; ` + comparedInCandid,
 		"Totals": `Totals\(\).sum: 66 → nothing; ` + added,
 	})
 }

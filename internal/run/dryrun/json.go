@@ -40,7 +40,7 @@ func newJSONClient(old, next *program.Program) *jsonClient {
 	return nil
 }
 
-// useJSON gives the calls of a query their arguments in JSON.
+// useJSON gives the calls of a method of both versions their arguments in JSON.
 func (r *rehearsal) useJSON(p *probe) {
 	if r.client == nil || r.client.Sent[p.export] == nil || len(p.calls) == 0 {
 		return
@@ -48,7 +48,7 @@ func (r *rehearsal) useJSON(p *probe) {
 
 	// In JSON, a right and a wrong migration would both look like a change, or the wrong one like none.
 	if r.hasRenumberedConstants(p.export) {
-		p.addGap("clients will see other numbers for its constants, which were compared by name, in Candid")
+		p.addAnswerGap("clients will see other numbers for its constants, which were compared by name, in Candid")
 		return
 	}
 
@@ -56,11 +56,15 @@ func (r *rehearsal) useJSON(p *probe) {
 	writer := clientjson.NewWriter(rand.New(rand.NewPCG(1, 1)), noValues{})
 	for _, c := range p.calls {
 		arg := writer.TranslateIDs(r.client.Sent[p.export], c.args[beforeUpgrade])
-		if arg.JSON == nil || arg.Altered { // it would not reach the data that it was chosen for
-			p.addGap(comparedInCandid)
-			continue
+		isWhole := arg.JSON != nil && !arg.Altered && (c.keepsNames || !r.client.isBorrowed)
+		switch {
+		case !isWhole: // it would not reach the data that it was chosen for
+			p.addAnswerGap(comparedInCandid)
+		case p.isUpdate: // with the suffix, its reply is in Candid
+			c.json = arg.JSON
+		default:
+			c.json = bytes.TrimSuffix(arg.JSON, []byte(codec.TypedReplySuffix))
 		}
-		c.json = bytes.TrimSuffix(arg.JSON, []byte(codec.TypedReplySuffix))
 	}
 }
 

@@ -29,8 +29,8 @@ type Report struct {
 	Verdict Verdict `json:"verdict"`
 	// Refusal says why the upgrade has failed.
 	Refusal string `json:"refusal,omitempty"`
-	// Guard sums up the findings of the upgrade's guard, if that has run. If it has refused the upgrade, the rest of the
-	// report describes the upgrade without it.
+	// Guard sums up the findings of the upgrade's guard, if that has run. If it has refused the upgrade, the rest of
+	// the report describes the upgrade without it.
 	Guard string `json:"guard,omitempty"`
 	// Warnings has the edits that the new version could not judge, the changes that would break clients, and the
 	// replicas that may lack memory. They do not affect the verdict.

@@ -31,6 +31,9 @@ func (r *rehearsal) tryUpdates() error {
 	for _, p := range all {
 		p.isUpdate = true
 	}
+	for _, p := range common {
+		r.useJSON(p)
+	}
 
 	if err := r.callAll(common, beforeUpgrade, r.old.saved); err != nil {
 		return err

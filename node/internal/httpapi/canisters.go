@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -71,7 +72,9 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 		err = s.precompile(ctx, in.replica, &msg)
 	}
 	if err == nil {
-		err = listInvariants(&msg)
+		if invalid := prepared.ListInvariants(&msg); invalid != nil {
+			err = wire.BadRequest("%w", invalid)
+		}
 	}
 	if err == nil {
 		a, err = in.replica.Submit(ctx, msg)

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -19,13 +18,11 @@ func addGuard(msg *fsm.Message) {
 	msg.Extra.Guard = new(fsm.Guard)
 }
 
-func isGuarded(msg *fsm.Message) bool { return msg.Extra != nil && msg.Extra.Guard != nil }
-
 // checkGuardRules refuses a guarded upgrade in a cluster whose rule set lacks it. The proposal would be refused too,
 // but only after the module was compiled, and with a status that makes clients retry.
 func checkGuardRules(ctx context.Context, rep Replica, msg *fsm.Message) error {
 	need := msg.Rules()
-	if !isGuarded(msg) || rep.Machine().Status().Rules >= need {
+	if !prepared.IsGuarded(msg) || rep.Machine().Status().Rules >= need {
 		return nil
 	}
 
@@ -37,23 +34,6 @@ func checkGuardRules(ctx context.Context, rep Replica, msg *fsm.Message) error {
 		return &wire.StatusError{Code: http.StatusConflict, Err: wire.Refused(fmt.Errorf(
 			"mode %q needs rule set %d, and the cluster has %d: upgrade all members",
 			wire.ModeGuardedUpgrade, need, have))}
-	}
-	return nil
-}
-
-// listInvariants completes a guarded upgrade whose module is valid and binary.
-func listInvariants(msg *fsm.Message) error {
-	if !isGuarded(msg) {
-		return nil
-	}
-	p, err := prepared.Module(msg.Module, fsm.NewestRules)
-	if err != nil {
-		return wire.BadRequest("module: %w", err)
-	}
-
-	msg.Extra.Guard.Invariants = appproperty.OfProgram(p).Invariants
-	if err := msg.Validate(); err != nil {
-		return wire.BadRequest("%w", err)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 	"github.com/lockstep-raft/lockstep/node"
@@ -221,7 +222,7 @@ func (o *moduleOptions) upgrade(c *cobra.Command, m *workload.Module, msg fsm.Me
 		return err
 	}
 	defer in.client.Close()
-	if isGuarded(msg) {
+	if prepared.IsGuarded(&msg) {
 		if err := in.checkGuardRules(c.Context()); err != nil {
 			return callFailed("upgrade "+m.Name, err)
 		}
@@ -296,7 +297,7 @@ func (o *ClientOptions) commitChange(c *cobra.Command, name string, m fsm.Messag
 		if len(m.Module) > 0 {
 			text += fmt.Sprintf(", module %x", sha256.Sum256(m.Module))
 		}
-		if isGuarded(m) {
+		if prepared.IsGuarded(&m) {
 			summary, _ := invariantLines(r.Text, gonames.Names{})
 			text += "\n" + summary
 		}

@@ -30,7 +30,11 @@ type Reloader struct {
 }
 
 // HeldError means that an upgrade was not sent, since it might lose data.
-type HeldError struct{ Reasons []string }
+type HeldError struct {
+	Reasons []string
+	// CanGuard is set if the cluster takes `cluster upgrade --fail-on properties`.
+	CanGuard bool
+}
 
 func (e *HeldError) Error() string { return strings.Join(e.Reasons, "; ") }
 
@@ -56,13 +60,14 @@ func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool
 	if installed.Module == m.Hash {
 		return false, nil
 	}
+	canGuard := in.checkGuardRules(ctx) == nil
 	if reasons := reasonsToHold(installed.module, m.Wasm); len(reasons) > 0 {
-		return true, &HeldError{reasons}
+		return true, &HeldError{Reasons: reasons, CanGuard: canGuard}
 	}
 
 	noArguments, _ := candid.Encode("()", nil) // it is valid
 	upgrade := fsm.Message{Kind: fsm.KindUpgrade, Module: m.Wasm, Arg: noArguments}
-	if in.checkGuardRules(ctx) == nil {
+	if canGuard {
 		upgrade.Extra = withGuard()
 	}
 	u := &upgrader{inspector: in, module: m, stderr: r.Command.ErrOrStderr()}

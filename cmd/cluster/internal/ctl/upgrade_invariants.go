@@ -33,12 +33,10 @@ func parseFailOn(words []string) (*fsm.MessageExtra, error) {
 // withGuard returns the fsm.Message.Extra of a guarded upgrade. The leader lists the invariants.
 func withGuard() *fsm.MessageExtra { return &fsm.MessageExtra{Guard: new(fsm.Guard)} }
 
-func isGuarded(msg fsm.Message) bool { return msg.Extra != nil && msg.Extra.Guard != nil }
-
 // checkGuardRules returns an error if the cluster is known to lack guarded upgrades. The replicas would refuse one
 // too, but those of earlier releases only as an unknown mode.
 func (in inspector) checkGuardRules(ctx context.Context) error {
-	need := (&fsm.Message{Extra: withGuard()}).Rules()
+	const need = dryrun.GuardRules
 	leader := in.leaderStatus(ctx).Status
 	if leader == nil || leader.Role != "leader" || fsm.Rules(leader.Rules) >= need {
 		return nil

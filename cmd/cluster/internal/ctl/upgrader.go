@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -73,7 +74,7 @@ func (u *upgrader) commitAndWarn(ctx context.Context, msg fsm.Message) (round ui
 	}
 
 	u.warn(log.warnings(ctx, u.module.Name, r.Round)...)
-	if isGuarded(msg) {
+	if prepared.IsGuarded(&msg) {
 		u.warn(u.guardWarnings(r)...)
 	} else {
 		u.warn(u.askInvariants(ctx)...)

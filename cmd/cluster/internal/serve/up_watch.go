@@ -168,9 +168,13 @@ func (w *watcher) refreshClients(ctx context.Context, p *watched) {
 func (w *watcher) report(p *watched, err error) {
 	stderr := w.Command.ErrOrStderr()
 	if held, ok := errors.AsType[*ctl.HeldError](err); ok {
+		command := w.upgradeCommand(p)
+		if held.CanGuard {
+			command += " --fail-on properties"
+		}
 		cli.Printf(stderr, "%s is not upgraded, since this edit could lose data:\n  %s\n"+
 			"When the edit is complete, rehearse it and install it:\n  %[3]s --dry-run\n  %[3]s\n",
-			p.name, strings.Join(held.Reasons, "\n  "), w.upgradeCommand(p)+" --fail-on properties")
+			p.name, strings.Join(held.Reasons, "\n  "), command)
 		return
 	}
 	if broken, ok := errors.AsType[*ctl.InvariantError](err); ok {

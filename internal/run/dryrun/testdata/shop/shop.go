@@ -40,6 +40,13 @@ type store struct {
 	//v2 unused int
 }
 
+// route is a key whose fields change their order and a name.
+type route struct {
+	from, to string //v1
+	//v2 target string `lockstep:"was=to"`
+	//v2 from   string
+}
+
 type node struct {
 	left, right *node
 	//v2 height int
@@ -65,6 +72,7 @@ type Shop struct {
 	quota   int
 	secret  string
 	rates   map[string]int
+	routes  map[route]int
 	//v2 limit int
 }
 
@@ -87,6 +95,7 @@ func (s *Shop) Fill() {
 	s.store.orders[Key{"acme", 7123}].Status = int(Shipped)
 	s.owners[UUID{1, 2, 0xff}] = "ann"
 	s.tree = newTree(8)
+	s.routes = map[route]int{{"a", "b"}: 1, {"b", "a"}: 2}
 	s.prices = []int{11, 22, 33}
 }
 
@@ -158,6 +167,27 @@ type Tally struct {
 
 //lockstep:query
 func (s *Shop) Count() Tally { return Tally{len(s.store.orders)} }
+
+type Filter struct {
+	Tenant string //v1
+	//v2 Client string `json:"Tenant" lockstep:"was=Tenant"`
+}
+
+//lockstep:query
+func (s *Shop) Find(f Filter) bool {
+	return s.store.orders[Key{f.Tenant, 7000}] != nil //v1
+	//v2 return s.store.orders[Key{f.Client, 9000}] != nil
+}
+
+type Share struct {
+	Parts int `json:"n"` //v1
+	//v2 Pieces int `json:"n"`
+}
+
+func (s *Shop) Split(share Share) int {
+	return 100 / share.Parts //v1
+	//v2 return 100 / share.Pieces
+}
 
 //lockstep:query
 func (s *Shop) Owner(id UUID) string {

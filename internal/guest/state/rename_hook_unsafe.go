@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
-// A hook knows nothing of the tag: encoding/json and encoding/gob skip the old name, and leave the field zero. This file
-// refuses the upgrade that introduces such a tag. Later ones load what a version with the new name has saved.
+// A hook knows nothing of the tag: encoding/json and encoding/gob skip the old name, and leave the field zero. This
+// file refuses the upgrade that introduces such a tag. Later ones load what a version with the new name has saved.
 
 // checkHookRenames refuses a hook whose code or value has a newly renamed field. v points to the unmarshaled value.
 func (l *loader) checkHookRenames(c *conversion, v reflect.Value) {
@@ -28,21 +30,22 @@ func (l *loader) checkHookRenames(c *conversion, v reflect.Value) {
 	l.judgedHooks[c.to] = true
 	hook := typeName + "." + marshalers[c.from.class-asBinary].name
 	l.refuseLosses(loss{kind: other, name: hook, detail: fmt.Sprintf("the field %s is renamed inside %s, which %s "+
-		"saves, and a tag has no effect there: remove the tag, and let the unmarshaler read the old name", field,
-		l.field.label, hook)})
+		"saves, and a tag has no effect there: let the unmarshaler read the old name, as with a json tag. Then "+
+		"remove the lockstep tag, unless values outside the hook need it",
+		strings.TrimPrefix(field, "."), l.field.label, hook)})
 }
 
-// firstNew returns the first of the names that belongs to a newly renamed field, or "".
-func (r *renames) firstNew(names []string) string {
-	for _, name := range names {
-		if r.newRenames[name] {
-			return name
+// firstNew returns the first of the labels that belongs to a newly renamed field, or "".
+func (r *renames) firstNew(labels []string) string {
+	for _, label := range labels {
+		if r.newRenames[label] {
+			return label
 		}
 	}
 	return ""
 }
 
-// renameIn returns the name of a newly renamed field that v holds, or "".
+// renameIn returns the label of a newly renamed field that v holds, or "".
 func (r *renames) renameIn(v reflect.Value) string {
 	type object struct {
 		typ     reflect.Type
@@ -56,8 +59,8 @@ func (r *renames) renameIn(v reflect.Value) string {
 		if !v.IsValid() || !r.mayHoldRename(v.Type()) {
 			continue
 		}
-		if name := r.renameOf(v.Type()); name != "" {
-			return name
+		if label := r.renameOf(v.Type()); label != "" {
+			return label
 		}
 
 		if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
@@ -75,8 +78,15 @@ func (r *renames) renameIn(v reflect.Value) string {
 	return ""
 }
 
-// appendParts appends the values that v holds or points to, without its skipped fields.
+// appendParts appends the values that v holds or points to.
 func appendParts(parts []reflect.Value, v reflect.Value) []reflect.Value {
+	if v.Type() == syncMapType && v.CanAddr() {
+		for key, value := range (*sync.Map)(v.Addr().UnsafePointer()).Range {
+			parts = append(parts, reflect.ValueOf(key), reflect.ValueOf(value))
+		}
+		return parts
+	}
+
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		parts = append(parts, v.Elem())
@@ -90,7 +100,7 @@ func appendParts(parts []reflect.Value, v reflect.Value) []reflect.Value {
 		}
 	case reflect.Struct:
 		for _, f := range fieldsOf(v.Type()) {
-			if !Skipped(f.Tag) {
+			if !leadsOutOfHook(f) {
 				parts = append(parts, v.Field(f.Index[0]))
 			}
 		}
@@ -98,11 +108,17 @@ func appendParts(parts []reflect.Value, v reflect.Value) []reflect.Value {
 	return parts
 }
 
-// renameOf returns the name of a newly renamed field of the struct t, or "".
+// leadsOutOfHook reports whether a field is taken for a reference to the rest of the state. Other skipped fields may
+// hold what the hook saves.
+func leadsOutOfHook(f reflect.StructField) bool {
+	return Skipped(f.Tag) && (f.Type.Kind() == reflect.Pointer || f.Type.Kind() == reflect.Interface)
+}
+
+// renameOf returns the label of a newly renamed field of the struct t, or "".
 func (r *renames) renameOf(t reflect.Type) string {
 	for _, f := range fieldsOf(t) {
-		if r.newRenames[f.Name] && rename.Former(f.Tag) != nil {
-			return f.Name
+		if label := structName(t) + "." + f.Name; r.newRenames[label] && rename.Former(f.Tag) != nil {
+			return label
 		}
 	}
 	return ""
@@ -133,6 +149,6 @@ func (r *renames) reachesRename(t reflect.Type, seen map[reflect.Type]bool) bool
 		return r.reachesRename(t.Elem(), seen)
 	}
 	return r.renameOf(t) != "" || slices.ContainsFunc(fieldsOf(t), func(f reflect.StructField) bool {
-		return !Skipped(f.Tag) && r.reachesRename(f.Type, seen)
+		return !leadsOutOfHook(f) && r.reachesRename(f.Type, seen)
 	})
 }

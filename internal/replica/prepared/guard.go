@@ -1,0 +1,28 @@
+package prepared
+
+import (
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+)
+
+// IsGuarded reports whether msg is an upgrade with an fsm.Guard.
+func IsGuarded(msg *fsm.Message) bool { return msg.Extra != nil && msg.Extra.Guard != nil }
+
+// ListInvariants gives an empty guard the invariants of the message's module, which must be binary. It replaces
+// msg.Extra, which the sender may share.
+func ListInvariants(msg *fsm.Message) error {
+	if !IsGuarded(msg) || len(msg.Extra.Guard.Invariants) > 0 {
+		return nil
+	}
+	p, err := Module(msg.Module, fsm.NewestRules)
+	if err != nil {
+		return fmt.Errorf("module: %w", err)
+	}
+
+	extra := *msg.Extra
+	extra.Guard = &fsm.Guard{Invariants: appproperty.OfProgram(p).Invariants}
+	msg.Extra = &extra
+	return msg.Validate()
+}
