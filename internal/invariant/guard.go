@@ -102,10 +102,11 @@ func (g *Guard) Text() string {
 func IsRefusal(text string) bool { return strings.HasPrefix(text, refusal) }
 
 // Lines splits the result of Guard.Text into its summary and its other lines. rename returns the name under which the
-// user knows an invariant.
+// user knows an invariant. Unlike the text, the lines are not replicated.
 func Lines(text string, rename func(string) string) (summary string, lines []string) {
 	summary, rest, _ := strings.Cut(text, "\n")
 	for line := range strings.Lines(rest) {
+		line = strings.Replace(line, "it trapped: canister trapped: panic: ", "it panicked: ", 1)
 		name, _, _ := strings.Cut(line, " ")
 		lines = append(lines, rename(name)+strings.TrimSuffix(line[len(name):], "\n"))
 	}

@@ -92,19 +92,46 @@ func (c *comparison) compare(path string, oldField, nextField clientjson.Field) 
 	case !c.isResult && before == integer && now == integer && !includes(next.Range, old.Range):
 		c.report("narrows %s from %s to %s", path, goName(old.Range), goName(next.Range))
 		return
+	case c.isResult && !c.isApproximate && before != unknown && now == unknown:
+		c.report("now writes %s by a marshaler, which may change it from %s", path, before)
+		return
+	case !c.isResult && now == list && isShorter(next, old):
+		c.report("keeps only %[2]d elements of %[1]s", path, next.Len)
+		return
 	case before != now || c.seen[[2]clientjson.Ref{oldRef, nextRef}]:
 		return
 	}
 
 	// A type is reported at its first path only. It may contain itself.
-	switch before {
-	case list, table:
+	if before == list || before == table || before == object {
 		c.seen[[2]clientjson.Ref{oldRef, nextRef}] = true
-		c.compare(path+"[]", clientjson.Field{Shape: old.Elem}, clientjson.Field{Shape: next.Elem})
-	case object:
-		c.seen[[2]clientjson.Ref{oldRef, nextRef}] = true
-		c.compareFields(path, old.Fields, next.Fields)
+		c.compareParts(path, old, next)
 	}
+}
+
+// compareParts compares the contents of two lists, maps or objects.
+func (c *comparison) compareParts(path string, old, next *clientjson.Shape) {
+	if old.Kind == clientjson.Struct {
+		c.compareFields(path, old.Fields, next.Fields)
+		return
+	}
+
+	// A key is always written as a string, so a reader of strings takes any.
+	if old.Kind == clientjson.Map {
+		reader := c.next.Shape(next.Key)
+		if c.isResult {
+			reader = c.old.Shape(old.Key)
+		}
+		if reader.Kind != clientjson.String {
+			c.compare(path+"[key]", clientjson.Field{Shape: old.Key}, clientjson.Field{Shape: next.Key})
+		}
+	}
+	c.compare(path+"[]", clientjson.Field{Shape: old.Elem}, clientjson.Field{Shape: next.Elem})
+}
+
+// isShorter reports whether next is an array that cannot hold all of the list old. encoding/json discards the rest.
+func isShorter(next, old *clientjson.Shape) bool {
+	return next.Kind == clientjson.Array && (old.Kind == clientjson.Slice || old.Len > next.Len)
 }
 
 func (c *comparison) compareFields(path string, old, next []clientjson.Field) {

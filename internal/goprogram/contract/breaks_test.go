@@ -35,6 +35,7 @@ func TestBreaks(t *testing.T) {
 		{name: "a first result", old: "() -> (variant { Ok; Err : text })", next: "() -> (text)"},
 		{name: "the case of an argument's field", old: "(record { id : text }) -> ()",
 			next: "(record { ID : text }) -> ()"},
+		{name: "any key", old: "(vec record { int64; bool }) -> ()", next: "(vec record { text; bool }) -> ()"},
 		{name: "a recursive type", old: tree + "int32 };", next: tree + "int64 };"},
 
 		{name: "arguments", old: "(text) -> ()", next: "(text, bool) -> ()", want: "now takes 2 arguments, and not 1"},
@@ -48,6 +49,8 @@ func TestBreaks(t *testing.T) {
 			want: "no longer returns id in its result"},
 		{name: "a fraction", old: "() -> (vec record { text; int64 })", next: "() -> (vec record { text; float64 })",
 			want: "changes [] in its result from an integer to a number"},
+		{name: "a key", old: "(vec record { text; bool }) -> ()", next: "(vec record { int64; bool }) -> ()",
+			want: "changes [key] in its argument from a string to an integer"},
 		{name: "bytes", old: "(text) -> ()", next: "(blob) -> ()",
 			want: "changes its argument from a string to a string in base64"},
 		{name: "within a recursive type", old: tree + "int64 };", next: tree + "text };",
@@ -89,7 +92,8 @@ func TestStoredContractParses(t *testing.T) {
 	received := &clientjson.Table{Methods: methods, Shapes: []clientjson.Shape{{Kind: clientjson.Custom}}}
 
 	got := Change{Old: Parse([]byte(storedContract)), Next: Parse([]byte(Encode(sent, received)))}.Breaks("put")
-	want := []string{"changes n in its argument from an integer in a string to an integer"}
+	want := []string{"changes n in its argument from an integer in a string to an integer",
+		"now writes its result by a marshaler, which may change it from a string"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -98,5 +102,24 @@ func TestStoredContractParses(t *testing.T) {
 		if Parse([]byte(invalid)) != nil {
 			t.Errorf("Parse accepts %s", invalid)
 		}
+	}
+}
+
+func TestShorterArray(t *testing.T) {
+	taking := func(list clientjson.Shape) *Contract {
+		list.Elem = 1
+		sent := &clientjson.Table{Shapes: []clientjson.Shape{list, {Kind: clientjson.Bool}},
+			Methods: map[string]*clientjson.Method{"m": {Params: []clientjson.Ref{0}}}}
+		return Parse([]byte(Encode(sent, &clientjson.Table{Methods: map[string]*clientjson.Method{"m": {}}})))
+	}
+	slice := taking(clientjson.Shape{Kind: clientjson.Slice})
+	pair := taking(clientjson.Shape{Kind: clientjson.Array, Len: 2})
+
+	want := []string{"keeps only 2 elements of its argument"}
+	if got := (Change{Old: slice, Next: pair}).Breaks("m"); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := (Change{Old: pair, Next: slice}).Breaks("m"); got != nil {
+		t.Errorf("a slice takes what an array took, but got %q", got)
 	}
 }

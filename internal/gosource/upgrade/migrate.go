@@ -136,7 +136,8 @@ func (d *Directives) checkMigrations() {
 			s.refuse(m.pos, "the migration %s would never run, since the program takes version %d from %s: write "+
 				"//lockstep:version %d in package %s", name, m.From, d.version.source, m.From+1, s.Root.Name)
 		case m.From == d.stateVersion():
-			s.refuse(m.pos, "the migration %s would never run, since the program has version %d itself", name, m.From)
+			s.refuse(m.pos, "the migration %s would never run, since the program has version %d itself: remove the "+
+				"//lockstep:version line, or write //lockstep:version %d", name, m.From, m.From+1)
 		}
 	}
 }

@@ -238,7 +238,8 @@ func (l *loader) presetObstacle(index int) string {
 
 	code, _ := l.config.codeOf(n.layout.typ, n.at)
 	if code != saved.code || isClosure(value) && !bytes.Equal(l.argument, l.start.argument) {
-		return "which cannot be saved, and which may behave differently in the new version"
+		return "which cannot be saved, and which may behave differently in the new version: its code, a name in it, " +
+			"or what it has captured may have changed"
 	}
 	return ""
 }

@@ -5,35 +5,39 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
-// listedBreaks bounds the warnings about the types of one method.
-const listedBreaks = 5
+const (
+	// listedBreaks bounds the warnings about the types of one method.
+	listedBreaks = 5
+	forClients   = "for deployed clients, "
+)
 
-// ClientWarnings describes the changes from old to next that would break a deployed client: the methods that are gone
-// and, for a Go package, the queries that become updates, and the changed arguments and results.
+// ClientWarnings describes the changes from old to next that would break a deployed client: the methods and
+// invariants that are gone and, for a Go package, the queries that become updates, and the changed arguments and
+// results.
 func ClientWarnings(old, next *program.Program) (warnings []string) {
 	names := gonames.Parse(old.Sections[metadata.NamesSection])
 	change, hasContracts := contractChange(old, next)
 
-	kept := methodsOf(next)
+	kept, invariants := methodsOf(next), appproperty.OfProgram(old).Invariants
 	for _, export := range methodsOf(old) {
 		name := names.Method(export)
-		if _, isKept := slices.BinarySearch(kept, export); !isKept {
+		switch _, isKept := slices.BinarySearch(kept, export); {
+		case !isKept && slices.Contains(invariants, export):
+			warnings = append(warnings, "the upgrade removes the invariant "+name+", so nothing checks its rule")
+		case !isKept:
 			warnings = append(warnings, "the upgrade removes the method "+name+", so calls of it fail")
-			continue
+		case hasContracts:
+			warnings = append(warnings, breakWarnings(name, change.Breaks(export), change.IsApproximate)...)
+			if slices.Contains(old.Queries, export) && slices.Contains(next.Updates, export) {
+				warnings = append(warnings, forClients+name+" is no longer a query, so queries of it fail")
+			}
 		}
-		if !hasContracts {
-			continue
-		}
-
-		if slices.Contains(old.Queries, export) && slices.Contains(next.Updates, export) {
-			warnings = append(warnings, "for deployed clients, "+name+" is no longer a query, so queries of it fail")
-		}
-		warnings = append(warnings, breakWarnings(name, change.Breaks(export), change.IsApproximate)...)
 	}
 	return warnings
 }
@@ -47,7 +51,7 @@ func breakWarnings(method string, breaks []string, isApproximate bool) (warnings
 		if isApproximate {
 			text += " (a guess: one of the modules does not describe its JSON)"
 		}
-		warnings = append(warnings, "for deployed clients, "+method+" "+text)
+		warnings = append(warnings, forClients+method+" "+text)
 	}
 	return warnings
 }

@@ -19,3 +19,8 @@ func TestClientWarnings(t *testing.T) {
 		"the upgrade removes the method put, so calls of it fail",
 	})
 }
+
+func TestRemovedInvariant(t *testing.T) {
+	expect(t, "warnings", ClientWarnings(&program.Program{Queries: []string{"invariant_total"}}, &program.Program{}),
+		[]string{"the upgrade removes the invariant invariant_total, so nothing checks its rule"})
+}

@@ -243,7 +243,8 @@ func (r *rehearsal) compareProperties(before fsm.SavedState) error {
 	inSource := goterms.Of(*r.Module)[r.Module.Name]
 	for i, name := range names {
 		verdict, reason := appproperty.Judge(after[i])
-		p := Property{Name: inSource.Method(name), After: verdict.String(), Reason: reason}
+		p := Property{Name: inSource.Method(name), After: verdict.String(), Reason: reason,
+			isGuarded: r.report.Guard != "" && i < len(r.Module.Properties.Invariants)}
 		if _, exported := r.canister().Module.Program.Method(name); exported != "" {
 			old, _ := appproperty.Judge(earlier[i])
 			p.Before = old.String()

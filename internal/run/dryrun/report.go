@@ -119,10 +119,17 @@ type Property struct {
 	After  string `json:"after"`
 	// Reason continues a sentence that begins with the name, unless the property holds afterwards.
 	Reason string `json:"reason,omitempty"`
+
+	// isGuarded is set for an invariant that the upgrade's guard has judged.
+	isGuarded bool
 }
 
-// IsNewlyFalse reports whether the property is false after the upgrade, and was not known to be false before.
-func (p Property) IsNewlyFalse() bool { return p.After == "fails" && p.Before != "fails" }
+// IsNewlyFalse reports whether the property is false after the upgrade, and was not known to be false before. Under a
+// guard, it must have had an answer or be new, as the replicas would have it.
+func (p Property) IsNewlyFalse() bool {
+	isExcused := p.Before == "fails" || (p.isGuarded && p.Before == "unknown")
+	return p.After == "fails" && !isExcused
+}
 
 func (r *Report) decide() Verdict {
 	switch {

@@ -145,8 +145,12 @@ func reasonsToHold(installed, next []byte) (reasons []string) {
 		add("the running version was not built by this release, so its fields cannot be compared")
 		old = now
 	}
-	if old.Version != now.Version {
+	if old.Version < now.Version {
 		add("the state's version changes from %d to %d, and a migration runs only once", old.Version, now.Version)
+	}
+	if old.Version > now.Version {
+		add("the state's version changes from %d to %d: if you have deleted a migration, "+
+			"write //lockstep:version %[1]d", old.Version, now.Version)
 	}
 
 	for _, name := range now.Dropped {
