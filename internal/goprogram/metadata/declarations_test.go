@@ -36,3 +36,14 @@ func TestStoredDeclarationsParse(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredRenameLinesParse(t *testing.T) {
+	const stored = "was Attempts Tries\nwas Count Tries\n"
+	want := []Rename{{Former: "Attempts", Current: "Tries"}, {Former: "Count", Current: "Tries"}}
+	if got := ParseRenames([]byte(storedDeclarations + stored)); !reflect.DeepEqual(got, want) {
+		t.Errorf("the renames are %q", got)
+	}
+	if got := RenameLines(want); got != stored {
+		t.Errorf("the lines are %q", got)
+	}
+}
