@@ -8,35 +8,41 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
 // MemoryWarnings returns a warning if an upgrade of the named program may need more memory than a replica has. A
 // replica that does not answer is left out: the upgrade reports a cluster that cannot be reached.
-func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string) []string {
+func (o *ClientOptions) MemoryWarnings(c *cobra.Command, name string, upgrade fsm.Message) []string {
 	in, err := o.newInspector(c)
 	if err != nil {
 		return nil
 	}
 	defer in.client.Close()
-	return in.memoryWarnings(c.Context(), name)
+	return in.memoryWarnings(c.Context(), name, upgrade)
 }
 
-func (in inspector) memoryWarnings(ctx context.Context, name string) []string {
+func (in inspector) memoryWarnings(ctx context.Context, name string, upgrade fsm.Message) []string {
 	// The upgrade of a small program need not wait for a replica that hangs.
 	if program, found := in.leaderStatus(ctx).canister(name); found && program.MemoryBytes < gostate.LeastCensusBytes {
 		return nil
 	}
-	return askAll(ctx, min(in.timeout, silentAfter), in.client, in.addresses).members().memoryWarnings(name)
+	return askAll(ctx, min(in.timeout, silentAfter), in.client, in.addresses).members().memoryWarnings(name, upgrade)
 }
 
-func (s clusterStatus) memoryWarnings(name string) []string {
+func (s clusterStatus) memoryWarnings(name string, upgrade fsm.Message) []string {
 	var short []string
 	var most uint64
 	for _, r := range s {
 		program, found := r.canister(name)
-		if need := program.UpgradeBytes; found && r.Status.MemoryLimit > 0 && need > r.Status.MemoryLimit {
+		need := program.UpgradeBytes
+		if need > 0 && prepared.IsGuarded(&upgrade) { // the old instance stays until the invariants have answered
+			need += program.MemoryBytes * 3 / 2
+		}
+		if found && r.Status.MemoryLimit > 0 && need > r.Status.MemoryLimit {
 			short = append(short, fmt.Sprintf("%s has %d MiB", r.ID, r.Status.MemoryLimit>>20))
 			most = max(most, need)
 		}

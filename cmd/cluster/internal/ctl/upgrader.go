@@ -65,7 +65,7 @@ func (u *upgrader) runInspected(ctx context.Context, msg fsm.Message, before *in
 
 // commitAndWarn sends an upgrade, prints the warnings that need no inspection, and returns the upgrade's round.
 func (u *upgrader) commitAndWarn(ctx context.Context, msg fsm.Message) (round uint64, err error) {
-	u.warn(u.memoryWarnings(ctx, u.module.Name)...) // afterwards, no replica may be left to ask
+	u.warn(u.memoryWarnings(ctx, u.module.Name, msg)...) // afterwards, no replica may be left to ask
 
 	log := u.markUpgradeLog(ctx, msg.Module)
 	r, err := u.commit(msg)

@@ -52,7 +52,7 @@ func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, m *workload.Module,
 		return &cli.ExitError{Code: cli.ExitUndecided,
 			Err: fmt.Errorf("the upgrade of %s was not rehearsed: %w", m.Name, err)}
 	}
-	report.Warnings = append(report.Warnings, o.MemoryWarnings(c, m.Name)...)
+	report.Warnings = append(report.Warnings, o.MemoryWarnings(c, m.Name, upgrade)...)
 
 	if o.JSON {
 		err = cli.PrintJSON(c, report)
