@@ -63,7 +63,7 @@ func (p Program) install(arg []byte) *state.Baseline {
 		runGoroutines()
 		return root
 	})
-	installed.baseline.NoteArgument(state.ArgumentNames{Former: names.Former, Follows: names.Follows})
+	installed.baseline.NoteArgument(state.ArgumentNames{Renamed: names.Renamed, Follows: names.Follows})
 	installed.ofNew = markBackground()
 	publish(root)
 	prepareJSON()

@@ -108,8 +108,8 @@ func (s *State) inMatchOrder(fields []namedValue) []namedValue {
 	if !s.matching || s.peer == nil {
 		return fields
 	}
-	return slices.SortedStableFunc(slices.Values(fields), func(a, b namedValue) int {
-		return cmp.Compare(s.matchLabel(a.name), s.matchLabel(b.name))
+	return slices.SortedFunc(slices.Values(fields), func(a, b namedValue) int {
+		return cmp.Or(cmp.Compare(s.matchLabel(a.name), s.matchLabel(b.name)), cmp.Compare(a.name, b.name))
 	})
 }
 

@@ -3,11 +3,13 @@ package upgrade
 import (
 	"go/ast"
 	"go/types"
+	"reflect"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // describeRenames sets Renamed and HookRenames of state.Config. former has the fields with valid tags.
@@ -94,24 +96,43 @@ func (a *Analysis) encodedParts(t types.Type) (parts []types.Type) {
 	return gotypes.Parts(t)
 }
 
-// encodedFields returns the fields of a struct that reflection can set.
-func encodedFields(t types.Type) []*types.Var {
-	return slices.DeleteFunc(slices.Clone(gotypes.Fields(t)), func(f *types.Var) bool {
-		return !f.Exported() && !f.Embedded()
-	})
+// encodedFields returns the fields of a struct that reflection can set, unless tags keep both JSON and the upgrade from
+// them, as for a reference to the rest of the state.
+func encodedFields(t types.Type) (fields []*types.Var) {
+	s, isStruct := t.Underlying().(*types.Struct)
+	for i := 0; isStruct && i < s.NumFields(); i++ {
+		f, tag := s.Field(i), reflect.StructTag(s.Tag(i))
+		isLeftOut := state.Skipped(tag) && tag.Get("json") == "-"
+		if (f.Exported() || f.Embedded()) && !isLeftOut {
+			fields = append(fields, f)
+		}
+	}
+	return fields
 }
 
-// typeArguments returns the types that the source gives to a type parameter of a method's receiver.
+// typeArguments returns the types that the source gives to a type parameter. They may be parameters in turn.
 func (a *Analysis) typeArguments(parameter *types.TypeParam) (arguments []types.Type) {
-	method := a.FuncAround(a.Definition(parameter.Obj()))
-	if method == nil || gotypes.Receiver(method) == nil {
-		return nil
-	}
-
-	for _, id := range a.References(gotypes.Receiver(method).Obj()) {
+	for _, id := range a.References(a.genericOwner(parameter)) {
 		if list := a.Info.Instances[id].TypeArgs; parameter.Index() < list.Len() {
 			arguments = append(arguments, list.At(parameter.Index()))
 		}
 	}
 	return arguments
+}
+
+// genericOwner returns the type or function that has a type parameter. For that of a receiver, it is the type.
+func (a *Analysis) genericOwner(parameter *types.TypeParam) types.Object {
+	for _, outer := range a.Enclosing(a.Definition(parameter.Obj())) {
+		switch outer := outer.(type) {
+		case *ast.TypeSpec:
+			return a.Info.Defs[outer.Name]
+		case *ast.FuncDecl:
+			fn, _ := a.Info.Defs[outer.Name].(*types.Func)
+			if fn != nil && outer.Recv != nil && gosource.Has(outer.Recv, parameter.Obj().Pos()) {
+				return gotypes.Receiver(fn).Obj()
+			}
+			return a.Info.Defs[outer.Name]
+		}
+	}
+	return nil
 }

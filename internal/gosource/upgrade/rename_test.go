@@ -79,10 +79,19 @@ func TestRenamesThatHooksUse(t *testing.T) {
 		{name: "a type argument", want: "job.Tries", hook: `type index[K, V any] struct{ rows []V }
 			var _ index[int, job]
 			func (x *index[K, V]) MarshalBinary() ([]byte, error) { return encode(x.rows), nil }`},
+		{name: "a type argument of an outer type", want: "job.Tries", hook: `type index[V any] struct{ rows []V }
+			type table[K, V any] struct{ all index[V] }
+			var _ table[int, job]
+			func (x *index[V]) MarshalBinary() ([]byte, error) { return encode(x.rows), nil }`},
+		{name: "that of a function", want: "job.Tries", hook: `type index struct{}
+			func pack[T any]() []byte { return encode(new(T)) }
+			func (x *index) MarshalBinary() ([]byte, error) { return pack[job](), nil }`},
 		{name: "another type for the struct", want: "job.Tries wire.Tries", hook: `type wire job; type index struct{}
 			func (x *index) MarshalBinary() ([]byte, error) { return encode(wire{}), nil }`},
 
 		{name: "a reference that the hook leaves out", hook: `type index struct { N int; owner *job 'lockstep:"-"' }
+			func (x *index) MarshalBinary() ([]byte, error) { return encode(x), nil }`},
+		{name: "an exported one", hook: `type index struct { Owner *job 'json:"-" lockstep:"-"' }
 			func (x *index) MarshalBinary() ([]byte, error) { return encode(x), nil }`},
 		{name: "a type argument that it leaves out", hook: `type index[K, V any] struct{ keys []K }
 			var _ index[int, job]

@@ -3,27 +3,34 @@ package codec
 import (
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // Names says how DecodeStored has treated the names in a message.
 type Names struct {
-	// Former has the former names that have given data to a field.
-	Former []string
-	// These have the IDs of the fields that were skipped, and of those that were read into a field with former names.
-	skipped, tagged map[uint32]bool
+	// Renamed has the former names that have given data to a field, each followed by a space and that field's name.
+	Renamed []string
+	// skipped has the IDs of the fields that were not read. untagged has those that were read into a field without
+	// former names, with its structs.
+	skipped  map[uint32]bool
+	untagged map[uint32][]*Type
 }
 
-// Follows reports whether the message's field for this Go name was read into a field with former names, and skipped in
-// no struct. The name may be that field's own, if a rename was undone.
-func (n *Names) Follows(name string) bool {
-	id := hash(SnakeCase(name))
-	return n.tagged[id] && !n.skipped[id]
+// Follows reports whether the data that an earlier version's Renamed describes still reaches its field. It does not if
+// the former name was skipped, or if a second field has taken it.
+func (n *Names) Follows(renamed string) bool {
+	former, current, _ := strings.Cut(renamed, " ")
+	id, currentID := hash(SnakeCase(former)), hash(SnakeCase(current))
+	hasCurrent := func(c *Type) bool {
+		return currentID != id && slices.ContainsFunc(c.fields, func(f field) bool { return f.id == currentID })
+	}
+	return !n.skipped[id] && !slices.ContainsFunc(n.untagged[id], hasCurrent)
 }
 
 // DecodeStored is like Decode, for a message that was written for an earlier version of the types. It also reads a
 // field under a former name in its tag.
 func DecodeStored(message []byte, types []*Type) ([]reflect.Value, *Names, error) {
-	names := &Names{skipped: map[uint32]bool{}, tagged: map[uint32]bool{}}
+	names := &Names{skipped: map[uint32]bool{}, untagged: map[uint32][]*Type{}}
 	values, err := decodeNew(message, types, names)
 	return values, names, err
 }
@@ -37,17 +44,23 @@ func (r *reader) storedField(c *Type, v reflect.Value, t wireType, sent wireFiel
 		}
 
 		r.field(f, v, sent)
-		if f.former != nil {
-			r.names.tagged[sent.id] = true
+		if f.former == nil && !slices.Contains(r.names.untagged[sent.id], c) {
+			r.names.untagged[sent.id] = append(r.names.untagged[sent.id], c)
 		}
-		if former != "" && holdsData(v.Field(f.index)) && !slices.Contains(r.names.Former, former) {
-			r.names.Former = append(r.names.Former, former)
+		if former != "" && holdsData(v.Field(f.index)) {
+			r.names.noteRenamed(former + " " + c.typ.Field(f.index).Name)
 		}
 		return
 	}
 
 	r.names.skipped[sent.id] = true
 	r.skip(sent.ref)
+}
+
+func (n *Names) noteRenamed(renamed string) {
+	if !slices.Contains(n.Renamed, renamed) {
+		n.Renamed = append(n.Renamed, renamed)
+	}
 }
 
 // formerNameIn returns the first former name of f that a record has. It returns "" if the record has the current one.

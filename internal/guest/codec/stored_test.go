@@ -2,48 +2,68 @@ package codec
 
 import (
 	"reflect"
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
+// decodeStored decodes a list with one record of these fields.
+func decodeStored[T any](t *testing.T, fields string) (T, *Names) {
+	t.Helper()
+	message, err := candid.Encode("(vec { opt record { "+fields+" } })", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	values, names, err := DecodeStored(message, []*Type{new(Types).Of(reflect.TypeFor[[]*T]())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return *values[0].Interface().([]*T)[0], names
+}
+
 func TestDecodeStoredReadsFormerNames(t *testing.T) {
 	type config struct {
 		MaxTries int `lockstep:"was=MaxAttempts,Retries"`
-		Plain    int
 	}
-	types := []*Type{new(Types).Of(reflect.TypeFor[[]*config]())}
-
 	for _, c := range []struct {
-		fields          string
+		fields, renamed string
 		want            int
-		former, follows string
 	}{
-		{fields: "max_tries = 1", want: 1, follows: "MaxTries"},
-		{fields: "retries = 2", want: 2, former: "Retries", follows: "Retries"},
-		{fields: "retries = 0", follows: "Retries"},
-		{fields: "retries = 2; max_attempts = 3", want: 3, former: "MaxAttempts", follows: "MaxAttempts"},
-		{fields: "retries = 2; max_tries = 1", want: 1, follows: "MaxTries"},
-		{fields: "other = 4; plain = 5"},
+		{fields: "max_tries = 1", want: 1},
+		{fields: "retries = 2", want: 2, renamed: "Retries MaxTries"},
+		{fields: "retries = 0"},
+		{fields: "retries = 2; max_attempts = 3", want: 3, renamed: "MaxAttempts MaxTries"},
+		{fields: "retries = 2; max_tries = 1", want: 1},
+		{fields: "other = 4"},
 	} {
-		message, err := candid.Encode("(vec { opt record { "+c.fields+" } })", nil)
-		if err != nil {
-			t.Fatal(err)
+		got, names := decodeStored[config](t, c.fields)
+		if got.MaxTries != c.want || strings.Join(names.Renamed, ",") != c.renamed {
+			t.Errorf("%s: got %d through %q", c.fields, got.MaxTries, names.Renamed)
 		}
-		values, names, err := DecodeStored(message, types)
-		if err != nil {
-			t.Fatal(err)
-		}
+	}
+}
 
-		if got := values[0].Interface().([]*config)[0].MaxTries; got != c.want {
-			t.Errorf("%s: got %d, want %d", c.fields, got, c.want)
-		}
-		for _, name := range []string{"MaxAttempts", "MaxTries", "Retries", "Other", "Plain"} {
-			isFormer, follows := slices.Contains(names.Former, name), names.Follows(name)
-			if isFormer != (name == c.former) || follows != (name == c.follows) {
-				t.Errorf("%s: %s is a former name: %t; it is followed: %t", c.fields, name, isFormer, follows)
-			}
-		}
+// follows reports whether a version with the type T follows the rename of Workers to Pool.
+func follows[T any](t *testing.T) bool {
+	_, names := decodeStored[T](t, "workers = 4")
+	return names.Follows("Workers Pool")
+}
+
+func TestLaterVersionsFollowARename(t *testing.T) {
+	type renamedAgain struct {
+		Size int `lockstep:"was=Pool,Workers"`
+	}
+	if !follows[renamedAgain](t) {
+		t.Error("a second rename is not followed")
+	}
+	if !follows[struct{ Workers int }](t) {
+		t.Error("the first version is not followed")
+	}
+	if follows[struct{ Pool int }](t) {
+		t.Error("a version without the tag is followed")
+	}
+	if follows[struct{ Pool, Workers int }](t) {
+		t.Error("a version that gives the name to another field is followed")
 	}
 }

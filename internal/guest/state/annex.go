@@ -32,8 +32,8 @@ type annex struct {
 
 	meaning savedMeaning
 
-	// renamed is as in Config, and argumentNames has the former names by which New's argument has set fields. The annex
-	// ends before them if both are empty.
+	// renamed is as in Config, and argumentNames is ArgumentNames.Renamed. The annex ends before them if both are
+	// empty.
 	renamed, argumentNames []string
 }
 

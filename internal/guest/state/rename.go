@@ -62,7 +62,7 @@ func (l *loader) findRenames() {
 	l.renames = renames{newRenames: map[string]bool{}, savedNames: map[typeField]string{},
 		currentLabels: map[string]string{}, judgedHooks: map[*shape]bool{}, leadsToRename: map[reflect.Type]bool{}}
 
-	// An old tag in a struct that gets another name counts as new. That errs towards a refusal.
+	// An old tag in a struct that gets another name counts as new. That errs towards the refusal of a hook.
 	surplus := map[string]int{}
 	for _, label := range l.ties.annex.renamed {
 		surplus[label]--

@@ -3,16 +3,16 @@ package state
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
-// ArgumentNames says how the decoding of New's argument has treated the names of fields.
+// ArgumentNames says how the decoding of New's argument has treated the names of fields. Its fields are as in
+// codec.Names.
 type ArgumentNames struct {
-	// Former has the former names by which the argument has given data to fields.
-	Former []string
-	// Follows reports whether the fields that the argument has under a name were read through a tag.
-	Follows func(name string) bool
+	Renamed []string
+	Follows func(renamed string) bool
 }
 
 // NoteArgument must be called directly after NewBaseline, if New's argument was decoded.
@@ -26,11 +26,13 @@ func (l *loader) checkArgumentNames() {
 		return
 	}
 
-	for _, name := range l.ties.annex.argumentNames {
-		if !follows(name) {
-			l.refuseLosses(loss{kind: other, name: "New." + name, detail: fmt.Sprintf("the stored argument of New "+
-				"still has the old name %s, and no tag says which field that is now: keep %s, or pass --arg", name,
-				rename.Tag(name))})
+	for _, renamed := range l.ties.annex.argumentNames {
+		if follows(renamed) {
+			continue
 		}
+		former, current, _ := strings.Cut(renamed, " ")
+		l.refuseLosses(loss{kind: other, name: "New." + former, detail: fmt.Sprintf("the stored argument of New "+
+			"still has the old name %s for %s, and no tag says so: keep %s, or pass --arg", former, current,
+			rename.Tag(former))})
 	}
 }

@@ -86,6 +86,9 @@ func appendParts(parts []reflect.Value, v reflect.Value) []reflect.Value {
 		}
 		return parts
 	}
+	if target := atomicTarget(v.Type()); target != nil {
+		return append(parts, reflect.NewAt(target, v.FieldByName("v").UnsafePointer()))
+	}
 
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
@@ -106,6 +109,14 @@ func appendParts(parts []reflect.Value, v reflect.Value) []reflect.Value {
 		}
 	}
 	return parts
+}
+
+// atomicTarget returns the T of an atomic.Pointer[T], and nil for another type.
+func atomicTarget(t reflect.Type) reflect.Type {
+	if c, elem := classOf(t); c == asPointer && t.Kind() == reflect.Struct {
+		return elem
+	}
+	return nil
 }
 
 // leadsOutOfHook reports whether a field is taken for a reference to the rest of the state. Other skipped fields may
@@ -140,9 +151,14 @@ func (r *renames) reachesRename(t reflect.Type, seen map[reflect.Type]bool) bool
 	}
 	seen[t] = true
 
-	switch t.Kind() {
-	case reflect.Interface:
+	if t.Kind() == reflect.Interface || t == syncMapType {
 		return true
+	}
+	if target := atomicTarget(t); target != nil {
+		return r.reachesRename(target, seen)
+	}
+
+	switch t.Kind() {
 	case reflect.Map:
 		return r.reachesRename(t.Key(), seen) || r.reachesRename(t.Elem(), seen)
 	case reflect.Pointer, reflect.Slice, reflect.Array:

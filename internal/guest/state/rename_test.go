@@ -5,6 +5,8 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -211,6 +213,25 @@ func TestRenameInsideAHookIsRefused(t *testing.T) {
 	expectError(t, loadInto(next, hooked(own, oneJob), new(onlyA[jsonHook[jobs]])), "")
 }
 
+func TestRenameIsFoundBehindUntypedPointers(t *testing.T) {
+	type holder struct {
+		byKey   sync.Map
+		current atomic.Pointer[jobAfter]
+	}
+	for want, fill := range map[string]func(*holder){
+		"":            func(h *holder) { h.byKey.Store("a", 1) },
+		"in a map":    func(h *holder) { h.byKey.Store("a", &jobAfter{}) },
+		"at a target": func(h *holder) { h.current.Store(&jobAfter{}) },
+	} {
+		h := new(holder)
+		fill(h)
+		r := renames{newRenames: map[string]bool{"jobAfter.Tries": true}, leadsToRename: map[reflect.Type]bool{}}
+		if got := r.renameIn(reflect.ValueOf(h)); (got == "") != (want == "") {
+			t.Errorf("%q: got %q", want, got)
+		}
+	}
+}
+
 func TestMigrationReadsAFieldThatIsAlsoRenamed(t *testing.T) {
 	type before struct{ Attempts, Limit int }
 	type after struct {
@@ -236,7 +257,7 @@ func TestMigrationReadsAFieldThatIsAlsoRenamed(t *testing.T) {
 func TestStoredRenamesLoad(t *testing.T) {
 	if *writeFixture != "" {
 		start := starting(renaming("jobAfter.Tries"), func() any { return &jobAfter{3, "a"} })()
-		start.NoteArgument(ArgumentNames{Former: []string{"Workers"}})
+		start.NoteArgument(ArgumentNames{Renamed: []string{"Workers Pool"}})
 		start.Settle()
 		data, err := saveWhole(start, Moment{})
 		if err == nil {
@@ -266,6 +287,6 @@ func TestStoredRenamesLoad(t *testing.T) {
 		})
 	}
 	expectError(t, loadWith("argument", "Other"), "the stored argument of New still has the old name Workers")
-	expectError(t, loadWith("argument", "Workers"), "")
+	expectError(t, loadWith("argument", "Workers Pool"), "")
 	expectError(t, loadWith("another argument"), "")
 }

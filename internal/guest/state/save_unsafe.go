@@ -108,7 +108,7 @@ func (w *writer) write(start *Baseline, now Moment) {
 	losses = append(losses, w.hookLosses(start, blocks)...)
 	w.noteMeaning()
 	w.ties.annex.renamed = w.plan.Renamed
-	w.ties.annex.argumentNames = start.argumentNames.Former
+	w.ties.annex.argumentNames = start.argumentNames.Renamed
 
 	w.out = appendLosses(appendList(w.out, start.nonzero, appendText), losses)
 	w.writeTies()

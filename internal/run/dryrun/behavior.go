@@ -140,13 +140,7 @@ func (r *rehearsal) callAll(probes []*probe, s side, state fsm.SavedState) error
 			if fuel <= 0 || replyBytes <= 0 {
 				break
 			}
-			result, err := r.send(p, c, s)
-			if s == beforeUpgrade && c.json != nil && result.Status == fsm.StatusRejected {
-				// The shapes are a guess for a type with an unmarshaler, and for the module of an earlier release.
-				c.json = nil
-				p.addAnswerGap(comparedInCandid)
-				result, err = r.send(p, c, s)
-			}
+			result, err := r.sendInEitherForm(p, c, s)
 			if err != nil {
 				return err
 			}

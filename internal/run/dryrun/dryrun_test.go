@@ -158,6 +158,7 @@ func TestEditedUpgrade(t *testing.T) {
 
 	t.Run("clients", func(t *testing.T) {
 		expect(t, "warnings", report.Warnings, []string{
+			"for deployed clients, Annotate refuses Note in its argument",
 			"the upgrade removes the method Old, so calls of it fail",
 			"for deployed clients, Page now takes 2 arguments, and not 1",
 			"for deployed clients, Totals no longer returns sum in its result, which is now grand",
@@ -178,9 +179,10 @@ func TestEditedUpgrade(t *testing.T) {
 		expect(t, "verdict", report.Verdict, Undecided)
 		expect(t, "not compared", report.NotCompared, nil)
 		expectMethods(t, report.Updates, map[string]string{
-			"Pay":    `Pay\(.*"acme".*\):  → panic: assignment to entry in nil map.*`,
-			"Touch":  `Touch.*nil map.*`,
-			"Broken": "every call has failed",
+			"Pay":      `Pay\(.*"acme".*\):  → panic: assignment to entry in nil map.*`,
+			"Touch":    `Touch.*nil map.*`,
+			"Annotate": `Annotate.*nil map.*`, // although the new version refuses the old JSON
+			"Broken":   "every call has failed",
 		})
 	})
 
@@ -223,6 +225,7 @@ func TestUpgradeFromAModuleWithoutAContract(t *testing.T) {
 	report := rehearse(t, configOf(t, 2, ""))
 	const guess = " (a guess: one of the modules does not describe its JSON)"
 	expect(t, "warnings", report.Warnings, []string{
+		"for deployed clients, Annotate refuses note in its argument" + guess,
 		"the upgrade removes the method Old, so calls of it fail",
 		"for deployed clients, Page now takes 2 arguments, and not 1" + guess,
 		"for deployed clients, Totals no longer returns sum in its result, which is now grand" + guess,

@@ -11,7 +11,7 @@ import (
 )
 
 // GuardRules is the first rule set with guarded upgrades.
-const GuardRules = fsm.Rules9
+var GuardRules = (&fsm.Message{Extra: &fsm.MessageExtra{Guard: new(fsm.Guard)}}).Rules()
 
 // GuardRulesError returns the error for a guarded upgrade in a cluster that has the given, older rule set.
 func GuardRulesError(have fsm.Rules) error {

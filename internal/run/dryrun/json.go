@@ -68,6 +68,23 @@ func (r *rehearsal) useJSON(p *probe) {
 	}
 }
 
+// sendInEitherForm is like send, but turns to Candid for good if JSON keeps a call from its purpose.
+func (r *rehearsal) sendInEitherForm(p *probe, c *call, s side) (fsm.Result, error) {
+	result, err := r.send(p, c, s)
+	if err != nil || c.json == nil || result.Status != fsm.StatusRejected {
+		return result, err
+	}
+
+	// The old version refuses an argument whose shapes were a wrong guess. If the new one refuses it, that is a changed
+	// answer for a query, but an update must still reach its method.
+	if s == afterUpgrade && !p.isUpdate {
+		return result, nil
+	}
+	c.json = nil
+	p.addAnswerGap(comparedInCandid)
+	return r.send(p, c, s)
+}
+
 const comparedInCandid = "an argument could not be written in JSON, so its answer was compared in Candid"
 
 // noValues is the clientjson.Values of a Writer whose generated arguments are not used.

@@ -32,8 +32,8 @@ type Report struct {
 	// Guard sums up the findings of the upgrade's guard, if that has run. If it has refused the upgrade, the rest of
 	// the report describes the upgrade without it.
 	Guard string `json:"guard,omitempty"`
-	// Warnings has the edits that the new version could not judge, the changes that would break clients, and the
-	// replicas that may lack memory. They do not affect the verdict.
+	// Warnings has the edits that the new version could not judge, the invariants that a guard only warns of, the
+	// changes that would break clients, and the replicas that may lack memory. They do not affect the verdict.
 	Warnings []string `json:"warnings,omitempty"`
 	// Fuel is what the upgrade has used of MaxFuel.
 	Fuel    uint64 `json:"fuel"`
@@ -120,7 +120,7 @@ type Property struct {
 	// Reason continues a sentence that begins with the name, unless the property holds afterwards.
 	Reason string `json:"reason,omitempty"`
 
-	// isGuarded is set for an invariant that the upgrade's guard has judged.
+	// isGuarded is set for an invariant of an upgrade with a guard.
 	isGuarded bool
 }
 

@@ -36,7 +36,7 @@ func withGuard() *fsm.MessageExtra { return &fsm.MessageExtra{Guard: new(fsm.Gua
 // checkGuardRules returns an error if the cluster is known to lack guarded upgrades. The replicas would refuse one
 // too, but those of earlier releases only as an unknown mode.
 func (in inspector) checkGuardRules(ctx context.Context) error {
-	const need = dryrun.GuardRules
+	need := dryrun.GuardRules
 	leader := in.leaderStatus(ctx).Status
 	if leader == nil || leader.Role != "leader" || fsm.Rules(leader.Rules) >= need {
 		return nil

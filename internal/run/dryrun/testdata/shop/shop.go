@@ -106,6 +106,15 @@ func (s *Shop) Pay(k Key) {
 	}
 }
 
+type Remark struct {
+	Tenant string
+	Note   string //v1
+}
+
+func (s *Shop) Annotate(r Remark) {
+	//v2 s.store.edits[r.Tenant]++
+}
+
 //v2 func (s *Shop) Touch(tenant string) { s.store.edits[tenant]++ }
 
 func (s *Shop) Broken() { panic("in both versions") }
