@@ -95,7 +95,7 @@ func Insert(file *token.File, text []byte, insertions []Insertion) (out []byte) 
 	return append(out, text[done:]...)
 }
 
-// addSupport adds the copies of supportFiles and of package codec.
+// addSupport adds the copies of supportFiles and of package codec with its import.
 func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	copies := `"` + p.ModulePath + "/" + supportDir + "/"
 	imports := strings.NewReplacer(`"`+ownParent+"fuzzer/", copies, `"`+ownParent, copies)
@@ -111,7 +111,8 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 			return err
 		})
 	}
-	return cmp.Or(copyTree(supportFiles, ".", "native"), copyTree(internal.Guest, "guest/codec", ""))
+	return cmp.Or(copyTree(supportFiles, ".", "native"), copyTree(internal.Guest, "guest/codec", ""),
+		copyTree(internal.Guest, "guest/rename", ""))
 }
 
 // addJSONHeaders adds a file to package wire, which tells it where the messages of p have JSON values.
