@@ -52,23 +52,36 @@ func (a *Analysis) describeRenames(d *digester, former map[*types.Var][]string) 
 	}
 }
 
+// hookCode is a marshaler with the user's functions that it calls.
+type hookCode struct {
+	*Analysis
+	code []ast.Node
+	// onlyJSON is set if it uses no other encoder than encoding/json. Any library may be one.
+	onlyJSON bool
+}
+
 // fieldsOfHook returns the fields that a marshaler and its callees name, or that an encoder may reach from their calls.
 // A hook's data need not lie in its value, or not where an upgrade can look.
 func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*types.Var) {
 	isFunction := func(n ast.Node) bool { _, ok := n.(*ast.FuncDecl); return ok }
-	code := ordered.Closure(func(n ast.Node) []ast.Node {
+	h := &hookCode{Analysis: a, onlyJSON: true}
+	h.code = ordered.Closure(func(n ast.Node) []ast.Node {
 		return slices.DeleteFunc(slices.Clone(d.partOf(n).uses), func(n ast.Node) bool { return !isFunction(n) })
 	}, ast.Node(hook))
 
-	for _, used := range a.Uses(code...) {
+	for _, used := range a.Uses(h.code...) {
 		if v, isVar := used.(*types.Var); isVar && v.IsField() {
 			fields = append(fields, v)
+		}
+		if pkg := used.Pkg(); pkg != nil && !a.Owns(pkg) {
+			isEncoder := pkg.Path() == "encoding/gob" || pkg.Path() == "encoding/xml" || !a.IsStandard(pkg.Path())
+			h.onlyJSON = h.onlyJSON && !isEncoder
 		}
 	}
 
 	// The user's own function may pass an argument on to an encoder, as an interface or a type parameter.
 	var passed []types.Type
-	for call := range gosource.Nodes[*ast.CallExpr](code...) {
+	for call := range gosource.Nodes[*ast.CallExpr](h.code...) {
 		if a.Callee(call) == nil {
 			continue
 		}
@@ -76,19 +89,19 @@ func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*type
 			passed = append(passed, a.Info.TypeOf(arg))
 		}
 	}
-	for _, t := range ordered.Closure(a.encodedParts, passed...) {
-		fields = append(fields, encodedFields(t)...)
+	for _, t := range ordered.Closure(h.encodedParts, passed...) {
+		fields = append(fields, h.encodedFields(t)...)
 	}
 	return fields
 }
 
 // encodedParts returns the types into which an encoder looks from t. A type parameter stands for its type arguments.
-func (a *Analysis) encodedParts(t types.Type) (parts []types.Type) {
+func (h *hookCode) encodedParts(t types.Type) (parts []types.Type) {
 	if parameter, isParameter := t.(*types.TypeParam); isParameter {
-		return a.typeArguments(parameter)
+		return h.typeArguments(parameter)
 	}
 	if gotypes.IsStruct(t) {
-		for _, f := range encodedFields(t) {
+		for _, f := range h.encodedFields(t) {
 			parts = append(parts, f.Type())
 		}
 		return parts
@@ -96,13 +109,13 @@ func (a *Analysis) encodedParts(t types.Type) (parts []types.Type) {
 	return gotypes.Parts(t)
 }
 
-// encodedFields returns the fields of a struct that reflection can set, unless tags keep both JSON and the upgrade from
-// them, as for a reference to the rest of the state.
-func encodedFields(t types.Type) (fields []*types.Var) {
+// encodedFields returns the fields of a struct that reflection can set, unless tags keep both the encoder and the
+// upgrade from them, as for a reference to the rest of the state.
+func (h *hookCode) encodedFields(t types.Type) (fields []*types.Var) {
 	s, isStruct := t.Underlying().(*types.Struct)
 	for i := 0; isStruct && i < s.NumFields(); i++ {
 		f, tag := s.Field(i), reflect.StructTag(s.Tag(i))
-		isLeftOut := state.Skipped(tag) && tag.Get("json") == "-"
+		isLeftOut := h.onlyJSON && tag.Get("json") == "-" && state.Skipped(tag)
 		if (f.Exported() || f.Embedded()) && !isLeftOut {
 			fields = append(fields, f)
 		}
@@ -110,10 +123,15 @@ func encodedFields(t types.Type) (fields []*types.Var) {
 	return fields
 }
 
-// typeArguments returns the types that the source gives to a type parameter. They may be parameters in turn.
-func (a *Analysis) typeArguments(parameter *types.TypeParam) (arguments []types.Type) {
-	for _, id := range a.References(a.genericOwner(parameter)) {
-		if list := a.Info.Instances[id].TypeArgs; parameter.Index() < list.Len() {
+// typeArguments returns the types that the source gives to a type parameter. They may be parameters in turn. For a
+// function, only the hook's own calls count.
+func (h *hookCode) typeArguments(parameter *types.TypeParam) (arguments []types.Type) {
+	owner := h.genericOwner(parameter)
+	_, isFunction := owner.(*types.Func)
+	for _, id := range h.References(owner) {
+		inHook := slices.ContainsFunc(h.code, func(n ast.Node) bool { return gosource.Has(n, id.Pos()) })
+		list := h.Info.Instances[id].TypeArgs
+		if parameter.Index() < list.Len() && (inHook || !isFunction) {
 			arguments = append(arguments, list.At(parameter.Index()))
 		}
 	}

@@ -93,6 +93,10 @@ func TestRenamesThatHooksUse(t *testing.T) {
 			func (x *index) MarshalBinary() ([]byte, error) { return encode(x), nil }`},
 		{name: "an exported one", hook: `type index struct { Owner *job 'json:"-" lockstep:"-"' }
 			func (x *index) MarshalBinary() ([]byte, error) { return encode(x), nil }`},
+		{name: "another caller of its function", hook: `type index struct{}
+			func pack[T any]() []byte { return encode(new(T)) }
+			var _ = pack[job]()
+			func (x *index) MarshalBinary() ([]byte, error) { return pack[int](), nil }`},
 		{name: "a type argument that it leaves out", hook: `type index[K, V any] struct{ keys []K }
 			var _ index[int, job]
 			func (x *index[K, V]) MarshalBinary() ([]byte, error) { return encode(x.keys), nil }`},
@@ -101,6 +105,20 @@ func TestRenamesThatHooksUse(t *testing.T) {
 		if got := strings.Join(found.Config.HookRenames["index"], " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+func TestGobIgnoresTheTagsOfJSON(t *testing.T) {
+	f := newFixture(t, sample{"encoding/gob", "package gob; func Encode(any) []byte { return nil }"}, sample{"m", `
+		package app
+		import "encoding/gob"
+		func New() *index { return nil }
+		type job struct { Tries int "lockstep:\"was=Attempts\"" }
+		type index struct { Current *job "json:\"-\" lockstep:\"-\"" }
+		func (x *index) GobEncode() ([]byte, error) { return gob.Encode(x), nil }`})
+
+	if got := CheckState(f.Source, f.program()).found.Config.HookRenames["index"]; len(got) != 1 {
+		t.Errorf("the hook's renames are %q", got)
 	}
 }
 

@@ -19,11 +19,14 @@ type Names struct {
 // Follows reports whether the data that an earlier version's Renamed describes still reaches its field. It does not if
 // the former name was skipped, or if a second field has taken it.
 func (n *Names) Follows(renamed string) bool {
+	if slices.Contains(n.Renamed, renamed) {
+		return true
+	}
+
 	former, current, _ := strings.Cut(renamed, " ")
 	id, currentID := hash(SnakeCase(former)), hash(SnakeCase(current))
-	hasCurrent := func(c *Type) bool {
-		return currentID != id && slices.ContainsFunc(c.fields, func(f field) bool { return f.id == currentID })
-	}
+	isCurrent := func(f field) bool { return f.id != id && (f.id == currentID || slices.Contains(f.former, current)) }
+	hasCurrent := func(c *Type) bool { return slices.ContainsFunc(c.fields, isCurrent) }
 	return !n.skipped[id] && !slices.ContainsFunc(n.untagged[id], hasCurrent)
 }
 

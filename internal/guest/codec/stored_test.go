@@ -66,4 +66,25 @@ func TestLaterVersionsFollowARename(t *testing.T) {
 	if follows[struct{ Pool, Workers int }](t) {
 		t.Error("a version that gives the name to another field is followed")
 	}
+
+	type reused struct {
+		Size    int `lockstep:"was=Pool"`
+		Workers int
+	}
+	if follows[reused](t) {
+		t.Error("a version that does so during a second rename is followed")
+	}
+}
+
+func TestRenameIsFollowedBesideAStructWithBothNames(t *testing.T) {
+	type config struct {
+		A struct {
+			Pool int `lockstep:"was=Workers"`
+		}
+		B struct{ Workers, Pool int }
+	}
+	_, names := decodeStored[config](t, "a = record { workers = 4 }; b = record { workers = 1; pool = 2 }")
+	if !names.Follows("Workers Pool") {
+		t.Errorf("the renames are %q", names.Renamed)
+	}
 }

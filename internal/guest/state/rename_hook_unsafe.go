@@ -122,7 +122,8 @@ func atomicTarget(t reflect.Type) reflect.Type {
 // leadsOutOfHook reports whether a field is taken for a reference to the rest of the state. Other skipped fields may
 // hold what the hook saves.
 func leadsOutOfHook(f reflect.StructField) bool {
-	return Skipped(f.Tag) && (f.Type.Kind() == reflect.Pointer || f.Type.Kind() == reflect.Interface)
+	kind := f.Type.Kind()
+	return Skipped(f.Tag) && (kind == reflect.Pointer || kind == reflect.Interface || atomicTarget(f.Type) != nil)
 }
 
 // renameOf returns the label of a newly renamed field of the struct t, or "".

@@ -217,9 +217,10 @@ func TestRenameIsFoundBehindUntypedPointers(t *testing.T) {
 	type holder struct {
 		byKey   sync.Map
 		current atomic.Pointer[jobAfter]
+		owner   atomic.Pointer[jobAfter] `lockstep:"-"`
 	}
 	for want, fill := range map[string]func(*holder){
-		"":            func(h *holder) { h.byKey.Store("a", 1) },
+		"":            func(h *holder) { h.byKey.Store("a", 1); h.owner.Store(&jobAfter{}) },
 		"in a map":    func(h *holder) { h.byKey.Store("a", &jobAfter{}) },
 		"at a target": func(h *holder) { h.current.Store(&jobAfter{}) },
 	} {
