@@ -57,6 +57,9 @@ func (d *Decoder) decode(message []byte, types []*Type, values []reflect.Value, 
 
 	for i, c := range types {
 		values[i].SetZero()
+		if names != nil {
+			names.place = uint64(i)
+		}
 		if i < len(d.refs) {
 			r.value(c, values[i], d.refs[i])
 		} else if c.typ.Kind() != reflect.Pointer {

@@ -3,43 +3,57 @@ package codec
 import (
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// Names says how DecodeStored has treated the names in a message.
+// Names says how DecodeStored has treated the names in a message. Several structs may have one name, so it knows a
+// field by its place: a hash of the argument's index and the field IDs that lead to it in the message.
 type Names struct {
-	// Renamed has the former names that have given data to a field, each followed by a space and that field's name.
+	// Renamed has an entry for each former name that has given data to a field: that name, the field's name and the
+	// place, separated by spaces.
 	Renamed []string
-	// skipped has the IDs of the fields that were not read. untagged has those that were read into a field without
-	// former names, with its structs.
-	skipped  map[uint32]bool
-	untagged map[uint32][]*Type
+	// place is that of the value that is being read.
+	place uint64
+	// skipped has the places that were not read. untagged has those that were read into a field without former names,
+	// with its struct.
+	skipped  map[uint64]bool
+	untagged map[uint64]*Type
 }
 
 // Follows reports whether the data that an earlier version's Renamed describes still reaches its field. It does not if
 // the former name was skipped, or if a second field has taken it.
 func (n *Names) Follows(renamed string) bool {
-	if slices.Contains(n.Renamed, renamed) {
-		return true
+	former, rest, _ := strings.Cut(renamed, " ")
+	current, placeText, _ := strings.Cut(rest, " ")
+	place, _ := strconv.ParseUint(placeText, 16, 64) // noteRenamed has written it
+	taker := n.untagged[place]
+	if taker == nil {
+		return !n.skipped[place]
 	}
 
-	former, current, _ := strings.Cut(renamed, " ")
+	// A field has the former name. That undoes the rename, unless the renamed field is still there by some name.
 	id, currentID := hash(SnakeCase(former)), hash(SnakeCase(current))
-	isCurrent := func(f field) bool { return f.id != id && (f.id == currentID || slices.Contains(f.former, current)) }
-	hasCurrent := func(c *Type) bool { return slices.ContainsFunc(c.fields, isCurrent) }
-	return !n.skipped[id] && !slices.ContainsFunc(n.untagged[id], hasCurrent)
+	return !slices.ContainsFunc(taker.fields, func(f field) bool {
+		return f.id != id && (f.id == currentID || slices.Contains(f.former, current))
+	})
 }
 
 // DecodeStored is like Decode, for a message that was written for an earlier version of the types. It also reads a
 // field under a former name in its tag.
 func DecodeStored(message []byte, types []*Type) ([]reflect.Value, *Names, error) {
-	names := &Names{skipped: map[uint32]bool{}, untagged: map[uint32][]*Type{}}
+	names := &Names{skipped: map[uint64]bool{}, untagged: map[uint64]*Type{}}
 	values, err := decodeNew(message, types, names)
 	return values, names, err
 }
 
 // storedField reads or skips a field of the record t for the struct v.
 func (r *reader) storedField(c *Type, v reflect.Value, t wireType, sent wireField) {
+	const prime = 1099511628211 // of the hash FNV
+	n, outer := r.names, r.names.place
+	n.place = (outer+1)*prime ^ uint64(sent.id)
+	defer func() { n.place = outer }()
+
 	for _, f := range c.fields {
 		former := f.formerNameIn(t)
 		if f.id != sent.id && (former == "" || hash(SnakeCase(former)) != sent.id) {
@@ -47,22 +61,23 @@ func (r *reader) storedField(c *Type, v reflect.Value, t wireType, sent wireFiel
 		}
 
 		r.field(f, v, sent)
-		if f.former == nil && !slices.Contains(r.names.untagged[sent.id], c) {
-			r.names.untagged[sent.id] = append(r.names.untagged[sent.id], c)
+		if f.former == nil {
+			n.untagged[n.place] = c
 		}
 		if former != "" && holdsData(v.Field(f.index)) {
-			r.names.noteRenamed(former + " " + c.typ.Field(f.index).Name)
+			n.noteRenamed(former, c.typ.Field(f.index).Name)
 		}
 		return
 	}
 
-	r.names.skipped[sent.id] = true
+	n.skipped[n.place] = true
 	r.skip(sent.ref)
 }
 
-func (n *Names) noteRenamed(renamed string) {
-	if !slices.Contains(n.Renamed, renamed) {
-		n.Renamed = append(n.Renamed, renamed)
+func (n *Names) noteRenamed(former, current string) {
+	entry := former + " " + current + " " + strconv.FormatUint(n.place, 16)
+	if !slices.Contains(n.Renamed, entry) {
+		n.Renamed = append(n.Renamed, entry)
 	}
 }
 

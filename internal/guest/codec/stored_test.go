@@ -2,6 +2,7 @@ package codec
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,6 +23,7 @@ func decodeStored[T any](t *testing.T, fields string) (T, *Names) {
 	return *values[0].Interface().([]*T)[0], names
 }
 
+// The annex of a state stores the entries of Renamed, so their places must not change.
 func TestDecodeStoredReadsFormerNames(t *testing.T) {
 	type config struct {
 		MaxTries int `lockstep:"was=MaxAttempts,Retries"`
@@ -31,9 +33,9 @@ func TestDecodeStoredReadsFormerNames(t *testing.T) {
 		want            int
 	}{
 		{fields: "max_tries = 1", want: 1},
-		{fields: "retries = 2", want: 2, renamed: "Retries MaxTries"},
+		{fields: "retries = 2", want: 2, renamed: "Retries MaxTries 100fcbff475"},
 		{fields: "retries = 0"},
-		{fields: "retries = 2; max_attempts = 3", want: 3, renamed: "MaxAttempts MaxTries"},
+		{fields: "retries = 2; max_attempts = 3", want: 3, renamed: "MaxAttempts MaxTries 100925d9ab2"},
 		{fields: "retries = 2; max_tries = 1", want: 1},
 		{fields: "other = 4"},
 	} {
@@ -44,11 +46,23 @@ func TestDecodeStoredReadsFormerNames(t *testing.T) {
 	}
 }
 
-// follows reports whether a version with the type T follows the rename of Workers to Pool.
-func follows[T any](t *testing.T) bool {
-	_, names := decodeStored[T](t, "workers = 4")
-	return names.Follows("Workers Pool")
+type pool struct {
+	Pool int `lockstep:"was=Workers"`
 }
+
+// followsAll reports whether a version with the type Later follows the renames of one with the type Earlier.
+func followsAll[Earlier, Later any](t *testing.T, fields string) bool {
+	t.Helper()
+	_, earlier := decodeStored[Earlier](t, fields)
+	if earlier.Renamed == nil {
+		t.Fatal("the earlier version has no renames")
+	}
+	_, later := decodeStored[Later](t, fields)
+	return !slices.ContainsFunc(earlier.Renamed, func(renamed string) bool { return !later.Follows(renamed) })
+}
+
+// follows reports whether a version with the type T follows the rename of Workers to Pool.
+func follows[T any](t *testing.T) bool { return followsAll[pool, T](t, "workers = 4") }
 
 func TestLaterVersionsFollowARename(t *testing.T) {
 	type renamedAgain struct {
@@ -76,15 +90,29 @@ func TestLaterVersionsFollowARename(t *testing.T) {
 	}
 }
 
-func TestRenameIsFollowedBesideAStructWithBothNames(t *testing.T) {
-	type config struct {
-		A struct {
-			Pool int `lockstep:"was=Workers"`
-		}
-		B struct{ Workers, Pool int }
+type pair[X, Y any] struct {
+	A X
+	B Y
+}
+
+func TestEachStructIsJudgedByItsOwnNames(t *testing.T) {
+	type both struct{ Workers, Pool int }
+	type renamedAgain struct {
+		Size int `lockstep:"was=Pool,Workers"`
 	}
-	_, names := decodeStored[config](t, "a = record { workers = 4 }; b = record { workers = 1; pool = 2 }")
-	if !names.Follows("Workers Pool") {
-		t.Errorf("the renames are %q", names.Renamed)
+	const twice = "a = record { workers = 4 }; b = record { workers = 7 }"
+	const mixed = "a = record { workers = 4 }; b = record { workers = 1; pool = 2 }"
+
+	if followsAll[pair[pool, pool], pair[pool, struct{ Pool int }]](t, twice) {
+		t.Error("one struct's tag stands for that of another")
+	}
+	if !followsAll[pair[pool, struct{ Workers int }], pair[pool, struct{}]](t, twice) {
+		t.Error("a field that another struct drops counts as the renamed one")
+	}
+	if !followsAll[pair[pool, both], pair[renamedAgain, both]](t, mixed) {
+		t.Error("a second rename is not followed if another struct has both names")
+	}
+	if !followsAll[pair[pool, both], pair[struct{ Workers int }, both]](t, mixed) {
+		t.Error("a rename cannot be undone if another struct has both names")
 	}
 }

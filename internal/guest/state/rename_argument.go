@@ -30,7 +30,8 @@ func (l *loader) checkArgumentNames() {
 		if follows(renamed) {
 			continue
 		}
-		former, current, _ := strings.Cut(renamed, " ")
+		former, rest, _ := strings.Cut(renamed, " ")
+		current, _, _ := strings.Cut(rest, " ")
 		l.refuseLosses(loss{kind: other, name: "New." + former, detail: fmt.Sprintf("the stored argument of New "+
 			"still has the old name %s for %s, and no tag says so: keep %s, or pass --arg", former, current,
 			rename.Tag(former))})

@@ -258,7 +258,7 @@ func TestMigrationReadsAFieldThatIsAlsoRenamed(t *testing.T) {
 func TestStoredRenamesLoad(t *testing.T) {
 	if *writeFixture != "" {
 		start := starting(renaming("jobAfter.Tries"), func() any { return &jobAfter{3, "a"} })()
-		start.NoteArgument(ArgumentNames{Renamed: []string{"Workers Pool"}})
+		start.NoteArgument(ArgumentNames{Renamed: []string{"Workers Pool 1f"}})
 		start.Settle()
 		data, err := saveWhole(start, Moment{})
 		if err == nil {
@@ -287,7 +287,7 @@ func TestStoredRenamesLoad(t *testing.T) {
 			return start
 		})
 	}
-	expectError(t, loadWith("argument", "Other"), "the stored argument of New still has the old name Workers")
-	expectError(t, loadWith("argument", "Workers Pool"), "")
+	expectError(t, loadWith("argument", "Other"), "the stored argument of New still has the old name Workers for Pool,")
+	expectError(t, loadWith("argument", "Workers Pool 1f"), "")
 	expectError(t, loadWith("another argument"), "")
 }
