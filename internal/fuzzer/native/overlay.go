@@ -111,8 +111,13 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 			return err
 		})
 	}
-	return cmp.Or(copyTree(supportFiles, ".", "native"), copyTree(internal.Guest, "guest/codec", ""),
-		copyTree(internal.Guest, "guest/rename", ""))
+	if err := copyTree(supportFiles, ".", "native"); err != nil {
+		return err
+	}
+	if err := copyTree(internal.Guest, "guest/codec", ""); err != nil {
+		return err
+	}
+	return copyTree(internal.Guest, "guest/rename", "")
 }
 
 // addJSONHeaders adds a file to package wire, which tells it where the messages of p have JSON values.

@@ -56,8 +56,10 @@ func (a *Analysis) describeRenames(d *digester, former map[*types.Var][]string) 
 type hookCode struct {
 	*Analysis
 	code []ast.Node
-	// onlyJSON is set if it uses no other encoder than encoding/json. Any library may be one.
+	// onlyJSON is set if it uses nothing but encoding/json that encodes fields by their names.
 	onlyJSON bool
+	// usesGob is set if it uses encoding/gob, which can restore the values of interfaces.
+	usesGob bool
 }
 
 // fieldsOfHook returns the fields that a marshaler and its callees name, or that an encoder may reach from their calls.
@@ -74,8 +76,9 @@ func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*type
 			fields = append(fields, v)
 		}
 		if pkg := used.Pkg(); pkg != nil && !a.Owns(pkg) {
-			isEncoder := pkg.Path() == "encoding/gob" || pkg.Path() == "encoding/xml" || !a.IsStandard(pkg.Path())
-			h.onlyJSON = h.onlyJSON && !isEncoder
+			h.usesGob = h.usesGob || pkg.Path() == "encoding/gob"
+			mayEncode := pkg.Path() == "encoding/xml" || (!a.IsStandard(pkg.Path()) && takesAnyType(used))
+			h.onlyJSON = h.onlyJSON && !h.usesGob && !mayEncode
 		}
 	}
 
@@ -95,10 +98,25 @@ func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*type
 	return fields
 }
 
+// takesAnyType reports whether o is a function with an interface or a type parameter among its parameters, as an
+// encoder has. The methods of a generic container have their type arguments there.
+func takesAnyType(o types.Object) bool {
+	signature, isFunction := o.Type().Underlying().(*types.Signature)
+	if !isFunction {
+		return false
+	}
+	return slices.ContainsFunc(slices.Collect(signature.Params().Variables()), func(v *types.Var) bool {
+		return slices.ContainsFunc(gotypes.WithElements(v.Type()), types.IsInterface)
+	})
+}
+
 // encodedParts returns the types into which an encoder looks from t. A type parameter stands for its type arguments.
 func (h *hookCode) encodedParts(t types.Type) (parts []types.Type) {
 	if parameter, isParameter := t.(*types.TypeParam); isParameter {
 		return h.typeArguments(parameter)
+	}
+	if h.usesGob && types.IsInterface(t) {
+		return h.registeredWithGob(t.Underlying().(*types.Interface))
 	}
 	if gotypes.IsStruct(t) {
 		for _, f := range h.encodedFields(t) {
@@ -107,6 +125,19 @@ func (h *hookCode) encodedParts(t types.Type) (parts []types.Type) {
 		return parts
 	}
 	return gotypes.Parts(t)
+}
+
+// registeredWithGob returns the types that gob can restore in an interface.
+func (a *Analysis) registeredWithGob(in *types.Interface) (registered []types.Type) {
+	for call := range gosource.Nodes[*ast.CallExpr](a.Files...) {
+		if name := a.CalleeName(call); name != "encoding/gob.Register" && name != "encoding/gob.RegisterName" {
+			continue
+		}
+		if t := a.Info.TypeOf(call.Args[len(call.Args)-1]); types.Implements(t, in) {
+			registered = append(registered, t)
+		}
+	}
+	return registered
 }
 
 // encodedFields returns the fields of a struct that reflection can set, unless tags keep both the encoder and the

@@ -108,17 +108,33 @@ func TestRenamesThatHooksUse(t *testing.T) {
 	}
 }
 
-func TestGobIgnoresTheTagsOfJSON(t *testing.T) {
-	f := newFixture(t, sample{"encoding/gob", "package gob; func Encode(any) []byte { return nil }"}, sample{"m", `
-		package app
-		import "encoding/gob"
-		func New() *index { return nil }
-		type job struct { Tries int "lockstep:\"was=Attempts\"" }
-		type index struct { Current *job "json:\"-\" lockstep:\"-\"" }
-		func (x *index) GobEncode() ([]byte, error) { return gob.Encode(x), nil }`})
+func TestRenamesThatLibrariesEncode(t *testing.T) {
+	const gob = "package gob; func Encode(any) []byte { return nil }; func Register(any) {}"
+	const library = `package lib; func Encode(any) []byte { return nil }
+		type Tree[T any] struct{}; func (Tree[T]) Has(T) bool { return true }`
+	const skipped = `type index struct { Current *job 'json:"-" lockstep:"-"' };`
+	for _, c := range []struct {
+		name, types, body string
+		want              int
+	}{
+		{"gob ignores json tags", skipped, "return gob.Encode(x), nil", 1},
+		{"so may a library", skipped, "return lib.Encode(x), nil", 1},
+		{"a container is no encoder", skipped, "lib.Tree[*index]{}.Has(x); return nil, nil", 0},
+		{"a registered type", "type index struct { Items []any };", "return gob.Encode(x), nil", 1},
+		{"one that does not fit", "type index struct { Errors []error };", "return gob.Encode(x), nil", 0},
+	} {
+		source := strings.ReplaceAll(`package app
+			import ("encoding/gob"; "example.com/lib")
+			var _ = lib.Encode
+			func init() { gob.Register(job{}) }
+			func New() *index { return nil }
+			type job struct { Tries int 'lockstep:"was=Attempts"' };`+c.types+`
+			func (x *index) GobEncode() ([]byte, error) { `+c.body+" }", "'", "`")
+		f := newFixture(t, sample{"encoding/gob", gob}, sample{"example.com/lib", library}, sample{"m", source})
 
-	if got := CheckState(f.Source, f.program()).found.Config.HookRenames["index"]; len(got) != 1 {
-		t.Errorf("the hook's renames are %q", got)
+		if got := CheckState(f.Source, f.program()).found.Config.HookRenames["index"]; len(got) != c.want {
+			t.Errorf("%s: the hook's renames are %q", c.name, got)
+		}
 	}
 }
 
