@@ -194,7 +194,7 @@ func (r *reader) oneof(c *Type, v reflect.Value, t wireType) bool {
 	}
 
 	wrapper := reflect.New(c.fields[i].wrapper.Elem())
-	r.value(c.fields[i].typ, wrapper.Elem().Field(0), t.fields[sent].ref)
+	r.part(c.fields[i].typ, wrapper.Elem().Field(0), t.fields[sent])
 	v.Set(wrapper)
 	return true
 }
@@ -244,8 +244,8 @@ func (r *reader) entries(c *Type, m reflect.Value, pair wireType) {
 			return
 		}
 		key, value := reflect.New(c.key.typ).Elem(), reflect.New(c.elem.typ).Elem()
-		r.value(c.key, key, pair.fields[0].ref)
-		r.value(c.elem, value, pair.fields[1].ref)
+		r.part(c.key, key, pair.fields[0])
+		r.part(c.elem, value, pair.fields[1])
 		m.SetMapIndex(key, value)
 	}
 }

@@ -3,15 +3,15 @@ package codec
 import (
 	"reflect"
 	"slices"
-	"strconv"
-	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
 // Names says how DecodeStored has treated the names in a message. Several structs may have one name, so it knows a
-// field by its place: a hash of the argument's index and the field IDs that lead to it in the message.
+// field by its place: a hash of the argument's index and the IDs of the fields and cases that lead to it in the
+// message.
 type Names struct {
-	// Renamed has an entry for each former name that has given data to a field: that name, the field's name and the
-	// place, separated by spaces.
+	// Renamed has the text of each rename.InArgument.
 	Renamed []string
 	// place is that of the value that is being read.
 	place uint64
@@ -22,20 +22,18 @@ type Names struct {
 }
 
 // Follows reports whether the data that an earlier version's Renamed describes still reaches its field. It does not if
-// the former name was skipped, or if a second field has taken it.
+// the former name was skipped, or if a second field has it as its own name.
 func (n *Names) Follows(renamed string) bool {
-	former, rest, _ := strings.Cut(renamed, " ")
-	current, placeText, _ := strings.Cut(rest, " ")
-	place, _ := strconv.ParseUint(placeText, 16, 64) // noteRenamed has written it
-	taker := n.untagged[place]
+	r := rename.ParseInArgument(renamed)
+	taker := n.untagged[r.Place]
 	if taker == nil {
-		return !n.skipped[place]
+		return !n.skipped[r.Place]
 	}
 
 	// A field has the former name. That undoes the rename, unless the renamed field is still there by some name.
-	id, currentID := hash(SnakeCase(former)), hash(SnakeCase(current))
+	id, currentID := hash(SnakeCase(r.Former)), hash(SnakeCase(r.Current))
 	return !slices.ContainsFunc(taker.fields, func(f field) bool {
-		return f.id != id && (f.id == currentID || slices.Contains(f.former, current))
+		return f.id != id && (f.id == currentID || slices.Contains(f.former, r.Current))
 	})
 }
 
@@ -47,12 +45,26 @@ func DecodeStored(message []byte, types []*Type) ([]reflect.Value, *Names, error
 	return values, names, err
 }
 
+// enter moves the place to a part of the current value, until leave is called.
+func (n *Names) enter(id uint32) (leave func()) {
+	const prime = 1099511628211 // of the hash FNV
+	outer := n.place
+	n.place = (outer+1)*prime ^ uint64(id)
+	return func() { n.place = outer }
+}
+
+// part reads a key or a value of a map, or a case of a variant.
+func (r *reader) part(c *Type, v reflect.Value, sent wireField) {
+	if r.names != nil {
+		defer r.names.enter(sent.id)()
+	}
+	r.value(c, v, sent.ref)
+}
+
 // storedField reads or skips a field of the record t for the struct v.
 func (r *reader) storedField(c *Type, v reflect.Value, t wireType, sent wireField) {
-	const prime = 1099511628211 // of the hash FNV
-	n, outer := r.names, r.names.place
-	n.place = (outer+1)*prime ^ uint64(sent.id)
-	defer func() { n.place = outer }()
+	n := r.names
+	defer n.enter(sent.id)()
 
 	for _, f := range c.fields {
 		former := f.formerNameIn(t)
@@ -75,7 +87,7 @@ func (r *reader) storedField(c *Type, v reflect.Value, t wireType, sent wireFiel
 }
 
 func (n *Names) noteRenamed(former, current string) {
-	entry := former + " " + current + " " + strconv.FormatUint(n.place, 16)
+	entry := rename.InArgument{Former: former, Current: current, Place: n.place}.String()
 	if !slices.Contains(n.Renamed, entry) {
 		n.Renamed = append(n.Renamed, entry)
 	}

@@ -116,3 +116,16 @@ func TestEachStructIsJudgedByItsOwnNames(t *testing.T) {
 		t.Error("a rename cannot be undone if another struct has both names")
 	}
 }
+
+func TestAKeyAndItsValueHaveTheirOwnNames(t *testing.T) {
+	type byKey[V any] struct {
+		M map[struct{ Workers, Pool int }]V
+	}
+	const fields = "m = vec { record { record { workers = 1; pool = 2 }; record { workers = 4 } } }"
+	if !followsAll[byKey[pool], byKey[pool]](t, fields) {
+		t.Error("a version does not follow its own rename")
+	}
+	if followsAll[byKey[pool], byKey[struct{ Pool int }]](t, fields) {
+		t.Error("a version without the tag is followed")
+	}
+}

@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"fmt"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
@@ -30,10 +29,9 @@ func (l *loader) checkArgumentNames() {
 		if follows(renamed) {
 			continue
 		}
-		former, rest, _ := strings.Cut(renamed, " ")
-		current, _, _ := strings.Cut(rest, " ")
-		l.refuseLosses(loss{kind: other, name: "New." + former, detail: fmt.Sprintf("the stored argument of New "+
-			"still has the old name %s for %s, and no tag says so: keep %s, or pass --arg", former, current,
-			rename.Tag(former))})
+		r := rename.ParseInArgument(renamed)
+		l.refuseLosses(loss{kind: other, name: "New." + r.Former, detail: fmt.Sprintf("the stored argument of New "+
+			"still has the old name %s for %s, and no tag says so: keep %s, or pass --arg", r.Former, r.Current,
+			rename.Tag(r.Former))})
 	}
 }
