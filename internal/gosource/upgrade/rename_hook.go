@@ -56,7 +56,7 @@ func (a *Analysis) describeRenames(d *digester, former map[*types.Var][]string) 
 type hookCode struct {
 	*Analysis
 	code []ast.Node
-	// onlyJSON is set if it uses nothing but encoding/json that encodes fields by their names.
+	// onlyJSON is set if it uses neither gob, nor XML, nor a library that may be an encoder.
 	onlyJSON bool
 	// usesGob is set if it uses encoding/gob, which can restore the values of interfaces.
 	usesGob bool
@@ -89,13 +89,31 @@ func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*type
 			continue
 		}
 		for _, arg := range call.Args {
-			passed = append(passed, a.Info.TypeOf(arg))
+			if !h.isPassedOn(arg) {
+				passed = append(passed, a.Info.TypeOf(arg))
+			}
 		}
 	}
 	for _, t := range ordered.Closure(h.encodedParts, passed...) {
 		fields = append(fields, h.encodedFields(t)...)
 	}
 	return fields
+}
+
+// isPassedOn reports whether an argument is an interface parameter of one of the hook's functions. The calls of that
+// function tell its types.
+func (h *hookCode) isPassedOn(arg ast.Expr) bool {
+	name, _ := arg.(*ast.Ident)
+	v, isVar := h.Info.Uses[name].(*types.Var)
+	if !isVar || !types.IsInterface(v.Type()) {
+		return false
+	}
+	if _, isGeneric := v.Type().(*types.TypeParam); isGeneric { // encodedParts finds its type arguments
+		return false
+	}
+	return slices.ContainsFunc(h.code, func(n ast.Node) bool {
+		return gosource.Has(n.(*ast.FuncDecl).Type.Params, v.Pos())
+	})
 }
 
 // takesAnyType reports whether o is a function with an interface or a type parameter among its parameters, as an
@@ -127,7 +145,7 @@ func (h *hookCode) encodedParts(t types.Type) (parts []types.Type) {
 	return gotypes.Parts(t)
 }
 
-// registeredWithGob returns the types that gob can restore in an interface.
+// registeredWithGob returns the types that fit an interface, of those that the calls of gob.Register name directly.
 func (a *Analysis) registeredWithGob(in *types.Interface) (registered []types.Type) {
 	for call := range gosource.Nodes[*ast.CallExpr](a.Files...) {
 		if name := a.CalleeName(call); name != "encoding/gob.Register" && name != "encoding/gob.RegisterName" {

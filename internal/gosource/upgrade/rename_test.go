@@ -112,6 +112,7 @@ func TestRenamesThatLibrariesEncode(t *testing.T) {
 	const gob = "package gob; func Encode(any) []byte { return nil }; func Register(any) {}"
 	const library = `package lib; func Encode(any) []byte { return nil }
 		type Tree[T any] struct{}; func (Tree[T]) Has(T) bool { return true }`
+	const pack = "func pack(v any) []byte { return gob.Encode(v) };"
 	const skipped = `type index struct { Current *job 'json:"-" lockstep:"-"' };`
 	for _, c := range []struct {
 		name, types, body string
@@ -121,6 +122,8 @@ func TestRenamesThatLibrariesEncode(t *testing.T) {
 		{"so may a library", skipped, "return lib.Encode(x), nil", 1},
 		{"a container is no encoder", skipped, "lib.Tree[*index]{}.Has(x); return nil, nil", 0},
 		{"a registered type", "type index struct { Items []any };", "return gob.Encode(x), nil", 1},
+		{"one behind a function", "type index struct { Item any };" + pack, "return pack(x.Item), nil", 1},
+		{"one that the function does not get", "type index struct { N int };" + pack, "return pack(x.N), nil", 0},
 		{"one that does not fit", "type index struct { Errors []error };", "return gob.Encode(x), nil", 0},
 	} {
 		source := strings.ReplaceAll(`package app
