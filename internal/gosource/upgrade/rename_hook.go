@@ -100,8 +100,8 @@ func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*type
 	return fields
 }
 
-// isPassedOn reports whether an argument is an interface parameter of one of the hook's functions. The calls of that
-// function tell its types.
+// isPassedOn reports whether an argument is an interface parameter of a function that the hook only calls by its name.
+// The arguments of those calls then stand for it.
 func (h *hookCode) isPassedOn(arg ast.Expr) bool {
 	name, _ := arg.(*ast.Ident)
 	v, isVar := h.Info.Uses[name].(*types.Var)
@@ -112,8 +112,23 @@ func (h *hookCode) isPassedOn(arg ast.Expr) bool {
 		return false
 	}
 	return slices.ContainsFunc(h.code, func(n ast.Node) bool {
-		return gosource.Has(n.(*ast.FuncDecl).Type.Params, v.Pos())
+		decl := n.(*ast.FuncDecl)
+		return gosource.Has(decl.Type.Params, v.Pos()) && h.onlyCalls(h.Info.Defs[decl.Name])
 	})
+}
+
+// onlyCalls reports whether the hook never uses a function as a value.
+func (h *hookCode) onlyCalls(function types.Object) bool {
+	called := map[*ast.Ident]bool{}
+	for call := range gosource.Nodes[*ast.CallExpr](h.code...) {
+		called[gosource.NameOf(call.Fun)] = true
+	}
+	for name, used := range h.Uses(h.code...) {
+		if f, isFunction := used.(*types.Func); isFunction && f.Origin() == function && !called[name] {
+			return false
+		}
+	}
+	return true
 }
 
 // takesAnyType reports whether o is a function with an interface or a type parameter among its parameters, as an

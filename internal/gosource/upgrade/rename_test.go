@@ -123,6 +123,8 @@ func TestRenamesThatLibrariesEncode(t *testing.T) {
 		{"a container is no encoder", skipped, "lib.Tree[*index]{}.Has(x); return nil, nil", 0},
 		{"a registered type", "type index struct { Items []any };", "return gob.Encode(x), nil", 1},
 		{"one behind a function", "type index struct { Item any };" + pack, "return pack(x.Item), nil", 1},
+		{"one behind a function value", "type index struct { Item any };" + pack,
+			"f := pack; return f(x.Item), nil", 1},
 		{"one that the function does not get", "type index struct { N int };" + pack, "return pack(x.N), nil", 0},
 		{"one that does not fit", "type index struct { Errors []error };", "return gob.Encode(x), nil", 0},
 	} {

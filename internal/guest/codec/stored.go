@@ -15,17 +15,17 @@ type Names struct {
 	Renamed []string
 	// place is that of the value that is being read.
 	place uint64
-	// skipped has the places that were not read. untagged has those that were read into a field without former names,
-	// with its struct.
-	skipped  map[uint64]bool
-	untagged map[uint64]*Type
+	// skipped has the places that were not read. ownName has those that a field has read by its own name, with its
+	// struct.
+	skipped map[uint64]bool
+	ownName map[uint64]*Type
 }
 
 // Follows reports whether the data that an earlier version's Renamed describes still reaches its field. It does not if
 // the former name was skipped, or if a second field has it as its own name.
 func (n *Names) Follows(renamed string) bool {
 	r := rename.ParseInArgument(renamed)
-	taker := n.untagged[r.Place]
+	taker := n.ownName[r.Place]
 	if taker == nil {
 		return !n.skipped[r.Place]
 	}
@@ -40,7 +40,7 @@ func (n *Names) Follows(renamed string) bool {
 // DecodeStored is like Decode, for a message that was written for an earlier version of the types. It also reads a
 // field under a former name in its tag.
 func DecodeStored(message []byte, types []*Type) ([]reflect.Value, *Names, error) {
-	names := &Names{skipped: map[uint64]bool{}, untagged: map[uint64]*Type{}}
+	names := &Names{skipped: map[uint64]bool{}, ownName: map[uint64]*Type{}}
 	values, err := decodeNew(message, types, names)
 	return values, names, err
 }
@@ -73,8 +73,8 @@ func (r *reader) storedField(c *Type, v reflect.Value, t wireType, sent wireFiel
 		}
 
 		r.field(f, v, sent)
-		if f.former == nil {
-			n.untagged[n.place] = c
+		if former == "" {
+			n.ownName[n.place] = c
 		}
 		if former != "" && holdsData(v.Field(f.index)) {
 			n.noteRenamed(former, c.typ.Field(f.index).Name)

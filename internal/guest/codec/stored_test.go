@@ -81,6 +81,14 @@ func TestLaterVersionsFollowARename(t *testing.T) {
 		t.Error("a version that gives the name to another field is followed")
 	}
 
+	type taggedTaker struct {
+		Pool    int
+		Workers int `lockstep:"was=Threads"`
+	}
+	if follows[taggedTaker](t) {
+		t.Error("a version that gives the name to a field with a tag is followed")
+	}
+
 	type reused struct {
 		Size    int `lockstep:"was=Pool"`
 		Workers int
