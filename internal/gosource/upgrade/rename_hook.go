@@ -119,12 +119,8 @@ func (h *hookCode) isPassedOn(arg ast.Expr) bool {
 
 // onlyCalls reports whether the hook never uses a function as a value.
 func (h *hookCode) onlyCalls(function types.Object) bool {
-	called := map[*ast.Ident]bool{}
-	for call := range gosource.Nodes[*ast.CallExpr](h.code...) {
-		called[gosource.NameOf(call.Fun)] = true
-	}
 	for name, used := range h.Uses(h.code...) {
-		if f, isFunction := used.(*types.Func); isFunction && f.Origin() == function && !called[name] {
+		if f, isFunction := used.(*types.Func); isFunction && f.Origin() == function && !h.isCalled(name) {
 			return false
 		}
 	}
