@@ -106,14 +106,6 @@ func addDataFlags(c *cobra.Command, s *application.Spec, source string) {
 		"; with several programs, NAME=FILE")
 }
 
-// commandLine returns arguments as text for a shell, with a leading space.
-func commandLine(args ...string) (text string) {
-	for _, arg := range args {
-		text += " " + cli.QuoteArg(arg)
-	}
-	return text
-}
-
 // ModuleFlags are the flags that name a user's modules and their updates, for a command outside this package.
 type ModuleFlags struct{ spec application.Spec }
 

@@ -7,16 +7,13 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
-	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -68,30 +65,6 @@ func goProgramLine(name string, properties appproperty.Set, terms goterms.Terms)
 	return cli.Fill(runWidth, briefLabel("program"), briefIndent, strings.Fields(display.OneLine(text)))
 }
 
-// shownTraps is the most methods that trapWarnings names.
-const shownTraps = 5
-
-// trapWarnings returns a line for each method that trapped or ran out of fuel, unless the verdict gives that reason.
-// The brief output has no table of calls, and must not hide a panic.
-func trapWarnings(calls []check.CallCount, verdict string) wording.Text {
-	var lines []wording.Text
-	for _, c := range calls {
-		failed := c.Ended == fsm.StatusTrapped.String() || c.Ended == fsm.StatusOutOfFuel.String()
-		reason := c.ShortReason()
-		reported := strings.Contains(verdict, c.Method+" ") && strings.Contains(verdict, reason)
-		if failed && !reported {
-			answer := wording.Answer(strings.TrimSuffix(c.Ended+": "+reason, ": "))
-			lines = append(lines, wording.Format("warning: %s of %s ended %s\n", display.Count(c.Calls, "call"),
-				wording.Titled(c.Title()), answer))
-		}
-	}
-
-	if more := len(lines) - shownTraps; more > 0 {
-		lines = append(lines[:shownTraps], wording.Format("warning: --verbose shows %d more such methods\n", more))
-	}
-	return wording.Concat(lines...)
-}
-
 // notJudged returns a notice that says why no property of the user's canisters will be checked. It returns "" if some
 // will be, or if there are no such canisters.
 func notJudged(s *application.Spec, modules []workload.Module, canisters []chaos.Canister) string {
@@ -110,33 +83,6 @@ func whyNotJudged(s *application.Spec, modules []workload.Module) string {
 		return "The application was not judged: it has no method Invariant… or AtRest… that returns error or bool."
 	}
 	return "The application was not judged: it has no Boolean query named invariant_* or at_rest_*."
-}
-
-// introduce prints the user's canisters at the start of a command. If none of their properties will be checked, it
-// saves a notice to print with each verdict.
-func (t *chaosOutput) introduce(app *application.App) {
-	t.notJudged = withFSMNotice(notJudged(&app.Spec, app.Modules, app.Canisters), app.Modules)
-	if t.json && len(app.Canisters) > 0 {
-		t.object("canisters", map[string]any{"canisters": app.Canisters})
-		return
-	}
-	if t.brief {
-		t.terms, t.own = goterms.Of(app.Modules...), len(app.Modules) > 0
-		for _, line := range append(programLines(app.Canisters, t.terms), fsmLines(app.Modules...)...) {
-			t.say(line)
-		}
-		return
-	}
-	for _, line := range append(canisterLines(app.Canisters), fsmLines(app.Modules...)...) {
-		t.say(cli.HangRows(t.w, line))
-	}
-}
-
-// sayNotJudged prints the notice that no property of the application was checked, if there is one.
-func (t *chaosOutput) sayNotJudged() {
-	if t.notJudged != "" {
-		t.say(t.notJudged)
-	}
 }
 
 // builtIn reports whether name is that of a canister bundled with Lockstep.

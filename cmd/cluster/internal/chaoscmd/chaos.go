@@ -247,13 +247,6 @@ is the default of --listen.`,
 	return c
 }
 
-// hideSelfTestFlags removes flags that only test Lockstep itself from the help. docs/internals/testing.md has them.
-func hideSelfTestFlags(c *cobra.Command, names ...string) {
-	for _, name := range names {
-		c.Flags().Lookup(name).Hidden = true
-	}
-}
-
 // maxRuns bounds --runs.
 const maxRuns = 10_000
 

@@ -41,8 +41,8 @@ type batch struct {
 	pending   []uint64
 	unstarted uint64
 
-	// search has the configuration of the search that goes on after the seeds, or is nil.
-	search *fuzzOutput
+	// search goes on after the seeds, unless it is nil.
+	search *campaignSearch
 
 	sum   check.Batch
 	total chaosTotals
@@ -168,7 +168,7 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 		err, r.Dir = os.RemoveAll(r.Dir), ""
 	}
 	b.recordRun(&r)
-	o.junit.Add(o.junit.runCase(&r, fmt.Sprintf("seed %d", seed)))
+	o.junit.Add(r.junitCase(&o.junit, fmt.Sprintf("seed %d", seed)))
 	isNotable := r.Verdict.Judgement != check.Agreed || r.Differs != "" || r.Traced && r.Inexact != ""
 	if !b.long() || isNotable || b.out.json {
 		b.out.line(seed, r)

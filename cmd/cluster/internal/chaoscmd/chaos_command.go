@@ -33,19 +33,6 @@ type commandOptions struct {
 	template *real.Command
 }
 
-// commandArguments validates the positional arguments of chaos and fuzz: it accepts none but a command after "--".
-func commandArguments(c *cobra.Command, args []string) error {
-	switch dash := c.ArgsLenAtDash(); {
-	case dash < 0:
-		return cli.Arguments(0, 0)(c, args)
-	case dash > 0:
-		return cli.Arguments(0, 0)(c, args[:dash])
-	case len(args) == 0:
-		return cli.UsageError(c, errors.New("no command follows --"))
-	}
-	return nil
-}
-
 // checkCommand returns an error for flags that cannot be combined with a command after "--", or that need one.
 func (o *chaosOptions) checkCommand(given []string) error {
 	k := &o.command
@@ -141,13 +128,6 @@ func (o *chaosOptions) commandAddress(out *chaosOutput) (string, error) {
 			"--listen", source, err)
 	}
 	return address.String(), l.Close()
-}
-
-// isDevice reports whether f is, or may be, a character device such as a terminal. Such standard input is not passed on
-// to the user's command.
-func isDevice(f *os.File) bool {
-	info, err := f.Stat()
-	return err != nil || info.Mode()&os.ModeCharDevice != 0
 }
 
 // firstSignal starts listening for termination signals. It returns two functions, and calling either ends the

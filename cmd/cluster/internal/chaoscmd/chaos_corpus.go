@@ -94,7 +94,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	if err != nil {
 		return err
 	}
-	output := newFuzzOutput(c, &fuzzOptions{own: o.own, outcalls: o.outcalls, modules: o.app.Modules}, cfg)
+	search := &campaignSearch{cfg: cfg, saver: NewSaver(c, o.own, o.outcalls, o.app.Modules)}
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
@@ -107,7 +107,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	phases := &searchPhases{slow: b.out.slow, searching: "searching for calls that succeed"}
 	result, err := o.search(ctx, cfg.Config, cfg.Options, phases)
 	if err == nil && result.Verdict == runner.Violation {
-		return o.reportSearch(ctx, output, b, result)
+		return o.reportSearch(ctx, search, b, result)
 	}
 	if err == nil {
 		sayRefusedValues(b, result)
@@ -117,7 +117,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 		o.noteSearched(b.out)
 	}
 	if err == nil && (judgesProperties(result) || cfg.UsesTwins()) {
-		b.search = output
+		b.search = search
 	}
 	if err == nil {
 		err = o.app.OpenCorpus(ctx, dir)
@@ -204,16 +204,15 @@ func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fu
 }
 
 // reportSearch saves and prints the violation of a campaign's search, as cluster fuzz does. It returns the exit.
-func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch, r *runner.Result) (err error) {
-	own := &f.o.own
-	own.Tracker, own.NoProperties, own.UpgradeFrom, own.UpgradeArgs = "", false, nil, nil // the search had none
-	if f.o.out = filepath.Join(o.out, searchFolder); o.out == "" {
-		if f.o.out, err = os.MkdirTemp("", "lockstep-search-"); err != nil {
+func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch, b *batch,
+	r *runner.Result) (err error) {
+	out := filepath.Join(o.out, searchFolder)
+	if o.out == "" {
+		if out, err = os.MkdirTemp("", "lockstep-search-"); err != nil {
 			return err
 		}
 	}
-	f.addNativeTests(ctx, r)
-	report, err := f.save(r)
+	report, err := search.saver.Save(ctx, search.cfg, r, out)
 	b.out.step("")
 
 	v, notice, next := r.Violations[0], noSeedRan, b.shard.First(b.seeds)
@@ -228,7 +227,7 @@ func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch
 		s.Runs[check.Violated]++
 		e := campaign.Example{Seed: r.Seed, Again: v.Again}
 		if v.File != "" {
-			e.Again, e.Sequence = f.o.replayCommand(""), filepath.Join(searchFolder, filepath.Base(v.File))
+			e.Again, e.Sequence = search.saver.ReplayCommand(), filepath.Join(searchFolder, filepath.Base(v.File))
 		}
 		s.AddFinding(violationName(v), sentence, check.Violated, e)
 	}

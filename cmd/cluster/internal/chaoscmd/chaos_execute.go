@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,13 +17,16 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
+	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 )
 
 // chaosRun is a finished run, with what the output needs to know of the flags.
@@ -78,7 +82,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		if n >= o.runs {
 			o.requireUpdates(&r)
 		}
-		result := o.junit.runCase(&r, o.caseName(p, n))
+		result := r.junitCase(&o.junit, o.caseName(p, n))
 		held := r.Verdict.Judgement == check.Agreed || r.Verdict.Untested
 		if n < o.runs && r.Err == nil && held && ctx.Err() == nil && !o.interrupted() {
 			o.junit.Add(result)
@@ -239,7 +243,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 		out.terms = cli.Terms(c)
 	}
 	out.verdict(r)
-	result := o.junit.runCase(&r, "report "+o.rejudge)
+	result := r.junitCase(&o.junit, "report "+o.rejudge)
 	result.Status, result.Again = junit.Status(v.Judgement), cmp.Or(result.Again, givenCommand(c))
 	o.junit.Add(result)
 	return o.exit(v.Judgement, nil)
@@ -253,4 +257,37 @@ func rerunOf(dir string) string {
 	}
 	defer f.Close()
 	return history.NewScanner(f, dir, 0).Header().Rerun
+}
+
+// diagnose gives a run its story, if it has failed for a property of a Go program.
+func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
+	if r.Err != nil || r.Verdict.Judgement != check.Violated {
+		return
+	}
+	c := diagnose.Config{Modules: o.app.Modules, Cache: o.app.Spec.Cache, Private: privateNote(o.own.Data, o.show),
+		Report: r.Dir}
+	if r.Verdict.Leading == check.Properties { // else the cluster may be at fault
+		c.Findings = r.Verdict.Findings
+	}
+	load, _ := o.app.Load(r.Plan.Seed) // it succeeded for the run
+
+	if r.Sim != nil {
+		r.story = o.diagnoses.story(ctx, c, diagnose.Entries(load.Start(), r.Sim.Log), "")
+		return
+	}
+	if r.Dir == "" {
+		return
+	}
+	data := filepath.Join(r.Dir, real.DataFolder)
+	r.story = o.diagnoses.story(ctx, c, diagnose.RealRun(load.Start(), data), "")
+
+	// The replicas' folders are copies of the private state. They are needed as evidence only if replicas are at fault.
+	unwanted := filepath.Join(data, roundlog.Folder)
+	otherBroken := slices.ContainsFunc(r.Verdict.Findings, func(f check.Finding) bool {
+		return f.State == check.Broken && f.Checker != check.Properties
+	})
+	if c.Private != "" && c.Applies() && !otherBroken {
+		unwanted = data
+	}
+	r.Err = os.RemoveAll(unwanted)
 }

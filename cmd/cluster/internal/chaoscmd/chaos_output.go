@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 	"github.com/lockstep-raft/lockstep/internal/harness/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -423,5 +424,32 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	b.found.print(t.w)
 	if end.next != "" {
 		fmt.Fprintf(t.w, "next     %s\n", end.next)
+	}
+}
+
+// introduce prints the user's canisters at the start of a command. If none of their properties will be checked, it
+// saves a notice to print with each verdict.
+func (t *chaosOutput) introduce(app *application.App) {
+	t.notJudged = withFSMNotice(notJudged(&app.Spec, app.Modules, app.Canisters), app.Modules)
+	if t.json && len(app.Canisters) > 0 {
+		t.object("canisters", map[string]any{"canisters": app.Canisters})
+		return
+	}
+	if t.brief {
+		t.terms, t.own = goterms.Of(app.Modules...), len(app.Modules) > 0
+		for _, line := range append(programLines(app.Canisters, t.terms), fsmLines(app.Modules...)...) {
+			t.say(line)
+		}
+		return
+	}
+	for _, line := range append(canisterLines(app.Canisters), fsmLines(app.Modules...)...) {
+		t.say(cli.HangRows(t.w, line))
+	}
+}
+
+// sayNotJudged prints the notice that no property of the application was checked, if there is one.
+func (t *chaosOutput) sayNotJudged() {
+	if t.notJudged != "" {
+		t.say(t.notJudged)
 	}
 }

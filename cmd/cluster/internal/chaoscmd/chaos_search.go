@@ -29,9 +29,10 @@ const leastTestsBudget = 15 * time.Second
 // afterSeeds ends the output of a campaign whose further search has found a violation.
 const afterSeeds = "The search found this violation after the seeds, without faults of a cluster."
 
-// judgesProperties reports whether the search with the result r had a property to check.
-func judgesProperties(r *runner.Result) bool {
-	return slices.ContainsFunc(r.Canisters, func(c runner.CanisterResult) bool { return len(c.Properties) > 0 })
+// campaignSearch is the search of a campaign.
+type campaignSearch struct {
+	cfg   *fuzzConfig
+	saver Saver
 }
 
 // furtherSteps returns the steps that a shard searches after so many seeds, besides those of the first search.

@@ -4,15 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
-	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
-	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 )
@@ -83,37 +78,4 @@ func (d *diagnoses) story(ctx context.Context, c diagnose.Config, source diagnos
 		return nil
 	}
 	return found.Story
-}
-
-// diagnose gives a run its story, if it has failed for a property of a Go program.
-func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
-	if r.Err != nil || r.Verdict.Judgement != check.Violated {
-		return
-	}
-	c := diagnose.Config{Modules: o.app.Modules, Cache: o.app.Spec.Cache, Private: privateNote(o.own.Data, o.show),
-		Report: r.Dir}
-	if r.Verdict.Leading == check.Properties { // else the cluster may be at fault
-		c.Findings = r.Verdict.Findings
-	}
-	load, _ := o.app.Load(r.Plan.Seed) // it succeeded for the run
-
-	if r.Sim != nil {
-		r.story = o.diagnoses.story(ctx, c, diagnose.Entries(load.Start(), r.Sim.Log), "")
-		return
-	}
-	if r.Dir == "" {
-		return
-	}
-	data := filepath.Join(r.Dir, real.DataFolder)
-	r.story = o.diagnoses.story(ctx, c, diagnose.RealRun(load.Start(), data), "")
-
-	// The replicas' folders are copies of the private state. They are needed as evidence only if replicas are at fault.
-	unwanted := filepath.Join(data, roundlog.Folder)
-	otherBroken := slices.ContainsFunc(r.Verdict.Findings, func(f check.Finding) bool {
-		return f.State == check.Broken && f.Checker != check.Properties
-	})
-	if c.Private != "" && c.Applies() && !otherBroken {
-		unwanted = data
-	}
-	r.Err = os.RemoveAll(unwanted)
 }

@@ -1,11 +1,9 @@
 package chaoscmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -108,25 +106,6 @@ func (o *raftOptions) writtenPaths() [][2]string {
 		}
 	}
 	return paths
-}
-
-func isInsideAny(path string, folders []string) bool {
-	return path != "" && slices.ContainsFunc(folders, func(folder string) bool { return isInside(path, folder) })
-}
-
-// isInside reports whether a path, which need not exist, lies in a folder, as it is written or through a link.
-func isInside(path, folder string) bool {
-	root, errRoot := os.Stat(folder)
-	path, err := filepath.Abs(path)
-	for ; cmp.Or(errRoot, err) == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
-		if info, err := os.Stat(path); err == nil && os.SameFile(info, root) {
-			return true
-		}
-		if resolved, err := filepath.EvalSymlinks(path); err == nil && resolved != path && isInside(resolved, folder) {
-			return true
-		}
-	}
-	return false
 }
 
 func (o *raftOptions) run(c *cobra.Command, args []string) error {

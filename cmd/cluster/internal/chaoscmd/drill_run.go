@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -111,16 +110,6 @@ func drillExit(v drill.Verdict, err error) error {
 		return &cli.ExitError{Code: code, Err: err}
 	}
 	return nil
-}
-
-// worse returns the more severe of two exit codes. From most to least severe, they mean: a violation, a drill that
-// could not run, an undecided drill, and success.
-func worse(a, b int) int {
-	rank := []int{cli.ExitOK, cli.ExitUndecided, cli.ExitFault, cli.ExitBad}
-	if slices.Index(rank, a) > slices.Index(rank, b) {
-		return a
-	}
-	return b
 }
 
 // openApp prepares the modules of --module or the state of --data, if any, for all drills: it sets the workload and the

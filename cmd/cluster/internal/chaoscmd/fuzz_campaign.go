@@ -88,3 +88,14 @@ func violationName(v *runner.Failure) wording.Text {
 	}
 	return wording.Format("%s (%s)", v.SubjectWording(), v.Problem)
 }
+
+// fuzzJudgement converts the verdict of a search.
+func fuzzJudgement(v runner.Verdict) check.Judgement {
+	switch v {
+	case runner.Held:
+		return check.Agreed
+	case runner.Violation:
+		return check.Violated
+	}
+	return check.Undecided
+}

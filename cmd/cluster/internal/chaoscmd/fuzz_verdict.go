@@ -3,6 +3,7 @@ package chaoscmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -130,4 +131,9 @@ func findingCounts(r *runner.Result) string {
 		counts = append(counts, display.Count(uint64(rows), "field")+" to fix or accept")
 	}
 	return strings.Join(counts, ", and ")
+}
+
+// judgesProperties reports whether the search with the result r had a property to check.
+func judgesProperties(r *runner.Result) bool {
+	return slices.ContainsFunc(r.Canisters, func(c runner.CanisterResult) bool { return len(c.Properties) > 0 })
 }

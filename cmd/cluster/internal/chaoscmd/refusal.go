@@ -1,9 +1,12 @@
 package chaoscmd
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -83,4 +86,23 @@ func writeRefusal(c *cobra.Command, path string, refusal error) error {
 		return err
 	}
 	return f.Close(junit.Broken, refusal.Error())
+}
+
+func isInsideAny(path string, folders []string) bool {
+	return path != "" && slices.ContainsFunc(folders, func(folder string) bool { return isInside(path, folder) })
+}
+
+// isInside reports whether a path, which need not exist, lies in a folder, as it is written or through a link.
+func isInside(path, folder string) bool {
+	root, errRoot := os.Stat(folder)
+	path, err := filepath.Abs(path)
+	for ; cmp.Or(errRoot, err) == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
+		if info, err := os.Stat(path); err == nil && os.SameFile(info, root) {
+			return true
+		}
+		if resolved, err := filepath.EvalSymlinks(path); err == nil && resolved != path && isInside(resolved, folder) {
+			return true
+		}
+	}
+	return false
 }

@@ -21,9 +21,6 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// runWidth is the width of the rows that say what runs.
-const runWidth = 100
-
 // briefOutput is the default output of `cluster run`: what runs, warnings and the verdict. All else goes to the
 // progress line, which only a terminal shows.
 type briefOutput struct {

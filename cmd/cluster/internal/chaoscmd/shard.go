@@ -2,7 +2,6 @@ package chaoscmd
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -73,22 +72,6 @@ func (s *shardFlag) record(dir string, id campaign.Identity, run func() error) (
 		return exitAlso(exit, fmt.Errorf("--out: %w", failed))
 	}
 	return err
-}
-
-// undecidedIfMissing returns err, unless that stems from a function that the build has replaced, such as one that the
-// program's initialization calls. The test is then undecided.
-func undecidedIfMissing(err error) error {
-	if exit := exitOf(err); exit.Code == cli.ExitFault && exit.Err != nil {
-		if missing := callresult.Missing(exit.Err.Error()); missing != "" {
-			return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("undecided: " + missing)}
-		}
-	}
-	return err
-}
-
-// exitAlso adds a failure to report a result to the command's exit.
-func exitAlso(exit *cli.ExitError, failed error) error {
-	return &cli.ExitError{Code: worse(exit.Code, cli.ExitFault), Err: errors.Join(exit.Err, failed)}
 }
 
 // identifyBuild returns the version and the hash of this executable. The version alone does not tell a modified tree
