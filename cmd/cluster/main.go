@@ -1,8 +1,9 @@
 // Command cluster runs, drives and inspects clusters of replicated WebAssembly canisters.
 //
 // root.go lists the commands. They are implemented below internal, one package per group: serve (node, up, down), ctl
-// (clients of a running cluster), offline (stored data), certs, initcmd, chaoscmd (run, chaos, drill, fuzz) and
-// benchcmd. Package cli holds the code that they share. The tests in this directory run the whole program.
+// (clients of a running cluster), offline (stored data), certs, initcmd, chaoscmd (run, chaos), fuzzcmd, drillcmd and
+// benchcmd. Package cli holds the code that all share, and testcmd that of the last four. The tests in this directory
+// run the whole program.
 package main
 
 import (

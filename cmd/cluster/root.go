@@ -3,17 +3,19 @@ package main
 import (
 	"fmt"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/benchcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/certs"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillcmd"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/offline"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
 )
-
-import "github.com/spf13/cobra"
 
 //go:generate go test ../../internal/fsmjudge/fsmcheck -run TestReference -update
 
@@ -48,7 +50,7 @@ func newRootCommand() *cobra.Command {
 		serve.NewFaultCommand,
 		serve.NewDownCommand,
 		chaoscmd.NewChaosCommand,
-		chaoscmd.NewFuzzCommand,
+		fuzzcmd.NewFuzzCommand,
 		serve.NewNodeCommand,
 		certs.NewCertsCommand,
 		certs.NewTokenCommand,
@@ -77,7 +79,7 @@ func newRootCommand() *cobra.Command {
 		offline.NewReplayCommand,
 		offline.NewImportCommand,
 		offline.NewRestoreCommand,
-		chaoscmd.NewDrillCommand,
+		drillcmd.NewDrillCommand,
 		newManualCommand,
 	} {
 		root.AddCommand(newCommand())

@@ -72,7 +72,7 @@ func TestFailOnKeepsItsWords(t *testing.T) {
 
 // The help and the manual describe each problem in a sentence of their own, which the table cannot generate.
 func TestEachWarningIsDescribed(t *testing.T) {
-	const command, page = "cmd/cluster/internal/chaoscmd/fuzz_help.go", "docs/reference/fuzzing.md"
+	const command, page = "cmd/cluster/internal/fuzzcmd/help.go", "docs/reference/fuzzing.md"
 	help := readText(t, "../../../"+command)
 	manual := readText(t, "../../../"+page)
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/benchcmd/guestbench"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/memstore/bench"
 )
@@ -36,7 +36,7 @@ type benchMemory struct {
 	stateMB int
 	tracker string // names, separated by commas
 	config  guestbench.Config
-	own     chaoscmd.ModuleFlags
+	own     testcmd.ModuleFlags
 }
 
 // memoryResult is the output of `cluster bench memory`. A field is nil if none of its parts was measured.
@@ -79,7 +79,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
   cluster bench memory --json > result.json
   cluster bench memory --svg picture.svg`,
 		Annotations: map[string]string{
-			cli.OtherLanguagesLong: chaoscmd.OtherLanguagesInit + `
+			cli.OtherLanguagesLong: testcmd.OtherLanguagesInit + `
 Both sides of the part "guests" commit stable memory, so the ratios of a module that has any are too
 low.`,
 		},

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
@@ -52,7 +53,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
   cluster bench chaos --only module --module ./locks --seeds 10
   cluster bench chaos --json > result.json`,
 		Annotations: map[string]string{
-			cli.OtherLanguagesLong: OtherLanguagesInit,
+			cli.OtherLanguagesLong: testcmd.OtherLanguagesInit,
 		},
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
@@ -66,7 +67,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		"number of generated plans that the parts \"drawn\" and \"module\" simulate (default 60)")
 	f.Uint64Var(&b.config.RealSeeds, "real-seeds", 0,
 		"number of generated plans that the part \"real\" runs (default 6)")
-	addApplicationFlags(c, &b.own, append(moduleFlags, "workload", "tracker", "module-cache")...)
+	testcmd.AddApplicationFlags(c, &b.own, append(testcmd.ModuleFlagNames, "workload", "tracker", "module-cache")...)
 	cli.SetUsage(c, "module",
 		"[NAME=]PATH of a Go package or module to measure in the part \"module\"; the others use built-in programs "+
 			"(repeatable)")

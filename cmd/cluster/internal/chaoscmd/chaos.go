@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
@@ -43,8 +44,8 @@ type chaosOptions struct {
 	turn      turnOptions
 	certain   bool
 	order     uint64
-	junit     junitFlag
-	shard     shardFlag
+	junit     testcmd.JUnitFlag
+	shard     testcmd.ShardFlag
 	budget    time.Duration
 	failOn    []string
 
@@ -145,7 +146,7 @@ everything could be checked), 3 usage error or the run could not be executed.`,
   cluster chaos --direct --module ./locks -- go test ./e2e
   cluster chaos --seeds 1-20 --data monday.backup --call 'bank.Deposit ["alice", 10]'`,
 		Annotations: map[string]string{
-			cli.OtherLanguagesLong: otherLanguagesProperties + "\n" + OtherLanguagesInit + `
+			cli.OtherLanguagesLong: testcmd.OtherLanguagesProperties + "\n" + testcmd.OtherLanguagesInit + `
 
 If ./icp.yaml (the project file of the icp tool) has a network with "mode: connected", its address
 is the default of --listen.`,
@@ -153,7 +154,7 @@ is the default of --listen.`,
 				`  cluster chaos --seeds 1-50 --module my.wasm \
     --call '3 inc ()' --call 'put ("k", 5)' --query 'get ()'`,
 		},
-		Args: commandArguments,
+		Args: testcmd.CommandArguments,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				o.command.args, o.real = args, !o.sim
@@ -179,7 +180,7 @@ is the default of --listen.`,
 		"generate and run a plan for each seed in the range FIRST-LAST; with --budget, FIRST- has no end")
 	f.DurationVar(&o.budget, "budget", 0,
 		"start no more seeds after this time, and print the command that goes on (default seeds: 1-)")
-	f.StringVar(&o.shard.text, "shard", "",
+	f.StringVar(&o.shard.Text, "shard", "",
 		"with `I/N`, run only the seeds I, I+N, I+2N, ... of --seeds or --budget; I counts from 1 to N")
 	f.StringSliceVar(&o.failOn, "fail-on", nil,
 		"further `checks` of cluster fuzz. never-succeeded: the result is undecided unless every update succeeds "+
@@ -218,12 +219,13 @@ is the default of --listen.`,
 	f.StringVar(&o.rejudge, "rejudge", "",
 		"run the checks again on the earlier run whose report is in this directory, without starting a cluster")
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object per line")
-	o.junit.register(c)
-	markRefusals(c, &o.junit, &o.shard)
+	o.junit.Register(c)
+	testcmd.MarkRefusals(c, &o.junit, &o.shard)
 	f.BoolVar(&o.verbose, "verbose", false,
 		"print a single run's whole plan, the outcomes of its calls and the evidence for violations")
-	addApplicationFlags(c, &o.own,
-		append(moduleFlags, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache", "data",
+	testcmd.AddApplicationFlags(c, &o.own,
+		append(testcmd.ModuleFlagNames, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache",
+			"data",
 			"no-properties", "no-unit-tests")...)
 	cli.SetUsage(c, "upgrade-from", "older Go package or .wasm file to install first; each run upgrades it to "+
 		"--module during the faults. git:REVISION is that package at a revision of its repository. With several "+
@@ -243,7 +245,7 @@ is the default of --listen.`,
 	f.BoolVar(&o.planted, "planted", false, "run each built-in bug, and report which check finds it")
 	f.StringVar(&o.plant, "plant", "", "inject this built-in bug into a simulation")
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
-	hideSelfTestFlags(c, "planted", "plant", "lie")
+	testcmd.HideSelfTestFlags(c, "planted", "plant", "lie")
 	return c
 }
 

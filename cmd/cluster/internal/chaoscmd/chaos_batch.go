@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -30,7 +31,7 @@ import (
 type batch struct {
 	out   *chaosOutput
 	seeds campaign.Range
-	shard *shardFlag
+	shard *testcmd.ShardFlag
 	// command is the command line without --seeds, and began is when the command started.
 	command string
 	began   time.Time
@@ -91,7 +92,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 		return fmt.Errorf("--out: %w", err)
 	}
 	paths := campaign.PathsOf(o.layer.Name, len(o.app.Modules) > 0 || o.command.args != nil)
-	if s := b.shard.summary; s != nil {
+	if s := b.shard.Summary; s != nil {
 		s.Paths, s.NeedsUpdates = paths, o.needsUpdates()
 		s.Notice = strings.TrimSpace(b.out.notJudged + " " + strings.Join(b.out.unplayed, " "))
 	}
@@ -126,7 +127,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 			b.out.pace(&pace, &b.sum, &b.total)
 		}
 	})
-	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began)), page: b.shard.page}
+	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began)), page: b.shard.Page}
 	b.out.warnings(&b.warnings)
 	b.sayDirect()
 
@@ -164,7 +165,7 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 	r.reach = o.reachOf(&r.Verdict)
 	b.reach = b.reach.Plus(r.reach)
 
-	if (o.budget > 0 || b.shard.text != "") && r.Dir != "" && r.cause() == "" { // a campaign would fill the disk
+	if (o.budget > 0 || b.shard.Text != "") && r.Dir != "" && r.cause() == "" { // a campaign would fill the disk
 		err, r.Dir = os.RemoveAll(r.Dir), ""
 	}
 	b.recordRun(&r)
@@ -232,7 +233,7 @@ func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, end batchEn
 	end.shortfall = o.shortfall(b)
 	end.judgement = paths.Judge(&b.sum, end.interruption != "" || end.shortfall != "" || b.found.differ > 0)
 	b.out.summary(b, paths.Reachable, &end)
-	if s := b.shard.summary; s != nil {
+	if s := b.shard.Summary; s != nil {
 		s.State, s.Next = state, b.next()
 	}
 	ownDoubt := end.judgement == check.Undecided && b.sum.Runs[check.Undecided] == b.sum.Untested

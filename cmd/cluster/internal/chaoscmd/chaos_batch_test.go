@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 )
 
 // Concurrent runs end in any order, and an interruption abandons some. Going on must not skip those.
 func TestBatchGoesOnAtItsFirstHole(t *testing.T) {
-	b := batch{seeds: campaign.Range{First: 1, Last: 9}, shard: &shardFlag{Shard: campaign.Shard{Index: 2, Count: 2}}}
+	b := batch{seeds: campaign.Range{First: 1, Last: 9}, shard: &testcmd.ShardFlag{Shard: campaign.Shard{Index: 2, Count: 2}}}
 	for i, step := range []struct {
 		do         func(uint64)
 		seed, next uint64

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -47,7 +48,7 @@ func (t *chaosOutput) start(p *plan.Plan, layer string) {
 	if b := p.Budget(); b.MayLose || b.MayStall {
 		text += "; its faults exceed what a cluster must survive"
 	}
-	t.say(briefRow("plan", strings.Fields(text)))
+	t.say(testcmd.BriefRow("plan", strings.Fields(text)))
 }
 
 // briefVerdict prints the faults by kind, the checks and the verdict. The verdict and its warnings are never shortened.
@@ -55,16 +56,16 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 	v := &r.Verdict
 	counted := false
 	if len(v.Findings) > 0 {
-		fmt.Fprintln(t.w, briefRow("faults", faultsByKind(v.Faults)))
-		fmt.Fprintln(t.w, briefRow("checks", strings.Fields(checksByState(v.Findings))))
+		fmt.Fprintln(t.w, testcmd.BriefRow("faults", faultsByKind(v.Faults)))
+		fmt.Fprintln(t.w, testcmd.BriefRow("checks", strings.Fields(checksByState(v.Findings))))
 		counted = r.Command == nil // with a command, the figures count all repetitions of the plan
 	}
 	for line := range strings.Lines(r.figures(counted)) {
-		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
+		fmt.Fprintln(t.w, testcmd.BriefRow("run", strings.Fields(line)))
 	}
 	if t.own {
 		if advice := failedMethodsAdvice(v); advice != "" && r.Command == nil {
-			fmt.Fprintln(t.w, briefRow("calls", strings.Fields(advice)))
+			fmt.Fprintln(t.w, testcmd.BriefRow("calls", strings.Fields(advice)))
 		}
 		cli.Printf(t.w, "%s", t.terms.Render(trapWarnings(v.Calls, v.Sentence)))
 	}
@@ -72,7 +73,7 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 
 	sentence := t.sentence(r.sentence())
 	if t.screen.Terminal {
-		sentence = cli.Fill(briefWidth, "", "  ", cli.Phrases(sentence))
+		sentence = cli.Fill(testcmd.BriefWidth, "", "  ", cli.Phrases(sentence))
 	}
 	_ = cli.Paint(t.w, "\n"+sentence+"\n")
 
@@ -128,11 +129,11 @@ func (t *chaosOutput) briefSummary(b *batch, wanted []history.MarkName, end *bat
 	for i, phrase := range phrases {
 		sentence = append(sentence, phrase)
 		if strings.HasSuffix(phrase, ".") || i == len(phrases)-1 {
-			lines = append(lines, cli.Fill(runWidth, prefix, "    ", sentence))
+			lines = append(lines, cli.Fill(testcmd.RunWidth, prefix, "    ", sentence))
 			prefix, sentence = "  ", nil
 		}
 	}
-	return strings.Join(lines, "\n") + "\n" + briefRow("speed", strings.Fields(end.figures)) + "\n"
+	return strings.Join(lines, "\n") + "\n" + testcmd.BriefRow("speed", strings.Fields(end.figures)) + "\n"
 }
 
 // briefCalls prints the last calls before the leading violation, and reports whether there are any.
@@ -170,7 +171,8 @@ func (t *chaosOutput) certainRow(c *check.Certain) string {
 	if !t.brief {
 		return cli.Hang(t.w, "certain  ", c.String())
 	}
-	return briefRow("certain", strings.Fields("the failure was unavoidable "+t.terms.Render(chaostext.Certain(c))))
+	text := "the failure was unavoidable " + t.terms.Render(chaostext.Certain(c))
+	return testcmd.BriefRow("certain", strings.Fields(text))
 }
 
 // faultsByKind summarises how many faults of each kind had an effect, most frequent kind first. It returns the summary

@@ -17,7 +17,7 @@ import (
 // checkSeeds validates --seeds, --shard and --budget, and returns the range of seeds, which is zero without a batch.
 func (o *chaosOptions) checkSeeds(given []string) (seeds campaign.Range, err error) {
 	budgeted, sharded := slices.Contains(given, "budget"), slices.Contains(given, "shard")
-	errs := []error{o.shard.parse(sharded)}
+	errs := []error{o.shard.Parse(sharded)}
 	wrong := func(holds bool, text string) {
 		if holds {
 			errs = append(errs, errors.New(text))
@@ -85,7 +85,7 @@ func (r *chaosRun) falseProperty() wording.Text {
 
 // recordRun updates the shard's summary, if it has one, after a run of b.
 func (b *batch) recordRun(r *chaosRun) {
-	s := b.shard.summary
+	s := b.shard.Summary
 	if s == nil {
 		return
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 )
 
 // commandOptions describe the user's own command, such as a test suite, that `cluster chaos -- COMMAND` runs against
@@ -98,7 +99,7 @@ func (o *chaosOptions) openCommand(c *cobra.Command, out *chaosOutput) (done fun
 			t.Stdout = t.Stderr
 		}
 		t.Started = func(url string) { out.commandStarted(t.Title, url) }
-		if in, ok := c.InOrStdin().(*os.File); ok && o.runs <= 1 && o.planFile != "-" && !isDevice(in) {
+		if in, ok := c.InOrStdin().(*os.File); ok && o.runs <= 1 && o.planFile != "-" && !testcmd.IsDevice(in) {
 			t.Stdin = in
 		}
 	}
@@ -223,7 +224,7 @@ func (b *batch) sayDirect() {
 	}
 	text := "met " + b.direct.Troubles()
 	b.out.sayRow("command", "in all runs, it "+text)
-	if s := b.shard.summary; s != nil {
+	if s := b.shard.Summary; s != nil {
 		s.Notice = strings.TrimSpace(fmt.Sprintf("%s In shard %s, the command %s.", s.Notice, s.Shard, text))
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -94,7 +95,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	if err != nil {
 		return err
 	}
-	search := &campaignSearch{cfg: cfg, saver: NewSaver(c, o.own, o.outcalls, o.app.Modules)}
+	search := &campaignSearch{cfg: cfg, saver: fuzzcmd.NewSaver(c, o.own, o.outcalls, o.app.Modules)}
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
@@ -104,7 +105,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	}
 	cfg.CorpusJudged = true
 
-	phases := &searchPhases{slow: b.out.slow, searching: "searching for calls that succeed"}
+	phases := &fuzzcmd.Phases{Slow: b.out.slow, Searching: "searching for calls that succeed"}
 	result, err := o.search(ctx, cfg.Config, cfg.Options, phases)
 	if err == nil && result.Verdict == runner.Violation {
 		return o.reportSearch(ctx, search, b, result)
@@ -116,7 +117,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 		err = sayTwins(b, result)
 		o.noteSearched(b.out)
 	}
-	if err == nil && (judgesProperties(result) || cfg.UsesTwins()) {
+	if err == nil && (fuzzcmd.JudgesProperties(result) || cfg.UsesTwins()) {
 		b.search = search
 	}
 	if err == nil {
@@ -165,8 +166,8 @@ func (o *chaosCommand) untilInterrupt(ctx context.Context) (context.Context, con
 }
 
 // searchConfig returns the configuration of the search that writes a campaign's corpus to dir.
-func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzConfig, err error) {
-	cfg := new(fuzzConfig)
+func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzcmd.Config, err error) {
+	cfg := new(fuzzcmd.Config)
 	cfg.Options = fuzzer.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}
 	if cfg.Config, err = o.app.RunnerConfig(); err != nil {
 		return nil, err
@@ -187,16 +188,16 @@ func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzCon
 }
 
 func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fuzzer.Options,
-	phases *searchPhases) (*runner.Result, error) {
+	phases *fuzzcmd.Phases) (*runner.Result, error) {
 	defer o.app.SaveCompiled()
-	defer phases.end()
+	defer phases.End()
 	target, err := runner.NewTarget(cfg)
 	if err != nil {
 		return nil, err
 	}
 
-	phases.buildNote = func() string { return application.HostBuildNote(ctx, o.own.Modules) }
-	r, err := fuzzer.Search(ctx, target, options, fuzzer.Listener{Phase: phases.begin})
+	phases.BuildNote = func() string { return application.HostBuildNote(ctx, o.own.Modules) }
+	r, err := fuzzer.Search(ctx, target, options, fuzzer.Listener{Phase: phases.Begin})
 	if err == nil && r.Verdict == runner.Undecided && callresult.Missing(r.Summary) != "" {
 		return nil, errors.New(r.Summary) // the seeds might not reach it, and must not pass for that reason
 	}
@@ -221,22 +222,22 @@ func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch,
 	}
 	sentence := wording.Format("VIOLATION: %s. %s", v.Wording().Edited(strings.TrimSuffix(v.Sentence(), ".")), notice)
 	o.junit.Add(junit.Case{Name: "search", Status: junit.Violation, Message: r.Terms.Render(sentence),
-		Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again})
-	if s := b.shard.summary; s != nil {
+		Details: strings.Join(fuzzcmd.StepLines(r, v), "\n"), Again: v.Again})
+	if s := b.shard.Summary; s != nil {
 		s.State, s.Notice, s.Next = campaign.Finished, notice, next
 		s.Runs[check.Violated]++
 		e := campaign.Example{Seed: r.Seed, Again: v.Again}
 		if v.File != "" {
 			e.Again, e.Sequence = search.saver.ReplayCommand(), filepath.Join(searchFolder, filepath.Base(v.File))
 		}
-		s.AddFinding(violationName(v), sentence, check.Violated, e)
+		s.AddFinding(fuzzcmd.ViolationName(v), sentence, check.Violated, e)
 	}
 
 	if b.out.json {
 		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": sentence.String(),
 			"runs": b.sum.Runs, "search": r, "report": report})
 	} else {
-		err = errors.Join(err, cli.Paint(b.out.w, violationText(b.out.w, r, v)+"\n"+notice+"\n"))
+		err = errors.Join(err, cli.Paint(b.out.w, fuzzcmd.ViolationText(b.out.w, r, v)+"\n"+notice+"\n"))
 	}
 	return &cli.ExitError{Code: check.Violated.ExitCode(), Err: err}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
@@ -244,7 +245,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	}
 	out.verdict(r)
 	result := r.junitCase(&o.junit, "report "+o.rejudge)
-	result.Status, result.Again = junit.Status(v.Judgement), cmp.Or(result.Again, givenCommand(c))
+	result.Status, result.Again = junit.Status(v.Judgement), cmp.Or(result.Again, testcmd.GivenCommand(c))
 	o.junit.Add(result)
 	return o.exit(v.Judgement, nil)
 }
@@ -264,22 +265,23 @@ func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
 	if r.Err != nil || r.Verdict.Judgement != check.Violated {
 		return
 	}
-	c := diagnose.Config{Modules: o.app.Modules, Cache: o.app.Spec.Cache, Private: privateNote(o.own.Data, o.show),
-		Report: r.Dir}
+	c := diagnose.Config{Modules: o.app.Modules, Cache: o.app.Spec.Cache,
+		Private: testcmd.PrivateNote(o.own.Data, o.show),
+		Report:  r.Dir}
 	if r.Verdict.Leading == check.Properties { // else the cluster may be at fault
 		c.Findings = r.Verdict.Findings
 	}
 	load, _ := o.app.Load(r.Plan.Seed) // it succeeded for the run
 
 	if r.Sim != nil {
-		r.story = o.diagnoses.story(ctx, c, diagnose.Entries(load.Start(), r.Sim.Log), "")
+		r.story = o.diagnoses.Story(ctx, c, diagnose.Entries(load.Start(), r.Sim.Log), "")
 		return
 	}
 	if r.Dir == "" {
 		return
 	}
 	data := filepath.Join(r.Dir, real.DataFolder)
-	r.story = o.diagnoses.story(ctx, c, diagnose.RealRun(load.Start(), data), "")
+	r.story = o.diagnoses.Story(ctx, c, diagnose.RealRun(load.Start(), data), "")
 
 	// The replicas' folders are copies of the private state. They are needed as evidence only if replicas are at fault.
 	unwanted := filepath.Join(data, roundlog.Folder)

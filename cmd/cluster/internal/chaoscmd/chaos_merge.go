@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 )
 
 func newChaosMergeCommand() *cobra.Command {
@@ -70,7 +71,7 @@ func merge(c *cobra.Command, dirs []string, out string, asJSON bool) error {
 	exit := &cli.ExitError{Code: r.Judgement.ExitCode()}
 	switch {
 	case err != nil:
-		return exitAlso(exit, err)
+		return testcmd.ExitAlso(exit, err)
 	case exit.Code != cli.ExitOK:
 		return exit
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/harness/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -37,7 +38,7 @@ type chaosOutput struct {
 	slow func(step string) (done func())
 	// wantsCertain is set if the user has given --certain.
 	wantsCertain bool
-	// notJudged is the notice that says why no property of the application is checked, or "" if some are.
+	// NotJudged is the notice that says why no property of the application is checked, or "" if some are.
 	notJudged string
 	// unplayed has a sentence for each package whose unit tests the clients do not play, for the merge of shards.
 	unplayed []string
@@ -430,19 +431,19 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 // introduce prints the user's canisters at the start of a command. If none of their properties will be checked, it
 // saves a notice to print with each verdict.
 func (t *chaosOutput) introduce(app *application.App) {
-	t.notJudged = withFSMNotice(notJudged(&app.Spec, app.Modules, app.Canisters), app.Modules)
+	t.notJudged = testcmd.WithFSMNotice(testcmd.NotJudged(&app.Spec, app.Modules, app.Canisters), app.Modules)
 	if t.json && len(app.Canisters) > 0 {
 		t.object("canisters", map[string]any{"canisters": app.Canisters})
 		return
 	}
 	if t.brief {
 		t.terms, t.own = goterms.Of(app.Modules...), len(app.Modules) > 0
-		for _, line := range append(programLines(app.Canisters, t.terms), fsmLines(app.Modules...)...) {
+		for _, line := range append(testcmd.ProgramLines(app.Canisters, t.terms), testcmd.FSMLines(app.Modules...)...) {
 			t.say(line)
 		}
 		return
 	}
-	for _, line := range append(canisterLines(app.Canisters), fsmLines(app.Modules...)...) {
+	for _, line := range append(testcmd.CanisterLines(app.Canisters), testcmd.FSMLines(app.Modules...)...) {
 		t.say(cli.HangRows(t.w, line))
 	}
 }

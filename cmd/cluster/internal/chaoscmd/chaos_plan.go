@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -120,7 +121,7 @@ func (o *chaosOptions) bugs() string {
 	if o.own.NoUnitTests && len(o.own.Modules) > 0 && !o.own.HasMessages() {
 		text += " --no-unit-tests"
 	}
-	return text + commandLine(o.own.Args()...) + o.outcalls.Text()
+	return text + testcmd.CommandLine(o.own.Args()...) + o.outcalls.Text()
 }
 
 // provokes reports whether an injectable bug comes with a plan that is written to trigger it.

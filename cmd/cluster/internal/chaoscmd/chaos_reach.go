@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -122,7 +123,7 @@ func (o *chaosCommand) shortfall(b *batch) string {
 // neverSucceeded prints the updates that never succeeded, unless a violation matters more. The caller must hold mu.
 func (t *chaosOutput) neverSucceeded(r campaign.Reach, j check.Judgement) {
 	if names := r.NeverSucceeded(); names != "" && (j == check.Agreed || j == check.Undecided) {
-		fmt.Fprintln(t.w, cli.Hang(t.w, briefLabel("never"), "succeeded: "+names))
+		fmt.Fprintln(t.w, cli.Hang(t.w, testcmd.BriefLabel("never"), "succeeded: "+names))
 	}
 }
 

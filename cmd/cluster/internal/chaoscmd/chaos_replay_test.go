@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
@@ -66,12 +67,12 @@ func TestARecordedFailureIsSoughtInMoreOrders(t *testing.T) {
 			c.options.out, c.options.planFile = t.TempDir(), "plan"
 			c.options.origin = c.origin
 			o := chaosCommand{chaosOptions: &c.options, app: new(application.App),
-				layer: chaosrun.Simulated, runner: orderedRunner{judge: judge}, diagnoses: newDiagnoses(nil, nil)}
+				layer: chaosrun.Simulated, runner: orderedRunner{judge: judge}, diagnoses: testcmd.NewDiagnoses(nil, nil)}
 			var printed bytes.Buffer
 			err := o.runOne(ctx, newChaosOutput(&printed, false), plan.Generate(5, plan.Shape{}))
 
 			folders, _ := os.ReadDir(o.out)
-			code := exitOf(err).Code
+			code := testcmd.ExitOf(err).Code
 			if runs != c.runs || code != c.code || len(folders) != c.folders || !strings.Contains(printed.String(), c.prints) {
 				t.Errorf("%d runs, exit code %d and %d folders, want %+v:\n%s", runs, code, len(folders), c, &printed)
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -31,8 +32,8 @@ const afterSeeds = "The search found this violation after the seeds, without fau
 
 // campaignSearch is the search of a campaign.
 type campaignSearch struct {
-	cfg   *fuzzConfig
-	saver Saver
+	cfg   *fuzzcmd.Config
+	saver fuzzcmd.Saver
 }
 
 // furtherSteps returns the steps that a shard searches after so many seeds, besides those of the first search.
@@ -51,7 +52,7 @@ func (o *chaosCommand) seedBudget(b *batch) time.Duration {
 }
 
 // hasTests reports whether a search can learn from the unit tests of one of its packages.
-func (o *chaosCommand) hasTests(ctx context.Context, cfg *fuzzConfig) bool {
+func (o *chaosCommand) hasTests(ctx context.Context, cfg *fuzzcmd.Config) bool {
 	dirs := o.own.TestedPackages()
 	return slices.ContainsFunc(cfg.Canisters, func(k runner.Canister) bool {
 		return proposal.HasTests(ctx, &k, dirs[k.Name])
@@ -95,7 +96,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
-	phases := &searchPhases{slow: b.out.slow, searching: "searching for " + display.Count(steps, "more step")}
+	phases := &fuzzcmd.Phases{Slow: b.out.slow, Searching: "searching for " + display.Count(steps, "more step")}
 	r, err := o.search(ctx, cfg.Config, options, phases)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
@@ -26,7 +27,7 @@ type chaosCommand struct {
 	app       *application.App
 	layer     chaosrun.Layer
 	runner    chaosrun.Runner
-	diagnoses *diagnoses
+	diagnoses *testcmd.Diagnoses
 	// expected is the result of expectedUpdates.
 	expected check.Successes
 	// tests is nil unless the unit tests were recorded.
@@ -41,16 +42,16 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	if err = errors.Join(err, o.outcalls.Open(c)); err != nil {
 		return cli.UsageError(c, err)
 	}
-	return o.junit.record(c, &o.own, func() error {
+	return o.junit.Record(c, &o.own, func() error {
 		if o.rejudge != "" {
 			return o.judgeAgain(c)
 		}
-		b := &batch{out: o.output(c), seeds: seeds, shard: &o.shard, command: givenCommand(c, "seeds"),
+		b := &batch{out: o.output(c), seeds: seeds, shard: &o.shard, command: testcmd.GivenCommand(c, "seeds"),
 			began: time.Now()}
-		if o.seeds != "" && o.out != "" && o.shard.text == "" {
-			o.shard.page = filepath.Join(o.out, campaign.PageFile)
+		if o.seeds != "" && o.out != "" && o.shard.Text == "" {
+			o.shard.Page = filepath.Join(o.out, campaign.PageFile)
 		}
-		return o.shard.record(o.out, campaign.Identity{Command: campaignCommand(c), Seeds: &seeds},
+		return o.shard.Record(o.out, campaign.Identity{Command: testcmd.CampaignCommand(c), Seeds: &seeds},
 			func() error { return (&chaosCommand{chaosOptions: o}).execute(c, b) })
 	})
 }
@@ -106,7 +107,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	o.app.MayUpgrade = o.command.args == nil // a command may install other versions itself
 	o.app.PlanUpgrades = p != nil && p.Workload.Upgrades != ""
 	defer o.app.Close()
-	o.shard.watch(o.app)
+	o.shard.Watch(o.app)
 	if err := o.openApp(ctx, out); err != nil {
 		return err
 	}
@@ -115,7 +116,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	}
 
 	// The command's own corpus is no part of a shard's identity: a test with a random argument gives each another one.
-	o.shard.identifyProgram(o.app, o.outcalls.Answers)
+	o.shard.IdentifyProgram(o.app, o.outcalls.Answers)
 	removeCorpus, err := o.prepareCorpus(ctx, c, b)
 	defer func() {
 		removeCorpus(err)
@@ -125,7 +126,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 		return err
 	}
 	out.step("preparing the run")
-	o.diagnoses = newDiagnoses(o.own.Modules, out.slow)
+	o.diagnoses = testcmd.NewDiagnoses(o.own.Modules, out.slow)
 	config := runnerConfig(o.app)
 	config.Parallel, config.Say, config.Interrupt = o.jobs, out.say, o.interrupt
 	config.Plant, config.Turn, config.Show = o.plant, o.turn.turn(), o.traces()
@@ -137,7 +138,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	defer func() { err = cmp.Or(err, o.runner.Close()) }()
 	switch {
 	case o.planted:
-		return o.runPlanted(ctx, out, givenCommand(c))
+		return o.runPlanted(ctx, out, testcmd.GivenCommand(c))
 	case o.seeds != "":
 		return o.runBatch(ctx, b)
 	}
@@ -173,10 +174,11 @@ func (o *chaosCommand) openApp(ctx context.Context, out *chaosOutput) error {
 		if round := o.turn.round; round != 0 && round <= uint64(s.Round) {
 			return fmt.Errorf("--until-round %d: %s is of round %d, so use a later one", round, s.Source, s.Round)
 		}
-		out.say(stateText(s))
+		out.say(testcmd.StateText(s))
 	}
 	if out.introduce(o.app); o.command.args != nil {
-		out.notJudged = withFSMNotice(o.command.notice(), o.app.Modules) // the user's command tests the application
+		out.notJudged = testcmd.WithFSMNotice(o.command.notice(),
+			o.app.Modules) // the user's command tests the application
 	}
 	sayCompiling := out.say
 	if out.brief {

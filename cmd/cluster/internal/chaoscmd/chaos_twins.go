@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -50,7 +51,8 @@ func sayTwins(b *batch, r *runner.Result) error {
 // noteSearched takes each raft.FSM that the search has judged out of the notice of the verdicts. That needs its source.
 func (o *chaosCommand) noteSearched(out *chaosOutput) {
 	searched := slices.Collect(maps.Keys(application.PackageDirs(o.own.Modules)))
-	out.notJudged = withFSMNotice(notJudged(&o.own, o.app.Modules, o.app.Canisters), o.app.Modules, searched...)
+	out.notJudged = testcmd.WithFSMNotice(testcmd.NotJudged(&o.own, o.app.Modules, o.app.Canisters), o.app.Modules,
+		searched...)
 }
 
 // mayOnlySelectFSM reports whether --fail-on can have a meaning without a search: the command that repeats a seed of a

@@ -11,6 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -22,7 +24,7 @@ const mayNotRepeat = `tests can make other calls next time, so repeat a run with
 
 // saveTests records the unit tests, and writes their calls to the corpus in dir. It reports whether there are any.
 func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (saved bool, _ error) {
-	cfg := new(fuzzConfig)
+	cfg := new(fuzzcmd.Config)
 	var err error
 	if cfg.Config, err = o.app.RunnerConfig(); err != nil || !o.hasTests(ctx, cfg) {
 		return false, err
@@ -82,7 +84,7 @@ func (t *chaosOutput) sayTests(u fuzzer.SavedTests) {
 // sayRow is like say for prose with a label.
 func (t *chaosOutput) sayRow(label, text string) {
 	if !t.json {
-		text = cli.Hang(t.w, briefLabel(label), text)
+		text = cli.Hang(t.w, testcmd.BriefLabel(label), text)
 	}
 	t.say(text)
 }
@@ -132,7 +134,7 @@ func (o *chaosCommand) openTestsOfPlan(ctx context.Context, out *chaosOutput) er
 		return nil
 	}
 
-	cfg := new(fuzzConfig)
+	cfg := new(fuzzcmd.Config)
 	var err error
 	if cfg.Config, err = o.app.RunnerConfig(); err == nil && o.hasTests(ctx, cfg) {
 		out.sayRow("tests", "this plan gets generated calls: if it comes from a report with a corpus, add --corpus")

@@ -1,2 +1,2 @@
-// Package chaoscmd implements the commands that start a cluster to test it: run, chaos, drill, fuzz and bench chaos.
+// Package chaoscmd implements the commands that run a cluster under a plan: run, chaos and bench chaos.
 package chaoscmd

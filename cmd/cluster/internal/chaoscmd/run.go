@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -77,7 +78,7 @@ run could not be executed.`,
   cluster run --module ./bank --call '3 Deposit ["alice", 10]' --query 'Balance ["alice"]'
   cluster run --module game=./server --workload ./game.jsonl --rounds 5000`,
 		Annotations: map[string]string{
-			cli.OtherLanguagesLong: otherLanguagesProperties + "\n" + OtherLanguagesInit,
+			cli.OtherLanguagesLong: testcmd.OtherLanguagesProperties + "\n" + testcmd.OtherLanguagesInit,
 			cli.OtherLanguagesExample: "" +
 				`  cluster run --module ./token.wasm --init '(record { name = "T" })' \
     --call '3 mint (5)' --query 'total ()'`,
@@ -89,7 +90,7 @@ run could not be executed.`,
 	f.SortFlags = false
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
-	addApplicationFlags(c, &o.own, append(moduleFlags, "no-properties", "workload", "corpus")...)
+	testcmd.AddApplicationFlags(c, &o.own, append(testcmd.ModuleFlagNames, "no-properties", "workload", "corpus")...)
 	cli.SetUsage(c, "module", "a program to install: [NAME=]PATH, where PATH is the directory of a Go package, or a "+
 		".wasm or .wat file (repeatable)")
 	cli.SetUsage(c, "workload",
@@ -171,11 +172,11 @@ func (o *runOptions) run(c *cobra.Command) error {
 	notice := ""
 	config.Installed = func(canisters []chaos.Canister) {
 		precompiler.Kept.Save() // the replicas have compiled the small modules
-		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !builtIn(c.Name) })
+		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !testcmd.BuiltIn(c.Name) })
 		if own || len(o.own.Modules) > 0 {
-			notice = withFSMNotice(notJudged(&o.own, config.Modules, canisters), config.Modules)
+			notice = testcmd.WithFSMNotice(testcmd.NotJudged(&o.own, config.Modules, canisters), config.Modules)
 			out.installed(canisters)
-			for _, line := range fsmLines(config.Modules...) {
+			for _, line := range testcmd.FSMLines(config.Modules...) {
 				out.say(line)
 			}
 		}
@@ -183,7 +184,8 @@ func (o *runOptions) run(c *cobra.Command) error {
 	var told *story.Story
 	config.Stopped = func(cluster *chaos.Cluster, v *chaos.Verdict) {
 		if v.Judgement == chaos.Violated {
-			told = newDiagnoses(o.own.Modules, cli.SlowSteps(c)).story(ctx, o.failedRun(cluster, v, config.Modules),
+			told = testcmd.NewDiagnoses(o.own.Modules, cli.SlowSteps(c)).Story(ctx,
+				o.failedRun(cluster, v, config.Modules),
 				diagnose.Folder(cluster.Path()), "")
 		}
 	}
@@ -218,7 +220,7 @@ func (o *runOptions) failedRun(cluster *chaos.Cluster, v *chaos.Verdict, modules
 	}
 
 	// The state and the earlier calls of a continued cluster may be production's.
-	c.Private = privateFolderNote(o.data)
+	c.Private = testcmd.PrivateFolderNote(o.data)
 	for _, r := range v.Replicas {
 		c.Since = max(c.Since, r.Round-min(r.Round, fsm.RoundNumber(v.Rounds.Rounds)))
 	}
@@ -279,7 +281,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	if o.workload = work.Name; len(o.own.Calls)+len(o.own.Queries) > 0 {
 		calls := o.own
 		calls.Modules = nil
-		o.workload = strings.TrimSpace(commandLine(calls.Args()...))
+		o.workload = strings.TrimSpace(testcmd.CommandLine(calls.Args()...))
 	}
 	if untimed && work.NoRounds {
 		return fail(cli.UsageError(c,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -54,7 +55,8 @@ func (b *briefOutput) started(c *chaos.Cluster) {
 }
 
 func (b *briefOutput) row(label, text string) {
-	b.print(cli.Fill(runWidth, briefLabel(label), briefIndent, cli.Phrases(display.OneLine(text))) + "\n")
+	b.print(cli.Fill(testcmd.RunWidth, testcmd.BriefLabel(label), testcmd.BriefIndent,
+		cli.Phrases(display.OneLine(text))) + "\n")
 }
 
 func (b *briefOutput) print(text string) {
@@ -70,7 +72,7 @@ func (b *briefOutput) installed(canisters []chaos.Canister) {
 	if !b.cluster.Fresh() {
 		b.addStoredTerms(canisters)
 	}
-	for _, line := range programLines(canisters, b.terms) {
+	for _, line := range testcmd.ProgramLines(canisters, b.terms) {
 		b.print(line + "\n")
 	}
 }

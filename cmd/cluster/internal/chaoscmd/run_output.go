@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -79,7 +80,7 @@ func (t *textOutput) say(text string) {
 }
 
 func (t *textOutput) installed(canisters []chaos.Canister) {
-	t.say(strings.Join(canisterLines(canisters), "\n"))
+	t.say(strings.Join(testcmd.CanisterLines(canisters), "\n"))
 }
 
 // length says when the run ends.

@@ -4,7 +4,7 @@
 //	Select ──▶ fsmbuild.Build ──▶ logs: --corpus or --replay, -- COMMAND, unit tests
 //	                                └─▶ fsmcheck.Search or Replay ──▶ Outcome ──▶ runner.Result
 //
-// The result has the type of any other search, so package chaoscmd prints and saves it with the same code.
+// The result has the type of any other search, so package fuzzcmd prints and saves it with the same code.
 //
 // Any other raft.FSM is searched as a module first. Supplement then builds it natively, and judges that search's logs:
 //

@@ -1,0 +1,134 @@
+package fuzzcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// parseFailOn sets the fields of cfg for --fail-on.
+func (o *fuzzOptions) parseFailOn(cfg *Config) error {
+	native := sequence.Set[sequence.Problem]{fsmcmd.ProblemRollback, fsmcmd.ProblemDiskErrors, fsmcmd.ProblemRaces,
+		fsmcmd.ProblemUpgradeDifferences}
+	problems, err := sequence.ParseFailOn(o.failOn, native...)
+	if err != nil {
+		return fmt.Errorf("--fail-on: %w", err)
+	}
+
+	cfg.failOnUpgrade = slices.DeleteFunc(slices.Clone(problems), func(p sequence.Problem) bool {
+		return p != fsmcmd.ProblemRollback && p != fsmcmd.ProblemUpgradeDifferences
+	})
+	cfg.failOnDiskErrors = problems.Has(fsmcmd.ProblemDiskErrors)
+	cfg.failOnRaces = problems.Has(fsmcmd.ProblemRaces)
+	cfg.race = o.race || cfg.failOnRaces
+	cfg.FailOn = slices.DeleteFunc(problems, native.Has)
+	return nil
+}
+
+// openOldVersions sets o.olds, which the caller must close. machine may be nil.
+func (o *fuzzOptions) openOldVersions(c *cobra.Command, cfg Config, machine *fsmcmd.Machine) (err error) {
+	if o.olds, err = o.own.OpenOldVersions(c.Context()); err != nil {
+		return err
+	}
+	if len(cfg.failOnUpgrade) > 0 && len(o.olds) == 0 {
+		return cli.UsageError(c, fmt.Errorf("--fail-on %s needs --upgrade-from, the old version of a raft.FSM",
+			cfg.failOnUpgrade))
+	}
+	if machine == nil {
+		return nil
+	}
+
+	if old := o.olds[machine.Name]; old != nil && !gobuild.IsPackage(old.Path) {
+		return cli.UsageError(c, fmt.Errorf("--upgrade-from %s: the machine of %s runs natively, so its old version "+
+			"must be a directory or git:REVISION", old.Given, machine.Dir))
+	}
+	return nil
+}
+
+// searchModules is fuzzer.Search for s.Target. If a raft.FSM refuses the upgrade that copies its fields, it notes that,
+// and begins again with a target that has only the new version.
+func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.Supplement, o fuzzer.Options,
+	l fuzzer.Listener) (*runner.Result, error) {
+	for {
+		result, err := fuzzer.Search(ctx, s.Target, o, l)
+		refused, ok := errors.AsType[*fuzzer.OldReleaseError](err)
+		if !ok {
+			return result, err
+		}
+
+		// The rest advises //lockstep:drop, which would also hide a loss in the machine's own snapshots.
+		reason, _, _ := strings.Cut(refused.Refusal, ". ")
+		f.addNote("the upgrade of %s that copies fields is refused, which matters only on Lockstep's replicas "+
+			"(--fail-on state fails on it): %s", refused.Canister, reason)
+		if err := s.DropOld(refused.Canister); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// fitToReplays leaves out of s.Target the old module of each raft.FSM that no sequence upgrades. Such sequences are
+// from a search of the new version alone, and would never reach it.
+func (f *fuzzOutput) fitToReplays(s *fsmcmd.Supplement, sequences []*sequence.Sequence) (err error) {
+	for _, a := range s.Target.Apps {
+		isUpgrade := func(step sequence.Step) bool { return step.Action == sequence.Upgrade && step.Canister == a.Name }
+		upgrades := func(saved *sequence.Sequence) bool { return slices.ContainsFunc(saved.Steps, isUpgrade) }
+
+		switch old := f.o.olds[a.Name]; {
+		case slices.ContainsFunc(sequences, upgrades):
+			if old != nil && old.Unbuilt != nil {
+				return old.Unbuilt
+			}
+			if others := slices.DeleteFunc(slices.Clone(sequences), upgrades); a.OldIsOptional && len(others) > 0 {
+				f.addNote("%s without an upgrade ran only on the old version of %s. To judge the new one, replay "+
+					"without --upgrade-from", display.Count(uint64(len(others)), "sequence"), a.Name)
+			}
+		case a.OldIsOptional:
+			f.addNote("no sequence upgrades %s, so all ran on its new version", a.Name)
+			if s.Target, err = s.Target.WithoutOld(a.Name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (f *fuzzOutput) addNote(format string, args ...any) {
+	f.notes = append(f.notes, display.OneLine("note: "+fmt.Sprintf(format, args...)))
+}
+
+// splitDifferences separates the warnings of --fail-on upgrade-differences from the others.
+func splitDifferences(r *runner.Result) (differences, others []*runner.Failure) {
+	for _, w := range r.Warnings {
+		if w.IsUpgradeDifference {
+			differences = append(differences, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+	return differences, others
+}
+
+// upgradeCases returns a case for each upgrade of a raft.FSM that was judged, and has no violation of its own. whole is
+// the case of the search.
+func upgradeCases(r *runner.Result, whole junit.Case) (cases []junit.Case) {
+	for _, u := range r.FSMUpgrades {
+		if u.Verdict == runner.Held || u.Verdict == runner.Undecided {
+			cases = append(cases, junit.Case{Name: "upgrade of " + u.Canister,
+				Status: junit.Status(fuzzJudgement(u.Verdict)), Message: u.Summary, Again: whole.Again})
+		}
+	}
+	return cases
+}

@@ -1,0 +1,139 @@
+package fuzzcmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// shortVerdict returns the end of the output about a raft.FSM on a terminal: a line for each clause of the summary, and
+// then a verdict that fits in one line.
+func shortVerdict(out io.Writer, r *runner.Result, report string) string {
+	const labelWidth = 10
+	var b strings.Builder
+	row := func(label, text string) {
+		b.WriteString(cli.Hang(out, fmt.Sprintf("%-*s", labelWidth, label), display.OneLine(text)) + "\n")
+	}
+
+	// The end of the verdict is never clipped.
+	var end string
+	if differences, _ := splitDifferences(r); differences != nil {
+		end = "; " + display.Count(uint64(len(differences)), "difference") + " (see --fail-on upgrade-differences)"
+	}
+	width := lineWidth - len(end)
+
+	accepted := acceptedNames(r)
+	var clauses runner.Summary
+	verdict := strings.ToUpper(string(r.Verdict)) + ": "
+	if r.Verdict == runner.Violation {
+		verdict += findingCounts(r)
+		if succeeded, all := r.Kinds(); succeeded < all && r.HasFullCounts() {
+			clauses = clauses.But("%d of %d kinds of command never succeeded", all-succeeded, all)
+		}
+	} else {
+		verdict += r.Terms.Render(r.Clauses[0].Text)
+		clauses = r.Clauses[1:]
+	}
+	if r.Verdict == runner.Held && end == "" { // the line has no room for both
+		verdict += heldCounts(r, len(accepted))
+	}
+	if r.Verdict == runner.Undecided && utf8.RuneCountInString(verdict) > width {
+		clauses = r.Clauses
+	}
+
+	for _, c := range clauses {
+		switch text := r.Terms.Render(c.Text); {
+		case !c.IsCaveat(): // it stays whole: it may have advice, or a reason why the search is undecided
+			row("note", text)
+		case report != "":
+			row("caveat", clipped(text, lineWidth-labelWidth))
+		default:
+			row("caveat", text)
+		}
+	}
+	if accepted != nil {
+		row("accepted", strings.Join(accepted, ", "))
+	}
+	if report != "" {
+		row("report", report)
+	}
+	return "\n" + b.String() + clipped(verdict, width) + end + "\n"
+}
+
+// clipped returns text in at most n characters.
+func clipped(text string, n int) string {
+	if runes := []rune(text); len(runes) > n {
+		return string(runes[:n-1]) + "…"
+	}
+	return text
+}
+
+// acceptedNames returns the fields and other findings that directives have accepted.
+func acceptedNames(r *runner.Result) (names []string) {
+	for _, set := range r.Accepted {
+		used, _ := set.Split()
+		for _, d := range used {
+			name := d.Subject
+			if d.Shapes == 0 {
+				name += " (" + string(d.Check) + ")"
+			}
+			names = ordered.Add(names, name)
+		}
+	}
+	return names
+}
+
+// heldCounts returns the end of a passing verdict, which counts what weakens it.
+func heldCounts(r *runner.Result, accepted int) (text string) {
+	if succeeded, all := r.Kinds(); all > 0 && r.Replays == nil {
+		text += fmt.Sprintf(", %d of %s", succeeded, display.Count(uint64(all), "kind"))
+	}
+	if kills := r.Faults[sequence.FaultCrashes]; kills > 0 {
+		text += ", " + display.Count(kills, "kill")
+	}
+
+	var caveats uint64
+	for _, c := range r.Clauses {
+		if c.IsCaveat() {
+			caveats++
+		}
+	}
+	if caveats > 0 {
+		text += ", " + display.Count(caveats, "caveat")
+	}
+	if accepted > 0 {
+		text += ", " + display.Count(uint64(accepted), "finding") + " accepted"
+	}
+	return text
+}
+
+// findingCounts counts the violations of both tiers.
+func findingCounts(r *runner.Result) string {
+	var counts []string
+	consequences := len(r.Consequences())
+	if consequences > 0 {
+		counts = append(counts, display.Count(uint64(consequences), "finding"))
+	}
+
+	rows := 0
+	for _, t := range r.Tables() {
+		rows += len(t.Rows)
+	}
+	if rows > 0 {
+		counts = append(counts, display.Count(uint64(rows), "field")+" to fix or accept")
+	}
+	return strings.Join(counts, ", and ")
+}
+
+// JudgesProperties reports whether the search with the result r had a property to check.
+func JudgesProperties(r *runner.Result) bool {
+	return slices.ContainsFunc(r.Canisters, func(c runner.CanisterResult) bool { return len(c.Properties) > 0 })
+}
