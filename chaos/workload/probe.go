@@ -131,6 +131,14 @@ func (m *Module) probed(methods []string, query bool) (out []probed) {
 	return out
 }
 
+// GeneratedUpdates returns the updates that Probe calls.
+func (m *Module) GeneratedUpdates() (methods []string) {
+	for _, call := range m.probed(m.Updates, false) {
+		methods = append(methods, call.message.Method)
+	}
+	return methods
+}
+
 // Next returns the next message.
 func (p *probe) Next() Message {
 	from := p.updates

@@ -136,7 +136,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	b.out.say("the clients play the calls of a search of " + display.Count(result.Steps, "step"))
 	isUpdate := func(m runner.NamedCounts) bool { return !m.Query }
 	hasFSM := slices.ContainsFunc(o.app.Modules, application.IsFSM) // its tests are not played
-	if hasFSM && slices.ContainsFunc(result.NeverSucceeded(), isUpdate) && o.hasTests(ctx, cfg) {
+	if hasFSM && slices.ContainsFunc(result.NeverSucceeded(), isUpdate) && o.hasTests(ctx, cfg.Canisters) {
 		b.out.say("some updates never succeeded: for calls from your unit tests, make a --corpus with cluster fuzz")
 	}
 	return nil

@@ -105,7 +105,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		}
 		o.showRun(ctx, out, &r)
 		judgement := runs.Judgement([]history.MarkName{})
-		if judgement == check.Agreed && o.needsUpdates() && reach.Shortfall() != "" {
+		if judgement == check.Agreed && o.shortfallOf(reach) != "" {
 			judgement = check.Undecided
 		}
 		if judgement != r.Verdict.Judgement {

@@ -39,9 +39,20 @@ func (o *chaosOptions) readPlan(c *cobra.Command) (*plan.Plan, error) {
 	if err := validateReplicas(p); err != nil {
 		return nil, fmt.Errorf("--plan: %s: %w", o.planFile, err)
 	}
-	o.origin = originOf(o.planFile, string(text))
-	o.planCorpus = corpusOfPlan(o.planFile, string(text), o.origin)
+
+	path := realPath(o.planFile)
+	o.origin = originOf(path, string(text))
+	o.planCorpus = corpusOfPlan(path, string(text), o.origin)
 	return p, nil
+}
+
+// realPath returns the file that a flag names, without links. It returns "" for a pipe.
+func realPath(name string) string {
+	if name == "-" {
+		name = "/dev/stdin" // the shell may have opened a file
+	}
+	path, _ := filepath.EvalSymlinks(name)
+	return path
 }
 
 // validateReplicas checks the names of trackers and optimisation levels, which package plan does not know. A replica

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -59,7 +60,7 @@ func (o *chaosCommand) reachOf(v *check.Verdict) (r campaign.Reach) {
 }
 
 // expectedUpdates returns the updates that the clients are to call, without counts: a short run may miss one.
-func (o *chaosCommand) expectedUpdates() (all check.Successes, _ error) {
+func (o *chaosCommand) expectedUpdates() (check.Successes, error) {
 	if isAlone := o.command.args != nil && !o.own.HasMessages(); isAlone {
 		return nil, nil
 	}
@@ -68,34 +69,39 @@ func (o *chaosCommand) expectedUpdates() (all check.Successes, _ error) {
 		return nil, err
 	}
 
+	// A run that generates its calls lists all methods of its header, under the names that it gives to its own counts.
+	header := history.Header{Parameters: []history.Parameter{history.GeneratedCalls}, GoMethods: map[string]string{}}
 	for _, m := range o.app.Modules {
-		for _, method := range m.Updates {
-			isGiven := func(c workload.Message) bool { return c.Canister == m.Name && c.Method == method }
-			if !slices.ContainsFunc(given, isGiven) && (given != nil || !isGenerated(&m, method)) {
-				continue
-			}
-
-			s := check.Success{Method: m.Name + "." + method, Name: cmp.Or(m.GoMethods[method], method)}
-			if len(o.app.Modules) > 1 {
-				s.Name = m.Name + "." + s.Name
-			}
-			all = append(all, s)
+		header.Canisters = append(header.Canisters, m.Name)
+		methods := m.GeneratedUpdates()
+		if given != nil {
+			methods = slices.DeleteFunc(slices.Clone(m.Updates), func(method string) bool {
+				isGiven := func(c workload.Message) bool { return c.Canister == m.Name && c.Method == method }
+				return !slices.ContainsFunc(given, isGiven)
+			})
+		}
+		for _, method := range methods {
+			header.GoMethods[m.Name+"."+method] = cmp.Or(m.GoMethods[method], method)
 		}
 	}
-	return all, nil
+
+	// An update that is named like a property has no name there.
+	return slices.DeleteFunc(check.SuccessesOf(nil, &header), func(s check.Success) bool { return s.Name == "" }), nil
 }
 
-// isGenerated reports whether workload.Probe calls a method.
-func isGenerated(m *workload.Module, method string) bool {
-	isDeclared := m.Interface == nil || m.Interface.Methods[method] != nil
-	return isDeclared && !slices.Contains(m.SnapshotPair, method) && !slices.Contains(m.NeedGoValues, method)
+// shortfallOf returns the reason why runs with this reach miss --fail-on never-succeeded, or "".
+func (o *chaosOptions) shortfallOf(r campaign.Reach) string {
+	if !o.needsUpdates() {
+		return ""
+	}
+	return r.Shortfall()
 }
 
 // requireUpdates makes the last run of a plan undecided if it has agreed, but the runs together miss
 // --fail-on never-succeeded.
 func (o *chaosCommand) requireUpdates(r *chaosRun) {
-	why := r.reach.Shortfall()
-	if why == "" || !o.needsUpdates() || r.Verdict.Judgement != check.Agreed {
+	why := o.shortfallOf(r.reach)
+	if why == "" || r.Verdict.Judgement != check.Agreed {
 		return
 	}
 
@@ -109,8 +115,8 @@ func (o *chaosCommand) requireUpdates(r *chaosRun) {
 // shortfall returns the reason why a batch misses --fail-on never-succeeded, or "". One of several shards leaves that
 // to the merge.
 func (o *chaosCommand) shortfall(b *batch) string {
-	why := b.reach.Shortfall()
-	if !o.needsUpdates() || b.whole == 0 || b.sum.Runs[check.Violated] > 0 {
+	why := o.shortfallOf(b.reach)
+	if b.whole == 0 || b.sum.Runs[check.Violated] > 0 {
 		return ""
 	}
 	if why != "" && b.shard.Count > 1 && o.out != "" {

@@ -23,15 +23,12 @@ import (
 // failedWith begins the comment in which a shrunk plan, which has no report, names the build that it has failed with.
 const failedWith = "# failed with the build "
 
-// originOf returns the origin of the plan with the given path and text, or nil if nothing records it.
+// originOf returns the origin of the plan with the given realPath and text, or nil if nothing records it.
 func originOf(path, text string) *report.Origin {
 	for line := range strings.Lines(text) {
 		if build, ok := strings.CutPrefix(line, failedWith); ok {
 			return &report.Origin{Build: strings.TrimSpace(build), Failed: true}
 		}
-	}
-	if path == "-" {
-		path = "/dev/stdin" // the shell may have opened a report's plan
 	}
 	return report.OriginOf(path)
 }

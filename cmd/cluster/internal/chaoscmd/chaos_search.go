@@ -52,9 +52,9 @@ func (o *chaosCommand) seedBudget(b *batch) time.Duration {
 }
 
 // hasTests reports whether a search can learn from the unit tests of one of its packages.
-func (o *chaosCommand) hasTests(ctx context.Context, cfg *fuzzcmd.Config) bool {
+func (o *chaosCommand) hasTests(ctx context.Context, canisters []runner.Canister) bool {
 	dirs := o.own.TestedPackages()
-	return slices.ContainsFunc(cfg.Canisters, func(k runner.Canister) bool {
+	return slices.ContainsFunc(canisters, func(k runner.Canister) bool {
 		return proposal.HasTests(ctx, &k, dirs[k.Name])
 	})
 }
@@ -67,7 +67,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 
 	// However small a shard is, it must not pass without the unit tests that a larger one would have used.
 	steps, left, packages := furtherSteps(b.whole), o.budget-time.Since(b.began), o.own.TestedPackages()
-	hasTests := o.hasTests(ctx, b.search.cfg)
+	hasTests := o.hasTests(ctx, b.search.cfg.Canisters)
 	if hasTests && o.budget > 0 && left < leastTestsBudget {
 		b.out.say("--budget leaves no time for a search that learns from unit tests")
 		packages = nil

@@ -3,15 +3,14 @@ package chaoscmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -24,12 +23,11 @@ const mayNotRepeat = `tests can make other calls next time, so repeat a run with
 
 // saveTests records the unit tests, and writes their calls to the corpus in dir. It reports whether there are any.
 func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (saved bool, _ error) {
-	cfg := new(fuzzcmd.Config)
-	var err error
-	if cfg.Config, err = o.app.RunnerConfig(); err != nil || !o.hasTests(ctx, cfg) {
+	cfg, err := o.app.RunnerConfig()
+	if err != nil || !o.hasTests(ctx, cfg.Canisters) {
 		return false, err
 	}
-	target, err := runner.NewTarget(cfg.Config)
+	target, err := runner.NewTarget(cfg)
 	if err != nil {
 		return false, err
 	}
@@ -111,11 +109,8 @@ func (o *chaosCommand) prepareTests(ctx context.Context, b *batch) (done func(er
 	if saved && err == nil {
 		err = o.app.OpenCorpus(ctx, dir)
 	}
-	switch {
-	case ctx.Err() != nil:
+	if ctx.Err() != nil {
 		return done, errNoSeedRan
-	case errors.Is(err, application.ErrEmptyCorpus):
-		return done, nil
 	}
 	return done, err
 }
@@ -134,9 +129,9 @@ func (o *chaosCommand) openTestsOfPlan(ctx context.Context, out *chaosOutput) er
 		return nil
 	}
 
-	cfg := new(fuzzcmd.Config)
-	var err error
-	if cfg.Config, err = o.app.RunnerConfig(); err == nil && o.hasTests(ctx, cfg) {
+	cfg, err := o.app.RunnerConfig()
+	isUnplayed := func(k runner.Canister) bool { return testcmd.IsFSM(o.app.Modules, k.Name) }
+	if err == nil && o.hasTests(ctx, slices.DeleteFunc(cfg.Canisters, isUnplayed)) {
 		out.sayRow("tests", "this plan gets generated calls: if it comes from a report with a corpus, add --corpus")
 	}
 	return err
@@ -145,13 +140,9 @@ func (o *chaosCommand) openTestsOfPlan(ctx context.Context, out *chaosOutput) er
 // playedFrom begins the comment in which a shrunk plan names the corpus beside it.
 const playedFrom = "# with the calls of "
 
-// corpusOfPlan returns the corpus with calls of unit tests for the plan with the given path and text, or "".
+// corpusOfPlan returns the corpus with calls of unit tests for the plan with the given realPath and text, or "".
 func corpusOfPlan(path, text string, origin *report.Origin) string {
-	if path == "-" {
-		path = "/dev/stdin" // the shell may have opened a file
-	}
-	path, err := filepath.EvalSymlinks(path)
-	if err != nil { // a pipe has no folder
+	if path == "" {
 		return ""
 	}
 
