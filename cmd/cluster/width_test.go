@@ -56,7 +56,7 @@ func TestOutputFitsATerminal(t *testing.T) {
 		want string // it may be longer than a line
 	}{
 		{[]string{"up", "--detach", "--nodes", "2", "--module", name + "=" + kv}, "The cluster is ready"},
-		{[]string{"status"}, "PROGRAM"},
+		{[]string{"status"}, "PROGRESS"},
 		{[]string{"list"}, name},
 		{[]string{"member", "list"}, "leader"},
 		{[]string{"call", "--text", name, "put", "k=" + words}, ""},

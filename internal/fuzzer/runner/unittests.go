@@ -44,7 +44,12 @@ type UnitTests struct {
 const shownClauses = 10
 
 // UnitTestNotes returns those of r.Notes that are about unit tests and the native search.
-func (r *Result) UnitTestNotes() (notes []wording.Text) {
+func (r *Result) UnitTestNotes() []wording.Text { return r.unitTestNotes(true) }
+
+// UnitTestCaveats is like UnitTestNotes, without the notes on the recording.
+func (r *Result) UnitTestCaveats() []wording.Text { return r.unitTestNotes(false) }
+
+func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
 	note := func(format string, args ...any) { notes = append(notes, wording.Format(format, args...).Escaped()) }
 
 	for _, u := range r.UnitTests {
@@ -58,8 +63,10 @@ func (r *Result) UnitTestNotes() (notes []wording.Text) {
 			continue
 		}
 
-		note("%s: %s", u.Canister, u.learned())
-		if len(u.Problems) > 0 {
+		if withRecording {
+			note("%s: %s", u.Canister, u.learned())
+		}
+		if withRecording && len(u.Problems) > 0 {
 			note("%s: the recording may lack calls: %s.", u.Canister, clauses(u.Problems))
 		}
 		if len(r.Violations) > 0 {

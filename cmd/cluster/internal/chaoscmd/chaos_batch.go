@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,6 +55,8 @@ type batch struct {
 	direct real.CommandResult
 	// warnings are those of the runs that agreed. The other runs have theirs in their verdicts.
 	warnings repeated.Warnings
+	// unsuccessful has those that say that a method never succeeded, by its title, if the total may refute them.
+	unsuccessful map[string]*repeated.Warnings
 }
 
 // next returns the lowest seed that has not run to its end, or 0 if all have. Higher ones may have: runs overlap.
@@ -128,7 +132,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 		}
 	})
 	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began)), page: b.shard.Page}
-	b.out.warnings(&b.warnings)
+	b.sayWarnings()
 	b.sayDirect()
 
 	searched, searchErr := o.searchFurther(ctx, b)
@@ -182,7 +186,38 @@ func (b *batch) addWarnings(r *chaosRun) {
 		return
 	}
 	for _, warning := range r.Verdict.Warnings {
-		b.warnings.Add(strconv.FormatUint(r.Plan.Seed, 10), b.out.terms.Render(wording.Of(&r.Verdict, warning)))
+		text := b.out.terms.Render(wording.Of(&r.Verdict, warning))
+		b.listFor(warning).Add(strconv.FormatUint(r.Plan.Seed, 10), text)
+	}
+}
+
+// unsuccessfulMethod matches a warning of check.NeverSucceeded, and captures the method's title.
+var unsuccessfulMethod = regexp.MustCompile(`^(\S+)(?: \(\w+\))? never succeeded: `)
+
+// listFor returns the list that takes a run's warning.
+func (b *batch) listFor(warning string) *repeated.Warnings {
+	found := unsuccessfulMethod.FindStringSubmatch(warning)
+	if found == nil || !b.out.isForReader() {
+		return &b.warnings
+	}
+
+	if b.unsuccessful == nil {
+		b.unsuccessful = map[string]*repeated.Warnings{}
+	}
+	if b.unsuccessful[found[1]] == nil {
+		b.unsuccessful[found[1]] = new(repeated.Warnings)
+	}
+	return b.unsuccessful[found[1]]
+}
+
+// sayWarnings prints the warnings of the runs that agreed, except of a method that has succeeded in another run.
+func (b *batch) sayWarnings() {
+	b.out.warnings(&b.warnings)
+	for _, method := range slices.Sorted(maps.Keys(b.unsuccessful)) {
+		hasSucceeded := func(s check.Success) bool { return s.Method == method && s.Succeeded > 0 }
+		if !slices.ContainsFunc(b.sum.Successes, hasSucceeded) {
+			b.out.warnings(b.unsuccessful[method])
+		}
 	}
 }
 

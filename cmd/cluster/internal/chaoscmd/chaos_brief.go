@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -122,7 +123,33 @@ func (t *chaosOutput) briefSummary(b *batch, wanted []history.MarkName, end *bat
 	if end.judgement == check.HarnessError {
 		word = "ERROR"
 	}
+	return sentenceLines(word, text) + testcmd.BriefRow("speed", strings.Fields(end.figures)) + "\n"
+}
 
+// passingSummary prints the result of a batch of the user's programs that has agreed. It ends with the verdict, and
+// leaves what the runs have covered of Lockstep itself to --verbose.
+func (t *chaosOutput) passingSummary(b *batch, end *batchEnd) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	fmt.Fprintln(t.w)
+	if end.page != "" {
+		fmt.Fprintf(t.w, "report   %s\n", end.page)
+	}
+	if end.next != "" {
+		fmt.Fprintf(t.w, "next     %s\n", end.next)
+	}
+	t.neverSucceeded(b.reach, end.judgement)
+
+	text := idleFaults.ReplaceAllString(end.sentence(b, []history.MarkName{}), "")
+	_ = cli.Paint(t.w, sentenceLines("AGREED", text+" "+t.notJudged))
+}
+
+// idleFaults matches the part of check.Batch.Sentence that names kinds of faults, which have no period.
+var idleFaults = regexp.MustCompile(` These faults never had an effect: [^.]*\.`)
+
+// sentenceLines returns a verdict with each sentence on a line of its own.
+func sentenceLines(word, text string) string {
 	var lines, sentence []string
 	prefix := word + ": "
 	phrases := cli.Phrases(display.OneLine(text))
@@ -133,7 +160,7 @@ func (t *chaosOutput) briefSummary(b *batch, wanted []history.MarkName, end *bat
 			prefix, sentence = "  ", nil
 		}
 	}
-	return strings.Join(lines, "\n") + "\n" + testcmd.BriefRow("speed", strings.Fields(end.figures)) + "\n"
+	return strings.Join(lines, "\n") + "\n"
 }
 
 // briefCalls prints the last calls before the leading violation, and reports whether there are any.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
@@ -151,6 +152,40 @@ func TestSummaryOfABatch(t *testing.T) {
 		out.summary(b, []history.MarkName{history.MarkDiskFull}, &batchEnd{judgement: tc.judgement, figures: "fast"})
 		if got.String() != "\n"+tc.want {
 			t.Errorf("%s: got:%s\nwant:\n%s", tc.name, &got, tc.want)
+		}
+	}
+}
+
+// One seed's Take never succeeded, and another's did. Put never did.
+func TestPassingCampaignEndsWithItsVerdict(t *testing.T) {
+	for _, onTerminal := range []bool{true, false} {
+		var got strings.Builder
+		out := newChaosOutput(&got, false)
+		out.brief, out.own = true, true
+		out.screen.Terminal = onTerminal
+		out.notJudged = "The application was not judged."
+
+		b := &batch{out: out, found: chaosFound{twice: 1}}
+		never := check.NeverSucceeded([]check.CallCount{{Method: "app.put", Ended: "trapped", Calls: 1},
+			{Method: "app.take", Query: true, Ended: "trapped", Calls: 1}})
+		idle := []check.FaultCount{{Text: "at 1s pause"}}
+		for _, v := range []check.Verdict{{Warnings: never, Faults: idle},
+			{Successes: check.Successes{{Method: "app.take", Name: "Take", Calls: 1, Succeeded: 1}}}} {
+			b.sum.Add(v)
+			b.addWarnings(&chaosRun{Outcome: chaosrun.Outcome{Job: chaosrun.Job{Plan: new(plan.Plan)}, Verdict: v}})
+		}
+		b.sayWarnings()
+		out.summary(b, []history.MarkName{history.MarkDiskFull}, &batchEnd{figures: "fast", next: "more"})
+
+		text := got.String()
+		for _, part := range []string{"app.take (query) never", "disk-full", "never had an effect", "fast", "twice"} {
+			if strings.Contains(text, part) == onTerminal {
+				t.Errorf("terminal: %t; %q in:\n%s", onTerminal, part, text)
+			}
+		}
+		endsWithVerdict := strings.HasSuffix(text, "Take 1 of 1.\n  The application was not judged.\n")
+		if !strings.Contains(text, "app.put never succeeded") || endsWithVerdict != onTerminal {
+			t.Errorf("terminal: %t; got:\n%s", onTerminal, text)
 		}
 	}
 }

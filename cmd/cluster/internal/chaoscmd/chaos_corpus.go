@@ -22,7 +22,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -133,7 +132,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 		return err
 	}
 
-	b.out.say("the clients play the calls of a search of " + display.Count(result.Steps, "step"))
+	b.out.sayCalls(result.Steps)
 	isUpdate := func(m runner.NamedCounts) bool { return !m.Query }
 	hasFSM := slices.ContainsFunc(o.app.Modules, application.IsFSM) // its tests are not played
 	if hasFSM && slices.ContainsFunc(result.NeverSucceeded(), isUpdate) && o.hasTests(ctx, cfg.Canisters) {

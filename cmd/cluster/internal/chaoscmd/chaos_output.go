@@ -42,6 +42,8 @@ type chaosOutput struct {
 	notJudged string
 	// unplayed has a sentence for each package whose unit tests the clients do not play, for the merge of shards.
 	unplayed []string
+	// played has the calls of unit tests that the clients play, while a campaign waits to name all calls in one row.
+	played []string
 	// terms are those of the user's Go packages, and own is set if the user has given programs. Only the brief output
 	// has them.
 	terms goterms.Terms
@@ -60,6 +62,9 @@ func (t *chaosOutput) object(event string, fields map[string]any) {
 	defer t.mu.Unlock()
 	_ = json.NewEncoder(t.w).Encode(fields) // a closed output raises SIGPIPE
 }
+
+// isForReader reports whether the output is brief and on a terminal, and so may differ from what scripts rely on.
+func (t *chaosOutput) isForReader() bool { return t.brief && t.screen.Terminal }
 
 func (t *chaosOutput) say(text string) {
 	if t.json {
@@ -385,6 +390,11 @@ func (t *chaosOutput) warnings(all *repeated.Warnings) {
 
 // summary prints the result of a batch. wanted are the rare paths that it could have reached.
 func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd) {
+	if t.isForReader() && t.own && end.judgement == check.Agreed {
+		t.passingSummary(b, end)
+		return
+	}
+
 	t.sayNotJudged()
 	if sum, found := &b.sum, &b.found; t.json {
 		m := map[string]any{"judgement": end.judgement, "sentence": sum.Sentence(wanted), "runs": sum.Runs,
@@ -414,7 +424,7 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 		fmt.Fprintf(t.w, "report   %s\n", end.page)
 	}
 	t.neverSucceeded(b.reach, end.judgement)
-	if t.brief && t.screen.Terminal {
+	if t.isForReader() {
 		_ = cli.Paint(t.w, t.briefSummary(b, wanted, end))
 	} else {
 		_ = cli.Paint(t.w, end.sentence(b, wanted)+"\n"+end.figures+"\n")

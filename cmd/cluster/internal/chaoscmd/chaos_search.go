@@ -107,7 +107,11 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 			b.out.say("warning: " + r.Terms.Render(w.Brief()))
 		}
 	}
-	for _, note := range r.UnitTestNotes() {
+	notes := r.UnitTestNotes()
+	if b.out.isForReader() { // it has read before the seeds what the tests have given
+		notes = r.UnitTestCaveats()
+	}
+	for _, note := range notes {
 		b.out.say(r.Terms.Render(note))
 	}
 	if r.Verdict != runner.Violation && !r.Interrupted {

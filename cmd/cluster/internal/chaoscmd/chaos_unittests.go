@@ -43,7 +43,7 @@ func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (sav
 
 	mayVary := false
 	for _, tests := range all {
-		b.out.sayTests(tests)
+		b.out.sayTests(tests, o.searchesFirst())
 		saved = saved || tests.Saved > 0
 		mayVary = mayVary || tests.MayVary
 	}
@@ -54,11 +54,20 @@ func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (sav
 }
 
 // sayTests reports what the clients get of a package's unit tests. If that is nothing, a shard's summary says so too.
-func (t *chaosOutput) sayTests(u fuzzer.SavedTests) {
+// If a search follows, a reader learns of the calls from sayCalls, and here only of what is missing.
+func (t *chaosOutput) sayTests(u fuzzer.SavedTests, searchFollows bool) {
 	problems := u.ProblemText()
+	calls := display.Count(uint64(u.Saved), "call") + " from " + display.Count(uint64(u.Tests), "unit test")
+	waits := searchFollows && t.isForReader()
+	if u.Saved > 0 && waits {
+		t.played = append(t.played, calls+" of "+u.Canister)
+		if problems != "" {
+			t.sayRow("tests", u.Canister+": some calls may be missing: "+problems)
+		}
+		return
+	}
 	if u.Saved > 0 {
-		text := fmt.Sprintf("%s: the clients play %s from %s", u.Canister, display.Count(uint64(u.Saved), "call"),
-			display.Count(uint64(u.Tests), "unit test"))
+		text := u.Canister + ": the clients play " + calls
 		if problems != "" {
 			text += ". Some may be missing: " + problems
 		}
@@ -76,7 +85,24 @@ func (t *chaosOutput) sayTests(u fuzzer.SavedTests) {
 		reason = "none of their updates succeeds in the state after New"
 	}
 	t.unplayed = append(t.unplayed, fmt.Sprintf("The unit tests of %s were not played: %s.", u.Canister, reason))
+	if waits {
+		t.sayRow("tests", fmt.Sprintf("those of %s are left out: %s", u.Canister, reason))
+		return
+	}
 	t.sayRow("tests", fmt.Sprintf("%s: the clients play no unit tests: %s", u.Canister, reason))
+}
+
+// sayCalls reports that the clients of a campaign play the calls of its search, which has taken so many steps.
+func (t *chaosOutput) sayCalls(steps uint64) {
+	searched := "the calls of a search of " + display.Count(steps, "step")
+	switch {
+	case !t.isForReader():
+		t.say("the clients play " + searched)
+	case t.played == nil:
+		t.sayRow("calls", "the clients play "+searched)
+	default:
+		t.sayRow("calls", "the clients play "+strings.Join(t.played, ", ")+", and "+searched)
+	}
 }
 
 // sayRow is like say for prose with a label.

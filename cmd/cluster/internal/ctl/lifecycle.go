@@ -71,6 +71,8 @@ cannot be set below its current usage.
 			switch {
 			case len(args) > 0:
 				return o.change(c, name, fsm.Message{Kind: fsm.KindLimits, Arg: []byte(strings.Join(args, " "))})
+			case name != "" && cli.NewScreen(c.ErrOrStderr()).Terminal:
+				return cli.UsageError(c, errors.New("--program needs a limit to change, such as Fuel=1000000"))
 			case name != "":
 				return cli.UsageError(c, errors.New("--canister without a limit to change: cluster call aaaaa-aa "+
 					"canister_status shows a canister's limits"))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -222,6 +223,9 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 	if goterms.IsTrapLine(text) {
 		text = l.termsOf(c.Context(), line.Name).TrapLine(line.Name, text)
 	}
+	if line.Canister == 0 && cli.NewScreen(c.OutOrStdout()).Terminal {
+		text = eventInGoTerms(text, func(name string) bool { return l.termsOf(c.Context(), name).IsGo(name) })
+	}
 	text = strings.ReplaceAll(cli.Escape(strings.TrimRight(demangle.Stack(text), "\n"), "\n\t"), "\n", "\n    ")
 	_, err := fmt.Fprintf(l.out, "%s  %s  %s\n", line.Time.Local().Format("2006-01-02 15:04:05.000"), who, text)
 	return err
@@ -238,4 +242,17 @@ func (l *logReader) termsOf(ctx context.Context, name string) goterms.Terms {
 		l.terms[name] = cli.LiveTerms(ctx, l.client, []string{name})
 	}
 	return l.terms[name]
+}
+
+// canisterAttribute matches the attributes of a replica's event that name a canister, unless a quoted value precedes.
+var canisterAttribute = regexp.MustCompile(`^([^"]*) canister=([^\s"]+)(?: principal=\S+)?`)
+
+// eventInGoTerms returns the text of a replica's event without the Internet Computer's terms, if it is about a Go
+// package.
+func eventInGoTerms(text string, isGo func(name string) bool) string {
+	found := canisterAttribute.FindStringSubmatch(text)
+	if found == nil || !isGo(found[2]) {
+		return text
+	}
+	return found[1] + " program=" + found[2] + text[len(found[0]):]
 }

@@ -179,31 +179,7 @@ func (s clusterStatus) print(w io.Writer, asJSON bool, faults ...real.LiveFault)
 			Faults   []real.LiveFault `json:"faults,omitempty"`
 		}{s, faults})
 	}
-	newest := s.newest()
-	t := cli.NewTable(w)
-	fmt.Fprintln(t,
-		"REPLICA\tADDRESS\tSTATE\tROLE\tTERM\tROUND\tLAG\tROOT\tCHECKPOINT\tTRACKER\tVOTE\tPROGRESS\tPROGRAM")
-	for _, r := range s {
-		if r.Status == nil {
-			fmt.Fprintf(t, "%s\t%s\tno answer\t\t\t\t\t\t\t\t\t\t\n", cli.OrDash(r.ID), r.Address)
-			continue
-		}
-		x := r.Status
-		role, checkpoint := x.Role, "-"
-		if x.Joining {
-			role += " (joining)"
-		}
-		if x.Checkpoints.Round > 0 {
-			checkpoint = fmt.Sprint(x.Checkpoints.Round)
-		}
-		if x.Checkpoints.Failure != "" {
-			checkpoint += " (failing)"
-		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Address, x.State, role, x.Term,
-			x.Round, newest-x.Round, cli.OrDash(x.Root[:min(16, len(x.Root))]), checkpoint, cli.OrDash(x.Tracker),
-			vote(x), s.progress(x), cli.OrDash(shortProgram(x.Program)))
-	}
-	if err := t.Flush(); err != nil {
+	if err := s.printTable(w, cli.NewScreen(w).Terminal); err != nil {
 		return err
 	}
 	for _, line := range append(s.troubles(), faultLines(faults)...) {

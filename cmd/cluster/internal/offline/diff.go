@@ -260,7 +260,7 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 				cli.Println(w, note)
 			}
 		}
-		printDifference(w, r, o.path)
+		printDifference(w, r, o.path, cli.NewScreen(w).Terminal)
 	}
 	if !r.Equal {
 		return &cli.ExitError{Code: cli.ExitBad}
@@ -270,33 +270,39 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 
 // printStateDifference prints a difference as text, in bytes.
 func printStateDifference(w io.Writer, d *replay.StateDifference) {
-	printDifference(w, &diffResult{Difference: d}, "")
+	printDifference(w, &diffResult{Difference: d}, "", false)
 }
 
 // printDifference prints a difference as text. The programs' fields at a path take the place of their bytes.
-func printDifference(w io.Writer, r *diffResult, path string) {
+func printDifference(w io.Writer, r *diffResult, path string, onTerminal bool) {
 	d := r.Difference
 	if d.Empty() {
 		fmt.Fprintln(w, "equal")
 		return
 	}
 
-	printClusterFields(w, r)
+	noun := "canister"
+	if onTerminal {
+		noun = "program"
+	}
+
+	printClusterFields(w, r, onTerminal)
 	for _, c := range d.Canisters {
 		if c.Only != "" {
-			fmt.Fprintf(w, "canister %s: only in %s\n", c.Name, map[string]string{"a": "A", "b": "B"}[c.Only])
+			fmt.Fprintf(w, "%s %s: only in %s\n", noun, c.Name, map[string]string{"a": "A", "b": "B"}[c.Only])
 			continue
 		}
 
 		at := slices.IndexFunc(r.Programs, func(p fieldDifference) bool { return p.Name == c.Name })
 		showBytes := at < 0 || !r.Programs[at].print(w, path)
 		if showBytes {
-			fmt.Fprintf(w, "canister %s: %d pages differ\n", c.Name, c.Pages)
+			fmt.Fprintf(w, "%s %s: %d pages differ\n", noun, c.Name, c.Pages)
 		}
 		for _, f := range c.Fields {
 			isRuntimes := strings.HasPrefix(f.Name, "global ") && f.Name != "global timer" // such as the stack pointer
-			if showBytes || !isRuntimes {
-				fmt.Fprintf(w, "  %s: %s | %s\n", f.Name, orNone(f.A), orNone(f.B))
+			isNoise := isRuntimes || (onTerminal && isCounter(f) && r.showsCalls())
+			if showBytes || !isNoise {
+				fmt.Fprintln(w, "  "+fieldLine(f))
 			}
 		}
 		if showBytes {

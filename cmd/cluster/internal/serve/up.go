@@ -275,16 +275,24 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	cli.Printf(w, "data %s%s\n", known.Data, note)
 	o.modules.print(w)
 
-	next := "cluster install NAME PATH"
+	program := "" // the one that the examples name
 	if stored := o.modules.stored(c.Context(), known); len(stored) > 0 {
 		cli.Printf(w, "stored programs: %s\n", strings.Join(stored, ", "))
-		next = "cluster call " + stored[0] + " METHOD"
+		program = stored[0]
 	}
 	if len(o.modules.installed) > 0 {
-		next = "cluster call " + o.modules.installed[0].Name + " METHOD"
+		program = o.modules.installed[0].Name
+	}
+
+	next := "cluster install NAME PATH"
+	if program != "" {
+		next = "cluster call " + program + " METHOD"
 	}
 	cli.Printf(w, "\nThe cluster is ready. Look at it in a browser: %s\n"+
 		"Try cluster status, and %s; cluster down ends it.\n", known.Dashboard, next)
+	if program != "" && cli.NewScreen(w).Terminal { // without a name, the log begins with a screen of Raft
+		cli.Printf(w, "cluster logs %s shows what it prints.\n", program)
+	}
 	cli.Printf(w, "Generated clients find it with:\nexport LOCKSTEP_URL=%s\n", strings.Join(urls, ","))
 	if known.Faults {
 		fmt.Fprintln(w, "Break it: cluster fault kill leader --for 5s")

@@ -21,20 +21,30 @@ func TestDiffCountsSessions(t *testing.T) {
 	)
 
 	for name, c := range map[string]struct {
-		roundB   uint64
-		programs []fieldDifference
-		want     string
+		roundB     uint64
+		programs   []fieldDifference
+		onTerminal bool
+		want       string
 	}{
 		"fields of different rounds": {roundB: 2, programs: changed, want: counted},
+		"on a terminal":              {roundB: 2, programs: changed, onTerminal: true},
+		"one round on a terminal":    {roundB: 1, programs: changed, onTerminal: true, want: listed},
 		"fields of one round":        {roundB: 1, programs: changed, want: listed},
 		"no field differs":           {roundB: 2, programs: []fieldDifference{{}}, want: listed},
 		"bytes":                      {roundB: 2, want: listed},
 	} {
 		var out strings.Builder
 		printDifference(&out, &diffResult{A: diffSide{Round: 1}, B: diffSide{Round: c.roundB},
-			Difference: difference, Programs: c.programs}, "")
+			Difference: difference, Programs: c.programs}, "", c.onTerminal)
 		if out.String() != c.want {
 			t.Errorf("%s: got %q, want %q", name, out.String(), c.want)
 		}
+	}
+}
+
+func TestTimesAreShownAsTimes(t *testing.T) {
+	got := fieldLine(replay.FieldDifference{Name: "time", A: "0", B: "1799185596597809296"})
+	if want := "time: 0 | 2027-01-05T21:46:36.597809296Z"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

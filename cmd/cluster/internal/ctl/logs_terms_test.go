@@ -1,0 +1,18 @@
+package ctl
+
+import "testing"
+
+func TestEventInGoTerms(t *testing.T) {
+	const ofRust, quoted = "module installed canister=rust principal=aaaaa-aa", `failed why="no canister=shop"`
+	for text, want := range map[string]string{
+		"module installed canister=shop principal=aaaaa-aa round=3": "module installed program=shop round=3",
+		"changed by a client what=stop canister=shop":               "changed by a client what=stop program=shop",
+
+		ofRust: ofRust,
+		quoted: quoted,
+	} {
+		if got := eventInGoTerms(text, func(name string) bool { return name == "shop" }); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
