@@ -33,6 +33,8 @@ type Config struct {
 	// OnModule is called for each canister that gets a new module. It runs on raft's FSM goroutine and must be quick;
 	// nil ignores it.
 	OnModule func(RoundNumber, CanisterStatus)
+	// OnRound is called likewise with each round that has been applied. It must neither change nor keep its arguments.
+	OnRound func(*Round, *RoundResult)
 	// OnHeavy is called after each update, task or query that used at least HeavyFuel, from several goroutines. It must
 	// be quick; nil ignores it.
 	OnHeavy func(HeavyExecution)
@@ -233,6 +235,9 @@ func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 	m.reportModules(&m.current.state)
 	m.publish(&published{state: m.state, root: root, world: m.current.world}, index)
 	m.note(result)
+	if m.cfg.OnRound != nil {
+		m.cfg.OnRound(round, result)
+	}
 	return result, nil
 }
 

@@ -97,6 +97,7 @@ func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 				"principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
 				"module", fmt.Sprintf("%.12s", c.Module), "round", uint64(round))
 		},
+		OnRound: env.metrics.Calls.CountRound,
 		CanisterLog: func(id fsm.CanisterID, text string) {
 			env.logBuffer.Add(LogLine{
 				Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text,

@@ -23,6 +23,8 @@ var (
 	dashboardStyle string
 	//go:embed dashboard/page.js
 	dashboardScript string
+	//go:embed dashboard/programs.js
+	programsScript string
 
 	dashboard = template.Must(template.New("dashboard").Parse(dashboardPage))
 )
@@ -40,7 +42,7 @@ func (s *Server) home(w http.ResponseWriter, r *http.Request) {
 		strings.Join(append([]string{"connect-src 'self'"}, siblings...), " "))
 	// The client may have disconnected.
 	_ = dashboard.Execute(w, map[string]any{"Style": template.CSS(dashboardStyle),
-		"Script": template.JS(dashboardScript), "Timeline": s.cfg.Timeline != nil,
+		"Script": template.JS(dashboardScript + programsScript + "look();"), "Timeline": s.cfg.Timeline != nil,
 		"Siblings": strings.Join(siblings, " ")})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gotrap"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -17,13 +18,15 @@ type eventReport struct {
 	wire.LogReport
 	// Replaced has the numbers of the lines that a trap in Lines repeats. Some may have been in an earlier report.
 	Replaced []uint64 `json:"replaced,omitempty"`
+	// Calls come with the events, since the page keeps few requests open.
+	Calls []telemetry.MethodCalls `json:"calls"`
 }
 
 func isTrap(l wire.LogLine) bool { return l.Canister != 0 && strings.HasPrefix(l.Text, "trapped in ") }
 
 // events makes one event of each Go panic in a report. It changes the report's lines.
 func (s *Server) events(report wire.LogReport, packages map[uint64]gotrap.Packages) eventReport {
-	events := eventReport{LogReport: report}
+	events := eventReport{LogReport: report, Calls: s.cfg.Metrics.Calls.All()}
 	if len(packages) == 0 || len(report.Lines) == 0 {
 		return events
 	}

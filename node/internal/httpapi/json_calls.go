@@ -78,6 +78,7 @@ func (s *Server) readCall(
 	if err != nil {
 		return a, wire.Refused(err)
 	}
+	s.cfg.Metrics.Calls.CountQuery(&q, &a.Result)
 	return a, nil
 }
 

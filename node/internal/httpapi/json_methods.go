@@ -37,6 +37,15 @@ type methodReport struct {
 	Parameters []string `json:"parameters"`
 	// Curl is a line for a POSIX shell that calls the method with example arguments.
 	Curl string `json:"curl"`
+	// Form is set with ?view=dashboard. Only the dashboard's script may rely on it.
+	Form *methodForm `json:"form,omitempty"`
+}
+
+// methodForm is what the dashboard needs to call a method, and to find its counts.
+type methodForm struct {
+	Export      string `json:"export"`
+	Example     string `json:"example"`
+	IsInvariant bool   `json:"is_invariant"`
 }
 
 // exampleJSON returns valid arguments for each method of the named program, in the order of p.sorted.
@@ -77,6 +86,10 @@ func (s *Server) listPrograms(examples exampleJSON) http.HandlerFunc {
 				}
 				path := r.URL.Path + "/" + url.PathEscape(name) + "/" + entry.Kind + "/" + url.PathEscape(entry.Name)
 				entry.Curl = s.curlLine(r, path, bodies[i])
+				if r.URL.Query().Get("view") == "dashboard" {
+					entry.Form = &methodForm{Export: method, Example: bodies[i],
+						IsInvariant: slices.Contains(p.invariants, method)}
+				}
 				program.Methods = append(program.Methods, entry)
 			}
 			report.Programs = append(report.Programs, program)

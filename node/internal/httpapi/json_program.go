@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -24,6 +25,15 @@ const (
 type goProgram struct {
 	*candid.Description
 	did string
+	// invariants has the exported names of those methods.
+	invariants []string
+}
+
+func newGoProgram(d *candid.Description, did string) *goProgram {
+	p := &goProgram{Description: d, did: did}
+	queries := slices.DeleteFunc(p.sorted(), func(method string) bool { return !isQuery(d.Methods[method]) })
+	p.invariants = appproperty.Find(appproperty.Exports{Queries: queries}, d).Invariants
+	return p
 }
 
 // sorted returns the exported names of the methods.
@@ -57,7 +67,7 @@ func (c *programCache) lookup(m Machine, name string) (*goProgram, error) {
 	if c.parsed == nil || len(c.parsed) >= maxCachedPrograms {
 		c.parsed = map[string]*goProgram{}
 	}
-	c.parsed[did] = &goProgram{Description: d, did: did}
+	c.parsed[did] = newGoProgram(d, did)
 	return c.parsed[did], nil
 }
 

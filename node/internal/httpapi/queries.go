@@ -21,6 +21,7 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 			s.end(w, queryName, nil, wire.Refused(err))
 			return
 		}
+		s.cfg.Metrics.Calls.CountQuery(&q, &a.Result)
 		markCalled(w, a.Mark(q.Canister))
 		s.end(w, queryName, newResponse(s.cfg.ID, a), nil)
 	})

@@ -83,6 +83,7 @@ func (s *Server) routeTable() []route {
 			"status of this node\tcurl ~/v1/status (of all: /v1/cluster; a browser shows it at ~/)"},
 		{"GET /v1/cluster", s.cluster, read, ""},
 		{"GET /{$}", s.home, read, ""},
+		{"POST /dashboard/answers", s.liveAnswers, read, ""},
 		{"GET /timeline", s.timeline, read, ""},
 		{"GET /v1/members", s.members, read,
 			"members\tcurl ~/v1/members; " + `curl -d '{"action":"remove","id":"n3"}' ~/v1/members`},

@@ -45,7 +45,8 @@ func TestReleasedRoutesStay(t *testing.T) {
 func TestRoutesThatNeedTheRoleWrite(t *testing.T) {
 	reads := []string{"POST /v1/canisters/{canister}/query/{method}", "POST /v1/states", "POST /v1/states/{state}/read",
 		"DELETE /v1/states/{state}", "POST /v1/json/{canister}/query/{method}",
-		"POST /v2/json/{canister}/query/{method}", "POST /v2/json/{canister}/watch/{method}", "POST /v1/backup/hold"}
+		"POST /v2/json/{canister}/query/{method}", "POST /v2/json/{canister}/watch/{method}", "POST /v1/backup/hold",
+		"POST /dashboard/answers"}
 	s := &Server{cfg: Config{Metrics: telemetry.NewMetrics("n1", nil)}}
 	reading := s.readOnly(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	for _, r := range append(s.routeTable(), route{pattern: "PUT /v1/status"}) {

@@ -24,6 +24,8 @@ const (
 	maxWatchArg = 16 << 10
 )
 
+var errWatchArg = fmt.Errorf("the arguments of a watch may take at most %d bytes", maxWatchArg)
+
 // poll is a request for a watch.
 type poll struct {
 	watch.Poll
@@ -44,7 +46,19 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	a := admission{isFirst: p.Seen == "", isForwarded: !rep.IsLeader()}
+	s.admitPoll(w, r, admission{isFirst: p.Seen == "", isForwarded: !rep.IsLeader()}, p.Query.Arg, func() {
+		answer, err := s.awaitAnswer(r.Context(), rep, p)
+		if answer.Outcome == outcomeUnchanged {
+			s.count(watchName, nil)
+			writeJSON(w, http.StatusOK, unchanged{Outcome: outcomeUnchanged, Token: p.Seen})
+			return
+		}
+		s.endJSON(w, watchName, answer, err)
+	})
+}
+
+// admitPoll holds the place of a request while it forwards the request's body to the leader, or calls serve.
+func (s *Server) admitPoll(w http.ResponseWriter, r *http.Request, a admission, body []byte, serve func()) {
 	if s.listener != nil && r.Header.Get(wire.HeaderForwarded) == "" { // a follower pools its connections
 		a.connection = r.RemoteAddr
 	}
@@ -54,18 +68,12 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer func() { release(r.Context().Err() == nil) }()
-	if a.isForwarded {
-		s.forwardRequest(w, r, watchName, p.Query.Arg)
-		return
-	}
 
-	answer, err := s.awaitAnswer(r.Context(), rep, p)
-	if answer.Outcome == outcomeUnchanged {
-		s.count(watchName, nil)
-		writeJSON(w, http.StatusOK, unchanged{Outcome: outcomeUnchanged, Token: p.Seen})
-		return
+	if a.isForwarded {
+		s.forwardRequest(w, r, watchName, body)
+	} else {
+		serve()
 	}
-	s.endJSON(w, watchName, answer, err)
 }
 
 // unchanged is the response to a poll whose wait has ended. It names no round: under load, the query may not have run
@@ -84,8 +92,7 @@ func (s *Server) readPoll(w http.ResponseWriter, r *http.Request) (p poll, _ err
 		arg = argument(r)
 	}
 	if code, _ := explain(err); code == http.StatusRequestEntityTooLarge || len(arg) > maxWatchArg {
-		err = &wire.StatusError{Code: http.StatusRequestEntityTooLarge,
-			Err: fmt.Errorf("the arguments of a watch may take at most %d bytes", maxWatchArg)}
+		err = &wire.StatusError{Code: http.StatusRequestEntityTooLarge, Err: errWatchArg}
 	}
 	if err != nil {
 		return p, err

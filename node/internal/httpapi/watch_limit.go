@@ -46,6 +46,8 @@ type admission struct {
 	// connection is the client's address, or "" if the connection is not that of one watch.
 	connection           string
 	isFirst, isForwarded bool
+	// further counts the other polls in its request. Each takes a place, although it needs no file.
+	further int
 }
 
 // admit counts a poll until release is called. A forwarded one has two connections. The last tenth is for running
@@ -62,9 +64,10 @@ func (l *pollLimit) admit(w http.ResponseWriter, a admission) (release func(isCo
 		needed = 2
 	}
 
-	if l.held+needed > limit {
+	if l.held+needed+int64(a.further) > limit {
 		return nil, l.refuse(w, limit/needed)
 	}
+	needed += int64(a.further)
 	l.held += needed
 	return func(isConnected bool) {
 		l.mu.Lock()

@@ -38,6 +38,8 @@ type Metrics struct {
 
 	// Tracer logs the steps of selected messages.
 	Tracer *Tracer
+	// Calls counts the calls of each method, for the dashboard.
+	Calls Calls
 }
 
 // NewMetrics registers the metrics of a node. Traces go to logger.

@@ -4,7 +4,6 @@ const every = 1000, kept = 120 /* the width of the drawings */, eventsKept = 200
 const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1;
-let listedModules = ""; // the canisters whose methods are shown
 const otherModules = new Set(); // the short hashes of the modules that are known not to be Go packages
 const otherPrograms = new Set(); // the IDs of the programs that have such a module
 const eventLines = new WeakMap(); // the log line of each item in the list of events
@@ -88,51 +87,6 @@ function element(tag, text) {
   const e = document.createElement(tag);
   e.textContent = plain(text);
   return e;
-}
-
-// copyButton copies the text of code. Browsers offer the clipboard only over HTTPS and on loopback: elsewhere it selects the text.
-function copyButton(code) {
-  const button = element("button", "Copy");
-  button.onclick = async () => {
-    getSelection().selectAllChildren(code);
-    try {
-      await navigator.clipboard.writeText(code.textContent);
-      button.textContent = "Copied";
-    } catch {
-      button.textContent = "Selected";
-    }
-    setTimeout(() => button.textContent = "Copy", 2 * every);
-  };
-  return button;
-}
-
-// listPrograms returns the Go programs. A module of an earlier release has methods only below /v1/json.
-async function listPrograms() {
-  const { programs } = await ask("/v2/json");
-  if (!programs.some(p => p.error)) return programs;
-  const older = (await ask("/v1/json")).programs;
-  return programs.map(p => p.error && older.find(o => o.name === p.name) || p);
-}
-
-// showMethods lists the methods of Go programs. It redraws them only after a module has changed, so that a selection stays.
-async function showMethods(canisters) {
-  const modules = JSON.stringify(canisters.map(c => [c.id, c.name, c.module]));
-  if (modules === listedModules) return;
-  const programs = await listPrograms().catch(() => null); // a replica that is not serving has no list
-  if (!programs) return;
-  listedModules = modules;
-  noteOtherModules(canisters.filter(c => !programs.some(p => p.name === c.name)));
-
-  at("methods").replaceChildren();
-  for (const p of programs) {
-    for (const m of p.methods) {
-      const title = document.createElement("dt"), line = document.createElement("dd"), command = element("code", m.curl);
-      title.append(element("code", `${p.name}.${m.name}(${m.parameters.join(", ")})`), " ", element("small", m.kind));
-      line.append(command, copyButton(command));
-      at("methods").append(title, line);
-    }
-  }
-  at("programs").hidden = programs.length === 0;
 }
 
 // rate compares one process with itself, since each counts messages from its own start. It takes the one that was furthest: another may be catching up.
@@ -223,9 +177,10 @@ async function moveOn() {
 }
 
 async function look() {
-  let verdict, own;
+  let verdict, own, events;
   try {
-    const [cluster, events] = await Promise.all([ask("/v1/cluster"), ask(`/v1/logs?view=dashboard&from=${nextLine}`)]);
+    const cluster = await ask("/v1/cluster"); // one at a time: see programs.js
+    events = await ask(`/v1/logs?view=dashboard&from=${nextLine}`);
     cluster.replicas.sort((a, b) => a.id.localeCompare(b.id, "en", { numeric: true })); // the same order on every replica
     at("cluster").textContent = cluster.cluster;
     document.title = `${cluster.cluster} · Lockstep`;
@@ -240,7 +195,6 @@ async function look() {
   }
   document.querySelector("header").className = verdict[0];
   if (at("verdict").textContent !== verdict[1]) at("verdict").textContent = verdict[1];
-  if (own) await showMethods(own.canisters ?? []);
+  if (own) await showPrograms(own.canisters ?? [], events);
   setTimeout(look, every);
 }
-look();

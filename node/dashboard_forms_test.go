@@ -1,0 +1,113 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
+)
+
+// buildBoard builds testdata/board with so many further queries that it has 20 with its invariants.
+func buildBoard(t *testing.T) []byte {
+	dir := t.TempDir()
+	more := "package board\n"
+	for i := range 16 {
+		more += fmt.Sprintf("//lockstep:query\nfunc (b *Board) Copy%d() int64 { return b.posts }\n", i)
+	}
+	err := cmp.Or(os.CopyFS(dir, os.DirFS("testdata/board")),
+		os.WriteFile(filepath.Join(dir, "more.go"), []byte(more), 0o666),
+		os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module board\ngo 1.24\n"), 0o666))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	built, err := gobuild.Build(t.Context(), dir, gobuild.Options{Cache: testcache.Builds()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return built.Wasm
+}
+
+// pageProbes runs before the page's script. It counts the open requests, and finds the parts of a method.
+const pageProbes = `
+	var openRequests = 0, mostRequests = 0;
+	const realFetch = fetch;
+	fetch = (...args) => {
+		mostRequests = Math.max(mostRequests, ++openRequests);
+		return realFetch(...args).finally(() => openRequests--);
+	};
+	var part = (name, selector) => [...document.querySelectorAll(".method, .invariants li")]
+		.find(m => m.querySelector("code").textContent.split("(")[0] === name).querySelector(selector);
+	var answer = name => part(name, "output").textContent;
+	var send = (name, args) => { part(name, "textarea").value = args; part(name, "button").click(); };`
+
+func TestDashboardCallsAProgram(t *testing.T) {
+	longtest.Require(t, "builds a Go package, and starts a browser")
+	page := openPage(t)
+	wasm, cache := buildBoard(t), cmp.Or(testcache.Modules(), compiled)
+	prepared, err := precompile.Module(cache, canister.OptBaseline, wasm)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer runtime.KeepAlive(prepared)
+
+	c, client := startCounting(t, 3, 0, func(cfg *Config) {
+		forLargeEntries(cfg)
+		cfg.OptLevel = canister.OptBaseline
+		cfg.ModuleCache = cache
+	})
+	c.installModule(client, "board", wasm)
+	follower := c.nodes[0]
+	if follower.Status().Role == "leader" {
+		follower = c.nodes[1]
+	}
+
+	const phone = 360
+	page.call("Page.enable", nil, nil)
+	page.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": pageProbes}, nil)
+	page.call("Emulation.setDeviceMetricsOverride",
+		map[string]any{"width": phone, "height": 800, "deviceScaleFactor": 1, "mobile": false}, nil)
+	page.call("Page.navigate", map[string]any{"url": "http://" + follower.HTTPAddr() + "/"}, nil)
+
+	// All queries are live, and no update has run.
+	const posts = 1 << 60
+	copies := `new Set(Array.from({length: 16}, (_, i) => answer("Copy" + i))).values().toArray()`
+	page.await(copies, fmt.Sprint(posts))
+	page.await(`answer("InvariantNoNote") + answer("InvariantEvenPosts")`, "truetrue")
+
+	// A double click runs an update once. Its text stays text, and its integers keep their digits.
+	const hostile = `</output><img src=x onerror="document.title='run'">xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx`
+	page.evaluate(`send("Post", ` + quoteJS("["+quoteJS(hostile)+"]") + `); part("Post", "button").click()`)
+	page.await(`answer("Post")`, fmt.Sprint(posts+1))
+	page.await(copies, fmt.Sprint(posts+1))
+	page.await(`answer("InvariantNoNote")`, "false: "+hostile)
+	page.await(`answer("InvariantEvenPosts")`, "false")
+
+	page.evaluate(`send("Refuse", "[]"); send("Post", '["panic"]'); send("Plus", '["x"]')`)
+	page.await(`answer("Refuse")`, "error: <i>no</i>")
+	page.await(`answer("Post").startsWith("panic: ") && answer("Post").includes("<b>panic</b>")`, "true")
+	page.await(`answer("Plus").split(":")[0]`, "refused")
+	page.evaluate(`send("Plus", "[2]")`)
+	page.await(`answer("Plus")`, fmt.Sprint(posts+3))
+	page.await(`part("Post", ".counts").textContent`, "2 calls, 0 errors, 1 panic")
+	page.await(`part("Refuse", ".counts").textContent`, "1 call, 1 error, 0 panics")
+
+	// The timeline of cluster up makes a third request.
+	for script, want := range map[string]string{
+		`mostRequests`: "2",
+		`document.querySelectorAll("#packages :is(img, b, i)").length`: "0",
+		fmt.Sprint(`document.documentElement.scrollWidth <= `, phone):  "true",
+	} {
+		if got := page.evaluate(script); got != want {
+			t.Errorf("%s is %s, want %s", script, got, want)
+		}
+	}
+}

@@ -1,0 +1,207 @@
+
+// The sections of the Go packages. A browser has six connections to a host, and other tabs need some. So at most three
+// requests are open: one of look, one of the timeline, and one of serve, which takes turns between updates and the poll
+// that carries all watches.
+const pollPause = 200, maxWatches = 200 /* maxLiveQueries */, shownChars = 20000;
+let listedModules = ""; // the canisters whose methods are shown
+let forms = new Map(); // by JSON of [program, exported name]
+const updates = []; // the clicks that wait for their turn
+let interrupt = new AbortController(); // ends the current poll or pause
+
+function styled(tag, className, ...children) {
+  const e = document.createElement(tag);
+  e.className = className;
+  e.append(...children);
+  return e;
+}
+
+// copyButton copies the text of code. Browsers offer the clipboard only over HTTPS and on loopback: elsewhere it selects the text.
+function copyButton(code) {
+  const button = element("button", "Copy");
+  button.onclick = async () => {
+    getSelection().selectAllChildren(code);
+    try {
+      await navigator.clipboard.writeText(code.textContent);
+      button.textContent = "Copied";
+    } catch {
+      button.textContent = "Selected";
+    }
+    setTimeout(() => button.textContent = "Copy", 2 * every);
+  };
+  return button;
+}
+
+// listPrograms returns the Go programs. A module of an earlier release has methods only below /v1/json, and no forms.
+async function listPrograms() {
+  const { programs } = await ask("/v2/json?view=dashboard");
+  if (!programs.some(p => p.error)) return programs;
+  const older = (await ask("/v1/json")).programs;
+  return programs.map(p => p.error && older.find(o => o.name === p.name) || p);
+}
+
+// showPrograms redraws the sections only after a module has changed, so that a selection stays.
+async function showPrograms(canisters, events) {
+  const modules = JSON.stringify(canisters.map(c => [c.id, c.name, c.module]));
+  const programs = modules === listedModules ? null : await listPrograms().catch(() => null); // a replica that is not serving has no list
+  if (programs) {
+    listedModules = modules;
+    noteOtherModules(canisters.filter(c => !programs.some(p => p.name === c.name)));
+    const earlier = forms;
+    forms = new Map();
+    at("packages").replaceChildren(...programs.map(p => programSection(p, earlier)));
+    interrupt.abort();
+  }
+
+  const where = events.leads ? `calls on ${events.node} since it started` : `calls on ${events.node} since it started; the leader runs the queries`;
+  for (const note of document.querySelectorAll(".where")) note.textContent = plain(where);
+  const counted = new Map(events.calls.map(c => [JSON.stringify([c.program, c.export]), c]));
+  for (const [key, form] of forms) if (form.counts) showCounts(form.counts, counted.get(key) ?? { calls: 0, errors: 0, panics: 0 });
+}
+
+function showCounts(into, { calls, errors, panics }) {
+  const count = (n, noun, style) => styled("span", n ? style : "", `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`);
+  into.replaceChildren(count(calls, "call", ""), ", ", count(errors, "error", "open"), ", ", count(panics, "panic", "bad"));
+}
+
+function programSection(program, earlier) {
+  const title = element("h2", program.name);
+  title.append(" ", styled("small", "where"));
+  const invariants = program.methods.filter(m => m.form?.is_invariant);
+  const judged = invariants.length ? styled("ul", "invariants", ...invariants.map(m => invariantItem(program, m)))
+    : styled("p", "hint", "No invariant judges its state.");
+  const methods = program.methods.filter(m => !invariants.includes(m)).map(m => methodRow(program, m, earlier));
+  return styled("section", "package", title, program.methods.every(m => m.form) ? judged : "", styled("div", "methods", ...methods));
+}
+
+// newForm registers a method. args are the arguments that its watch has, or null if it has none.
+function newForm(program, method, args) {
+  const form = { program: program.name, method, args, seen: "", output: styled("output", "") };
+  forms.set(JSON.stringify([program.name, method.form.export]), form);
+  return form;
+}
+
+function invariantItem(program, method) {
+  const form = newForm(program, method, "[]");
+  form.output.textContent = "…";
+  return styled("li", "", element("code", method.name), " ", form.output);
+}
+
+function methodRow(program, method, earlier) {
+  const command = element("code", method.curl);
+  const curl = styled("details", "", element("summary", "curl"), styled("div", "command", command, copyButton(command)));
+  const head = styled("div", "head", element("code", `${method.name}(${method.parameters.join(", ")})`), element("small", method.kind));
+  if (!method.form) return styled("div", "method", head, curl);
+
+  // What the user has typed outlasts an upgrade.
+  const before = earlier.get(JSON.stringify([program.name, method.form.export]));
+  const isEdited = before?.input && before.input.value !== before.method.form.example;
+  const input = document.createElement("textarea");
+  input.value = isEdited ? before.input.value : method.form.example;
+  input.rows = 1;
+  input.spellcheck = false;
+  input.ariaLabel = `Arguments of ${method.name}, in JSON`;
+
+  const isQuery = method.kind === "query";
+  const form = newForm(program, method, isQuery ? input.value : null);
+  form.input = input;
+  form.counts = styled("small", "counts");
+  head.append(form.counts);
+
+  const button = element("button", isQuery ? "Watch" : "Run");
+  button.onclick = () => {
+    show(form, "", "…");
+    if (isQuery) {
+      form.args = input.value;
+      form.seen = "";
+    } else {
+      button.disabled = true;
+      updates.push(() => runUpdate(form, input.value).finally(() => button.disabled = false));
+    }
+    interrupt.abort();
+  };
+  if (isQuery) input.onchange = button.onclick;
+  return styled("div", "method", head, styled("div", "call", input, button), form.output, curl);
+}
+
+function show(form, style, text) {
+  form.output.className = style;
+  form.output.textContent = plain(text.length > shownChars ? `${text.slice(0, shownChars)}… (${text.length.toLocaleString("en")} characters)` : text);
+}
+
+function showAnswer(form, outcome, text) {
+  if (!form.method.form.is_invariant) return outcome === "ok" ? show(form, "", text) : show(form, outcome === "panic" ? "bad" : "open", `${outcome}: ${text}`);
+  if (outcome === "ok") return text === "false" ? show(form, "bad", "false") : show(form, "good", "true");
+  const isFalse = outcome === "error" || outcome === "panic";
+  show(form, isFalse ? "bad" : "open", `${isFalse ? "false" : "no answer"}: ${text}`);
+}
+
+// runUpdate calls an update in a session of its own, since a browser may repeat a request on a connection that breaks.
+async function runUpdate(form, args) {
+  const post = (path, options) => fetch(path, { method: "POST", signal: AbortSignal.timeout(60 * every), ...options });
+  let outcome = "refused";
+  try {
+    const opened = await post("/v2/json/sessions"), { session, error } = await opened.json();
+    if (!session) throw new Error(error);
+    const headers = { "Lockstep-Session": session, "Lockstep-Sequence": 1, "Lockstep-Identity": opened.headers.get("Lockstep-Identity") ?? "" };
+
+    outcome = "unknown";
+    const path = `/v2/json/${encodeURIComponent(form.program)}/update/${encodeURIComponent(form.method.name)}`;
+    const text = await (await post(path, { headers, body: args })).text(), answer = JSON.parse(text);
+    // The result is cut from the text, since JSON.parse rounds large integers.
+    showAnswer(form, answer.outcome, answer.error ?? text.slice(text.indexOf('"result":') + 9, text.lastIndexOf(',"status":')));
+  } catch (err) {
+    showAnswer(form, outcome, err.message);
+  }
+}
+
+// poll waits until one of the watched answers changes. Invariants come first, if there are too many.
+async function poll(signal) {
+  const all = [...forms.values()].filter(f => f.args !== null).sort((a, b) => b.method.form.is_invariant - a.method.form.is_invariant);
+  const watched = all.slice(0, maxWatches);
+  for (const form of all.slice(maxWatches)) show(form, "open", `not watched: the page watches ${maxWatches} queries`);
+  if (!watched.length) return;
+
+  try {
+    const body = JSON.stringify(watched.map(f => ({ program: f.program, method: f.method.name, args: f.args, seen: f.seen })));
+    const response = await fetch("/dashboard/answers", { method: "POST", body, signal: AbortSignal.any([signal, AbortSignal.timeout(30 * every)]) });
+    const answers = await response.json();
+    if (!response.ok) throw new Error(answers.error);
+    signal.throwIfAborted(); // the arguments may be others by now
+
+    answers.forEach((answer, i) => {
+      if (!answer) return;
+      showAnswer(watched[i], answer.outcome, answer.text);
+      watched[i].seen = answer.token;
+      if (!answer.token) watched[i].args = null;
+    });
+  } catch (err) {
+    if (signal.aborted) return;
+    // An old "true" must not pass for a present one.
+    for (const form of watched) {
+      form.seen = "";
+      show(form, "open", `no answer: ${err.message}`);
+    }
+    await pause(every, signal);
+  }
+}
+
+function pause(ms, signal) {
+  return new Promise(resolve => {
+    if (signal.aborted) resolve();
+    signal.addEventListener("abort", resolve);
+    setTimeout(resolve, ms);
+  });
+}
+
+// serve runs the clicked updates, and otherwise polls. A hidden page costs the cluster no query.
+async function serve() {
+  for (;;) {
+    interrupt = new AbortController();
+    const { signal } = interrupt;
+    while (updates.length) await updates.shift()();
+    if (!document.hidden && !signal.aborted) await poll(signal);
+    await pause(pollPause, signal);
+  }
+}
+document.addEventListener("visibilitychange", () => interrupt.abort());
+serve();

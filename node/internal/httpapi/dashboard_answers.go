@@ -1,0 +1,138 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// A browser has six connections to a host, so the dashboard sends the polls of all its watches in one request. Only its
+// script may rely on this route. Each poll has the rights and the limits of a single one.
+
+const (
+	// maxLiveQueries bounds the polls of a request, and maxLiveBytes its body.
+	maxLiveQueries = 200
+	maxLiveBytes   = 256 << 10
+	// gatherTime is how long a request goes on after its first new answer. One update often changes several.
+	gatherTime = 50 * time.Millisecond
+)
+
+// liveQuery is one poll.
+type liveQuery struct {
+	Program string `json:"program"`
+	Method  string `json:"method"`
+	Args    string `json:"args"`
+	Seen    string `json:"seen"`
+}
+
+// liveAnswer is the answer to a poll. One without a token ends its watch.
+type liveAnswer struct {
+	Outcome string `json:"outcome"`
+	// Text is the result in JSON, or the error. As a string, it keeps the digits of a large integer from JSON.parse.
+	Text  string `json:"text"`
+	Token string `json:"token,omitempty"`
+}
+
+// liveAnswers handles POST /dashboard/answers. Its body is an array of liveQuery. The response has a liveAnswer for
+// each, or null if that is unchanged.
+func (s *Server) liveAnswers(w http.ResponseWriter, r *http.Request) {
+	r.Header.Del(wire.HeaderCaller)
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.end(w, watchName, nil, wire.Refused(err))
+		return
+	}
+	body, queries, err := s.readLiveQueries(w, r)
+	if err != nil {
+		s.end(w, watchName, nil, err)
+		return
+	}
+
+	isFirst := !slices.ContainsFunc(queries, func(q liveQuery) bool { return q.Seen != "" })
+	a := admission{isFirst: isFirst, isForwarded: !rep.IsLeader(), further: len(queries) - 1}
+	s.admitPoll(w, r, a, body, func() {
+		answers, err := s.awaitAny(r.Context(), rep, queries)
+		if s.count(watchName, err); err != nil {
+			s.failCall(w, err)
+			return
+		}
+		writeJSON(w, http.StatusOK, answers)
+	})
+}
+
+func (s *Server) readLiveQueries(w http.ResponseWriter, r *http.Request) (body []byte, queries []liveQuery, err error) {
+	body, release, err := s.body(w, r, fixedLimit(maxLiveBytes))
+	if err != nil {
+		return nil, nil, err
+	}
+	release() // as for a single poll
+
+	if err := json.Unmarshal(body, &queries); err != nil || len(queries) == 0 || len(queries) > maxLiveQueries {
+		return nil, nil, wire.BadRequest("want an array of 1 to %d queries", maxLiveQueries)
+	}
+	return body, queries, nil
+}
+
+// awaitAny returns shortly after the first query has a new answer, or when all polls have ended. An error means that
+// the request should be repeated.
+func (s *Server) awaitAny(request context.Context, rep Replica, queries []liveQuery) ([]*liveAnswer, error) {
+	ctx, cancel := context.WithCancel(request)
+	defer cancel()
+	gather := sync.OnceFunc(func() { time.AfterFunc(gatherTime, cancel) })
+
+	answers, failures := make([]*liveAnswer, len(queries)), make([]error, len(queries))
+	var polls sync.WaitGroup
+	for i, q := range queries {
+		polls.Go(func() {
+			answer, err := s.awaitLive(ctx, rep, q)
+			if ctx.Err() == nil { // otherwise the error may only be that of the cancellation
+				failures[i] = err
+			}
+			if answers[i] = answer; answer != nil || err != nil {
+				gather()
+			}
+		})
+	}
+	polls.Wait()
+
+	for _, err := range failures {
+		if err != nil {
+			return nil, err
+		}
+	}
+	return answers, nil
+}
+
+// awaitLive serves one poll. It returns nil if the answer is unchanged, and an answer for a refusal that would recur.
+func (s *Server) awaitLive(ctx context.Context, rep Replica, q liveQuery) (*liveAnswer, error) {
+	if len(q.Args) > maxWatchArg {
+		return &liveAnswer{Outcome: outcomeRefused, Text: errWatchArg.Error()}, nil
+	}
+
+	query := fsm.Query{Canister: q.Program, Method: q.Method, Arg: []byte(q.Args)}
+	answer, err := s.awaitAnswer(ctx, rep, poll{Poll: watch.Poll{Query: query, Seen: q.Seen, Wait: defaultWait}})
+	if err != nil {
+		code, public := explain(err)
+		if code >= http.StatusInternalServerError || code == http.StatusTooManyRequests {
+			return nil, err
+		}
+		return &liveAnswer{Outcome: outcomeRefused, Text: public.Error()}, nil
+	}
+
+	switch {
+	case answer.Outcome == outcomeUnchanged:
+		return nil, nil
+	case answer.Outcome == outcomePanic && answer.Status == fsm.StatusOutOfFuel: // it makes no invariant false
+		return &liveAnswer{Outcome: "out of fuel", Text: *answer.Error, Token: answer.Token}, nil
+	case answer.Error != nil:
+		return &liveAnswer{Outcome: answer.Outcome, Text: *answer.Error, Token: answer.Token}, nil
+	}
+	return &liveAnswer{Outcome: answer.Outcome, Text: string(answer.Result), Token: answer.Token}, nil
+}

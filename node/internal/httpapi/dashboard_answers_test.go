@@ -1,0 +1,35 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestLiveAnswers(t *testing.T) {
+	leader, follower := serveWatches(t, 40)
+	const fill, waiting = `{"program":"app","method":"Fill"}`, `{"program":"app","method":"Fill","seen":"x"}`
+	for _, tc := range []struct {
+		name, body string
+		headers    []string
+		code       int
+		want       string
+	}{
+		{name: "one answer ends the other polls", body: "[" + waiting + "," + fill + "]", code: http.StatusOK,
+			want: `[null,{"outcome":"ok","text":"7","token":"`},
+		{name: "an update is never run", body: `[{"program":"app","method":"Put"}]`, code: http.StatusOK,
+			want: `[{"outcome":"refused","text":"bad request: Put is an update: only a query can be watched"}]`},
+		{name: "each poll takes a place", body: "[" + strings.Repeat(fill+",", 40) + fill + "]",
+			code: http.StatusTooManyRequests, want: "too many watches"},
+		{name: "no query", body: "[]", code: http.StatusBadRequest, want: "want an array"},
+		{name: "a page of another origin", body: "[" + fill + "]", headers: []string{"Sec-Fetch-Site", "same-site"},
+			code: http.StatusForbidden, want: "a web page of another site"},
+	} {
+		for _, s := range []*Server{leader, follower} {
+			response, body := postBody(t, s, "/dashboard/answers", tc.body, tc.headers...)
+			if response.StatusCode != tc.code || !strings.Contains(body, tc.want) {
+				t.Errorf("%s at %s: got %d %s", tc.name, s.cfg.ID, response.StatusCode, body)
+			}
+		}
+	}
+}
