@@ -224,6 +224,9 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 		text = l.termsOf(c.Context(), line.Name).TrapLine(line.Name, text)
 	}
 	if line.Canister == 0 && cli.NewScreen(c.OutOrStdout()).Terminal {
+		if line.Level == "INFO" && strings.Contains(text, " tracker=") {
+			return nil // only a warning about the tracker concerns the user
+		}
 		text = eventInGoTerms(text, func(name string) bool { return l.termsOf(c.Context(), name).IsGo(name) })
 	}
 	text = strings.ReplaceAll(cli.Escape(strings.TrimRight(demangle.Stack(text), "\n"), "\n\t"), "\n", "\n    ")
