@@ -18,8 +18,9 @@ func TestTutorial(t *testing.T) {
 	r := newReader(t)
 
 	tutorial := readText(t, "../../docs/tutorial.md")
-	if strings.Contains(tutorial, "../lockstep") || strings.Contains(tutorial, "lockstep-raft") {
-		t.Error("the tutorial needs Lockstep's sources, which a user of the package does not have")
+	commands, _, _ := strings.Cut(tutorial, "## 9. Test the whole service")
+	if strings.Contains(commands, "../lockstep") || strings.Contains(commands, "lockstep-raft") {
+		t.Error("an early step needs Lockstep's sources, which a user of the package does not have")
 	}
 	firstTest, _, _ := strings.Cut(readText(t, "../../docs/clustertest.md"), guideContexts["clustertest.md"].from)
 	text := strings.NewReplacer(

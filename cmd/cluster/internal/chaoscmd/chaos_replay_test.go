@@ -67,7 +67,8 @@ func TestARecordedFailureIsSoughtInMoreOrders(t *testing.T) {
 			c.options.out, c.options.planFile = t.TempDir(), "plan"
 			c.options.origin = c.origin
 			o := chaosCommand{chaosOptions: &c.options, app: new(application.App),
-				layer: chaosrun.Simulated, runner: orderedRunner{judge: judge}, diagnoses: testcmd.NewDiagnoses(nil, nil)}
+				layer: chaosrun.Simulated, runner: orderedRunner{judge: judge},
+				diagnoses: testcmd.NewDiagnoses(nil, nil)}
 			var printed bytes.Buffer
 			err := o.runOne(ctx, newChaosOutput(&printed, false), plan.Generate(5, plan.Shape{}))
 
