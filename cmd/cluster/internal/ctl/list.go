@@ -3,11 +3,14 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -25,8 +28,9 @@ func NewListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the programs of a running cluster",
-		Long: `Lists each program's name, ID (the column PRINCIPAL), state, module hash and memory size. It asks
-the leader or, if there is none, the first replica that responds.
+		Long: `Lists each program's name, ID (the column PRINCIPAL), state, module hash and memory size. A terminal
+gets no IDs if all programs are Go packages. It asks the leader or, if there is none, the first
+replica that responds.
 
 Exit codes: 0 listed, 3 no replica responded or usage error.`,
 		Args: cli.Arguments(0, 0),
@@ -42,7 +46,17 @@ Exit codes: 0 listed, 3 no replica responded or usage error.`,
 						s = leads
 					}
 				}
-				return o.printCanisters(c, s.Canisters)
+
+				all := listedCanisters(s.Canisters)
+				if o.JSON {
+					return cli.PrintJSON(c, all)
+				}
+				var terms goterms.Terms
+				onTerminal := cli.NewScreen(c.OutOrStdout()).Terminal
+				if onTerminal {
+					terms = clusterTerms(ctx, client, addresses)
+				}
+				return printList(c.OutOrStdout(), all, onTerminal, terms)
 			})
 		},
 	}
@@ -51,23 +65,37 @@ Exit codes: 0 listed, 3 no replica responded or usage error.`,
 	return c
 }
 
-func (o *ClientOptions) printCanisters(c *cobra.Command, found []node.CanisterReport) error {
+func listedCanisters(found []node.CanisterReport) []listedCanister {
 	all := []listedCanister{}
 	for _, f := range found {
 		all = append(all, listedCanister{f.Name, canister.PrincipalText(canister.Principal(f.ID)), f.Life, f.Module,
 			f.MemoryBytes})
 	}
-	if o.JSON {
-		return cli.PrintJSON(c, all)
-	}
+	return all
+}
+
+// printList prints a row for each program. It leaves out the principals if terms has every program.
+func printList(w io.Writer, all []listedCanister, onTerminal bool, terms goterms.Terms) error {
 	if len(all) == 0 {
-		fmt.Fprintln(c.OutOrStdout(), "no canisters: cluster install NAME PATH installs one")
+		noun := "canisters"
+		if onTerminal {
+			noun = "programs"
+		}
+		fmt.Fprintf(w, "no %s: cluster install NAME PATH installs one\n", noun)
 		return nil
 	}
-	t := cli.NewTable(c.OutOrStdout())
-	fmt.Fprintln(t, "NAME\tPRINCIPAL\tSTATE\tMODULE\tMEMORY")
+
+	hasPrincipals := slices.ContainsFunc(all, func(l listedCanister) bool { return !terms.IsGo(l.Name) })
+	t := cli.NewTable(w)
+	row := func(name, principal, state, module, memory string) {
+		if hasPrincipals {
+			name += "\t" + principal
+		}
+		fmt.Fprintf(t, "%s\t%s\t%.12s\t%s\n", name, state, module, memory)
+	}
+	row("NAME", "PRINCIPAL", "STATE", "MODULE", "MEMORY")
 	for _, l := range all {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%.12s\t%s\n", l.Name, l.Principal, l.State, l.Module, cli.BytesText(l.MemoryBytes))
+		row(l.Name, l.Principal, l.State, l.Module, cli.BytesText(l.MemoryBytes))
 	}
 	return t.Flush()
 }
