@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -87,6 +88,7 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	const hostile = `</output><img src=x onerror="document.title='run'">xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx`
 	page.evaluate(`send("Post", ` + quoteJS("["+quoteJS(hostile)+"]") + `); part("Post", "button").click()`)
 	page.await(`answer("Post")`, fmt.Sprint(posts+1))
+	page.evaluate(`part("Post", "button").dispatchEvent(new MouseEvent("click", {detail: 2}))`)
 	page.await(copies, fmt.Sprint(posts+1))
 	page.await(`answer("InvariantNoNote")`, "false: "+hostile)
 	page.await(`answer("InvariantEvenPosts")`, "false")
@@ -99,6 +101,24 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	page.await(`answer("Plus")`, fmt.Sprint(posts+3))
 	page.await(`part("Post", ".counts").textContent`, "2 calls, 0 errors, 1 panic")
 	page.await(`part("Refuse", ".counts").textContent`, "1 call, 1 error, 0 panics")
+
+	// A page that is hidden, or gets no answers, shows no verdict.
+	const setHidden = `Object.defineProperty(document, "hidden", {value: %t, configurable: true});
+		document.dispatchEvent(new Event("visibilitychange")); answer("InvariantEvenPosts")`
+	if got := page.evaluate(fmt.Sprintf(setHidden, true)); got != "…" {
+		t.Errorf("a hidden page shows %q", got)
+	}
+	page.await(`openRequests`, "0")
+	page.evaluate(fmt.Sprintf(setHidden, false))
+	page.await(`answer("InvariantEvenPosts")`, "false")
+	session, err := client.OpenSession(c.ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := session.Change(c.ctx, "board", fsm.Message{Kind: fsm.KindStop}); err != nil {
+		t.Fatal(err)
+	}
+	page.await(`answer("InvariantEvenPosts").split(":")[0]`, "no answer")
 
 	// The timeline of cluster up makes a third request.
 	for script, want := range map[string]string{

@@ -45,6 +45,9 @@ type Poll struct {
 	Wait time.Duration
 	// Deadline is the latest end of the pacing of a first answer, which ignores Wait. It may be zero.
 	Deadline time.Time
+	// Settle may be nil. Once it is closed, the poll ends as soon as its query needs no further run. A cancelled poll
+	// would never see a slow query's answer while updates go on, since the next one asks for a newer state.
+	Settle <-chan struct{}
 	// Observer may be nil. Title is for its reports: the program and the method, as the client has spelled them.
 	Observer Observer
 	Title    string

@@ -110,6 +110,39 @@ func TestAShortPollIsAQuery(t *testing.T) {
 	})
 }
 
+func TestASettledPollAwaitsADueRun(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		settle := make(chan struct{})
+		close(settle)
+		poll := func(seen string) Answer {
+			query := fsm.Query{Canister: "app", Arg: []byte("a")}
+			a, err := l.hub.Await(l.t.Context(), Poll{Query: query, Seen: seen, Wait: time.Hour, Settle: settle})
+			if err != nil {
+				l.t.Fatal(err)
+			}
+			return a
+		}
+
+		// The lane is in debt after the first change.
+		var a Answer
+		for _, value := range []string{"1", "2", "3"} {
+			l.put("a", record{value: value, fuel: 4e9})
+			if a = poll(a.Token); string(a.Reply) != value {
+				t.Errorf("got %q, want %q", a.Reply, value)
+			}
+		}
+
+		// An unchanged answer does not take the poll's wait, whether its query has to run or not.
+		for _, change := range []func(){func() { l.round(nil) }, func() { l.put("b", record{}) }} {
+			change()
+			began := time.Now() // in virtual time
+			if got := poll(a.Token); got.Token != a.Token || time.Since(began) > time.Minute {
+				t.Errorf("got %q after %v", got.Reply, time.Since(began))
+			}
+		}
+	})
+}
+
 func TestLanesKeepToTheirShare(t *testing.T) {
 	withLeader(t, func(l *leader) {
 		const cheap, costly = cheapFuel, 100 * cheapFuel

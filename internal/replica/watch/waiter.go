@@ -23,6 +23,8 @@ type waiter struct {
 	mayRun bool
 	// isExpired is set once the poll's wait is over.
 	isExpired bool
+	// isSettling is set once Settle is closed.
+	isSettling bool
 	// turn is when the poll may answer, or zero until it has an answer.
 	turn time.Time
 }
@@ -99,6 +101,9 @@ func (w *waiter) await(ctx context.Context) (Answer, error) {
 			<-s.ownRun
 		case <-expiry.C:
 			w.isExpired = true
+		case <-w.Settle:
+			w.isSettling = true
+			w.Settle = nil
 		case <-w.table.ctx.Done():
 			return Answer{}, context.Cause(w.table.ctx)
 		case <-ctx.Done():
@@ -118,11 +123,11 @@ func (w *waiter) nextStep() step {
 		return step{isDone: true, err: e.err}
 	case isNew && w.isServed():
 		return w.deliver()
-	case w.isExpired && (!w.isQuery || w.isServed()):
+	case w.isExpired && (!w.isQuery || w.isServed()), w.isSettling && !isNew && w.isSettled():
 		return step{isDone: true, answer: Answer{Token: w.Seen}}
 	case w.mustRun():
 		return step{ownRun: t.hub.ownRuns, signal: e.refreshed}
-	case isNew || (w.isQuery && !w.isServed()):
+	case isNew || w.isSettling || (w.isQuery && !w.isServed()):
 		return step{signal: e.refreshed}
 	}
 	return step{signal: e.changed}
@@ -153,6 +158,13 @@ func (w *waiter) isServed() bool {
 		return false
 	}
 	return w.began.Sub(e.holdsAt) < MaxAge
+}
+
+// isSettled reports whether no run can tell the poll more about the state in which it began.
+func (w *waiter) isSettled() bool {
+	e := w.entry
+	head := w.table.hub.source.Head(e.canister)
+	return w.isServed() || (!w.isQuery && !e.isRunning && !e.isDue(&head, time.Now()))
 }
 
 func (w *waiter) mustRun() bool {

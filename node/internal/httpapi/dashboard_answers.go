@@ -20,7 +20,7 @@ const (
 	// maxLiveQueries bounds the polls of a request, and maxLiveBytes its body.
 	maxLiveQueries = 200
 	maxLiveBytes   = 256 << 10
-	// gatherTime is how long a request goes on after its first new answer. One update often changes several.
+	// gatherTime is the least time that a request goes on after its first new answer. An update often changes several.
 	gatherTime = 50 * time.Millisecond
 )
 
@@ -55,7 +55,7 @@ func (s *Server) liveAnswers(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	isFirst := !slices.ContainsFunc(queries, func(q liveQuery) bool { return q.Seen != "" })
+	isFirst := slices.ContainsFunc(queries, func(q liveQuery) bool { return q.Seen == "" })
 	a := admission{isFirst: isFirst, isForwarded: !rep.IsLeader(), further: len(queries) - 1}
 	s.admitPoll(w, r, a, body, func() {
 		answers, err := s.awaitAny(r.Context(), rep, queries)
@@ -80,44 +80,40 @@ func (s *Server) readLiveQueries(w http.ResponseWriter, r *http.Request) (body [
 	return body, queries, nil
 }
 
-// awaitAny returns shortly after the first query has a new answer, or when all polls have ended. An error means that
-// the request should be repeated.
+// awaitAny returns once a query has a new answer and the others are up to date, or when all polls have ended. An error
+// means that the request should be repeated.
 func (s *Server) awaitAny(request context.Context, rep Replica, queries []liveQuery) ([]*liveAnswer, error) {
-	ctx, cancel := context.WithCancel(request)
-	defer cancel()
-	gather := sync.OnceFunc(func() { time.AfterFunc(gatherTime, cancel) })
+	ctx, fail := context.WithCancelCause(request)
+	defer fail(nil)
+	settle := make(chan struct{})
+	gather := sync.OnceFunc(func() { time.AfterFunc(gatherTime, func() { close(settle) }) })
 
-	answers, failures := make([]*liveAnswer, len(queries)), make([]error, len(queries))
+	answers := make([]*liveAnswer, len(queries))
 	var polls sync.WaitGroup
 	for i, q := range queries {
 		polls.Go(func() {
-			answer, err := s.awaitLive(ctx, rep, q)
-			if ctx.Err() == nil { // otherwise the error may only be that of the cancellation
-				failures[i] = err
-			}
-			if answers[i] = answer; answer != nil || err != nil {
+			answer, err := s.awaitLive(ctx, rep, q, settle)
+			answers[i] = answer
+			if err != nil {
+				fail(err)
+			} else if answer != nil {
 				gather()
 			}
 		})
 	}
 	polls.Wait()
-
-	for _, err := range failures {
-		if err != nil {
-			return nil, err
-		}
-	}
-	return answers, nil
+	return answers, context.Cause(ctx)
 }
 
 // awaitLive serves one poll. It returns nil if the answer is unchanged, and an answer for a refusal that would recur.
-func (s *Server) awaitLive(ctx context.Context, rep Replica, q liveQuery) (*liveAnswer, error) {
+func (s *Server) awaitLive(ctx context.Context, rep Replica, q liveQuery, settle <-chan struct{}) (*liveAnswer, error) {
 	if len(q.Args) > maxWatchArg {
 		return &liveAnswer{Outcome: outcomeRefused, Text: errWatchArg.Error()}, nil
 	}
 
 	query := fsm.Query{Canister: q.Program, Method: q.Method, Arg: []byte(q.Args)}
-	answer, err := s.awaitAnswer(ctx, rep, poll{Poll: watch.Poll{Query: query, Seen: q.Seen, Wait: defaultWait}})
+	p := watch.Poll{Query: query, Seen: q.Seen, Wait: defaultWait, Settle: settle}
+	answer, err := s.awaitAnswer(ctx, rep, poll{Poll: p})
 	if err != nil {
 		code, public := explain(err)
 		if code >= http.StatusInternalServerError || code == http.StatusTooManyRequests {

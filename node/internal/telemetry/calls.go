@@ -31,7 +31,8 @@ type MethodCalls struct {
 	Panics  uint64 `json:"panics"`
 }
 
-// CountRound counts the updates of a round. It is an fsm.Config.OnRound.
+// CountRound counts the updates of a round. It is an fsm.Config.OnRound. A retry counts only in the round of its
+// original, where their results are equal.
 func (c *Calls) CountRound(round *fsm.Round, applied *fsm.RoundResult) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

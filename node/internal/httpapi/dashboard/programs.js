@@ -66,6 +66,8 @@ function showCounts(into, { calls, errors, panics }) {
 function programSection(program, earlier) {
   const title = element("h2", program.name);
   title.append(" ", styled("small", "where"));
+  if (program.error) return styled("section", "package", title, styled("p", "open", plain(program.error)));
+
   const invariants = program.methods.filter(m => m.form?.is_invariant);
   const judged = invariants.length ? styled("ul", "invariants", ...invariants.map(m => invariantItem(program, m)))
     : styled("p", "hint", "No invariant judges its state.");
@@ -107,20 +109,43 @@ function methodRow(program, method, earlier) {
   form.counts = styled("small", "counts");
   head.append(form.counts);
 
-  const button = element("button", isQuery ? "Watch" : "Run");
-  button.onclick = () => {
-    show(form, "", "…");
-    if (isQuery) {
-      form.args = input.value;
-      form.seen = "";
-    } else {
-      button.disabled = true;
-      updates.push(() => runUpdate(form, input.value).finally(() => button.disabled = false));
-    }
+  if (isQuery) watchOnClick(form);
+  else runOnClick(form, before?.method.kind === method.kind ? before : null);
+  return styled("div", "method", head, styled("div", "call", input, form.button), form.output, curl);
+}
+
+function watchOnClick(form) {
+  form.button = element("button", "Watch");
+  form.button.onclick = form.input.onchange = () => {
+    form.args = form.input.value;
+    forget(form);
     interrupt.abort();
   };
-  if (isQuery) input.onchange = button.onclick;
-  return styled("div", "method", head, styled("div", "call", input, button), form.output, curl);
+}
+
+// runOnClick takes over the button and the output of the form before a redraw, since its update may still be running.
+function runOnClick(form, before) {
+  const button = form.button = before?.button ?? element("button", "Run");
+  form.output = before?.output ?? form.output;
+
+  // An update may have ended before the second click of a double click, or the repeat of a held key.
+  button.onkeydown = event => { if (event.repeat && event.key === "Enter") event.preventDefault(); };
+  button.onclick = event => {
+    if (event.detail > 1) return;
+    const args = form.input.value;
+    show(form, "", "…");
+    button.disabled = true;
+    updates.push(() => runUpdate(form, args).finally(() => button.disabled = false));
+    interrupt.abort();
+  };
+}
+
+const watches = () => [...forms.values()].filter(f => f.args !== null);
+
+// forget removes a watch's answer, so that an old "true" does not pass for a present one.
+function forget(form) {
+  form.seen = "";
+  show(form, "", "…");
 }
 
 function show(form, style, text) {
@@ -156,7 +181,7 @@ async function runUpdate(form, args) {
 
 // poll waits until one of the watched answers changes. Invariants come first, if there are too many.
 async function poll(signal) {
-  const all = [...forms.values()].filter(f => f.args !== null).sort((a, b) => b.method.form.is_invariant - a.method.form.is_invariant);
+  const all = watches().sort((a, b) => b.method.form.is_invariant - a.method.form.is_invariant);
   const watched = all.slice(0, maxWatches);
   for (const form of all.slice(maxWatches)) show(form, "open", `not watched: the page watches ${maxWatches} queries`);
   if (!watched.length) return;
@@ -176,9 +201,8 @@ async function poll(signal) {
     });
   } catch (err) {
     if (signal.aborted) return;
-    // An old "true" must not pass for a present one.
     for (const form of watched) {
-      form.seen = "";
+      forget(form);
       show(form, "open", `no answer: ${err.message}`);
     }
     await pause(every, signal);
@@ -198,10 +222,16 @@ async function serve() {
   for (;;) {
     interrupt = new AbortController();
     const { signal } = interrupt;
+    const late = setTimeout(() => watches().forEach(forget), every);
     while (updates.length) await updates.shift()();
+    clearTimeout(late);
+
     if (!document.hidden && !signal.aborted) await poll(signal);
     await pause(pollPause, signal);
   }
 }
-document.addEventListener("visibilitychange", () => interrupt.abort());
+document.addEventListener("visibilitychange", () => {
+  watches().forEach(forget);
+  interrupt.abort();
+});
 serve();
