@@ -46,7 +46,7 @@ const shownClauses = 10
 // UnitTestNotes returns those of r.Notes that are about unit tests and the native search.
 func (r *Result) UnitTestNotes() []wording.Text { return r.unitTestNotes(true) }
 
-// UnitTestCaveats is like UnitTestNotes, without the notes on the recording.
+// UnitTestCaveats is like UnitTestNotes, without the counts and the problems of the recording.
 func (r *Result) UnitTestCaveats() []wording.Text { return r.unitTestNotes(false) }
 
 func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
@@ -65,6 +65,8 @@ func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
 
 		if withRecording {
 			note("%s: %s", u.Canister, u.learned())
+		} else if !u.IsFSM && u.Calls > 0 && len(u.Uncalled) > 0 {
+			note("%s: no test calls %s.", u.Canister, u.uncalled())
 		}
 		if withRecording && len(u.Problems) > 0 {
 			note("%s: the recording may lack calls: %s.", u.Canister, clauses(u.Problems))
@@ -116,14 +118,18 @@ func (u *UnitTests) learned() wording.Text {
 
 	text := wording.Format("learned %s from %s, and remixed them in %s.", display.Count(uint64(u.Calls), "call"),
 		display.Count(uint64(u.Tests), "unit test"), display.Count(u.NativeSteps, "native step"))
+	if len(u.Uncalled) == 0 {
+		return text
+	}
+	return wording.Format("%s No test calls %s.", text, u.uncalled())
+}
+
+func (u *UnitTests) uncalled() wording.Text {
 	var names []wording.Text
 	for _, name := range u.Uncalled {
 		names = append(names, wording.Method(sequence.MethodText(u.Canister, name)))
 	}
-	if len(names) == 0 {
-		return text
-	}
-	return wording.Format("%s No test calls %s.", text, wording.Join(names, ", "))
+	return wording.Join(names, ", ")
 }
 
 // clauses joins the first of a list, which has texts of the user's.

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// mayNotRepeat follows the line that announces the calls of unit tests, if one of those may vary.
+// mayNotRepeat is the warning for calls of unit tests that may vary.
 const mayNotRepeat = `tests can make other calls next time, so repeat a run with its line "again", not only its seed`
 
 // saveTests records the unit tests, and writes their calls to the corpus in dir. It reports whether there are any.
@@ -48,7 +48,11 @@ func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (sav
 		mayVary = mayVary || tests.MayVary
 	}
 	if saved && mayVary {
-		b.out.sayRow("", mayNotRepeat)
+		label := "" // it goes on from the row of the calls, unless that is held back
+		if b.out.played != nil {
+			label = "tests"
+		}
+		b.out.sayRow(label, mayNotRepeat)
 	}
 	return saved, err
 }

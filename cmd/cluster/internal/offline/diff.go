@@ -260,6 +260,7 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 				cli.Println(w, note)
 			}
 		}
+		convertTimes(r.Difference)
 		printDifference(w, r, o.path, cli.NewScreen(w).Terminal)
 	}
 	if !r.Equal {

@@ -58,10 +58,23 @@ func isCounter(f replay.FieldDifference) bool {
 
 // fieldLine returns the line of a field outside a program's memory.
 func fieldLine(f replay.FieldDifference) string {
-	if f.Name == "time" || f.Name == "global timer" {
-		f.A, f.B = timeText(f.A), timeText(f.B)
-	}
 	return fmt.Sprintf("%s: %s | %s", f.Name, orNone(f.A), orNone(f.B))
+}
+
+// convertTimes rewrites the times in d for a reader.
+func convertTimes(d *replay.StateDifference) {
+	lists := [][]replay.FieldDifference{d.Fields}
+	for _, c := range d.Canisters {
+		lists = append(lists, c.Fields)
+	}
+
+	for _, fields := range lists {
+		for i, f := range fields {
+			if f.Name == "time" || f.Name == "global timer" {
+				fields[i].A, fields[i].B = timeText(f.A), timeText(f.B)
+			}
+		}
+	}
 }
 
 // timeText converts nanoseconds since 1970. It leaves 0, which stands for no time.

@@ -43,7 +43,9 @@ func TestDiffCountsSessions(t *testing.T) {
 }
 
 func TestTimesAreShownAsTimes(t *testing.T) {
-	got := fieldLine(replay.FieldDifference{Name: "time", A: "0", B: "1799185596597809296"})
+	d := &replay.StateDifference{Fields: []replay.FieldDifference{{Name: "time", A: "0", B: "1799185596597809296"}}}
+	convertTimes(d)
+	got := fieldLine(d.Fields[0])
 	if want := "time: 0 | 2027-01-05T21:46:36.597809296Z"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
