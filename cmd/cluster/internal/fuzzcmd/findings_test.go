@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd/htmlreport"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd/htmlreport"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
