@@ -30,6 +30,7 @@ install -Dm644 -t "$root/usr/lib/systemd/system" packaging/lockstep@.service pac
 install -d "$root/etc/lockstep" "$root/usr/lib/sysusers.d"
 echo 'g lockstep-keys -' >"$root/usr/lib/sysusers.d/lockstep.conf"
 install -Dm644 -t "$root/usr/share/lockstep" packaging/monitoring/grafana.json packaging/monitoring/alerts.yml packaging/monitoring/prometheus.yml
+packaging/sources.sh "$root/usr/share/lockstep/src"
 packaging/manual.sh "$root/usr/share/doc/lockstep"
 install -m644 -t "$root/usr/share/doc/lockstep" packaging/n1.conf packaging/archive-demo.conf
 install -Dm644 LICENSE "$root/usr/share/doc/lockstep/copyright"

@@ -18,13 +18,12 @@ func TestTutorial(t *testing.T) {
 	r := newReader(t)
 
 	tutorial := readText(t, "../../docs/tutorial.md")
-	commands, _, _ := strings.Cut(tutorial, "## 9. Test the whole service")
-	if strings.Contains(commands, "../lockstep") || strings.Contains(commands, "lockstep-raft") {
-		t.Error("an early step needs Lockstep's sources, which a user of the package does not have")
+	if strings.Contains(tutorial, "../lockstep") {
+		t.Error("a step needs a clone, which a user of the package does not have")
 	}
 	firstTest, _, _ := strings.Cut(readText(t, "../../docs/clustertest.md"), guideContexts["clustertest.md"].from)
 	text := strings.NewReplacer(
-		"=../lockstep", `="$CLONE"`,
+		"=/usr/share/lockstep/src", "="+packagedSources(t),
 		"--seeds 1-10", "--seeds 1-1", // a campaign of one seed takes the same steps, and costs less
 		"10 runs: 10 agreed", "1 run: 1 agreed",
 	).Replace(tutorial + firstTest)
@@ -88,4 +87,13 @@ func newWorkspace(t *testing.T, modules ...string) string {
 		t.Fatalf("go work init: %v\n%s", err, out)
 	}
 	return path
+}
+
+// packagedSources returns a folder with the libraries' sources, as the package installs them.
+func packagedSources(t *testing.T) string {
+	dir := t.TempDir()
+	if out, err := exec.Command("../../packaging/sources.sh", dir).CombinedOutput(); err != nil {
+		t.Fatalf("sources.sh: %v\n%s", err, out)
+	}
+	return dir
 }

@@ -1,0 +1,12 @@
+#!/bin/sh
+# Copies the sources of the Go libraries into the folder that is named, without their tests. A user's go.mod can then
+# name that folder in a replace line.
+set -eu
+out=$(realpath -m "${1:?usage: sources.sh FOLDER}")
+cd "$(dirname "$0")/.."
+
+# Whole folders are copied, since go mod tidy also follows the imports of files for other platforms.
+folders=$(go list -find ./... | sed -n "s|^$(go list -m)/\([^/]*\).*|\1|p" | grep -vx -e cmd -e examples | sort -u)
+mkdir -p "$out"
+find go.mod go.sum LICENSE $folders fsmtest -name testdata -prune -o -type f ! -name '*_test.go' ! -name '*.md' -print0 |
+	xargs -0 cp --parents --no-preserve=mode -t "$out"
