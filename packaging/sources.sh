@@ -10,3 +10,7 @@ folders=$(go list -find ./... | sed -n "s|^$(go list -m)/\([^/]*\).*|\1|p" | gre
 mkdir -p "$out"
 find go.mod go.sum LICENSE $folders fsmtest -name testdata -prune -o -type f ! -name '*_test.go' ! -name '*.md' -print0 |
 	xargs -0 cp --parents --no-preserve=mode -t "$out"
+
+# The package testdata holds the built-in canisters and workloads. The rest of its folder is fixtures.
+go list -f '{{range .GoFiles}}testdata/{{println .}}{{end}}{{range .EmbedFiles}}testdata/{{println .}}{{end}}' ./testdata |
+	xargs cp --parents --no-preserve=mode -t "$out"

@@ -18,23 +18,34 @@ func TestPackagedSourcesAreComplete(t *testing.T) {
 
 	for _, module := range []string{".", "fsmtest"} {
 		got := sourceFiles(t, filepath.Join(copied, module))
-		for _, line := range sourceFiles(t, module) {
-			isLibrary := !strings.Contains(line, "/lockstep/cmd/") && !strings.Contains(line, "/lockstep/examples/")
-			if isLibrary && !slices.Contains(got, line) {
-				t.Errorf("the copy lacks a file of %s", line)
+		for _, file := range sourceFiles(t, module) {
+			isLibrary := !strings.Contains(file, "/lockstep/cmd/") && !strings.Contains(file, "/lockstep/examples/")
+
+			// A pattern that embeds a package's sources also matches its tests, which no build reads.
+			isNeeded := isLibrary && !strings.HasSuffix(file, "_test.go")
+			if isNeeded && !slices.Contains(got, file) {
+				t.Errorf("the copy lacks %s", file)
 			}
 		}
 	}
 }
 
-// sourceFiles returns a line for each package of the module in dir, with its import path and its files.
+// sourceFiles returns the files of the module in dir, each behind its package's import path. It fails if an imported
+// package is missing.
 func sourceFiles(t *testing.T, dir string) []string {
 	t.Helper()
-	const format = `{{if .GoFiles}}{{.ImportPath}}/ {{.GoFiles}} {{.CgoFiles}} {{.CFiles}} {{.HFiles}} {{.SFiles}} ` +
-		`{{.EmbedFiles}}{{end}}`
-	out, err := exec.Command("go", "list", "-C", dir, "-f", format, "./...").CombinedOutput()
-	if err != nil || len(out) == 0 {
-		t.Fatalf("go list in %s: %v\n%s", dir, err, out)
+	format := "{{if and .Module .Module.Main}}"
+	for _, field := range []string{"GoFiles", "CgoFiles", "CFiles", "HFiles", "SFiles", "EmbedFiles"} {
+		format += "{{range ." + field + "}}{{$.ImportPath}}/{{println .}}{{end}}"
 	}
-	return strings.Split(string(out), "\n")
+	format += "{{end}}"
+
+	var stderr strings.Builder
+	list := exec.Command("go", "list", "-C", dir, "-deps", "-f", format, "./...")
+	list.Stderr = &stderr
+	out, err := list.Output()
+	if err != nil || len(out) == 0 {
+		t.Fatalf("go list in %s: %v\n%s", dir, err, &stderr)
+	}
+	return strings.Fields(string(out))
 }
