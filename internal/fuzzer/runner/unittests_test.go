@@ -18,3 +18,17 @@ func TestHeldSaysWhatTheSearchLacksOfTheTests(t *testing.T) {
 		}
 	}
 }
+
+// Clients that learn from the tests may never make a valid call of a method that no test calls.
+func TestCaveatsNameTheUncalledMethods(t *testing.T) {
+	r := Result{UnitTests: []UnitTests{{Canister: "app", Tests: 1, Calls: 3, Uncalled: []string{"Refund"}}}}
+	caveats := r.UnitTestCaveats()
+	if len(caveats) != 1 || caveats[0].String() != "app: no test calls app.Refund." {
+		t.Errorf("got %q", caveats)
+	}
+
+	r.UnitTests[0].Uncalled = nil
+	if caveats := r.UnitTestCaveats(); len(caveats) != 0 {
+		t.Errorf("with a test of each method, got %q", caveats)
+	}
+}
