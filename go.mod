@@ -3,13 +3,13 @@ module github.com/lockstep-raft/lockstep
 go 1.26.8
 
 require (
-	filippo.io/edwards25519 v1.2.0
+	filippo.io/edwards25519 v1.2.0 // crypto/ed25519 needs a seed, which a derived key lacks
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/KimMachineGun/automemlimit v1.0.2
-	github.com/btcsuite/btcd/btcec/v2 v2.3.5
+	github.com/btcsuite/btcd/btcec/v2 v2.3.5 // an independent check of BIP 340 in tests; it signs only 32 bytes
 	github.com/bytecodealliance/wasmtime-go/v48 v48.0.0
-	github.com/consensys/gnark-crypto v0.22.0
-	github.com/decred/dcrd/dcrec/secp256k1/v4 v4.4.1
+	github.com/consensys/gnark-crypto v0.22.0 // BLS12-381 without cgo, unlike blst, and twice as fast as circl
+	github.com/decred/dcrd/dcrec/secp256k1/v4 v4.4.1 // the curve of icp's identities, without cgo
 	github.com/fxamacker/cbor/v2 v2.9.6
 	github.com/gofrs/flock v0.13.2
 	github.com/google/renameio/v2 v2.0.2
@@ -19,12 +19,12 @@ require (
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
 	github.com/hashicorp/raft-wal v0.4.2
 	github.com/ianlancetaylor/demangle v0.0.0-20260724033716-83e58baca724
-	github.com/klauspost/compress v1.20.1
+	github.com/klauspost/compress v1.20.1 // s2 packs 1 to 2 GB/s on one core, which suits fast links too
 	github.com/prometheus/client_golang v1.25.0
 	go.etcd.io/bbolt v1.4.3
 	go.uber.org/goleak v1.3.0
 	go.yaml.in/yaml/v3 v3.0.5
-	golang.org/x/net v0.59.0
+	golang.org/x/net v0.59.0 // its HTTP/2 frames spare every build grpc-go, for the benchmark of etcd
 	golang.org/x/sync v0.24.0
 	golang.org/x/sys v0.49.0
 )

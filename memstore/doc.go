@@ -59,6 +59,11 @@
 // memory to a system call: the kernel returns EFAULT and raises no signal. Go and guest code may touch any page, on one
 // thread at a time.
 //
+// Three other mechanisms are not used. A userfaultfd handler thread costs a wake-up on another processor for each
+// fault. Soft-dirty bits are absent from many kernels. A write barrier in the module would be somewhat faster than
+// adaptive, but makes the code larger and slower to compile, and loses writes unless every host function marks its
+// pages too.
+//
 // Adaptive has a SIGTRAP handler (prefault.c) for its own perf events only. The handler runs on the guest's thread. If
 // the guest fills a cold (not yet write-protected) memory in order, the handler prefaults huge pages. If it writes many
 // pages of one 2 MiB chunk of an armed memory, the handler also removes the chunk's protection, and all its pages

@@ -10,6 +10,10 @@
 //   - each node has an edit token, so that the [Builder] or [Union] that created it may change it in place;
 //   - nodes cache a hash per group of 8 slots, and branches their children's hashes; a copy inherits the caches.
 //
+// A B-tree would not do, since its shape, and so its root, depends on its history. It can be faster for a union with
+// scattered keys, which copies nearly every node. A binary trie takes 96 bytes an entry instead of 9 to 28, and
+// branches of 64 would copy twice as much for each change. The command in bench/ compares the trie with other maps.
+//
 // A memory with pages 0 to 95 and 200:
 //
 //	branch 0x0 shift 5, 97 entries

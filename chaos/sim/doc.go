@@ -23,6 +23,9 @@
 // Pool (pool.go) runs each plan in a child process of the same executable (child.go), so a panic ends only that run and
 // becomes its result.
 //
+// Planted bugs and disk faults wrap public interfaces, so production code has no switch that breaks it. A crash
+// abandons the old goroutines, since Go cannot kill them.
+//
 // # Checks
 //
 // Package check judges the history. The checks here supply the events and replays that need a view inside the

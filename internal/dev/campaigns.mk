@@ -88,6 +88,7 @@ compare-rapid: ## compare the search with property tests in rapid
 	$(GO) run -C internal/fuzzer/testdata/services ./compare -cluster "$(CURDIR)/dist/compare/cluster" $(COMPARE_FLAGS) $(COMPARE_PACKAGES)
 
 # Cuts the power under the log stores, checkpoints and data directories, and then once more without each of their syncs. Six minutes.
+# node/internal/durabilitytest/syncs_test.go names the syncs that are not necessary.
 power-loss: ## cut the power under the stores
 	LOCKSTEP_POWER_LOSS=all $(GO) test -v -count=1 -timeout 1h ./node/internal/durabilitytest
 	LOCKSTEP_POWER_LOSS=all $(GO) test -v -count=1 -timeout 1h -run Power ./chaos/real
@@ -184,6 +185,7 @@ upgrade-check: ## upgrade clusters of earlier commits under load
 	LOCKSTEP_RELEASES="$(CURDIR)/dist" $(GO) test -count 1 -timeout 30m -run TestUpgrades ./cmd/cluster
 
 # An operator's backups, restores and lost disks against a ledger of acknowledged writes, then seven reverted fixes.
+# Every write must be there, be newer than the backup, or be reported as lost. Replicas stop only between writes.
 restore-campaign: ## generated backups, restores and lost disks
 	LOCKSTEP_SEEDS=1-500 LOCKSTEP_PLANTS=all $(GO) test -v -count=1 -timeout 2h -run 'TestOperatorModel|TestRestoreTestsFail' ./cmd/cluster/internal/offline
 

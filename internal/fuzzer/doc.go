@@ -39,6 +39,9 @@
 // A raft.FSM that runs natively has no module, and so no part in this search. See internal/fsmjudge.
 // Both searches count a reply as a failure by the guesses of package errorreply.
 //
+// An execution first gets a reduced fuel limit, and only occasionally the real one. Slow methods are also called less
+// often, so that an endless loop cannot take a whole search.
+//
 // A strategy is added or removed by one line in newStrategies, and a heuristic by one in newHeuristics.
 // BenchmarkWithout measures each.
 //

@@ -16,7 +16,10 @@
 //   - A span is the part of a history that can be restored, from its first base to its last mark. Corruption splits a
 //     history into several spans.
 //
-// Package follow fills an archive. A restore begins at storedstate.Find, and has these steps:
+// Package follow fills an archive. Each second, it confirms the leader with a linearizable read, downloads its log
+// up to the applied round, and asks all replicas to keep the later log. A round counts only once a mark follows it.
+//
+// A restore begins at storedstate.Find, and has these steps:
 //
 //  1. Package archive lists the spans. For a folder, package replicadir lists the replicas, and storedstate ranks them.
 //  2. Either becomes a timeline.Timeline: rounds without a gap, and stored states among them.

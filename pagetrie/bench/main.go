@@ -29,7 +29,7 @@ type row struct {
 	goal       float64 // least speedup over the best other persistent map; at most 1 for sparse keys
 	most       float64 // upper bound on the result, for dense keys
 	mostSparse float64
-	reason     string // why another map may be faster in this row; docs/internals/decisions.md has the details
+	reason     string // why another map may be faster in this row
 }
 
 const parity = "scattered, nearly every node is copied: the allocator decides"

@@ -14,6 +14,8 @@
 // Each answer becomes a history.Inspected event. The check "inspection" reports wrong answers. It also compares any
 // root in an answer with the root that the replicas computed.
 //
+// The requests for certificates and upgrades are left out if the run has the user's modules, data or command.
+//
 // # Invariants
 //
 //   - A replica may be down, cut off or slow, so a missing answer is never wrong. Finish reports an inspection that

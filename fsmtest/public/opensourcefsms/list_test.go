@@ -10,7 +10,8 @@ const (
 	swallowed = "Persist returned nil"
 )
 
-// programs are rows of fsmtest/FINDINGS.md.
+// programs are rows of fsmtest/FINDINGS.md; go test -v -run TestPrograms/dapr prints the report of one. Their tests
+// leave out NATS Streaming's messages and Consul's chunked commands.
 var programs = []program{
 	{
 		name: "dapr", module: "github.com/dapr/dapr@v1.14.0", folder: "pkg/placement/raft",

@@ -1,5 +1,6 @@
 // Command copytofsmtest copies packages of this module into the module fsmtest. That module cannot import them, because
-// neither module can require the other at a commit that does not exist yet.
+// neither module can require the other at a commit that does not exist yet, and go install refuses replace lines. As a
+// part of this module, fsmtest would force our version of Go and our dependencies on its users.
 //
 //	chaos/ground ──────► fsmtest/internal/ground
 //	chaos/plan ────────► fsmtest/internal/plan

@@ -10,6 +10,9 @@
 // still in an idle cluster, so such a query also runs with the present time, outside the log. Only if that forecast
 // differs does the leader propose a round.
 //
+// Unlike a stream of events, a poll needs no buffer for a slow client, and passes proxies. Dirty pages cannot tell
+// which entries an update concerns: in a Go heap, every write dirties pages that every query reads.
+//
 // # Invariants
 //
 //   - A poll's answer is that of a real round, and holds for a state that is at least as new as the one at its start.

@@ -23,6 +23,9 @@ type sync struct {
 }
 
 // syncs lists every sync of the log stores, the checkpoint store and the data directory.
+//
+// Three things have none on purpose. The file commit is only a hint. The pages of an interrupted transfer are verified
+// when they are read again. If the quarantine of a single checkpoint is undone, the replica finds the corruption again.
 var syncs = []sync{
 	{"bolt/new-file", `\(\*DB\).init`, "bolt", "the first transaction syncs the file before it gets its name"},
 	{"bolt/growth", `\(\*DB\).grow`, "bolt", "the transaction's fdatasync covers the size"},

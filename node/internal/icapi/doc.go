@@ -5,6 +5,9 @@
 //	                                              ├ query.go:     current state ► Query ► node signature
 //	                                              └ readstate.go: current state ► paths ► certificate
 //
+// The state root is not the Internet Computer's state tree. So the leader builds a small tree for each answer, and
+// signs it with a public test key. A threshold signature would prove nothing more among replicas that trust each other.
+//
 // # Invariants
 //
 //   - Service.Answer may be called again for the same request, on any leader, because the state machine runs each

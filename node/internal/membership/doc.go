@@ -7,6 +7,14 @@
 //	config_gossip.go     keeps the PeerTable current, from the log, checkpoints and peers
 //	reconciler.go        carries out membership changes on the leader
 //
+// If every new replica wrote its own list of members as the first log entry, two lists would make two leaders. So a new
+// replica asks the others first. The identity comes in the cluster's first round: Raft decides which one counts, and a
+// majority of empty disks cannot replace it.
+//
+// A replica with an empty disk does not vote. Once it has learned the term, its acknowledgements count towards a
+// majority. Otherwise a cluster of three with one replica down and one joining could commit nothing, and the joining
+// one could never catch up. So a disk may be replaced only while the others are up and agree.
+//
 // # Order of calls
 //
 //	New ► Intercept ► raftguard.Open ► Recover ► PrepareBootstrap ► Guards.Start ► Start

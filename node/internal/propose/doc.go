@@ -3,6 +3,10 @@
 //
 //	Submit ► queue ► round, within size and cost limits ► raft.Apply ► each sender's result
 //
+// A round costs each replica a sync, a root and some wake-ups, whatever it holds. So messages wait for the previous
+// round, and are proposed as one batch. Between distant replicas that adds up to one round trip, unless more rounds may
+// be in flight. A fixed timer would delay every message of a quiet cluster.
+//
 // # Invariants
 //
 //   - Each sender gets its own result, or an error with an outcome. A message that never left the queue is refused.
