@@ -6,9 +6,13 @@ out=$(realpath -m "${1:?usage: sources.sh FOLDER}")
 cd "$(dirname "$0")/.."
 
 # Whole folders are copied, since go mod tidy also follows the imports of files for other platforms.
-folders=$(go list -find ./... | sed -n "s|^$(go list -m)/\([^/]*\).*|\1|p" | grep -vx -e cmd -e examples | sort -u)
+packages=$(go list -find ./...)
+folders=$(echo "$packages" | sed -n "s|^$(go list -m)/\([^/]*\).*|\1|p" | grep -vx -e cmd -e examples | sort -u)
 mkdir -p "$out"
-find go.mod go.sum LICENSE $folders fsmtest -name testdata -prune -o -type f ! -name '*_test.go' ! -name '*.md' -print0 |
+
+# A clone may hold keys and tokens that git ignores.
+list() { if [ -e .git ]; then git ls-files -z "$@"; else find "$@" -type f -print0; fi; }
+list go.mod go.sum LICENSE $folders fsmtest | grep -zv -e /testdata/ -e '_test\.go$' -e '\.md$' |
 	xargs -0 cp --parents --no-preserve=mode -t "$out"
 
 # The package testdata holds the built-in canisters and workloads. The rest of its folder is fixtures.
