@@ -102,6 +102,14 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	page.await(`part("Post", ".counts").textContent`, "2 calls, 0 errors, 1 panic")
 	page.await(`part("Refuse", ".counts").textContent`, "1 call, 1 error, 0 panics")
 
+	// An update makes the verdicts stale until a poll confirms them, although it has not changed them.
+	const isStale = `part("InvariantEvenPosts", "output").matches(".stale")`
+	page.await(isStale, "false")
+	page.evaluate(`var wasStale = false;
+		new MutationObserver(() => wasStale ||= ` + isStale + `).observe(at("packages"), {subtree: true, attributes: true});
+		send("Refuse", "[]")`)
+	page.await(`wasStale && !`+isStale, "true")
+
 	// A page that is hidden, or gets no answers, shows no verdict.
 	const setHidden = `Object.defineProperty(document, "hidden", {value: %t, configurable: true});
 		document.dispatchEvent(new Event("visibilitychange")); answer("InvariantEvenPosts")`

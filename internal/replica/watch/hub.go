@@ -18,6 +18,9 @@ import (
 // only with rounds, so in an idle cluster a lease would otherwise never expire.
 const MaxAge = 250 * time.Millisecond
 
+// ErrBehind ends a poll with Settle whose wait is over before its query has had its run.
+var ErrBehind = errors.New("the query has not run on the newest state yet")
+
 var (
 	errDeposed = errors.New("this node has stopped leading; try again")
 	errClosed  = errors.New("this node is stopping; try again")

@@ -143,6 +143,25 @@ func TestASettledPollAwaitsADueRun(t *testing.T) {
 	})
 }
 
+// Without the error, the client would take its old answer for a present one.
+func TestASettledPollSaysThatItIsBehind(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		p := Poll{Query: fsm.Query{Canister: "app", Arg: []byte("a")}, Wait: shortWait, Settle: make(chan struct{})}
+		for i := range 10 {
+			l.put("a", record{value: fmt.Sprint(i), fuel: 4e9})
+			a, err := l.hub.Await(l.t.Context(), p)
+			if errors.Is(err, ErrBehind) {
+				return
+			}
+			if err != nil || string(a.Reply) != fmt.Sprint(i) {
+				t.Fatalf("got %q, want %d: %v", a.Reply, i, err)
+			}
+			p.Seen = a.Token
+		}
+		t.Error("the lane never fell behind")
+	})
+}
+
 func TestLanesKeepToTheirShare(t *testing.T) {
 	withLeader(t, func(l *leader) {
 		const cheap, costly = cheapFuel, 100 * cheapFuel

@@ -87,6 +87,7 @@ func (w *waiter) await(ctx context.Context) (Answer, error) {
 	expiry := time.NewTimer(time.Until(w.end))
 	defer expiry.Stop()
 
+	settle := w.Settle
 	for {
 		s := w.nextStep()
 		if s.isDone {
@@ -101,9 +102,9 @@ func (w *waiter) await(ctx context.Context) (Answer, error) {
 			<-s.ownRun
 		case <-expiry.C:
 			w.isExpired = true
-		case <-w.Settle:
+		case <-settle:
 			w.isSettling = true
-			w.Settle = nil
+			settle = nil
 		case <-w.table.ctx.Done():
 			return Answer{}, context.Cause(w.table.ctx)
 		case <-ctx.Done():
@@ -123,6 +124,8 @@ func (w *waiter) nextStep() step {
 		return step{isDone: true, err: e.err}
 	case isNew && w.isServed():
 		return w.deliver()
+	case w.isExpired && w.Settle != nil && !w.isQuery && !w.isSettled():
+		return step{isDone: true, err: ErrBehind}
 	case w.isExpired && (!w.isQuery || w.isServed()), w.isSettling && !isNew && w.isSettled():
 		return step{isDone: true, answer: Answer{Token: w.Seen}}
 	case w.mustRun():

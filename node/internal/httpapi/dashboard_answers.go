@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"sync"
@@ -22,6 +23,9 @@ const (
 	maxLiveBytes   = 256 << 10
 	// gatherTime is the least time that a request goes on after its first new answer. An update often changes several.
 	gatherTime = 50 * time.Millisecond
+
+	// outcomeBehind says that the page's answer may be out of date, and that there is no newer one yet.
+	outcomeBehind = "behind"
 )
 
 // liveQuery is one poll.
@@ -30,6 +34,8 @@ type liveQuery struct {
 	Method  string `json:"method"`
 	Args    string `json:"args"`
 	Seen    string `json:"seen"`
+	// IsStale asks for a response even if no answer changes, since the page waits to confirm this one.
+	IsStale bool `json:"is_stale"`
 }
 
 // liveAnswer is the answer to a poll. One without a token ends its watch.
@@ -80,8 +86,8 @@ func (s *Server) readLiveQueries(w http.ResponseWriter, r *http.Request) (body [
 	return body, queries, nil
 }
 
-// awaitAny returns once a query has a new answer and the others are up to date, or when all polls have ended. An error
-// means that the request should be repeated.
+// awaitAny returns when all polls have ended. After the first new answer, or if one is stale, each ends as soon as it is
+// up to date. An error means that the request should be repeated.
 func (s *Server) awaitAny(request context.Context, rep Replica, queries []liveQuery) ([]*liveAnswer, error) {
 	ctx, fail := context.WithCancelCause(request)
 	defer fail(nil)
@@ -91,6 +97,9 @@ func (s *Server) awaitAny(request context.Context, rep Replica, queries []liveQu
 	answers := make([]*liveAnswer, len(queries))
 	var polls sync.WaitGroup
 	for i, q := range queries {
+		if q.IsStale {
+			gather()
+		}
 		polls.Go(func() {
 			answer, err := s.awaitLive(ctx, rep, q, settle)
 			answers[i] = answer
@@ -114,6 +123,9 @@ func (s *Server) awaitLive(ctx context.Context, rep Replica, q liveQuery, settle
 	query := fsm.Query{Canister: q.Program, Method: q.Method, Arg: []byte(q.Args)}
 	p := watch.Poll{Query: query, Seen: q.Seen, Wait: defaultWait, Settle: settle}
 	answer, err := s.awaitAnswer(ctx, rep, poll{Poll: p})
+	if errors.Is(err, watch.ErrBehind) {
+		return &liveAnswer{Outcome: outcomeBehind, Token: q.Seen}, nil
+	}
 	if err != nil {
 		code, public := explain(err)
 		if code >= http.StatusInternalServerError || code == http.StatusTooManyRequests {

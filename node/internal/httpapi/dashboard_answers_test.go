@@ -17,6 +17,10 @@ func TestLiveAnswers(t *testing.T) {
 	}{
 		{name: "one answer ends the other polls", body: "[" + waiting + "," + fill + "]", code: http.StatusOK,
 			want: `[null,{"outcome":"ok","text":"7","token":"`},
+		{name: "a stale answer is confirmed", body: `[{"program":"app","method":"Fill","seen":"x","is_stale":true}]`,
+			code: http.StatusOK, want: `[null]`},
+		{name: "a query that is behind is not", body: `[{"program":"app","method":"Fill","seen":"slow"}]`,
+			code: http.StatusOK, want: `[{"outcome":"behind","text":"","token":"slow"}]`},
 		{name: "an update is never run", body: `[{"program":"app","method":"Put"}]`, code: http.StatusOK,
 			want: `[{"outcome":"refused","text":"bad request: Put is an update: only a query can be watched"}]`},
 		{name: "each poll takes a place", body: "[" + strings.Repeat(fill+",", 40) + fill + "]",

@@ -139,7 +139,19 @@ func (f fakeReplica) Watch(ctx context.Context, p watch.Poll) (watch.Answer, err
 	if p.Seen == "" {
 		return watch.AnswerOf(fsm.QueryResult{Result: f.answer(p.Query.Arg).Result}), nil
 	}
-	ctxwait.Sleep(ctx, p.Wait)
+	if p.Seen == "slow" {
+		return watch.Answer{}, watch.ErrBehind
+	}
+
+	// A poll with Settle ignores its wait, so that a request fails if it never closes that.
+	if p.Settle == nil {
+		ctxwait.Sleep(ctx, p.Wait)
+	} else {
+		select {
+		case <-p.Settle:
+		case <-ctx.Done():
+		}
+	}
 	return watch.Answer{Token: p.Seen}, ctx.Err()
 }
 

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -32,8 +33,11 @@ func markCalled(w http.ResponseWriter, mark wire.CallMark) {
 
 // count records a request's outcome in the metrics.
 func (s *Server) count(name string, err error) {
+	// A client ends its watch by disconnecting.
+	isLeft := name == watchName && errors.Is(err, context.Canceled)
+
 	how := "done"
-	if err != nil {
+	if err != nil && !isLeft {
 		_, err = explain(err)
 		how = wire.OutcomeOf(err).String()
 	}

@@ -104,6 +104,18 @@ func TestLimitOfPolls(t *testing.T) {
 	}
 }
 
+func TestAWatchThatItsClientEndsIsNoFailure(t *testing.T) {
+	leader, follower := serveWatches(t, 20)
+	for _, s := range []*Server{leader, follower} {
+		holdPolls(t, s, 1)()
+		awaitPollFiles(t, s, func(held int64) bool { return held == 0 })
+
+		if !s.cfg.Metrics.Requests.DeleteLabelValues(watchName, "done") {
+			t.Errorf("%s has counted no poll as done", s.cfg.ID)
+		}
+	}
+}
+
 // Each watch of a burst gets its first answer before any sends a second poll.
 func TestAConnectionKeepsItsPlace(t *testing.T) {
 	leader, _ := serveWatches(t, 10)

@@ -148,6 +148,10 @@ function forget(form) {
   show(form, "", "…");
 }
 
+// A stale answer is grey until a poll confirms it.
+const isStale = form => form.output.classList.contains("stale");
+const setStale = (form, stale) => form.output.classList.toggle("stale", stale);
+
 function show(form, style, text) {
   form.output.className = style;
   form.output.textContent = plain(text.length > shownChars ? `${text.slice(0, shownChars)}… (${text.length.toLocaleString("en")} characters)` : text);
@@ -187,14 +191,15 @@ async function poll(signal) {
   if (!watched.length) return;
 
   try {
-    const body = JSON.stringify(watched.map(f => ({ program: f.program, method: f.method.name, args: f.args, seen: f.seen })));
+    const queryOf = f => ({ program: f.program, method: f.method.name, args: f.args, seen: f.seen, is_stale: isStale(f) });
+    const body = JSON.stringify(watched.map(queryOf));
     const response = await fetch("/dashboard/answers", { method: "POST", body, signal: AbortSignal.any([signal, AbortSignal.timeout(30 * every)]) });
     const answers = await response.json();
     if (!response.ok) throw new Error(answers.error);
     signal.throwIfAborted(); // the arguments may be others by now
 
     answers.forEach((answer, i) => {
-      if (!answer) return;
+      if (!answer || answer.outcome === "behind") return setStale(watched[i], !!answer);
       showAnswer(watched[i], answer.outcome, answer.text);
       watched[i].seen = answer.token;
       if (!answer.token) watched[i].args = null;
@@ -222,9 +227,10 @@ async function serve() {
   for (;;) {
     interrupt = new AbortController();
     const { signal } = interrupt;
-    const late = setTimeout(() => watches().forEach(forget), every);
-    while (updates.length) await updates.shift()();
-    clearTimeout(late);
+    while (updates.length) {
+      for (const form of watches()) setStale(form, true);
+      await updates.shift()();
+    }
 
     if (!document.hidden && !signal.aborted) await poll(signal);
     await pause(pollPause, signal);
