@@ -24,7 +24,7 @@ require (
 	go.etcd.io/bbolt v1.4.3
 	go.uber.org/goleak v1.3.0
 	go.yaml.in/yaml/v3 v3.0.5
-	golang.org/x/net v0.59.0 // its HTTP/2 frames spare every build grpc-go, for the benchmark of etcd
+	golang.org/x/net v0.59.0 // also the etcd benchmark's HTTP/2 frames, in place of grpc-go
 	golang.org/x/sync v0.24.0
 	golang.org/x/sys v0.49.0
 )
