@@ -106,3 +106,19 @@ func TestRunCallsPeriodicMethodsOnRequest(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailureNamesTheUncalledPeriodicMethods(t *testing.T) {
+	for name, periodic := range map[string]bool{"on": true, "off": false} {
+		t.Run(name, func(t *testing.T) {
+			o := tickerOptions(t)
+			o.Layer = NoRaft
+			o.Periodic = periodic
+			err := run(t, o, func(c *Client) { c.Errorf("no tick") }, folders{cases: t.TempDir(), reports: t.TempDir()})
+
+			const note = "without Options.Periodic, //lockstep:every does not call tick"
+			if err == nil || strings.HasSuffix(err.Error(), note) == periodic {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
