@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
@@ -144,6 +146,9 @@ func (l *loader) renameHint(c *conversion, removed *field) string {
 	}
 
 	added := candidates[0]
-	return fmt.Sprintf(" (if it is now %s, give that field the tag %s)", added.name,
-		rename.Tag(append([]string{removed.name}, added.former...)...))
+	tags := rename.Tag(append([]string{removed.name}, added.former...)...)
+	if first, _ := utf8.DecodeRuneInString(removed.name); unicode.IsUpper(first) {
+		tags += fmt.Sprintf(", and json:%q if clients use that name", removed.name)
+	}
+	return fmt.Sprintf(" (if it is now %s, give that field the tag %s)", added.name, tags)
 }

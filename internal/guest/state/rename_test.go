@@ -81,7 +81,8 @@ func TestRenameRefusals(t *testing.T) {
 		old, next        any
 	}{
 		{name: "no tag", old: job, next: new(onlyA[jobUntagged]),
-			want: removed + " (if it is now Tries, give that field the tag `lockstep:\"was=Attempts\"`). "},
+			want: removed + " (if it is now Tries, give that field the tag `lockstep:\"was=Attempts\"`, " +
+				`and json:"Attempts" if clients use that name). `},
 		{name: "misspelled", old: job, next: new(onlyA[misspelled]), want: `"was=Attempts,Atempts"`},
 		{name: "two candidates", old: job, next: new(onlyA[twoAdded]), want: removed + ". "},
 		{name: "the current name was saved too", old: only(withBoth{1, 2}), next: new(onlyA[jobAfter]), want: removed},
