@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-const folderHint = "name a checkpoint, a folder of checkpoints, a replica's data folder or a run's"
+const folderHint = "name a checkpoint, a folder of checkpoints, or the data folder of a replica or a cluster"
 
 // ErrNoCheckpoint marks a folder without checkpoints.
 var ErrNoCheckpoint = errors.New("there is no checkpoint: " + folderHint)

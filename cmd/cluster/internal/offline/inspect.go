@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
+	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -64,6 +65,9 @@ has nothing to show.`,
 			}
 
 			path, err := newestCheckpoint(c.ErrOrStderr(), args[0])
+			if errors.Is(err, storedstate.ErrNoCheckpoint) {
+				return fmt.Errorf("%w. cluster inspect --state shows the state of a running cluster", err)
+			}
 			if err != nil {
 				return corruptionExit(err)
 			}
