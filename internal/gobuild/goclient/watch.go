@@ -11,6 +11,7 @@ import (
 func (g *generator) watch(query string, s signature) {
 	name, answers := g.members.add("Watch"+query), s.locals.add("answers")
 	g.printf("\n// %s yields the answer of %s, and then each new one. It may skip answers.\n", name, query)
+	g.printf("// So a change that is undone may go unseen: a worker begins a new watch after each job.\n")
 	g.printf("// It goes on after an error of the program. Any other error, such as the end of ctx, is the last.\n")
 	g.printf("func (c *Client) %s(%s) (%s func(func(%s, error) bool)) {\n", name, s.params, answers,
 		answerType(s.results))

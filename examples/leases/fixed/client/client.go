@@ -53,6 +53,7 @@ func (c *Client) Holder(ctx context.Context, lock string) (result string, err er
 }
 
 // WatchHolder yields the answer of Holder, and then each new one. It may skip answers.
+// So a change that is undone may go unseen: a worker begins a new watch after each job.
 // It goes on after an error of the program. Any other error, such as the end of ctx, is the last.
 func (c *Client) WatchHolder(ctx context.Context, lock string) (answers func(func(string, error) bool)) {
 	watchQuery(ctx, c, "Holder", []any{&lock}, 1, &answers)
