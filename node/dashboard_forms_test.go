@@ -95,7 +95,7 @@ func TestDashboardCallsAProgram(t *testing.T) {
 
 	page.evaluate(`send("Refuse", "[]"); send("Post", '["panic"]'); send("Plus", '["x"]')`)
 	page.await(`answer("Refuse")`, "error: <i>no</i>")
-	page.await(`answer("Post").startsWith("panic: ") && answer("Post").includes("<b>panic</b>")`, "true")
+	page.await(`answer("Post").startsWith("panic: <b>panic</b>")`, "true")
 	page.await(`answer("Plus").split(":")[0]`, "refused")
 	page.evaluate(`send("Plus", "[2]")`)
 	page.await(`answer("Plus")`, fmt.Sprint(posts+3))
@@ -109,6 +109,14 @@ func TestDashboardCallsAProgram(t *testing.T) {
 		new MutationObserver(() => wasStale ||= ` + isStale + `).observe(at("packages"), {subtree: true, attributes: true});
 		send("Refuse", "[]")`)
 	page.await(`wasStale && !`+isStale, "true")
+
+	// So does a poll that takes long.
+	page.evaluate(`var resume, held = new Promise(resolve => resume = resolve), countedFetch = fetch;
+		fetch = (url, options) => (url === "/dashboard/answers" ? held : Promise.resolve())
+			.then(() => countedFetch(url, options)); null`)
+	page.await(isStale, "true")
+	page.evaluate(`resume()`)
+	page.await(isStale, "false")
 
 	// A page that is hidden, or gets no answers, shows no verdict.
 	const setHidden = `Object.defineProperty(document, "hidden", {value: %t, configurable: true});
@@ -126,11 +134,12 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	if _, err := session.Change(c.ctx, "board", fsm.Message{Kind: fsm.KindStop}); err != nil {
 		t.Fatal(err)
 	}
-	page.await(`answer("InvariantEvenPosts").split(":")[0]`, "no answer")
+	page.await(`answer("InvariantEvenPosts")`, `no answer: program "board" is stopped`)
 
 	// The timeline of cluster up makes a third request.
 	for script, want := range map[string]string{
 		`mostRequests`: "2",
+		`readableJSON(String.raw` + "`\"\\u003c \\\\u003c\"`)":         `"< \\u003c"`,
 		`document.querySelectorAll("#packages :is(img, b, i)").length`: "0",
 		fmt.Sprint(`document.documentElement.scrollWidth <= `, phone):  "true",
 	} {

@@ -23,6 +23,9 @@ const (
 	maxLiveBytes   = 256 << 10
 	// gatherTime is the least time that a request goes on after its first new answer. An update often changes several.
 	gatherTime = 50 * time.Millisecond
+	// confirmTime is how long a request waits for a new answer. A page that then gets no response knows that a query is
+	// slow, and that its answers may be old.
+	confirmTime = time.Second
 
 	// outcomeBehind says that the page's answer may be out of date, and that there is no newer one yet.
 	outcomeBehind = "behind"
@@ -34,7 +37,7 @@ type liveQuery struct {
 	Method  string `json:"method"`
 	Args    string `json:"args"`
 	Seen    string `json:"seen"`
-	// IsStale asks for a response even if no answer changes, since the page waits to confirm this one.
+	// IsStale asks for a prompt response even if no answer changes, since the page waits to confirm this one.
 	IsStale bool `json:"is_stale"`
 }
 
@@ -86,13 +89,14 @@ func (s *Server) readLiveQueries(w http.ResponseWriter, r *http.Request) (body [
 	return body, queries, nil
 }
 
-// awaitAny returns when all polls have ended. After the first new answer, or if one is stale, each ends as soon as it is
-// up to date. An error means that the request should be repeated.
+// awaitAny returns when all polls have ended. After the first new answer or confirmTime, or if one is stale, each ends
+// as soon as it is up to date. An error means that the request should be repeated.
 func (s *Server) awaitAny(request context.Context, rep Replica, queries []liveQuery) ([]*liveAnswer, error) {
 	ctx, fail := context.WithCancelCause(request)
 	defer fail(nil)
 	settle := make(chan struct{})
 	gather := sync.OnceFunc(func() { time.AfterFunc(gatherTime, func() { close(settle) }) })
+	defer time.AfterFunc(confirmTime, gather).Stop()
 
 	answers := make([]*liveAnswer, len(queries))
 	var polls sync.WaitGroup

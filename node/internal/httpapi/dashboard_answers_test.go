@@ -17,6 +17,7 @@ func TestLiveAnswers(t *testing.T) {
 	}{
 		{name: "one answer ends the other polls", body: "[" + waiting + "," + fill + "]", code: http.StatusOK,
 			want: `[null,{"outcome":"ok","text":"7","token":"`},
+		{name: "an idle request ends", body: "[" + waiting + "]", code: http.StatusOK, want: `[null]`},
 		{name: "a stale answer is confirmed", body: `[{"program":"app","method":"Fill","seen":"x","is_stale":true}]`,
 			code: http.StatusOK, want: `[null]`},
 		{name: "a query that is behind is not", body: `[{"program":"app","method":"Fill","seen":"slow"}]`,

@@ -2,7 +2,7 @@
 // The sections of the Go packages. A browser has six connections to a host, and other tabs need some. So at most three
 // requests are open: one of look, one of the timeline, and one of serve, which takes turns between updates and the poll
 // that carries all watches.
-const pollPause = 200, maxWatches = 200 /* maxLiveQueries */, shownChars = 20000;
+const pollPause = 200, staleAfter = 3000 /* above confirmTime */, maxWatches = 200 /* maxLiveQueries */, shownChars = 20000;
 let listedModules = ""; // the canisters whose methods are shown
 let forms = new Map(); // by JSON of [program, exported name]
 const updates = []; // the clicks that wait for their turn
@@ -157,7 +157,14 @@ function show(form, style, text) {
   form.output.textContent = plain(text.length > shownChars ? `${text.slice(0, shownChars)}… (${text.length.toLocaleString("en")} characters)` : text);
 }
 
+// readableJSON undoes the escapes of <, > and & that Go adds.
+const readableJSON = text => text.replace(/\\(u003c|u003e|u0026|.)/g, (found, code) => code.length > 1 ? JSON.parse(`"${found}"`) : found);
+
 function showAnswer(form, outcome, text) {
+  if (outcome === "ok") text = readableJSON(text);
+  if (outcome === "refused") text = inPageWords(text);
+  if (outcome === "panic" && !form.method.form.is_invariant) text = text.replace(/^panic: /, "");
+
   if (!form.method.form.is_invariant) return outcome === "ok" ? show(form, "", text) : show(form, outcome === "panic" ? "bad" : "open", `${outcome}: ${text}`);
   if (outcome === "ok") return text === "false" ? show(form, "bad", "false") : show(form, "good", "true");
   const isFalse = outcome === "error" || outcome === "panic";
@@ -183,13 +190,14 @@ async function runUpdate(form, args) {
   }
 }
 
-// poll waits until one of the watched answers changes. Invariants come first, if there are too many.
+// poll updates or confirms the watched answers. Invariants come first, if there are too many.
 async function poll(signal) {
   const all = watches().sort((a, b) => b.method.form.is_invariant - a.method.form.is_invariant);
   const watched = all.slice(0, maxWatches);
   for (const form of all.slice(maxWatches)) show(form, "open", `not watched: the page watches ${maxWatches} queries`);
   if (!watched.length) return;
 
+  const late = setTimeout(() => watched.forEach(form => setStale(form, true)), staleAfter);
   try {
     const queryOf = f => ({ program: f.program, method: f.method.name, args: f.args, seen: f.seen, is_stale: isStale(f) });
     const body = JSON.stringify(watched.map(queryOf));
@@ -211,6 +219,8 @@ async function poll(signal) {
       show(form, "open", `no answer: ${err.message}`);
     }
     await pause(every, signal);
+  } finally {
+    clearTimeout(late);
   }
 }
 
