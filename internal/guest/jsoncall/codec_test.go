@@ -102,6 +102,18 @@ func TestAnErrorDoesNotReadTheValuesAgain(t *testing.T) {
 	}
 }
 
+func TestAnExampleShowsTheStructsOfASlice(t *testing.T) {
+	type line struct {
+		Item  string
+		Parts []line
+	}
+	var c Codec // without Texts, it knows no valid color
+	got, err := c.Examples([]byte(`[["", ""]]`), [][]reflect.Type{typesOf([]line{}, []struct{ C color }{})})
+	if want := `[[[{"Item":"Item","Parts":[]}],[]]]`; string(got) != want {
+		t.Errorf("got %s (%v), want %s", got, err, want)
+	}
+}
+
 func TestExamples(t *testing.T) {
 	c := Codec{Texts: []string{"low", "red"}}
 	methods := [][]reflect.Type{nil, typesOf("", &item{}, color(0), time.Time{}, struct{ C color }{})}

@@ -37,6 +37,8 @@ type exampleMaker struct {
 	// guesses are JSON values to offer to an unmarshaler, which cannot list what it accepts. If it refuses them all, an
 	// example may be null.
 	guesses [][]byte
+	// isInSlice is set while a slice's element is filled. Nested slices stay empty, since types can be recursive.
+	isInSlice bool
 }
 
 func (c *Codec) newExampleMaker() exampleMaker {
@@ -82,7 +84,7 @@ func (e *exampleMaker) fill(v reflect.Value, name string) {
 	case t.Kind() == reflect.String:
 		v.SetString(name)
 	case t.Kind() == reflect.Slice:
-		v.Set(reflect.MakeSlice(t, 0, 0))
+		e.fillSlice(v, name)
 	case t.Kind() == reflect.Map:
 		v.Set(reflect.MakeMap(t))
 	case t.Kind() == reflect.Array && t.Len() > 0:
@@ -91,6 +93,22 @@ func (e *exampleMaker) fill(v reflect.Value, name string) {
 			v.Index(i).Set(v.Index(0))
 		}
 	}
+}
+
+// fillSlice gives a slice of structs one element, which shows their fields. Other slices are empty.
+func (e *exampleMaker) fillSlice(v reflect.Value, name string) {
+	t := v.Type()
+	if t.Elem().Kind() == reflect.Struct && !e.isInSlice {
+		v.Set(reflect.MakeSlice(t, 1, 1))
+		e.isInSlice = true
+		e.fill(v.Index(0), name)
+		e.isInSlice = false
+
+		if _, ok := e.roundTrip(v); ok {
+			return
+		}
+	}
+	v.Set(reflect.MakeSlice(t, 0, 0))
 }
 
 func hasUnmarshaler(t reflect.Type) bool {
