@@ -64,17 +64,19 @@ const trapStart = "trapped in canister_"
 // IsTrapLine reports whether a program's log line is a replica's report of a trap.
 func IsTrapLine(line string) bool { return strings.HasPrefix(line, trapStart) }
 
-// TrapLine renders such a line of the named program, if that is a Go package.
+// TrapLine renders such a line, or one on running out of fuel, if the named program is a Go package.
 func (t Terms) TrapLine(name, line string) string {
-	export, text, found := strings.Cut(strings.TrimPrefix(line, trapStart), ": ")
-	if !IsTrapLine(line) || !found || !t.IsGo(name) {
+	status, rest, _ := strings.Cut(line, " in canister_")
+	export, text, found := strings.Cut(rest, ": ")
+	hasFailed := status == "trapped" || status == "out of fuel"
+	if !hasFailed || !found || !t.IsGo(name) {
 		return line
 	}
 
 	method := export
 	for _, kind := range []string{"update_", "update ", "query_", "query "} {
-		if rest, ok := strings.CutPrefix(export, kind); ok {
-			method = rest
+		if bare, ok := strings.CutPrefix(export, kind); ok {
+			method = bare
 		}
 	}
 
@@ -86,5 +88,5 @@ func (t Terms) TrapLine(name, line string) string {
 		}
 		text = text[:last]
 	}
-	return "trapped in " + t[name].Method(method) + ": " + t.Render(wording.Outcome("trapped", text))
+	return status + " in " + t[name].Method(method) + ": " + t.Render(wording.Outcome(status, text))
 }

@@ -47,4 +47,9 @@ func TestTrapLine(t *testing.T) {
 	if want := "trapped in AddIDs: " + text; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
+	got = locks.TrapLine("my.locks", "out of fuel in canister_query_add_ids: spent\nat canister_query_add_ids")
+	if want := "out of fuel in AddIDs: spent"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -141,12 +141,14 @@ func (t *chaosOutput) passingSummary(b *batch, end *batchEnd) {
 	}
 	t.neverSucceeded(b.reach, end.judgement)
 
-	text := idleFaults.ReplaceAllString(end.sentence(b, []history.MarkName{}), "")
+	text := ownCoverage.ReplaceAllString(end.sentence(b, []history.MarkName{}), "")
 	_ = cli.Paint(t.w, sentenceLines("AGREED", text+" "+t.notJudged))
 }
 
-// idleFaults matches the part of check.Batch.Sentence that names kinds of faults, which have no period.
-var idleFaults = regexp.MustCompile(` These faults never had an effect: [^.]*\.`)
+// ownCoverage matches the parts of check.Batch.Sentence on idle faults, and on a skipped test of Lockstep's own files.
+// Neither has a period inside.
+var ownCoverage = regexp.MustCompile(
+	` (These faults never had an effect|Not run: a restore with few open files): [^.;]*\.`)
 
 // sentenceLines returns a verdict with each sentence on a line of its own.
 func sentenceLines(word, text string) string {

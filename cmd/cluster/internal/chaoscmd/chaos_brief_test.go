@@ -169,7 +169,8 @@ func TestPassingCampaignEndsWithItsVerdict(t *testing.T) {
 		never := check.NeverSucceeded([]check.CallCount{{Method: "app.put", Ended: "trapped", Calls: 1},
 			{Method: "app.take", Query: true, Ended: "trapped", Calls: 1}})
 		idle := []check.FaultCount{{Text: "at 1s pause"}}
-		for _, v := range []check.Verdict{{Warnings: never, Faults: idle},
+		skipped := []check.Finding{{Reason: "Not run: a restore with few open files: too many"}}
+		for _, v := range []check.Verdict{{Warnings: never, Faults: idle, Findings: skipped},
 			{Successes: check.Successes{{Method: "app.take", Name: "Take", Calls: 1, Succeeded: 1}}}} {
 			b.sum.Add(v)
 			b.addWarnings(&chaosRun{Outcome: chaosrun.Outcome{Job: chaosrun.Job{Plan: new(plan.Plan)}, Verdict: v}})
@@ -178,7 +179,8 @@ func TestPassingCampaignEndsWithItsVerdict(t *testing.T) {
 		out.summary(b, []history.MarkName{history.MarkDiskFull}, &batchEnd{figures: "fast", next: "more"})
 
 		text := got.String()
-		for _, part := range []string{"app.take (query) never", "disk-full", "never had an effect", "fast", "twice"} {
+		parts := []string{"app.take (query) never", "disk-full", "never had an effect", "open files", "fast", "twice"}
+		for _, part := range parts {
 			if strings.Contains(text, part) == onTerminal {
 				t.Errorf("terminal: %t; %q in:\n%s", onTerminal, part, text)
 			}

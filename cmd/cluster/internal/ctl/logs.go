@@ -219,11 +219,13 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 		who += " " + line.Level
 	}
 
+	// In a pipe, a line about fuel keeps the export's name.
 	text := line.Text
-	if goterms.IsTrapLine(text) {
+	onTerminal := cli.NewScreen(c.OutOrStdout()).Terminal
+	if goterms.IsTrapLine(text) || (onTerminal && line.Canister != 0) {
 		text = l.termsOf(c.Context(), line.Name).TrapLine(line.Name, text)
 	}
-	if line.Canister == 0 && cli.NewScreen(c.OutOrStdout()).Terminal {
+	if line.Canister == 0 && onTerminal {
 		if line.Level == "INFO" && strings.Contains(text, " tracker=") {
 			return nil // only a warning about the tracker concerns the user
 		}
@@ -253,6 +255,7 @@ var canisterAttribute = regexp.MustCompile(`^([^"]*) canister=([^\s"]+)(?: princ
 // eventInGoTerms returns the text of a replica's event without the Internet Computer's terms, if it is about a Go
 // package.
 func eventInGoTerms(text string, isGo func(name string) bool) string {
+	text = strings.Replace(text, `what=limits canister=""`, "what=limits", 1) // they are the cluster's
 	found := canisterAttribute.FindStringSubmatch(text)
 	if found == nil || !isGo(found[2]) {
 		return text

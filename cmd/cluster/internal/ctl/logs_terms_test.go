@@ -7,6 +7,7 @@ func TestEventInGoTerms(t *testing.T) {
 	for text, want := range map[string]string{
 		"module installed canister=shop principal=aaaaa-aa round=3": "module installed program=shop round=3",
 		"changed by a client what=stop canister=shop":               "changed by a client what=stop program=shop",
+		`changed by a client what=limits canister=""`:               "changed by a client what=limits",
 
 		ofRust: ofRust,
 		quoted: quoted,

@@ -301,8 +301,8 @@ func printDifference(w io.Writer, r *diffResult, path string, onTerminal bool) {
 		}
 		for _, f := range c.Fields {
 			isRuntimes := strings.HasPrefix(f.Name, "global ") && f.Name != "global timer" // such as the stack pointer
-			isNoise := isRuntimes || (onTerminal && isCounter(f) && r.showsCalls())
-			if showBytes || !isNoise {
+			isNoise := (isRuntimes && !showBytes) || (onTerminal && r.isCounter(f))
+			if !isNoise {
 				fmt.Fprintln(w, "  "+fieldLine(f))
 			}
 		}

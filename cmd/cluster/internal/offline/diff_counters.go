@@ -15,7 +15,6 @@ import (
 // counted if Go fields of different rounds follow. Otherwise they may be the only evidence of a divergence.
 func printClusterFields(w io.Writer, r *diffResult, onTerminal bool) {
 	countOnly := r.showsCalls()
-	omitsCounters := countOnly && onTerminal
 
 	sessions := 0
 	for _, f := range r.Difference.Fields {
@@ -23,11 +22,11 @@ func printClusterFields(w io.Writer, r *diffResult, onTerminal bool) {
 			sessions += n
 			continue
 		}
-		if !omitsCounters || !isCounter(f) {
+		if !onTerminal || !r.isCounter(f) {
 			fmt.Fprintln(w, fieldLine(f))
 		}
 	}
-	if sessions > 0 && !omitsCounters {
+	if sessions > 0 && !onTerminal {
 		fmt.Fprintf(w, "sessions that differ: %d (--bytes shows them)\n", sessions)
 	}
 }
@@ -44,16 +43,17 @@ func sessionCount(f replay.FieldDifference) int {
 	return 0
 }
 
-// showsCalls reports whether r has the changes of Go fields between two rounds. Counters differ then as a matter of
-// course.
+// showsCalls reports whether r has the changes of Go fields between two rounds.
 func (r *diffResult) showsCalls() bool {
 	hasChanges := func(p fieldDifference) bool { return len(p.List) > 0 }
 	return r.A.Round != r.B.Round && slices.ContainsFunc(r.Programs, hasChanges)
 }
 
-// isCounter reports whether f is a number that calls advance. The lines above the differences have the rounds.
-func isCounter(f replay.FieldDifference) bool {
-	return slices.Contains([]string{"round", "next session", "version", "next call context"}, f.Name)
+// isCounter reports whether f is a number that calls have advanced between the two rounds, which the lines above the
+// differences name. Within one round, it shows a divergence.
+func (r *diffResult) isCounter(f replay.FieldDifference) bool {
+	counters := []string{"round", "next session", "version", "next call context"}
+	return r.A.Round != r.B.Round && slices.Contains(counters, f.Name)
 }
 
 // fieldLine returns the line of a field outside a program's memory.

@@ -31,7 +31,9 @@ func TestDiffCountsSessions(t *testing.T) {
 		"one round on a terminal":    {roundB: 1, programs: changed, onTerminal: true, want: listed},
 		"fields of one round":        {roundB: 1, programs: changed, want: listed},
 		"no field differs":           {roundB: 2, programs: []fieldDifference{{}}, want: listed},
-		"bytes":                      {roundB: 2, want: listed},
+		"only sessions, on a terminal": {roundB: 2, onTerminal: true,
+			want: strings.TrimPrefix(listed, "next session: 1 | 5\n")},
+		"bytes": {roundB: 2, want: listed},
 	} {
 		var out strings.Builder
 		printDifference(&out, &diffResult{A: diffSide{Round: 1}, B: diffSide{Round: c.roundB},
