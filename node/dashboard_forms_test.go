@@ -111,11 +111,20 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	page.await(`wasStale && !`+isStale, "true")
 
 	// So does a poll that takes long.
-	page.evaluate(`var resume, held = new Promise(resolve => resume = resolve), countedFetch = fetch;
-		fetch = (url, options) => (url === "/dashboard/answers" ? held : Promise.resolve())
+	page.evaluate(`var held = [], countedFetch = fetch;
+		fetch = (url, options) => new Promise(resume => url === "/dashboard/answers" ? held.push(resume) : resume())
 			.then(() => countedFetch(url, options)); null`)
-	page.await(isStale, "true")
-	page.evaluate(`resume()`)
+	page.await(`held.length`, "1")
+	page.evaluate(`var isOverdue = false; setTimeout(() => isOverdue = true, staleAfter)`)
+	page.await(`isOverdue && `+isStale, "true")
+
+	// Its response confirms nothing, but that of a prompt one does.
+	page.evaluate(`held[0](); null`)
+	page.await(`held.length`, "2")
+	if page.evaluate(isStale) != "true" {
+		t.Error("a late response has confirmed a verdict")
+	}
+	page.evaluate(`fetch = countedFetch; held[1](); null`)
 	page.await(isStale, "false")
 
 	// A page that is hidden, or gets no answers, shows no verdict.

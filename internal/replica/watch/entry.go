@@ -32,8 +32,9 @@ type entry struct {
 	seenBy map[string]int // the polls, by Poll.Seen
 	// wanted is the log index at the start of the newest poll.
 	wanted uint64
-	// leftAt is when the last poll has left. awaitsRenewal is set if its wait was over.
-	leftAt        time.Time
+	// expectedAt is when the next poll is expected, usually at the last one's end. awaitsRenewal is set if that one's
+	// wait was over, or cut short by Settle.
+	expectedAt    time.Time
 	awaitsRenewal bool
 }
 

@@ -143,6 +143,31 @@ func TestASettledPollAwaitsADueRun(t *testing.T) {
 	})
 }
 
+// A poll that found no entry would run its query outside the lanes' share.
+func TestTheEntryOfASettledPollAwaitsItsSuccessor(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		settle := make(chan struct{})
+		close(settle)
+		p := Poll{Query: fsm.Query{Canister: "app", Arg: []byte("a")}, Wait: 8 * time.Second, Settle: settle}
+		l.put("a", record{value: "1"})
+		for range 3 {
+			a, err := l.hub.Await(l.t.Context(), p)
+			if err != nil {
+				t.Fatal(err)
+			}
+			p.Seen = a.Token
+			time.Sleep(p.Wait)
+		}
+
+		// Without a poll, a change causes no run either.
+		l.put("a", record{value: "2"})
+		time.Sleep(p.Wait)
+		if runs := l.takeRuns()["a"]; runs != 1 {
+			t.Errorf("the query has run %d times", runs)
+		}
+	})
+}
+
 // Without the error, the client would take its old answer for a present one.
 func TestASettledPollSaysThatItIsBehind(t *testing.T) {
 	withLeader(t, func(l *leader) {

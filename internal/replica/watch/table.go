@@ -144,7 +144,7 @@ func (t *table) sweep() (hasClockReaders bool) {
 	now := time.Now()
 	for _, l := range []*lane{t.cheap, t.costly} {
 		l.entries = slices.DeleteFunc(l.entries, func(e *entry) bool {
-			if e.polls == 0 && !e.isRunning && now.Sub(e.leftAt) >= linger {
+			if e.polls == 0 && !e.isRunning && now.Sub(e.expectedAt) >= linger {
 				t.forget(e)
 				return true
 			}

@@ -61,8 +61,17 @@ func (w *waiter) leave() {
 
 	t.polls--
 	e.polls--
-	e.leftAt = time.Now()
-	e.awaitsRenewal = w.isExpired
+	e.awaitsRenewal = w.isExpired || w.isSettling
+
+	// The successor of a poll with Settle comes only once the other polls of its request have ended.
+	next := time.Now()
+	if last := w.began.Add(w.Wait); w.Settle != nil && last.After(next) {
+		next = last
+	}
+	if next.After(e.expectedAt) {
+		e.expectedAt = next
+	}
+
 	e.seenBy[w.Seen]--
 	if e.seenBy[w.Seen] == 0 {
 		delete(e.seenBy, w.Seen)

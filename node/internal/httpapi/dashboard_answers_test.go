@@ -4,10 +4,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLiveAnswers(t *testing.T) {
 	leader, follower := serveWatches(t, 40)
+	leader.confirmTime = time.Hour
 	const fill, waiting = `{"program":"app","method":"Fill"}`, `{"program":"app","method":"Fill","seen":"x"}`
 	for _, tc := range []struct {
 		name, body string
@@ -17,7 +19,6 @@ func TestLiveAnswers(t *testing.T) {
 	}{
 		{name: "one answer ends the other polls", body: "[" + waiting + "," + fill + "]", code: http.StatusOK,
 			want: `[null,{"outcome":"ok","text":"7","token":"`},
-		{name: "an idle request ends", body: "[" + waiting + "]", code: http.StatusOK, want: `[null]`},
 		{name: "a stale answer is confirmed", body: `[{"program":"app","method":"Fill","seen":"x","is_stale":true}]`,
 			code: http.StatusOK, want: `[null]`},
 		{name: "a query that is behind is not", body: `[{"program":"app","method":"Fill","seen":"slow"}]`,
@@ -36,5 +37,13 @@ func TestLiveAnswers(t *testing.T) {
 				t.Errorf("%s at %s: got %d %s", tc.name, s.cfg.ID, response.StatusCode, body)
 			}
 		}
+	}
+}
+
+func TestUnchangedAnswersAreConfirmed(t *testing.T) {
+	leader, _ := serveWatches(t, 40)
+	response, body := postBody(t, leader, "/dashboard/answers", `[{"program":"app","method":"Fill","seen":"x"}]`)
+	if response.StatusCode != http.StatusOK || !strings.Contains(body, "[null]") {
+		t.Errorf("got %d %s", response.StatusCode, body)
 	}
 }

@@ -151,6 +151,7 @@ function forget(form) {
 // A stale answer is grey until a poll confirms it.
 const isStale = form => form.output.classList.contains("stale");
 const setStale = (form, stale) => form.output.classList.toggle("stale", stale);
+const markAllStale = () => watches().forEach(form => setStale(form, true));
 
 function show(form, style, text) {
   form.output.className = style;
@@ -197,7 +198,9 @@ async function poll(signal) {
   for (const form of all.slice(maxWatches)) show(form, "open", `not watched: the page watches ${maxWatches} queries`);
   if (!watched.length) return;
 
-  const late = setTimeout(() => watched.forEach(form => setStale(form, true)), staleAfter);
+  // A late response has waited for one slow query, so its other answers are old too.
+  let isLate = false;
+  const late = setTimeout(() => { isLate = true; markAllStale(); }, staleAfter);
   try {
     const queryOf = f => ({ program: f.program, method: f.method.name, args: f.args, seen: f.seen, is_stale: isStale(f) });
     const body = JSON.stringify(watched.map(queryOf));
@@ -212,6 +215,7 @@ async function poll(signal) {
       watched[i].seen = answer.token;
       if (!answer.token) watched[i].args = null;
     });
+    if (isLate) markAllStale();
   } catch (err) {
     if (signal.aborted) return;
     for (const form of watched) {
@@ -238,7 +242,7 @@ async function serve() {
     interrupt = new AbortController();
     const { signal } = interrupt;
     while (updates.length) {
-      for (const form of watches()) setStale(form, true);
+      markAllStale();
       await updates.shift()();
     }
 
