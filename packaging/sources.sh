@@ -11,7 +11,7 @@ folders=$(echo "$packages" | sed -n "s|^$(go list -m)/\([^/]*\).*|\1|p" | grep -
 mkdir -p "$out"
 
 # A clone may hold keys and tokens that git ignores.
-list() { if [ -e .git ]; then git ls-files -z "$@"; else find "$@" -type f -print0; fi; }
+list() { if [ -e .git ]; then git ls-files -z --cached --others --exclude-standard "$@"; else find "$@" -type f -print0; fi; }
 list go.mod go.sum LICENSE $folders fsmtest | grep -zv -e /testdata/ -e '_test\.go$' -e '\.md$' |
 	xargs -0 cp --parents --no-preserve=mode -t "$out"
 

@@ -148,7 +148,7 @@ func (l *loader) renameHint(c *conversion, removed *field) string {
 	added := candidates[0]
 	tags := rename.Tag(append([]string{removed.name}, added.former...)...)
 	if first, _ := utf8.DecodeRuneInString(removed.name); unicode.IsUpper(first) {
-		tags += fmt.Sprintf(", and json:%q if clients use that name", removed.name)
+		tags += ", and a json tag with the name that clients know"
 	}
 	return fmt.Sprintf(" (if it is now %s, give that field the tag %s)", added.name, tags)
 }

@@ -82,7 +82,7 @@ func TestRenameRefusals(t *testing.T) {
 	}{
 		{name: "no tag", old: job, next: new(onlyA[jobUntagged]),
 			want: removed + " (if it is now Tries, give that field the tag `lockstep:\"was=Attempts\"`, " +
-				`and json:"Attempts" if clients use that name). `},
+				"and a json tag with the name that clients know). "},
 		{name: "misspelled", old: job, next: new(onlyA[misspelled]), want: `"was=Attempts,Atempts"`},
 		{name: "two candidates", old: job, next: new(onlyA[twoAdded]), want: removed + ". "},
 		{name: "the current name was saved too", old: only(withBoth{1, 2}), next: new(onlyA[jobAfter]), want: removed},

@@ -146,7 +146,7 @@ func (t *chaosOutput) passingSummary(b *batch, end *batchEnd) {
 }
 
 // ownCoverage matches the parts of check.Batch.Sentence on idle faults, and on a skipped test of Lockstep's own files.
-// Neither has a period inside.
+// Neither has a period inside. A list of several skipped steps stays.
 var ownCoverage = regexp.MustCompile(
 	` (These faults never had an effect|Not run: a restore with few open files): [^.;]*\.`)
 

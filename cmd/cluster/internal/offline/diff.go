@@ -261,7 +261,7 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 			}
 		}
 		convertTimes(r.Difference)
-		printDifference(w, r, o.path, cli.NewScreen(w).Terminal)
+		printDifference(w, r, o.path, cli.NewScreen(w).Terminal && !o.inBytes)
 	}
 	if !r.Equal {
 		return &cli.ExitError{Code: cli.ExitBad}
@@ -274,8 +274,9 @@ func printStateDifference(w io.Writer, d *replay.StateDifference) {
 	printDifference(w, &diffResult{Difference: d}, "", false)
 }
 
-// printDifference prints a difference as text. The programs' fields at a path take the place of their bytes.
-func printDifference(w io.Writer, r *diffResult, path string, onTerminal bool) {
+// printDifference prints a difference as text. The programs' fields at a path take the place of their bytes. A brief
+// one, for a terminal, lacks the counters.
+func printDifference(w io.Writer, r *diffResult, path string, isBrief bool) {
 	d := r.Difference
 	if d.Empty() {
 		fmt.Fprintln(w, "equal")
@@ -283,11 +284,11 @@ func printDifference(w io.Writer, r *diffResult, path string, onTerminal bool) {
 	}
 
 	noun := "canister"
-	if onTerminal {
+	if isBrief {
 		noun = "program"
 	}
 
-	printClusterFields(w, r, onTerminal)
+	printClusterFields(w, r, isBrief)
 	for _, c := range d.Canisters {
 		if c.Only != "" {
 			fmt.Fprintf(w, "%s %s: only in %s\n", noun, c.Name, map[string]string{"a": "A", "b": "B"}[c.Only])
@@ -301,7 +302,7 @@ func printDifference(w io.Writer, r *diffResult, path string, onTerminal bool) {
 		}
 		for _, f := range c.Fields {
 			isRuntimes := strings.HasPrefix(f.Name, "global ") && f.Name != "global timer" // such as the stack pointer
-			isNoise := (isRuntimes && !showBytes) || (onTerminal && r.isCounter(f))
+			isNoise := (isRuntimes && !showBytes) || (isBrief && r.isCounter(f))
 			if !isNoise {
 				fmt.Fprintln(w, "  "+fieldLine(f))
 			}
