@@ -10,8 +10,8 @@ packages=$(go list -find ./...)
 folders=$(echo "$packages" | sed -n "s|^$(go list -m)/\([^/]*\).*|\1|p" | grep -vx -e cmd -e examples | sort -u)
 mkdir -p "$out"
 
-# A clone may hold keys and tokens that git ignores.
-list() { if [ -e .git ]; then git ls-files -z --cached --others --exclude-standard "$@"; else find "$@" -type f -print0; fi; }
+# A clone may hold untracked keys and tokens.
+list() { if [ -e .git ]; then git ls-files -z "$@"; else find "$@" -type f -print0; fi; }
 list go.mod go.sum LICENSE $folders fsmtest | grep -zv -e /testdata/ -e '_test\.go$' -e '\.md$' |
 	xargs -0 cp --parents --no-preserve=mode -t "$out"
 
