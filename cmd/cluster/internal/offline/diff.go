@@ -261,7 +261,7 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 			}
 		}
 		convertTimes(r.Difference)
-		printDifference(w, r, o.path, cli.NewScreen(w).Terminal && !o.inBytes)
+		o.printDifference(w, r, cli.NewScreen(w).Terminal)
 	}
 	if !r.Equal {
 		return &cli.ExitError{Code: cli.ExitBad}
@@ -271,12 +271,11 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 
 // printStateDifference prints a difference as text, in bytes.
 func printStateDifference(w io.Writer, d *replay.StateDifference) {
-	printDifference(w, &diffResult{Difference: d}, "", false)
+	new(diffOptions).printDifference(w, &diffResult{Difference: d}, false)
 }
 
-// printDifference prints a difference as text. The programs' fields at a path take the place of their bytes. A brief
-// one, for a terminal, lacks the counters.
-func printDifference(w io.Writer, r *diffResult, path string, isBrief bool) {
+// printDifference prints a difference as text. The programs' fields at o.path take the place of their bytes.
+func (o *diffOptions) printDifference(w io.Writer, r *diffResult, onTerminal bool) {
 	d := r.Difference
 	if d.Empty() {
 		fmt.Fprintln(w, "equal")
@@ -284,11 +283,12 @@ func printDifference(w io.Writer, r *diffResult, path string, isBrief bool) {
 	}
 
 	noun := "canister"
-	if isBrief {
+	if onTerminal {
 		noun = "program"
 	}
 
-	printClusterFields(w, r, isBrief)
+	omitsCounters := onTerminal && !o.inBytes
+	printClusterFields(w, r, omitsCounters)
 	for _, c := range d.Canisters {
 		if c.Only != "" {
 			fmt.Fprintf(w, "%s %s: only in %s\n", noun, c.Name, map[string]string{"a": "A", "b": "B"}[c.Only])
@@ -296,13 +296,13 @@ func printDifference(w io.Writer, r *diffResult, path string, isBrief bool) {
 		}
 
 		at := slices.IndexFunc(r.Programs, func(p fieldDifference) bool { return p.Name == c.Name })
-		showBytes := at < 0 || !r.Programs[at].print(w, path)
+		showBytes := at < 0 || !r.Programs[at].print(w, o.path)
 		if showBytes {
 			fmt.Fprintf(w, "%s %s: %d pages differ\n", noun, c.Name, c.Pages)
 		}
 		for _, f := range c.Fields {
 			isRuntimes := strings.HasPrefix(f.Name, "global ") && f.Name != "global timer" // such as the stack pointer
-			isNoise := (isRuntimes && !showBytes) || (isBrief && r.isCounter(f))
+			isNoise := (isRuntimes && !showBytes) || (omitsCounters && r.isCounter(f))
 			if !isNoise {
 				fmt.Fprintln(w, "  "+fieldLine(f))
 			}

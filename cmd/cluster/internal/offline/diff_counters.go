@@ -13,7 +13,7 @@ import (
 
 // printClusterFields prints the differences outside the canisters. Every call changes a session, so sessions are only
 // counted if Go fields of different rounds follow. Otherwise they may be the only evidence of a divergence.
-func printClusterFields(w io.Writer, r *diffResult, isBrief bool) {
+func printClusterFields(w io.Writer, r *diffResult, omitsCounters bool) {
 	countOnly := r.showsCalls()
 
 	sessions := 0
@@ -22,11 +22,11 @@ func printClusterFields(w io.Writer, r *diffResult, isBrief bool) {
 			sessions += n
 			continue
 		}
-		if !isBrief || !r.isCounter(f) {
+		if !omitsCounters || !r.isCounter(f) {
 			fmt.Fprintln(w, fieldLine(f))
 		}
 	}
-	if sessions > 0 && !isBrief {
+	if sessions > 0 && !omitsCounters {
 		fmt.Fprintf(w, "sessions that differ: %d (--bytes shows them)\n", sessions)
 	}
 }

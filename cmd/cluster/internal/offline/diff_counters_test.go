@@ -24,6 +24,7 @@ func TestDiffCountsSessions(t *testing.T) {
 		roundB     uint64
 		programs   []fieldDifference
 		onTerminal bool
+		inBytes    bool
 		want       string
 	}{
 		"fields of different rounds": {roundB: 2, programs: changed, want: counted},
@@ -33,11 +34,13 @@ func TestDiffCountsSessions(t *testing.T) {
 		"no field differs":           {roundB: 2, programs: []fieldDifference{{}}, want: listed},
 		"only sessions, on a terminal": {roundB: 2, onTerminal: true,
 			want: strings.TrimPrefix(listed, "next session: 1 | 5\n")},
-		"bytes": {roundB: 2, want: listed},
+		"bytes on a terminal": {roundB: 2, onTerminal: true, inBytes: true, want: listed},
+		"bytes":               {roundB: 2, want: listed},
 	} {
 		var out strings.Builder
-		printDifference(&out, &diffResult{A: diffSide{Round: 1}, B: diffSide{Round: c.roundB},
-			Difference: difference, Programs: c.programs}, "", c.onTerminal)
+		o := diffOptions{inBytes: c.inBytes}
+		o.printDifference(&out, &diffResult{A: diffSide{Round: 1}, B: diffSide{Round: c.roundB},
+			Difference: difference, Programs: c.programs}, c.onTerminal)
 		if out.String() != c.want {
 			t.Errorf("%s: got %q, want %q", name, out.String(), c.want)
 		}
