@@ -32,9 +32,9 @@ type entry struct {
 	seenBy map[string]int // the polls, by Poll.Seen
 	// wanted is the log index at the start of the newest poll.
 	wanted uint64
-	// expectedAt is when the next poll is expected, usually at the last one's end. awaitsRenewal is set if that one's
-	// wait was over, or cut short by Settle.
-	expectedAt    time.Time
+	// expectedAt is when the next poll is expected. The entry lingers from then on.
+	expectedAt time.Time
+	// awaitsRenewal is set if the last poll has expired or settled. The next one then does not hurry the entry.
 	awaitsRenewal bool
 }
 

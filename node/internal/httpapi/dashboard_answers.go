@@ -96,7 +96,7 @@ func (s *Server) awaitAny(request context.Context, rep Replica, queries []liveQu
 	defer fail(nil)
 	settle := make(chan struct{})
 	gather := sync.OnceFunc(func() { time.AfterFunc(gatherTime, func() { close(settle) }) })
-	defer time.AfterFunc(s.confirmTime, gather).Stop()
+	defer time.AfterFunc(confirmTime, gather).Stop()
 
 	answers := make([]*liveAnswer, len(queries))
 	var polls sync.WaitGroup

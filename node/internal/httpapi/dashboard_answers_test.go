@@ -4,12 +4,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestLiveAnswers(t *testing.T) {
 	leader, follower := serveWatches(t, 40)
-	leader.confirmTime = time.Hour
 	const fill, waiting = `{"program":"app","method":"Fill"}`, `{"program":"app","method":"Fill","seen":"x"}`
 	for _, tc := range []struct {
 		name, body string
@@ -40,10 +40,28 @@ func TestLiveAnswers(t *testing.T) {
 	}
 }
 
-func TestUnchangedAnswersAreConfirmed(t *testing.T) {
+func TestWhenLiveAnswersEnd(t *testing.T) {
 	leader, _ := serveWatches(t, 40)
-	response, body := postBody(t, leader, "/dashboard/answers", `[{"program":"app","method":"Fill","seen":"x"}]`)
-	if response.StatusCode != http.StatusOK || !strings.Contains(body, "[null]") {
-		t.Errorf("got %d %s", response.StatusCode, body)
+	rep, err := leader.backend.Serving()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	waiting := liveQuery{Program: "app", Method: "Fill", Seen: "x"}
+	for name, tc := range map[string]struct {
+		other liveQuery
+		want  time.Duration
+	}{
+		"no change":      {other: waiting, want: confirmTime + gatherTime},
+		"a new answer":   {other: liveQuery{Program: "app", Method: "Fill"}, want: gatherTime},
+		"a stale answer": {other: liveQuery{Program: "app", Method: "Fill", Seen: "x", IsStale: true}, want: gatherTime},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now() // in virtual time
+			_, err := leader.awaitAny(t.Context(), rep, []liveQuery{waiting, tc.other})
+			if took := time.Since(began); err != nil || took != tc.want {
+				t.Errorf("%s: ended after %v, want %v: %v", name, took, tc.want, err)
+			}
+		})
 	}
 }

@@ -83,8 +83,6 @@ type Server struct {
 	ic    icapi.Service
 	// programs caches the interfaces of Go programs.
 	programs programCache
-	// confirmTime is the longest wait of the dashboard for a new answer.
-	confirmTime time.Duration
 	// polls counts the requests of watches, and pollLeader follows the leader to which they are forwarded.
 	polls      pollLimit
 	pollLeader sharedLeader
@@ -141,7 +139,6 @@ func newServer(lifetime context.Context, cfg Config, backend Backend, peers http
 		lifetime:    lifetime,
 		queries:     make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
 		conversions: make(chan struct{}, largeConversions),
-		confirmTime: confirmTime,
 		polls:       pollLimit{files: pollFiles(hostlimit.OpenFiles())},
 		peerClient:  &http.Client{Transport: peers},
 	}
