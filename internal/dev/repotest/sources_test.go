@@ -24,7 +24,7 @@ func TestPackagedSourcesAreComplete(t *testing.T) {
 			// A pattern that embeds a package's sources also matches its tests, which no build reads.
 			isNeeded := isLibrary && !strings.HasSuffix(file, "_test.go")
 			if isNeeded && !slices.Contains(got, file) {
-				t.Errorf("the copy lacks %s", file)
+				t.Errorf("the copy lacks %s: does git track it?", file)
 			}
 		}
 	}

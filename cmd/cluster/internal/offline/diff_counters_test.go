@@ -47,6 +47,18 @@ func TestDiffCountsSessions(t *testing.T) {
 	}
 }
 
+func TestATerminalSaysProgram(t *testing.T) {
+	r := &diffResult{Difference: &replay.StateDifference{Canisters: []replay.CanisterDifference{{Name: "app", Only: "a"}}}}
+	for onTerminal, want := range map[bool]string{true: "program app: only in A\n", false: "canister app: only in A\n"} {
+		var out strings.Builder
+		o := diffOptions{inBytes: true}
+		o.printDifference(&out, r, onTerminal)
+		if out.String() != want {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	}
+}
+
 func TestTimesAreShownAsTimes(t *testing.T) {
 	d := &replay.StateDifference{Fields: []replay.FieldDifference{{Name: "time", A: "0", B: "1799185596597809296"}}}
 	convertTimes(d)
