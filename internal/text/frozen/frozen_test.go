@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"testing"
 	"time"
 	"unicode"
@@ -23,22 +22,16 @@ func TestEveryRuneIsQuotedAsReleasesDid(t *testing.T) {
 	}
 }
 
+// The hash is that of strconv.IsPrint, unicode.IsSpace and unicode.ToUpper in Go 1.26.8, which has Unicode 15.0. A rune
+// whose upper case is not ASCII stands for itself.
 func TestRunesAreClassifiedAsInUnicode15(t *testing.T) {
-	if unicode.Version != "15.0.0" {
-		t.Skip("needs a Go with Unicode 15.0.0")
-	}
+	const want = "0103fae5fca14f0e1988a19f0148b8f11114205d6fe44d52dfeae20f537e6943"
+	h := sha256.New()
 	for r := range rune(unicode.MaxRune + 1) {
-		if IsPrint(r) != strconv.IsPrint(r) || isSpace(r) != unicode.IsSpace(r) {
-			t.Fatalf("%U: printable %t, space %t", r, IsPrint(r), isSpace(r))
-		}
-
-		want := unicode.ToUpper(r)
-		if want > unicode.MaxASCII {
-			want = r
-		}
-		if got := ToUpperASCII(string(r)); got != string(want) {
-			t.Fatalf("%U: upper case %+q, want %+q", r, got, want)
-		}
+		fmt.Fprintln(h, IsPrint(r), isSpace(r), ToUpperASCII(string(r)))
+	}
+	if got := fmt.Sprintf("%x", h.Sum(nil)); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
