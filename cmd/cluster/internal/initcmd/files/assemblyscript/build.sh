@@ -2,7 +2,7 @@
 # Builds counter.wasm. The first time, npm fetches the compiler.
 set -eu
 cd -- "$(dirname -- "$0")"
-command -v npm >/dev/null || { echo "build.sh needs Node.js and npm. On Debian: apt install npm" >&2; exit 1; }
+command -v npm >/dev/null || { echo "build.sh needs Node.js 26 and npm: https://nodejs.org/" >&2; exit 1; }
 [ -d node_modules/assemblyscript ] || npm install --no-audit --no-fund --ignore-scripts
 node_modules/.bin/asc counter.ts --optimize --debug --outFile counter.wasm # --debug keeps the names of functions
 echo "built counter.wasm"
