@@ -1,6 +1,6 @@
 # docker build -f packaging/Dockerfile -t lockstep .
 # docker run --rm lockstep run
-FROM golang:1.27.3-bookworm AS build
+FROM golang:1.27.5-bookworm AS build
 COPY . /src
 RUN cd /src && go build -trimpath -ldflags="-s -w" -o /cluster ./cmd/cluster && packaging/notices.sh /cluster >/THIRD-PARTY-NOTICES
 

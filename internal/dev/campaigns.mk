@@ -4,7 +4,7 @@
 GOTEST := $(GO) test -vet=off -p 2 -timeout 30m
 
 installs seeds platforms: export GOGC ?= 400
-installs oldest-go: export GOFLAGS := $(TEST_GOFLAGS)
+installs: export GOFLAGS := $(TEST_GOFLAGS)
 
 PARTS := check-platforms check-packages check-recovery check-members check-plants check-escaped check-pairs check-exact \
 	check-fuzz check-fsmtest check-flaky check-soak check-sweeps
@@ -13,7 +13,7 @@ PARTS := check-platforms check-packages check-recovery check-members check-plant
 check-all: check-full $(PARTS) ## check-full, and all parts below; takes hours
 
 ##@ Parts of check-all
-check-platforms: platforms go-versions oldest-go installs ic-clients arm64 starters ## platforms, go-versions, oldest-go, installs, ic-clients, arm64, starters
+check-platforms: platforms go-versions installs ic-clients arm64 starters ## platforms, go-versions, installs, ic-clients, arm64, starters
 check-packages: upgrade-check package-check story monitoring-check campaign-examples ## upgrade-check, package-check, story, monitoring-check, campaign-examples
 check-recovery: restore-campaign power-loss drills ## restore-campaign, power-loss, drills
 check-members: members-campaign chaos-coverage ## members-campaign, chaos-coverage
@@ -40,7 +40,7 @@ installs: ## install from a git URL, and import by the new and the old path
 	LOCKSTEP_INSTALL=1 $(GOTEST) -count=1 ./internal/dev/repotest
 
 # Installs icp and the JavaScript agents from npm into dist/, and tests a cluster with them in a network namespace that has only
-# loopback. Needs Node.js 20, npm, Chromium, libdbus, unshare and ip, on x86-64; takes a few minutes.
+# loopback. Needs Node.js 26, npm, Chromium, libdbus, unshare and ip, on x86-64; takes a few minutes.
 ic-clients: ## test a cluster with the real icp and agents
 	$(GO) build -o dist/ic-clients/cluster ./cmd/cluster
 	testdata/icclients/run.sh dist/ic-clients
@@ -67,10 +67,6 @@ go-versions: ## build, read and upgrade Go packages with each supported Go
 		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" -run '$(RUNTIME_TESTS)' ./internal/gobuild && \
 		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gobuild -from-go $$version || exit 1; \
 	done
-
-# check-full compiles few tests with OLDEST_GO.
-oldest-go: ## the quick tests, compiled with the Go of go.mod
-	GOTOOLCHAIN=$(OLDEST_GO) $(MAKE) --no-print-directory test quick-rest quick-fsmtest
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
 go-memory: ## fill the memory of a Go program, and delete again

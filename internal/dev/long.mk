@@ -92,15 +92,10 @@ OTHER_SCRIPTS := fd97099b e311427d fd933b51 state $(if $(LOCKSTEP_SWEEPS),$(NEWE
 # with_go is the flag that runs test binaries with the toolchain $(1) in PATH.
 with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROOT)'"
 
-# Only the last three steps compile with OLDEST_GO. Their tests depend on the runtime or the Unicode tables of their own
-# binary, or need one that cannot read what the Go in PATH compiles.
-other-go:: ## the tests that depend on the version of Go, with the toolchain of go.mod
-	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) -short $(call packages,$(VERSION_PACKAGES))
-other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gobuild
-other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^TestHooks$$' ./internal/gobuild/stdlib
-other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^TestRecordingsRepeat$$' ./internal/fuzzer/native/record
-other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) ./internal/dev/valuetest
-other-go:: ; @$(JOBTEST) $(call with_go,$(OLDEST_GO)) $(call scripts,$(OTHER_SCRIPTS))
-other-go:: ; @export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) -short ./internal/text/frozen ./exact
-other-go:: ; @export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) '-run=^Test(OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./fsm
-other-go:: ; @export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) $(call with_go,$(NEWEST_GO)) '-run=^TestRuntimeInternals$$' ./internal/gobuild
+other-go:: ## the tests that depend on the version of Go, with the previous Go in PATH
+	@$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) -short $(call packages,$(VERSION_PACKAGES))
+other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gobuild
+other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestHooks$$' ./internal/gobuild/stdlib
+other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestRecordingsRepeat$$' ./internal/fuzzer/native/record
+other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) ./internal/dev/valuetest
+other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) $(call scripts,$(OTHER_SCRIPTS))

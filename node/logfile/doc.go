@@ -22,6 +22,6 @@
 //
 // # Sources
 //
-// The file format is bbolt's, version 2 (go.etcd.io/bbolt 1.4, internal/common). Check requires
+// The file format is bbolt's, version 2 (go.etcd.io/bbolt 1.5, internal/common). Check requires
 // at least as much of a tree as bbolt does when it looks for free pages.
 package logfile

@@ -14,7 +14,8 @@ package goversion
 //     `internal/gobuild`. `golang.org/x/tools` must know the new syntax, or builds warn that effects are unknown.
 //  4. Run `TestHooks` in `internal/gobuild/stdlib` with it. Each anchor in `edits.go` must occur exactly once in its
 //     source, or the search of a native `raft.FSM` is undecided, and recorded unit tests vary.
-//  5. Run `make go-versions`, and `make check-full`, which now compiles with the new version. A test then names the
-//     pages and the Dockerfile that still have the old number.
+//  5. Raise the `go` line of `go.mod`, and run `go mod tidy` in the modules that require it.
+//  6. Run `make go-versions`, and `make check-full`, which now compiles with the new version. A test then names the
+//     pages, the starters and the Dockerfile that still have the old number.
 //
-// Leave the `go` line of `go.mod` and package `internal/text/frozen` as they are.
+// Leave package `internal/text/frozen` as it is, and the `go` line of `fsmtest`, which would raise that of its users.

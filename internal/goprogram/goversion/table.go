@@ -26,7 +26,7 @@ var Supported = []Release{
 	{Toolchain: "go1.24.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
 	{Toolchain: "go1.25.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
 	{Toolchain: "go1.26.8", TypesEnd: 38, ReadOnly: 39, MapWords: 8, OldCollector: "nogreenteagc"},
-	{Toolchain: "go1.27.3", TypesEnd: 39, ReadOnly: 42, MapWords: 11, OldCollector: "nogreenteagc"},
+	{Toolchain: "go1.27.5", TypesEnd: 39, ReadOnly: 42, MapWords: 11, OldCollector: "nogreenteagc"},
 }
 
 // Minor returns the minor version, such as go1.26, in a text of runtime.Version or of go env GOVERSION. Such a text

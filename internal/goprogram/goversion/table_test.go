@@ -12,11 +12,11 @@ import (
 func TestLookup(t *testing.T) {
 	for text, want := range map[string]string{
 		"go1.24.13":                            "go1.24.0",
-		"go1.27rc1":                            "go1.27.3",
+		"go1.27rc1":                            "go1.27.5",
 		"go1.25.1 X:greenteagc":                "go1.25.0",
 		"go1.26.8-X:jsonv2":                    "go1.26.8",
 		"devel go1.25-0a1b2c3 Mon Jun 2":       "go1.25.0",
-		"go1.27-devel_0a1b2c3 Mon Jun 1 10:00": "go1.27.3",
+		"go1.27-devel_0a1b2c3 Mon Jun 1 10:00": "go1.27.5",
 		"go1.23.9":                             "",
 		"go1.240.0":                            "",
 		"devel +0a1b2c3":                       "",
@@ -44,12 +44,17 @@ func TestScriptPrintsEveryRow(t *testing.T) {
 // These files cannot read the table.
 func TestCopiesFollowTheTable(t *testing.T) {
 	newest := Newest().Toolchain
+	number, minor := strings.TrimPrefix(newest, "go"), strings.TrimPrefix(Minor(newest), "go")
+	const starters = "cmd/cluster/internal/initcmd/files/"
 	for _, tc := range []struct{ file, pattern, want string }{
-		{file: "packaging/Dockerfile", pattern: `golang:[\d.]+`, want: "golang:" + strings.TrimPrefix(newest, "go")},
+		{file: "packaging/Dockerfile", pattern: `golang:[\d.]+`, want: "golang:" + number},
 		{file: "Makefile", pattern: `ENABLED=0 GOEXPERIMENT=\w*`, want: "ENABLED=0 GOEXPERIMENT=" + Newest().OldCollector},
 		{file: "docs/install.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
-		{file: "docs/raft-fsm.md", pattern: `go-version: [\d.]+`, want: "go-version: " + strings.TrimPrefix(newest, "go")},
-		{file: "docs/tutorial.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
+		{file: "docs/raft-fsm.md", pattern: `go-version: [\d.]+`, want: "go-version: " + number},
+		{file: "README.md", pattern: `Go [\d.]+ or newer`, want: "Go " + number + " or newer"},
+		{file: "go.mod", pattern: `(?m)^go [\d.]+`, want: "go " + number},
+		{file: starters + "go/go.mod.txt", pattern: `(?m)^go [\d.]+`, want: "go " + minor},
+		{file: starters + "package/go.mod.txt", pattern: `(?m)^go [\d.]+`, want: "go " + minor},
 		{file: "docs/reference/go-packages.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
 	} {
 		text, err := os.ReadFile("../../../" + tc.file)

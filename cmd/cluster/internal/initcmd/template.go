@@ -36,10 +36,10 @@ type Language struct {
 func Languages() []Language {
 	return []Language{
 		{"c", "clang and lld", "5"},
-		{"go", "Go 1.24 or newer", "5"},
-		{"motoko", "Node.js and npm", "'(5)'"},
+		{"go", "Go 1.27 or newer", "5"},
+		{"motoko", "Node.js 26 and npm", "'(5)'"},
 		{"rust", "rustc with the target wasm32-unknown-unknown", "5"},
-		{"assemblyscript", "Node.js and npm", "5"},
+		{"assemblyscript", "Node.js 26 and npm", "5"},
 	}
 }
 
