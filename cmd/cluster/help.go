@@ -64,6 +64,6 @@ func rootHelp(root *cobra.Command) string {
 		}
 	}
 
-	fmt.Fprintf(&help, "\nFlags:\n%s\n%s\n", root.LocalFlags().FlagUsages(), terms)
+	fmt.Fprintf(&help, "\nFlags:\n%s\n\n%s\n", cli.FlagUsages(root.LocalFlags()), terms)
 	return help.String()
 }

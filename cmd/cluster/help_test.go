@@ -172,6 +172,9 @@ func TestHelpHasAllFlags(t *testing.T) {
 			t.Fatal(err)
 		}
 		help := helpOf(t, c)
+		if strings.Contains(help, "[=true|false]") {
+			t.Errorf("%s: the help lists the values of a switch", path)
+		}
 		completions := rootOutput(t, slices.Concat([]string{cobra.ShellCompRequestCmd}, path[1:], []string{"--"})...)
 
 		c.Flags().VisitAll(func(f *pflag.Flag) {

@@ -82,10 +82,27 @@ func flagUsagesByTitle(c *cobra.Command) map[string]string {
 
 	usages := map[string]string{}
 	for title, flags := range groups {
-		usages[title] = strings.TrimRight(flags.FlagUsagesWrapped(HelpWidth), "\n")
+		usages[title] = FlagUsages(flags)
 	}
 	return usages
 }
+
+// FlagUsages returns the lines of help for flags, without a final newline. A switch appears as its bare name: pflag
+// would append "[=true|false]" to each, which takes that much room from every description.
+func FlagUsages(flags *pflag.FlagSet) string {
+	shown := &pflag.FlagSet{SortFlags: flags.SortFlags}
+	flags.VisitAll(func(f *pflag.Flag) {
+		copied := *f
+		if f.Value.Type() == "bool" {
+			copied.Value = bareSwitch{f.Value}
+		}
+		shown.AddFlag(&copied)
+	})
+	return strings.TrimRight(shown.FlagUsagesWrapped(HelpWidth), "\n")
+}
+
+// bareSwitch hides the method IsBoolFlag of a value, for which pflag prints that suffix.
+type bareSwitch struct{ pflag.Value }
 
 // InlineOtherLanguages appends the texts for other languages to the description and examples of c and its subcommands.
 // Cobra's generator of manual pages reads only those.
