@@ -143,6 +143,7 @@ func TestChoiceOfCollector(t *testing.T) {
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 
+	module := testfiles.Write(t, map[string]string{"go.mod": "module app\ngo 1.24\n"})
 	for _, tc := range []struct{ variable, flag, want string }{
 		{want: ""},
 		{variable: "fieldtrack", want: "fieldtrack"},
@@ -151,8 +152,8 @@ func TestChoiceOfCollector(t *testing.T) {
 	} {
 		t.Setenv("GOEXPERIMENT", tc.variable)
 		var tags []byte
-		err := withSettings(t.Context(), ".", Flags{Experiment: tc.flag}, func(ctx context.Context) (err error) {
-			tags, err = goCommand(ctx, ".", "list", "-f={{context.ToolTags}}", "unsafe")
+		err := withSettings(t.Context(), module, Flags{Experiment: tc.flag}, func(ctx context.Context) (err error) {
+			tags, err = goCommand(ctx, module, "list", "-f={{context.ToolTags}}", "unsafe")
 			return err
 		})
 		got := regexp.MustCompile("fieldtrack|greenteagc").FindAllString(string(tags), -1)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -95,7 +96,7 @@ func TestRedirections(t *testing.T) {
 	}
 
 	wasm := build(Options{Twins: true})
-	_, section, _ := bytes.Cut(wasm, []byte(metadata.TwinsSection)) // it is the last
+	section := gostate.CustomSections(wasm)[metadata.TwinsSection]
 	if twins := metadata.ParseTwins(section); twins.Hidden != nil {
 		t.Errorf("this version of Go hides %v", twins.Hidden)
 	}
