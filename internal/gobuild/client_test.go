@@ -12,6 +12,7 @@ import (
 
 // The example's client is also the copy that vet and staticcheck see.
 func TestExampleClientIsCurrent(t *testing.T) {
+	requireOwnGo(t)
 	const dir = "../../examples/leases/fixed"
 	path, _, err := Client{Dir: filepath.Join(t.TempDir(), "client"), Program: "fixed"}.Write(t.Context(), dir)
 	if err != nil {

@@ -36,6 +36,7 @@ var (
 )
 
 func analyzeStyles(t *testing.T) *styledProgram {
+	requireOwnGo(t)
 	styledOnce.Do(func() {
 		s, err := load(t.Context(), "../goprogram/command/testdata/styles")
 		if err != nil {
@@ -214,6 +215,7 @@ func TestChangedSectionsDoNotPanic(t *testing.T) {
 }
 
 func TestCommandsDoNotDependOnTheRun(t *testing.T) {
+	requireOwnGo(t)
 	s, err := load(t.Context(), "../goprogram/command/testdata/styles")
 	if err != nil {
 		t.Fatal(err)

@@ -40,14 +40,26 @@ func TestRuntimeInternals(t *testing.T) {
 	u.apply(u.change(fsm.KindUpgrade), "(?s)trapped: .*time.AfterFunc timer.*drop ledger.Ledger.Schedule($|[^.])")
 }
 
-func TestGo127Features(t *testing.T) {
+// requireGo skips a test if the go command in PATH is older than a minor version, such as go1.27.
+func requireGo(t *testing.T, minor string) {
+	t.Helper()
 	out, err := exec.Command("go", "env", "GOVERSION").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if version.Compare(goversion.Minor(strings.TrimSpace(string(out))), "go1.27") < 0 {
-		t.Skip("needs Go 1.27")
+	if version.Compare(goversion.Minor(strings.TrimSpace(string(out))), minor) < 0 {
+		t.Skip("needs", minor)
 	}
+}
+
+// requireOwnGo is for tests that load a package of Lockstep's own module, which an older Go refuses.
+func requireOwnGo(t *testing.T) {
+	t.Helper()
+	requireGo(t, goversion.Minor(goversion.Newest().Toolchain))
+}
+
+func TestGo127Features(t *testing.T) {
+	requireGo(t, "go1.27")
 	source, err := os.ReadFile("testdata/go127/store.go.txt")
 	if err != nil {
 		t.Fatal(err)
