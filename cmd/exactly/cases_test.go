@@ -81,6 +81,7 @@ func (c cases) leaks(t *testing.T) {
 	c.run(t, 0, "-leaks", "Locks")
 	c.run(t, exitFound, "-leaks", "GlobalLock", "[sync.Mutex.Lock")
 	c.run(t, exitFound, "-leaks", "LateLeak", "TestLateLeak.func1")
+	c.run(t, exitFound, "-leaks", "LabeledLeak", "labels_test.go", `"a [b]: c"`)
 	c.run(t, 0, "-leaks -seeds 1-8", "NoLeak|Immortals", "PASS")
 	c.run(t, 0, "-leaks", "NoLeak -test.list=NoLeak", notChecked)
 	if _, errs := command(t, exitFailed, "-leaks", "true"); !strings.Contains(errs, "needs a test binary") {

@@ -137,7 +137,8 @@ type goroutine struct {
 
 type goroutines []goroutine
 
-var goroutineHeader = regexp.MustCompile(`^goroutine (\d+) .*?\[(.*)\]:\n`)
+// goroutineHeader matches the first line of a stack. Go 1.27 prints a goroutine's profiler labels after its state.
+var goroutineHeader = regexp.MustCompile(`^goroutine (\d+) .*?\[(.*?)\](?: \{.*\})?:\n`)
 
 // parseGoroutines parses the output of runtime.Stack. It omits the first goroutine, which made the call, and the
 // runtime's own goroutines.

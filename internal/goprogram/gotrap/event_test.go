@@ -28,3 +28,13 @@ func TestEventLeavesTheProgramsOwnLines(t *testing.T) {
 		}
 	}
 }
+
+func TestStackOfALabeledGoroutine(t *testing.T) {
+	log, frames := Packages{"a.org/q"}.SplitLog([]string{
+		"own\npanic: empty\n\ngoroutine 7 [running] {job: \"a [b]\"}:\na.org/q.Pop()\n\ta.org/q/q.go:17 +0x8",
+		"trapped in canister_update_pop: unreachable",
+	})
+	if !slices.Equal(log, []string{"own"}) || !slices.Equal(frames, []string{"at q.go:17 in q.Pop"}) {
+		t.Errorf("got the log %q and the frames %q", log, frames)
+	}
+}

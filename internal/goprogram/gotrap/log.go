@@ -12,8 +12,8 @@ var (
 	engineTrap = regexp.MustCompile(`^[a-z -]+ in canister_(update|query|init|pre_upgrade|post_upgrade)`)
 	// crash matches the first line of what the runtime prints as it ends, as for a panic on another goroutine.
 	crash = regexp.MustCompile(`^(panic|fatal error): `)
-	// goroutineHeader begins each stack that follows.
-	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*\[.*\]:$`)
+	// goroutineHeader begins each stack that follows. It may end with the goroutine's profiler labels.
+	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*\[.*\]( \{.*\})?:$`)
 )
 
 // SplitLog returns the program's own lines. If the runtime has printed stacks before a trap, it also returns their
