@@ -93,7 +93,7 @@ func (f *jsonFields) readMember(decoder *json.Decoder) error {
 }
 
 func notJSON(err error) error {
-	// Since Go 1.27, Decoder.Token reports the end as a syntax error, which only its text tells apart.
+	// Decoder.Token reports the end as a syntax error, which only its text tells apart.
 	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || err.Error() == "unexpected end of JSON input" {
 		return errors.New("not JSON: the line ends in the middle of an object")
 	}

@@ -1,6 +1,6 @@
 module github.com/lockstep-raft/lockstep/fsmtest/public
 
-go 1.26.0
+go 1.27.5
 
 require (
 	github.com/google/btree v1.1.3
@@ -8,8 +8,8 @@ require (
 	github.com/hashicorp/raft v1.7.3
 	github.com/lockstep-raft/lockstep/fsmtest v0.0.0
 	github.com/tidwall/btree v1.8.2
-	go.etcd.io/bbolt v1.4.3
-	modernc.org/sqlite v1.63.0
+	go.etcd.io/bbolt v1.5.1
+	modernc.org/sqlite v1.64.0
 )
 
 require (

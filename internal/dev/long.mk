@@ -99,3 +99,6 @@ other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestHooks$$' ./in
 other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestRecordingsRepeat$$' ./internal/fuzzer/native/record
 other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) ./internal/dev/valuetest
 other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) $(call scripts,$(OTHER_SCRIPTS))
+other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestCases$$/^(Deadlocks|Leaks)$$' ./cmd/exactly
+# Users compile fsmtest with their own Go.
+other-go:: ; @cd fsmtest && export GOTOOLCHAIN=$(PREVIOUS_GO) && $(JOBTEST) -short ./...

@@ -52,9 +52,6 @@ func TestSprintf(t *testing.T) {
 		if got := Sprintf(tc.format, tc.args...); got != tc.want {
 			t.Errorf("%s: got %s, want %s", tc.format, got, tc.want)
 		}
-		if theirs := fmt.Sprintf(tc.format, tc.args...); unicode.Version == "15.0.0" && theirs != tc.want {
-			t.Errorf("%s: fmt has %s, want %s", tc.format, theirs, tc.want)
-		}
 	}
 }
 
