@@ -137,6 +137,9 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 		a.isFatal.Store(true)
 	}
 	if isReply && a.isFatal.Load() {
+		if a.target.isPoll { // the crash must not race with the other polls that are answered at this instant
+			time.Sleep(time.Nanosecond)
+		}
 		c.die()
 		return simhttp.ErrReset
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/overlay"
 )
@@ -57,6 +58,33 @@ func withCrowdOfWatches(c *Client) {
 			time.Sleep(10 * time.Millisecond)
 			_ = q.Release(c.Context(), "a", "owner")
 			time.Sleep(10 * time.Millisecond)
+		}
+	}
+}
+
+// One round answers all first polls at one instant. The crash at one reply must not race with the other answers.
+func TestCrashAmongWatchesRepeats(t *testing.T) {
+	const watches = 50
+	ts := newTestTester(t, leaseOptions(t), func(c *Client) {
+		c.Go("ann", func(c *Client) {
+			q := connect(c)
+			for range watches {
+				go func() {
+					for range q.WatchHolder(c.Context(), "a") {
+					}
+				}()
+			}
+			<-c.Context().Done()
+		})
+		time.Sleep(500 * time.Millisecond)
+	})
+	ts.isService = true
+
+	for range 20 {
+		crash := outage.Outage{Kind: outage.CrashAfter, Process: "ann", Call: "Holder", For: time.Second}
+		tc := ts.generateNoRaft(7).withOutages([]outage.Outage{crash})
+		if judged := ts.runCase(t.Context(), tc).Service.Watches.Judged; judged != watches {
+			t.Fatalf("%d polls were answered, want %d", judged, watches)
 		}
 	}
 }
