@@ -118,6 +118,7 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 	isReply := leg == simhttp.Response || leg == simhttp.ResponseChunk
 
 	var begun *outage.Active
+	tookTurn := false
 	switch {
 	case leg == simhttp.Request:
 		begun = a.begun
@@ -126,6 +127,7 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 		if a.target.isPoll { // one change wakes many at the same instant, also those of other callers
 			time.Sleep(time.Duration(seeded(0, c.Name).Uint64() % uint64(latency/2)))
 			c.awaitTurn(a.content)
+			tookTurn = true
 		}
 		begun = c.strike(a.target.call)
 	}
@@ -137,7 +139,9 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 		a.isFatal.Store(true)
 	}
 	if isReply && a.isFatal.Load() {
-		if a.target.isPoll { // the crash must not race with the other polls that are answered at this instant
+		// The crash must not race with the other polls that are answered at this instant. A turn has left that instant
+		// already, and an update is answered before the polls that it wakes.
+		if a.target.isPoll && !tookTurn {
 			time.Sleep(time.Nanosecond)
 		}
 		c.die()

@@ -83,8 +83,12 @@ func TestCrashAmongWatchesRepeats(t *testing.T) {
 	for range 20 {
 		crash := outage.Outage{Kind: outage.CrashAfter, Process: "ann", Call: "Holder", For: time.Second}
 		tc := ts.generateNoRaft(7).withOutages([]outage.Outage{crash})
-		if judged := ts.runCase(t.Context(), tc).Service.Watches.Judged; judged != watches {
-			t.Fatalf("%d polls were answered, want %d", judged, watches)
+		o := ts.runCase(t.Context(), tc)
+		if !o.passes() || len(o.outages()) != 1 {
+			t.Fatalf("got the failure %+v and the outages %v, want only the crash", o.Failure, o.outages())
+		}
+		if judged := o.Service.Watches.Judged; judged != watches {
+			t.Fatalf("%d polls were judged, want %d", judged, watches)
 		}
 	}
 }
