@@ -42,13 +42,13 @@ describe('cluster up', () => {
   test('status, for the controller and for others', async () => {
     assert.match(await icp('canister status a'), /Status: Running[^]*PUBLIC_CANISTER_ID:b/);
     assert.match(await icp('canister status a --identity anonymous'), /Module hash: 0x[0-9a-f]{64}/);
-    await assert.rejects(icp('canister stop a --identity anonymous'), /IC0512/);
+    await assert.rejects(icp('canister stop a --identity anonymous'), /Only controllers of canister \S+ can call ic00 method stop_canister/);
   });
 
   test('logs', async () => {
-    await assert.rejects(icp('canister call a subtract (8)'), /Canister called `ic0\.trap` with message: '[^]*IC0503/);
+    await assert.rejects(icp('canister call a subtract (8)'), /Canister called `ic0\.trap` with message: 'Natural subtraction underflow'/);
     assert.match(await icp('canister logs a'), /\[TRAP\]: .*underflow/);
-    await assert.rejects(icp('canister logs a --identity anonymous'), /not allowed to access canister logs[^]*IC0406/);
+    await assert.rejects(icp('canister logs a --identity anonymous'), /not allowed to access canister logs/);
     await icp('canister settings update a --log-visibility public');
     assert.match(await icp('canister logs a --identity anonymous'), /TRAP/);
   });
@@ -63,7 +63,7 @@ describe('cluster up', () => {
 
   test('stop, snapshot and start', async () => {
     await icp('canister stop a');
-    await assert.rejects(value(), /IC0508/);
+    await assert.rejects(value(), /Canister \S+ is stopped/);
     const [id] = (await icp('canister snapshot create a')).match(/\b[0-9a-f]{16,}\b/);
     await icp('canister start a');
     await icp('canister call a increment ()');
