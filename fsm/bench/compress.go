@@ -54,6 +54,7 @@ func (b *run) compression() (err error) {
 		encode func([]byte) []byte
 		decode func([]byte) ([]byte, error)
 	}{
+		//lint:ignore SA1019 S2 is the format that replicas of earlier releases read.
 		{"s2", func(p []byte) []byte { return s2.Encode(nil, p) }, func(p []byte) ([]byte, error) { return s2.Decode(nil, p) }},
 		{"zstd, fastest", func(p []byte) []byte { return fast.EncodeAll(p, nil) }, func(p []byte) ([]byte, error) { return slow.DecodeAll(p, nil) }},
 	} {

@@ -119,6 +119,7 @@ func TestSyncHostileSenders(t *testing.T) {
 	p := newSyncPair(t)
 	p.leader.checkpoint(9, newPages(64, 1))
 	zeros := make([]byte, chunkBytes)
+	//lint:ignore SA1019 S2 is the format that replicas of earlier releases read.
 	big := s2.Encode(nil, make([]byte, 64<<20))
 	for name, tc := range map[string]struct {
 		send func(h *hostile)

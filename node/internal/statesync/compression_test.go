@@ -37,6 +37,7 @@ func BenchmarkCompression(b *testing.B) {
 		{"plain", func(p []byte) []byte {
 			return room[:copy(room, p)]
 		}, func(p []byte) []byte { return back[:copy(back, p)] }},
+		//lint:ignore SA1019 S2 is the format that replicas of earlier releases read.
 		{"s2", func(p []byte) []byte { return s2.Encode(room, p) }, func(p []byte) []byte {
 			out, _ := s2.Decode(back, p)
 			return out

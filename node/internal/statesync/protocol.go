@@ -220,6 +220,7 @@ func (w *chunkWriter) flush() error {
 		return nil
 	}
 	method, contents := byte(methodPlain), w.buf
+	//lint:ignore SA1019 S2 is the format that replicas of earlier releases read.
 	if w.packed = s2.Encode(w.packed[:cap(w.packed)], w.buf); len(w.packed) < len(w.buf)-len(w.buf)/16 {
 		method, contents = methodS2, w.packed
 	}
