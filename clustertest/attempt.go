@@ -139,8 +139,8 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 		a.isFatal.Store(true)
 	}
 	if isReply && a.isFatal.Load() {
-		// The crash must not race with the other polls that are answered at this instant. A turn has left that instant
-		// already, and an update is answered before the polls that it wakes.
+		// The crash must not race with the other polls that are answered at this instant. A poll that has waited for
+		// its turn is already past it. On the layer NoRaft, an update is answered before the polls that it wakes.
 		if a.target.isPoll && !tookTurn {
 			time.Sleep(time.Nanosecond)
 		}

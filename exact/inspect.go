@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// An inspection lists a Go program's goroutines, by making one of them call runtime.Stack. From Go 1.26 it can first run
+// An inspection lists a Go program's goroutines, by making one of them call runtime.Stack. It can first run
 // the garbage collector's leak detection: a goroutine is leaked if it waits on a channel or a lock that is unreachable
 // from all goroutines that may run again. An ordinary binary contains that code but never enables it, so the inspector
 // sets the runtime's flag itself.
