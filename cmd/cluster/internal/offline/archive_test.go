@@ -140,6 +140,11 @@ func TestImport_FromABackup(t *testing.T) {
 		at, pattern := s.noteMoment("n1")
 		s.writeSlowly(20)
 
+		// A checkpoint of the last round would verify its root. The rounds of checkpoints vary with scheduling.
+		if status := s.hosts["n1"].node.Status(); status.Checkpoints.Round == status.Round {
+			s.mustWrite(1)
+		}
+
 		command := "import " + s.hosts["n1"].dir
 		s.expect(s.intoNew(command+" --to "+at), cli.ExitFault, "in use")
 		s.stop("n1")
