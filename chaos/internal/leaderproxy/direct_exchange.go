@@ -87,7 +87,12 @@ type openCall struct {
 
 // begin notes the start of an attempt. A retry in a session continues its call.
 func (f *front) begin(x *exchange, r *http.Request) {
-	x.began, x.callKey = time.Now(), x.key(r)
+	x.began = time.Now()
+	if !x.repeatable() {
+		return // it has no openCall, and so needs no key
+	}
+
+	x.callKey = x.key(r)
 	f.count(func(t *Traffic) {
 		if open, isRetry := f.open[x.callKey]; isRetry && x.once {
 			t.Repeated++

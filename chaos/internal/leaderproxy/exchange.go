@@ -48,7 +48,7 @@ type exchange struct {
 	refusedStream bool
 	// awaited is the exchange's share of Traffic.Unanswered. Proxy.mu guards it.
 	awaited int
-	// callKey is set only by a direct proxy.
+	// callKey is set only by a direct proxy, for a repeatable request.
 	callKey callKey
 }
 
