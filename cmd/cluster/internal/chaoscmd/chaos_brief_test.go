@@ -143,6 +143,8 @@ func TestSummaryOfABatch(t *testing.T) {
 		{name: "undecided on a terminal", brief: true, terminal: true, judgement: check.Undecided,
 			want: "UNDECIDED: " + counts + "\n " + missed + "\nspeed    fast\n"},
 		{name: "a pipe", brief: true, judgement: check.Agreed, want: counts + missed + "\nfast\nverdict  agreed\n"},
+		{name: "verbose on a terminal", terminal: true, judgement: check.Agreed,
+			want: counts + missed + "\nfast\nverdict  agreed\n"},
 		{name: "verbose", judgement: check.Agreed, want: counts + missed + "\nfast\n"},
 	} {
 		var got strings.Builder

@@ -429,12 +429,18 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	} else {
 		_ = cli.Paint(t.w, end.sentence(b, wanted)+"\n"+end.figures+"\n")
 	}
-	if t.brief && !t.screen.Terminal { // scripts match the start of the sentence, so the word cannot go there
-		fmt.Fprintf(t.w, "verdict  %s\n", end.judgement)
+
+	// Scripts match the start of the sentence, so the word cannot go there.
+	verdict := fmt.Sprintf("verdict  %s\n", end.judgement)
+	if t.brief && !t.screen.Terminal {
+		fmt.Fprint(t.w, verdict)
 	}
 	b.found.print(t.w)
 	if end.next != "" {
 		fmt.Fprintf(t.w, "next     %s\n", end.next)
+	}
+	if !t.brief && t.screen.Terminal {
+		fmt.Fprint(t.w, verdict)
 	}
 }
 
