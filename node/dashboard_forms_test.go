@@ -83,6 +83,9 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	copies := `new Set(Array.from({length: 16}, (_, i) => answer("Copy" + i))).values().toArray()`
 	page.await(copies, fmt.Sprint(posts))
 	page.await(`answer("InvariantNoNote") + answer("InvariantEvenPosts")`, "truetrue")
+	const header = `document.querySelector("header").className + ": " + at("verdict").textContent`
+	const agree = "All 3 replicas run and agree."
+	page.await(header, "good: "+agree)
 
 	// A double click runs an update once. Its text stays text, and its integers keep their digits.
 	const hostile = `</output><img src=x onerror="document.title='run'">xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx`
@@ -92,6 +95,7 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	page.await(copies, fmt.Sprint(posts+1))
 	page.await(`answer("InvariantNoNote")`, "false: "+hostile)
 	page.await(`answer("InvariantEvenPosts")`, "false")
+	page.await(header, "bad: board.InvariantEvenPosts and 1 more are false. "+agree)
 
 	page.evaluate(`send("Refuse", "[]"); send("Post", '["panic"]'); send("Plus", '["x"]')`)
 	page.await(`answer("Refuse")`, "error: <i>no</i>")

@@ -185,7 +185,7 @@ async function look() {
     cluster.replicas.sort((a, b) => a.id.localeCompare(b.id, "en", { numeric: true })); // the same order on every replica
     at("cluster").textContent = cluster.cluster;
     document.title = `${cluster.cluster} · Lockstep`;
-    verdict = judge(cluster.replicas);
+    verdict = withInvariants(judge(cluster.replicas));
     showReplicas(cluster.replicas);
     showCanisters(cluster.replicas);
     showRates(cluster.replicas, Date.parse(cluster.time));

@@ -148,6 +148,16 @@ function forget(form) {
   show(form, "", "…");
 }
 
+// withInvariants adds the invariants that the page shows as false to the verdict on the replicas. They may be far below it.
+function withInvariants([style, text]) {
+  const broken = [...forms.values()].filter(f => f.method.form.is_invariant && f.output.classList.contains("bad"));
+  if (!broken.length) return [style, text];
+
+  const [{ program, method }] = broken;
+  const subject = broken.length === 1 ? "is" : `and ${broken.length - 1} more are`;
+  return ["bad", `${plain(program)}.${plain(method.name)} ${subject} false. ${text}`];
+}
+
 // A stale answer is grey until a poll confirms it.
 const isStale = form => form.output.classList.contains("stale");
 const setStale = (form, stale) => form.output.classList.toggle("stale", stale);
