@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -13,7 +14,7 @@ func logTracker(t memstore.Tracker, log *slog.Logger) {
 		log.Warn("canisters run slower than this machine could: "+best.Missing, "tracker", string(t))
 		return
 	}
-	log.Info("the tracker finds the pages that messages write", "tracker", string(t))
+	log.Info(wording.TrackerNote, "tracker", string(t))
 }
 
 // tracking returns the tracker t, wrapped to log a warning the first time that a canister's memory hits a limit of the

@@ -7,4 +7,6 @@
 // Text.String returns the stored spelling, which files, JSON and the exported string fields have. Package goterms
 // renders the same parts for a user with a Go package. Text is verbatim unless its producer says otherwise, so a
 // finding whose parts are lost is shown in its stored spelling, and the user's text never changes.
+//
+// The package also has TrackerNote, a log message that a replica writes and its readers must recognize.
 package wording

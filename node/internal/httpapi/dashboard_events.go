@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gotrap"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -24,11 +25,19 @@ type eventReport struct {
 
 func isTrap(l wire.LogLine) bool { return l.Canister != 0 && strings.HasPrefix(l.Text, "trapped in ") }
 
-// events makes one event of each Go panic in a report. It changes the report's lines.
+// events returns the dashboard's view of a report. It changes the report's lines.
 func (s *Server) events(report wire.LogReport, packages map[uint64]gotrap.Packages) eventReport {
-	events := eventReport{LogReport: report, Calls: s.cfg.Metrics.Calls.All()}
+	replaced := s.joinPanics(report, packages) // first, since it finds a line by its number
+	report.Lines = slices.DeleteFunc(report.Lines, func(l wire.LogLine) bool {
+		return l.Canister == 0 && wording.IsTrackerNote(l.Text)
+	})
+	return eventReport{LogReport: report, Replaced: replaced, Calls: s.cfg.Metrics.Calls.All()}
+}
+
+// joinPanics makes one event of each Go panic in a report, and returns the numbers of the lines that these repeat.
+func (s *Server) joinPanics(report wire.LogReport, packages map[uint64]gotrap.Packages) (replaced []uint64) {
 	if len(packages) == 0 || len(report.Lines) == 0 {
-		return events
+		return nil
 	}
 
 	// The runtime prints a panic line by line, so it may begin before the report.
@@ -45,15 +54,15 @@ func (s *Server) events(report wire.LogReport, packages map[uint64]gotrap.Packag
 		}
 
 		if isReported := first <= l.Number && l.Number < report.Next; isReported && packages[id] != nil {
-			text, replaced := packages[id].Event(l.Text, texts[id])
+			text, repeated := packages[id].Event(l.Text, texts[id])
 			report.Lines[l.Number-first].Text = cmp.Or(text, l.Text)
-			for _, i := range replaced {
-				events.Replaced = append(events.Replaced, numbers[id][i])
+			for _, i := range repeated {
+				replaced = append(replaced, numbers[id][i])
 			}
 		}
 		texts[id], numbers[id] = nil, nil
 	}
-	return events
+	return replaced
 }
 
 // packagesFor returns the packages of each Go program by its ID, or nil if lines has no trap or there is no state.

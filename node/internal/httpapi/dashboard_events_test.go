@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gotrap"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -25,6 +26,8 @@ func TestAPanicIsOneEvent(t *testing.T) {
 	}
 
 	add(1, "panic: only words\n", "panic: only words\n")
+	add(0, wording.TrackerNote+" tracker=adaptive")
+	add(2, wording.TrackerNote, wording.TrackerNote)
 	for range 2 { // on another goroutine, with other output in between
 		for line := range strings.Lines(printed) {
 			add(1, line)

@@ -226,8 +226,8 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 		text = l.termsOf(c.Context(), line.Name).TrapLine(line.Name, text)
 	}
 	if line.Canister == 0 && onTerminal {
-		if line.Level == "INFO" && strings.Contains(text, " tracker=") {
-			return nil // only a warning about the tracker concerns the user
+		if wording.IsTrackerNote(text) {
+			return nil
 		}
 		text = eventInGoTerms(text, func(name string) bool { return l.termsOf(c.Context(), name).IsGo(name) })
 	}
@@ -252,10 +252,15 @@ func (l *logReader) termsOf(ctx context.Context, name string) goterms.Terms {
 // canisterAttribute matches the attributes of a replica's event that name a canister, unless a quoted value precedes.
 var canisterAttribute = regexp.MustCompile(`^([^"]*) canister=([^\s"]+)(?: principal=\S+)?`)
 
-// eventInGoTerms returns the text of a replica's event without the Internet Computer's terms, if it is about a Go
-// package.
+// hostWarning matches the beginning of a warning that the host slows down canisters of any language.
+var hostWarning = regexp.MustCompile(`^(the memory of a )?canister(s run slower| hit a limit)`)
+
+// eventInGoTerms returns the text of a replica's event without the Internet Computer's terms, unless it is about a
+// program in another language.
 func eventInGoTerms(text string, isGo func(name string) bool) string {
 	text = strings.Replace(text, `what=limits canister=""`, "what=limits", 1) // they are the cluster's
+	text = hostWarning.ReplaceAllString(text, "${1}program$2")
+
 	found := canisterAttribute.FindStringSubmatch(text)
 	if found == nil || !isGo(found[2]) {
 		return text

@@ -8,6 +8,8 @@ func TestEventInGoTerms(t *testing.T) {
 		"module installed canister=shop principal=aaaaa-aa round=3": "module installed program=shop round=3",
 		"changed by a client what=stop canister=shop":               "changed by a client what=stop program=shop",
 		`changed by a client what=limits canister=""`:               "changed by a client what=limits",
+		"canisters run slower than this machine could":              "programs run slower than this machine could",
+		"the memory of a canister hit a limit of the host":          "the memory of a program hit a limit of the host",
 
 		ofRust: ofRust,
 		quoted: quoted,

@@ -148,7 +148,6 @@ function showEvents(report) {
   at("teller").textContent = report.node;
   const list = at("events");
   for (const l of report.lines) {
-    if (!l.canister && l.level === "INFO" && l.text.includes(" tracker=")) continue; // as in cluster logs
     const item = document.createElement("li"), time = document.createElement("time"), who = document.createElement("b");
     time.textContent = new Date(l.time).toLocaleTimeString("en-GB");
     who.textContent = l.canister ? l.name || `program ${l.canister}` : "";
