@@ -16,13 +16,19 @@ func (t Terms) ForScripts(text wording.Text) string { return t.render(text, true
 // Prose renders a text that has nothing of the user's in it, such as a heading.
 func (t Terms) Prose(words string) string { return t.Render(wording.Words(words)) }
 
+// InGo is like Render for a text whose program is unknown: it takes that for a Go package.
+func InGo(text wording.Text) string { return Terms(nil).spell(text, false) }
+
 var programWords = strings.NewReplacer("canister", "program", "Canister", "Program")
 
 func (t Terms) render(text wording.Text, keepProperties bool) string {
 	if len(t) == 0 {
 		return text.String()
 	}
+	return t.spell(text, keepProperties)
+}
 
+func (t Terms) spell(text wording.Text, keepProperties bool) string {
 	var b strings.Builder
 	for _, p := range text {
 		switch p.Kind {

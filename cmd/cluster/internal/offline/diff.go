@@ -285,6 +285,7 @@ func (o *diffOptions) printDifference(w io.Writer, r *diffResult, onTerminal boo
 	noun := "canister"
 	if onTerminal {
 		noun = "program"
+		convertTerms(d)
 	}
 
 	omitsCounters := onTerminal && !o.inBytes

@@ -48,8 +48,20 @@ func TestDiffCountsSessions(t *testing.T) {
 }
 
 func TestATerminalSaysProgram(t *testing.T) {
-	r := &diffResult{Difference: &replay.StateDifference{Canisters: []replay.CanisterDifference{{Name: "app", Only: "a"}}}}
-	for onTerminal, want := range map[bool]string{true: "program app: only in A\n", false: "canister app: only in A\n"} {
+	const trapped = `sequence 1, used at 7, trapped in round 3: "" "`
+	for onTerminal, want := range map[bool]string{
+		true: "next program: 2 | 1\nsession 1: " + trapped + "panic: canister trapped: x\" | none\n" +
+			"program app: only in A\n",
+		false: "next canister: 2 | 1\nsession 1: " + trapped + "canister trapped: panic: canister trapped: x\" | none\n" +
+			"canister app: only in A\n",
+	} {
+		r := &diffResult{Difference: &replay.StateDifference{
+			Fields: []replay.FieldDifference{
+				{Name: "next canister", A: "2", B: "1"},
+				{Name: "session 1", A: trapped + `canister trapped: panic: canister trapped: x"`},
+			},
+			Canisters: []replay.CanisterDifference{{Name: "app", Only: "a"}},
+		}}
 		var out strings.Builder
 		o := diffOptions{inBytes: true}
 		o.printDifference(&out, r, onTerminal)
