@@ -16,7 +16,7 @@ func (t Terms) ForScripts(text wording.Text) string { return t.render(text, true
 // Prose renders a text that has nothing of the user's in it, such as a heading.
 func (t Terms) Prose(words string) string { return t.Render(wording.Words(words)) }
 
-// InGo is like Render for a text whose program is unknown: it takes that for a Go package.
+// InGo is like Render, but assumes that the text is about a Go package.
 func InGo(text wording.Text) string { return Terms(nil).spell(text, false) }
 
 var programWords = strings.NewReplacer("canister", "program", "Canister", "Program")

@@ -15,15 +15,20 @@ import (
 func convertTerms(d *replay.StateDifference) {
 	for i := range d.Fields {
 		f := &d.Fields[i]
-		f.Name = goterms.InGo(wording.Words(f.Name))
-		if strings.HasPrefix(f.Name, "session ") {
+		f.Name = inGoTerms(f.Name)
+		switch {
+		case strings.HasPrefix(f.Name, "session "):
 			f.A, f.B = sessionInGoTerms(f.A), sessionInGoTerms(f.B)
+		case f.Name == "memory settings": // it counts canisters
+			f.A, f.B = inGoTerms(f.A), inGoTerms(f.B)
 		}
 	}
 }
 
+func inGoTerms(words string) string { return goterms.InGo(wording.Words(words)) }
+
 // failedSession matches a session whose result has no reply. It captures the status and the quoted text.
-var failedSession = regexp.MustCompile(`^sequence \d+, used at \d+, ([a-z ]+) in round \d+: "" (".*")$`)
+var failedSession = regexp.MustCompile(`^sequence \d+, used at \d+, ([a-z-]+) in round \d+: "" (".*")$`)
 
 func sessionInGoTerms(session string) string {
 	found := failedSession.FindStringSubmatch(session)
