@@ -252,14 +252,14 @@ func (l *logReader) termsOf(ctx context.Context, name string) goterms.Terms {
 // canisterAttribute matches the attributes of a replica's event that name a canister, unless a quoted value precedes.
 var canisterAttribute = regexp.MustCompile(`^([^"]*) canister=([^\s"]+)(?: principal=\S+)?`)
 
-// hostWarning matches the beginning of a warning that the host slows down canisters of any language.
-var hostWarning = regexp.MustCompile(`^(the memory of a )?canister(s run slower| hit a limit)`)
+// canisterWord matches the word in an event's message, which precedes all attributes and quoted values.
+var canisterWord = regexp.MustCompile(`^([^"=]* )?canister(s? )`)
 
-// eventInGoTerms returns the text of a replica's event without the Internet Computer's terms, unless it is about a
-// program in another language.
+// eventInGoTerms returns the text of a replica's event without the Internet Computer's terms. Its attributes keep them
+// if they name a program in another language.
 func eventInGoTerms(text string, isGo func(name string) bool) string {
 	text = strings.Replace(text, `what=limits canister=""`, "what=limits", 1) // they are the cluster's
-	text = hostWarning.ReplaceAllString(text, "${1}program$2")
+	text = canisterWord.ReplaceAllString(text, "${1}program$2")
 
 	found := canisterAttribute.FindStringSubmatch(text)
 	if found == nil || !isGo(found[2]) {

@@ -10,6 +10,7 @@ func TestEventInGoTerms(t *testing.T) {
 		`changed by a client what=limits canister=""`:               "changed by a client what=limits",
 		"canisters run slower than this machine could":              "programs run slower than this machine could",
 		"the memory of a canister hit a limit of the host":          "the memory of a program hit a limit of the host",
+		`a canister failed err="a canister failed"`:                 `a program failed err="a canister failed"`,
 
 		ofRust: ofRust,
 		quoted: quoted,
