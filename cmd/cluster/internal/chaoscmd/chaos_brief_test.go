@@ -135,7 +135,7 @@ func TestSummaryOfABatch(t *testing.T) {
 		name            string
 		brief, terminal bool
 		judgement       check.Judgement
-		want            string
+		next, want      string
 	}{
 		{name: "a terminal", brief: true, terminal: true, judgement: check.Agreed, want: "AGREED: " + counts +
 			"\n  Not tested: 1 rare path of the replicas, which more seeds may reach (--verbose names them)." +
@@ -143,15 +143,16 @@ func TestSummaryOfABatch(t *testing.T) {
 		{name: "undecided on a terminal", brief: true, terminal: true, judgement: check.Undecided,
 			want: "UNDECIDED: " + counts + "\n " + missed + "\nspeed    fast\n"},
 		{name: "a pipe", brief: true, judgement: check.Agreed, want: counts + missed + "\nfast\nverdict  agreed\n"},
-		{name: "verbose on a terminal", terminal: true, judgement: check.Agreed,
-			want: counts + missed + "\nfast\nverdict  agreed\n"},
+		{name: "verbose on a terminal", terminal: true, judgement: check.Agreed, next: "more",
+			want: counts + missed + "\nfast\nnext     more\nverdict  agreed\n"},
 		{name: "verbose", judgement: check.Agreed, want: counts + missed + "\nfast\n"},
 	} {
 		var got strings.Builder
 		out := newChaosOutput(&got, false)
 		out.brief, out.screen.Terminal = tc.brief, tc.terminal
 		b := &batch{sum: check.Batch{Runs: [4]uint64{check.Agreed: 2}, Rounds: 600, Calls: 1100}}
-		out.summary(b, []history.MarkName{history.MarkDiskFull}, &batchEnd{judgement: tc.judgement, figures: "fast"})
+		end := &batchEnd{judgement: tc.judgement, figures: "fast", next: tc.next}
+		out.summary(b, []history.MarkName{history.MarkDiskFull}, end)
 		if got.String() != "\n"+tc.want {
 			t.Errorf("%s: got:%s\nwant:\n%s", tc.name, &got, tc.want)
 		}

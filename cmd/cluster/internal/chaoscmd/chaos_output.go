@@ -430,7 +430,7 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 		_ = cli.Paint(t.w, end.sentence(b, wanted)+"\n"+end.figures+"\n")
 	}
 
-	// Scripts match the start of the sentence, so the word cannot go there.
+	// Scripts match the start of the sentence, so the word cannot go there. A reader looks for it in the last line.
 	verdict := fmt.Sprintf("verdict  %s\n", end.judgement)
 	if t.brief && !t.screen.Terminal {
 		fmt.Fprint(t.w, verdict)
