@@ -57,6 +57,8 @@ type batch struct {
 	warnings repeated.Warnings
 	// unsuccessful has those that say that a method never succeeded, by its title, if the total may refute them.
 	unsuccessful map[string]*repeated.Warnings
+	// traps counts the calls of the user's programs that trapped or ran out of fuel, over all runs.
+	traps []check.CallCount
 }
 
 // next returns the lowest seed that has not run to its end, or 0 if all have. Higher ones may have: runs overlap.
@@ -133,6 +135,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 	})
 	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began)), page: b.shard.Page}
 	b.sayWarnings()
+	b.sayTraps()
 	b.sayDirect()
 
 	searched, searchErr := o.searchFurther(ctx, b)
@@ -165,6 +168,9 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 	b.total.add(&r)
 	b.found.add(seed, &r, o.plant == plant.BareRaft)
 	b.addWarnings(&r)
+	if len(o.app.Modules) > 0 { // the built-in workloads trap on purpose
+		b.addTraps(r.Verdict.Calls)
+	}
 	b.addCommand(r.Command)
 	r.reach = o.reachOf(&r.Verdict)
 	b.reach = b.reach.Plus(r.reach)

@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
@@ -17,13 +18,9 @@ const shownTraps = 5
 func trapWarnings(calls []check.CallCount, verdict string) wording.Text {
 	var lines []wording.Text
 	for _, c := range calls {
-		failed := c.Ended == fsm.StatusTrapped.String() || c.Ended == fsm.StatusOutOfFuel.String()
-		reason := c.ShortReason()
-		reported := strings.Contains(verdict, c.Method+" ") && strings.Contains(verdict, reason)
-		if failed && !reported {
-			answer := wording.Answer(strings.TrimSuffix(c.Ended+": "+reason, ": "))
-			lines = append(lines, wording.Format("warning: %s of %s ended %s\n", display.Count(c.Calls, "call"),
-				wording.Titled(c.Title()), answer))
+		reported := strings.Contains(verdict, c.Method+" ") && strings.Contains(verdict, c.ShortReason())
+		if isTrap(c) && !reported {
+			lines = append(lines, wording.Format("%s\n", trapWarning(c)))
 		}
 	}
 
@@ -31,4 +28,40 @@ func trapWarnings(calls []check.CallCount, verdict string) wording.Text {
 		lines = append(lines[:shownTraps], wording.Format("warning: --verbose shows %d more such methods\n", more))
 	}
 	return wording.Concat(lines...)
+}
+
+func isTrap(c check.CallCount) bool {
+	return c.Ended == fsm.StatusTrapped.String() || c.Ended == fsm.StatusOutOfFuel.String()
+}
+
+func trapWarning(c check.CallCount) wording.Text {
+	answer := wording.Answer(strings.TrimSuffix(c.Ended+": "+c.ShortReason(), ": "))
+	return wording.Format("warning: %s of %s ended %s", display.Count(c.Calls, "call"), wording.Titled(c.Title()),
+		answer)
+}
+
+// addTraps adds a run's calls that trapped or ran out of fuel to b.traps. Each count keeps its first reason.
+func (b *batch) addTraps(calls []check.CallCount) {
+	for _, c := range calls {
+		if !isTrap(c) {
+			continue
+		}
+
+		isSame := func(t check.CallCount) bool { return t.Method == c.Method && t.Query == c.Query && t.Ended == c.Ended }
+		if i := slices.IndexFunc(b.traps, isSame); i >= 0 {
+			b.traps[i].Calls += c.Calls
+		} else {
+			b.traps = append(b.traps, c)
+		}
+	}
+}
+
+// sayTraps prints b.traps on a terminal. A campaign has no table of calls, and must not hide a panic.
+func (b *batch) sayTraps() {
+	if b.out.json || !b.out.screen.Terminal {
+		return
+	}
+	for _, c := range b.traps {
+		b.out.say(b.out.terms.Render(trapWarning(c)))
+	}
 }
