@@ -104,6 +104,7 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	page.evaluate(`send("Plus", "[2]")`)
 	page.await(`answer("Plus")`, fmt.Sprint(posts+3))
 	page.await(`part("Post", ".counts").textContent`, "2 calls, 0 errors, 1 panic")
+	page.await(`at("events").textContent.includes("board trapped in Post: panic: <b>panic</b>")`, "true")
 	page.await(`part("Refuse", ".counts").textContent`, "1 call, 1 error, 0 panics")
 
 	// An update makes the verdicts stale until a poll confirms them, although it has not changed them.

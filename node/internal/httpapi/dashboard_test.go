@@ -82,7 +82,7 @@ func TestDashboardEventText(t *testing.T) {
 
 	functions := regexp.MustCompile(`(?ms)^function (in\w+Words|eventText).*?^}`).FindAllString(string(script), -1)
 	program := strings.Join(functions, "\n") + `
-		const otherModules = new Set(["0c"]), otherPrograms = new Set([2]);
+		const otherModules = new Set(["0c"]), otherPrograms = new Set([2]), forms = new Map();
 		eventText({text: process.argv[1], canister: Number(process.argv[2])})`
 
 	for _, test := range []struct{ name, canister, line, want string }{

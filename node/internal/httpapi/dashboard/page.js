@@ -119,16 +119,18 @@ function inPageWords(text) {
     (found, space) => found[0] === '"' ? found : space + "program");
 }
 
-// inGoWords removes the word "canister" from the log line of a trap. The program's own message stays as it is.
-function inGoWords(text) {
-  const start = /^(trapped|out of fuel) in canister_(?:update_|query_)?(\S+: (?:growth was refused [^:]*: )?)(?:canister trapped: )?/;
-  return start.test(text) ? text.replace(start, "$1 in $2").replace(/\nat canister_\S+$/, "") : text;
+// inGoWords removes the word "canister" from the log line of a trap. The method gets its name in Go if it has a form.
+// The program's own message stays as it is.
+function inGoWords({ name, text }) {
+  const start = /^(trapped|out of fuel) in canister_(?:update_|query_)?(\S+): (growth was refused [^:]*: )?(?:canister trapped: )?/;
+  const inGo = (found, how, exported, growth = "") => `${how} in ${forms.get(JSON.stringify([name, exported]))?.method.name ?? exported}: ${growth}`;
+  return start.test(text) ? text.replace(start, inGo).replace(/\nat canister_\S+$/, "") : text;
 }
 
 // eventText returns the text of a log line. It has the Internet Computer's terms only if its program is known not to be
 // a Go package: the program may be gone, or not listed yet.
 function eventText(line) {
-  if (line.canister) return otherPrograms.has(line.canister) ? line.text : inGoWords(line.text);
+  if (line.canister) return otherPrograms.has(line.canister) ? line.text : inGoWords(line);
   return inPageWords(line.text.replace(/^(module installed .*) principal=\S+(?= module=(\w+))/,
     (found, before, module) => otherModules.has(module) ? found : before));
 }

@@ -45,10 +45,10 @@ async function showPrograms(canisters, events) {
   const programs = modules === listedModules ? null : await listPrograms().catch(() => null); // a replica that is not serving has no list
   if (programs) {
     listedModules = modules;
-    noteOtherModules(canisters.filter(c => !programs.some(p => p.name === c.name)));
     const earlier = forms;
     forms = new Map();
     at("packages").replaceChildren(...programs.map(p => programSection(p, earlier)));
+    noteOtherModules(canisters.filter(c => !programs.some(p => p.name === c.name))); // the events need the new forms
     interrupt.abort();
   }
 
@@ -90,7 +90,7 @@ function invariantItem(program, method) {
 
 function methodRow(program, method, earlier) {
   const command = element("code", method.curl);
-  const curl = styled("details", "", element("summary", "curl"), styled("div", "command", command, copyButton(command)));
+  const curl = styled("details", "", element("summary", "curl example"), styled("div", "command", command, copyButton(command)));
   const head = styled("div", "head", element("code", `${method.name}(${method.parameters.join(", ")})`), element("small", method.kind));
   if (!method.form) return styled("div", "method", head, curl);
 
