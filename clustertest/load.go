@@ -43,7 +43,8 @@ func loadPrograms(t testing.TB, list []Program) (*programs, error) {
 	for _, p := range list {
 		loaded, err := loadProgram(t, p)
 		if err != nil && isDefault {
-			return nil, fmt.Errorf("%w\n(if the replicated package is in another directory, set Options.Programs)", err)
+			return nil, fmt.Errorf("%w\n(if the replicated package is in another directory, set Options.Programs "+
+				`to []clustertest.Program{{Path: "../DIRECTORY"}})`, err)
 		}
 		if err != nil {
 			return nil, err
