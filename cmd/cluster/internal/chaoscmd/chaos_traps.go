@@ -43,7 +43,8 @@ func trapWarning(c check.CallCount) wording.Text {
 // addTraps adds a run's calls that trapped or ran out of fuel to b.traps. Each count keeps its first reason.
 func (b *batch) addTraps(calls []check.CallCount) {
 	for _, c := range calls {
-		if !isTrap(c) {
+		// An upgrade has a warning or a verdict of its own, which tells a refusal from a panic.
+		if !isTrap(c) || strings.HasSuffix(c.Method, ":upgrade") {
 			continue
 		}
 

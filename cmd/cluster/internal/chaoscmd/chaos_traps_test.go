@@ -10,10 +10,17 @@ import (
 func TestCampaignSumsItsTraps(t *testing.T) {
 	const warnings = "warning: 5 calls of app.peek (query) ended trapped: panic: first\n" +
 		"warning: 1 call of app.spin ended out-of-fuel\n"
-	for onTerminal, want := range map[bool]string{true: warnings, false: ""} {
+	for name, c := range map[string]struct {
+		onTerminal, asJSON bool
+		want               string
+	}{
+		"a terminal":         {onTerminal: true, want: warnings},
+		"JSON on a terminal": {onTerminal: true, asJSON: true},
+		"a pipe":             {},
+	} {
 		var got strings.Builder
-		b := &batch{out: newChaosOutput(&got, false)}
-		b.out.screen.Terminal = onTerminal
+		b := &batch{out: newChaosOutput(&got, c.asJSON)}
+		b.out.screen.Terminal = c.onTerminal
 
 		b.addTraps([]check.CallCount{
 			{Method: "app.peek", Query: true, Ended: "replied", Calls: 9},
@@ -22,10 +29,11 @@ func TestCampaignSumsItsTraps(t *testing.T) {
 		b.addTraps([]check.CallCount{
 			{Method: "app.peek", Query: true, Ended: "trapped", Calls: 3, Reason: "panic: second"},
 			{Method: "app.spin", Ended: "out-of-fuel", Calls: 1},
+			{Method: "app:upgrade", Ended: "trapped", Calls: 1},
 		})
 		b.sayTraps()
-		if got.String() != want {
-			t.Errorf("terminal: %t; got %q, want %q", onTerminal, &got, want)
+		if got.String() != c.want {
+			t.Errorf("%s: got %q, want %q", name, &got, c.want)
 		}
 	}
 }
