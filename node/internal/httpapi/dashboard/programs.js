@@ -90,7 +90,8 @@ function invariantItem(program, method) {
 
 function methodRow(program, method, earlier) {
   const command = element("code", method.curl);
-  const curl = styled("details", "", element("summary", "curl example"), styled("div", "command", command, copyButton(command)));
+  const note = method.parameters.length ? element("small", "with example arguments") : "";
+  const curl = styled("details", "", element("summary", "curl"), note, styled("div", "command", command, copyButton(command)));
   const head = styled("div", "head", element("code", `${method.name}(${method.parameters.join(", ")})`), element("small", method.kind));
   if (!method.form) return styled("div", "method", head, curl);
 
