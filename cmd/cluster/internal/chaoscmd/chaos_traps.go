@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -43,8 +44,8 @@ func trapWarning(c check.CallCount) wording.Text {
 // addTraps adds a run's calls that trapped or ran out of fuel to b.traps. Each count keeps its first reason.
 func (b *batch) addTraps(calls []check.CallCount) {
 	for _, c := range calls {
-		// An upgrade has a warning or a verdict of its own, which tells a refusal from a panic.
-		if !isTrap(c) || strings.HasSuffix(c.Method, ":upgrade") {
+		// A refused upgrade has the status of a trap, but is no panic.
+		if !isTrap(c) || rejects.IsUpgradeRefusal(c.Reason) {
 			continue
 		}
 

@@ -9,7 +9,8 @@ import (
 
 func TestCampaignSumsItsTraps(t *testing.T) {
 	const warnings = "warning: 5 calls of app.peek (query) ended trapped: panic: first\n" +
-		"warning: 1 call of app.spin ended out-of-fuel\n"
+		"warning: 1 call of app.spin ended out-of-fuel\n" +
+		"warning: 1 call of old:upgrade ended trapped: panic: third\n"
 	for name, c := range map[string]struct {
 		onTerminal, asJSON bool
 		want               string
@@ -29,7 +30,8 @@ func TestCampaignSumsItsTraps(t *testing.T) {
 		b.addTraps([]check.CallCount{
 			{Method: "app.peek", Query: true, Ended: "trapped", Calls: 3, Reason: "panic: second"},
 			{Method: "app.spin", Ended: "out-of-fuel", Calls: 1},
-			{Method: "app:upgrade", Ended: "trapped", Calls: 1},
+			{Method: "app:upgrade", Ended: "trapped", Calls: 1, Reason: "canister trapped: the state cannot be kept: x"},
+			{Method: "old:upgrade", Ended: "trapped", Calls: 1, Reason: "panic: third"},
 		})
 		b.sayTraps()
 		if got.String() != c.want {
