@@ -49,7 +49,9 @@ func (b *batch) addTraps(calls []check.CallCount) {
 			continue
 		}
 
-		isSame := func(t check.CallCount) bool { return t.Method == c.Method && t.Query == c.Query && t.Ended == c.Ended }
+		isSame := func(t check.CallCount) bool {
+			return t.Method == c.Method && t.Query == c.Query && t.Ended == c.Ended
+		}
 		if i := slices.IndexFunc(b.traps, isSame); i >= 0 {
 			b.traps[i].Calls += c.Calls
 		} else {
