@@ -100,5 +100,6 @@ other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestRecordingsRep
 other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) ./internal/dev/valuetest
 other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) $(call scripts,$(OTHER_SCRIPTS))
 other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestCases$$/^(Deadlocks|Leaks)$$' ./cmd/exactly
-# Users compile fsmtest with their own Go.
+# Users compile plainjson and fsmtest with their own Go.
+other-go:: ; @GOTOOLCHAIN=$(PREVIOUS_GO) internal/guest/plainjson/versions.sh
 other-go:: ; @cd fsmtest && export GOTOOLCHAIN=$(PREVIOUS_GO) && $(JOBTEST) -short ./...

@@ -6,6 +6,7 @@ guest=$(dirname "$0")/..
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
-cp -R "$guest/plainjson" "$guest/jsoncall" "$copy"
+# The tests import other packages of guest, which import further ones.
+cp -R "$guest/." "$copy"
 printf 'module github.com/lockstep-raft/lockstep/internal/guest\ngo 1.24\n' >"$copy/go.mod"
 GOWORK=off go -C "$copy" test -trimpath -vet=off ./plainjson "$@"
