@@ -161,6 +161,21 @@ func TestDeepValues(t *testing.T) {
 	}
 }
 
+// U+FFFD makes exactjson look for values to correct. It then finds the omitted time, and sorts the struct's members.
+func TestOmittedTimeInAZoneWithSeconds(t *testing.T) {
+	type task struct {
+		Name string
+		Done bool
+		Due  time.Time `json:",omitzero"`
+	}
+	m := newMethod(reflect.TypeFor[task]())
+	m.exact = true
+	m.variables[0].Set(reflect.ValueOf(task{Name: "\ufffd", Due: time.Time{}.In(time.FixedZone("LMT", -17762))}))
+	if err := m.compareWrite(); err != nil {
+		t.Error(err)
+	}
+}
+
 // A package that declined everything would pass the comparisons.
 func TestOrdinaryValuesAreAccepted(t *testing.T) {
 	var request struct {

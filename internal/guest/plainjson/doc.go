@@ -4,7 +4,8 @@
 //	text ──Plan.Read──▶ variable ──Plan.Append──▶ text                  in each call
 //
 // encoding/json is the definition. This package either has the same result or declines, and the caller then passes the
-// value to encoding/json. It has no errors of its own and runs none of the program's code, so declining has no effect.
+// value to encoding/json, which exactjson corrects in an exact call. This package has no errors of its own and runs
+// none of the program's code, so declining has no effect.
 //
 // It converts bools, numbers, strings, []byte and time.Time, and structs, slices, arrays and pointers of them. It
 // declines a value as soon as it meets one of these:
