@@ -36,7 +36,8 @@ var sections = []section{
 		files: []string{"streamslot.go", "stream.go"}},
 	{heading: "The choice of a replica", from: embedded, dir: "transport", files: []string{"router.go"}},
 	{heading: "Corrections for the few values that encoding/json would change", from: internal.Guest,
-		dir: "guest/exactjson", files: []string{"marshal.go", "restore.go", "string.go", "time.go", "shape.go"}},
+		dir:   "guest/exactjson",
+		files: []string{"marshal.go", "restore.go", "string.go", "time.go", "shape.go", "omit.go"}},
 }
 
 // unexporter makes package exactjson a private part of the client.

@@ -91,10 +91,14 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 		return nil, notUTF8(v.Type())
 	}
 
-	if !wasSkipped && moved == nil {
+	if !wasSkipped && moved == nil { // inUTC would only copy the text
 		return nil, nil
 	}
-	return inUTC(text, moved)
+	correct, err := inUTC(text, moved)
+	if !wasSkipped && bytes.Equal(correct, text) {
+		return nil, nil
+	}
+	return correct, err
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
@@ -125,7 +129,8 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 	var members map[string]json.RawMessage
 	for _, f := range fields {
 		field, err := v.FieldByIndexErr(f.index)
-		if err != nil { // it is promoted from a nil pointer
+		isBelowNilPointer := err != nil
+		if isBelowNilPointer || f.isOmitted(field) {
 			continue
 		}
 		inner := c
@@ -143,7 +148,10 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 		case text == nil:
 		case members[f.name] != nil:
 			members[f.name] = text
-		case !f.has("omitempty") && !f.has("omitzero"):
+		case inner.lacksOnlyAddress(field):
+			// encoding/json has written the field under another name, so its member cannot be replaced. The member is
+			// already correct, since splitJSON has given the field an address.
+		default:
 			return nil, fmt.Errorf("encoding/json does not accept the name %q in %v: change its tag", f.name, v.Type())
 		}
 	}
@@ -151,6 +159,12 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 		return nil, nil
 	}
 	return json.Marshal(members)
+}
+
+// lacksOnlyAddress reports whether encoding/json writes v correctly once v has an address.
+func (c corrector) lacksOnlyAddress(v reflect.Value) bool {
+	text, err := c.value(addressable(v))
+	return text == nil && err == nil
 }
 
 func (c corrector) entries(v reflect.Value) (json.RawMessage, error) {
@@ -230,8 +244,11 @@ func keyName(key reflect.Value) (name string, isRight bool, err error) {
 	if moved := movedTimes(key); len(moved) == 1 && string(text) == moved[0].Format(time.RFC3339Nano) {
 		return moved[0].UTC().Format(time.RFC3339Nano), false, err
 	}
+	if t.Kind() == reflect.String { // encoding/json writes the string itself, without calling MarshalText
+		return string(text), string(text) == key.String(), err
+	}
 	_, wasCalled := key.Interface().(encoding.TextMarshaler)
-	return string(text), wasCalled && t.Kind() != reflect.String, err
+	return string(text), wasCalled, err
 }
 
 // checkKeyText returns an error if the receiver would read another key of type t from text. Before Go 1.27,

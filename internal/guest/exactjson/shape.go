@@ -22,6 +22,9 @@ type jsonField struct {
 	name, options string
 	index         []int
 	rank          int // among fields of one name, only the lowest is sent
+
+	omitsEmpty bool // the option omitempty
+	omitsZero  bool // the option omitzero, from Go 1.24 on
 }
 
 func (f *jsonField) has(option string) bool {
@@ -130,6 +133,9 @@ func declaredFields(t reflect.Type, index []int, outer []reflect.Type) (fields [
 		tag := declared.Tag.Get("json")
 		f := jsonField{index: append(slices.Clip(index), i), rank: 2 * len(index)}
 		f.name, f.options, _ = strings.Cut(tag, ",")
+		f.omitsEmpty = f.has("omitempty")
+		f.omitsZero = f.has("omitzero") && supportsOmitZero()
+
 		switch {
 		case tag == "-" || !(declared.IsExported() || embedsStruct):
 		case f.name != "":

@@ -161,7 +161,7 @@ func TestDeepValues(t *testing.T) {
 	}
 }
 
-// U+FFFD makes exactjson look for values to correct. It then finds the omitted time, and sorts the struct's members.
+// U+FFFD makes exactjson look for values to correct. If it corrected the omitted time, it would sort the members.
 func TestOmittedTimeInAZoneWithSeconds(t *testing.T) {
 	type task struct {
 		Name string

@@ -76,8 +76,9 @@ func appendFloat[F float32 | float64](b []byte, f F) []byte {
 }
 
 // appendTime declines an offset with seconds, which RFC 3339 drops: the caller may want to keep the instant.
+// The condition must agree with movedTimes in package exactjson.
 func appendTime(b []byte, t *time.Time) []byte {
-	if hasOffsetWithSeconds(t) {
+	if _, offset := t.Zone(); offset%60 != 0 {
 		return nil
 	}
 	b, err := t.AppendText(append(b, '"'))
@@ -85,12 +86,6 @@ func appendTime(b []byte, t *time.Time) []byte {
 		return nil
 	}
 	return append(b, '"')
-}
-
-// hasOffsetWithSeconds must agree with movedTimes in package exactjson.
-func hasOffsetWithSeconds(t *time.Time) bool {
-	_, offset := t.Zone()
-	return offset%60 != 0
 }
 
 func (p *Plan) appendElements(b []byte, first unsafe.Pointer, n, depth int) []byte {
@@ -150,12 +145,10 @@ func (p *Plan) isEmpty(at unsafe.Pointer) bool {
 	return false
 }
 
-// isZero reports whether omitzero omits a value. It returns false if p is declined, and for a time whose zone has an
-// offset with seconds: exactjson may sort the members of a struct with that time, even if it is omitted.
+// isZero reports whether omitzero omits a value. It returns false if p is declined.
 func (p *Plan) isZero(at unsafe.Pointer) bool {
 	if p.kind == timeKind {
-		t := (*time.Time)(at)
-		return t.IsZero() && !hasOffsetWithSeconds(t)
+		return (*time.Time)(at).IsZero()
 	}
 	return p.kind != declined && p.variable(at).IsZero()
 }

@@ -1839,10 +1839,14 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 		return nil, notUTF8(v.Type())
 	}
 
-	if !wasSkipped && moved == nil {
+	if !wasSkipped && moved == nil { // inUTC would only copy the text
 		return nil, nil
 	}
-	return inUTC(text, moved)
+	correct, err := inUTC(text, moved)
+	if !wasSkipped && bytes.Equal(correct, text) {
+		return nil, nil
+	}
+	return correct, err
 }
 
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
@@ -1873,7 +1877,8 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 	var members map[string]json.RawMessage
 	for _, f := range fields {
 		field, err := v.FieldByIndexErr(f.index)
-		if err != nil { // it is promoted from a nil pointer
+		isBelowNilPointer := err != nil
+		if isBelowNilPointer || f.isOmitted(field) {
 			continue
 		}
 		inner := c
@@ -1891,7 +1896,10 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 		case text == nil:
 		case members[f.name] != nil:
 			members[f.name] = text
-		case !f.has("omitempty") && !f.has("omitzero"):
+		case inner.lacksOnlyAddress(field):
+			// encoding/json has written the field under another name, so its member cannot be replaced. The member is
+			// already correct, since splitJSON has given the field an address.
+		default:
 			return nil, fmt.Errorf("encoding/json does not accept the name %q in %v: change its tag", f.name, v.Type())
 		}
 	}
@@ -1899,6 +1907,12 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 		return nil, nil
 	}
 	return json.Marshal(members)
+}
+
+// lacksOnlyAddress reports whether encoding/json writes v correctly once v has an address.
+func (c corrector) lacksOnlyAddress(v reflect.Value) bool {
+	text, err := c.value(addressable(v))
+	return text == nil && err == nil
 }
 
 func (c corrector) entries(v reflect.Value) (json.RawMessage, error) {
@@ -1978,8 +1992,11 @@ func keyName(key reflect.Value) (name string, isRight bool, err error) {
 	if moved := movedTimes(key); len(moved) == 1 && string(text) == moved[0].Format(time.RFC3339Nano) {
 		return moved[0].UTC().Format(time.RFC3339Nano), false, err
 	}
+	if t.Kind() == reflect.String { // encoding/json writes the string itself, without calling MarshalText
+		return string(text), string(text) == key.String(), err
+	}
 	_, wasCalled := key.Interface().(encoding.TextMarshaler)
-	return string(text), wasCalled && t.Kind() != reflect.String, err
+	return string(text), wasCalled, err
 }
 
 // checkKeyText returns an error if the receiver would read another key of type t from text. Before Go 1.27,
@@ -2330,6 +2347,9 @@ type jsonField struct {
 	name, options string
 	index         []int
 	rank          int // among fields of one name, only the lowest is sent
+
+	omitsEmpty bool // the option omitempty
+	omitsZero  bool // the option omitzero, from Go 1.24 on
 }
 
 func (f *jsonField) has(option string) bool {
@@ -2438,6 +2458,9 @@ func declaredFields(t reflect.Type, index []int, outer []reflect.Type) (fields [
 		tag := declared.Tag.Get("json")
 		f := jsonField{index: append(slices.Clip(index), i), rank: 2 * len(index)}
 		f.name, f.options, _ = strings.Cut(tag, ",")
+		f.omitsEmpty = f.has("omitempty")
+		f.omitsZero = f.has("omitzero") && supportsOmitZero()
+
 		switch {
 		case tag == "-" || !(declared.IsExported() || embedsStruct):
 		case f.name != "":
@@ -2451,4 +2474,48 @@ func declaredFields(t reflect.Type, index []int, outer []reflect.Type) (fields [
 		}
 	}
 	return fields
+}
+
+// zeroReporter is a type that decides itself whether omitzero omits it.
+type zeroReporter interface{ IsZero() bool }
+
+// isOmitted reports whether encoding/json leaves the field out if it has the value v.
+func (f *jsonField) isOmitted(v reflect.Value) bool {
+	return (f.omitsEmpty && isEmptyInJSON(v)) || (f.omitsZero && isZeroInJSON(v))
+}
+
+// supportsOmitZero reports whether encoding/json knows the option omitzero, which it ignores before Go 1.24.
+func supportsOmitZero() bool {
+	var probe struct {
+		N int `json:",omitzero"`
+	}
+	text, _ := json.Marshal(probe)
+	return string(text) == "{}"
+}
+
+// isEmptyInJSON reports whether omitempty omits v.
+func isEmptyInJSON(v reflect.Value) bool {
+	switch v.Kind() {
+	case reflect.Array, reflect.Map, reflect.Slice, reflect.String:
+		return v.Len() == 0
+	case reflect.Pointer, reflect.Interface:
+		return v.IsNil()
+	}
+	isBoolOrReal := v.Kind() <= reflect.Float64
+	return isBoolOrReal && v.IsZero()
+}
+
+// isZeroInJSON reports whether omitzero omits v. Like encoding/json, it does not call IsZero on a nil pointer.
+func isZeroInJSON(v reflect.Value) bool {
+	switch t := v.Type(); {
+	case !v.CanInterface(): // an unexported struct, embedded under a name
+		return v.IsZero()
+	case implements[zeroReporter](t):
+		held := reflect.ValueOf(v.Interface())
+		isNil := !held.IsValid() || (held.Kind() == reflect.Pointer && held.IsNil())
+		return isNil || held.Interface().(zeroReporter).IsZero()
+	case implements[zeroReporter](reflect.PointerTo(t)):
+		return pointerTo(v).(zeroReporter).IsZero()
+	}
+	return v.IsZero()
 }
