@@ -80,7 +80,8 @@ func (c corrector) value(v reflect.Value) (text json.RawMessage, err error) {
 
 func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage, error) {
 	moved := movedTimes(v)
-	if !wasSkipped && moved == nil && !c.mayHaveLostBytes {
+	mayHaveLostBytes := c.mayHaveLostBytes && v.Type() != timeType // a time's text is ASCII
+	if !wasSkipped && moved == nil && !mayHaveLostBytes {
 		return nil, nil
 	}
 	text, err := marshalByPointer(v)
@@ -101,8 +102,14 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 	return correct, err
 }
 
+// isAlwaysRight reports whether t is a boolean, number or string type whose values need no correction in this walk.
+func (c corrector) isAlwaysRight(t reflect.Type) bool {
+	isIntactString := t.Kind() == reflect.String && !c.mayHaveLostBytes
+	return (t.Kind() <= reflect.Float64 || isIntactString) && !shapeOf(t).marshals
+}
+
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
-	if t := v.Type().Elem(); t.Kind() <= reflect.Float64 && !shapeOf(t).marshals { // such as megabytes of []byte
+	if c.isAlwaysRight(v.Type().Elem()) { // such as megabytes of []byte
 		return nil, nil
 	}
 
@@ -134,7 +141,7 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 			continue
 		}
 		inner := c
-		if f.has("string") {
+		if f.isQuoted {
 			inner.parser = v.Type()
 		}
 
@@ -168,6 +175,10 @@ func (c corrector) lacksOnlyAddress(v reflect.Value) bool {
 }
 
 func (c corrector) entries(v reflect.Value) (json.RawMessage, error) {
+	if c.isAlwaysRight(v.Type().Key()) && c.isAlwaysRight(v.Type().Elem()) {
+		return nil, nil
+	}
+
 	type entry struct {
 		name  string
 		value reflect.Value

@@ -10,7 +10,7 @@ type zeroReporter interface{ IsZero() bool }
 
 // isOmitted reports whether encoding/json leaves the field out if it has the value v.
 func (f *jsonField) isOmitted(v reflect.Value) bool {
-	return (f.omitsEmpty && isEmptyInJSON(v)) || (f.omitsZero && isZeroInJSON(v))
+	return (f.omitsEmpty && isEmptyInJSON(v)) || (f.isZero != nil && f.isZero(v))
 }
 
 // supportsOmitZero reports whether encoding/json knows the option omitzero, which it ignores before Go 1.24.
@@ -34,17 +34,24 @@ func isEmptyInJSON(v reflect.Value) bool {
 	return isBoolOrReal && v.IsZero()
 }
 
-// isZeroInJSON reports whether omitzero omits v. Like encoding/json, it does not call IsZero on a nil pointer.
-func isZeroInJSON(v reflect.Value) bool {
-	switch t := v.Type(); {
-	case !v.CanInterface(): // an unexported struct, embedded under a name
-		return v.IsZero()
-	case implements[zeroReporter](t):
-		held := reflect.ValueOf(v.Interface())
-		isNil := !held.IsValid() || (held.Kind() == reflect.Pointer && held.IsNil())
-		return isNil || held.Interface().(zeroReporter).IsZero()
+// zeroTestOf returns the function that reports whether omitzero omits a value of the field. It is chosen once per
+// field, since looking for a method costs more than writing most values.
+func zeroTestOf(field reflect.StructField) func(reflect.Value) bool {
+	switch t := field.Type; {
+	case !field.IsExported(): // a struct that is embedded under a name, whose methods reflection cannot call
+	case t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface:
+		if implements[zeroReporter](t) {
+			return isNilOrReportsZero
+		}
 	case implements[zeroReporter](reflect.PointerTo(t)):
-		return pointerTo(v).(zeroReporter).IsZero()
+		return func(v reflect.Value) bool { return pointerTo(v).(zeroReporter).IsZero() }
 	}
-	return v.IsZero()
+	return reflect.Value.IsZero
+}
+
+// isNilOrReportsZero reports whether v is nil, holds a nil pointer, or has an IsZero method that returns true.
+func isNilOrReportsZero(v reflect.Value) bool {
+	held := reflect.ValueOf(v.Interface())
+	isNil := !held.IsValid() || (held.Kind() == reflect.Pointer && held.IsNil())
+	return isNil || held.Interface().(zeroReporter).IsZero()
 }

@@ -101,7 +101,8 @@ func TestOmissionAgreesWithEncodingJSON(t *testing.T) {
 	} {
 		value := reflect.ValueOf(pointer).Elem()
 		for _, tag := range []string{
-			``, `json:"omitzero"`, `json:",omitempty"`, `json:",omitzero"`, `json:"f,omitempty,omitzero"`,
+			``, `json:",omitempty"`, `json:",omitzero"`, `json:"f,omitempty,omitzero"`,
+			`json:"omitempty"`, `json:"omitzero"`, // names, not options
 		} {
 			holder := structWith(value, tag)
 			text, err := json.Marshal(holder.Interface())

@@ -74,7 +74,7 @@ func (r restorer) fields(text []byte, v reflect.Value) {
 		if i < 0 {
 			i = slices.IndexFunc(fields, func(f jsonField) bool { return strings.EqualFold(f.name, name) })
 		}
-		if i >= 0 && !fields[i].has("string") {
+		if i >= 0 && !fields[i].isQuoted {
 			members[i] = member
 		}
 	})

@@ -19,16 +19,13 @@ type jsonShape struct {
 
 // jsonField is a field that a struct sends, or that it promotes from an embedded struct.
 type jsonField struct {
-	name, options string
-	index         []int
-	rank          int // among fields of one name, only the lowest is sent
+	name  string
+	index []int
+	rank  int // among fields of one name, only the lowest is sent
 
-	omitsEmpty bool // the option omitempty
-	omitsZero  bool // the option omitzero, from Go 1.24 on
-}
-
-func (f *jsonField) has(option string) bool {
-	return strings.Contains(","+f.options+",", ","+option+",")
+	isQuoted   bool                     // the option string
+	omitsEmpty bool                     // the option omitempty
+	isZero     func(reflect.Value) bool // the test of the option omitzero; nil without it, or before Go 1.24
 }
 
 // These have the results of shapeOf and maySkipMarshaler, by reflect.Type.
@@ -131,10 +128,13 @@ func declaredFields(t reflect.Type, index []int, outer []reflect.Type) (fields [
 		embedsStruct := declared.Anonymous && inner.Kind() == reflect.Struct
 
 		tag := declared.Tag.Get("json")
-		f := jsonField{index: append(slices.Clip(index), i), rank: 2 * len(index)}
-		f.name, f.options, _ = strings.Cut(tag, ",")
-		f.omitsEmpty = f.has("omitempty")
-		f.omitsZero = f.has("omitzero") && supportsOmitZero()
+		parts := strings.Split(tag, ",")
+		f := jsonField{name: parts[0], index: append(slices.Clip(index), i), rank: 2 * len(index)}
+		f.isQuoted = slices.Contains(parts[1:], "string")
+		f.omitsEmpty = slices.Contains(parts[1:], "omitempty")
+		if slices.Contains(parts[1:], "omitzero") && supportsOmitZero() {
+			f.isZero = zeroTestOf(declared)
+		}
 
 		switch {
 		case tag == "-" || !(declared.IsExported() || embedsStruct):

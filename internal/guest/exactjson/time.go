@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+var timeType = reflect.TypeOf(time.Time{})
+
 // hasZoneOffset reports whether a string in text ends like +01:00.
 func hasZoneOffset(text []byte) bool {
 	for i := 3; i+3 < len(text); i++ {
@@ -20,13 +22,14 @@ func hasZoneOffset(text []byte) bool {
 // movedTimes returns the times in v whose zones RFC 3339 cannot express, such as a zero time in a city's zone. It looks
 // only into exported fields, and follows pointers and slices only of times: other data may have cycles, or a lock.
 func movedTimes(v reflect.Value) (times []time.Time) {
-	timeType := reflect.TypeOf(time.Time{})
 	switch kind := v.Kind(); {
-	case kind == reflect.Struct && v.Type().ConvertibleTo(timeType) && v.CanInterface():
-		t := v.Convert(timeType).Interface().(time.Time)
+	case kind == reflect.Struct && v.Type() == timeType && v.CanInterface():
+		t := pointerTo(v).(*time.Time)
 		if _, offset := t.Zone(); offset%60 != 0 {
-			times = append(times, t)
+			times = append(times, *t)
 		}
+	case kind == reflect.Struct && v.Type().ConvertibleTo(timeType) && v.CanInterface():
+		return movedTimes(v.Convert(timeType))
 	case kind == reflect.Struct:
 		for i := 0; i < v.NumField(); i++ {
 			if f := v.Type().Field(i); f.IsExported() || (f.Anonymous && f.Type.Kind() == reflect.Struct) {

@@ -1828,7 +1828,8 @@ func (c corrector) value(v reflect.Value) (text json.RawMessage, err error) {
 
 func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage, error) {
 	moved := movedTimes(v)
-	if !wasSkipped && moved == nil && !c.mayHaveLostBytes {
+	mayHaveLostBytes := c.mayHaveLostBytes && v.Type() != timeType // a time's text is ASCII
+	if !wasSkipped && moved == nil && !mayHaveLostBytes {
 		return nil, nil
 	}
 	text, err := marshalByPointer(v)
@@ -1849,8 +1850,14 @@ func (c corrector) marshaler(v reflect.Value, wasSkipped bool) (json.RawMessage,
 	return correct, err
 }
 
+// isAlwaysRight reports whether t is a boolean, number or string type whose values need no correction in this walk.
+func (c corrector) isAlwaysRight(t reflect.Type) bool {
+	isIntactString := t.Kind() == reflect.String && !c.mayHaveLostBytes
+	return (t.Kind() <= reflect.Float64 || isIntactString) && !shapeOf(t).marshals
+}
+
 func (c corrector) list(v reflect.Value) (json.RawMessage, error) {
-	if t := v.Type().Elem(); t.Kind() <= reflect.Float64 && !shapeOf(t).marshals { // such as megabytes of []byte
+	if c.isAlwaysRight(v.Type().Elem()) { // such as megabytes of []byte
 		return nil, nil
 	}
 
@@ -1882,7 +1889,7 @@ func (c corrector) fields(v reflect.Value, fields []jsonField) (json.RawMessage,
 			continue
 		}
 		inner := c
-		if f.has("string") {
+		if f.isQuoted {
 			inner.parser = v.Type()
 		}
 
@@ -1916,6 +1923,10 @@ func (c corrector) lacksOnlyAddress(v reflect.Value) bool {
 }
 
 func (c corrector) entries(v reflect.Value) (json.RawMessage, error) {
+	if c.isAlwaysRight(v.Type().Key()) && c.isAlwaysRight(v.Type().Elem()) {
+		return nil, nil
+	}
+
 	type entry struct {
 		name  string
 		value reflect.Value
@@ -2111,7 +2122,7 @@ func (r restorer) fields(text []byte, v reflect.Value) {
 		if i < 0 {
 			i = slices.IndexFunc(fields, func(f jsonField) bool { return strings.EqualFold(f.name, name) })
 		}
-		if i >= 0 && !fields[i].has("string") {
+		if i >= 0 && !fields[i].isQuoted {
 			members[i] = member
 		}
 	})
@@ -2283,6 +2294,8 @@ func bytesOf(list reflect.Value) (b []byte) {
 	return b
 }
 
+var timeType = reflect.TypeOf(time.Time{})
+
 // hasZoneOffset reports whether a string in text ends like +01:00.
 func hasZoneOffset(text []byte) bool {
 	for i := 3; i+3 < len(text); i++ {
@@ -2296,13 +2309,14 @@ func hasZoneOffset(text []byte) bool {
 // movedTimes returns the times in v whose zones RFC 3339 cannot express, such as a zero time in a city's zone. It looks
 // only into exported fields, and follows pointers and slices only of times: other data may have cycles, or a lock.
 func movedTimes(v reflect.Value) (times []time.Time) {
-	timeType := reflect.TypeOf(time.Time{})
 	switch kind := v.Kind(); {
-	case kind == reflect.Struct && v.Type().ConvertibleTo(timeType) && v.CanInterface():
-		t := v.Convert(timeType).Interface().(time.Time)
+	case kind == reflect.Struct && v.Type() == timeType && v.CanInterface():
+		t := pointerTo(v).(*time.Time)
 		if _, offset := t.Zone(); offset%60 != 0 {
-			times = append(times, t)
+			times = append(times, *t)
 		}
+	case kind == reflect.Struct && v.Type().ConvertibleTo(timeType) && v.CanInterface():
+		return movedTimes(v.Convert(timeType))
 	case kind == reflect.Struct:
 		for i := 0; i < v.NumField(); i++ {
 			if f := v.Type().Field(i); f.IsExported() || (f.Anonymous && f.Type.Kind() == reflect.Struct) {
@@ -2344,16 +2358,13 @@ type jsonShape struct {
 
 // jsonField is a field that a struct sends, or that it promotes from an embedded struct.
 type jsonField struct {
-	name, options string
-	index         []int
-	rank          int // among fields of one name, only the lowest is sent
+	name  string
+	index []int
+	rank  int // among fields of one name, only the lowest is sent
 
-	omitsEmpty bool // the option omitempty
-	omitsZero  bool // the option omitzero, from Go 1.24 on
-}
-
-func (f *jsonField) has(option string) bool {
-	return strings.Contains(","+f.options+",", ","+option+",")
+	isQuoted   bool                     // the option string
+	omitsEmpty bool                     // the option omitempty
+	isZero     func(reflect.Value) bool // the test of the option omitzero; nil without it, or before Go 1.24
 }
 
 // These have the results of shapeOf and maySkipMarshaler, by reflect.Type.
@@ -2456,10 +2467,13 @@ func declaredFields(t reflect.Type, index []int, outer []reflect.Type) (fields [
 		embedsStruct := declared.Anonymous && inner.Kind() == reflect.Struct
 
 		tag := declared.Tag.Get("json")
-		f := jsonField{index: append(slices.Clip(index), i), rank: 2 * len(index)}
-		f.name, f.options, _ = strings.Cut(tag, ",")
-		f.omitsEmpty = f.has("omitempty")
-		f.omitsZero = f.has("omitzero") && supportsOmitZero()
+		parts := strings.Split(tag, ",")
+		f := jsonField{name: parts[0], index: append(slices.Clip(index), i), rank: 2 * len(index)}
+		f.isQuoted = slices.Contains(parts[1:], "string")
+		f.omitsEmpty = slices.Contains(parts[1:], "omitempty")
+		if slices.Contains(parts[1:], "omitzero") && supportsOmitZero() {
+			f.isZero = zeroTestOf(declared)
+		}
 
 		switch {
 		case tag == "-" || !(declared.IsExported() || embedsStruct):
@@ -2481,7 +2495,7 @@ type zeroReporter interface{ IsZero() bool }
 
 // isOmitted reports whether encoding/json leaves the field out if it has the value v.
 func (f *jsonField) isOmitted(v reflect.Value) bool {
-	return (f.omitsEmpty && isEmptyInJSON(v)) || (f.omitsZero && isZeroInJSON(v))
+	return (f.omitsEmpty && isEmptyInJSON(v)) || (f.isZero != nil && f.isZero(v))
 }
 
 // supportsOmitZero reports whether encoding/json knows the option omitzero, which it ignores before Go 1.24.
@@ -2505,17 +2519,24 @@ func isEmptyInJSON(v reflect.Value) bool {
 	return isBoolOrReal && v.IsZero()
 }
 
-// isZeroInJSON reports whether omitzero omits v. Like encoding/json, it does not call IsZero on a nil pointer.
-func isZeroInJSON(v reflect.Value) bool {
-	switch t := v.Type(); {
-	case !v.CanInterface(): // an unexported struct, embedded under a name
-		return v.IsZero()
-	case implements[zeroReporter](t):
-		held := reflect.ValueOf(v.Interface())
-		isNil := !held.IsValid() || (held.Kind() == reflect.Pointer && held.IsNil())
-		return isNil || held.Interface().(zeroReporter).IsZero()
+// zeroTestOf returns the function that reports whether omitzero omits a value of the field. It is chosen once per
+// field, since looking for a method costs more than writing most values.
+func zeroTestOf(field reflect.StructField) func(reflect.Value) bool {
+	switch t := field.Type; {
+	case !field.IsExported(): // a struct that is embedded under a name, whose methods reflection cannot call
+	case t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface:
+		if implements[zeroReporter](t) {
+			return isNilOrReportsZero
+		}
 	case implements[zeroReporter](reflect.PointerTo(t)):
-		return pointerTo(v).(zeroReporter).IsZero()
+		return func(v reflect.Value) bool { return pointerTo(v).(zeroReporter).IsZero() }
 	}
-	return v.IsZero()
+	return reflect.Value.IsZero
+}
+
+// isNilOrReportsZero reports whether v is nil, holds a nil pointer, or has an IsZero method that returns true.
+func isNilOrReportsZero(v reflect.Value) bool {
+	held := reflect.ValueOf(v.Interface())
+	isNil := !held.IsValid() || (held.Kind() == reflect.Pointer && held.IsNil())
+	return isNil || held.Interface().(zeroReporter).IsZero()
 }
