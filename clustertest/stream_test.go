@@ -84,7 +84,9 @@ func TestOutagesOfAStreamedCall(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			o := leaseOptions(t)
 			o.Layer = NoRaft
-			Run(t, o, func(c *Client) {
+
+			// TestACrashNeedsTheClientsHelp makes this test fail, and Run would save that case in the checkout.
+			err := run(t, o, func(c *Client) {
 				var starts atomic.Int32
 				var result atomic.Value
 				result.Store("never returns")
@@ -99,7 +101,10 @@ func TestOutagesOfAStreamedCall(t *testing.T) {
 				if time.Sleep(time.Minute); result.Load() != want {
 					c.Errorf("got %q, want %q", result.Load(), want)
 				}
-			})
+			}, folders{cases: t.TempDir(), reports: t.TempDir()})
+			if err != nil {
+				t.Fatal(err)
+			}
 		})
 	}
 }
