@@ -59,8 +59,12 @@ func TestBuildIsReproducibleAndWritesNothing(t *testing.T) {
 	}
 }
 
+// allowWorkspaces lets the go command find a test's go.work, even if the caller has set GOWORK, as .ci/tracked does.
+func allowWorkspaces(t *testing.T) { t.Setenv("GOWORK", "") }
+
 func TestBuildInWorkspace(t *testing.T) {
 	longtest.Require(t, "links a module")
+	allowWorkspaces(t)
 	files := maps.Clone(usesLibrary)
 	files["app/go.mod"], files["go.work"] = "module app\ngo 1.24\n", "go 1.24\nuse ./app\nuse ./lib\n"
 	mustBuild(t, testfiles.Write(t, files)+"/app")

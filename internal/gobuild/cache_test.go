@@ -39,6 +39,7 @@ func TestCachedBuildIsTheSame(t *testing.T) {
 }
 
 func TestCacheKeyFollowsTheInputs(t *testing.T) {
+	allowWorkspaces(t)
 	files := maps.Clone(usesLibrary)
 	files["lib/embed.go"] = "package lib\nimport _ \"embed\"\n//go:embed data.txt\nvar Data string\n"
 	files["lib/data.txt"] = "data"

@@ -39,6 +39,7 @@ func goIn(t *testing.T, dir string, args ...string) {
 
 func TestBuildKeepsGoMod(t *testing.T) {
 	longtest.Require(t, "links many modules")
+	allowWorkspaces(t)
 	const (
 		replaces = "replace example.com/quota => ../quota\nreplace example.com/limits => ../limits\n"
 		quota    = "require example.com/quota v0.0.0\n"

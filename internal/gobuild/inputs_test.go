@@ -13,6 +13,7 @@ import (
 )
 
 func TestInputs(t *testing.T) {
+	allowWorkspaces(t)
 	const requires = "module app\ngo 1.24\nrequire example.com/dep v1.0.0\n"
 	for _, c := range []struct {
 		name  string

@@ -91,6 +91,7 @@ func loadWith(t *testing.T, dir string, flags ...string) (s *source, err error) 
 
 func TestDependenciesArePatched(t *testing.T) {
 	longtest.Require(t, "runs the go command many times")
+	allowWorkspaces(t)
 	serveDiskModule(t)
 	for _, c := range []struct {
 		name, command string
