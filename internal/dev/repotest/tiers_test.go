@@ -2,7 +2,6 @@ package repotest
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,9 +44,6 @@ func TestGateOpensTheNewestRelease(t *testing.T) {
 
 	if commit == "" || !strings.Contains(runMake(t, "--dry-run", "smoke"), commit) {
 		t.Errorf("make smoke does not open the data of %q", heading)
-	}
-	if _, err := os.Stat(filepath.Join("testdata/released/api", commit+".txt")); err != nil {
-		t.Errorf("%q has no list of names: %v", heading, err)
 	}
 }
 

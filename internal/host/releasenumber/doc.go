@@ -3,4 +3,4 @@ package releasenumber
 
 // Number is the release number of this source, with "-dev" before the release is made. It matches the first section of
 // CHANGELOG.md.
-const Number = "0.11.0-dev"
+const Number = "0.12.0-dev"
