@@ -4,7 +4,7 @@ set -eu
 out=$(realpath -m "${1:?usage: manual.sh FOLDER}")
 cd "$(dirname "$0")/.."
 for file in *.md docs/*.* docs/*/*.* examples/*/*.* examples/leases/*/*.go examples/leases/*/*/*.go \
-	cmd/exactly/*.md fsmtest/*.md raftguard/*.md forward/README.md \
+	cmd/exactly/*.md fsmtest/*.md raftguard/*.md \
 	packaging/monitoring/alerts.yml packaging/monitoring/grafana.json packaging/monitoring/prometheus.yml; do
 	install -Dm644 "$file" "$out/$file"
 done

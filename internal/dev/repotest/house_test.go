@@ -115,7 +115,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 // withoutDocFile are the folders whose packages have their comment in another file, or need none.
 var withoutDocFile = []string{"cmd", "examples", "testdata", "fsmtest/public", "chaos/history/synth", "chaos/tempdir",
 	"chaos/internal/child", "chaos/internal/exactrun", "chaos/internal/rootcompare", "chaos/internal/sender",
-	"internal/dev/apicompat/genoldpath", "internal/harness/packagebench/store", "pagetrie/bench", "pagetrie/internal"}
+	"internal/harness/packagebench/store", "pagetrie/bench", "pagetrie/internal"}
 
 func TestEveryPackageHasADocFile(t *testing.T) {
 	seen := map[string]bool{}

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/internal/dev/apicompat"
 )
 
 // outside runs commands as a user who got this module from a git URL and works in an unrelated folder.
@@ -119,10 +117,10 @@ import (
 	"fmt"
 	"os"
 
-	"PATH/chaos/plan"
-	"PATH/chaos/sim"
-	"PATH/chaos/sim/plant"
-	"PATH/pagetrie"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 func main() {
@@ -147,51 +145,29 @@ func main() {
 }
 `
 
-// TestModulesElsewhere: a program outside this repository uses packages of the module, and runs the simulator. So does
-// a program written for release 5eaa3a7's import path, after the go.mod change in forward/README.md.
+// TestModulesElsewhere: a program outside this repository uses packages of the module, and runs the simulator.
 func TestModulesElsewhere(t *testing.T) {
+	o := newOutside(t)
 	root, err := filepath.Abs(".")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, lines := range map[string]string{
-		"github.com/lockstep-raft/lockstep": "",
-		"lockstep":                          "require lockstep v0.0.0\nreplace lockstep => " + root + "/forward\n",
-	} {
-		t.Run(strings.ReplaceAll(path, "/", " "), func(t *testing.T) {
-			o := newOutside(t)
-			o.write("main.go", strings.ReplaceAll(elsewhere, "PATH", path))
-			o.write("short.plan", "lockstep-plan 1\nseed 1\ntime run=5s quiet=10s\nworkload name=demo seed=1 clients=2\nreplica 1\nreplica 2\nreplica 3\n")
-			o.write("go.mod", "module example.org/mine\n\ngo 1.26.8\n\nrequire github.com/lockstep-raft/lockstep v0.0.0\nreplace github.com/lockstep-raft/lockstep => "+
-				root+"\n"+lines)
-			sums, err := os.ReadFile("go.sum")
-			if err != nil {
-				t.Fatal(err)
-			}
-			o.write("go.sum", string(sums))
-			o.run("go", "build", "-mod=mod", "-o", "mine", ".")
-			if said := o.run("./mine", "short.plan"); !strings.HasPrefix(said, "1 ") || !strings.Contains(said, "the same root after every one of") {
-				t.Errorf("the program says: %s", said)
-			}
-		})
+	sums, err := os.ReadFile("go.sum")
+	if err != nil {
+		t.Fatal(err)
 	}
-}
 
-// TestTheOldPathForwardsEveryReleasedName: the files under forward match those generated from the lists of released
-// names.
-func TestTheOldPathForwardsEveryReleasedName(t *testing.T) {
-	released, err := apicompat.Forwarded(".")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := apicompat.Forward(".", released, "./testdata")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range files {
-		if have, err := os.ReadFile(filepath.Join("forward", filepath.FromSlash(name))); err != nil || string(have) != string(want) {
-			t.Errorf("forward/%s is not what the lists give (%v): run go run ./internal/dev/apicompat/genoldpath", name, err)
-		}
+	o.write("main.go", elsewhere)
+	o.write("short.plan", "lockstep-plan 1\nseed 1\ntime run=5s quiet=10s\nworkload name=demo seed=1 clients=2\n"+
+		"replica 1\nreplica 2\nreplica 3\n")
+	o.write("go.mod", "module example.org/mine\n\ngo 1.27.5\n\nrequire github.com/lockstep-raft/lockstep v0.0.0\n"+
+		"replace github.com/lockstep-raft/lockstep => "+root+"\n")
+	o.write("go.sum", string(sums))
+
+	o.run("go", "build", "-mod=mod", "-o", "mine", ".")
+	said := o.run("./mine", "short.plan")
+	if !strings.HasPrefix(said, "1 ") || !strings.Contains(said, "the same root after every one of") {
+		t.Errorf("the program says: %s", said)
 	}
 }
 
