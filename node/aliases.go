@@ -47,6 +47,8 @@ type (
 	FolderReport = wire.FolderReport
 	// LostCommitReport names a quarantined log with committed entries that the cluster no longer has.
 	LostCommitReport = wire.LostCommitReport
+	// WriterReport describes the writer of an archive.
+	WriterReport = wire.WriterReport
 	// MismatchReport says why the handshake with a peer fails.
 	MismatchReport = wire.MismatchReport
 	// PeerReport holds the ID and the addresses of a member.
@@ -131,6 +133,9 @@ const NewestRound = client.NewestRound
 
 // ErrAuditMismatch is [client.ErrAuditMismatch].
 var ErrAuditMismatch = client.ErrAuditMismatch
+
+// ErrCompacted is [client.ErrCompacted].
+var ErrCompacted = client.ErrCompacted
 
 // NewClient calls [client.New].
 func NewClient(cfg ClientConfig) (*Client, error) { return client.New(cfg) }

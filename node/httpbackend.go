@@ -127,9 +127,9 @@ func (r apiReplica) Checkpoint(ctx context.Context, isOptional bool) (io.ReadClo
 	return stream, meta.Size, nil
 }
 
-func (r apiReplica) HoldLog(writer, after uint64) error {
-	return r.checkpointer.hold.renew(writer, after)
-}
+func (r apiReplica) HoldLog(request wire.Hold) error { return r.checkpointer.hold.renew(request) }
+
+func (r apiReplica) NoteDownload(request wire.Hold) { r.checkpointer.hold.noteDownload(request) }
 
 func (r apiReplica) Rounds(after uint64, each func(wire.LogRound) error) error {
 	log := r.guards.Log()
@@ -137,6 +137,9 @@ func (r apiReplica) Rounds(after uint64, each func(wire.LogRound) error) error {
 	for index, last := after+1, r.raft.LastIndex(); index <= last; index++ {
 		var entry, again raft.Log
 		err := log.GetLog(index, &entry)
+		if errors.Is(err, raft.ErrLogNotFound) { // writers before 0.12 look for raft's text
+			err = fmt.Errorf("%w: %w", wire.ErrCompacted, err)
+		}
 		if err == nil && before.Index > 0 && (log.GetLog(before.Index, &again) != nil || again.Term != before.Term) {
 			err = errors.New("the log has changed meanwhile") // by a new leader, or by compaction
 		}

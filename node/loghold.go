@@ -1,9 +1,6 @@
 package node
 
 import (
-	"fmt"
-	"maps"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -32,51 +29,18 @@ const (
 // logHold keeps the log entries that the writers of archives have not fetched yet. It is in memory only: a writer
 // repeats its request every second.
 type logHold struct {
-	// mu guards holders.
-	mu      sync.Mutex
+	// mu guards holders and downloads.
+	mu sync.Mutex
+	// holders has the last request of each writer, by its ID.
 	holders map[uint64]holder
+	// downloads has the recent downloads of clients that may be writers without an ID, by their log index.
+	downloads map[uint64]holder
 
 	// The checkpointer's goroutine owns the fields below. marks are the positions of recent checkpoints, oldest first.
 	// The log after the first is kept.
 	marks []logMark
 	// givenUp is the index up to which a limit has released the log. A writer before it has a gap.
 	givenUp uint64
-}
-
-// holder is the request of one writer.
-type holder struct {
-	after   uint64
-	expires time.Time
-}
-
-// renew records that a writer needs the entries after an index.
-func (h *logHold) renew(writer, after uint64) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	now := time.Now()
-	maps.DeleteFunc(h.holders, func(_ uint64, other holder) bool { return now.After(other.expires) })
-	if _, isKnown := h.holders[writer]; !isKnown && len(h.holders) >= maxHolders {
-		return fmt.Errorf("the log is already kept for %d writers", maxHolders)
-	}
-
-	if h.holders == nil {
-		h.holders = map[uint64]holder{}
-	}
-	h.holders[writer] = holder{after: after, expires: now.Add(holdLease)}
-	return nil
-}
-
-// wanted returns the lowest index after which a writer needs the log, or math.MaxUint64.
-func (h *logHold) wanted() uint64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	lowest := uint64(math.MaxUint64)
-	for _, w := range h.holders {
-		if w.after >= h.givenUp && !time.Now().After(w.expires) {
-			lowest = min(lowest, w.after)
-		}
-	}
-	return lowest
 }
 
 // seed sets the marks of the log from before the first checkpoint of this replica, which may have been held until a

@@ -2,12 +2,16 @@ package node
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 func TestLogHoldIsBounded(t *testing.T) {
@@ -28,7 +32,7 @@ func TestLogHoldIsBounded(t *testing.T) {
 			}
 		}
 		renew := func(writer, after uint64) {
-			if err := h.renew(writer, after); err != nil {
+			if err := h.renew(wire.Hold{Writer: writer, After: after}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -52,7 +56,7 @@ func TestLogHoldIsBounded(t *testing.T) {
 		for writer := range uint64(maxHolders) {
 			renew(writer, 0)
 		}
-		if h.renew(maxHolders, 0) == nil {
+		if h.renew(wire.Hold{Writer: maxHolders}) == nil {
 			t.Error("the writers have no limit")
 		}
 	})
@@ -91,7 +95,7 @@ func TestLogHoldCountsTheLogFromBeforeARestart(t *testing.T) {
 	} {
 		var h logHold
 		if tc.hasWriter {
-			_ = h.renew(1, tc.after) // the first writer is never refused
+			_ = h.renew(wire.Hold{After: tc.after}) // the first writer is never refused
 		}
 		now := logMark{index: tc.entries}
 		h.seed(sizedLog{first: 1, hole: tc.hole, data: make([]byte, tc.entryBytes)}, now, seedEntries, defaultTrailing)
@@ -138,6 +142,10 @@ func TestEveryReplicaHoldsItsLog(t *testing.T) {
 
 	hold(after + 10)
 	c.addUntil(client, "counter", func() bool { return c.logBegins(0) > after+1 && c.logBegins(1) > after+1 })
+	err := client.Rounds(c.ctx, c.addresses()[0], after, func(uint64, []byte) error { return nil })
+	if failed, _ := errors.AsType[*CallError](err); !errors.Is(err, ErrCompacted) || failed.Code != http.StatusGone {
+		t.Errorf("the download of released entries ends with %v", err)
+	}
 	if first := max(c.logBegins(0), c.logBegins(1)); first > after+11 {
 		t.Errorf("a log begins at %d, and is held after %d", first, after+10)
 	}

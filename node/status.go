@@ -132,6 +132,7 @@ func describeReplica(s *StatusReport, r *replica) {
 	}
 	s.ClockWarning, s.TimeAhead = warning, ahead.Seconds()
 	s.Checkpoints = r.checkpointer.status()
+	s.OutdatedWriters = r.checkpointer.hold.outdated(fsm.Rules(s.Rules))
 	s.Joining, _ = r.guards.Joining()
 	r.members.Describe(s)
 	if s.Joining {

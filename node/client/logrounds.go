@@ -7,13 +7,24 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
+// ErrCompacted is matched by an error of Rounds if the node's log no longer begins early enough.
+var ErrCompacted = wire.ErrCompacted
+
+func logPath(after uint64) string {
+	return fmt.Sprintf("%s?after=%d&rules=%d", wire.LogPath, after, fsm.NewestRules)
+}
+
 // CountRounds returns how many rounds the log of the node at addr has after the given log index, committed or not.
 func (c *Client) CountRounds(ctx context.Context, addr string, after uint64) (uint64, error) {
-	response, err := c.download(ctx, http.MethodHead, addr, fmt.Sprintf("%s?after=%d", wire.LogPath, after))
+	response, err := c.download(ctx, http.MethodHead, addr, logPath(after))
 	if err != nil {
 		return 0, err
 	}
@@ -25,7 +36,13 @@ func (c *Client) CountRounds(ctx context.Context, addr string, after uint64) (ui
 // log index and encoding (see fsm.DecodeRound) to the callback, and stops at the first error. The node aborts the
 // download if the callback is too slow.
 func (c *Client) Rounds(ctx context.Context, addr string, after uint64, each func(uint64, []byte) error) error {
-	response, err := c.download(ctx, http.MethodGet, addr, fmt.Sprintf("%s?after=%d", wire.LogPath, after))
+	response, err := c.download(ctx, http.MethodGet, addr, logPath(after))
+	if failed, ok := errors.AsType[*CallError](err); ok {
+		// Replicas before 0.12 have no status for it, and writers are upgraded before replicas.
+		if failed.Code == http.StatusGone || strings.Contains(failed.Reason, raft.ErrLogNotFound.Error()) {
+			failed.Err = ErrCompacted
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -48,7 +65,7 @@ func (c *Client) Rounds(ctx context.Context, addr string, after uint64, each fun
 // does so for five minutes, and for up to 1 GiB or a million entries. A later request of the same writer replaces this
 // one.
 func (c *Client) HoldLog(ctx context.Context, addr string, writer uint32, after uint64) error {
-	path := fmt.Sprintf("%s?writer=%d&after=%d", wire.HoldPath, writer, after)
+	path := fmt.Sprintf("%s?writer=%d&after=%d&rules=%d", wire.HoldPath, writer, after, fsm.NewestRules)
 	return c.try(ctx, addr, call{path: path}, new(struct{}))
 }
 

@@ -7,7 +7,8 @@
 //
 //   - Only rounds that a leader has applied are kept. The log's route also sends uncommitted ones.
 //   - A history continues only if the cluster confirms the root of its last mark. Otherwise a new one begins.
-//   - Once the first poll has succeeded, every failure is a warning, and is retried.
+//   - Once a leader has answered, a failure is a warning, and is retried. Only those that need an operator end the
+//     writer: a lasting refusal of its token, and rounds that it cannot read (giveup.go).
 //
 // # Goroutines
 //

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -62,6 +61,8 @@ type follower struct {
 	// isCurrent reports whether the last poll has succeeded. warned is the time of the last warning since one did.
 	isCurrent bool
 	warned    time.Time
+	// stuckSince is the time of the first refusal or invalid round since a poll has succeeded, or zero.
+	stuckSince time.Time
 	// clocksWarned is the time of the last warning from checkClocks.
 	clocksWarned time.Time
 	// agreedTime is a time that both this machine's clock and a leader's have reached, or nil before any poll.
@@ -75,7 +76,8 @@ func newFollower(w *archive.Writer, c *Config) *follower {
 }
 
 // Run writes the cluster's rounds to w until ctx ends, and then once more. It fails if no leader answers at the start,
-// or if it ends before the history has a base.
+// or if it ends before the history has a base. It fails with ErrBehind if its last poll does, and ends early if the
+// cluster keeps refusing it or has rounds that it cannot read.
 func Run(ctx context.Context, w *archive.Writer, c Config) error {
 	f := newFollower(w, &c)
 	f.publish()
@@ -88,6 +90,8 @@ func Run(ctx context.Context, w *archive.Writer, c Config) error {
 
 	var background sync.WaitGroup
 	defer background.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	f.holdLog()
 	background.Go(func() { f.renewHolds(ctx) })
 	if c.Keep > 0 {
@@ -103,6 +107,10 @@ func Run(ctx context.Context, w *archive.Writer, c Config) error {
 		if ctx.Err() != nil {
 			break
 		}
+		if reason := f.reasonToExit(err); reason != nil {
+			f.holdLogNow(ctx) // for the writer that replaces this one
+			return fmt.Errorf("%w: %w", ErrBehind, reason)
+		}
 		f.holdLog()
 		f.publish()
 		f.report(err)
@@ -112,7 +120,8 @@ func Run(ctx context.Context, w *archive.Writer, c Config) error {
 	}
 
 	if err := f.poll(lasting); err != nil {
-		f.Warn(fmt.Sprint("the last rounds may be missing: ", err))
+		f.Inform("stopped; " + f.extent())
+		return fmt.Errorf("%w: %w", ErrBehind, err)
 	}
 	if !w.HasBase() {
 		return errors.New("stopped before a backup was complete, so the newest rounds cannot be restored")
@@ -125,9 +134,13 @@ func Run(ctx context.Context, w *archive.Writer, c Config) error {
 func (f *follower) awaitLeader(ctx context.Context) error {
 	for deadline := time.Now().Add(f.Timeout); ; {
 		_, err := f.position(ctx)
-		failed, _ := errors.AsType[*node.CallError](err)
-		isDenied := failed != nil && (failed.Code == http.StatusUnauthorized || failed.Code == http.StatusForbidden)
-		if err == nil || isDenied || time.Now().After(deadline) {
+		if err == nil {
+			err = f.checkAccess(ctx)
+		}
+		if isDenied(err) {
+			return explainDenial(err)
+		}
+		if err == nil || time.Now().After(deadline) {
 			return err
 		}
 
@@ -143,6 +156,9 @@ func (f *follower) poll(ctx context.Context) error {
 	defer f.finishBase()
 	mark, err := f.position(ctx)
 	if err != nil {
+		return err
+	}
+	if err := f.checkRules(); err != nil {
 		return err
 	}
 

@@ -30,6 +30,7 @@ type fakeReplica struct {
 	*archivetest.Cluster
 	address string
 	role    string
+	leader  string
 	// timeAhead is how far the state's time is ahead of the replica's clock.
 	timeAhead time.Duration
 	// roundTime is how long each round has taken to apply. extras counts the extra backups.
@@ -41,6 +42,11 @@ type fakeReplica struct {
 	// failures counts the next requests of a path that fail, and lags the next statuses that are a round behind.
 	failures map[string]int
 	lags     int
+	// denials has the status with which a path is refused. rules is the cluster's rule set.
+	denials map[string]int
+	rules   fsm.Rules
+	// holds counts the requests for a hold.
+	holds int
 	// onFailure, unless it is nil, runs during each request that fails.
 	onFailure func()
 }
@@ -53,6 +59,10 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return n
 	}
 
+	if code := r.denials[request.URL.Path]; code != 0 {
+		http.Error(w, `{"outcome": "refused", "error": "denied"}`, code)
+		return
+	}
 	if r.failures[request.URL.Path] > 0 {
 		r.failures[request.URL.Path]--
 		if r.onFailure != nil {
@@ -70,7 +80,7 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		}
 		_ = json.NewEncoder(w).Encode(node.StatusReport{Node: r.address, State: node.StateRunning, Role: r.role,
 			Identity: m.Identity.String(), Round: m.Round, Index: m.Index, Root: m.Root.String(), Time: m.Stamp,
-			TimeAhead: r.timeAhead.Seconds(), Started: time.Now(),
+			TimeAhead: r.timeAhead.Seconds(), Started: time.Now(), Rules: uint64(r.rules), LeaderHTTP: r.leader,
 			RoundsApplied: m.Round, ApplySeconds: float64(m.Round) * r.roundTime.Seconds()})
 	case "/v1/members":
 		if r.isIsolated {
@@ -88,13 +98,19 @@ func (r *fakeReplica) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 			r.extras++
 		}
 		_, _ = w.Write(r.Backup())
+	case "/v1/backup/hold":
+		r.holds++
 	case "/v1/backup/log":
 		r.serveLog(w, number("after"))
 	}
 }
 
 func (r *fakeReplica) serveLog(w http.ResponseWriter, after uint64) {
-	if after < r.compacted {
+	if after < r.compacted && r.role == "leader" {
+		http.Error(w, `{"outcome": "refused", "error": "any text"}`, http.StatusGone)
+		return
+	}
+	if after < r.compacted { // as 0.11 does
 		http.Error(w, `{"outcome": "refused", "error": "log not found"}`, http.StatusServiceUnavailable)
 		return
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// refusalPause is the time for which a replica that has refused to hold its log is not asked again. Older releases do.
+// refusalPause is the time for which a replica without the route for holds is not asked again.
 const refusalPause = time.Minute
 
 // holdRequest says which part of their logs the replicas must keep.
@@ -56,11 +56,24 @@ func (f *follower) renewHolds(ctx context.Context) {
 
 		for i, err := range errs {
 			failed, _ := errors.AsType[*node.CallError](err)
-			if failed != nil && (failed.Code == http.StatusNotFound || failed.Code == http.StatusForbidden) {
+			if failed != nil && failed.Code == http.StatusNotFound {
 				refused[request.addresses[i]] = time.Now()
 			}
 		}
 	}
+}
+
+// holdLogNow is like holdLog, but waits for the replicas. Failures are ignored, as in renewHolds.
+func (f *follower) holdLogNow(ctx context.Context) {
+	folder, last := f.archive.History()
+	if folder == "" {
+		return
+	}
+	var asking sync.WaitGroup
+	for _, address := range f.knownAddresses() {
+		asking.Go(func() { _ = f.sendHold(ctx, address, last.Index) })
+	}
+	asking.Wait()
 }
 
 func (f *follower) sendHold(ctx context.Context, address string, after uint64) error {

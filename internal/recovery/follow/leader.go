@@ -38,6 +38,8 @@ type cluster struct {
 	leader *replica
 	// members are the client addresses that a replica has named last.
 	members []string
+	// denials has the errors of the addresses that have refused the token in the last survey.
+	denials map[string]error
 }
 
 // status reads a replica's status.
@@ -74,19 +76,27 @@ func (c *cluster) survey(ctx context.Context) (found []*replica, err error) {
 	}
 	asking.Wait()
 
+	var denial error
+	c.denials = map[string]error{}
 	for i, r := range replicas {
-		if errs[i] == nil {
+		switch {
+		case errs[i] == nil:
 			found = append(found, r)
+		case isDenied(errs[i]):
+			denial = errs[i]
+			c.denials[addresses[i]] = denial
 		}
 	}
 	if len(found) == 0 {
-		return nil, cmp.Or(cmp.Or(errs...), errors.New("no replica is known"))
+		return nil, cmp.Or(denial, cmp.Or(errs...), errors.New("no replica is known"))
 	}
 	return found, nil
 }
 
 // findLeader sets c.leader to the leader with the highest term.
 func (c *cluster) findLeader(ctx context.Context) error {
+	var denial error
+
 	// The first pass may only learn the leader's address from a follower.
 	for range 2 {
 		replicas, err := c.survey(ctx)
@@ -99,6 +109,7 @@ func (c *cluster) findLeader(ctx context.Context) error {
 			if r.leads() && isNewer {
 				c.leader = r
 			}
+			denial = cmp.Or(denial, c.denials[r.LeaderHTTP])
 			if r.LeaderHTTP != "" && !slices.Contains(c.members, r.LeaderHTTP) {
 				c.members = append(c.members, r.LeaderHTTP)
 			}
@@ -111,7 +122,7 @@ func (c *cluster) findLeader(ctx context.Context) error {
 			break
 		}
 	}
-	return errors.New("no leader can be reached")
+	return cmp.Or(denial, errors.New("no leader can be reached"))
 }
 
 // position returns a mark for the leader's applied state, which has every call that was acknowledged before.

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
@@ -44,6 +41,9 @@ func (f *follower) extend(ctx context.Context, to archive.Mark) error {
 	case to.Identity != last.Identity:
 		return errOtherCluster
 	case to.Round == last.Round && to.Root == last.Root:
+		if err := f.checkAccess(ctx); err != nil {
+			return err
+		}
 		return f.archive.Append(to, func(func(archive.Record) error) error { return nil })
 	case to.Round <= last.Round:
 		return errRewritten
@@ -140,10 +140,8 @@ func (f *follower) download(ctx context.Context, address string, to archive.Mark
 		return add(archive.Record{Index: index, Stamp: round.Time, Data: data})
 	})
 
-	// All releases report a compacted entry in raft's words, with the status of any other temporary failure.
-	failed, _ := errors.AsType[*node.CallError](err)
 	switch {
-	case failed != nil && strings.Contains(failed.Reason, raft.ErrLogNotFound.Error()):
+	case errors.Is(err, node.ErrCompacted):
 		return errCompacted
 	case err != nil:
 		return err

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"net"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -76,23 +80,37 @@ func (s *Server) backupLog(w http.ResponseWriter, r *http.Request) {
 	if rep == nil {
 		return
 	}
-	after, err := queryNumber(r, "after", numbers{high: 1 << 63})
+	request, err := parseHold(r)
 	if err != nil {
 		s.fail(w, http.StatusBadRequest, wire.Refused(err))
 		return
 	}
+
 	w.Header().Set("Content-Type", "application/octet-stream")
 	count, head, connection := 0, r.Method == http.MethodHead, http.NewResponseController(w)
-	err = rep.Rounds(after, func(round wire.LogRound) error {
+	var sendErr error
+	err = rep.Rounds(request.After, func(round wire.LogRound) error {
 		if count++; head {
 			return r.Context().Err()
 		}
 		_ = connection.SetWriteDeadline(time.Now().Add(stallTimeout)) // not every ResponseWriter has deadlines
-		return wire.WriteLogRound(w, round)
+		sendErr = wire.WriteLogRound(w, round)
+		return sendErr
 	})
+
+	// A writer of 0.10 asks for no hold, so only its downloads reveal it.
+	if request.Rules == 0 && !head && count > 0 {
+		rep.NoteDownload(request)
+	}
+
+	isUnanswered := head || count == 0
 	switch {
-	case err != nil && (head || count == 0):
+	case isUnanswered && errors.Is(err, wire.ErrCompacted):
+		s.fail(w, http.StatusGone, wire.Refused(err))
+	case isUnanswered && err != nil:
 		s.failCall(w, wire.Refused(err))
+	case sendErr != nil:
+		// The client has left, as a writer does at the first round that it cannot read.
 	case err != nil:
 		// The client detects this, because the record that ends the list is missing.
 		s.cfg.Logger.Error("backup of the log broken off", "err", err)
@@ -110,18 +128,33 @@ func (s *Server) holdLog(w http.ResponseWriter, r *http.Request) {
 	if rep == nil {
 		return
 	}
-	writer, writerErr := queryNumber(r, "writer", numbers{high: 1 << 63})
-	after, afterErr := queryNumber(r, "after", numbers{high: 1 << 63})
-	if err := errors.Join(writerErr, afterErr); err != nil {
+	request, err := parseHold(r)
+	if err != nil {
 		s.fail(w, http.StatusBadRequest, wire.Refused(err))
 		return
 	}
 
-	if err := rep.HoldLog(writer, after); err != nil {
+	if err := rep.HoldLog(request); err != nil {
 		s.fail(w, http.StatusTooManyRequests, wire.Refused(err))
 		return
 	}
 	writeJSON(w, http.StatusOK, struct{}{})
+}
+
+// parseHold reads the parameters of a request for the log.
+func parseHold(r *http.Request) (wire.Hold, error) {
+	writer, writerErr := queryNumber(r, "writer", numbers{high: 1 << 63})
+	after, afterErr := queryNumber(r, "after", numbers{high: 1 << 63})
+	rules, rulesErr := queryNumber(r, "rules", numbers{high: math.MaxUint8})
+	host, _, _ := net.SplitHostPort(r.RemoteAddr) // it only helps an operator to find the writer
+
+	// A tool such as curl is no old writer.
+	if rules == 0 && !strings.HasPrefix(r.UserAgent(), "Go-http-client") {
+		rules = uint64(fsm.NewestRules)
+	}
+
+	request := wire.Hold{Writer: writer, After: after, Rules: fsm.Rules(rules), Host: host}
+	return request, errors.Join(writerErr, afterErr, rulesErr)
 }
 
 // stream copies a long response, with a new write deadline for each chunk.

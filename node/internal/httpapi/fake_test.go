@@ -157,10 +157,12 @@ func (f fakeReplica) Watch(ctx context.Context, p watch.Poll) (watch.Answer, err
 
 func (fakeReplica) HintWatches(string, []byte) {}
 
-func (f fakeReplica) HoldLog(writer, after uint64) error {
-	f.record("hold %d %d", writer, after)
+func (f fakeReplica) HoldLog(request wire.Hold) error {
+	f.record("hold %d %d", request.Writer, request.After)
 	return f.err
 }
+
+func (fakeReplica) NoteDownload(wire.Hold) {}
 
 func (f fakeReplica) Checkpoint(_ context.Context, isOptional bool) (io.ReadCloser, int64, error) {
 	if isOptional {

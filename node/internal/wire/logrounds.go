@@ -11,7 +11,7 @@ import (
 
 // LogPath serves the rounds in a replica's log, committed or not, that follow the index in the query parameter "after".
 // A HEAD request returns only their number, in HeaderRounds. The body is a list of records, with big-endian numbers. It
-// ends with a record of index 0.
+// ends with a record of index 0. The status is 410 if the log no longer has the first entry.
 //
 //	size  field
 //	8     log index
@@ -23,7 +23,23 @@ const (
 )
 
 // HoldPath makes a replica keep its log after the index in the query parameter "after", for the parameter "writer".
+// On both paths, the parameter "rules" is the newest rule set that the sender can read.
 const HoldPath = "/v1/backup/hold"
+
+// ErrCompacted means that a replica's log no longer has an entry.
+var ErrCompacted = errors.New("the log no longer has the entry")
+
+// Hold is a request of an archive's writer for the log.
+type Hold struct {
+	// Writer identifies the writer among those of the cluster.
+	Writer uint64
+	// After is the index of the last entry that the writer has.
+	After uint64
+	// Rules is the newest rule set that the writer can read, or 0 if it is too old to say.
+	Rules fsm.Rules
+	// Host is the address from which the request came, without its port.
+	Host string
+}
 
 // LogRound is an encoded round with its log index.
 type LogRound struct {

@@ -86,6 +86,8 @@ type StatusReport struct {
 	// LostCommits lists the quarantined logs with committed entries that the cluster no longer has. Each is reported
 	// until its folder is removed.
 	LostCommits []LostCommitReport `json:"lost_commits,omitempty"`
+	// OutdatedWriters lists the writers of archives that cannot read the cluster's rounds.
+	OutdatedWriters []WriterReport `json:"outdated_writers,omitempty"`
 	// Corruption is the newest corruption of a restored checkpoint for which this process has restarted the replica.
 	Corruption string `json:"corruption,omitempty"`
 	// SetAside is the new path of the log and the reason, if this process has quarantined a log. Otherwise it is empty.
@@ -128,6 +130,16 @@ type LostCommitReport struct {
 	Folder string `json:"folder"`
 	// Reason names the leader and the entries.
 	Reason string `json:"reason"`
+}
+
+// WriterReport describes the writer of an archive.
+type WriterReport struct {
+	// Host is the address from which its requests come.
+	Host string `json:"host"`
+	// Rules is the newest rule set that it can read.
+	Rules uint64 `json:"rules"`
+	// After is the log index at which its archive ends.
+	After uint64 `json:"after"`
 }
 
 // FolderReport names a folder that holds checkpoints and a log. Term and Index identify the last log entry that can be

@@ -32,8 +32,8 @@ removed from the cluster do not affect the exit code. It also lists the active f
 
 Exit codes: 0 every replica is running, 1 a replica has diverged, two have different roots for the
 same round, or committed entries were lost, 2 a replica is not running, does not respond, belongs to
-another cluster, is still behind when --wait expires, or keeps dying while no majority runs, 3 usage
-error.`,
+another cluster, is still behind when --wait expires, or keeps dying while no majority runs, or an
+archive's writer is too old for the cluster's rounds, 3 usage error.`,
 		Example: `  cluster status --node 127.0.0.1:8001
   LOCKSTEP_NODES=127.0.0.1:8001,127.0.0.1:8002 cluster status --json`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -221,8 +221,8 @@ func (s clusterStatus) troubles() []string {
 	if answered && !s.led() {
 		lines = append(lines, "No replica that answers is the leader: updates wait.")
 	}
-	return slices.Concat(lines, s.crashLoops(), s.wayOut(), s.changes(), s.clockTroubles(), s.diskTroubles(),
-		s.accessTroubles(), s.transfers(), s.upgradeWarnings())
+	return slices.Concat(lines, s.crashLoops(), s.wayOut(), s.outdatedWriters(), s.changes(), s.clockTroubles(),
+		s.diskTroubles(), s.accessTroubles(), s.transfers(), s.upgradeWarnings())
 }
 
 // led reports whether any replica is the leader.
@@ -235,6 +235,26 @@ func (s clusterStatus) clockTroubles() (lines []string) {
 	for _, r := range s {
 		if r.Status != nil && r.Status.ClockWarning != "" {
 			lines = append(lines, r.ID+": "+r.Status.ClockWarning+".")
+		}
+	}
+	return lines
+}
+
+// outdatedWriters describes the writers of archives that cannot read the cluster's rounds, each once.
+func (s clusterStatus) outdatedWriters() (lines []string) {
+	// A writer talks to all replicas, which may see it at different addresses.
+	seen := map[uint64]bool{}
+	for _, x := range s.members().answers() {
+		for _, w := range x.OutdatedWriters {
+			if !seen[w.After] {
+				lines = append(lines, fmt.Sprintf("THE ARCHIVE'S WRITER at %s CANNOT READ NEW ROUNDS: it knows rule "+
+					"set %d, and the cluster has %d. Upgrade that `cluster backup --follow` now. It continues without "+
+					"a gap while the log after entry %d is held, for up to 1 GiB or a million entries.",
+					w.Host, w.Rules, x.Rules, w.After))
+			}
+		}
+		for _, w := range x.OutdatedWriters {
+			seen[w.After] = true
 		}
 	}
 	return lines
@@ -319,6 +339,15 @@ func (s clusterStatus) diverged() bool {
 // or committed entries were lost, and ExitUndecided for other problems. Those errors have no text, since the problems
 // were already printed.
 func (s clusterStatus) judge() error {
+	err := s.judgeReplicas()
+	if err == nil && len(s.outdatedWriters()) > 0 {
+		return &cli.ExitError{Code: cli.ExitUndecided}
+	}
+	return err
+}
+
+// judgeReplicas is judge without the writers of archives, for which --wait does not wait.
+func (s clusterStatus) judgeReplicas() error {
 	bad := s.diverged() || len(s.lostCommits()) > 0
 	s = s.members()
 	undecided := len(s.misfits()) > 0 || len(s.wayOut()) > 0 || len(s.shortLeader()) > 0

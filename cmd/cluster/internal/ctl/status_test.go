@@ -140,3 +140,21 @@ func TestShowBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestOutdatedWriterIsAProblem(t *testing.T) {
+	s := clusterStatus{running("n1", 7, "a"), running("n2", 7, "a")}
+	s[0].Status.Role = "leader"
+	for _, r := range s {
+		r.Status.Leader = "n1"
+		r.Status.Rules = 10
+		r.Status.OutdatedWriters = []node.WriterReport{{Host: "10.0.0.9", Rules: 9, After: 4}}
+	}
+
+	lines := s.troubles()
+	if len(lines) != 1 || !strings.Contains(lines[0], "WRITER at 10.0.0.9") || exitCode(s.judge()) != cli.ExitUndecided {
+		t.Errorf("got %q, and %v", lines, s.judge())
+	}
+	if !s.reached(7) {
+		t.Error("--wait would wait for the writer")
+	}
+}

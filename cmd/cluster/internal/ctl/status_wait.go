@@ -116,5 +116,5 @@ func (s clusterStatus) reached(round uint64) bool {
 			return false
 		}
 	}
-	return s.led() && s.judge() == nil
+	return s.led() && s.judgeReplicas() == nil
 }

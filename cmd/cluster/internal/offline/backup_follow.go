@@ -64,7 +64,7 @@ func (o *backupOptions) runFollow(c *cobra.Command, dir string) (err error) {
 		defer serveMetrics(listener, metrics)()
 		inform(fmt.Sprintf("metrics are at http://%s/metrics", listener.Addr()))
 	}
-	return follow.Run(ctx, w, follow.Config{Addresses: clients.Addresses, Client: clients.Client, ID: writerID(dir),
+	err = follow.Run(ctx, w, follow.Config{Addresses: clients.Addresses, Client: clients.Client, ID: writerID(dir),
 		Interval: followInterval, Timeout: clients.Timeout(), Keep: time.Duration(o.keep),
 		MaxReplay: time.Duration(o.maxReplay), Metrics: metrics,
 		Inform: inform,
@@ -77,6 +77,10 @@ func (o *backupOptions) runFollow(c *cobra.Command, dir string) (err error) {
 			}
 			cli.Println(c.OutOrStdout(), done)
 		}})
+	if errors.Is(err, follow.ErrBehind) {
+		return &cli.ExitError{Code: cli.ExitUndecided, Err: err}
+	}
+	return err
 }
 
 // serveMetrics serves /metrics until stop is called.
