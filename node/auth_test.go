@@ -28,10 +28,11 @@ import (
 // issuer is an authority with a token for each role.
 type issuer struct {
 	*access.Authority
-	t           *testing.T
-	dir         string
-	tls         *tls.Config
-	read, write string
+	t   *testing.T
+	dir string
+	tls *tls.Config
+
+	read, backup, write string
 }
 
 func newIssuer(t *testing.T) *issuer {
@@ -42,7 +43,9 @@ func newIssuer(t *testing.T) *issuer {
 	t.Cleanup(func() { a.check(a.Close()) })
 	a.tls.RootCAs, err = access.ReadAuthorities(filepath.Join(a.dir, access.AuthorityFile))
 	a.check(err)
-	for role, token := range map[access.Role]*string{access.Read: &a.read, access.Write: &a.write} {
+	for role, token := range map[access.Role]*string{
+		access.Read: &a.read, access.Backup: &a.backup, access.Write: &a.write,
+	} {
 		path, err := a.AddToken(string(role), role)
 		a.check(err)
 		*token, err = access.ReadToken(path)
@@ -103,24 +106,28 @@ func TestRolesOnAFollower(t *testing.T) {
 		`(record { status_code = 200 : nat16; headers = vec {}; body = blob ""; upgrade = opt true })`,
 		`(record { status_code = 200 : nat16; headers = vec {}; body = blob "updated" })`)
 	n := c.nodes[c.follower()]
-	for request, needsWrite := range map[string]bool{
-		"GET /": false, "GET /metrics": false, "GET db.test/v1/cluster": false, "GET /v1/backup": false,
-		"POST /v1/backup/hold":                 false,
-		"GET /v1/limits":                       false,
-		"POST /v1/canisters/counter/query/get": false, "GET plain.canister.localhost/": false,
-		"POST /v1/canisters/counter/update/add": true, "POST /v1/sessions": true,
-		"POST /v1/canisters/counter/start": true,
-		"GET asks.canister.localhost/":     true,
+	const read, backup, write = access.Read, access.Backup, access.Write
+	for request, needs := range map[string]access.Role{
+		"GET /": read, "GET /metrics": read, "GET db.test/v1/cluster": read, "GET /v1/limits": read,
+		"GET /v1/backup": backup, "GET /v1/backup/log": backup, "POST /v1/backup/hold": backup,
+		"POST /v1/states":                      backup,
+		"POST /v1/canisters/counter/query/get": read, "GET plain.canister.localhost/": read,
+		"POST /v1/canisters/counter/update/add": write, "POST /v1/sessions": write,
+		"POST /v1/canisters/counter/start": write,
+		"GET asks.canister.localhost/":     write,
 
-		"GET /v1/json": false, "POST /v1/json/sessions": true,
-		"GET /v2/json": false, "POST /v2/json/sessions": true,
+		"GET /v1/json": read, "POST /v1/json/sessions": write,
+		"GET /v2/json": read, "POST /v2/json/sessions": write,
 
-		"GET db.test/?canisterId=ryjl3-tyaaa-aaaaa-aaaba-cai": false, // plain
-		"GET db.test/?canisterId=r7inp-6aaaa-aaaaa-aaabq-cai": true,  // asks
+		"GET db.test/?canisterId=ryjl3-tyaaa-aaaaa-aaaba-cai": read,  // plain
+		"GET db.test/?canisterId=r7inp-6aaaa-aaaaa-aaabq-cai": write, // asks
 	} {
-		wanted := map[string]string{"": "401", "mistyped": "401", a.read: "200", a.write: "200"}
-		if needsWrite {
+		wanted := map[string]string{"": "401", "mistyped": "401", a.read: "200", a.backup: "200", a.write: "200"}
+		if needs != read {
 			wanted[a.read] = "403"
+		}
+		if needs == write {
+			wanted[a.backup] = "403"
 		}
 		for token, want := range wanted {
 			var got string

@@ -71,6 +71,7 @@ func TestICWithTokens(t *testing.T) {
 	}
 	for token, want := range map[string][2]string{
 		"": {"401", "401"}, "mistyped": {"401", "401"}, a.read: {"replied", "403"}, a.write: {"replied", "replied"},
+		a.backup: {"replied", "403"},
 	} {
 		for _, u := range []*icUser{user(token, ""), user("", "/token/"+token)} {
 			c.want(u.query("count"), want[0])

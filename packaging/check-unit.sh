@@ -11,6 +11,7 @@ said=$(systemd-analyze verify lockstep@n1.service lockstep-archive@demo.service 
 
 cd /root
 cluster certs init certs n1 --days 30
+cluster token add certs archive --role backup
 install_keys
 install -d -o 61234 -m 700 "/var/lib/$(value StateDirectory $unit)"
 CLUSTER=demo RAFT=127.0.0.1:7000 HTTP=127.0.0.1:8000 PEERS= OPTIONS=$(value OPTIONS $conf) \

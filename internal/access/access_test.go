@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -241,11 +242,36 @@ const tokensOfVersion1 = "lockstep-tokens 1\napp write ba7816bf8f01cfea414140de5
 
 func TestStoredTokensOpen(t *testing.T) {
 	a, _ := newAuthority(t)
-	check(t, os.WriteFile(a.path("n1", TokensFile), []byte(tokensOfVersion1), public))
-	conn := load(t, a, "n1").Accept(nil)
-	var role Role
-	if n := testing.AllocsPerRun(10, func() { role, _ = conn.Admit("abc") }); n != 0 || role != Write {
-		t.Errorf("role %q, %v allocations", role, n)
+	for _, want := range []Role{"read", "backup", "write"} {
+		list := strings.Replace(tokensOfVersion1, "write", string(want), 1)
+		check(t, os.WriteFile(a.path("n1", TokensFile), []byte(list), public))
+		conn := load(t, a, "n1").Accept(nil)
+		var role Role
+		if n := testing.AllocsPerRun(10, func() { role, _ = conn.Admit("abc") }); n != 0 || role != want {
+			t.Errorf("role %q, want %q; %v allocations", role, want, n)
+		}
+	}
+}
+
+// A replica that lacks the role backup rejects a list with it. So tokens of the other roles must leave the list as such
+// a replica reads it, also after a backup token has come and gone.
+func TestOnlyABackupTokenNeedsNewReplicas(t *testing.T) {
+	a, _ := newAuthority(t)
+	earlier := regexp.MustCompile(`^lockstep-tokens 1\n(#.*\n|\S+ (read|write) [0-9a-f]{64}\n)*$`)
+	isEarlier := func() bool {
+		text, err := os.ReadFile(a.path("n1", TokensFile))
+		check(t, err)
+		return earlier.Match(text)
+	}
+
+	if _, err := a.AddToken("writer", Write); err != nil || !isEarlier() {
+		t.Errorf("a write token changes the format: %v", err)
+	}
+	if _, err := a.AddToken("archive", Backup); err != nil || isEarlier() {
+		t.Errorf("a backup token is not listed: %v", err)
+	}
+	if err := a.RevokeToken("archive"); err != nil || !isEarlier() {
+		t.Errorf("a revoked backup token changes the format: %v", err)
 	}
 }
 

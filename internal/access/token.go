@@ -15,15 +15,28 @@ import (
 // Role is the permission level of a token. The zero value allows nothing.
 type Role string
 
-// The roles. Write includes Read.
+// The roles. Each includes those before it.
 const (
-	Read  Role = "read"
+	// Read sees what programs answer and print, and the cluster's status.
+	Read Role = "read"
+	// Backup also sees raw memory and the Raft log, and with them every secret of a program.
+	Backup Role = "backup"
+	// Write also changes the state and the cluster.
 	Write Role = "write"
 )
 
+var roles = []Role{Read, Backup, Write}
+
+// Includes reports whether r allows everything that other allows. It is false if either is not a role.
+func (r Role) Includes(other Role) bool {
+	needed := slices.Index(roles, other)
+	return needed >= 0 && slices.Index(roles, r) >= needed
+}
+
 const (
 	// tokensHead starts the first line of a token list. Each further line is NAME ROLE SHA-256, or a comment that
-	// starts with '#'.
+	// starts with '#'. A new role needs no new version: a replica rejects a list with a role that it does not know,
+	// and must still accept the lists that lack it.
 	tokensHead    = "lockstep-tokens"
 	tokensVersion = "1"
 	// tokenPrefix starts every token, so that scanners for leaked secrets can recognise one. 130 random bits follow.
@@ -40,8 +53,8 @@ type Token struct {
 }
 
 func (t Token) validate() error {
-	if t.Role != Read && t.Role != Write {
-		return fmt.Errorf("role %q must be %s or %s", t.Role, Read, Write)
+	if !slices.Contains(roles, t.Role) {
+		return fmt.Errorf("role %q must be %s, %s or %s", t.Role, Read, Backup, Write)
 	}
 	return validateName(t.Name)
 }
@@ -72,7 +85,7 @@ func parseTokens(path, text string) ([]Token, error) {
 		}
 		t, ok := parseToken(fields)
 		if !ok {
-			return nil, fmt.Errorf("%s, line %d: expected a name, read or write, and 64 hexadecimal digits", path, i+2)
+			return nil, fmt.Errorf("%s, line %d: expected a name, a role and 64 hexadecimal digits", path, i+2)
 		}
 		if slices.ContainsFunc(tokens, func(o Token) bool { return o.Name == t.Name || o.digest == t.digest }) {
 			return nil, fmt.Errorf("%s, line %d: an earlier line has the same name or the same token", path, i+2)

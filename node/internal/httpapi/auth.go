@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -121,21 +122,25 @@ func deny(w http.ResponseWriter, why *wire.StatusError) {
 	writeJSON(w, why.Code, wire.Failure{Error: why.Error(), Outcome: wire.OutcomeRefused})
 }
 
-// readOnly wraps next for clients whose token has the role read: it refuses every route that needs another role.
-func (s *Server) readOnly(next http.Handler) http.Handler {
+// restrictedTo wraps next for clients whose token has a role below write: it refuses every route that needs more. A
+// request that matches no route needs the role write.
+func (s *Server) restrictedTo(role access.Role, next http.Handler) http.Handler {
 	routes, roles := s.routes(), map[string]access.Role{}
 	for _, r := range s.routeTable() {
 		roles[r.pattern] = r.role
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, pattern := routes.Handler(r); roles[pattern] != access.Read {
-			deny(w, &wire.StatusError{
-				Code: http.StatusForbidden,
-				Err: fmt.Errorf("the token has the role read, which does not allow %s %s: "+
-					"use a token with the role write", r.Method, r.URL.Path),
-			})
+		_, pattern := routes.Handler(r)
+		if needed := cmp.Or(roles[pattern], access.Write); !role.Includes(needed) {
+			deny(w, forbidden(role, r.Method+" "+r.URL.Path, needed))
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// forbidden returns the refusal of an action that needs a higher role than the token has.
+func forbidden(role access.Role, action string, needed access.Role) *wire.StatusError {
+	return &wire.StatusError{Code: http.StatusForbidden, Err: fmt.Errorf(
+		"the token has the role %s, which does not allow %s: use a token with the role %s", role, action, needed)}
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 	"github.com/lockstep-raft/lockstep/node/internal/icapi"
-	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // headerPage marks a request that a node sends on behalf of a web page. Such requests have fewer rights than others, so
@@ -63,8 +61,7 @@ func (s *Server) guardIC(g *originGuard, route icapi.Route, w http.ResponseWrite
 	}
 	role, denial := s.authorize(r)
 	if denial == nil && role != access.Write && route.Type == envelope.Call {
-		denial = &wire.StatusError{Code: http.StatusForbidden,
-			Err: errors.New("the token has the role read, which allows no calls: use a token with the role write")}
+		denial = forbidden(role, "calls", access.Write)
 	}
 	switch _, onSite := g.site(r); {
 	case denial != nil:

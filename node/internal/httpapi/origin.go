@@ -83,7 +83,12 @@ func (g *originGuard) check(r *http.Request) error {
 // Internet Computer's interface.
 func (s *Server) guarded(api http.Handler) http.Handler {
 	guard := newOriginGuard(&s.cfg)
-	reading, routes := s.readOnly(api), s.routes()
+	routes := s.routes()
+	byRole := map[access.Role]http.Handler{
+		access.Read:   s.restrictedTo(access.Read, api),
+		access.Backup: s.restrictedTo(access.Backup, api),
+		access.Write:  api,
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if route, found := icRoute(r); found {
 			s.guardIC(guard, route, w, r)
@@ -95,10 +100,7 @@ func (s *Server) guarded(api http.Handler) http.Handler {
 			deny(w, refusal)
 			return
 		}
-		next := reading
-		if role == access.Write {
-			next = api
-		}
+		next := byRole[role]
 		if err := guard.check(r); err != nil {
 			s.fail(w, http.StatusForbidden, wire.Refused(err))
 			return

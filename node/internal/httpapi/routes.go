@@ -18,7 +18,7 @@ import (
 type route struct {
 	pattern string // as in http.ServeMux
 	handler http.HandlerFunc
-	role    access.Role // the least role that a token needs
+	role    access.Role // the least role that a token needs; raw memory or log entries need access.Backup
 	// help holds lines for GET /help: "TITLE\tTEXT", or only text, which continues the line before. In them, ~ stands
 	// for this node's URL. It is empty if a neighbouring route's help covers this one.
 	help string
@@ -26,7 +26,7 @@ type route struct {
 
 // routeTable returns the API's routes, in the order of their help.
 func (s *Server) routeTable() []route {
-	const read, write = access.Read, access.Write
+	const read, backup, write = access.Read, access.Backup, access.Write
 	metrics := promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{})
 	return []route{
 		{"POST /v2/json/{canister}/update/{method}", s.updateJSON(s.submitV2), write,
@@ -91,21 +91,21 @@ func (s *Server) routeTable() []route {
 		{"GET /v1/roots", s.roots, read, "roots of its rounds\tcurl '~/v1/roots?from=1&max=100'"},
 		{"POST /v1/audit", s.audit, write,
 			"audit its memory\tcurl -X POST ~/v1/audit (compares all live memory of this node with its state)"},
-		{"POST /v1/states", s.holdState, read, "read a whole state\t" +
+		{"POST /v1/states", s.holdState, backup, "read a whole state\t" +
 			"curl -X POST '~/v1/states?round=N' (no round: the newest) holds it for a while and lists its parts;"},
-		{"POST /v1/states/{state}/read", s.readState, read,
+		{"POST /v1/states/{state}/read", s.readState, backup,
 			`curl -d '{"canisters":[1]}' ~/v1/states/ID/read; curl -X DELETE ~/v1/states/ID` +
 				"\n(what cluster diff uses; also on a replica that has diverged)"},
-		{"DELETE /v1/states/{state}", s.dropState, read, ""},
+		{"DELETE /v1/states/{state}", s.dropState, backup, ""},
 		{"GET /v1/logs", s.logs, read,
 			"newest lines of its log and what canisters print\t\ncurl '~/v1/logs?from=1&wait=5s'"},
 		{"POST /v1/traces/{id}", s.trace, write, "follow a message\t" +
 			"curl -X POST ~/v1/traces/SESSION.SEQUENCE before it is sent: all replicas log its steps"},
-		{"GET /v1/backup", s.backup, read,
+		{"GET /v1/backup", s.backup, backup,
 			"back up the cluster\tcurl -fo FILE ~/v1/backup (cluster restore FILE --data DIR begins with it)"},
-		{"GET " + wire.LogPath, s.backupLog, read, "rounds in its log\t" +
+		{"GET " + wire.LogPath, s.backupLog, backup, "rounds in its log\t" +
 			"curl -fo FILE '~/v1/backup/log?after=INDEX' (binary; what cluster backup --with-log uses)"},
-		{"POST " + wire.HoldPath, s.holdLog, read, ""},
+		{"POST " + wire.HoldPath, s.holdLog, backup, ""},
 		{"GET /metrics", metrics.ServeHTTP, read, "metrics\tcurl ~/metrics"},
 		{"GET /help", s.help, read, ""},
 	}

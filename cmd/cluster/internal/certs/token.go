@@ -16,9 +16,13 @@ func NewTokenCommand() *cobra.Command {
 		Long: `Edits the token list in DIR, the directory created by "cluster certs init". Use "cluster certs list"
 to show it.
 
-The read role allows queries, status, logs, metrics and backups. The write role allows everything. A
-replica applies a change within two seconds after you copy the list (DIR/ID/tokens) to it.`,
+The read role allows queries, status, logs and metrics. The backup role also allows backups,
+archives and the inspection of raw memory, which has every secret of a program. The write role
+allows everything.
+
+A replica applies a change within two seconds after you copy the list (DIR/ID/tokens) to it.`,
 		Example: `  cluster token add certs prometheus --role read
+  cluster token add certs archive --role backup
   cluster token revoke certs prometheus`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -28,12 +32,12 @@ replica applies a change within two seconds after you copy the list (DIR/ID/toke
 }
 
 func newTokenAddCommand() *cobra.Command {
-	c := &cobra.Command{Use: "add DIR NAME --role read|write", Args: cli.Arguments(2, 2),
+	c := &cobra.Command{Use: "add DIR NAME --role read|backup|write", Args: cli.Arguments(2, 2),
 		Short: "Create a client token",
 		Long: `Writes a new token to DIR/NAME.token and adds it to the list DIR/tokens. DIR is the directory that
 "cluster certs init" created. A replica accepts the token once you copy the list to it.`}
 	role := c.Flags().String("role", "",
-		"what the token allows: read (queries, status, logs, metrics, backups) or write (everything)")
+		"what the token allows: read (queries, status, logs, metrics), backup (also raw memory) or write (everything)")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := cli.MissingFlags(c, "role"); err != nil {
