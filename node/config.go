@@ -121,6 +121,9 @@ type Config struct {
 	// TokensFile lists the accepted client tokens; "" gives every client full access. It requires CertsDir. A running
 	// node reloads the tokens and the certificates when their files change.
 	TokensFile string
+	// Expose accepts ports that other machines can reach without protection: a Raft port without CertsDir, and a client
+	// port without both CertsDir and TokensFile. Anyone who reaches such a port can read and change the state.
+	Expose bool
 
 	// AllowOutcalls lists the host:port that canisters may reach with HTTP outcalls; by default there is none. Give all
 	// members the same list.
@@ -260,7 +263,8 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// Validate reports all problems of the configuration in one error. Call WithDefaults first.
+// Validate reports all problems of the configuration in one error. Call WithDefaults first. It may look up the
+// host names in RaftAddr and HTTPAddr.
 func (c *Config) Validate() error {
 	errs := problems{}
 	if c.DataDir == "" {
@@ -271,6 +275,7 @@ func (c *Config) Validate() error {
 	}
 	c.validateReplica(&errs)
 	c.validateAddresses(&errs)
+	c.validateExposure(&errs)
 	if c.TokensFile != "" && c.CertsDir == "" {
 		errs.add("TokensFile (--tokens) needs CertsDir (--certs): without TLS others could read a token on its way")
 	}

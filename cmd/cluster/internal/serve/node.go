@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
 	"slices"
@@ -63,8 +62,8 @@ own addresses with --raft and --http, and each other replica with --peer. A repl
 fails keeps running, so that "cluster status" can show why.
 
 --certs enables TLS on both ports, and --tokens requires a token from clients: see "cluster certs".
-A client port that is reachable from other machines needs both flags, or --expose to leave it
-unprotected. A reachable Raft port without TLS only causes a warning.
+A Raft port that other machines can reach needs --certs, and such a client port needs both flags.
+--expose leaves them unprotected instead.
 
 The client port rejects unknown host names and, with one exception below, cross-origin browser
 requests. Clients must use an IP address, localhost, or a host named in --http, --raft, --peer,
@@ -149,7 +148,7 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 			"machine can share it (default: inside --data)")
 	f.IntVar(&o.workers, "workers", 0, "number of programs executed in parallel within a round (0: one per CPU)")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; the log goes to standard error")
-	f.BoolVar(&o.expose, "expose", false, "let other machines reach the client port even without TLS and tokens")
+	f.BoolVar(&o.expose, "expose", false, "let other machines reach both ports even without TLS and tokens")
 	f.BoolVar(&o.stopWithStdin, "stop-with-stdin", false,
 		"stop when standard input is closed, so that the replica ends with its parent process")
 	f.BoolVar(&o.reportEvents, "tell-parent", false, "write history events to file descriptor 3")
@@ -166,9 +165,6 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 	if err := level.UnmarshalText([]byte(o.logLevel)); err != nil {
 		return node.Config{}, fmt.Errorf("--log-level %q: use debug, info, warn or error", o.logLevel)
 	}
-	if err := checkLoopback(o.http, o.expose || o.certs != "" && o.tokens != ""); err != nil {
-		return node.Config{}, err
-	}
 	peers := []node.Peer{{ID: o.id, Raft: o.raft, HTTP: o.http}}
 	for _, text := range o.peers {
 		p, err := cli.ParsePeer(text)
@@ -179,7 +175,7 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 	}
 	config := node.Config{
 		ID: o.id, ClusterID: o.clusterID, DataDir: o.data, LogStore: o.logStore, Peers: peers, AllowHosts: o.allowHosts,
-		AllowOrigins: o.allowOrigins, CertsDir: o.certs, TokensFile: o.tokens,
+		AllowOrigins: o.allowOrigins, CertsDir: o.certs, TokensFile: o.tokens, Expose: o.expose,
 		AllowOutcalls: o.outcalls.Allow, OutcallAnswers: o.outcalls.Answers,
 		ModuleCache: o.moduleCache,
 		Tracker:     memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel), Workers: o.workers,
@@ -202,21 +198,6 @@ func (o *NodeOptions) Config(log io.Writer) (node.Config, error) {
 		config.Wrap.RaftAddr = func(address string) string { return cmp.Or(o.proxies[address], address) }
 	}
 	return config, config.Validate()
-}
-
-// checkLoopback rejects a client address that other machines can reach, unless expose is set.
-func checkLoopback(address string, expose bool) error {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return fmt.Errorf("--http %q must be host:port", address)
-	}
-	ip := net.ParseIP(host)
-	if expose || host == "localhost" || ip != nil && ip.IsLoopback() {
-		return nil
-	}
-	return fmt.Errorf("--http %s is not on loopback, and anyone who can reach it can change the state: "+
-		"use 127.0.0.1, protect it with both --certs and --tokens (see cluster certs), or leave it open with --expose",
-		address)
 }
 
 // RunNode runs a replica until a termination signal arrives, parent is done, or lifeline, if not nil, reaches EOF. A
