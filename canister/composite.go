@@ -30,7 +30,9 @@ func (c *Canister) CompositeQuery(env Env, s State, msg Message, ask func(Call) 
 	method := queryStep{target{export: export}, systemapi.Execution{Occasion: systemapi.InCompositeQuery, Arg: msg.Arg}}
 	return c.onState(env.Canister, s, func(in *instance) (Outcome, error) {
 		q.in = in
-		return q.run(method)
+		out, err := q.run(method)
+		out.IsRandom = q.isRandom
+		return out, err
 	})
 }
 
@@ -52,6 +54,7 @@ type compositeQuery struct {
 	ask      func(Call) (Outcome, error)
 	calls    []Call // outgoing calls that are yet to be made
 	steps    uint32 // the number of executions so far
+	isRandom bool   // see Outcome.IsRandom
 
 	// spent is the fuel that counts against limit. own is its part that the query's own executions used.
 	limit, spent, own uint64
@@ -110,6 +113,7 @@ func (q *compositeQuery) execute(s queryStep) (Outcome, error) {
 	}
 	out, err := q.in.run(s.target, s.x)
 	q.steps++
+	q.isRandom = q.isRandom || q.in.host.UsedRandom()
 	q.spent, q.own = q.spent+out.Fuel, q.own+out.Fuel
 	for _, call := range out.Calls {
 		q.calls = append(q.calls, call)
@@ -128,6 +132,7 @@ func (q *compositeQuery) await(call Call) (queryStep, error) {
 	q.canister.queries.suspend(func() { answer, err = q.ask(call) })
 
 	q.spent += min(answer.Fuel, q.limit)
+	q.isRandom = q.isRandom || answer.IsRandom
 	if answer.Status == Replied {
 		return callbackStep(call.OnReply, systemapi.Execution{Occasion: systemapi.InCompositeReply, Arg: answer.Reply}), err
 	}

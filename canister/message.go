@@ -63,6 +63,8 @@ type Outcome struct {
 	Ahead int64
 	// ClockReads is systemapi.Host.ClockReads at the end of Query or QueryLive. It is 0 for other executions.
 	ClockReads int
+	// IsRandom reports that a query, or a callee of a composite query, has used random numbers.
+	IsRandom bool
 
 	Calls    []Call  // outgoing calls, in order; none unless the changes are kept
 	Timer    *uint64 // the global timer's new due time in nanoseconds since 1970, 0 for never; nil if not set

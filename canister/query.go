@@ -30,6 +30,7 @@ func (in *instance) runQuery(export string, env Env, arg []byte) (Outcome, error
 	x := systemapi.Execution{Env: env, Occasion: systemapi.InQuery, Arg: arg, Fuel: in.config.Limits.Fuel}
 	out, err := in.run(target{export: export}, x)
 	out.ClockReads = in.host.ClockReads()
+	out.IsRandom = in.host.UsedRandom()
 	return out, err
 }
 

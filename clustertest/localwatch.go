@@ -26,6 +26,12 @@ func (s localWatches) Query(q fsm.Query) (fsm.QueryResult, error) {
 	return r, err
 }
 
+func (s localWatches) Entropy() fsm.Entropy {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	return s.m.newEntropy()
+}
+
 // Head has no real hash, since an explorer computes none. Every step counts as a change of every program.
 func (s localWatches) Head(string) (h fsm.Head) {
 	m := s.m

@@ -79,7 +79,10 @@ const sessionGap = 1 << 40
 
 // CharterIn returns the first valid charter in an encoded round, or false if there is none.
 func CharterIn(data []byte) (Charter, bool) {
-	if len(data) < roundHeaderBytes || data[4] == plainRound { // a round in this format has no charter; skip decoding
+	if len(data) < roundHeaderBytes {
+		return Charter{}, false
+	}
+	if _, version, _ := splitRound(data); version == plainRound { // it has no charter, so skip decoding
 		return Charter{}, false
 	}
 	round, err := DecodeRound(data)

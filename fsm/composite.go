@@ -26,6 +26,9 @@ type compositeQuery struct {
 	state   *published
 	atWork  map[CanisterID]int
 	depth   int // the sum of atWork
+	// entropy is that of the outermost query, and calls counts the calls of canisters so far.
+	entropy Entropy
+	calls   uint64
 }
 
 // runQuery runs a query of a canister, composite or not.
@@ -51,7 +54,7 @@ func (m *Machine) queryIn(p *published, c *canisterRecord, env canister.Env, mes
 // runComposite runs a composite query method of canister c.
 func (m *Machine) runComposite(p *published, c *canisterRecord, env canister.Env, message canister.Message) (
 	canister.Outcome, error) {
-	run := &compositeQuery{machine: m, state: p, atWork: map[CanisterID]int{}}
+	run := &compositeQuery{machine: m, state: p, atWork: map[CanisterID]int{}, entropy: env.Seed}
 	outcome, err := run.on(c, env, message)
 	if errors.Is(err, errTooDeep) {
 		text := fmt.Sprintf("%v: the limit is %d", errTooDeep, maxDepth)
@@ -102,6 +105,8 @@ func (q *compositeQuery) ask(caller *canisterRecord, call canister.Call) (canist
 	env := callee.env(&q.state.state, canister.Principal(uint64(caller.ID)))
 	env.Log = q.machine.logOf(callee.ID)
 	env.NoCertificate = true
+	q.calls++
+	env.Seed = q.entropy.forCall(q.calls)
 	return q.on(callee, env, canister.Message{Method: call.Method, Arg: call.Arg})
 }
 

@@ -189,14 +189,19 @@ func (e *Explorer) Canisters(to []ExploredCanister) []ExploredCanister {
 // Query runs a query on the current state. If maxFuel is not 0, it lowers the canister's fuel limit. Query returns
 // ErrMaxFuel if the query runs out of fuel under such a lowered limit.
 func (e *Explorer) Query(q Query, maxFuel uint64) (Result, error) {
-	r, err := e.query(q, maxFuel)
+	q.MaxFuel = maxFuel
+	r, err := e.Read(q)
+
+	// Only a canister that exists can have run out of fuel.
+	isCapped := r.Status == StatusOutOfFuel && maxFuel != 0
+	if isCapped && maxFuel < e.m.state.canister(e.m.names[q.Canister]).Limits.Fuel {
+		return Result{}, ErrMaxFuel
+	}
 	return r.Result, err
 }
 
 // Read is like Machine.Query on the current state. The result has no index and no root.
-func (e *Explorer) Read(q Query) (QueryResult, error) { return e.query(q, 0) }
-
-func (e *Explorer) query(q Query, maxFuel uint64) (QueryResult, error) {
+func (e *Explorer) Read(q Query) (QueryResult, error) {
 	s := &e.m.state
 	c := s.canister(e.m.names[q.Canister])
 	if c == nil || c.empty() || c.Life != Running {
@@ -205,7 +210,6 @@ func (e *Explorer) query(q Query, maxFuel uint64) (QueryResult, error) {
 	}
 
 	env := e.m.queryEnv(s, c, &q)
-	env.MaxFuel = maxFuel
 	message := canister.Message{Method: q.Method, Arg: q.Arg}
 	var outcome canister.Outcome
 	var err error
@@ -218,10 +222,8 @@ func (e *Explorer) query(q Query, maxFuel uint64) (QueryResult, error) {
 		return QueryResult{}, fmt.Errorf("query %s of canister %s: %w", q.Method, q.Canister, err)
 	}
 
-	if outcome.Status == canister.OutOfFuel && maxFuel != 0 && maxFuel < c.Limits.Fuel {
-		return QueryResult{}, ErrMaxFuel
-	}
-	return QueryResult{Result: resultOf(outcome, s.Round), Time: s.Time, WantsRecentTime: c.wantsRecentTime(&outcome)}, nil
+	return QueryResult{Result: resultOf(outcome, s.Round), Time: s.Time, WantsRecentTime: c.wantsRecentTime(&outcome),
+		IsRandom: outcome.IsRandom}, nil
 }
 
 // Inspect is like Machine.Inspect on the current state, and also returns the fuel used. maxFuel is as in Query.

@@ -229,8 +229,7 @@ func (q *request) reply(text string) Result {
 	return Result{Status: StatusReplied, Reply: data}
 }
 
-// rawRand implements raw_rand. It returns 32 bytes derived from the round's seed and the call, which cannot be
-// predicted without knowing the state before this round.
+// rawRand implements raw_rand. It returns 32 bytes derived from the round's seed and the call.
 func (w *roundWork) rawRand(from origin) Result {
 	call := uint64(from.Call)
 	if from.Kind == fromClient {

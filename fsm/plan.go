@@ -7,7 +7,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/internal/text/retrytext"
 	"github.com/lockstep-raft/lockstep/pagetrie"
-	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // A round is applied in steps. Planning visits the messages in log order and decides whether each runs, without
@@ -22,7 +21,7 @@ type roundWork struct {
 	results []Result
 	// completed are earlier rounds' messages that were answered in this one.
 	completed []Completion
-	// seed is the seed of all randomness in the round. It is derived from the previous state root and the round's time.
+	// seed is the seed of all randomness in the round; see roundSeed.
 	seed pagetrie.Hash
 
 	// newest maps each session that has run a message in this round to the position of its latest message.
@@ -59,12 +58,7 @@ func (m *Machine) beginRound(w *roundWork, round *Round) {
 	w.next.Round++
 	w.next.Time = max(w.next.Time+1, round.Time) // a leader's clock may be behind the previous round's time
 	w.next.advanceClock(&m.state, round.Time)
-	w.seed = roundSeed(m.Latest().Root, w.next.Time)
-}
-
-func roundSeed(before pagetrie.Hash, time int64) pagetrie.Hash {
-	text := append(append(make([]byte, 0, 64), "lockstep/seed/1"...), before[:]...)
-	return sha256x2.Sum(binary.BigEndian.AppendUint64(text, uint64(time)))
+	w.seed = roundSeed(m.Latest().Root, w.next.Time, round.Entropy)
 }
 
 // run applies the round's messages to w.next. An error is a host failure.

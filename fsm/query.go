@@ -26,6 +26,10 @@ type Query struct {
 	Forecast int64
 	// Quiet drops what the query prints, and the reports of its trap and of its fuel.
 	Quiet bool
+	// Entropy seeds the query's random numbers. Without it, equal queries of one round get equal numbers.
+	Entropy Entropy
+	// MaxFuel lowers the limit of fuel, unless it is 0. An answer that has run out of it must not reach a client.
+	MaxFuel uint64
 }
 
 // QueryResult is the outcome of a query with the state that it read.
@@ -39,6 +43,8 @@ type QueryResult struct {
 	// WantsRecentTime is set if the canister is a built Go package, and the answer may depend on Time. A leader repeats
 	// such a linearizable query after a new round if Time is old.
 	WantsRecentTime bool
+	// IsRandom is set if the query has used random numbers, so that another run may give another answer.
+	IsRandom bool
 }
 
 // Query runs a query on the newest published state, concurrently with rounds and other queries. An error means that the
@@ -91,6 +97,7 @@ func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 		m.reportHeavy(site{canister: q.Canister, method: q.Method}, &outcome)
 	}
 	out.WantsRecentTime = record.wantsRecentTime(&outcome)
+	out.IsRandom = outcome.IsRandom
 	out.Result = resultOf(outcome, p.state.Round)
 	return out, nil
 }
@@ -99,6 +106,8 @@ func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 func (m *Machine) queryEnv(s *State, c *canisterRecord, q *Query) canister.Env {
 	env := c.env(s, callerOf(q.Caller))
 	env.Time = max(env.Time, q.Forecast)
+	env.Seed = q.Entropy
+	env.MaxFuel = q.MaxFuel
 	if !q.Quiet {
 		env.Log = m.logOf(c.ID)
 	}

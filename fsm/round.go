@@ -27,6 +27,8 @@ type Round struct {
 	// has its own root for that round compares the two roots. Attested is not stored in the state.
 	Attested Attestation
 	Messages []Message
+	// Entropy seeds the round's random numbers. A leader sets it from EntropyRules on. It is not stored in the state.
+	Entropy Entropy `cbor:"-"`
 }
 
 // Attestation is a replica's report of its state root after a round. The zero value attests nothing.
@@ -41,14 +43,20 @@ type Attestation struct {
 //
 //	offset  size  field     meaning
 //	0       4     magic     "LSRD"
-//	4       1     version   the oldest that can hold its messages: see below
+//	4       1     version   the oldest that can hold the round: see below
 //	5       4     checksum  CRC-32C of the payload, little endian
 //	9       …     payload   the Round as deterministic CBOR (RFC 8949 §4.2), structs as arrays
 //
+// In version entropyRound, the payload has a prefix before the CBOR:
+//
+//	9       32    entropy   not all zero
+//	41      1     version   the oldest that can hold the messages, which determines the CBOR
+//
 // The checksum is there because the log store keeps none of its own.
 const (
-	roundMagic       = "LSRD"
-	roundHeaderBytes = 9
+	roundMagic         = "LSRD"
+	roundHeaderBytes   = 9
+	entropyPrefixBytes = len(Entropy{}) + 1
 
 	// plainRound is the oldest format version, and the only one that release 5eaa3a7 reads. That release must stop at a
 	// charter instead of misreading it, so a round with a charter has version bootstrapRound.
@@ -60,6 +68,8 @@ const (
 	// extendedRound is the version of a round with a message that needs Rules4, or with a charter for Rules4 or later
 	// (round_extra.go).
 	extendedRound = 5
+	// entropyRound is the version of a round with entropy.
+	entropyRound = 6
 )
 
 // Limits of one encoded round.
@@ -103,21 +113,41 @@ func mustDecMode() cbor.DecMode {
 // Encode returns the bytes of the log entry.
 func (r *Round) Encode() ([]byte, error) {
 	version := r.version()
-	payload, err := encMode.Marshal(r.payload(version))
+	body, err := encMode.Marshal(r.payload(version))
 	if err != nil {
 		return nil, fmt.Errorf("encode round: %w", err)
 	}
-	if len(payload)+roundHeaderBytes > MaxRoundBytes {
-		return nil, fmt.Errorf("encode round: %d bytes, at most %d are allowed", len(payload)+roundHeaderBytes, MaxRoundBytes)
-	}
 
-	out := make([]byte, roundHeaderBytes, roundHeaderBytes+len(payload))
+	out := make([]byte, roundHeaderBytes, roundHeaderBytes+entropyPrefixBytes+len(body))
 	copy(out, roundMagic)
 	out[4] = version
-	binary.LittleEndian.PutUint32(out[5:], crc32.Checksum(payload, castagnoli))
-	return append(out, payload...), nil
+	if r.Entropy != (Entropy{}) {
+		out[4] = entropyRound
+		out = append(append(out, r.Entropy[:]...), version)
+	}
+	out = append(out, body...)
+	if len(out) > MaxRoundBytes {
+		return nil, fmt.Errorf("encode round: %d bytes, at most %d are allowed", len(out), MaxRoundBytes)
+	}
+
+	binary.LittleEndian.PutUint32(out[5:], crc32.Checksum(out[roundHeaderBytes:], castagnoli))
+	return out, nil
 }
 
+// splitRound returns the entropy of an encoded round, the version of its messages, and its CBOR. data must have a whole
+// header. The version is entropyRound only if the prefix is invalid.
+func splitRound(data []byte) (e Entropy, version byte, body []byte) {
+	version, body = data[4], data[roundHeaderBytes:]
+	if version != entropyRound || len(body) < entropyPrefixBytes {
+		return e, version, body
+	}
+	if e = Entropy(body); e == (Entropy{}) {
+		return e, entropyRound, body
+	}
+	return e, body[len(e)], body[entropyPrefixBytes:]
+}
+
+// version returns the oldest version that can hold the round's messages.
 func (r *Round) version() byte {
 	version := byte(plainRound)
 	for i := range r.Messages {
@@ -143,10 +173,11 @@ func (m *Message) roundVersion() byte {
 	return bootstrapRound
 }
 
-func knownRound(version byte) bool { return version >= plainRound && version <= extendedRound }
+func knownRound(version byte) bool { return version >= plainRound && version <= entropyRound }
 
 func otherRound(version byte) error {
-	return &snapshot.VersionError{What: "the round", Version: uint64(version), Known: fmt.Sprintf("versions %d to %d", plainRound, extendedRound)}
+	known := fmt.Sprintf("versions %d to %d", plainRound, entropyRound)
+	return &snapshot.VersionError{What: "the round", Version: uint64(version), Known: known}
 }
 
 // RoundVersion returns the format version of an encoded round, and an error if this release cannot read it.
@@ -190,17 +221,19 @@ func DecodeRound(data []byte) (*Round, error) {
 		return nil, err
 	}
 
+	entropy, version, body := splitRound(data)
 	round := new(Round)
-	if err := round.decode(data[4], data[roundHeaderBytes:]); err != nil {
+	if err := round.decode(version, body); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadRound, err)
 	}
+	round.Entropy = entropy
 
 	if len(round.Messages) > MaxRoundMessages {
 		return nil, fmt.Errorf("%w: %d messages, at most %d are allowed", ErrBadRound, len(round.Messages), MaxRoundMessages)
 	}
 	// Encode always chooses the oldest version that can hold the messages.
-	if data[4] != round.version() {
-		return nil, fmt.Errorf("%w: format version %d, its messages are of version %d", ErrBadRound, data[4], round.version())
+	if version != round.version() {
+		return nil, fmt.Errorf("%w: format version %d, its messages are of version %d", ErrBadRound, version, round.version())
 	}
 	return round, nil
 }

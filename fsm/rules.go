@@ -89,9 +89,11 @@ const (
 	Rules8 Rules = 8
 	// Rules9 adds guarded upgrades, which the new version's invariants can undo: MessageExtra.Guard, package invariant.
 	Rules9 Rules = 9
+	// Rules10 makes random numbers secret: the leader puts fresh entropy into each round (entropy.go).
+	Rules10 Rules = 10
 
 	// NewestRules is the newest rule set that this program implements.
-	NewestRules = Rules9
+	NewestRules = Rules10
 )
 
 // The first rule set with each change. Code compares with these names, so that a condition says which change it is
@@ -134,6 +136,9 @@ const (
 	sessionTextRules = Rules7 // SessionReplyBytes also bounds the text that a session keeps
 
 	guardRules = Rules9 // an upgrade may have a Guard
+
+	// EntropyRules is the first rule set whose members can read a round with entropy.
+	EntropyRules = Rules10
 )
 
 // boundedLimitsRules is the only rule set under which boundLimits lowers the limits of a new cluster.

@@ -58,6 +58,8 @@ type Parts struct {
 	Now func() time.Time
 	// Chance fills a slice with random bytes, for the identity and the keys of a cluster. nil means crypto/rand.
 	Chance func([]byte)
+	// Entropy returns fresh entropy for a round or a query. It is called concurrently. nil means fsm.NewEntropy.
+	Entropy func() fsm.Entropy
 	// Check, if not nil, is called periodically to verify that the storage still exists. An error stops the replica.
 	Check func() error
 	// Close closes Logs, Stable and Commits.

@@ -113,7 +113,12 @@ func (r *replica) read(q fsm.Query) (Answer, error) {
 	return answerOf(result), err
 }
 
+// query runs a client's query, with fresh entropy unless it has some.
 func (r *replica) query(q fsm.Query) (fsm.QueryResult, error) {
+	if q.Entropy == (fsm.Entropy{}) {
+		q.Entropy = r.parts.Entropy()
+	}
+
 	r.machine.queries.begin(&q)
 	defer r.machine.queries.end(&q)
 	result, err := r.machine.Query(q)
@@ -124,7 +129,7 @@ func (r *replica) query(q fsm.Query) (fsm.QueryResult, error) {
 }
 
 func answerOf(r fsm.QueryResult) Answer {
-	return Answer{Result: r.Result, Index: r.Index, Time: r.Time, Root: r.Root}
+	return Answer{Result: r.Result, Index: r.Index, Time: r.Time, Root: r.Root, IsRandom: r.IsRandom}
 }
 
 // Audit compares each canister's live memory with the pages that the replica's state records for it. A difference is an

@@ -74,6 +74,9 @@ func openReplica(res *resources, env Ground, after error) (*replica, error) {
 	if r.parts, err = env.Open(r.fence.Stop); err != nil {
 		return nil, err
 	}
+	if r.parts.Entropy == nil {
+		r.parts.Entropy = fsm.NewEntropy
+	}
 	r.checkpoints, r.outcalls = r.parts.Checkpoints, r.newOutcalls()
 	r.clocks = propose.NewClocks(r.parts.Now, len(res.cfg.Peers), r.logger)
 	for _, step := range []func() error{r.openMachine, func() error { return r.openGuards(after) }, r.startRaft} {
@@ -198,7 +201,7 @@ func (r *replica) startRaft() error {
 		Attest: r.machine.Latest, Now: r.clocks.RoundTime, Ended: r.guards.Applied, Await: r.machine.Await,
 		Work: r.untilWork, Leads: r.raft.LeaderCh(), ApplyTime: r.machine.timer.last,
 		First: r.members.BootstrapEntry, FirstDue: r.members.UpgradeDue, Bootstrapping: r.members.Bootstrapping,
-		Rules: func() fsm.Rules { return r.machine.Status().Rules },
+		Rules: func() fsm.Rules { return r.machine.Status().Rules }, Entropy: r.parts.Entropy,
 	})
 	r.reader = propose.NewReader(r.guards.ReadIndex, r.cfg.RequestTimeout)
 	r.watches = watch.New(watchSource{apiReplica{r}})

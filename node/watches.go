@@ -21,6 +21,8 @@ type watchSource struct{ apiReplica }
 
 func (s watchSource) Query(q fsm.Query) (fsm.QueryResult, error) { return s.query(q) }
 
+func (s watchSource) Entropy() fsm.Entropy { return s.parts.Entropy() }
+
 func (s watchSource) WaitIndex(ctx context.Context, index uint64) error {
 	return s.machine.WaitIndex(ctx, index)
 }

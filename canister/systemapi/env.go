@@ -1,6 +1,6 @@
 package systemapi
 
-// Env is the environment of an execution. Every field except Log and the fuzzing hooks comes from the round, the
+// Env is the environment of an execution. In a replica's rounds, every field except Log comes from the round, the
 // replicated state or the replicated configuration. Byte slices are read only while the execution runs.
 type Env struct {
 	Canister uint64 // id of this canister
@@ -31,9 +31,9 @@ type Env struct {
 	// TimeAhead is by how many nanoseconds Time is ahead of the time in a data certificate, after a clock jump.
 	TimeAhead int64
 
-	// MaxFuel and QueueFull are hooks for fuzzing, and are zero on a replica. If MaxFuel is not 0, it caps the fuel
-	// limit of each call into the module. If QueueFull is not nil and returns true for a call, call_perform fails as if
-	// the queue were full.
+	// MaxFuel and QueueFull are zero in a replica's rounds. If MaxFuel is not 0, it caps the fuel limit of each call
+	// into the module. If QueueFull is not nil and returns true for a call, call_perform fails as if the queue were
+	// full.
 	MaxFuel   uint64
 	QueueFull func(*Call) bool
 

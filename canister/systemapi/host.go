@@ -98,6 +98,9 @@ func (h *Host) Effects() Effects { return h.effects }
 // since they too differ from round to round.
 func (h *Host) ClockReads() int { return h.clockReads }
 
+// UsedRandom reports whether the execution has used random numbers so far.
+func (h *Host) UsedRandom() bool { return h.random != nil }
+
 // Stopped returns the error with which a host function stopped the execution: a Trap or a host failure.
 func (h *Host) Stopped() error { return h.stopped }
 

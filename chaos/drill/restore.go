@@ -238,7 +238,8 @@ func (x *restoration) ask(m *workload.Message) error {
 	if call, ok := errors.AsType[*node.CallError](err); err != nil && (!ok || call.Code < 400 || call.Code >= 500) {
 		return undecided("%s got no answer: %v", m.Title(), err)
 	}
-	if err != nil || !m.Query || response.Status != fsm.StatusReplied {
+	isComparable := err == nil && m.Query && response.Status == fsm.StatusReplied && !response.IsRandom
+	if !isComparable {
 		return nil
 	}
 	return x.askEach(m, &response)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // newNetwork makes a run's network. A sender waits for an answer until timeout.
@@ -31,7 +32,17 @@ func (c *cluster) generateIdentity(b []byte) {
 		wipes += uint64(m.device.wipes)
 		m.mu.Unlock()
 	}
-	newLockedRand(c.plan.Seed, 0x636861727465+wipes).with(func(r *rand.Rand) {
+	newLockedRand(c.plan.Seed, 0x636861727465+wipes).fill(b)
+}
+
+// entropy implements node.Parts.Entropy.
+func (d *lockedRand) entropy() (e fsm.Entropy) {
+	d.fill(e[:])
+	return e
+}
+
+func (d *lockedRand) fill(b []byte) {
+	d.with(func(r *rand.Rand) {
 		for i := range b {
 			b[i] = byte(r.Uint32())
 		}

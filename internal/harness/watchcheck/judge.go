@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -56,6 +57,8 @@ type judgedPoll struct {
 	began time.Time
 	// mostOpen is the highest count of open polls that this one has seen. Judge.mu guards it.
 	mostOpen int
+	// isRandom is set once a run has used random numbers.
+	isRandom atomic.Bool
 }
 
 // Begin implements watch.Observer.
@@ -75,12 +78,12 @@ func (j *Judge) Begin(source watch.Source, poll watch.Poll) (end func(watch.Answ
 		}
 
 		if a.Token == p.Seen {
-			j.Report(watchreport.Report{IsJudged: isJudged && !p.mayHaveMissed()})
+			j.Report(watchreport.Report{IsJudged: isJudged && !p.isRandom.Load() && !p.mayHaveMissed()})
 			return
 		}
 
 		j.noteCost(0, a.Fuel)
-		r := watchreport.Report{IsJudged: isJudged, Warning: p.checkOrder(&a)}
+		r := watchreport.Report{IsJudged: isJudged && !a.IsRandom, Warning: p.checkOrder(&a)}
 		if isJudged {
 			r.Violation = p.checkAnswer(&a)
 		}
@@ -139,7 +142,8 @@ func (p *judgedPoll) allowance() time.Duration {
 	return lastingTime + time.Duration(p.mostOpen)*(passFactor*p.judge.costliest+time.Millisecond)
 }
 
-// run runs the poll's query on the newest state. at is as fsm.Query.Forecast.
+// run runs the poll's query on the newest state. at is as fsm.Query.Forecast. ok is false if the answer is random, and
+// so says nothing about the poll's.
 func (p *judgedPoll) run(at int64) (_ watch.Answer, ok bool) {
 	q := p.Query
 	q.Quiet = true
@@ -150,7 +154,10 @@ func (p *judgedPoll) run(at int64) (_ watch.Answer, ok bool) {
 	began := time.Now()
 	r, err := p.source.Query(q)
 	p.judge.noteCost(time.Since(began), r.Fuel)
-	return watch.AnswerOf(r), err == nil
+	if r.IsRandom {
+		p.isRandom.Store(true)
+	}
+	return watch.AnswerOf(r), err == nil && !r.IsRandom
 }
 
 // checkAnswer returns what is wrong with a new answer, or "".

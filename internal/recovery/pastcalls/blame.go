@@ -70,7 +70,7 @@ func (b *blamer) withPrefix(messages int, do func(prefix) error) (err error) {
 	defer func() { err = errors.Join(err, p.Close()) }()
 
 	if messages != beforeRound {
-		round := &fsm.Round{Time: b.round.Time, Messages: b.round.Messages[:messages]}
+		round := &fsm.Round{Time: b.round.Time, Messages: b.round.Messages[:messages], Entropy: b.round.Entropy}
 		if _, err := p.ApplyRound(b.result.Index, round); err != nil {
 			return err
 		}

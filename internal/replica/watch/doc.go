@@ -17,7 +17,8 @@
 //
 //   - A poll's answer is that of a real round, and holds for a state that is at least as new as the one at its start.
 //     The caller has waited for a read index, so the poll is a linearizable query.
-//   - A token is a hash of the answer alone. So it means the same after a failover, an upgrade or a restore.
+//   - A token is a hash of the answer. So it means the same after a failover, an upgrade or a restore.
+//   - An answer that has used random numbers reaches only one watch, whose tokens also name its entry.
 //   - Load delays watches, and not calls: each lane has a share of one core, first answers have half of the cores, and
 //     clients that keep getting new answers are paced.
 //   - Time comes from package time, and costs have a floor in fuel. So the package is deterministic in a simulation.

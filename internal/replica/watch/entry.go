@@ -10,13 +10,16 @@ import (
 // keptBytes is the size above which an entry drops a result that all its polls have seen.
 const keptBytes = 4 << 10
 
-// key is equal for polls that share their runs.
-type key struct{ canister, method, arg string }
+// key is equal for polls that share their runs. Only the watch of a random answer has an owner (random.go).
+type key struct{ canister, method, arg, owner string }
 
 // entry is the cached answer of a query. The hub's lock guards it.
 type entry struct {
 	key
 	knowledge
+	// entropy is the same for all runs, so that a forecast differs from the answer only by its time. Each round still
+	// has other random numbers.
+	entropy fsm.Entropy
 	// err is why a run has failed. The table has then forgotten the entry.
 	err error
 
@@ -54,8 +57,9 @@ type knowledge struct {
 	awaitsRound bool
 }
 
-func newEntry(k key) *entry {
-	return &entry{key: k, seenBy: map[string]int{}, changed: make(chan struct{}), refreshed: make(chan struct{})}
+func newEntry(k key, entropy fsm.Entropy) *entry {
+	return &entry{key: k, entropy: entropy, seenBy: map[string]int{},
+		changed: make(chan struct{}), refreshed: make(chan struct{})}
 }
 
 // holdsFor reports whether a run on the state at head would give the same answer.
@@ -97,7 +101,8 @@ func (e *entry) trim() {
 // refresh releases meanwhile. The entry must not be running.
 func (t *table) refresh(e *entry, isQuiet bool) (fuel uint64) {
 	r := refresher{source: t.hub.source, knowledge: e.knowledge, needsResult: e.isAwaited(),
-		query: fsm.Query{Canister: e.canister, Method: e.method, Arg: []byte(e.arg), Quiet: isQuiet}}
+		query: fsm.Query{Canister: e.canister, Method: e.method, Arg: []byte(e.arg), Quiet: isQuiet,
+			Entropy: e.entropy}}
 	e.isRunning = true
 	t.hub.mu.Unlock()
 	err := r.run()

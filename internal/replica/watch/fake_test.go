@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"maps"
 	"sync"
 	"testing"
@@ -18,6 +19,8 @@ type record struct {
 	value string
 	until time.Time
 	fuel  uint64
+	// isRandom appends the query's entropy and the round to the value.
+	isRandom bool
 }
 
 // leader is a Source whose canister "app" has a record for each argument.
@@ -98,6 +101,10 @@ func (l *leader) Query(q fsm.Query) (r fsm.QueryResult, _ error) {
 	if found.until.IsZero() || max(r.Time, q.Forecast) < found.until.UnixNano() {
 		r.Reply = []byte(found.value)
 	}
+	if found.isRandom {
+		r.Reply = fmt.Appendf(r.Reply, "%x %d", q.Entropy, r.Round)
+		r.IsRandom, r.WantsRecentTime = true, true
+	}
 	return r, l.broken
 }
 
@@ -123,6 +130,8 @@ func (l *leader) WaitIndex(ctx context.Context, index uint64) error {
 }
 
 func (l *leader) RoundTime() time.Time { return time.Now() }
+
+func (l *leader) Entropy() fsm.Entropy { return fsm.NewEntropy() }
 
 func (l *leader) Advance() {
 	l.locked(func() {

@@ -36,6 +36,8 @@ type Source interface {
 	RoundTime() time.Time
 	Advance()
 	IsLeader() bool
+	// Entropy returns fresh entropy.
+	Entropy() fsm.Entropy
 }
 
 // Poll is one request of a watch.
@@ -104,15 +106,14 @@ func (h *Hub) Close() {
 	}
 }
 
-// Await returns the query's answer as soon as its token is not p.Seen, or else that token after p.Wait. It fails if the
-// replica stops leading.
-func (h *Hub) Await(ctx context.Context, p Poll) (a Answer, err error) {
+// await is Await for the entry of the given owner, or for the shared one if that is "". Its tokens name no owner.
+func (h *Hub) await(ctx context.Context, p Poll, owner string) (a Answer, err error) {
 	if p.Observer != nil {
 		end := p.Observer.Begin(h.source, p)
 		defer func() { end(a, err) }()
 	}
 
-	w, err := h.join(p)
+	w, err := h.join(p, owner)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -120,7 +121,7 @@ func (h *Hub) Await(ctx context.Context, p Poll) (a Answer, err error) {
 	return w.await(ctx)
 }
 
-func (h *Hub) join(p Poll) (*waiter, error) {
+func (h *Hub) join(p Poll, owner string) (*waiter, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.isClosed {
@@ -129,5 +130,5 @@ func (h *Hub) join(p Poll) (*waiter, error) {
 	if h.table.Load() == nil {
 		h.table.Store(startTable(h))
 	}
-	return newWaiter(h.table.Load(), p), nil
+	return newWaiter(h.table.Load(), p, owner), nil
 }

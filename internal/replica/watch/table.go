@@ -123,7 +123,7 @@ func (t *table) noteClockReader() {
 func (t *table) entryFor(k key) *entry {
 	e := t.entries[k]
 	if e == nil {
-		e = newEntry(k)
+		e = newEntry(k, t.hub.source.Entropy())
 		t.entries[k] = e
 		t.words.add(e)
 		t.cheap.adopt(e)

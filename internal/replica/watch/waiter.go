@@ -30,8 +30,8 @@ type waiter struct {
 }
 
 // newWaiter must be called with the hub's lock.
-func newWaiter(t *table, p Poll) *waiter {
-	e := t.entryFor(key{canister: p.Query.Canister, method: p.Query.Method, arg: string(p.Query.Arg)})
+func newWaiter(t *table, p Poll, owner string) *waiter {
+	e := t.entryFor(key{canister: p.Query.Canister, method: p.Query.Method, arg: string(p.Query.Arg), owner: owner})
 	head := t.hub.source.Head(e.canister)
 	w := &waiter{Poll: p, table: t, entry: e, began: time.Now(), index: head.Index,
 		isQuery: p.Seen == "" || p.Wait < shortWait, mayRun: true}

@@ -109,6 +109,7 @@ func newResponse(node string, a wire.Answer) *wire.Response {
 		Root:       hex.EncodeToString(a.Root[:]),
 		Time:       a.Time,
 		Node:       node,
+		IsRandom:   a.IsRandom,
 	}
 	if r.Reply == nil {
 		r.Reply = []byte{}

@@ -21,10 +21,15 @@ const pollInterval = 10 * time.Millisecond
 // false if none is needed. It first waits until the entries of earlier leaders are applied, since they may include one.
 func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	for confirmed := false; !confirmed; {
-		if !m.nextEntry().needed {
+		if !m.nextEntry().needed && !m.mayMissRules() {
 			return fsm.Message{}, false
 		}
+		term := m.raft.CurrentTerm()
 		err := m.cfg.WaitLinearizable(ctx)
+		if err == nil {
+			m.caughtUpTerm.Store(term)
+		}
+
 		// Wait before the next attempt: during a leadership transfer, Raft refuses each one at once.
 		if confirmed = err == nil; !confirmed && (!ctxwait.Sleep(ctx, pollInterval) || m.raft.State() != raft.Leader) {
 			m.cfg.Logger.Debug("proposed no bootstrap entry", "err", err)
@@ -98,12 +103,24 @@ func (m *Manager) UpgradeDue() bool {
 		m.newestRules.Store(true)
 		return false
 	}
-	return m.nextEntry().needed
+	return m.nextEntry().needed || m.mayMissRules()
 }
 
-// Bootstrapping reports whether the first bootstrap entry is still to be applied. No client message may precede it.
+// Bootstrapping reports whether a bootstrap entry may still have to be applied before any client's message: the first,
+// or one that moves the cluster to newer rules.
 func (m *Manager) Bootstrapping() bool {
-	return m.Hello().Provisional() || m.cfg.Machine.Latest().Round == 0 && m.cfg.Machine.Status().Rules != 0
+	isEmpty := m.cfg.Machine.Latest().Round == 0 && m.cfg.Machine.Status().Rules != 0
+	return m.Hello().Provisional() || isEmpty || m.mayMissRules()
+}
+
+// mayMissRules reports whether this replica leads, and its log may have a move to newer rules that it has not applied
+// yet. A round that it proposed now would run under those rules, but lack their entropy.
+func (m *Manager) mayMissRules() bool {
+	if m.newestRules.Load() || m.raft.State() != raft.Leader || m.caughtUpTerm.Load() == m.raft.CurrentTerm() {
+		return false
+	}
+	rules := m.cfg.Machine.Status().Rules
+	return rules != 0 && rules < fsm.NewestRules
 }
 
 // AwaitBootstrap waits until the first bootstrap entry is applied, since its rules decide which modules are valid.

@@ -63,6 +63,8 @@ type Manager struct {
 	reconciler   *reconciler
 	bootstrapper *bootstrapper // nil unless the replica is new
 	newestRules  atomic.Bool   // the cluster has the newest rules that this program knows
+	// caughtUpTerm is the newest term in which this replica has led, and has applied the entries of earlier leaders.
+	caughtUpTerm atomic.Uint64
 }
 
 // New reads the stored cluster identity and returns a manager.

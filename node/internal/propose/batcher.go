@@ -48,10 +48,13 @@ type Hooks struct {
 	First func(context.Context) (fsm.Message, bool)
 	// FirstDue reports whether First has a new message to propose. A leader polls it, and calls First again if so.
 	FirstDue func() bool
-	// Bootstrapping reports whether the cluster's first round is still missing. Messages wait while it is.
+	// Bootstrapping reports whether Rules may be out of date, as before the cluster's first round. Messages wait
+	// meanwhile.
 	Bootstrapping func() bool
 	// Rules returns the cluster's rule set, which never decreases. Messages that need a newer one are refused.
 	Rules func() fsm.Rules
+	// Entropy returns fresh entropy for a round. It is required if Rules is set.
+	Entropy func() fsm.Entropy
 	// ApplyTime returns how long the newest round took to apply.
 	ApplyTime func() time.Duration
 }
@@ -358,6 +361,9 @@ func (b *Batcher) propose(batch []*Proposal) {
 	}
 	for i, p := range batch {
 		round.Messages[i] = p.message
+	}
+	if b.hooks.Rules != nil && b.hasRules(fsm.EntropyRules) {
+		round.Entropy = b.hooks.Entropy()
 	}
 	data, err := round.Encode()
 	if err != nil {

@@ -83,6 +83,8 @@ type Response struct {
 	Session uint64 `json:"session,omitempty"`
 	// Warning describes a likely mistake in an installed module, or is empty.
 	Warning string `json:"warning,omitempty"`
+	// IsRandom reports that a query has used random numbers, so that its answer need not repeat.
+	IsRandom bool `json:"random,omitempty"`
 }
 
 // Failure is the body of a call without a result.
@@ -108,6 +110,8 @@ type Answer struct {
 	Root  pagetrie.Hash
 	// Duplicate reports that the message had run in an earlier round, and Result is the stored result.
 	Duplicate bool
+	// IsRandom is that of fsm.QueryResult.
+	IsRandom bool
 }
 
 // TraceAnswer is the body of /v1/traces/ID. Missing lists the members that will not trace the message.
