@@ -1,6 +1,9 @@
 package node
 
-import "github.com/lockstep-raft/lockstep/node/internal/datadir"
+import (
+	"github.com/lockstep-raft/lockstep/node/internal/datadir"
+	"github.com/lockstep-raft/lockstep/raftguard"
+)
 
 // Types that describe a data directory. For their fields, see package node/internal/datadir.
 type (
@@ -22,6 +25,9 @@ func Import(f Founding, checkpoint string) error { return datadir.Import(f, chec
 // CheckVersions returns a *snapshot.VersionError if the data directory, its log or a checkpoint has a version that
 // this program cannot read. It changes nothing, and ignores missing and corrupt files.
 func CheckVersions(dir string) error { return datadir.CheckVersions(dir) }
+
+// StoredCommit returns the newest entry that the replica in a data directory knew to be committed, or zero.
+func StoredCommit(dir string) raftguard.Position { return datadir.StoredCommit(dir) }
 
 // Rescue returns the `cluster import` command line that rebuilds replica id from whatever is readable in the data
 // directory source. folder is the path of the new data directory. The operator runs such a command for each member,

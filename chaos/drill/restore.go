@@ -305,6 +305,10 @@ func (x *restoration) objections() (reasons []string) {
 	if x.state.Corrupt {
 		reasons = append(reasons, "parts of the source are corrupt or unreadable, and only the rest was restored")
 	}
+	// The folder of a running replica is a usual source of a drill, and is whole once that replica has stopped.
+	if omits := x.state.Omits; !x.state.Corrupt && (omits.Unread || omits.Lost) {
+		reasons = append(reasons, "the restored state may lack acknowledged writes, so a real restore would be refused")
+	}
 	if x.state.Differs > 0 {
 		reasons = append(reasons, fmt.Sprintf("from round %d on, the restored state is not the cluster's", x.state.Differs))
 	}

@@ -22,6 +22,8 @@ type Archive struct {
 	// Corruption has an error for each corrupt or missing part. EndIsLost reports whether one follows the last span.
 	Corruption []error
 	EndIsLost  bool
+	// MayHaveNewer reports whether a part that Gaps names may have newer rounds than the last span.
+	MayHaveNewer bool
 
 	held *heldFiles
 }
@@ -66,6 +68,9 @@ func read(ctx context.Context, dir string, skims bool, round uint64) (_ *Archive
 		}
 		a.addOmissions(h, i == len(histories)-1)
 	}
+	for _, h := range histories {
+		a.addStrays(h.path)
+	}
 	if !isHistory(dir) {
 		a.addStrays(dir)
 	}
@@ -74,7 +79,6 @@ func read(ctx context.Context, dir string, skims bool, round uint64) (_ *Archive
 
 // addOmissions reports what a history may lack, apart from corrupt parts.
 func (a *Archive) addOmissions(h history, isNewest bool) {
-	a.addStrays(h.path)
 	switch {
 	case h.unreadable != nil:
 		a.addCorruption(h.unreadable)
@@ -82,13 +86,8 @@ func (a *Archive) addOmissions(h history, isNewest bool) {
 		a.Gaps = append(a.Gaps, fmt.Sprintf("the cluster later lost or changed the last rounds of %s, "+
 			"so newer states may lack those acknowledged calls", h.path))
 	case isNewest && len(h.segments) == 0: // an earlier one may have expired
+		a.MayHaveNewer = len(a.Spans) > 0 && !a.Spans[len(a.Spans)-1].supersedes(h.path)
 		a.Gaps = append(a.Gaps, fmt.Sprintf("%s has no rounds: it may be an incomplete copy, or not mounted", h.path))
-	}
-}
-
-func (a *Archive) addStrays(dir string) {
-	for _, path := range strays(dir) {
-		a.Gaps = append(a.Gaps, fmt.Sprintf("%s was not read, since it is renamed or compressed", path))
 	}
 }
 
@@ -166,6 +165,9 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 	}
 	if len(s.Bases) == 0 {
 		a.addWithoutBase(h, first, s.Last.Round)
+		if n := len(a.Spans); n > 0 && s.Last.Root != a.Spans[n-1].Last.Root {
+			a.MayHaveNewer = true // until another span follows
+		}
 		return nil
 	}
 	// A few rounds precede every first base, but a whole segment does only if a base has failed or was removed.
@@ -186,6 +188,7 @@ func (a *Archive) addSpan(h history, chain []segment) error {
 	}
 	a.Spans = append(a.Spans, s)
 	a.EndIsLost = false
+	a.MayHaveNewer = false
 	return nil
 }
 

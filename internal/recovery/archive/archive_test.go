@@ -325,6 +325,63 @@ func TestRenamedPartsAreNoticed(t *testing.T) {
 	}
 }
 
+func TestOnlyNewerPartsCountAsLeftOut(t *testing.T) {
+	f := newFixture(t)
+	first, _ := f.w.History()
+	f.RunTo(20)
+	f.Begin(f.w)
+	f.Archive(f.w, 22)
+	extra := f.AddBase(f.w)
+	f.Archive(f.w, 24)
+	second, _ := f.w.History()
+	segments := fsutil.Glob(second, "*.rounds")
+	newest := segments[len(segments)-1]
+	mayHaveNewer := func() bool {
+		a, err := archive.Skim(t.Context(), f.dir, 0)
+		must(t, err)
+		defer a.Close()
+		return a.MayHaveNewer
+	}
+
+	for _, c := range []struct {
+		// A name with ".gz" gets unreadable contents.
+		path, renamed string
+		isNewer       bool
+	}{
+		{path: newest, renamed: newest + ".gz", isNewer: true},
+		{path: newest, renamed: newest + ".bak", isNewer: true},
+		{path: newest, renamed: filepath.Join(second, "last"), isNewer: true},
+		{path: newest, renamed: filepath.Join(f.dir, "last.rounds.gz"), isNewer: true},
+		{path: second, renamed: second + ".tar.gz", isNewer: true},
+		{path: second, renamed: filepath.Join(f.dir, "incident"), isNewer: true},
+		{path: segments[0], renamed: segments[0] + ".gz"},
+		{path: extra, renamed: extra + ".gz"},
+		{path: f.segments[3], renamed: f.segments[3] + ".gz"},
+		{path: first, renamed: first + ".tar.gz"},
+		{path: first, renamed: filepath.Join(f.dir, "old")},
+	} {
+		kept := c.renamed
+		if strings.HasSuffix(c.renamed, ".gz") {
+			kept = filepath.Join(t.TempDir(), "kept")
+			must(t, os.WriteFile(c.renamed, []byte("\x1f\x8b compressed"), 0o600))
+		}
+		must(t, os.Rename(c.path, kept))
+		if mayHaveNewer() != c.isNewer {
+			t.Errorf("%s may have newer rounds: %v", c.renamed, !c.isNewer)
+		}
+		must(t, errors.Join(os.Rename(kept, c.path), os.RemoveAll(c.renamed)))
+	}
+
+	must(t, f.w.Begin(f.Mark()))
+	if mayHaveNewer() {
+		t.Error("a new history of an idle cluster counts as newer")
+	}
+	f.Archive(f.w, 26)
+	if !mayHaveNewer() {
+		t.Error("the rounds of a history without a base are left out")
+	}
+}
+
 // Whatever is done to the segments, a span yields only the cluster's own rounds, and all of them.
 func TestRandomEdits(t *testing.T) {
 	f := newFixture(t)

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
@@ -105,33 +104,6 @@ func listHistories(dir string) (histories []history, err error) {
 		histories = append(histories, h)
 	}
 	return histories, nil
-}
-
-// numberPattern matches the start of the name of a history, a segment or a base, whatever was done to the rest.
-var numberPattern = regexp.MustCompile(`^(\d{4,18}-\d{8}T|0\d{7,17}[.-])`)
-
-// strays returns the renamed or compressed parts in the folder of an archive or a history, unless their original is
-// there too. They may hold newer rounds than the rest.
-func strays(dir string) (paths []string) {
-	entries, _ := os.ReadDir(dir) // listHistories has reported any error
-	isOriginal := func(name string) bool {
-		return historyPattern.MatchString(name) || segmentPattern.MatchString(name) || basePattern.MatchString(name)
-	}
-	hasOriginal := map[string]bool{}
-	for _, e := range entries {
-		if isOriginal(e.Name()) {
-			hasOriginal[numberPattern.FindString(e.Name())] = true
-		}
-	}
-
-	for _, e := range entries {
-		path, number := filepath.Join(dir, e.Name()), numberPattern.FindString(e.Name())
-		isPart := number != "" || (e.IsDir() && isHistory(path))
-		if isPart && !hasOriginal[number] && !strings.HasSuffix(path, extraSuffix) {
-			paths = append(paths, path)
-		}
-	}
-	return paths
 }
 
 func isHistory(dir string) bool {

@@ -106,7 +106,7 @@ func (f *finder) openCheckpoints(paths []string) (opened []candidate) {
 		m, err := replicadir.ReadManifest(path)
 		if err == nil {
 			opened = append(opened, candidate{checkpoint: path, position: position{term: m.Term, index: m.Index},
-				cluster: clusterID{name: m.Cluster}})
+				round: m.Round, cluster: clusterID{name: m.Cluster}})
 		} else if _, gone := os.Stat(path); !errors.Is(gone, fs.ErrNotExist) { // a running replica removes them
 			f.noteCorrupt(skipped+"%v", err)
 			f.unusable = append(f.unusable, err)

@@ -17,7 +17,8 @@
 //
 //   - The source may be of any release. It is only read, and may be on a read-only file system. A stopped replica
 //     cannot start while its log is read.
-//   - Found.Notes names everything in the source that may hold writes which the chosen state lacks.
+//   - Found.Notes names everything in the source that may hold writes which the chosen state lacks. Found.Omits
+//     is set unless those writes cannot have been acknowledged, or the caller has said where to stop.
 //   - The checkpoint of Open shares no file with the source, and every page of it was verified against its hash.
 //
 // # Goroutines

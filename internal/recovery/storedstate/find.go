@@ -49,6 +49,8 @@ type Found struct {
 	Notes []string
 	// Corrupt reports that some of the parts named in Notes are corrupt, unreadable or lost.
 	Corrupt bool
+	// Omits says why the state may lack acknowledged writes. It is zero if the state is that of Options.To.
+	Omits Omissions
 	// Position is set for an archive, and for a log with Options.To or Options.Backup.
 	Position *Position
 	// EndsEarly reports that the state is the end of a replica's log, and that Options.To is a later time.
@@ -62,6 +64,16 @@ type Found struct {
 	replica  string // the folder whose log was read, or ""
 }
 
+// Omissions are the reasons why a state may lack acknowledged writes. Found.Notes has the details.
+type Omissions struct {
+	// InUse is set if the log of a running replica was not read.
+	InUse bool
+	// Unread is set if another part of the source may have newer writes that can still be read.
+	Unread bool
+	// Lost is set if writes are lost with corrupt or missing files.
+	Lost bool
+}
+
 // finder holds the state of one search.
 type finder struct {
 	Options
@@ -71,6 +83,8 @@ type finder struct {
 	candidates []candidate
 	// running holds the folders of running replicas.
 	running []string
+	// damaged holds the folders whose logs are lost, or cannot be used to their end.
+	damaged map[string]bool
 	// unusable holds the errors of the checkpoints that cannot be opened.
 	unusable []error
 	// backup is Options.Backup once it is unpacked.
@@ -81,7 +95,7 @@ func newFinder(ctx context.Context, o Options) *finder {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
-	return &finder{Options: o, ctx: ctx}
+	return &finder{Options: o, ctx: ctx, damaged: map[string]bool{}}
 }
 
 // rewinds reports whether the caller asks for more than the newest state.
@@ -101,6 +115,9 @@ func Find(ctx context.Context, source string, o Options) (Found, error) {
 	err := f.read(source)
 	if err == nil && o.To.Round > 0 {
 		err = f.checkRound(source)
+	}
+	if !o.To.IsZero() && !f.EndsEarly {
+		f.Omits = Omissions{}
 	}
 	return f.Found, err
 }
@@ -154,11 +171,14 @@ func (f *finder) unpack(backup io.Reader, name string, size int64) (err error) {
 // checkRound returns an error unless the chosen state is that of round Options.To.
 func (f *finder) checkRound(source string) error {
 	m, err := replicadir.ReadManifest(f.Checkpoint)
-	if err == nil && m.Round != f.To.Round {
-		err = fmt.Errorf("%s holds only round %d: another round needs the directory of a stopped replica or an archive",
-			source, m.Round)
+	switch {
+	case err != nil || m.Round == f.To.Round:
+		return err
+	case len(f.running) > 0:
+		return f.errNoLog(source)
 	}
-	return err
+	return fmt.Errorf("%s holds only round %d: another round needs the directory of a stopped replica or an archive",
+		source, m.Round)
 }
 
 func (s *Found) note(format string, args ...any) {

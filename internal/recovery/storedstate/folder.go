@@ -34,7 +34,9 @@ func (f *finder) readFolder(source string) error {
 	}
 	f.noteRivals(taken, own, foreign)
 	f.noteDiverged(taken, own)
-	f.noteMissing(source, cluster, own)
+	f.noteCommitted(taken, folders, foreign)
+	f.noteMissing(source, cluster, folders, own)
+	f.noteLogAbove(source, taken)
 	return nil
 }
 
@@ -54,12 +56,8 @@ func (f *finder) takeFirst(source string, ranked []candidate) (candidate, error)
 	case len(ranked) == 0:
 		return candidate{}, f.noneOpens(source)
 	}
-	ranked = slices.Clone(ranked)
-	if hasLog && f.rewinds() {
-		// Logs that end in the same term agree on every entry that they share, so each gives the same round.
-		term := ranked[slices.IndexFunc(ranked, candidate.isLog)].term
-		ranked = slices.DeleteFunc(ranked, func(c candidate) bool { return !c.isLog() || c.term != term })
-	}
+	ranked = f.suitable(ranked)
+
 	var first error
 	furthest := ranked[0].position
 	for len(ranked) > 0 {
@@ -79,6 +77,7 @@ func (f *finder) takeFirst(source string, ranked []candidate) (candidate, error)
 		}
 		corrupt := IsCorrupt(err) || errors.Is(err, timeline.ErrStart)
 		if corrupt && len(ranked) > 0 {
+			f.damaged[c.folder] = true
 			f.noteCorrupt("skipped %s: %v", c.folder, err)
 		}
 		if !corrupt && !f.rewinds() { // for example, the scratch folder is full
@@ -86,6 +85,26 @@ func (f *finder) takeFirst(source string, ranked []candidate) (candidate, error)
 		}
 	}
 	return candidate{}, first
+}
+
+// suitable returns the ranked candidates that can meet Options.To and Options.Backup, in their order.
+func (f *finder) suitable(ranked []candidate) []candidate {
+	// Logs that end in the same term agree on every entry that they share, so each gives the same round.
+	newestLog := slices.IndexFunc(ranked, candidate.isLog)
+	var found []candidate
+	for _, c := range ranked {
+		isCurrentLog := c.isLog() && c.term == ranked[newestLog].term
+		isAsked := !c.isLog() && !f.needsLog() && c.round == f.To.Round
+		hasOwnLog := slices.ContainsFunc(ranked, func(o candidate) bool { return o.isLog() && o.folder == c.folder })
+		if !f.rewinds() || isCurrentLog || (isAsked && !hasOwnLog) {
+			found = append(found, c)
+		}
+	}
+
+	if found == nil { // checkRound names the round that they have
+		return slices.Clone(ranked)
+	}
+	return found
 }
 
 // take makes a candidate's state the result. isFurthest reports whether no candidate is more up to date.

@@ -58,6 +58,7 @@ func OpenPast(ctx context.Context, source string, o Options) (*Past, error) {
 // noteUnread notes a log that cannot be read to its end.
 func (f *finder) noteUnread(t *timeline.Timeline) {
 	if t.Unread != nil {
+		f.damaged[t.Name] = true
 		f.noteCorrupt("not included: the log of %s after round %d: %v", t.Name, t.Last, t.Unread)
 	}
 }

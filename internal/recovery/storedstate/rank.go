@@ -16,6 +16,8 @@ type candidate struct {
 	cluster clusterID
 	// checkpoint is the checkpoint's path, or "" for a log.
 	checkpoint string
+	// round is the checkpoint's round.
+	round uint64
 	// unread says why the log cannot be read beyond position, or is nil.
 	unread error
 }

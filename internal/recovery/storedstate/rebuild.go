@@ -48,6 +48,7 @@ func (f *finder) restore(dir string, skims bool) error {
 	if err != nil {
 		return err
 	}
+	f.Omits.Unread = past.Archive.MayHaveNewer
 	f.Archived = newest.Span.Ended()
 	return f.rebuild(past.Runner, t, round)
 }
@@ -99,6 +100,7 @@ func (f *finder) rescue(replica string) error {
 	if s.Lost != "" {
 		f.Notes = slices.Insert(f.Notes, notes, "not included: "+s.Lost)
 		f.Corrupt = true
+		f.damaged[replica] = true
 	}
 	if s.IsPartial && f.Position != nil {
 		f.Position = &Position{}

@@ -22,6 +22,7 @@ func (f *finder) survey(source string) ([]replicadir.Entry, error) {
 	}
 	for _, e := range folders {
 		if e.HasLostLog {
+			f.damaged[e.Path] = true
 			f.noteCorrupt("%s has lost its %s; not included: the log of %[1]s after its newest checkpoint",
 				e.Path, layout.LogFile)
 		}
@@ -32,11 +33,12 @@ func (f *finder) survey(source string) ([]replicadir.Entry, error) {
 		err := f.surveyFolder(folder)
 		switch {
 		case err == nil:
-		case errors.Is(err, replicadir.ErrInUse) && (folder != source || !f.rewinds()):
+		case errors.Is(err, replicadir.ErrInUse) && (folder != source || !f.needsLog()):
 			f.running = append(f.running, folder)
-			f.note("%s is in use: the rounds after its newest checkpoint may be left out; "+
-				"stop it first, or use cluster backup", folder)
+			f.Omits.InUse = true
+			f.note("%s is in use: the rounds after its newest checkpoint cannot be read", folder)
 		case folder != source:
+			f.damaged[folder] = true
 			f.noteCorrupt("not included: the log of %s: %v", folder, err)
 		case snapshot.IsOtherVersion(err):
 			return nil, fmt.Errorf("%w: to use a checkpoint without the log that follows it, name one of %s", err,

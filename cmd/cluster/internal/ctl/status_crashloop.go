@@ -53,7 +53,8 @@ func (s clusterStatus) crashLoopRescue() []string {
 	if furthest := s.furthestPast(dying); furthest != nil {
 		advice := fmt.Sprintf("go on from the folder of %s, which has finished round %d. That drops only "+
 			"the rounds that it lacks, and the import needs as much memory as that replica.", furthest.Node, round)
-		return append([]string{intro + advice + steps}, rescueCommands(furthest, "")...)
+		flag, warning := acceptLoss(furthest, furthest.DataDir)
+		return slices.Concat([]string{intro + advice + steps}, rescueCommands(furthest, flag), warning)
 	}
 
 	advice := fmt.Sprintf("go back to round %d. That DROPS round %d and all later ones, with their calls, even those "+

@@ -27,7 +27,7 @@ func TestStatusOfReplicasThatKeepDying(t *testing.T) {
 	later := dying("n2")
 	later.Status.CrashLoop.Round = 900
 	restarted, starting := healthy("n3"), healthy("n3")
-	restarted.Status.Raft.CommitAtStart = 95
+	restarted.Status.Raft = node.RaftIndexes{Last: 95, CommitAtStart: 95}
 	starting.Status.State = node.StateStarting
 	follower := dying("n1")
 	follower.Status.Leader = "n2"

@@ -154,8 +154,9 @@ func (t rootTally) rebuild() []string {
 
 	lines := []string{"An import runs the log's calls again. Their results may differ from the leader's replies."}
 	lines = append(lines, t.lossWarnings(from)...)
-	if local := t.rebuildLocal(from); local != nil {
-		return append(lines, local...)
+	flag, warning := acceptLoss(from, from.DataDir)
+	if local := t.rebuildLocal(from, flag); local != nil {
+		return slices.Concat(lines, local, warning)
 	}
 
 	// All imports run on one machine: on another, the same path may be the folder of an outvoted replica.
@@ -163,8 +164,9 @@ func (t rootTally) rebuild() []string {
 		"Stop all replicas, and run these commands where %[1]s runs:", from.Node, from.Raft.Last))
 	for _, id := range t.all.ids() {
 		lines = append(lines,
-			"  "+node.Rescue(from.DataDir, from.DataDir+"-rescued-"+id, from.Cluster, id, t.all.ids()))
+			"  "+node.Rescue(from.DataDir, from.DataDir+"-rescued-"+id, from.Cluster, id, t.all.ids())+flag)
 	}
+	lines = append(lines, warning...)
 	lines = append(lines, "Move each new folder to its replica's machine. Start the replica with it as --data, "+
 		"and with every other member as --peer. Keep the old folders.")
 	for _, x := range t.all.answers() {
@@ -190,7 +192,7 @@ func (s clusterStatus) markLocal() {
 
 // rebuildLocal returns the commands for the user's cluster from cluster up, or else nil: cluster down would stop
 // another cluster.
-func (t rootTally) rebuildLocal(from *node.StatusReport) []string {
+func (t rootTally) rebuildLocal(from *node.StatusReport, flag string) []string {
 	if !slices.ContainsFunc(t.all, func(r replicaStatus) bool { return r.local && r.Status == from }) {
 		return nil
 	}
@@ -198,9 +200,9 @@ func (t rootTally) rebuildLocal(from *node.StatusReport) []string {
 	// The copy comes first, since cluster down removes a temporary folder. It also lacks a running replica's lock.
 	kept, rescued := "./diverged-"+from.Cluster, "./rescued-"+from.Cluster
 	return []string{"cluster up runs these replicas. Leave it running, and use this command outside their folder:",
-		fmt.Sprintf("  cp -a %s %s && cluster import %[2]s/%s --data %s --nodes %d && cluster down && "+
+		fmt.Sprintf("  cp -a %s %s && cluster import %[2]s/%s --data %s --nodes %d%s && cluster down && "+
 			"cluster up --data %[4]s --detach",
-			cli.QuoteArg(filepath.Dir(from.DataDir)+"/."), kept, cli.QuoteArg(from.Node), rescued, len(t.all))}
+			cli.QuoteArg(filepath.Dir(from.DataDir)+"/."), kept, cli.QuoteArg(from.Node), rescued, len(t.all), flag)}
 }
 
 func logEnd(x *node.StatusReport) node.FolderReport {

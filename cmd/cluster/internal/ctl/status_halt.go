@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -43,10 +45,30 @@ func rescueCommands(from *node.StatusReport, flags string) (lines []string) {
 	for _, p := range from.Peers {
 		members = append(members, p.ID)
 	}
+
+	// After an earlier rescue, the folders with the plain suffix are in use.
+	suffix := strings.Repeat("-rescued", 1+strings.Count(filepath.Base(from.DataDir), "-rescued"))
 	for _, id := range members {
-		folder := filepath.Join(filepath.Dir(from.DataDir), id+"-rescued")
+		folder := filepath.Join(filepath.Dir(from.DataDir), id+suffix)
 		lines = append(lines, "  "+node.Rescue(from.DataDir, folder, from.Cluster, id, members)+flags)
 	}
+
+	local := "./rescued"
+	if cluster := filepath.Base(filepath.Dir(from.DataDir)); strings.HasPrefix(cluster, "rescued") {
+		local = "./" + cluster + "-again"
+	}
 	return append(lines, fmt.Sprintf("For cluster up, one command makes the folder for --data:\n"+
-		"  cluster import %q%s --data ./rescued --nodes %d", from.DataDir, flags, len(members)))
+		"  cluster import %s%s --data %s --nodes %d", cli.QuoteArg(from.DataDir), flags, cli.QuoteArg(local), len(members)))
+}
+
+// acceptLoss returns the flag that an import of a replica's folder may need, with a leading space, and a line that
+// explains it. Both are empty if the replica shows no sign of a loss.
+func acceptLoss(x *node.StatusReport, folder string) (flag string, lines []string) {
+	hasOpened := x.State == node.StateRunning || x.State == node.StateDiverged
+	lacksCommits := x.Raft.Last < x.Raft.CommitAtStart || len(x.LostCommits) > 0
+	if isQuarantined := folder != x.DataDir; hasOpened && !lacksCommits && !isQuarantined {
+		return "", nil
+	}
+	return " " + cli.LostWrites.Flag(), []string{fmt.Sprintf("%s MAY LACK ACKNOWLEDGED WRITES. These commands accept "+
+		"that, and name what is left out.", folder)}
 }

@@ -36,3 +36,13 @@ func TestStatusRescuesTheRoundsBeforeACommonFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestASecondRescueNeedsOtherFolders(t *testing.T) {
+	from := &node.StatusReport{DataDir: "/$x/rescued/n1-rescued", Cluster: "demo", Peers: []node.PeerReport{{ID: "n1"}}}
+	text := strings.Join(rescueCommands(from, ""), "\n")
+	for _, want := range []string{"--data '/$x/rescued/n1-rescued-rescued'", "n1-rescued' --data ./rescued-again"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q lacks %q", text, want)
+		}
+	}
+}

@@ -173,6 +173,8 @@ func (s clusterStatus) rescueFrom(most node.FolderReport, of *node.StatusReport)
 	for _, p := range of.Peers {
 		members = append(members, p.ID)
 	}
+
+	flag, warning := acceptLoss(of, most.Folder)
 	for _, id := range members {
 		folder := filepath.Join(filepath.Dir(of.DataDir), id)
 		for _, r := range s {
@@ -180,9 +182,9 @@ func (s clusterStatus) rescueFrom(most node.FolderReport, of *node.StatusReport)
 				folder = r.Status.DataDir
 			}
 		}
-		lines = append(lines, "  "+node.Rescue(most.Folder, folder+"-rescued", of.Cluster, id, members))
+		lines = append(lines, "  "+node.Rescue(most.Folder, folder+"-rescued", of.Cluster, id, members)+flag)
 	}
-	return lines
+	return append(lines, warning...)
 }
 
 // mostData returns the directory with the most up-to-date log, and the status of the replica that has it (nil if no

@@ -1,9 +1,11 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -30,8 +32,9 @@ func (s clusterStatus) lostCommits() (lines []string) {
 		for _, lost := range x.LostCommits {
 			lines = append(lines, fmt.Sprintf("COMMITTED ENTRIES WERE LOST, with acknowledged writes: on %s, %s. "+
 				"This happens when a member's folder is replaced by an older copy. The entries are kept in %s\n"+
-				"To look at them, use cluster import %s --data DIR. To accept the loss, move that folder away.",
-				x.Node, lost.Reason, lost.Folder, cli.QuoteArg(lost.Folder)))
+				"To accept the loss, move that folder away. To look at them first:\n  cluster import %s --data %s",
+				x.Node, lost.Reason, lost.Folder, cli.QuoteArg(lost.Folder),
+				cli.QuoteArg("./lost-"+x.Node+"-"+filepath.Base(lost.Folder))))
 		}
 	}
 	return lines
@@ -140,27 +143,35 @@ func (s clusterStatus) replacements() (lines []string) {
 		[]string{"It may also have begun by accident, when a majority lost its folders."}, s.rescue(member))
 }
 
-// Further yields the address and the name of each peer of x whose log is more up to date than that of x.
-func Further(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, string] {
-	return peers(c, client, x, func(y *node.StatusReport) bool {
-		return sameCluster(x, y) && logEnd(y).Compare(logEnd(x)) > 0
-	})
+// Furthest returns the peer of x with the most up-to-date log, and its address, or nil if none is ahead of x.
+func Furthest(c *cobra.Command, client *node.Client, x *node.StatusReport) (address string, peer *node.StatusReport) {
+	for at, y := range peers(c, client, x) {
+		if sameCluster(x, y) && logEnd(y).Compare(logEnd(cmp.Or(peer, x))) > 0 {
+			address, peer = at, y
+		}
+	}
+	return address, peer
 }
 
 // Foreign yields the address and the name of each peer of x that belongs to another cluster, such as a restored one.
 func Foreign(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, string] {
-	return peers(c, client, x, func(y *node.StatusReport) bool { return !sameCluster(x, y) })
+	return func(yield func(string, string) bool) {
+		for address, y := range peers(c, client, x) {
+			if !sameCluster(x, y) && !yield(address, y.Node) {
+				return
+			}
+		}
+	}
 }
 
-// peers yields the address and the name of each peer of x that responds with a status that match accepts.
-func peers(c *cobra.Command, client *node.Client, x *node.StatusReport,
-	match func(*node.StatusReport) bool) iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
+// peers yields the address and the status of each peer of x that responds.
+func peers(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, *node.StatusReport] {
+	return func(yield func(string, *node.StatusReport) bool) {
 		for _, p := range x.Peers {
 			ctx, cancel := context.WithTimeout(c.Context(), silentAfter/2)
 			y, err := client.Status(ctx, p.HTTP)
 			cancel()
-			if err == nil && y.Node != x.Node && match(&y) && !yield(p.HTTP, y.Node) {
+			if err == nil && y.Node != x.Node && !yield(p.HTTP, &y) {
 				return
 			}
 		}

@@ -31,9 +31,7 @@ type backedUp struct {
 	Round   uint64 `json:"round"`
 	Root    string `json:"root"`
 	Bytes   int64  `json:"bytes"`
-	// LeftOut and LogRounds count, for a --stale backup, the rounds that are only in the replica's log. LeftOut are
-	// those that the backup lacks, and LogRounds those that --with-log has included.
-	LeftOut   uint64 `json:"rounds_left_out,omitempty"`
+	// LogRounds counts, for a --stale backup, the rounds that the replica had logged but not applied.
 	LogRounds uint64 `json:"log_rounds,omitempty"`
 }
 
@@ -48,7 +46,8 @@ func (b backedUp) String() string {
 // backupOptions are the flags of `cluster backup`.
 type backupOptions struct {
 	ctl.ClientOptions
-	stale, withLog  bool
+	stale           bool
+	accepted        cli.Accepted
 	follow          bool
 	keep, maxReplay moment.Duration
 	metrics         string
@@ -64,26 +63,26 @@ and includes every write acknowledged so far. The cluster keeps running. Use - a
 output. "cluster restore" creates a cluster from the file, even if you compress it with gzip.
 
 The command waits up to --timeout for a replica that restarts, or for a leader. The transfer itself
-may take longer.
+may take longer. With tokens, it needs the role backup or write.
 
 With --follow, FILE is the folder of an archive, and the command runs until it is interrupted. It
 adds the committed rounds every second, and a backup from time to time. "cluster restore --to" can
 then go back to any moment. After its start, it outlasts elections, outages and a full disk, with
-warnings, and it reads the files of --token-file and --ca again when they change. An archive holds
-the cluster's secret and every call's arguments, even of deleted data.
+warnings, and it reads the files of --token-file and --ca again when they change. It exits if its
+token is refused for 30s, or if the cluster's rounds need a newer program. An archive holds the
+cluster's secret and every call's arguments, even of deleted data.
 
-With --stale, the state comes from the first replica that responds. Use this when the cluster has
-lost its quorum. The replica's log may hold rounds that it has not applied yet, including
-acknowledged writes. The backup lacks those rounds, and a warning says how many there are.
---with-log includes them, by applying them to a temporary copy on this machine. The last of them may
-never have been committed.
+With --stale, the state comes from one replica. Use this when the cluster has lost its quorum. The
+rounds that it has logged but not applied are included, by applying them to a temporary copy on this
+machine. The last of them may never have been committed. Without a leader, the replica with the
+newest log is taken. If you name only one, and another is newer, that needs --accept lost-writes.
 
-Exit codes: 0 written, 3 no replica sent its state or the file could not be written (no partial file
-is left).`,
+Exit codes: 0 written, 2 the archive may lack the last rounds, because the last poll has failed, 3
+no replica sent its state or the file could not be written (no partial file is left).`,
 		Example: `  cluster backup monday.backup
   cluster restore monday.backup --data ./again
   cluster backup --follow archive --keep 7d
-  cluster backup --stale --with-log last.backup`,
+  cluster backup --stale last.backup`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.check(c, args[0]); err != nil {
@@ -100,9 +99,10 @@ is left).`,
 	o.Register(c)
 	cli.SetUsage(c, "timeout", "give up if the transfer has not begun after this long, including retries")
 	c.Flags().BoolVar(&o.stale, "stale", false,
-		"back up one replica's local state without contacting the leader; it may lack recent writes")
-	c.Flags().BoolVar(&o.withLog, "with-log", false,
-		"with --stale: also include the rounds that the replica has logged but not applied")
+		"back up the state and the log of one replica, without a leader")
+	c.Flags().Bool("with-log", true, "has no effect: --stale includes the log")
+	c.Flags().Lookup("with-log").Hidden = true
+	o.accepted.Register(c, cli.LostWrites)
 	c.Flags().BoolVar(&o.follow, "follow", false, "keep an archive of all rounds in the folder FILE, until interrupted")
 	c.Flags().Var(&o.keep, "keep",
 		"with --follow: delete the files that no moment within this time needs, such as 7d (default: keep all)")
@@ -122,8 +122,8 @@ func (o *backupOptions) check(c *cobra.Command, path string) error {
 	}
 
 	switch {
-	case o.withLog && !o.stale:
-		return errors.New("--with-log goes with --stale")
+	case c.Flags().Changed("accept") && !o.stale:
+		return errors.New("--accept goes with --stale")
 	case o.follow && o.stale:
 		return errors.New("--follow does not go with --stale: an archive holds only committed rounds")
 	case o.follow && path == standardStream:
@@ -164,7 +164,7 @@ func (b *backup) run(ctx context.Context) error {
 
 	if !b.stale && !b.began && b.lacksQuorum() {
 		return fmt.Errorf("%w\nNo replica has a leader. If the cluster has lost its quorum, back up one replica: "+
-			"cluster backup --stale --with-log %s", err, cli.QuoteArg(b.path))
+			"cluster backup --stale %s", err, cli.QuoteArg(b.path))
 	}
 	return err
 }

@@ -2,9 +2,7 @@ package offline
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -20,68 +18,89 @@ type staleSource struct {
 	node.StatusReport
 }
 
-// attemptStale makes one attempt at a --stale backup of a replica's local state. A replica that has restarted without a
-// leader has applied only its checkpoint, so its recent writes are only in its log, and need --with-log.
-func (b *backup) attemptStale(ctx context.Context, address string) (err error) {
-	source := &staleSource{address: address}
-	if source.StatusReport, err = b.client.Status(ctx, address); err != nil {
+// attemptStale makes one attempt at a --stale backup of a replica's state and log. A replica that has restarted without
+// a leader has applied only its checkpoint, so its recent writes are only in its log.
+func (b *backup) attemptStale(ctx context.Context, address string) error {
+	source, err := b.chooseSource(ctx, address)
+	if err != nil {
 		return err
 	}
-	switch empty := source.State == node.StateRunning && source.Round == 0; {
-	case empty && b.withLog:
+
+	if isEmpty := source.State == node.StateRunning && source.Round == 0; isEmpty {
 		err = withScratchAt(b.c, b.path, 1, func(scratch string) error {
 			return b.extend(source, replay.Extension{Scratch: scratch}, 0)
 		})
-	case empty:
-		return fmt.Errorf("%s has applied no round. Back up the rounds in its log with: %s",
-			source.Node, b.withLogCommand(source))
-	default:
-		err = b.download(ctx, address, func(from *node.Backup) error { return b.writeStale(source, from) })
+	} else {
+		err = b.download(ctx, source.address, func(from *node.Backup) error { return b.writeStale(source, from) })
 	}
-	if err == nil && source.Leader == "" {
-		b.warnOfFurther(source)
+	if err != nil || source.Leader != "" {
+		return err
 	}
-	return err
-}
 
-// writeStale writes a --stale backup from the replica's checkpoint. If the replica's log has later rounds, it applies
-// them with --with-log, and otherwise warns that the backup lacks them.
-func (b *backup) writeStale(source *staleSource, from *node.Backup) error {
-	ctx, cancel := b.Within(b.c)
-	defer cancel()
-	rounds, err := b.client.CountRounds(ctx, source.address, from.Index)
-	failed, _ := errors.AsType[*node.CallError](err)
-	switch older := failed != nil && (failed.Code == http.StatusNotFound || failed.Code == http.StatusForbidden); {
-	case older && b.withLog:
-		return fmt.Errorf("%s runs a program that cannot send its log: stop it, and use %s",
-			source.Node, importCommand(source))
-	case older && source.Raft.Last > from.Index:
-		defer b.warnf("the backup leaves out %d entries of the log of %s, which may hold acknowledged writes. "+
-			"To keep them, stop it and use: %s", source.Raft.Last-from.Index, source.Node, importCommand(source))
-	case older:
-	case err != nil:
-		return err
-	case rounds > 0 && b.withLog:
-		return withScratchAt(b.c, b.path, 1, func(scratch string) error {
-			counted := &cli.CountedReader{Reader: from, Command: b.c, Step: "receiving the state", Size: from.Size}
-			checkpoint, err := snapshot.Unpack(counted, scratch, fsm.Hashing())
-			if err != nil {
-				return err
-			}
-			return b.extend(source, replay.Extension{Checkpoint: checkpoint, Scratch: scratch}, from.Index)
-		})
+	for address, id := range ctl.Foreign(b.c, b.client, &source.StatusReport) {
+		b.warnf("%s belongs to another cluster than %s, and the backup has none of its writes. Back it up with: %s",
+			id, source.Node, staleCommand(address, b.path+"."+id))
 	}
-	if err := b.write(from, from.Size); err != nil || rounds == 0 {
-		return err
-	}
-	b.done.LeftOut = rounds
-	b.warnf("the backup leaves out %d rounds of the log of %s, which may hold acknowledged writes. "+
-		"Include them with: %s", rounds, source.Node, b.withLogCommand(source))
 	return nil
 }
 
-// extend implements --with-log. It downloads the rounds of the replica's log after the given index, applies them to a
-// local copy of its state, and writes the result as the backup.
+// chooseSource returns the replica at address. If that has no leader, it returns the peer with the most up-to-date log
+// instead, unless the user has named only one replica.
+func (b *backup) chooseSource(ctx context.Context, address string) (*staleSource, error) {
+	status, err := b.client.Status(ctx, address)
+	source := &staleSource{address: address, StatusReport: status}
+	if err != nil || source.Leader != "" {
+		return source, err
+	}
+
+	addresses, _ := b.Addresses(b.c) // they are valid: there is a client
+	further, peer := ctl.Furthest(b.c, b.client, &status)
+	switch {
+	case peer == nil:
+		return source, nil
+	case len(addresses) > 1 && peer.State == node.StateRunning:
+		return &staleSource{address: further, StatusReport: *peer}, nil
+	case b.accepted.Has(cli.LostWrites):
+		return source, nil
+	}
+
+	remedy := "Back it up with: " + staleCommand(further, b.path)
+	if peer.State != node.StateRunning {
+		remedy = fmt.Sprintf("It is %s: stop it, and use cluster import %s", peer.State, cli.QuoteArg(peer.DataDir))
+	}
+	return nil, fmt.Errorf("the log of %s goes further than that of %s, and may have acknowledged writes. %s\n"+
+		"To back up %[2]s without them, add %[4]s", peer.Node, source.Node, remedy, cli.LostWrites.Flag())
+}
+
+// writeStale writes a --stale backup from the replica's checkpoint, and the later rounds of its log.
+func (b *backup) writeStale(source *staleSource, from *node.Backup) error {
+	// Under load, there are always later rounds. Those that have come since the command began need no replay.
+	if source.Leader != "" && from.Index >= source.Raft.Last {
+		return b.write(from, from.Size)
+	}
+
+	ctx, cancel := b.Within(b.c)
+	defer cancel()
+	rounds, err := b.client.CountRounds(ctx, source.address, from.Index)
+	if err != nil {
+		return fmt.Errorf("read the log of %s: %w", source.Node, err)
+	}
+	if rounds == 0 {
+		return b.write(from, from.Size)
+	}
+
+	return withScratchAt(b.c, b.path, 1, func(scratch string) error {
+		counted := &cli.CountedReader{Reader: from, Command: b.c, Step: "receiving the state", Size: from.Size}
+		checkpoint, err := snapshot.Unpack(counted, scratch, fsm.Hashing())
+		if err != nil {
+			return err
+		}
+		return b.extend(source, replay.Extension{Checkpoint: checkpoint, Scratch: scratch}, from.Index)
+	})
+}
+
+// extend downloads the rounds of the replica's log after the given index, applies them to a local copy of its state,
+// and writes the result as the backup.
 func (b *backup) extend(source *staleSource, e replay.Extension, after uint64) error {
 	cli.SetStep(b.c, "applying the log of "+source.Node)
 	e.Cluster = source.Cluster
@@ -96,32 +115,10 @@ func (b *backup) extend(source *staleSource, e replay.Extension, after uint64) e
 	return err
 }
 
-// warnOfFurther warns about peers that may hold writes which the source replica lacks: those with a more up-to-date
-// log, and those of another cluster.
-func (b *backup) warnOfFurther(source *staleSource) {
-	for address, id := range ctl.Further(b.c, b.client, &source.StatusReport) {
-		b.warnf("the log of %s goes further than that of %s. Back it up with: %s",
-			id, source.Node, b.withLogCommand(&staleSource{address: address}))
-	}
-	for address, id := range ctl.Foreign(b.c, b.client, &source.StatusReport) {
-		b.warnf("%s belongs to another cluster than %s, and the backup has none of its writes. Back it up with: %s",
-			id, source.Node, b.withLogCommand(&staleSource{address: address}))
-	}
-}
-
 func (b *backup) warnf(format string, args ...any) {
 	cli.Printf(b.c.ErrOrStderr(), "warning: "+format+"\n", args...)
 }
 
-// withLogCommand returns the command that backs up a replica with its log, to a file that does not exist yet.
-func (b *backup) withLogCommand(source *staleSource) string {
-	path := b.path
-	if b.done.File != "" && path != standardStream {
-		path += ".with-log"
-	}
-	return fmt.Sprintf("cluster backup --stale --with-log --node %s %s", source.address, cli.QuoteArg(path))
-}
-
-func importCommand(source *staleSource) string {
-	return "cluster import " + cli.QuoteArg(source.DataDir) + " --data DIR"
+func staleCommand(address, path string) string {
+	return fmt.Sprintf("cluster backup --stale --node %s %s", address, cli.QuoteArg(path))
 }

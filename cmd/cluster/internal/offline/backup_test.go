@@ -2,13 +2,14 @@ package offline
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
-func TestBackup_StaleCountsWhatItLeavesOut(t *testing.T) {
+func TestBackup_StaleIncludesTheLog(t *testing.T) {
 	scenario(t, func(s *site) {
 		s.backup()
 		s.mustWrite(5)
@@ -16,8 +17,8 @@ func TestBackup_StaleCountsWhatItLeavesOut(t *testing.T) {
 		status := s.hosts[leader].node.Status()
 		s.stop(s.members...)
 		s.start(leader)
-		o := s.ask("backup --stale " + s.newPath("backup"))
-		s.expect(o, cli.ExitOK, fmt.Sprintf("leaves out %d rounds", status.Round-status.Checkpoints.Round))
+		o := s.ask("backup --stale --json " + s.newPath("backup"))
+		s.expect(o, cli.ExitOK, fmt.Sprintf(`"log_rounds": ?%d\b`, status.Round-status.Checkpoints.Round))
 		s.restore(s.staleBackup(leader), s.members...)
 	})
 }
@@ -29,8 +30,14 @@ func TestBackup_StaleWithoutCheckpoint(t *testing.T) {
 		s.mustWrite(3)
 		s.stop(s.members...)
 		s.start("n1", "n2")
-		s.expect(s.ask("backup --stale --with-log "+s.newPath("backup")), cli.ExitOK, "the log of n2 goes further")
-		s.restore(s.staleBackup("n2"), s.members...)
+		behind := "backup --stale --node " + peer("n1").HTTP + " " + s.newPath("backup")
+		s.expect(s.run(behind), cli.ExitFault, "the log of n2 goes further", "--accept lost-writes")
+		s.succeeds(s.run(behind + " --accept lost-writes"))
+
+		// The first replica that answers is n1.
+		path := s.newPath("backup")
+		s.succeeds(s.ask("backup --stale --with-log " + path))
+		s.restore(source{"restore " + path, maps.Clone(s.want)}, s.members...)
 	})
 }
 

@@ -100,8 +100,9 @@ func TestOutputsAfterADisaster(t *testing.T) {
 		}
 
 		var got string
-		for _, command := range []string{"import n1", "import n1 --to 3", "import n1 --to 6", "import n1 --to 10",
-			"import n1 --to 13", "import n1 --to 2026-01-02T14:11:30Z", "import n1 --from backup-4",
+		for _, command := range []string{"import n1", "import n1 --accept lost-writes", "import n1 --to 3",
+			"import n1 --to 6", "import n1 --to 10", "import n1 --to 13",
+			"import n1 --to 2026-01-02T14:11:30Z", "import n1 --from backup-4",
 			"verify n1", "replay n1", "replay n1 --calls --since 10"} {
 			got += s.transcript(command)
 		}
@@ -156,11 +157,35 @@ func TestAllCommandsListTheSameReplicas(t *testing.T) {
 	folderEdits["lost-log"](s, "copies/n2")
 
 	s.expect(s.intoNew("import copies"), cli.ExitOK, "round 12", "n2 has lost its raft.db")
-	s.expect(s.run("replay copies"), cli.ExitOK, "12 rounds", "n2 is not replayed: it has lost its raft.db")
+	s.expect(s.run("replay copies"), cli.ExitUndecided, "12 rounds", "n2 is not replayed: it has lost its raft.db")
 	s.expect(s.run("verify copies"), cli.ExitBad, "n1/raft.db", "DAMAGED +copies/n2/raft.db")
 
 	s.must(errors.Join(os.RemoveAll("copies/n2"), os.WriteFile("copies/cluster.json", []byte(threeMembers), 0o600)))
-	for _, command := range []string{"replay", "verify"} {
-		s.expect(s.run(command+" copies"), cli.ExitOK, "n2 is left out", "n3 is left out")
+	s.expect(s.run("verify copies"), cli.ExitOK, "n2 is left out", "n3 is left out")
+	s.expect(s.run("replay copies"), cli.ExitUndecided, "n2 is left out", "n3 is left out")
+
+	// Members that were restored have no log before their first start.
+	for _, id := range []string{"n2", "n3"} {
+		s.succeeds(s.run("restore backup-4 --cluster-id demo --data copies/" + id + " --id " + id))
 	}
+	s.expect(s.run("replay copies"), cli.ExitOK, "n2 is not replayed")
+	s.expect(s.run("replay copies --to 0"), cli.ExitFault, "rounds are numbered from 1")
+}
+
+// A replica's file "commit" names entries that an older copy of its log lacks.
+func TestImportOfAnOlderLogNeedsAcceptance(t *testing.T) {
+	scenario(t, func(s *site) {
+		s.stop(s.members...)
+		older := s.copyOf(s.hosts["n1"].folder).dir
+		s.heal()
+		s.mustWrite(3)
+		time.Sleep(time.Second) // virtual: followers apply the last round
+		s.stop(s.members...)
+
+		dir := s.hosts["n1"].dir
+		s.succeeds(s.intoNew("import " + dir))
+		s.must(os.Rename(filepath.Join(older, "raft.db"), filepath.Join(dir, "raft.db")))
+		s.expect(s.intoNew("import "+dir), cli.ExitFault, "knows as committed", "--accept lost-writes")
+		s.expect(s.intoNew("import "+dir+" --accept lost-writes"), cli.ExitOK, "knows as committed", "begins with "+dir+" ")
+	})
 }

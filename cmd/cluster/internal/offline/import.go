@@ -33,6 +33,7 @@ type importOptions struct {
 	members       []string
 	to            moment.Moment
 	backup        string
+	accepted      cli.Accepted
 	asJSON        bool
 }
 
@@ -47,14 +48,15 @@ modified. It can be:
 
   - a stopped replica's directory: its newest valid checkpoint and all later rounds are used
   - a cluster's directory: the replica with the newest readable state is used
-  - a running replica's directory: only its newest checkpoint is used
   - a checkpoint, which you can copy with cp -r even while its replica runs
   - an archive, a backup file, or - for standard input
 
 Choose it when you have only a replica's data. For a backup, use "cluster restore".
 
-A warning names each part of FOLDER that is left out and may hold newer writes. "cluster drill
-restore --data FOLDER" takes the same state, so it rehearses this import.
+It refuses to leave out writes that may have been acknowledged. If they can still be read, as in the
+log of a running replica, only --to leaves them out. If they are lost with corrupt or missing files,
+--accept lost-writes goes on without them. "cluster drill restore --data FOLDER" takes the same
+state, so it rehearses this import.
 
 --to imports the state of an earlier round or time, for example the last one before a bad call. The
 replicas of FOLDER must be stopped, and their checkpoints and log must still cover it. The log often
@@ -69,7 +71,8 @@ The new cluster gets a new cluster identity, so it refuses to talk to replicas o
 of other imports. Their data is not touched.
 
 Exit codes: 0 created, 1 the checkpoint is corrupt, or a root differs with --from, 3 there is no
-checkpoint, --to is ambiguous or not covered, or the directory could not be created.`,
+checkpoint, writes would be left out, --to is ambiguous or not covered, or the directory could not
+be created.`,
 		Example: `  cluster import ./demo/n1 --data ./rebuilt --nodes 5
   cluster up --data ./rebuilt
   cluster import ./demo --to 4711 --data ./before
@@ -98,6 +101,7 @@ func (o *importOptions) register(c *cobra.Command) {
 	f.StringVar(&o.id, "id", "", "create only the data directory of the replica with this name, for cluster node")
 	f.StringVar(&o.clusterID, "cluster-id", "", "with --id: name of the cluster")
 	f.StringArrayVar(&o.members, "member", nil, "with --id: name of another replica of the new cluster (repeatable)")
+	o.accepted.Register(c, cli.LostWrites)
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 }
 
@@ -106,9 +110,7 @@ func (o *importOptions) check(c *cobra.Command, source string) error {
 	if o.data == "" {
 		errs = append(errs, errors.New("--data is missing: name the folder to make"))
 	}
-	if c.Flags().Changed("to") && o.to.IsZero() {
-		errs = append(errs, errors.New("invalid --to 0: rounds are numbered from 1"))
-	}
+	errs = append(errs, checkTo(c, o.to))
 	if o.id != "" && (o.to.IsRelative || o.to.IsZero() && archive.Is(source)) {
 		errs = append(errs, errors.New("all members must restore the same round: with --id, give --to a round, "+
 			"or a time with its date and zone, such as '2027-01-02 14:03 +01:00'"))
@@ -127,6 +129,31 @@ func (o *importOptions) check(c *cobra.Command, source string) error {
 		errs = append(errs, fmt.Errorf("a cluster has 1 to %d replicas", chaos.MaxNodes))
 	}
 	return errors.Join(errs...)
+}
+
+// checkTo refuses --to 0, which would otherwise mean all rounds.
+func checkTo(c *cobra.Command, to moment.Moment) error {
+	if c.Flags().Changed("to") && to.IsZero() {
+		return errors.New("invalid --to 0: rounds are numbered from 1")
+	}
+	return nil
+}
+
+// checkOmissions refuses the state of a round if it may lack acknowledged writes. Accepting a loss does not cover
+// writes that can still be read.
+func (o *importOptions) checkOmissions(omits storedstate.Omissions, round uint64) error {
+	stopHere := fmt.Sprintf("To stop at that round all the same, use --to %d", round)
+	switch {
+	case omits.InUse:
+		return fmt.Errorf("a replica is running, and its log may have writes after round %d: stop it first, or use "+
+			"cluster backup. %s", round, stopHere)
+	case omits.Unread:
+		return fmt.Errorf("the parts that the warnings name may have writes after round %d. %s", round, stopHere)
+	case omits.Lost && !o.accepted.Has(cli.LostWrites):
+		return fmt.Errorf("acknowledged writes may be lost, as the warnings say: take the folder of another replica. "+
+			"To go on from round %d without them, add %s", round, cli.LostWrites.Flag())
+	}
+	return nil
 }
 
 // imported is the result that `cluster import` and `cluster restore` print.
@@ -169,7 +196,7 @@ func (o *importOptions) run(c *cobra.Command, from string) error {
 		if done.Position == nil && done.LogRounds > 0 { // no later round attests the end of a log
 			done.Position = &storedstate.Position{}
 		}
-		if err := state.Close(); err != nil {
+		if err := errors.Join(state.Close(), o.checkOmissions(source.Omits, done.Round)); err != nil {
 			return err
 		}
 		return o.fill(c, source.Checkpoint)

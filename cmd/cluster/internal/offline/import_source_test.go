@@ -160,6 +160,8 @@ var folderEdits = map[string]func(s *site, dir string){
 const threeMembers = `{"format":1,"cluster_id":"demo","nodes":[{"id":"n1","raft":"1","http":"2"},
 {"id":"n2","raft":"3","http":"4"},{"id":"n3","raft":"5","http":"6"}]}`
 
+var advisedFlag = regexp.MustCompile(`--to \d+|--accept \S+`)
+
 // A drill rehearses a recovery only if --data and import take the same state from a directory, and warn alike.
 func TestImport_TakesTheSameStateAsData(t *testing.T) {
 	longtest.Require(t, "imports many directories")
@@ -174,57 +176,59 @@ func TestImport_TakesTheSameStateAsData(t *testing.T) {
 			round      uint64
 			note       string // a pattern; "" demands silence
 			corrupt    bool
+			// needs is the flag that import asks for, or "".
+			needs string
 		}{
 			{name: "stale replica", replicas: []string{"old", "recent", "recent"}, round: recent.last},
 			{name: "stale replica, the others run", replicas: []string{"old", "recent running", "recent running"},
-				round: recent.checkpoint, note: `(?s)n2 is in use.*n3 is in use`},
+				round: recent.checkpoint, note: `(?s)n2 is in use.*n3 is in use`, needs: "--to"},
 			{name: "stale replica, the others run without checkpoints",
 				replicas: []string{"old", "recent no-checkpoints running", "recent no-checkpoints running"},
-				round:    old.last, note: `n2 is in use`},
+				round:    old.last, note: `n2 is in use`, needs: "--to"},
 			{name: "one is stopped", replicas: []string{"recent running", "recent", "recent running"},
-				round: recent.last, note: `n1 is in use`},
+				round: recent.last, note: `n1 is in use`, needs: "--to"},
 			{name: "running replica", replicas: []string{"recent running"}, source: "n1",
-				round: recent.checkpoint, note: `n1 is in use`},
+				round: recent.checkpoint, note: `n1 is in use`, needs: "--to"},
 			{name: "lost logs", replicas: []string{"old", "recent lost-log", "recent lost-log"},
-				round: recent.checkpoint, note: `n2 has lost its raft.db`, corrupt: true},
+				round: recent.checkpoint, note: `n2 has lost its raft.db`, corrupt: true, needs: "--accept"},
 			{name: "corrupt logs", replicas: []string{"old", "recent corrupt-log", "recent corrupt-log"},
-				round: recent.checkpoint, note: `(?s)n2/raft.db.*n3/raft.db|n3/raft.db.*n2/raft.db`, corrupt: true},
+				round: recent.checkpoint, note: `(?s)n2/raft.db.*n3/raft.db|n3/raft.db.*n2/raft.db`, corrupt: true, needs: "--accept"},
 			{name: "corrupt entry in one log", replicas: []string{"recent corrupt-entry", "recent", "old"},
 				round: recent.last, note: `not included: .*n1`, corrupt: true},
 			{name: "corrupt entry in the only log", replicas: []string{"recent corrupt-entry"}, source: "n1",
-				round: recent.last - 2, note: `not included: log entries`, corrupt: true},
+				round: recent.last - 2, note: `not included: log entries`, corrupt: true, needs: "--accept"},
 			{name: "longest log without its checkpoints", replicas: []string{"recent no-checkpoints", "recent", "old"},
 				round: recent.last, note: `not included: .*n1`, corrupt: true},
 			{name: "corrupt manifest", replicas: []string{"recent corrupt-manifest"}, source: "n1",
 				round: recent.last, note: `skipped.*manifest`, corrupt: true},
 			{name: "corrupt pages in one replica",
 				replicas: []string{"recent corrupt-pages running", "recent running", "recent corrupt-pages running"},
-				round:    recent.checkpoint, note: `skipped.*\.pages`, corrupt: true},
+				round:    recent.checkpoint, note: `skipped.*\.pages`, corrupt: true, needs: "--to"},
 			{name: "longer log of an older term", replicas: []string{"old uncommitted-tail", "recent", "recent"},
 				round: recent.last, note: `n1 .*older term`},
 			{name: "longer log of an older term, the others run",
 				replicas: []string{"old uncommitted-tail", "recent running", "recent running"},
-				round:    recent.checkpoint, note: `n1 .*older term`},
+				round:    recent.checkpoint, note: `n1 .*older term`, needs: "--to"},
 			{name: "replica of another restore", replicas: []string{"old other-identity high-term", "recent", "recent"},
-				round: recent.last, note: `n1 belongs to another cluster`},
+				round: recent.last, note: `n1 belongs to another cluster`, needs: "--to"},
 			{name: "replicas of another cluster",
 				replicas: []string{"old other-name high-term", "old other-name high-term", "recent"},
-				round:    recent.last, note: `n2 belongs to another cluster`},
+				round:    recent.last, note: `n2 belongs to another cluster`, needs: "--to"},
 			{name: "newer format", replicas: []string{"old", "recent newer-format", "recent newer-format"},
-				round: recent.checkpoint, note: `n2.* has format 99`, corrupt: true},
+				round: recent.checkpoint, note: `n2.* has format 99`, corrupt: true, needs: "--accept"},
 			{name: "quarantined logs", replicas: []string{"old", "recent quarantined", "recent quarantined"},
-				round: old.last, note: `n2/set-aside/1`, corrupt: true},
+				round: old.last, note: `n2/set-aside/1`, corrupt: true, needs: "--to"},
 			{name: "quarantine folder", replicas: []string{"recent quarantined"}, source: "n1/set-aside/1",
 				round: recent.last},
 			{name: "quarantined checkpoint", replicas: []string{"recent quarantined-checkpoint running"}, source: "n1",
-				round: recent.older, note: `damaged-checkpoint-`, corrupt: true},
-			{name: "majority is missing", replicas: []string{"old"}, round: old.last, note: `n2, n3`},
+				round: recent.older, note: `damaged-checkpoint-`, corrupt: true, needs: "--to"},
+			{name: "majority is missing", replicas: []string{"old"}, round: old.last, note: `n2, n3`, needs: "--accept"},
 			{name: "minority is missing", replicas: []string{"old", "recent"}, round: recent.last},
 			{name: "no manifest", replicas: []string{"old", "recent symlink"}, noManifest: true, round: recent.last},
 			{name: "folder of checkpoints", replicas: []string{"recent"}, source: "n1/checkpoints",
-				round: recent.checkpoint},
+				round: recent.checkpoint, note: `the log of .*n1`, needs: "--to"},
 			{name: "renamed checkpoint", replicas: []string{"recent renamed-checkpoint running"}, source: "n1",
-				round: recent.checkpoint, note: `in use`},
+				round: recent.checkpoint, note: `in use`, needs: "--to"},
 		} {
 			dir := s.newPath("cluster")
 			for i, words := range c.replicas {
@@ -246,7 +250,19 @@ func TestImport_TakesTheSameStateAsData(t *testing.T) {
 			}
 
 			var done imported
-			o := s.run("import --json --cluster-id demo --id n1 " + source + " --data " + s.newPath("data"))
+			command := "import --json --cluster-id demo --id n1 " + source + " --data " + s.newPath("data")
+			o := s.run(command)
+			advised := strings.Join(advisedFlag.FindAllString(o.stderr, -1), " ")
+			if flag, _, _ := strings.Cut(advised, " "); flag != c.needs || (o.code == cli.ExitOK) != (c.needs == "") {
+				s.t.Errorf("%s: want a refusal that names %q, got %d:\n%s", c.name, c.needs, o.code, o.stderr)
+			}
+			if c.needs == "--to" && s.run(command+" --accept lost-writes").code == cli.ExitOK {
+				s.t.Errorf("%s: accepting a loss leaves out readable writes", c.name)
+			}
+			if notes := o.stderr; advised != "" {
+				o = s.run(command + " " + advised)
+				o.stderr += notes
+			}
 			if o.code == cli.ExitOK {
 				s.must(json.Unmarshal([]byte(o.stdout), &done))
 			}

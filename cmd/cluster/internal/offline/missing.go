@@ -3,6 +3,7 @@ package offline
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -10,29 +11,41 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 )
 
-// warnOfMissingMembers names the members of a local cluster that have no folder in dir.
-func warnOfMissingMembers(c *cobra.Command, dir string) {
+// warnOfMissingMembers names the members of a local cluster that have no data in dir, and reports whether there is one.
+func warnOfMissingMembers(c *cobra.Command, dir string) (isMissing bool) {
 	cluster, err := replicadir.ReadCluster(dir)
 	if err != nil { // another version may lay out its members differently
-		return
+		return false
 	}
+	entries, _ := replicadir.List(dir) // the caller reports the error
+
 	for _, member := range cluster.Nodes {
-		if path := filepath.Join(dir, member.ID); !isDir(path) {
-			printWarnings(c, []string{path + " is left out: the folder of that member is missing"})
+		path := filepath.Join(dir, member.ID)
+		if !slices.ContainsFunc(entries, func(e replicadir.Entry) bool { return e.Path == path && e.IsReplica }) {
+			printWarnings(c, []string{path + " is left out: the data of that member is missing"})
+			isMissing = true
 		}
 	}
+	return isMissing
 }
 
-// warnOfMissingLogs names the replicas below dir that have no log to replay.
-func warnOfMissingLogs(c *cobra.Command, dir string) {
+// warnOfMissingLogs names the replicas below dir that have no log to replay, and reports whether one had a log.
+func warnOfMissingLogs(c *cobra.Command, dir string) (isLost bool) {
 	entries, _ := replicadir.List(dir) // the replay reports the error
 	for _, e := range entries {
-		if e.IsReplica && !e.HasLog && e.Path != dir {
-			reason := "it has no log that can be read"
-			if e.HasLostLog {
-				reason = "it has lost its " + layout.LogFile
-			}
-			printWarnings(c, []string{fmt.Sprintf("%s is not replayed: %s", e.Path, reason)})
+		if !e.IsReplica || e.HasLog || e.Path == dir {
+			continue
 		}
+
+		reason := "it has no log that can be read"
+		if e.HasLostLog {
+			reason = "it has lost its " + layout.LogFile
+		}
+		printWarnings(c, []string{fmt.Sprintf("%s is not replayed: %s", e.Path, reason)})
+
+		// A restored member has no log until its first start.
+		isNew := replicadir.ReadMeta(e.Path).Node != "" && !replicadir.HasJoined(e.Path)
+		isLost = isLost || !isNew
 	}
+	return isLost
 }

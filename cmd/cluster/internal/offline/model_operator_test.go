@@ -43,18 +43,12 @@ func (s *site) backup() source {
 	return s.backups[len(s.backups)-1]
 }
 
-var namedCommand = regexp.MustCompile(`with: cluster (backup .* (\S+))\n`)
-
-// staleBackup backs up one replica of a cluster that was killed, and types the command that a warning names.
+// staleBackup backs up one replica of a cluster that was killed.
 func (s *site) staleBackup(id string) source {
 	s.stop(s.members...)
 	s.start(id)
 	path := s.newPath("backup")
-	o := s.run(fmt.Sprintf("backup --stale --node %s %s", peer(id).HTTP, path))
-	if named := namedCommand.FindStringSubmatch(o.stderr); named != nil {
-		o, path = s.run(named[1]), named[2]
-	}
-	s.succeeds(o)
+	s.succeeds(s.run(fmt.Sprintf("backup --stale --node %s %s", peer(id).HTTP, path)))
 	s.backups = append(s.backups, source{"restore " + path, maps.Clone(s.want)})
 	return s.backups[len(s.backups)-1]
 }

@@ -24,7 +24,7 @@ var plants = []struct {
 		{File: "node/internal/datadir/log.go", From: "if !joining &&", To: "if false && !joining &&"},
 	}},
 	{"silent stale backup", "are lost", []overlay.Edit{
-		{File: "cmd/cluster/internal/offline/backup_stale.go", From: "err != nil || rounds == 0", To: "true"},
+		{File: "cmd/cluster/internal/offline/backup_stale.go", From: "if rounds == 0", To: "if rounds >= 0"},
 	}},
 	{"session numbers issued again", "issued twice|the result of another", []overlay.Edit{
 		{File: "fsm/bootstrap.go", From: "s.NextSession +=", To: "_ ="},

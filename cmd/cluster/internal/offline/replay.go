@@ -67,7 +67,8 @@ Release 0.1.0 miscompiles some expressions, mostly at --opt-level none, so its l
 results that differ on replay. The output has a note when this is the likely cause of a mismatch.
 
 Exit codes: 0 all roots match, 1 a root differs or the log is corrupt, 2 nothing could be compared,
-the log ends before --to, or --until-changed found no change, 3 the replay could not run.`,
+a member's log is lost, the log ends before --to, or --until-changed found no change, 3 the replay
+could not run.`,
 		Example: `  cluster replay ./demo
   cluster replay ./demo/n1
   cluster replay ./demo/n1 --tracker compare --opt-level none --workers 1
@@ -114,7 +115,7 @@ the log ends before --to, or --until-changed found no change, 3 the replay could
 }
 
 func (o *replayOptions) check(c *cobra.Command) error {
-	var errs []error
+	errs := []error{checkTo(c, o.to)}
 	switch {
 	case c.Flags().Changed("until-changed") && o.untilChanged == "":
 		errs = append(errs, errors.New(`--until-changed needs a path, such as 'balances["alice"]'`))
@@ -151,10 +152,13 @@ func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 	if err != nil {
 		return err
 	}
-	warnOfMissingMembers(c, dir)
-	warnOfMissingLogs(c, dir)
+	lacksMember := warnOfMissingMembers(c, dir)
+	lacksLog := warnOfMissingLogs(c, dir)
 
 	var worst *cli.ExitError
+	if lacksMember || lacksLog {
+		worst = &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("%s: not every member's log was replayed", dir)}
+	}
 	for _, folder := range folders {
 		if len(folders) > 1 && !o.asJSON {
 			fmt.Fprintf(c.OutOrStdout(), "%s:\n", folder)

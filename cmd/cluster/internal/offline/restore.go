@@ -72,6 +72,7 @@ Choose it when you have a backup or an archive. For a replica's folder, use "clu
 FILE may be an archive of "cluster backup --follow". --to then selects a round or a time. The rounds
 since the backup before it run again, and their roots must be those that the cluster recorded.
 "cluster inspect" lists the times that an archive covers, and "cluster replay --calls" its calls.
+--to is needed if newer rounds may be in a renamed or compressed file, or have no backup yet.
 
 By default, it creates the directory of a local cluster of --nodes replicas, for
 "cluster up --data". With --id, it creates the directory of one replica for "cluster node". Repeat
@@ -83,7 +84,7 @@ of other restores. Their data is not touched. It also rejects client sessions th
 the backup.
 
 Exit codes: 0 created, 1 the file is corrupt or truncated, or a root differs, 3 the file is missing,
---to is ambiguous or not covered, or the directory could not be created.`,
+--to is needed, ambiguous or not covered, or the directory could not be created.`,
 		Example: `  cluster restore monday.backup --data ./again
   cluster up --data ./again
   cluster restore archive --to '2027-01-02 14:03' --data ./before`,

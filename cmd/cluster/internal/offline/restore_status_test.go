@@ -23,7 +23,7 @@ func TestStatus_AdvisesReplacingAnOldMember(t *testing.T) {
 			s.t.Errorf("it advises a rebuild:\n%s", o.stdout)
 		}
 		s.succeeds(s.run("backup " + s.newPath("backup") + " --node " + strings.Join(addresses("n3", "n1"), ",")))
-		o = s.ask("backup --stale --with-log " + s.newPath("backup") + " --node " + addresses("n3")[0])
+		o = s.ask("backup --stale " + s.newPath("backup") + " --node " + addresses("n3")[0])
 		s.expect(o, cli.ExitOK, "n1 belongs to another cluster than n3")
 		s.heal()
 	})

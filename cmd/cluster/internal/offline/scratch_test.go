@@ -50,7 +50,7 @@ func TestCommandsWithADestinationNeedNoTMPDIR(t *testing.T) {
 			{name: "cluster in a mount point", stdin: backup, command: "restore - --nodes 1 --data ",
 				left: []string{"cluster.json", "lock", "n1"}},
 			{name: "log", command: "import " + replica + one + " --data ", to: "a", left: []string{"a"}},
-			{name: "backup with the log", command: "backup --stale --with-log --node " + peer("n1").HTTP + " ", to: "a",
+			{name: "backup with the log", command: "backup --stale --node " + peer("n1").HTTP + " ", to: "a",
 				left: []string{"a"}},
 			{name: "cut backup", stdin: cut, command: "restore - --data ", to: "a/b", code: cli.ExitBad},
 			{name: "cut backup, mount point", stdin: cut, command: "restore - --data ", code: cli.ExitBad},
