@@ -74,7 +74,7 @@ func (m replayingMachine) Status() fsm.MachineStatus {
 }
 
 func (m replayingMachine) Apply(entry *raft.Log) any {
-	for m.isBehind.Load() && m.Latest().Round > 0 {
+	for m.isBehind.Load() {
 		time.Sleep(time.Millisecond)
 	}
 	return m.Machine.Apply(entry)
@@ -87,6 +87,12 @@ func TestALeaderThatIsBehindProposesNoRoundWithoutEntropy(t *testing.T) {
 	c := startCluster(t, 3, func(cfg *Config) {
 		cfg.Wrap.Machine = func(m Machine) Machine { return replayingMachine{m, &isBehind} }
 	})
+	for i := range 3 {
+		c.eventually("the first round", func() bool { return c.nodes[i].Status().Round > 0 })
+		if err := c.nodes[i].current().checkpointer.now(c.ctx, false); err != nil {
+			t.Fatal(err)
+		}
+	}
 	c.session(c.client())
 	c.agree()
 	for i := range 3 {
@@ -96,9 +102,8 @@ func TestALeaderThatIsBehindProposesNoRoundWithoutEntropy(t *testing.T) {
 	isBehind.Store(true)
 	c.start(0)
 	c.start(1)
-	leader := c.nodes[c.leader()]
-	r := leader.current()
-	c.eventually("the first round is applied", func() bool { return r.machine.Latest().Round > 0 })
+	r := c.nodes[c.leader()].current()
+	c.eventually("the leader's first commit", func() bool { return r.raft.CommitIndex() == r.raft.LastIndex() })
 	last := r.raft.LastIndex()
 	proposal, err := r.batcher.SubmitOrdered(fsm.Message{Kind: fsm.KindOpenSession})
 	if err != nil {
