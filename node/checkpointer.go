@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"math"
+	"strings"
 	"sync"
 	"time"
 
@@ -150,7 +151,7 @@ func (c *checkpointer) run() {
 		if replace {
 			take = c.replaceCorrupt
 		}
-		if saved, ok := take(); ok {
+		if saved, err := take(); err == nil {
 			last = saved
 		}
 	}
@@ -195,28 +196,27 @@ func (c *checkpointer) serve(request checkpointRequest) (saved uint64, _ error) 
 		return 0, nil
 	}
 
-	if round, ok := c.take(); ok {
+	round, err := c.take()
+	if err == nil {
 		return round, nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.failure != "" {
-		return 0, errors.New(c.failure)
+	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		return 0, nil
 	}
-	return 0, nil
+	return 0, hostlimit.Explain(err)
 }
 
 // replaceCorrupt takes a new checkpoint after a corrupt one was quarantined, so that there is one to send to followers.
 // Checkpoints share files, so it first verifies all of them: otherwise the new one could inherit the corrupt file. If
 // the new checkpoint is corrupt too, it stops the replica: the live state, whose pages are mapped from checkpoint
 // files, must then be corrupt.
-func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
+func (c *checkpointer) replaceCorrupt() (round uint64, err error) {
 	c.logger.Info("verifying all checkpoints, and replacing the corrupt one",
 		"round", uint64(c.machine.Latest().Round))
 	_ = c.readAll() // quarantines the corrupt ones
 
-	round, ok = c.take()
-	if ok {
+	round, err = c.take()
+	if err == nil {
 		if err := c.readAll(); snapshot.IsDamage(err) {
 			c.stop(&raftguard.StorageError{
 				Op:  "replace a corrupt checkpoint",
@@ -229,7 +229,7 @@ func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
 	case <-c.corrupt: // drop the signal that readAll caused
 	default:
 	}
-	return round, ok
+	return round, err
 }
 
 // readAll verifies all checkpoints by reading every byte. The store quarantines those that turn out to be corrupt.
@@ -303,17 +303,21 @@ func (c *checkpointer) setTrailingLogs(entries uint64) error {
 	return c.raft.ReloadConfig(conf)
 }
 
-// take writes a regular checkpoint and returns its round. ok is false if none was written; a failure is logged.
-func (c *checkpointer) take() (round uint64, ok bool) {
+// take writes a regular checkpoint and returns its round. It logs and records a real failure.
+func (c *checkpointer) take() (round uint64, _ error) {
 	err := c.recorded(c.snapshot)
 	round = c.machine.captured.Load()
 	if errors.Is(err, raft.ErrRaftShutdown) || errors.Is(err, raft.ErrNothingNewToSnapshot) {
-		return round, false
+		return round, err
+	}
+	if isBehindMembers(err) {
+		c.logger.Info("checkpoint postponed until the replica has caught up", "round", round)
+		return round, err
 	}
 	if err != nil && c.quitting() {
 		c.logger.Info("checkpoint aborted because the replica is stopping; its log has the same data",
 			"round", round, "why", err)
-		return round, false
+		return round, err
 	}
 
 	c.mu.Lock()
@@ -324,10 +328,16 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 		c.metrics.CheckpointsNotTaken.Add(1)
 		c.logger.Error("checkpoint failed; the log grows until one succeeds", "round", round, "err", err)
 		c.failed()
-		return round, false
+		return round, err
 	}
 	c.failure = ""
-	return round, true
+	return round, nil
+}
+
+// isBehindMembers reports whether raft has declined a checkpoint because the state machine has yet to apply a committed
+// change of the members, as in a new member that catches up. Raft has no error value for that.
+func isBehindMembers(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), "cannot take snapshot now")
 }
 
 // recorded calls write. If that has written a checkpoint, it records it in the status, the metrics and the log.
