@@ -59,10 +59,11 @@
 //	a leader's checkpoint contradicts the log    the uncommitted tail is truncated; the replica is reopened
 //	a leadership transfer is stuck               the replica is reopened after three election timeouts
 //	the log is corrupt, or has a gap before it   log and checkpoints are quarantined; the replica is reopened
+//	the log lacks a committed entry              likewise, as after its file was replaced by an older copy
 //	the leader lacks a committed entry           likewise; the status reports it until that folder is removed
 //
-// After a quarantine the replica does not vote until a leader has sent it the state. The replica of a one-node cluster
-// has no such leader, so it refuses to start instead.
+// After a quarantine the replica neither votes nor answers stale queries until a leader has sent it the state. The
+// replica of a one-node cluster has no such leader, so it refuses to start instead.
 //
 // A diverged or failed node still serves /v1/status, /v1/roots and /v1/states until Stop. A node that was removed
 // from the cluster refuses calls until it is added again.

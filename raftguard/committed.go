@@ -2,6 +2,8 @@ package raftguard
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -10,7 +12,8 @@ import (
 
 // Raft assumes that a replica never forgets an entry that it has acknowledged. A replica whose files were replaced by
 // an older copy forgets entries without noticing, and can then help to elect a leader that lacks committed entries.
-// That cannot be prevented, but replicas that still have those entries can detect it before they overwrite them.
+// If its CommitHint is newer than its log, it refuses to open. Otherwise, replicas that still have those entries can
+// detect the loss before they overwrite them.
 
 // Position identifies a log entry.
 type Position struct{ Index, Term uint64 }
@@ -36,6 +39,31 @@ type LostCommitError struct {
 func (e *LostCommitError) Error() string {
 	return fmt.Sprintf("the log was committed up to entry %d, but leader %s differs at entry %d",
 		e.Committed, e.Leader, e.Index)
+}
+
+// OutdatedLogError reports that the replica's own log lacks an entry that it knew to be committed, as when the log
+// was replaced by an older copy. The stored term and vote may be just as old, so do not carry them over to new stores.
+type OutdatedLogError struct{ Committed Position }
+
+func (e *OutdatedLogError) Error() string {
+	return fmt.Sprintf("the log lacks entry %d of term %d, which was committed: its end was lost, or it is an older copy",
+		e.Committed.Index, e.Committed.Term)
+}
+
+// checkOwnLog returns an *OutdatedLogError if the replica has lost a committed entry. A joining replica is expected to
+// lack entries, and does not vote until it has them.
+func (g *Guards) checkOwnLog() error {
+	committed := g.CommittedAtStart()
+	if committed.Index == 0 || g.joiner.joining.Load() {
+		return nil
+	}
+
+	term, err := g.joiner.termAt(committed.Index)
+	if errors.Is(err, raft.ErrLogNotFound) || (err == nil && term != committed.Term) {
+		// The guarded log reports a corrupt entry as one of term 0, and its fence has the better reason.
+		return cmp.Or(g.cfg.Fence.Err(), error(&OutdatedLogError{Committed: committed}))
+	}
+	return err
 }
 
 // commitGuard compares a leader's log with the entries that are known to be committed.

@@ -1,6 +1,7 @@
 package raftguard
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -45,6 +46,39 @@ func TestCommitGuard(t *testing.T) {
 		}
 		if g.advance(Position{5, 2}); hint.Position != (Position{6, 4}) { // as when the log is applied again
 			t.Errorf("the hint went back to %v", hint.Position)
+		}
+	}
+}
+
+// The log has the entries 1 to 3 of term 2.
+func TestOpenRefusesAnOutdatedLog(t *testing.T) {
+	for name, tc := range map[string]struct {
+		committed Position
+		isJoining bool
+		isRefused bool
+	}{
+		"no hint":                {},
+		"an outdated hint":       {committed: Position{2, 2}},
+		"all entries committed":  {committed: Position{3, 2}},
+		"a joining replica":      {committed: Position{9, 2}, isJoining: true},
+		"a short log":            {committed: Position{4, 2}, isRefused: true},
+		"an entry of other term": {committed: Position{3, 3}, isRefused: true},
+	} {
+		store := raft.NewInmemStore()
+		for index := range uint64(3) {
+			if err := store.StoreLog(&raft.Log{Index: index + 1, Term: 2}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := RestoreTerm(store, 2); err != nil {
+			t.Fatal(err)
+		}
+
+		_, transport := raft.NewInmemTransport("")
+		_, err := Open(Config{Logs: store, Stable: store, Snapshots: raft.NewInmemSnapshotStore(), Transport: transport,
+			Marker: &memo{on: tc.isJoining}, Commits: &memoryHint{tc.committed}})
+		if _, is := errors.AsType[*OutdatedLogError](err); is != tc.isRefused || IsLoss(err) != (err != nil) {
+			t.Errorf("%s: got the error %v", name, err)
 		}
 	}
 }

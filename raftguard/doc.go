@@ -110,7 +110,8 @@
 //   - Raft is handed one request at a time, including heartbeats.
 //   - A replica with new stores votes for no candidate whose log holds more than the initial configuration, until it
 //     holds all committed entries itself (joiner).
-//   - With Config.Commits, no entry that is known to be committed is replaced by another one (commitGuard).
+//   - With Config.Commits, no entry that is known to be committed is replaced by another one (commitGuard). A
+//     replica whose log lacks one starts only while it is joining.
 //   - A replica that has lost its term helps no leader to commit or to read until it has learned it (termGuard).
 //
 // # Goroutines

@@ -42,7 +42,8 @@ type Config struct {
 	// entries and snapshots that are already committed.
 	Voters func() []raft.Server
 	// Commits, if not nil, makes the replica stop with a *LostCommitError instead of overwriting entries that it knew
-	// to be committed. The state machine must call Guards.Committed.
+	// to be committed. Open fails with an *OutdatedLogError if the log lacks one. The state machine must call
+	// Guards.Committed.
 	Commits CommitHint
 	// Fence cuts the replica off from the network and the state machine at its first failure. If nil, Open creates one.
 	Fence *Fence
@@ -139,6 +140,9 @@ func Open(cfg Config) (*Guards, error) {
 	g.transport.stall, g.transport.pending = &g.disk.stall, &g.pending
 	g.commits = newCommitGuard(&g.cfg, g.log, g.disk.base.Load())
 	g.transport.commits = g.commits
+	if err := g.checkOwnLog(); err != nil {
+		return nil, err
+	}
 	g.joiner.initialIndex = g.cfg.InitialIndex
 	g.joiner.onJoined = g.transport.term.markRecovered
 	if err := g.transport.term.open(g.stable, g.joiner.joining.Load()); err != nil {

@@ -76,5 +76,6 @@ func IsLoss(err error) bool {
 	var gap *gapError
 	var entry *EntryError
 	var value *StableError
-	return errors.As(err, &gap) || errors.As(err, &entry) || errors.As(err, &value)
+	var outdated *OutdatedLogError
+	return errors.As(err, &gap) || errors.As(err, &entry) || errors.As(err, &value) || errors.As(err, &outdated)
 }

@@ -21,7 +21,8 @@ func (d *Dir) Quarantine(kind logstore.Kind, reason error) (string, error) {
 	if err := mkdirSynced(where); err != nil {
 		return "", err
 	}
-	if lost, ok := errors.AsType[*raftguard.LostCommitError](reason); ok {
+	lost, isLostByCluster := errors.AsType[*raftguard.LostCommitError](reason)
+	if isLostByCluster {
 		if err := WriteFileSynced(filepath.Join(where, layout.LostCommitsFile), []byte(lost.Error()+"\n")); err != nil {
 			return "", err
 		}
@@ -32,18 +33,25 @@ func (d *Dir) Quarantine(kind logstore.Kind, reason error) (string, error) {
 	if err := d.moveTo(where, CheckpointsDir); err != nil {
 		return "", err
 	}
-	if err := d.quarantineLog(where, kind); err != nil {
+	if err := d.quarantineLog(where, kind, reason); err != nil {
 		return "", err
 	}
-	return where, d.moveTo(where, CommitFile)
+
+	// The commit hint says what the quarantined log should have, and what the replica must receive before it serves
+	// again. But no leader will send entries that the cluster has lost.
+	hint, err := os.ReadFile(d.File(CommitFile))
+	if err != nil || isLostByCluster {
+		return where, d.moveTo(where, CommitFile)
+	}
+	return where, WriteFileSynced(filepath.Join(where, CommitFile), hint)
 }
 
-// quarantineLog moves the log file to a folder. If its term is readable, an empty log with that term replaces it in one
-// rename, so that no crash loses the term.
-func (d *Dir) quarantineLog(where string, kind logstore.Kind) error {
+// quarantineLog moves the log file to a folder. If its term is readable and up to date, an empty log with that term
+// replaces it in one rename, so that no crash loses the term.
+func (d *Dir) quarantineLog(where string, kind logstore.Kind, reason error) error {
 	path, next := d.File(RaftFile), d.File(RaftFile+".next")
 	term := readableTerm(path)
-	if term == 0 {
+	if _, isOutdated := errors.AsType[*raftguard.OutdatedLogError](reason); term == 0 || isOutdated {
 		return d.moveTo(where, RaftFile)
 	}
 	if kind == logstore.WAL {

@@ -48,8 +48,8 @@ func SingleReplicaAdvice(dir, cluster, id string) string {
 		return copied + "; nothing in this one can be read any more"
 	}
 	folder := dir + "-rescued"
-	return fmt.Sprintf("%s, or keep all that can still be read in this one with\n  %s\nand start the node "+
-		"with --data %s", copied,
+	return fmt.Sprintf("%s, or keep all that can still be read in this one with\n  %s --accept lost-writes\n"+
+		"and start the node with --data %s", copied,
 		Rescue(dir, folder, cluster, id, nil), quoted(folder))
 }
 
