@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"errors"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -9,6 +10,9 @@ import (
 
 // keptBytes is the size above which an entry drops a result that all its polls have seen.
 const keptBytes = 4 << 10
+
+// errCostly ends a refresh that needs more fuel than its lane allows.
+var errCostly = errors.New("the query is too costly for this lane")
 
 // key is equal for polls that share their runs. Only the watch of a random answer has an owner (random.go).
 type key struct{ canister, method, arg, owner string }
@@ -98,11 +102,12 @@ func (e *entry) trim() {
 }
 
 // refresh brings an entry up to date, and returns the fuel that it has used. The caller holds the hub's lock, which
-// refresh releases meanwhile. The entry must not be running.
-func (t *table) refresh(e *entry, isQuiet bool) (fuel uint64) {
+// refresh releases meanwhile. The entry must not be running. If maxFuel is not 0 and a run needs more, the entry stays
+// as it is, and moves to the costly lane.
+func (t *table) refresh(e *entry, isQuiet bool, maxFuel uint64) (fuel uint64) {
 	r := refresher{source: t.hub.source, knowledge: e.knowledge, needsResult: e.isAwaited(),
 		query: fsm.Query{Canister: e.canister, Method: e.method, Arg: []byte(e.arg), Quiet: isQuiet,
-			Entropy: e.entropy}}
+			Entropy: e.entropy, MaxFuel: maxFuel}}
 	e.isRunning = true
 	t.hub.mu.Unlock()
 	err := r.run()
@@ -110,6 +115,11 @@ func (t *table) refresh(e *entry, isQuiet bool) (fuel uint64) {
 	e.isRunning = false
 
 	announce(&e.refreshed)
+	if errors.Is(err, errCostly) {
+		t.costly.adopt(e)
+		t.costly.wake()
+		return r.fuel
+	}
 	if err != nil || r.answer.Token != e.answer.Token {
 		announce(&e.changed)
 	}
@@ -186,8 +196,7 @@ func (r *refresher) run() error {
 }
 
 func (r *refresher) runQuery(head *fsm.Head) error {
-	result, err := r.source.Query(r.query)
-	r.fuel += result.Fuel
+	result, err := r.ask(r.query)
 	r.answer = AnswerOf(result)
 	r.hasResult = true
 
@@ -196,6 +205,16 @@ func (r *refresher) runQuery(head *fsm.Head) error {
 		r.hash = head.Canister
 	}
 	return err
+}
+
+// ask runs a query, and counts its fuel.
+func (r *refresher) ask(q fsm.Query) (fsm.QueryResult, error) {
+	result, err := r.source.Query(q)
+	r.fuel += result.Fuel
+	if q.MaxFuel != 0 && result.Status == fsm.StatusOutOfFuel {
+		err = errCostly
+	}
+	return result, err
 }
 
 // checkTime finds out until when the answer holds, and asks for a round if it no longer does.
@@ -211,8 +230,7 @@ func (r *refresher) checkTime() error {
 	q := r.query
 	q.Forecast = present
 	q.Quiet = true
-	forecast, err := r.source.Query(q)
-	r.fuel += forecast.Fuel
+	forecast, err := r.ask(q)
 	r.checkAt = now.Add(MaxAge)
 
 	switch {

@@ -221,6 +221,21 @@ func TestLanesKeepToTheirShare(t *testing.T) {
 	})
 }
 
+func TestAQueryThatTurnsCostlyDelaysNoCheapOne(t *testing.T) {
+	withLeader(t, func(l *leader) {
+		l.put("lock", record{value: "a", fuel: 1000})
+		l.put("list", record{value: "empty", fuel: 1000})
+		lock, list := l.watch("lock"), l.watch("list")
+		time.Sleep(2 * time.Second)
+
+		l.put("list", record{value: "full", fuel: 5000 * cheapFuel})
+		time.Sleep(10 * time.Millisecond)
+		l.put("lock", record{value: "b", fuel: 1000})
+		l.expect(lock, "a", "b")
+		l.expect(list, "empty", "full")
+	})
+}
+
 func TestAHintGoesFirst(t *testing.T) {
 	withLeader(t, func(l *leader) {
 		var clients []*client

@@ -24,6 +24,8 @@ const (
 type lane struct {
 	table *table
 	woken chan struct{}
+	// maxFuel bounds each run, unless it is 0. It protects the other entries from a query that turns costly.
+	maxFuel uint64
 
 	// The hub's lock guards these. pass has the entries that were due at the last scan, and urgent those that go first.
 	entries      []*entry
@@ -35,8 +37,8 @@ type lane struct {
 	creditAt time.Time
 }
 
-func newLane(t *table) *lane {
-	return &lane{table: t, woken: make(chan struct{}, 1), credit: laneBurst, creditAt: time.Now()}
+func newLane(t *table, maxFuel uint64) *lane {
+	return &lane{table: t, woken: make(chan struct{}, 1), maxFuel: maxFuel, credit: laneBurst, creditAt: time.Now()}
 }
 
 func (l *lane) run() {
@@ -47,7 +49,7 @@ func (l *lane) run() {
 		began := time.Now()
 		e := l.next(began)
 		if e != nil {
-			fuel = t.refresh(e, true)
+			fuel = t.refresh(e, true, l.maxFuel)
 		}
 		t.hub.mu.Unlock()
 

@@ -45,7 +45,7 @@ func startTable(h *Hub) *table {
 		timer: time.NewTimer(slowTick)}
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
 	t.answers.gap, t.firstAnswers.gap = answerGap, firstAnswerGap
-	t.cheap, t.costly = newLane(t), newLane(t)
+	t.cheap, t.costly = newLane(t, cheapFuel), newLane(t, 0)
 
 	go t.cheap.run()
 	go t.costly.run()

@@ -151,7 +151,7 @@ func (w *waiter) refresh() {
 	defer w.table.hub.mu.Unlock()
 	if w.mustRun() {
 		w.mayRun = false
-		w.table.refresh(w.entry, w.Seen != "")
+		w.table.refresh(w.entry, w.Seen != "", 0)
 	}
 }
 
