@@ -136,7 +136,7 @@ func (f fakeReplica) Query(q fsm.Query) (wire.Answer, error) {
 // Watch answers a first poll, and keeps all others waiting.
 func (f fakeReplica) Watch(ctx context.Context, p watch.Poll) (watch.Answer, error) {
 	f.record("watch %s", p.Query.Canister)
-	if p.Seen == "" {
+	if p.Seen == "" || p.Seen == "outdated" {
 		return watch.AnswerOf(fsm.QueryResult{Result: f.answer(p.Query.Arg).Result}), nil
 	}
 	if p.Seen == "slow" {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -24,12 +25,22 @@ const (
 	maxWatchArg = 16 << 10
 )
 
-var errWatchArg = fmt.Errorf("the arguments of a watch may take at most %d bytes", maxWatchArg)
+// briefParameter is how a follower tells the leader that a poll is brief.
+const briefParameter = "brief"
+
+var (
+	errWatchArg = fmt.Errorf("the arguments of a watch may take at most %d bytes", maxWatchArg)
+	errNoPlace  = &wire.StatusError{Code: http.StatusTooManyRequests,
+		Err: errors.New("the answer has not changed, and too many watches are waiting here; try again")}
+)
 
 // poll is a request for a watch.
 type poll struct {
 	watch.Poll
 	options callOptions
+	// isBrief is set for the poll of a running watch that has no place. It gets a new answer at once, or else a refusal
+	// that makes its client pause. So the watch goes on, more slowly, without holding a connection.
+	isBrief bool
 }
 
 // watch handles GET or POST /v2/json/{canister}/watch/{method}.
@@ -46,34 +57,66 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	s.admitPoll(w, r, admission{isFirst: p.Seen == "", isForwarded: !rep.IsLeader()}, p.Query.Arg, func() {
-		answer, err := s.awaitAnswer(r.Context(), rep, p)
-		if answer.Outcome == outcomeUnchanged {
-			s.count(watchName, nil)
-			writeJSON(w, http.StatusOK, unchanged{Outcome: outcomeUnchanged, Token: p.Seen})
-			return
-		}
-		s.endJSON(w, watchName, answer, err)
-	})
+	a := admission{isFirst: p.Seen == "", isForwarded: !rep.IsLeader()}
+	refusal := s.holdPlace(w, r, a, p.Query.Arg, func() { s.servePoll(w, r, rep, p) })
+	switch {
+	case refusal == nil:
+	case a.isFirst:
+		s.end(w, watchName, nil, refusal)
+
+	// After a failover, more watches may be running than this node has places for. None of them must end.
+	case a.isForwarded:
+		r.URL.RawQuery += "&" + briefParameter
+		s.forwardRequest(w, r, watchName, p.Query.Arg)
+	default:
+		p.isBrief = true
+		s.servePoll(w, r, rep, p)
+	}
 }
 
-// admitPoll holds the place of a request while it forwards the request's body to the leader, or calls serve.
+// servePoll answers a poll on the leader.
+func (s *Server) servePoll(w http.ResponseWriter, r *http.Request, rep Replica, p poll) {
+	if p.isBrief {
+		p.Wait = 0
+	}
+
+	answer, err := s.awaitAnswer(r.Context(), rep, p)
+	switch {
+	case answer.Outcome != outcomeUnchanged:
+		s.endJSON(w, watchName, answer, err)
+	case p.isBrief:
+		s.end(w, watchName, nil, errNoPlace)
+	default:
+		s.count(watchName, nil)
+		writeJSON(w, http.StatusOK, unchanged{Outcome: outcomeUnchanged, Token: p.Seen})
+	}
+}
+
+// admitPoll is holdPlace for a request that fails if it finds no place.
 func (s *Server) admitPoll(w http.ResponseWriter, r *http.Request, a admission, body []byte, serve func()) {
+	if refusal := s.holdPlace(w, r, a, body, serve); refusal != nil {
+		s.end(w, watchName, nil, refusal)
+	}
+}
+
+// holdPlace holds the place of a request while it forwards the request's body to the leader, or calls serve. If there
+// is no place, it returns the refusal, and leaves the response to the caller.
+func (s *Server) holdPlace(w http.ResponseWriter, r *http.Request, a admission, body []byte, serve func()) error {
+	if a.isForwarded {
+		serve = func() { s.forwardRequest(w, r, watchName, body) }
+		a.isForwarded = s.knownLeader() != "" // without a leader, no second connection is opened
+	}
 	if s.listener != nil && r.Header.Get(wire.HeaderForwarded) == "" { // a follower pools its connections
 		a.connection = r.RemoteAddr
 	}
+
 	release, err := s.polls.admit(w, a)
 	if err != nil {
-		s.end(w, watchName, nil, err)
-		return
+		return err
 	}
 	defer func() { release(r.Context().Err() == nil) }()
-
-	if a.isForwarded {
-		s.forwardRequest(w, r, watchName, body)
-	} else {
-		serve()
-	}
+	serve()
+	return nil
 }
 
 // unchanged is the response to a poll whose wait has ended. It names no round: under load, the query may not have run
@@ -101,6 +144,7 @@ func (s *Server) readPoll(w http.ResponseWriter, r *http.Request) (p poll, _ err
 	values := r.URL.Query()
 	p.Query = fsm.Query{Canister: r.PathValue("canister"), Method: r.PathValue("method"), Arg: arg}
 	p.Seen = values.Get("seen")
+	p.isBrief = values.Has(briefParameter)
 	p.options = optionsOf(values)
 	p.Wait, err = waitOf(values)
 	return p, err

@@ -14,7 +14,7 @@ import (
 const (
 	// maxPollFiles bounds the memory of polls, which is mostly that of their connections.
 	maxPollFiles = 15_000
-	// headerWatchLimit tells a client that a refusal is for this limit, and not for a passing load.
+	// headerWatchLimit tells a new watch that a refusal is for this limit, and not for a passing load.
 	headerWatchLimit = "Lockstep-Watch-Limit"
 	// placeKept is how long an open connection keeps its place after a poll.
 	placeKept = 2 * time.Second
@@ -65,7 +65,7 @@ func (l *pollLimit) admit(w http.ResponseWriter, a admission) (release func(isCo
 	}
 
 	if l.held+needed+int64(a.further) > limit {
-		return nil, l.refuse(w, limit/needed)
+		return nil, l.refuse(w, a, limit/needed)
 	}
 	needed += int64(a.further)
 	l.held += needed
@@ -132,8 +132,10 @@ func (l *pollLimit) vacate(connection string) bool {
 	return true
 }
 
-func (l *pollLimit) refuse(w http.ResponseWriter, watches int64) error {
-	w.Header().Set(headerWatchLimit, strconv.FormatInt(watches, 10))
+func (l *pollLimit) refuse(w http.ResponseWriter, a admission, watches int64) error {
+	if a.isFirst {
+		w.Header().Set(headerWatchLimit, strconv.FormatInt(watches, 10))
+	}
 	w.Header().Set("Connection", "close") // an idle connection would keep its file
 	advice := "raise its limit of open files (ulimit -n, or LimitNOFILE under systemd)"
 	if l.files == maxPollFiles {

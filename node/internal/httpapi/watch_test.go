@@ -104,6 +104,32 @@ func TestLimitOfPolls(t *testing.T) {
 	}
 }
 
+func TestARunningWatchGoesOnWithoutAPlace(t *testing.T) {
+	for _, atFollower := range []bool{false, true} {
+		leader, follower := serveWatches(t, 100)
+		s := leader
+		if atFollower {
+			s = follower
+		}
+		s.polls.files = 0
+
+		for seen, want := range map[string]int{"outdated": http.StatusOK, "x": http.StatusTooManyRequests} {
+			response, body := postBody(t, s, "/v2/json/app/watch/Fill?wait=1h&seen="+seen, "[]")
+			if response.StatusCode != want || response.Header.Get(headerWatchLimit) != "" {
+				t.Errorf("%s at %s: got %d %s %v", seen, s.cfg.ID, response.StatusCode, body, response.Header)
+			}
+		}
+	}
+}
+
+func TestAPollWithoutALeaderTakesOnePlace(t *testing.T) {
+	s := serve(t, &fakeNode{id: "n2"})
+	s.polls.files = 1
+	if response, body := postBody(t, s, "/v2/json/app/watch/Fill", "[]"); response.StatusCode != 503 {
+		t.Errorf("got %d %s", response.StatusCode, body)
+	}
+}
+
 func TestAWatchThatItsClientEndsIsNoFailure(t *testing.T) {
 	leader, follower := serveWatches(t, 20)
 	for _, s := range []*Server{leader, follower} {

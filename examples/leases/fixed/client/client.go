@@ -567,7 +567,6 @@ func (r *response) isDenial() bool {
 func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
-	var refusals limitRefusals
 	timeout := firstTimeout
 	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
@@ -594,7 +593,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		} else if !slices.Contains(deniers, to) {
 			deniers = append(deniers, to)
 		}
-		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || refusals.endWatch(call, r) {
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || call.meetsWatchLimit(r) {
 			return r, unclear
 		}
 
@@ -757,10 +756,6 @@ const (
 	pollWait = 8 * time.Second
 	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
 	maxFirstPolls = 32
-	// limitTimeout is how long a running watch keeps trying while a replica has too many. That time counts anew after
-	// limitPause without such a refusal.
-	limitTimeout = 10 * time.Second
-	limitPause   = 5 * time.Second
 )
 
 // watchQuery sets answers to an iterator, whose type is not called iter.Seq2 because that needs Go 1.23. Unless the query
@@ -813,9 +808,6 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 			continue
 		}
 
-		if r.code == http.StatusNotFound && strings.HasPrefix(r.Error, "there is nothing at ") {
-			r.cause = errors.New("the replica runs Lockstep 0.10 or earlier, which has no watches: upgrade it")
-		}
 		if !yield(r) || r.Token == "" {
 			return
 		}
@@ -842,19 +834,9 @@ func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
 	return r
 }
 
-// limitRefusals follows the attempts of a poll that meet a replica's limit of watches.
-type limitRefusals struct{ since, last time.Time }
-
-// endWatch reports whether the watch must end with r. A new one ends at once.
-func (l *limitRefusals) endWatch(poll *callRequest, r *response) bool {
-	if r.header.Get("Lockstep-Watch-Limit") == "" {
-		return false
-	}
-	if time.Since(l.last) > limitPause {
-		l.since = time.Now()
-	}
-	l.last = time.Now()
-	return poll.wait == 0 || time.Since(l.since) >= limitTimeout
+// meetsWatchLimit reports whether r refuses a new watch for a replica's limit. A running watch keeps trying.
+func (call *callRequest) meetsWatchLimit(r *response) bool {
+	return call.wait == 0 && r.header.Get("Lockstep-Watch-Limit") != ""
 }
 
 // postPoll makes one attempt of a poll.

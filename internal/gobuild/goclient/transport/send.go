@@ -77,7 +77,6 @@ func (r *response) isDenial() bool {
 func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
-	var refusals limitRefusals
 	timeout := firstTimeout
 	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
@@ -104,7 +103,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		} else if !slices.Contains(deniers, to) {
 			deniers = append(deniers, to)
 		}
-		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || refusals.endWatch(call, r) {
+		if (r.isFinal() && !hasNewToken) || len(deniers) == len(c.router.replicas) || call.meetsWatchLimit(r) {
 			return r, unclear
 		}
 

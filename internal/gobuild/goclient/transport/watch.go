@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
-	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
@@ -22,10 +21,6 @@ const (
 	pollWait = 8 * time.Second
 	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
 	maxFirstPolls = 32
-	// limitTimeout is how long a running watch keeps trying while a replica has too many. That time counts anew after
-	// limitPause without such a refusal.
-	limitTimeout = 10 * time.Second
-	limitPause   = 5 * time.Second
 )
 
 // watchQuery sets answers to an iterator, whose type is not called iter.Seq2 because that needs Go 1.23. Unless the query
@@ -78,9 +73,6 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 			continue
 		}
 
-		if r.code == http.StatusNotFound && strings.HasPrefix(r.Error, "there is nothing at ") {
-			r.cause = errors.New("the replica runs Lockstep 0.10 or earlier, which has no watches: upgrade it")
-		}
 		if !yield(r) || r.Token == "" {
 			return
 		}
@@ -107,19 +99,9 @@ func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
 	return r
 }
 
-// limitRefusals follows the attempts of a poll that meet a replica's limit of watches.
-type limitRefusals struct{ since, last time.Time }
-
-// endWatch reports whether the watch must end with r. A new one ends at once.
-func (l *limitRefusals) endWatch(poll *callRequest, r *response) bool {
-	if r.header.Get("Lockstep-Watch-Limit") == "" {
-		return false
-	}
-	if time.Since(l.last) > limitPause {
-		l.since = time.Now()
-	}
-	l.last = time.Now()
-	return poll.wait == 0 || time.Since(l.since) >= limitTimeout
+// meetsWatchLimit reports whether r refuses a new watch for a replica's limit. A running watch keeps trying.
+func (call *callRequest) meetsWatchLimit(r *response) bool {
+	return call.wait == 0 && r.header.Get("Lockstep-Watch-Limit") != ""
 }
 
 // postPoll makes one attempt of a poll.

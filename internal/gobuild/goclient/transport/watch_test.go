@@ -58,8 +58,6 @@ func TestAnswersOfAWatch(t *testing.T) {
 		"a result of another type": {script: []string{strings.Replace(first, ":1,", ":null,", 1)},
 			want: "0 M: the result is lost: the method has returned no int: generate the client again|"},
 		"a new watch meets the limit": {script: []string{tooMany}, want: "0 M: the call did not run: too many watches|"},
-		"an older replica": {script: []string{`404 {"outcome":"refused","error":"there is nothing at /v2/json/x"}`},
-			want: "0 M: the call did not run: the replica runs Lockstep 0.10 or earlier, which has no watches: upgrade it|"},
 	} {
 		c, seen := scripted(t, tc.script...)
 		got := ""
@@ -137,21 +135,9 @@ func TestPollsLeaveAFrozenReplicaWithTheCalls(t *testing.T) {
 	})
 }
 
-func TestARunningWatchReportsALastingLimit(t *testing.T) {
+func TestARunningWatchOutlastsALimit(t *testing.T) {
 	runScenario(t, "a", true, func(s scenario) {
-		var last error
-		for _, last = range Watch[int](s.t.Context(), s.client, "M", []any{}) {
-			s.set(func() { s.faults["a"] = "full" })
-		}
-		if calls, _ := s.take(); !strings.Contains(fmt.Sprint(last), "too many watches") || len(calls) < 3 {
-			t.Errorf("got %v after %d polls", last, len(calls))
-		}
-	})
-}
-
-func TestRefusalsAroundAnElectionDoNotAddUp(t *testing.T) {
-	runScenario(t, "a", true, func(s scenario) {
-		for at, fault := range map[time.Duration]string{1: "full", 9: "down", 25: "full", 27: ""} {
+		for at, fault := range map[time.Duration]string{1: "full", 40: ""} {
 			time.AfterFunc(at*time.Second, func() { s.set(func() { s.faults["a"] = fault }) })
 		}
 		s.watchFor(time.Minute)
