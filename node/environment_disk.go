@@ -161,6 +161,7 @@ func (env *diskEnvironment) openLog(p *Parts) error {
 		p.Stable = env.cfg.Wrap.Stable(p.Stable)
 	}
 	p.Logs, p.Stable = env.disk.WrapLog(p.Logs), env.disk.WrapStable(p.Stable)
+	env.disk.SetLog(disk.ReusableBytes)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -106,14 +107,34 @@ func (c *checkpointer) heldAfter(now logMark) uint64 {
 	if c.hold.marks == nil {
 		c.hold.seed(c.log, now, max(seedEntries, c.every), c.budget.trailing)
 	}
-	return c.hold.checkpoint(now, c.isDiskTight())
+	return c.hold.checkpoint(now, !c.diskRoom().fitsHeldLog())
 }
 
-// isDiskTight reports whether the disk has no room for a held log or an extra backup's checkpoint.
-func (c *checkpointer) isDiskTight() bool {
-	free, _, isKnown := datadir.DiskSpace(c.dataDir)
-	return isKnown && free < float64(heldSpareBytes+2*c.status().Bytes)
+// isDiskTight reports whether the disk has no room for an extra backup's checkpoint.
+func (c *checkpointer) isDiskTight() bool { return !c.diskRoom().fitsExtraCheckpoint() }
+
+// diskRoom describes a replica's disk, in bytes.
+type diskRoom struct {
+	// free is the free space of the file system.
+	free float64
+	// reusable is the free space within the log's file, which keeps its size once a held log is released.
+	reusable float64
+	// checkpoint is the size of the newest checkpoint.
+	checkpoint float64
 }
+
+func (c *checkpointer) diskRoom() diskRoom {
+	free, _, isKnown := datadir.DiskSpace(c.dataDir)
+	if !isKnown {
+		free = math.Inf(1)
+	}
+	return diskRoom{free: free, reusable: float64(c.disk.ReusableBytes()), checkpoint: float64(c.status().Bytes)}
+}
+
+func (r diskRoom) fitsHeldLog() bool { return r.free+r.reusable >= heldSpareBytes+2*r.checkpoint }
+
+// fitsExtraCheckpoint also needs room for the next regular checkpoint. Neither can use the log's file.
+func (r diskRoom) fitsExtraCheckpoint() bool { return r.fitsHeldLog() && r.free >= 2*r.checkpoint }
 
 // snapshotHoldingLog is like raft's own snapshot with the given TrailingLogs, but removes no entry after upTo. Raft
 // counts those entries from the log's end, which moves during the checkpoint.

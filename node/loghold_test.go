@@ -108,6 +108,22 @@ func TestLogHoldCountsTheLogFromBeforeARestart(t *testing.T) {
 	}
 }
 
+func TestAReleasedLogCountsAsRoom(t *testing.T) {
+	const mib = 1 << 20
+	for name, tc := range map[string]struct {
+		room          diskRoom
+		holds, extras bool
+	}{
+		"a long log":     {room: diskRoom{free: 200 * mib, checkpoint: 10 * mib}},
+		"a released log": {room: diskRoom{free: 200 * mib, reusable: 200 * mib, checkpoint: 10 * mib}, holds: true, extras: true},
+		"a full disk":    {room: diskRoom{free: mib, reusable: 500 * mib, checkpoint: 10 * mib}, holds: true},
+	} {
+		if holds, extras := tc.room.fitsHeldLog(), tc.room.fitsExtraCheckpoint(); holds != tc.holds || extras != tc.extras {
+			t.Errorf("%s: it fits a held log: %v, and an extra checkpoint: %v", name, holds, extras)
+		}
+	}
+}
+
 func (c *cluster) skipIfDiskIsTight() {
 	if c.nodes[0].current().checkpointer.isDiskTight() {
 		c.t.Skip("the disk has no room for a held log or an extra backup")

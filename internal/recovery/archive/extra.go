@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// An extra base only shortens the restores of recent moments, and is deleted once there are newer ones. So nothing else
-// may depend on it: Prune and NeedsBase go by the regular bases. A base without its marker is a regular one, so the
-// marker is written before the base, and deleted after it.
+// An extra base only shortens the restores of recent moments, and is deleted once there are newer ones, or the disk is
+// full. So nothing else may depend on it: Prune and NeedsBase go by the regular bases. A base without its marker is a
+// regular one, so the marker is written before the base, and deleted after it.
 
 // extrasKept is the number of extra bases that a history keeps.
 const extrasKept = 2
@@ -45,6 +45,27 @@ func (w *Writer) AddExtraBase(r *Received) (string, error) {
 		err = errors.Join(err, removeBase(base.path))
 	}
 	return path, err
+}
+
+// RemoveExtraBases deletes the extra bases of all histories, and returns their paths.
+func (w *Writer) RemoveExtraBases() (removed []string, err error) {
+	histories, err := listHistories(w.dir)
+	for _, h := range histories {
+		for _, base := range h.bases {
+			if !base.isExtra() {
+				continue
+			}
+			if err := removeBase(base.path); err != nil {
+				return removed, err
+			}
+			removed = append(removed, base.path)
+		}
+	}
+
+	if w.base != nil {
+		w.newestRound, w.newestTime = w.baseRound, w.base.ModTime()
+	}
+	return removed, err
 }
 
 // removeBase deletes a base with any marker. The writer and Prune may both delete it.

@@ -24,8 +24,8 @@ const (
 // ErrRemoved means that the current history's files were removed while it was written.
 var ErrRemoved = errors.New("its files were removed")
 
-// Writer adds to an archive. After an error it is as before the call, which may be repeated. Only Receive and Prune may
-// run concurrently with other methods.
+// Writer adds to an archive. After an error it is as at its last mark, and the call may be repeated. Only Receive and
+// Prune may run concurrently with other methods.
 type Writer struct {
 	// Corruption is what OpenWriter has found wrong at the end of the newest history, or nil.
 	Corruption error
@@ -163,7 +163,8 @@ func (w *Writer) addSegment() error {
 }
 
 // Append adds the rounds up to a mark, and then that mark, and syncs them. rounds must pass each round after the last
-// mark to add. The mark gets its Stamp from them.
+// mark to add. It may pass marks between them, which are synced at once, and stay even if Append fails later. Marks get
+// their Stamp from the rounds.
 func (w *Writer) Append(to Mark, rounds func(add func(Record) error) error) error {
 	file, err := w.openSegment()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -174,17 +175,14 @@ func (w *Writer) Append(to Mark, rounds func(add func(Record) error) error) erro
 	}
 	defer file.Close() // Sync has reported any failed write
 
-	size, err := w.write(file, &to, rounds)
+	a := &appender{w: w, file: file, buffered: bufio.NewWriterSize(file, 256<<10), round: w.last.Round, stamp: w.last.Stamp}
+	if err = rounds(a.add); err == nil {
+		err = a.addMark(to)
+	}
 	if err != nil {
 		_ = file.Truncate(w.size) // frees the space early; openSegment does it again
-		return err
 	}
-
-	w.last = to
-	w.size += size
-	w.sinceBase += size
-	w.isFull = w.size >= segmentBytes || time.Duration(to.Time-w.began) >= segmentAge
-	return nil
+	return err
 }
 
 // openSegment opens the segment for the next mark, without the remains of a failed Append.
@@ -212,28 +210,49 @@ func (w *Writer) openSegment() (*os.File, error) {
 	return os.OpenFile(filepath.Join(w.folder, segmentName(w.segment)), os.O_WRONLY|os.O_APPEND, 0)
 }
 
-func (w *Writer) write(file *os.File, to *Mark, rounds func(add func(Record) error) error) (size int64, err error) {
-	buffered := bufio.NewWriterSize(file, 256<<10)
-	put := func(r Record) error {
-		n, err := buffered.Write(r.encode())
-		size += int64(n)
+// appender writes the records of one Append.
+type appender struct {
+	w        *Writer
+	file     *os.File
+	buffered *bufio.Writer
+
+	// round and stamp are those of the last round.
+	round uint64
+	stamp int64
+	// unmarked counts the bytes since the last mark.
+	unmarked int64
+}
+
+func (a *appender) add(r Record) error {
+	if r.Mark != nil {
+		return a.addMark(*r.Mark)
+	}
+	a.round++
+	a.stamp = r.Stamp
+	return a.put(r)
+}
+
+func (a *appender) put(r Record) error {
+	n, err := a.buffered.Write(r.encode())
+	a.unmarked += int64(n)
+	return err
+}
+
+// addMark writes and syncs a mark, and then moves the Writer to it.
+func (a *appender) addMark(m Mark) error {
+	if a.round != m.Round {
+		panic(fmt.Sprintf("archive: a mark of round %d follows round %d", m.Round, a.round))
+	}
+	m.Stamp = a.stamp
+	if err := cmp.Or(a.put(m.record()), a.buffered.Flush(), a.file.Sync()); err != nil {
 		return err
 	}
 
-	round := w.last.Round
-	to.Stamp = w.last.Stamp
-	err = rounds(func(r Record) error {
-		round++
-		to.Stamp = r.Stamp
-		return put(r)
-	})
-	if err != nil {
-		return 0, err
-	}
-	if round != to.Round {
-		panic(fmt.Sprintf("archive: a mark of round %d follows round %d", to.Round, round))
-	}
-
-	err = cmp.Or(put(to.record()), buffered.Flush(), file.Sync())
-	return size, err
+	w := a.w
+	w.last = m
+	w.size += a.unmarked
+	w.sinceBase += a.unmarked
+	w.isFull = w.size >= segmentBytes || time.Duration(m.Time-w.began) >= segmentAge
+	a.unmarked = 0
+	return nil
 }

@@ -35,11 +35,33 @@ type baseDownload struct {
 	saves       time.Duration
 }
 
+// backoff is a pause that doubles with each failure. The zero value is no pause.
+type backoff struct {
+	length time.Duration
+	until  time.Time
+}
+
+func (b *backoff) isOver() bool { return !time.Now().Before(b.until) }
+
+// fail begins the next pause, which has at least the given length.
+func (b *backoff) fail(least time.Duration) {
+	b.length = min(max(2*b.length, least), maxBaseBackoff)
+	b.until = time.Now().Add(b.length)
+}
+
+// pauseOf returns the pause that follows a failure of d.
+func (f *follower) pauseOf(d *baseDownload) *backoff {
+	if d.isForReplay {
+		return &f.replayPause
+	}
+	return &f.basePause
+}
+
 // startBase begins to download a base if one is due, or if the newest one turns out to be corrupt.
 func (f *follower) startBase(ctx context.Context) {
 	// Old files expire only with a later base, so a short limit needs frequent ones.
 	maxAge := min(maxBaseAge, cmp.Or(f.Keep, maxBaseAge))
-	if f.base != nil || time.Now().Before(f.nextBase) {
+	if f.base != nil || !f.basePause.isOver() {
 		return
 	}
 	d := &baseDownload{done: make(chan struct{}), saves: f.replay.estimate}
@@ -48,7 +70,7 @@ func (f *follower) startBase(ctx context.Context) {
 	case f.archive.NeedsBase(maxAge):
 	case time.Since(f.baseChecked) >= baseCheckInterval:
 		check = f.archive.BaseCheck()
-	case f.isReplayTooLong():
+	case f.isReplayTooLong() && f.replayPause.isOver():
 		d.isForReplay = true
 	default:
 		return
@@ -138,20 +160,24 @@ func (f *follower) finishBase() {
 	default:
 		path, err = f.archive.AddBase(d.received)
 	}
+	pause := f.pauseOf(d)
 	if err != nil {
-		f.baseBackoff = min(max(2*f.baseBackoff, f.Interval), maxBaseBackoff)
-		f.nextBase = time.Now().Add(f.baseBackoff)
-		f.Warn(fmt.Sprintf("a backup has failed, and is tried again in %v: %v", f.baseBackoff, err))
+		pause.fail(f.Interval)
+		f.Warn(fmt.Sprintf("a backup has failed, and is tried again in %v: %v", pause.length, err))
+		if isDiskFull(err) && !d.isForReplay { // only a regular base lets old files expire
+			f.removeExtraBases()
+		}
 		return
 	}
 
-	f.baseBackoff = 0
-	if !d.isForReplay || f.MaxReplay > 0 {
+	*pause = backoff{}
+	isExtra := d.isForReplay && f.MaxReplay == 0
+	if !isExtra {
 		f.baseChecked = time.Now()
 	}
 	if d.received != nil {
 		f.baseTook = d.took
-		f.replay.estimate -= d.saves
+		f.replay.shorten(d.saves, isExtra)
 		f.OnBase(path, d.received)
 	}
 }

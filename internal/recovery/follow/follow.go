@@ -47,10 +47,10 @@ type follower struct {
 	cluster
 	archive *archive.Writer
 
-	// base is the running download, or nil. After a failure, the next one waits until nextBase.
-	base        *baseDownload
-	nextBase    time.Time
-	baseBackoff time.Duration
+	// base is the running download, or nil.
+	base *baseDownload
+	// basePause delays all bases after a regular one has failed. replayPause delays only those for the time of a restore.
+	basePause, replayPause backoff
 	// baseChecked is when the newest regular base was last known to be valid. baseTook is the length of the last download.
 	baseChecked time.Time
 	baseTook    time.Duration
@@ -154,6 +154,14 @@ func (f *follower) awaitLeader(ctx context.Context) error {
 // poll brings the archive up to the leader's applied round.
 func (f *follower) poll(ctx context.Context) error {
 	defer f.finishBase()
+	err := f.catchUp(ctx)
+	if isDiskFull(err) && f.makeRoom() {
+		err = f.catchUp(ctx)
+	}
+	return err
+}
+
+func (f *follower) catchUp(ctx context.Context) error {
 	mark, err := f.position(ctx)
 	if err != nil {
 		return err
@@ -209,7 +217,7 @@ func (f *follower) beginAfterBreak(ctx context.Context, mark archive.Mark, reaso
 
 	f.finishBase()
 	f.dropBase()
-	f.nextBase = time.Time{}
+	f.basePause = backoff{}
 	if err := f.begin(mark); err != nil {
 		return err
 	}

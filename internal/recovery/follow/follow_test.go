@@ -45,6 +45,8 @@ type fakeReplica struct {
 	// denials has the status with which a path is refused. rules is the cluster's rule set.
 	denials map[string]int
 	rules   fsm.Rules
+	// breaksAfter is the number of rounds after which each download of the log breaks off, or 0.
+	breaksAfter int
 	// holds counts the requests for a hold.
 	holds int
 	// onFailure, unless it is nil, runs during each request that fails.
@@ -118,9 +120,13 @@ func (r *fakeReplica) serveLog(w http.ResponseWriter, after uint64) {
 		head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, index), uint32(len(data)))
 		_, _ = w.Write(append(head, data...))
 	}
+	sent := 0
 	for _, round := range r.Log {
 		if round.Index > after {
 			send(round.Index, round.Data)
+			if sent++; sent == r.breaksAfter {
+				return
+			}
 		}
 	}
 	send(r.Mark().Index+1, r.Log[0].Data) // an uncommitted round

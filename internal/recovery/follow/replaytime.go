@@ -16,6 +16,8 @@ const (
 // leaders have taken to apply them.
 type replayTime struct {
 	estimate time.Duration
+	// savedByExtras is the further time from the newest regular base.
+	savedByExtras time.Duration
 	// round is the last round in the estimate. leader is the status at that round, or nil if none was seen.
 	round  uint64
 	leader *replica
@@ -33,6 +35,21 @@ func (t *replayTime) add(now *replica) {
 
 	t.estimate += time.Duration(seconds * float64(time.Second))
 	t.round, t.leader = now.Round, now
+}
+
+// shorten takes the rounds before a new base out of the estimate.
+func (t *replayTime) shorten(saved time.Duration, isExtra bool) {
+	t.estimate -= saved
+	t.savedByExtras += saved
+	if !isExtra {
+		t.savedByExtras = 0
+	}
+}
+
+// loseExtras makes the estimate begin at the newest regular base again.
+func (t *replayTime) loseExtras() {
+	t.estimate += t.savedByExtras
+	t.savedByExtras = 0
 }
 
 // isReplayTooLong reports whether a base is due because of the time of a restore.

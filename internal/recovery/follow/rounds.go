@@ -114,13 +114,21 @@ func (f *follower) download(ctx context.Context, address string, to archive.Mark
 	if err != nil {
 		return err
 	}
-	ctx, progress, cancel := withStallTimeout(ctx, f.Timeout)
+	receiving, progress, cancel := withStallTimeout(ctx, f.Timeout)
 	defer cancel()
 
 	_, last := f.archive.History()
-	reached := last.Round
 	isConfirmed := false
-	err = client.Rounds(ctx, address, last.Index, func(index uint64, data []byte) error {
+	b := &backlog{add: add, last: last, to: to, reached: last.Round}
+	b.confirm = func() (err error) {
+		if !isConfirmed { // a new leader may attest an older round
+			err = confirmRoot(ctx, client, address, last)
+			isConfirmed = err == nil
+		}
+		return err
+	}
+
+	err = client.Rounds(receiving, address, last.Index, func(index uint64, data []byte) error {
 		progress()
 		if index > to.Index { // it may never be committed
 			return nil
@@ -136,25 +144,27 @@ func (f *follower) download(ctx context.Context, address string, to archive.Mark
 			}
 			isConfirmed = true
 		}
-		reached++
-		return add(archive.Record{Index: index, Stamp: round.Time, Data: data})
+		return b.receive(index, data, round)
 	})
 
 	switch {
 	case errors.Is(err, node.ErrCompacted):
 		return errCompacted
-	case err != nil:
+	case errors.As(err, new(discontinuity)):
 		return err
-	case reached != to.Round:
+	case err != nil:
+		_ = b.mark() // if that fails too, the next poll fetches these rounds again
+		return err
+	case b.reached != to.Round:
 		return errRewritten
-	case !isConfirmed: // a new leader may attest an older round
-		return confirmRoot(ctx, client, address, last)
 	}
-	return nil
+	return b.finish()
 }
 
 // confirmRoot returns an error unless a replica has had the root of a mark.
 func confirmRoot(ctx context.Context, client *node.Client, address string, mark archive.Mark) error {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
 	report, err := client.Roots(ctx, address, mark.Round, 1)
 	switch {
 	case err != nil:

@@ -47,6 +47,8 @@ type Store interface {
 	raft.LogStore
 	raft.StableStore
 	io.Closer
+	// ReusableBytes returns the space in the file that new entries can take. The file never shrinks.
+	ReusableBytes() uint64
 }
 
 // ErrInUse means that another process has locked the file.

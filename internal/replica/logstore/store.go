@@ -98,13 +98,21 @@ func open(path string, openWAL func(string) (*wal.Log, error), options *bbolt.Op
 	if KindOf(path) == WAL {
 		store, err = openWAL(path)
 	} else {
-		store, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
+		var bolt boltStore
+		bolt.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
+		store = bolt
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open log %s: %w", path, err)
 	}
 	return decoding{store}, nil
 }
+
+// boltStore is the Store of the kind Bolt.
+type boltStore struct{ *raftboltdb.BoltStore }
+
+// ReusableBytes implements Store.
+func (b boltStore) ReusableBytes() uint64 { return uint64(b.Stats().FreeAlloc) }
 
 // decoding wraps a log whose file structure was verified, and reports an entry that cannot be decoded as corrupt.
 type decoding struct{ Store }

@@ -41,6 +41,7 @@ type DiskMonitor struct {
 	slow       bool
 	lastSlow   time.Duration // duration of the newest slow write
 	lastActive time.Time
+	reusable   func() uint64 // of the open log, or nil
 }
 
 // diskWrite is a write in progress.
@@ -72,6 +73,25 @@ func (d *DiskMonitor) Warning() string {
 			"and so does each round that needs this replica", d.lastSlow.Round(diskTick))
 	}
 	return ""
+}
+
+// SetLog makes ReusableBytes ask the log that the replica has opened.
+func (d *DiskMonitor) SetLog(reusableBytes func() uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.reusable = reusableBytes
+}
+
+// ReusableBytes returns the free space within the log's file, which its file system counts as used.
+func (d *DiskMonitor) ReusableBytes() uint64 {
+	d.mu.Lock()
+	reusable := d.reusable
+	d.mu.Unlock()
+
+	if reusable == nil {
+		return 0
+	}
+	return reusable() // it may wait for a write, which takes mu
 }
 
 // Hangs reports whether a write is overdue.

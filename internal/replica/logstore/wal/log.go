@@ -206,6 +206,13 @@ func (l *Log) persist(records []byte) error {
 	return l.head.write(l.stream.disk)
 }
 
+// ReusableBytes returns the size of the free slots.
+func (l *Log) ReusableBytes() uint64 {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	return uint64(len(l.stream.free)) * slotBytes
+}
+
 // Close waits for a change that is under way, and closes the file. It may be called twice.
 func (l *Log) Close() error {
 	l.writing.Lock()
