@@ -71,7 +71,7 @@ func (e *Engine) throughCache(b *backend, src source) (*wasmtime.Module, error) 
 	if e.config.CacheDir == "" {
 		return e.compile(b, src)
 	}
-	if err := os.MkdirAll(e.config.CacheDir, 0o755); err != nil {
+	if err := os.MkdirAll(e.config.CacheDir, 0o700); err != nil {
 		return nil, fmt.Errorf("cache of compiled modules: %w", err)
 	}
 

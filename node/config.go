@@ -34,7 +34,8 @@ type Config struct {
 	// ClusterID names the cluster. A node refuses the data directories and connections of other clusters. It has the
 	// syntax of Peer.ID. Required.
 	ClusterID string
-	// DataDir is the directory for all persistent data. It is created if it is missing. Required.
+	// DataDir is the directory for all persistent data. It is created if it is missing, and closed to other users.
+	// Required.
 	DataDir string
 	// LogStore is the store of a new log: "bolt" for raft-boltdb, or "wal"; "" is "bolt".
 	// An existing log keeps its store.

@@ -147,6 +147,9 @@ func (n *Node) openDir() (err error) {
 	})
 	if err == nil {
 		n.cfg.DataDir = n.dir.Path
+		if err := n.dir.MakePrivate(); err != nil {
+			n.logger.Warn("files of another owner in the data folder stay open to other users", "err", err)
+		}
 		err = n.loadMembers(n.dir) // also for a node whose replica does not open
 	}
 	if err == nil && n.peers.Alone() {

@@ -47,15 +47,15 @@ type File interface {
 	Stat() (fs.FileInfo, error)
 }
 
-// OS is the FS that uses the operating system's file system.
+// OS is the FS that uses the operating system's file system. It creates private files and directories.
 type OS struct{}
 
 var _ FS = OS{}
 
-func (OS) Mkdir(path string) error { return os.Mkdir(path, 0o755) }
+func (OS) Mkdir(path string) error { return os.Mkdir(path, 0o700) }
 
 func (OS) Create(path string) (File, error) {
-	return fileOrError(os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o444))
+	return fileOrError(os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o400))
 }
 
 // Open opens only regular files. It neither follows symbolic links nor blocks on a pipe, since the directory may be

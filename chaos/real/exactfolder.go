@@ -211,6 +211,6 @@ func completeHeader(path string, o Options) error {
 		if err == nil {
 			_, err = lines.WriteTo(f)
 		}
-		return errors.Join(err, f.Chmod(0o644))
+		return err
 	})
 }

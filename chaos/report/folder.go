@@ -144,9 +144,7 @@ func Complete(dir, plan string, v check.Verdict) error {
 
 // write replaces a file of the run's directory atomically.
 func write(dir, name string, content func(io.Writer) error) error {
-	err := fsutil.Replace(filepath.Join(dir, name), 0o644, func(f *os.File) error {
-		return errors.Join(content(f), f.Chmod(0o644))
-	})
+	err := fsutil.Replace(filepath.Join(dir, name), 0o644, func(f *os.File) error { return content(f) })
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}

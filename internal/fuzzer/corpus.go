@@ -82,6 +82,7 @@ func (s *search) saveCorpus() error {
 	if s.options.Corpus == "" {
 		return nil
 	}
+	mode := s.corpusMode()
 	for _, w := range s.workers {
 		entries := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool {
 			return e.seeded || e.novelty != newEdge || e.trace.Len() > w.base.Trace.Len()+maxCorpusSteps
@@ -100,7 +101,7 @@ func (s *search) saveCorpus() error {
 			if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 				s.added = append(s.added, path)
 			}
-			if err := fsutil.WriteFile(path, text, s.corpusMode()); err != nil {
+			if err := fsutil.WriteFile(path, text, mode); err != nil {
 				return err
 			}
 		}

@@ -125,10 +125,11 @@ func (s *search) countLogs() int {
 	return n
 }
 
-// corpusMode returns the mode of the files that the search adds to the corpus folder. Those of a raft.FSM may descend
-// from the recording of an earlier search.
+// corpusMode returns the mode of the files that the search adds to the corpus folder. They are private if they may
+// descend from unit tests or a private file. Those of a raft.FSM may descend from the recording of an earlier search.
 func (s *search) corpusMode() fs.FileMode {
-	hasTests := slices.ContainsFunc(s.files, func(f *corpusFile) bool { return f.saved != nil && f.saved.OfTest })
+	isPrivate := func(f *corpusFile) bool { return (f.saved != nil && f.saved.OfTest) || fsutil.IsPrivate(f.path) }
+	hasTests := len(s.native.sources) > 0 || slices.ContainsFunc(s.files, isPrivate)
 	if hasTests || slices.ContainsFunc(s.target.Apps, func(a *runner.App) bool { return a.FSM != nil }) {
 		return privateMode
 	}

@@ -89,7 +89,7 @@ func start(c ClusterConfig, newRecorder func(int) (Recorder, error), flagsOf fun
 		err = prepareFolder(folder, c.Nodes, c.Port)
 	}
 	if err == nil {
-		err = os.MkdirAll(filepath.Join(folder.Path, layout.LogsDir), 0o755)
+		err = os.MkdirAll(filepath.Join(folder.Path, layout.LogsDir), 0o700)
 	}
 	if err != nil {
 		return nil, errors.Join(err, folder.Close())

@@ -38,8 +38,8 @@ type Folder struct {
 	ports     Ports
 }
 
-// OpenFolder opens or creates a cluster's directory and locks it; "" creates a temporary one. A directory that is not
-// empty must hold a valid cluster.json. Errors wrap ErrFolder.
+// OpenFolder opens or creates a cluster's directory, locks it and makes it private; "" creates a temporary one. A
+// directory that is not empty must hold a valid cluster.json. Errors wrap ErrFolder.
 func OpenFolder(path string) (*Folder, error) {
 	if path == "" {
 		return newTemporaryFolder()
@@ -69,11 +69,14 @@ func (f *Folder) open() error {
 		return err
 	}
 	m, err := readManifest(filepath.Join(f.Path, layout.ClusterFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	f.Manifest = m
-	return err
+
+	// Only now is it known to be a cluster's folder. Each replica reports what stays open in its own.
+	_ = fsutil.MakePrivate(f.Path)
+	return nil
 }
 
 // checkOurs returns an error if the folder holds anything other than a cluster. It writes nothing.
@@ -104,7 +107,7 @@ func (f *Folder) checkOurs() error {
 // lock locks a file in the directory exclusively. The kernel releases the lock when this process exits.
 func (f *Folder) lock(name string) error {
 	path := filepath.Join(f.Path, name)
-	lock, err := fsutil.TryLock(path, 0o644)
+	lock, err := fsutil.TryLock(path, 0o600)
 	if errors.Is(err, fsutil.ErrLocked) {
 		holder := "another process"
 		if pid, readErr := os.ReadFile(path); readErr == nil && len(pid) > 0 && len(pid) < 16 {
@@ -116,7 +119,7 @@ func (f *Folder) lock(name string) error {
 		return fmt.Errorf("lock %s: %w", name, err)
 	}
 	f.locks = append(f.locks, lock)
-	return os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644)
+	return os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o600)
 }
 
 // HasCluster reports whether path contains a cluster.json, valid or not.

@@ -115,7 +115,7 @@ func (f *Folder) SetManifest(m Manifest) error {
 	}
 	data, err := json.MarshalIndent(m, "", "  ")
 	if err == nil {
-		err = fsutil.WriteFile(filepath.Join(f.Path, layout.ClusterFile), append(data, '\n'), 0o666)
+		err = fsutil.WriteFile(filepath.Join(f.Path, layout.ClusterFile), append(data, '\n'), 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("%w %s: %w", ErrFolder, f.name, err)

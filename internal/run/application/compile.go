@@ -112,7 +112,7 @@ func RestoreCompiled(dir string, modules []workload.Module) *usercache.Mirror {
 }
 
 func restoreCompiled(dir string, hashes []canister.ModuleHash) *usercache.Mirror {
-	if len(hashes) == 0 || os.MkdirAll(dir, 0o755) != nil { // the engine reports the error
+	if len(hashes) == 0 || os.MkdirAll(dir, 0o700) != nil { // the engine reports the error
 		return nil
 	}
 	kept := usercache.Default().Mirror(dir, func(name string) bool {

@@ -201,6 +201,15 @@ func (a *App) PlaysTests() bool {
 	return a.corpus != nil && slices.ContainsFunc(a.corpus.files, corpusFile.isTest)
 }
 
+// HasPrivateCalls reports whether the open corpus may hold secrets: it has recorded calls, or a private file.
+func (a *App) HasPrivateCalls() bool {
+	if a.corpus == nil {
+		return false
+	}
+	paths, _ := sequence.Files(a.Spec.Corpus) // it was read when it was opened
+	return slices.ContainsFunc(a.Modules, IsFSM) || a.PlaysTests() || slices.ContainsFunc(paths, fsutil.IsPrivate)
+}
+
 // isIn reports whether dir has exactly the files of c.
 func (c *corpus) isIn(dir string) bool {
 	paths, _ := sequence.Files(dir)
@@ -218,7 +227,7 @@ func (a *App) SaveCorpus(report string) error {
 	}
 
 	mode := fs.FileMode(0o644)
-	if slices.ContainsFunc(a.Modules, IsFSM) || a.PlaysTests() { // recorded calls may hold secrets
+	if a.HasPrivateCalls() {
 		mode = 0o600
 	}
 	err := os.MkdirAll(dir, 0o755)

@@ -34,7 +34,7 @@ type Monitor struct {
 // Open reads the record at path, and counts the previous process's death, if it has died. applied is the index of the
 // newest round that an earlier process has finished. Open returns nil if the file cannot be opened.
 func Open(path string, log raft.LogStore, applied uint64) *Monitor {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil
 	}

@@ -31,7 +31,7 @@ type CommitHint struct{ file *os.File }
 
 // OpenCommitHint opens or creates the directory's hint.
 func (d *Dir) OpenCommitHint() (*CommitHint, error) {
-	file, err := os.OpenFile(d.File(CommitFile), os.O_RDWR|os.O_CREATE, 0o644)
+	file, err := os.OpenFile(d.File(CommitFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}

@@ -121,7 +121,7 @@ func Open(path string, want Meta) (*Dir, error) {
 		return nil, fmt.Errorf("create data folder: %w", err)
 	}
 	untouched := isMissing(filepath.Join(abs, layout.LockFile)) && isMissing(filepath.Join(abs, RaftFile))
-	lock, err := fsutil.TryLock(filepath.Join(abs, layout.LockFile), 0o644)
+	lock, err := fsutil.TryLock(filepath.Join(abs, layout.LockFile), 0o600)
 	if errors.Is(err, fsutil.ErrLocked) {
 		return nil, &DataDirError{abs, "is in use by another process: stop that node, or name another folder"}
 	}
@@ -144,6 +144,17 @@ func Open(path string, want Meta) (*Dir, error) {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
+}
+
+// MakePrivate closes the directory to other users; see fsutil.MakePrivate. New files in it are private by themselves.
+func (d *Dir) MakePrivate() error {
+	err := fsutil.MakePrivate(d.Path)
+
+	// The checkpoints may be a link to another disk.
+	if checkpoints := d.File(CheckpointsDir); !isMissing(checkpoints) {
+		err = errors.Join(err, fsutil.MakePrivate(checkpoints))
+	}
+	return err
 }
 
 func isMissing(path string) bool {
@@ -305,5 +316,5 @@ func (d *Dir) Close() error { return d.lock.Close() }
 
 // WriteFileSynced replaces a file of a data directory atomically and durably.
 func WriteFileSynced(path string, content []byte) error {
-	return fsutil.WriteFile(path, content, 0o644)
+	return fsutil.WriteFile(path, content, 0o600)
 }

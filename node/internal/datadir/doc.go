@@ -7,6 +7,7 @@
 //   - node.json is replaced atomically. The cluster identity and the membership in it survive a quarantine.
 //   - Whatever Open finds is durable, even if the previous process was killed before a sync.
 //   - The format is raised before anything is stored that an older program cannot read.
+//   - Everything that is created in a directory is private, since its own mode may be beyond change.
 //   - A directory of an unknown version is refused and left unchanged.
 //
 // The only goroutine is that of a [Watcher], which stops a replica whose files were deleted or replaced.

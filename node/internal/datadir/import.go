@@ -108,7 +108,7 @@ func Import(f ImportConfig, checkpoint string) error {
 	if err != nil {
 		return fmt.Errorf("import checkpoint: %w", err)
 	}
-	err = errors.Join(os.Chmod(made, 0o755), f.fill(made, checkpoint))
+	err = f.fill(made, checkpoint)
 	if err == nil {
 		err = os.Rename(made, dir)
 	}
@@ -141,6 +141,9 @@ func (f *ImportConfig) fillInPlace(dir, checkpoint string) error {
 		if err == nil {
 			err = errors.Join(os.Rename(filepath.Join(made, name), filepath.Join(dir, name)), fsutil.SyncDir(dir))
 		}
+	}
+	if err == nil {
+		_ = fsutil.MakePrivate(dir) // the new contents are private anyway
 	}
 	return errors.Join(err, os.RemoveAll(made))
 }

@@ -35,7 +35,7 @@ func (d *Dir) syncNames() error {
 
 // mkdirSynced is like os.MkdirAll, but durable.
 func mkdirSynced(path string) error {
-	if err := os.MkdirAll(path, 0o755); err != nil {
+	if err := os.MkdirAll(path, 0o700); err != nil {
 		return err
 	}
 	return fsutil.SyncParents(path)

@@ -27,6 +27,9 @@ const maxShardRows = 1000
 
 // WritePage writes the result as one page in dir, and sets Report. Its links to the runs' reports are relative.
 func (r *Result) WritePage(dir string) error {
+	for _, f := range r.folders {
+		cli.KeepPrivateLike(filepath.Join(f.Dir, summaryFile))
+	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -44,6 +45,7 @@ func (o *chaosOptions) run(c *cobra.Command) error {
 	}
 	return o.junit.Record(c, &o.own, func() error {
 		if o.rejudge != "" {
+			cli.KeepPrivateLike(filepath.Join(o.rejudge, report.HistoryFile))
 			return o.judgeAgain(c)
 		}
 		b := &batch{out: o.output(c), seeds: seeds, shard: &o.shard, command: testcmd.GivenCommand(c, "seeds"),
@@ -124,6 +126,9 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	}()
 	if err != nil {
 		return err
+	}
+	if o.app.HasPrivateCalls() {
+		cli.KeepPrivate()
 	}
 	out.step("preparing the run")
 	o.diagnoses = testcmd.NewDiagnoses(o.own.Modules, out.slow)

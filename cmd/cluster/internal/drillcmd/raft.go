@@ -124,6 +124,7 @@ func (o *raftOptions) judge(c *cobra.Command, d *fsmcmd.Drill) error {
 	}
 	began := time.Now()
 	result, err := d.Run(c)
+	cli.KeepPrivate()
 	if err != nil {
 		return err
 	}

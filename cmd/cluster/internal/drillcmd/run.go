@@ -119,6 +119,9 @@ func (o *drillOptions) openApp(ctx context.Context, c *cobra.Command, app *appli
 	if err := app.Open(ctx); err != nil {
 		return err
 	}
+	if app.HasPrivateCalls() {
+		cli.KeepPrivate()
+	}
 	if o.load, err = app.Load(o.seed); err != nil || o.load == nil {
 		return err
 	}

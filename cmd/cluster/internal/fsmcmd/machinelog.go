@@ -85,7 +85,8 @@ func (l *machineLog) write(p []byte) {
 		if l.err = os.MkdirAll(filepath.Dir(l.path), 0o777); l.err != nil {
 			return
 		}
-		if l.file, l.err = os.Create(l.path); l.err != nil {
+		// The machine may print the entries of unit tests.
+		if l.file, l.err = os.OpenFile(l.path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); l.err != nil {
 			return
 		}
 		l.escaped = &textfile.Writer{Raw: l.file}

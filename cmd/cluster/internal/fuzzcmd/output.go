@@ -24,6 +24,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd/htmlreport"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -152,6 +153,7 @@ func (f *fuzzOutput) addNativeTests(ctx context.Context, r *runner.Result) {
 	if !f.saves() {
 		return
 	}
+	f.keepPrivate(r)
 	tests := testcmd.NativeTests{Modules: f.o.own.Modules, Slow: cli.SlowSteps(f.c)}
 	for _, v := range r.Violations {
 		if !testcmd.IsFSM(f.o.modules, v.Canister) {
@@ -243,6 +245,7 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 // save writes the failing sequences, the cover profile and the report. It returns the report's path, or "" if it wrote
 // none. It also sets each violation's File and Again.
 func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
+	f.keepPrivate(r)
 	again := func(v *runner.Failure) { v.Again = f.o.replayCommand(v.File, f.replayFlags(r, v)...) }
 	for _, v := range r.Violations {
 		if v.File == "" && err == nil {
@@ -271,6 +274,23 @@ func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
 		return "", err
 	}
 	return report, nil
+}
+
+// keepPrivate makes the reports of r private if they may have recorded calls, or steps of a private file.
+func (f *fuzzOutput) keepPrivate(r *runner.Result) {
+	hasCalls := func(u runner.UnitTests) bool { return u.Calls > 0 }
+	if r.HasMachine() || slices.ContainsFunc(r.UnitTests, hasCalls) {
+		cli.KeepPrivate()
+	}
+
+	sources := f.o.replays
+	if f.cfg != nil && f.cfg.Corpus != "" {
+		sources = append(slices.Clip(sources), f.cfg.Corpus)
+	}
+	for _, source := range sources {
+		files, _ := sequence.ReplayFiles(source) // a corpus may be empty
+		cli.KeepPrivateLike(files...)
+	}
 }
 
 // saveSequence writes a failure's sequence to a new file in dir, and returns its path. If the failure's name is taken

@@ -41,8 +41,13 @@ func (j *JUnitFlag) Register(c *cobra.Command) {
 		"write the results to this `file` as JUnit XML, with the command that repeats each failure")
 }
 
-// Record creates the file, calls run, and completes the file with run's result, which it returns.
+// Record creates the file, calls run, and completes the file with run's result, which it returns. With --data, this
+// file and all of run's are private.
 func (j *JUnitFlag) Record(c *cobra.Command, own *application.Spec, run func() error) (err error) {
+	if own.Data != "" {
+		cli.KeepPrivate()
+	}
+
 	switch {
 	case !c.Flags().Changed("junit"):
 		return run()
