@@ -56,7 +56,7 @@ func TestJSONIsAllThatIsPrinted(t *testing.T) {
 		var said bytes.Buffer
 		c := exec.CommandContext(t.Context(), "cluster", args...)
 		c.Dir, c.Stderr = dir, &said
-		c.Env = append(c.Environ(), "XDG_RUNTIME_DIR="+dir, ctl.NodesVariable+"=")
+		c.Env = append(c.Environ(), "XDG_RUNTIME_DIR="+dir, "XDG_STATE_HOME="+dir, ctl.NodesVariable+"=")
 		out, err := c.Output()
 		for values := json.NewDecoder(bytes.NewReader(out)); err == nil; {
 			err = values.Decode(new(any))

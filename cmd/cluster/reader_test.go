@@ -44,7 +44,7 @@ func newReader(t *testing.T) *reader {
 
 	home := t.TempDir()
 	env := append(os.Environ(), "XDG_RUNTIME_DIR="+home, "TMPDIR="+t.TempDir(), "TERM=xterm", "NO_COLOR=1",
-		scriptVariable+"="+t.Name())
+		"XDG_STATE_HOME="+t.TempDir(), scriptVariable+"="+t.Name())
 	r := &reader{t: t, dir: t.TempDir(), env: env, clone: clone}
 
 	// The cluster must have ended before the folders are removed, so this is registered after them.

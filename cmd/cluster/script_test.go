@@ -78,8 +78,10 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 // scriptVariable names the variable by which internal/dev/cpuprofile charges a command to its test.
 const scriptVariable = "LOCKSTEP_SCRIPT"
 
-// inheritSettings passes on the variables that the Makefile and TestMain set to save CPU time, and names the script.
+// inheritSettings passes on the variables that the Makefile and TestMain set to save CPU time, names the script, and
+// keeps the folders of cluster up within it.
 func inheritSettings(env *testscript.Env) {
+	env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, ".state"))
 	env.Setenv(scriptVariable, env.T().(testing.TB).Name())
 	for _, name := range []string{"GOGC", "GODEBUG", usercache.Variable} {
 		env.Setenv(name, os.Getenv(name))

@@ -38,7 +38,8 @@ func TestOutputFitsATerminal(t *testing.T) {
 	dir := t.TempDir()
 	command := func(args ...string) *exec.Cmd {
 		c := exec.Command("cluster", args...)
-		c.Dir, c.Env = dir, append(c.Environ(), "TERM=xterm", "XDG_RUNTIME_DIR="+dir, "TMPDIR="+dir)
+		c.Dir = dir
+		c.Env = append(c.Environ(), "TERM=xterm", "XDG_RUNTIME_DIR="+dir, "XDG_STATE_HOME="+dir, "TMPDIR="+dir)
 		return c
 	}
 	t.Cleanup(func() {

@@ -5,6 +5,7 @@
 //
 //	cluster.json  the cluster's name and members
 //	lock          locked while a run uses the directory; holds the process ID of that run
+//	disposable    exists if cluster up has chosen the directory, until the cluster is continued
 //	n1/ n2/ …     the data directory of each replica
 //	logs/         each replica's standard output and error
 //

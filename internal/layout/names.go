@@ -10,6 +10,8 @@ import (
 const (
 	ClusterFile = "cluster.json"
 	LogsDir     = "logs"
+	// DisposableFile marks a cluster that was given no directory and was never continued, so that it may be removed.
+	DisposableFile = "disposable"
 )
 
 // ClusterFormat is the version of ClusterFile.

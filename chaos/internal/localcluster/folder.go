@@ -76,7 +76,18 @@ func (f *Folder) open() error {
 
 	// Only now is it known to be a cluster's folder. Each replica reports what stays open in its own.
 	_ = fsutil.MakePrivate(f.Path)
-	return nil
+	return f.keepContinued()
+}
+
+// keepContinued durably removes the mark by which a later cluster up could remove the cluster that is being continued.
+func (f *Folder) keepContinued() error {
+	if f.Manifest == nil || !layout.Has(f.Path, layout.DisposableFile) {
+		return nil
+	}
+	if err := os.Remove(filepath.Join(f.Path, layout.DisposableFile)); err != nil {
+		return err
+	}
+	return fsutil.SyncDir(f.Path)
 }
 
 // checkOurs returns an error if the folder holds anything other than a cluster. It writes nothing.
@@ -90,7 +101,7 @@ func (f *Folder) checkOurs() error {
 		switch e.Name() {
 		case layout.ClusterFile:
 			return nil
-		case layout.LockFile, layout.ClusterFile + ".tmp": // the temporary name of 0.2.0
+		case layout.LockFile, layout.DisposableFile, layout.ClusterFile + ".tmp": // the temporary name of 0.2.0
 		default:
 			if !fsutil.IsTemp(e.Name(), layout.ClusterFile) && !fsutil.IsClutter(e.Name()) {
 				foreign = e.Name()

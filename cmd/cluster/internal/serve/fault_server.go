@@ -96,7 +96,7 @@ func answerFault(ctx context.Context, live *real.Live, conn net.Conn) {
 		}
 	}()
 	confirm := func(f real.LiveFault) error {
-		if live.Cluster().Temporary() {
+		if isDisposable(live.Cluster().Path()) {
 			return nil
 		}
 		if err := out.Encode(faultReply{Confirm: &f}); err != nil {

@@ -20,7 +20,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -37,6 +36,11 @@ type upOptions struct {
 	origins    []string
 	outcalls   cli.Outcalls
 	modules    upModules
+
+	// chosen is the folder that this process has created for lack of --data, or "".
+	chosen string
+	// isReady is set once the cluster is announced.
+	isReady bool
 }
 
 // Timeouts for starting and stopping the cluster.
@@ -58,8 +62,10 @@ func NewUpCommand() *cobra.Command {
 until Ctrl-C or "cluster down". Other commands use this cluster unless --node or ` + ctl.NodesVariable + ` is
 set.
 
-With --data, the cluster's directory is kept and the next start resumes from it. With or without it,
-each user can run only one "cluster up" at a time.
+With --data, the cluster continues from that directory. Without it, an empty cluster starts in a new
+directory below $XDG_STATE_HOME/lockstep (by default in ~/.local/state), and the output has the
+command that continues it. Each working directory keeps the newest three of these, and any that is
+running or was continued. Each user can run only one "cluster up" at a time.
 
 --module never replaces a program that --data already has. If its module or its Go source is the
 same, it keeps its stored module and its state. Otherwise the command fails: use "cluster upgrade",
@@ -98,6 +104,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 				return err
 			}
 			cli.SetStep(c, "starting the replicas and waiting for a leader")
+			defer o.removeUnusedFolder()
 			if o.detach {
 				return o.startDetached(c)
 			}
@@ -108,7 +115,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 	f.SortFlags = false
 	o.modules.register(c)
 	f.StringVar(&o.data, "data", "",
-		"data directory of the cluster; created if missing (default: a temporary one, removed on exit)")
+		"data directory of the cluster; created if missing (default: a new one below $XDG_STATE_HOME)")
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
 	f.IntVar(&o.port, "port", 0,
@@ -138,6 +145,25 @@ func (o *upOptions) nodeFlags() []string {
 	return append(flags, o.outcalls.Args()...)
 }
 
+// chooseFolder creates a folder if there is no --data.
+func (o *upOptions) chooseFolder() (err error) {
+	if o.data != "" {
+		return nil
+	}
+	if o.chosen, err = newDisposableFolder(); err != nil {
+		return fmt.Errorf("create the cluster's folder: %w; name one with --data, or set XDG_STATE_HOME", err)
+	}
+	o.data = o.chosen
+	return nil
+}
+
+// removeUnusedFolder removes the chosen folder after a failed start, so that it displaces none with data.
+func (o *upOptions) removeUnusedFolder() {
+	if o.chosen != "" && !o.isReady {
+		_, _ = removeDisposable(o.chosen) // a later start tries again
+	}
+}
+
 // run runs a cluster until it is stopped.
 func (o *upOptions) run(c *cobra.Command) error {
 	publish, release, err := ctl.ClaimLocal()
@@ -156,6 +182,9 @@ func (o *upOptions) run(c *cobra.Command) error {
 	defer forget()
 	// Publish the PID before the cluster is ready, so that "cluster down" can interrupt the startup.
 	if err := publish(ctl.LocalCluster{PID: os.Getpid()}); err != nil {
+		return err
+	}
+	if err := o.chooseFolder(); err != nil {
 		return err
 	}
 	cluster, stopCluster, err := startLive(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"},
@@ -182,7 +211,7 @@ func (o *upOptions) run(c *cobra.Command) error {
 		err = publish(known)
 	}
 	if err == nil {
-		err = o.print(c, known)
+		err = o.announce(c, known)
 	}
 	if err == nil {
 		running, cancel := untilStopped(ctx, stop)
@@ -248,61 +277,6 @@ func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Clust
 	return last, err
 }
 
-// print announces that the cluster is ready.
-func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
-	cli.SetStep(c, "")
-	temporary := o.data == ""
-	if o.asJSON {
-		return cli.PrintJSON(c, struct {
-			ctl.LocalCluster
-			Temporary bool                       `json:"temporary"`
-			ICP       icpNetwork                 `json:"icp_network"`
-			Canisters []application.Installation `json:"canisters,omitempty"`
-		}{known, temporary, icpNetworkOf(known), o.modules.installed})
-	}
-	w := c.OutOrStdout()
-	var pids, urls []string
-	for i, address := range known.Nodes {
-		fmt.Fprintf(w, "n%-3d http://%s\n", i+1, address)
-		urls = append(urls, "http://"+address)
-		pids = append(pids, fmt.Sprintf("n%d=%d", i+1, known.PIDs[i]))
-	}
-	cli.Printf(w, "pids %s\n", strings.Join(pids, " "))
-	note := ""
-	if temporary {
-		note = ", removed on exit: use --data to keep it"
-	}
-	cli.Printf(w, "data %s%s\n", known.Data, note)
-	o.modules.print(w)
-
-	program := "" // the one that the examples name
-	if stored := o.modules.stored(c.Context(), known); len(stored) > 0 {
-		cli.Printf(w, "stored programs: %s\n", strings.Join(stored, ", "))
-		program = stored[0]
-	}
-	if len(o.modules.installed) > 0 {
-		program = o.modules.installed[0].Name
-	}
-
-	next := "cluster install NAME PATH"
-	if program != "" {
-		next = "cluster call " + program + " METHOD"
-	}
-	cli.Printf(w, "\nThe cluster is ready. Look at it in a browser: %s\n"+
-		"Try cluster status, and %s; cluster down ends it.\n", known.Dashboard, next)
-	if program != "" && cli.NewScreen(w).Terminal { // without a name, the log begins with a screen of Raft
-		cli.Printf(w, "cluster logs %s shows what it prints.\n", program)
-	}
-	cli.Printf(w, "Generated clients find it with:\nexport LOCKSTEP_URL=%s\n", strings.Join(urls, ","))
-	if known.Faults {
-		fmt.Fprintln(w, "Break it: cluster fault kill leader --for 5s")
-	}
-	if len(o.modules.installed) == 0 && inICPProject() { // with --module there is nothing to deploy
-		icpNetworkOf(known).print(w)
-	}
-	return nil
-}
-
 // startDetached runs this command again in a new session, and waits until the cluster is ready.
 func (o *upOptions) startDetached(c *cobra.Command) error {
 	if known, err := ctl.FindLocal(); err == nil {
@@ -318,6 +292,9 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 	}
 	defer log.Close()
 	if err := os.Remove(log.Name()); err != nil { // the open descriptors keep it alive
+		return err
+	}
+	if err := o.chooseFolder(); err != nil {
 		return err
 	}
 	args := append([]string{"up", "--data", o.data}, o.nodeFlags()...)
@@ -355,7 +332,7 @@ func (o *upOptions) startDetached(c *cobra.Command) error {
 			if known, err := ctl.FindLocal(); err == nil && known.PID == command.Process.Pid {
 				surveyOnce(ctx, known.Nodes).warn(c.ErrOrStderr()) // the user does not see the child's warnings
 				if err = o.modules.install(ctx, nil, known); err == nil {
-					return o.print(c, known)
+					return o.announce(c, known)
 				}
 				if ctx.Err() == nil {
 					_ = command.Process.Signal(syscall.SIGTERM) // it may have ended
