@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +22,8 @@ const (
 	// maxLiveQueries bounds the polls of a request, and maxLiveBytes its body.
 	maxLiveQueries = 200
 	maxLiveBytes   = 256 << 10
+	// maxLiveText bounds the text of one answer, and so the results of a request. The page shows less than that.
+	maxLiveText = 32 << 10
 	// gatherTime is the least time that a request goes on after its first new answer. An update often changes several.
 	gatherTime = 50 * time.Millisecond
 	// confirmTime is how long a request waits for a new answer. A page that then gets no response knows that a query is
@@ -45,8 +48,21 @@ type liveQuery struct {
 type liveAnswer struct {
 	Outcome string `json:"outcome"`
 	// Text is the result in JSON, or the error. As a string, it keeps the digits of a large integer from JSON.parse.
-	Text  string `json:"text"`
+	Text string `json:"text"`
+	// Bytes is the length of the whole text if Text is only its beginning.
+	Bytes int    `json:"bytes,omitempty"`
 	Token string `json:"token,omitempty"`
+}
+
+// newLiveAnswer copies at most maxLiveText bytes of text, so that the request does not keep the query's result.
+func newLiveAnswer[T ~string | ~[]byte](outcome string, text T, token string) *liveAnswer {
+	a := &liveAnswer{Outcome: outcome, Token: token}
+	if len(text) > maxLiveText {
+		a.Bytes = len(text)
+		text = text[:maxLiveText]
+	}
+	a.Text = strings.Clone(string(text)) // the encoder replaces half a character
+	return a
 }
 
 // liveAnswers handles POST /dashboard/answers. Its body is an array of liveQuery. The response has a liveAnswer for
@@ -135,16 +151,16 @@ func (s *Server) awaitLive(ctx context.Context, rep Replica, q liveQuery, settle
 		if code >= http.StatusInternalServerError || code == http.StatusTooManyRequests {
 			return nil, err
 		}
-		return &liveAnswer{Outcome: outcomeRefused, Text: public.Error()}, nil
+		return newLiveAnswer(outcomeRefused, public.Error(), ""), nil
 	}
 
 	switch {
 	case answer.Outcome == outcomeUnchanged:
 		return nil, nil
 	case answer.Outcome == outcomePanic && answer.Status == fsm.StatusOutOfFuel: // it makes no invariant false
-		return &liveAnswer{Outcome: "out of fuel", Text: *answer.Error, Token: answer.Token}, nil
+		return newLiveAnswer("out of fuel", *answer.Error, answer.Token), nil
 	case answer.Error != nil:
-		return &liveAnswer{Outcome: answer.Outcome, Text: *answer.Error, Token: answer.Token}, nil
+		return newLiveAnswer(answer.Outcome, *answer.Error, answer.Token), nil
 	}
-	return &liveAnswer{Outcome: answer.Outcome, Text: string(answer.Result), Token: answer.Token}, nil
+	return newLiveAnswer(answer.Outcome, answer.Result, answer.Token), nil
 }

@@ -1,11 +1,14 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 func TestLiveAnswers(t *testing.T) {
@@ -36,6 +39,25 @@ func TestLiveAnswers(t *testing.T) {
 			if response.StatusCode != tc.code || !strings.Contains(body, tc.want) {
 				t.Errorf("%s at %s: got %d %s", tc.name, s.cfg.ID, response.StatusCode, body)
 			}
+		}
+	}
+}
+
+func TestLargeLiveAnswersAreCut(t *testing.T) {
+	large := `"` + strings.Repeat("x", 1<<20) + `"`
+	for name, reply := range map[string]codec.JSONReply{
+		"result": {Text: []byte(large)},
+		"error":  {Text: []byte(large), Failed: true},
+	} {
+		s := serve(t, &fakeNode{id: "n1", leader: "n1", did: wideInterface, reply: reply.Append(nil)})
+		_, body := postBody(t, s, "/dashboard/answers", `[{"program":"app","method":"Fill"}]`)
+
+		var answers []liveAnswer
+		if err := json.Unmarshal([]byte(body), &answers); err != nil {
+			t.Fatalf("%s: %.200s", name, body)
+		}
+		if a := answers[0]; a.Text != large[:maxLiveText] || a.Bytes != len(large) || a.Token == "" {
+			t.Errorf("%s: %d of %d bytes, token %q", name, len(a.Text), a.Bytes, a.Token)
 		}
 	}
 }

@@ -15,7 +15,8 @@
 // # Streams
 //
 // /v1/messages (stream.go) and /v2/json/stream (json_stream.go) carry many calls in one full-duplex request. They share
-// the connection's handling (stream_serve.go). Messages keep their order, and calls are independent.
+// the connection's handling (stream_serve.go). Messages keep their order, and calls are independent. Both
+// hold back calls while the results that are due would take too much memory (stream_replies.go).
 //
 // # Watches
 //

@@ -55,6 +55,14 @@ func (j *jsonAnswer) fail(code int, outcome, text string) {
 	j.Error = &text
 }
 
+// size returns the bytes of the result or the error.
+func (j *jsonAnswer) size() int {
+	if j.Error != nil {
+		return len(*j.Error)
+	}
+	return len(j.Result)
+}
+
 // lose reports that the method has returned, and why there is no result.
 func (j *jsonAnswer) lose(why string) {
 	j.fail(http.StatusGone, outcomeRan, fmt.Sprintf("the call ran in round %d, but %s", j.Round, why))

@@ -4,23 +4,29 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// maxTargets bounds callStream.targets, in bytes of their texts.
-const maxTargets = 64 << 10
+const (
+	// maxTargets bounds callStream.targets, in bytes of their texts.
+	maxTargets = 64 << 10
+	// callQueries is streamQueries for a stream of calls. It is higher, since a slow call should hold up no other.
+	callQueries = 16
+)
 
 // callStream is one request to /v2/json/stream on the leader. Each line gets the checks and the response of a single
 // request. Unlike messages, calls have no order, and each has a worker of its own. So the stream makes none wait for a
-// slow one, unless callline.Window are running.
+// slow one, unless callline.Window are running, or the results of the calls of its kind could take too much memory.
 type callStream struct {
 	streamBase
 	// calls is the parent of the calls' contexts. watchClient makes it end when the request's connection is closed.
@@ -28,6 +34,13 @@ type callStream struct {
 	watchClient func()
 	running     callline.Running
 	window      chan struct{} // semaphore for the calls that workers have
+
+	// reading is a semaphore for the queries that run, or whose results are not in the write buffer yet.
+	reading chan struct{}
+	// replies bounds the results of updates. They share rounds, so a small fixed number would cost throughput.
+	// reserving is a lock that queues the updates that wait for it.
+	replies   *replyWindow
+	reserving chan struct{}
 
 	// targets caches parsed targets, whose texts have targetBytes. Only the reader uses them.
 	targets     map[string]*callTarget
@@ -37,6 +50,7 @@ type callStream struct {
 // callTarget is what the URL of a single request would say. It is immutable.
 type callTarget struct {
 	canister, method string
+	name             string // of the method within the cluster
 	isQuery          bool
 	options          callOptions
 	invalid          error // set if the target is no call
@@ -49,6 +63,10 @@ type streamedCall struct {
 	replica Replica
 	// awaitReadIndex is from Replica.BeginLinearizable. It is nil for an update.
 	awaitReadIndex func(context.Context) error
+
+	// isReading is set while a query has a place in callStream.reading. share is nil unless an update has one.
+	isReading bool
+	share     *replyShare
 }
 
 // streamCalls handles POST /v2/json/stream.
@@ -60,6 +78,9 @@ func (s *Server) streamCalls(w http.ResponseWriter, r *http.Request) {
 			calls:       calls,
 			watchClient: func() { context.AfterFunc(r.Context(), cancel) },
 			window:      make(chan struct{}, callline.Window),
+			reading:     make(chan struct{}, callQueries),
+			replies:     newReplyWindow(),
+			reserving:   make(chan struct{}, 1),
 			targets:     map[string]*callTarget{},
 		}
 	})
@@ -113,10 +134,39 @@ func (st *callStream) take(c *streamedCall) error {
 		answer, err := st.run(ctx, c)
 		cancel()
 		st.running.End(c.ID)
-		st.answer(c, answer, err)
+		st.finish(c, answer, err)
 		<-st.window
 	})
 	return nil
+}
+
+// reserve waits until the stream has room for a call's result. A worker waits and not the reader, which must still see
+// the lines that cancel calls.
+func (st *callStream) reserve(ctx context.Context, c *streamedCall) (err error) {
+	if c.isQuery {
+		err = ctxwait.Acquire(ctx, st.reading)
+		c.isReading = err == nil
+	} else if err = ctxwait.Acquire(ctx, st.reserving); err == nil {
+		c.share, err = st.replies.reserve(ctx, c.name)
+		<-st.reserving
+	}
+
+	if err != nil {
+		return wire.Refused(fmt.Errorf("wait for the results of the stream's other calls: %w", err))
+	}
+	return nil
+}
+
+// finish writes a call's outcome, and then frees the room of its result.
+func (st *callStream) finish(c *streamedCall, answer jsonAnswer, err error) {
+	if c.isReading {
+		defer func() { <-st.reading }()
+	}
+	if c.share != nil {
+		c.share.settle(answer.size(), err == nil && answer.mark == wire.CalledNow)
+		defer c.share.release()
+	}
+	st.answer(c, answer, err)
 }
 
 func (st *callStream) target(text string) *callTarget {
@@ -138,8 +188,8 @@ func parseTarget(text string) *callTarget {
 		method, methodErr := url.PathUnescape(parts[2])
 		values, _ := url.ParseQuery(query) // as URL.Query does
 		if canisterErr == nil && methodErr == nil {
-			return &callTarget{canister: canister, method: method, isQuery: parts[1] == "query",
-				options: optionsOf(values)}
+			return &callTarget{canister: canister, method: method, name: canister + "/" + method,
+				isQuery: parts[1] == "query", options: optionsOf(values)}
 		}
 	}
 	return &callTarget{invalid: notFound("invalid target %.100q: want NAME/update/METHOD or NAME/query/METHOD", text)}
@@ -164,6 +214,9 @@ func (st *callStream) run(ctx context.Context, c *streamedCall) (jsonAnswer, err
 	if err := c.awaitReadIndex(ctx); err != nil {
 		return jsonAnswer{}, err
 	}
+	if err := st.reserve(ctx, c); err != nil {
+		return jsonAnswer{}, err
+	}
 	q := fsm.Query{Canister: c.canister, Method: c.method, Arg: c.Args}
 	return st.readCallV2(ctx, c.replica, q, c.options, wire.ConsistencyLinearizable)
 }
@@ -181,6 +234,9 @@ func (st *callStream) update(ctx context.Context, c *streamedCall) (jsonAnswer, 
 	tracer := st.cfg.Metrics.Tracer
 	tracer.Received(&msg, "stream")
 	if err := checkIdentity(ctx, c.replica, c.Identity); err != nil {
+		return jsonAnswer{}, err
+	}
+	if err := st.reserve(ctx, c); err != nil {
 		return jsonAnswer{}, err
 	}
 	answer, err := st.submitCallV2(ctx, c.replica, msg, c.options)
@@ -202,7 +258,7 @@ func (st *callStream) answer(c *streamedCall, answer jsonAnswer, err error) {
 		return
 	}
 
-	if len(answer.Result) > wire.StreamBuffer {
+	if answer.size() > wire.StreamBuffer {
 		st.encoding <- struct{}{}
 		defer func() { <-st.encoding }()
 	}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -153,7 +154,9 @@ func (n *stuckNode) QueryLinearized(ctx context.Context, q fsm.Query) (wire.Answ
 		<-ctx.Done()
 		return wire.Answer{}, wire.Refused(ctx.Err())
 	}
-	return echo(codec.JSONReply{Text: []byte("1")}.Append(nil)), nil
+	a := echo(codec.JSONReply{Text: []byte("1")}.Append(nil))
+	a.Fuel = 1
+	return a, nil
 }
 
 // chunkedHead follows the path in the head of a request.
@@ -243,9 +246,16 @@ func TestASlowCallHoldsUpNoOther(t *testing.T) {
 			}
 		}
 
+		// Updates need room for results of unknown size, until the stream has seen that they are small.
+		for range 600 {
+			expect("1 app/update/Put 0 0 - 1\n", "1 200 ", 0)
+		}
 		stuck := ""
 		for id := range 100 {
-			stuck += fmt.Sprintf("1%02d app/update/Put 0 0 - \"stuck\"\n2%02[1]d app/query/Fill 0 0 - \"stuck\"\n", id)
+			stuck += fmt.Sprintf("1%02d app/update/Put 0 0 - \"stuck\"\n", id)
+		}
+		for id := range callQueries - 1 {
+			stuck += fmt.Sprintf("2%02d app/query/Fill 0 0 - \"stuck\"\n", id)
 		}
 		expect(stuck+"1 app/update/Put 0 0 - 1\n", "1 200 ", 0)
 		expect("1 app/query/Fill 0 0 - 1\n", "1 200 ", 0)
@@ -255,7 +265,7 @@ func TestASlowCallHoldsUpNoOther(t *testing.T) {
 
 		// An invalid line ends the stream only after all calls have their outcomes.
 		expect("100 app/update/Put 0 0 - 1\n", "", time.Minute)
-		for range 198 {
+		for range 98 + callQueries - 1 {
 			outcomes.Scan()
 		}
 		if outcomes.Scan(); outcomes.Text() != `{"end":"two calls have the ID 100"}` {
@@ -263,4 +273,66 @@ func TestASlowCallHoldsUpNoOther(t *testing.T) {
 		}
 		lines.Close()
 	})
+}
+
+// largeNode is a leader whose calls have results of 2 MiB. It counts them.
+type largeNode struct {
+	fakeReplica
+	reply []byte
+	calls atomic.Int64
+}
+
+func (n *largeNode) Serving() (Replica, error) { return n, nil }
+
+func (n *largeNode) Submit(ctx context.Context, _ fsm.Message) (wire.Answer, error) {
+	return n.QueryLinearized(ctx, fsm.Query{})
+}
+
+func (n *largeNode) QueryLinearized(context.Context, fsm.Query) (wire.Answer, error) {
+	n.calls.Add(1)
+	return echo(n.reply), nil
+}
+
+func TestAnUnreadStreamHoldsFewResults(t *testing.T) {
+	const lines = 100
+	for target, want := range map[string]int64{
+		"app/query/Fill": callQueries,
+		"app/update/Put": StreamReplyBytes / FirstReplyGuess,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &largeNode{fakeReplica: fakeReplica{&fakeNode{id: "n1", leader: "n1", did: wideInterface}},
+				reply: codec.JSONReply{Text: bytes.Repeat([]byte("1"), FirstReplyGuess)}.Append(nil)}
+			s := newServer(t.Context(), Config{QueueBytes: 1 << 20, RequestTimeout: time.Minute,
+				Metrics: telemetry.NewMetrics("n1", slog.New(slog.DiscardHandler))}, n, nil)
+
+			// The last call is canceled while it waits for room.
+			body, sender := io.Pipe()
+			response, w := io.Pipe()
+			go func() {
+				s.streamCalls(pipeWriter{httptest.NewRecorder(), w}, httptest.NewRequest("POST", callline.Path, body))
+				w.Close()
+			}()
+			_, _ = response.Read(nil) // the header
+			for id := range lines + 1 {
+				fmt.Fprintf(sender, "%d %s 0 0 - 1\n", id+1, target)
+				synctest.Wait()
+			}
+			fmt.Fprintf(sender, "%d cancel\n", lines+1)
+			synctest.Wait()
+
+			// The write buffer and the connection take a result each.
+			if got := n.calls.Load(); got < want || got > want+2 {
+				t.Errorf("%s: %d calls have run, want about %d", target, got, want)
+			}
+
+			sender.Close()
+			statuses := map[string]int{}
+			for outcomes := callline.NewScanner(response, 2*FirstReplyGuess); outcomes.Scan(); {
+				statuses[string(bytes.SplitN(outcomes.Bytes(), []byte(" "), 3)[1])]++
+			}
+			if statuses["200"] != lines || statuses["503"] != 1 || n.calls.Load() != lines {
+				t.Errorf("%s: %d calls have run, with the statuses %v", target, n.calls.Load(), statuses)
+			}
+		})
+	}
 }

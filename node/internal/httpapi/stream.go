@@ -92,7 +92,12 @@ func (st *stream) take(rep Replica, line *wire.MessageLine) error {
 	if err := st.reserve(size); err != nil {
 		return err
 	}
-	t := &task{line: line, size: size, share: st.replies.reserve(msg.Method)}
+	share, err := st.replies.reserve(st.ctx, msg.Method)
+	if err != nil {
+		st.release(size)
+		return wire.Refused(err)
+	}
+	t := &task{line: line, size: size, share: share}
 	t.ctx = ctxwait.WithLazyTimeout(st.ctx, limit)
 	deadline, _ := t.ctx.Deadline()
 	if line.Query {

@@ -1,9 +1,8 @@
 package httpapi
 
 import (
+	"context"
 	"sync"
-
-	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 const (
@@ -24,17 +23,17 @@ const (
 // replies of a round at once, and the leader keeps them until the client reads them. Reply sizes are unknown before the
 // round runs, so each message reserves an estimate: about the size of its method's largest recent reply.
 type replyWindow struct {
+	// freed is signaled when the window stops being full.
+	freed chan struct{}
+
 	// mu guards the fields below.
 	mu      sync.Mutex
-	freed   sync.Cond
 	bytes   int
 	guesses map[string]int // estimated reply size in bytes, by method
 }
 
 func newReplyWindow() *replyWindow {
-	w := &replyWindow{guesses: make(map[string]int)}
-	w.freed.L = &w.mu
-	return w
+	return &replyWindow{freed: make(chan struct{}, 1), guesses: make(map[string]int)}
 }
 
 // replyShare is one message's reservation in a replyWindow.
@@ -45,12 +44,26 @@ type replyShare struct {
 }
 
 // reserve waits until the window has room, and then reserves the estimated size of the method's reply. Only one
-// goroutine may call it.
-func (w *replyWindow) reserve(method string) *replyShare {
+// goroutine at a time may call it.
+func (w *replyWindow) reserve(ctx context.Context, method string) (*replyShare, error) {
+	for {
+		if s := w.tryReserve(method); s != nil {
+			return s, nil
+		}
+		select {
+		case <-w.freed:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// tryReserve is like reserve, but returns nil if the window is full.
+func (w *replyWindow) tryReserve(method string) *replyShare {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for w.bytes >= StreamReplyBytes {
-		w.freed.Wait()
+	if w.bytes >= StreamReplyBytes {
+		return nil
 	}
 	s := &replyShare{window: w, method: method}
 	s.resizeLocked(w.guessLocked(method))
@@ -64,15 +77,15 @@ func (w *replyWindow) guessLocked(method string) int {
 	return FirstReplyGuess
 }
 
-// settle changes the reservation from the estimated size to the actual size of the answer, and updates the method's
-// estimate.
-func (s *replyShare) settle(a *wire.Answer) {
-	w, size := s.window, len(a.Reply)+len(a.Text)
+// settle changes the reservation from the estimated size to the actual size of the answer. If the method has run, it
+// also updates its estimate.
+func (s *replyShare) settle(size int, hasRun bool) {
+	w := s.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.resizeLocked(size)
 	// Keep no estimate for a method that did not run: it may not exist, and its name may be of any length.
-	if a.Fuel == 0 {
+	if !hasRun {
 		return
 	}
 	guess := w.guessLocked(s.method)
@@ -91,7 +104,15 @@ func (s *replyShare) release() {
 }
 
 func (s *replyShare) resizeLocked(bytes int) {
-	s.window.bytes += bytes - s.bytes
+	w := s.window
+	wasFull := w.bytes >= StreamReplyBytes
+	w.bytes += bytes - s.bytes
 	s.bytes = bytes
-	s.window.freed.Signal()
+
+	if wasFull && w.bytes < StreamReplyBytes {
+		select {
+		case w.freed <- struct{}{}:
+		default:
+		}
+	}
 }

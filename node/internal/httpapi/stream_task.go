@@ -47,7 +47,7 @@ func (st *stream) update(t *task, ticket Ticket) {
 // finishUpdate is like finish, but leaves the waiting for a slow client to a new goroutine. The updates behind this one
 // must have their replies counted, and be withdrawn at their deadlines, even while the client reads nothing.
 func (st *stream) finishUpdate(t *task, a wire.Answer, err error) {
-	t.share.settle(&a)
+	t.share.settle(replyBytes(&a), a.Fuel > 0)
 	if isLarge(&a) {
 		st.answerLater(t, a, err)
 		return
@@ -88,7 +88,7 @@ func (st *stream) query(t *task, rep Replica, q fsm.Query, wait func(context.Con
 
 // finish writes a message's outcome and frees its reservations.
 func (st *stream) finish(t *task, a wire.Answer, err error) {
-	t.share.settle(&a)
+	t.share.settle(replyBytes(&a), a.Fuel > 0)
 	st.answer(t.line, a, err)
 	st.free(t)
 }
@@ -101,8 +101,10 @@ func (st *stream) free(t *task) {
 	<-st.window
 }
 
+func replyBytes(a *wire.Answer) int { return len(a.Reply) + len(a.Text) }
+
 // isLarge reports whether an answer may be encoded only with streamBase.encoding held.
-func isLarge(a *wire.Answer) bool { return len(a.Reply)+len(a.Text) > wire.StreamBuffer }
+func isLarge(a *wire.Answer) bool { return replyBytes(a) > wire.StreamBuffer }
 
 // answer writes a message's outcome.
 func (st *stream) answer(line *wire.MessageLine, a wire.Answer, err error) {

@@ -34,10 +34,10 @@ func TestLargeRepliesWait(t *testing.T) {
 func TestReplyWindowFollowsReplies(t *testing.T) {
 	w := newReplyWindow()
 	call := func(size int) (reserved int) {
-		s := w.reserve("m")
+		s := w.tryReserve("m")
 		defer s.release()
 		reserved = s.bytes
-		s.settle(&wire.Answer{Result: fsm.Result{Fuel: 1, Reply: make([]byte, size)}})
+		s.settle(size, true)
 		return reserved
 	}
 	for range 900 {

@@ -164,23 +164,25 @@ const isStale = form => form.output.classList.contains("stale");
 const setStale = (form, stale) => form.output.classList.toggle("stale", stale);
 const markAllStale = () => watches().forEach(form => setStale(form, true));
 
-function show(form, style, text) {
+// bytes is the size of the whole text, if the replica has sent only its beginning.
+function show(form, style, text, bytes) {
+  const size = bytes ? `${bytes.toLocaleString("en")} bytes` : `${text.length.toLocaleString("en")} characters`;
   form.output.className = style;
-  form.output.textContent = plain(text.length > shownChars ? `${text.slice(0, shownChars)}… (${text.length.toLocaleString("en")} characters)` : text);
+  form.output.textContent = plain(bytes || text.length > shownChars ? `${text.slice(0, shownChars)}… (${size})` : text);
 }
 
 // readableJSON undoes the escapes of <, > and & that Go adds.
 const readableJSON = text => text.replace(/\\(u003c|u003e|u0026|.)/g, (found, code) => code.length > 1 ? JSON.parse(`"${found}"`) : found);
 
-function showAnswer(form, outcome, text) {
+function showAnswer(form, outcome, text, bytes) {
   if (outcome === "ok") text = readableJSON(text);
   if (outcome === "refused") text = inPageWords(text);
   if (outcome === "panic" && !form.method.form.is_invariant) text = text.replace(/^panic: /, "");
 
-  if (!form.method.form.is_invariant) return outcome === "ok" ? show(form, "", text) : show(form, outcome === "panic" ? "bad" : "open", `${outcome}: ${text}`);
+  if (!form.method.form.is_invariant) return outcome === "ok" ? show(form, "", text, bytes) : show(form, outcome === "panic" ? "bad" : "open", `${outcome}: ${text}`, bytes);
   if (outcome === "ok") return text === "false" ? show(form, "bad", "false") : show(form, "good", "true");
   const isFalse = outcome === "error" || outcome === "panic";
-  show(form, isFalse ? "bad" : "open", `${isFalse ? "false" : "no answer"}: ${text}`);
+  show(form, isFalse ? "bad" : "open", `${isFalse ? "false" : "no answer"}: ${text}`, bytes);
 }
 
 // runUpdate calls an update in a session of its own, since a browser may repeat a request on a connection that breaks.
@@ -222,7 +224,7 @@ async function poll(signal) {
 
     answers.forEach((answer, i) => {
       if (!answer || answer.outcome === "behind") return setStale(watched[i], !!answer);
-      showAnswer(watched[i], answer.outcome, answer.text);
+      showAnswer(watched[i], answer.outcome, answer.text, answer.bytes);
       watched[i].seen = answer.token;
       if (!answer.token) watched[i].args = null;
     });
