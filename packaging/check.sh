@@ -31,7 +31,7 @@ quietly inside 0:0 /dist/check-unit.sh
 quietly inside 0:0 'dpkg -r lockstep; ! command -v cluster'
 
 echo "3 of 4: the .tar.gz"
-quietly inside 0:0 'groupdel lockstep-keys; tar -C / --strip-components=1 -xf /dist/*.tar.gz; systemd-sysusers; getent group lockstep-keys'
+quietly inside 0:0 'groupdel lockstep-keys; userdel lockstep; userdel lockstep-archive; tar -C / --strip-components=1 -xf /dist/*.tar.gz; systemd-sysusers; getent group lockstep-keys; id lockstep lockstep-archive'
 quietly inside 65534:65534 "cd /tmp; $job"
 rm "$root/usr/bin/cluster"
 

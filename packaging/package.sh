@@ -26,9 +26,10 @@ install -d "$root/usr/share/bash-completion/completions" "$root/usr/share/zsh/ve
 "$program" completion bash >"$root/usr/share/bash-completion/completions/cluster"
 "$program" completion zsh >"$root/usr/share/zsh/vendor-completions/_cluster"
 "$program" completion fish >"$root/usr/share/fish/vendor_completions.d/cluster.fish"
-install -Dm644 -t "$root/usr/lib/systemd/system" packaging/lockstep@.service packaging/lockstep-archive@.service
+install -Dm644 -t "$root/usr/lib/systemd/system" packaging/*.service
+install -Dm755 -t "$root/usr/lib/lockstep" packaging/move-data
 install -d "$root/etc/lockstep" "$root/usr/lib/sysusers.d"
-echo 'g lockstep-keys -' >"$root/usr/lib/sysusers.d/lockstep.conf"
+printf '%s\n' 'g lockstep-keys -' 'u lockstep -' 'u lockstep-archive -' >"$root/usr/lib/sysusers.d/lockstep.conf"
 install -Dm644 -t "$root/usr/share/lockstep" packaging/monitoring/grafana.json packaging/monitoring/alerts.yml packaging/monitoring/prometheus.yml
 packaging/sources.sh "$root/usr/share/lockstep/src"
 packaging/manual.sh "$root/usr/share/doc/lockstep"
@@ -61,6 +62,9 @@ cat >"$root/DEBIAN/postinst" <<'END'
 #!/bin/sh
 set -e
 groupadd --system --force lockstep-keys
+for user in lockstep lockstep-archive; do
+	getent passwd $user >/dev/null || useradd --system --user-group --home-dir / --shell /usr/sbin/nologin $user
+done
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
 END
 chmod 755 "$root/DEBIAN/postinst"
