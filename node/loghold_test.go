@@ -114,11 +114,13 @@ func TestAReleasedLogCountsAsRoom(t *testing.T) {
 		room          diskRoom
 		holds, extras bool
 	}{
-		"a long log":     {room: diskRoom{free: 200 * mib, checkpoint: 10 * mib}},
-		"a released log": {room: diskRoom{free: 200 * mib, reusable: 200 * mib, checkpoint: 10 * mib}, holds: true, extras: true},
-		"a full disk":    {room: diskRoom{free: mib, reusable: 500 * mib, checkpoint: 10 * mib}, holds: true},
+		"a long log": {room: diskRoom{free: 200 * mib, checkpoint: 10 * mib}},
+		"a released log": {room: diskRoom{free: 200 * mib, reusable: 200 * mib, checkpoint: 10 * mib},
+			holds: true, extras: true},
+		"a full disk": {room: diskRoom{free: mib, reusable: 500 * mib, checkpoint: 10 * mib}, holds: true},
 	} {
-		if holds, extras := tc.room.fitsHeldLog(), tc.room.fitsExtraCheckpoint(); holds != tc.holds || extras != tc.extras {
+		holds, extras := tc.room.fitsHeldLog(), tc.room.fitsExtraCheckpoint()
+		if holds != tc.holds || extras != tc.extras {
 			t.Errorf("%s: it fits a held log: %v, and an extra checkpoint: %v", name, holds, extras)
 		}
 	}

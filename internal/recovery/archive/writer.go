@@ -175,7 +175,8 @@ func (w *Writer) Append(to Mark, rounds func(add func(Record) error) error) erro
 	}
 	defer file.Close() // Sync has reported any failed write
 
-	a := &appender{w: w, file: file, buffered: bufio.NewWriterSize(file, 256<<10), round: w.last.Round, stamp: w.last.Stamp}
+	a := &appender{w: w, file: file, buffered: bufio.NewWriterSize(file, 256<<10),
+		round: w.last.Round, stamp: w.last.Stamp}
 	if err = rounds(a.add); err == nil {
 		err = a.addMark(to)
 	}

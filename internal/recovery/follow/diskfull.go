@@ -36,6 +36,7 @@ func (f *follower) removeExtraBases() bool {
 
 	f.replay.loseExtras()
 	f.replayPause.fail(maxBaseBackoff)
-	f.Warn("the disk is full, so these extra backups are deleted, and a restore takes longer: " + strings.Join(removed, ", "))
+	f.Warn("the disk is full, so these extra backups are deleted, and a restore takes longer: " +
+		strings.Join(removed, ", "))
 	return true
 }

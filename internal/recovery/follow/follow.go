@@ -49,8 +49,10 @@ type follower struct {
 
 	// base is the running download, or nil.
 	base *baseDownload
-	// basePause delays all bases after a regular one has failed. replayPause delays only those for the time of a restore.
-	basePause, replayPause backoff
+	// basePause delays all bases after a regular one has failed.
+	basePause backoff
+	// replayPause delays only the bases that shorten a restore.
+	replayPause backoff
 	// baseChecked is when the newest regular base was last known to be valid. baseTook is the length of the last download.
 	baseChecked time.Time
 	baseTook    time.Duration

@@ -12,7 +12,8 @@ func TestAcceptTakesOnlyTheCommandsRisks(t *testing.T) {
 	var a Accepted
 	c := new(cobra.Command)
 	a.Register(c, "a", "b", "c")
-	if err := c.ParseFlags([]string{"--accept", "a", "--accept=c"}); err != nil || !a.Has("a") || a.Has("b") || !a.Has("c") {
+	err := c.ParseFlags([]string{"--accept", "a", "--accept=c"})
+	if err != nil || !a.Has("a") || a.Has("b") || !a.Has("c") {
 		t.Errorf("got %v and %v", &a, err)
 	}
 	if err := c.ParseFlags([]string{"--accept", "all"}); !strings.Contains(fmt.Sprint(err), "only a, b, c") {

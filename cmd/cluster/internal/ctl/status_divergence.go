@@ -197,7 +197,7 @@ func (t rootTally) rebuildLocal(from *node.StatusReport, flag string) []string {
 		return nil
 	}
 
-	// The copy comes first, since cluster down removes a temporary folder. It also lacks a running replica's lock.
+	// The copy keeps the evidence, which later runs of cluster up may remove. It also lacks a running replica's lock.
 	kept, rescued := "./diverged-"+from.Cluster, "./rescued-"+from.Cluster
 	return []string{"cluster up runs these replicas. Leave it running, and use this command outside their folder:",
 		fmt.Sprintf("  cp -a %s %s && cluster import %[2]s/%s --data %s --nodes %d%s && cluster down && "+

@@ -58,7 +58,8 @@ func rescueCommands(from *node.StatusReport, flags string) (lines []string) {
 		local = "./" + cluster + "-again"
 	}
 	return append(lines, fmt.Sprintf("For cluster up, one command makes the folder for --data:\n"+
-		"  cluster import %s%s --data %s --nodes %d", cli.QuoteArg(from.DataDir), flags, cli.QuoteArg(local), len(members)))
+		"  cluster import %s%s --data %s --nodes %d", cli.QuoteArg(from.DataDir), flags,
+		cli.QuoteArg(local), len(members)))
 }
 
 // acceptLoss returns the flag that an import of a replica's folder may need, with a leading space, and a line that

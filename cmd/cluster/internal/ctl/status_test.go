@@ -100,7 +100,8 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"a majority lost its disks, and one is silent", clusterStatus{whole, joining, {Address: "n3:80", ID: "n3", Error: "refused"}}, cli.ExitUndecided,
 			[]string{"n3 may have more data, or complete a majority: start them, or look at their folders, first.\nThe most data is in"}},
 		{"what was set aside goes further", clusterStatus{whole, behind, further}, cli.ExitUndecided, []string{
-			"\n  cluster import /data/n3/set-aside/1 --data '/my data/n1-rescued' --cluster-id demo --id n1 --member n2 --member n3 --accept lost-writes\n"}},
+			"\n  cluster import /data/n3/set-aside/1 --data '/my data/n1-rescued' --cluster-id demo --id n1 " +
+				"--member n2 --member n3 --accept lost-writes\n"}},
 		{"one starts", clusterStatus{joining, starting}, cli.ExitUndecided,
 			[]string{"follower (joining)", "rebuild from the replica with the most data.\n"}},
 		{"it has not begun", clusterStatus{founding}, cli.ExitUndecided,
@@ -151,7 +152,8 @@ func TestOutdatedWriterIsAProblem(t *testing.T) {
 	}
 
 	lines := s.troubles()
-	if len(lines) != 1 || !strings.Contains(lines[0], "WRITER at 10.0.0.9") || exitCode(s.judge()) != cli.ExitUndecided {
+	isNamedOnce := len(lines) == 1 && strings.Contains(lines[0], "WRITER at 10.0.0.9")
+	if !isNamedOnce || exitCode(s.judge()) != cli.ExitUndecided {
 		t.Errorf("got %q, and %v", lines, s.judge())
 	}
 	if !s.reached(7) {

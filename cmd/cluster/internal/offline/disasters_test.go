@@ -186,6 +186,7 @@ func TestImportOfAnOlderLogNeedsAcceptance(t *testing.T) {
 		s.succeeds(s.intoNew("import " + dir))
 		s.must(os.Rename(filepath.Join(older, "raft.db"), filepath.Join(dir, "raft.db")))
 		s.expect(s.intoNew("import "+dir), cli.ExitFault, "knows as committed", "--accept lost-writes")
-		s.expect(s.intoNew("import "+dir+" --accept lost-writes"), cli.ExitOK, "knows as committed", "begins with "+dir+" ")
+		s.expect(s.intoNew("import "+dir+" --accept lost-writes"), cli.ExitOK, "knows as committed",
+			"begins with "+dir+" ")
 	})
 }
