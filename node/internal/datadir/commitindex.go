@@ -63,6 +63,17 @@ func (h *CommitHint) Store(p raftguard.Position) {
 // Close closes the file.
 func (h *CommitHint) Close() error { return h.file.Close() }
 
+// StoredCommit returns the newest entry that the replica in a folder knew to be committed, or zero if it has no record.
+// It writes nothing.
+func StoredCommit(folder string) raftguard.Position {
+	file, err := os.Open(filepath.Join(folder, CommitFile))
+	if err != nil {
+		return raftguard.Position{}
+	}
+	defer file.Close()
+	return (&CommitHint{file: file}).Load()
+}
+
 // LostCommits lists the quarantine folders of the data directory dir whose logs hold committed entries that the cluster
 // has lost. Quarantine marks such folders.
 func LostCommits(dir string) (lost []wire.LostCommitReport) {

@@ -104,7 +104,7 @@ func (s *Server) routeTable() []route {
 		{"GET /v1/backup", s.backup, backup,
 			"back up the cluster\tcurl -fo FILE ~/v1/backup (cluster restore FILE --data DIR begins with it)"},
 		{"GET " + wire.LogPath, s.backupLog, backup, "rounds in its log\t" +
-			"curl -fo FILE '~/v1/backup/log?after=INDEX' (binary; what cluster backup --with-log uses)"},
+			"curl -fo FILE '~/v1/backup/log?after=INDEX' (binary; what cluster backup --stale uses)"},
 		{"POST " + wire.HoldPath, s.holdLog, backup, ""},
 		{"GET /metrics", metrics.ServeHTTP, read, "metrics\tcurl ~/metrics"},
 		{"GET /help", s.help, read, ""},
