@@ -6,7 +6,7 @@ unit=/usr/lib/systemd/system/lockstep@.service conf=/usr/share/doc/lockstep/n1.c
 value() { sed -n "s/^$1=//p" "$2" | sed 's/%i/n1/g'; }
 install_keys() { sh -ec "$(sed -n 's/^#   install/install/p' $conf)"; }
 
-said=$(systemd-analyze verify lockstep@n1.service lockstep-archive@demo.service lockstep-move@n1.service 2>&1)
+said=$(systemd-analyze verify lockstep@n1.service lockstep-archive@demo.service lockstep-move@n1.service lockstep-archive-move@demo.service 2>&1)
 [ -z "$said" ] # a mistyped setting is only a warning
 
 cd /root
