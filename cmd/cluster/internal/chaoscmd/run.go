@@ -276,6 +276,9 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	if err != nil {
 		return fail(cli.AdviseUpgrade(app, err))
 	}
+	if o.data != "" || app.HasPrivateCalls() {
+		cli.KeepPrivate()
+	}
 	cli.WarnOfOutdated(app)
 	o.saveCorpus = app.SaveCorpus
 	if o.workload = work.Name; len(o.own.Calls)+len(o.own.Queries) > 0 {
