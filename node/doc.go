@@ -62,8 +62,9 @@
 //	the log lacks a committed entry              likewise, as after its file was replaced by an older copy
 //	the leader lacks a committed entry           likewise; the status reports it until that folder is removed
 //
-// After a quarantine the replica neither votes nor answers stale queries until a leader has sent it the state. The
-// replica of a one-node cluster has no such leader, so it refuses to start instead.
+// After a quarantine the replica does not vote until a leader has sent it the state. Nor does it answer stale queries
+// while it lacks an entry that it knows to be committed. The replica of a one-node cluster has no such leader, so it
+// refuses to start instead.
 //
 // A diverged or failed node still serves /v1/status, /v1/roots and /v1/states until Stop. A node that was removed
 // from the cluster refuses calls until it is added again.

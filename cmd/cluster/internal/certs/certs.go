@@ -33,7 +33,7 @@ included. A running replica reloads changed files within two seconds.`,
 	}
 	c.AddCommand(
 		issuingCommand(&cobra.Command{Use: "init DIR ID[=HOST,…]…", Args: cli.Arguments(2, math.MaxInt),
-			Short: "Create a CA, a certificate for each replica, and a token for each role",
+			Short: "Create a CA, a certificate for each replica, and a read and a write token",
 			Long: `Creates a certificate authority (CA) in DIR, a certificate for each replica in DIR/ID, and the
 client tokens DIR/read.token and DIR/write.token.` + hostsHelp}, access.Create, (*issue).first),
 		issuingCommand(&cobra.Command{Use: "add DIR ID[=HOST,…]…", Args: cli.Arguments(2, math.MaxInt),

@@ -53,7 +53,7 @@ func (s clusterStatus) crashLoopRescue() []string {
 	if furthest := s.furthestPast(dying); furthest != nil {
 		advice := fmt.Sprintf("go on from the folder of %s, which has finished round %d. That drops only "+
 			"the rounds that it lacks, and the import needs as much memory as that replica.", furthest.Node, round)
-		flag, warning := acceptLoss(furthest, furthest.DataDir)
+		flag, warning := acceptLoss(furthest, furthest.DataDir, s.answers()...)
 		return slices.Concat([]string{intro + advice + steps}, rescueCommands(furthest, flag), warning)
 	}
 

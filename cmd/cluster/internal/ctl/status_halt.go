@@ -46,11 +46,8 @@ func rescueCommands(from *node.StatusReport, flags string) (lines []string) {
 		members = append(members, p.ID)
 	}
 
-	// After an earlier rescue, the folders with the plain suffix are in use.
-	suffix := strings.Repeat("-rescued", 1+strings.Count(filepath.Base(from.DataDir), "-rescued"))
 	for _, id := range members {
-		folder := filepath.Join(filepath.Dir(from.DataDir), id+suffix)
-		lines = append(lines, "  "+node.Rescue(from.DataDir, folder, from.Cluster, id, members)+flags)
+		lines = append(lines, "  "+node.Rescue(from.DataDir, rescueFolder(from, id), from.Cluster, id, members)+flags)
 	}
 
 	local := "./rescued"
@@ -62,14 +59,36 @@ func rescueCommands(from *node.StatusReport, flags string) (lines []string) {
 		cli.QuoteArg(local), len(members)))
 }
 
-// acceptLoss returns the flag that an import of a replica's folder may need, with a leading space, and a line that
-// explains it. Both are empty if the replica shows no sign of a loss.
-func acceptLoss(x *node.StatusReport, folder string) (flag string, lines []string) {
+// rescueFolder returns a new folder for the member id, beside that of the replica x.
+func rescueFolder(x *node.StatusReport, id string) string {
+	// After an earlier rescue, the folders with the plain suffix are in use.
+	suffix := strings.Repeat("-rescued", 1+strings.Count(filepath.Base(x.DataDir), "-rescued"))
+	return filepath.Join(filepath.Dir(x.DataDir), id+suffix)
+}
+
+// acceptLoss returns the flag that an import of a folder of the replica x may need, with a leading space, and a line
+// that explains it. Both are empty if neither x nor the others show a sign of a loss.
+func acceptLoss(x *node.StatusReport, folder string, others ...*node.StatusReport) (flag string, lines []string) {
 	hasOpened := x.State == node.StateRunning || x.State == node.StateDiverged
-	lacksCommits := x.Raft.Last < x.Raft.CommitAtStart || len(x.LostCommits) > 0
+	lacksCommits := LostCommit(x, others) > 0 || len(x.LostCommits) > 0
 	if isQuarantined := folder != x.DataDir; hasOpened && !lacksCommits && !isQuarantined {
 		return "", nil
 	}
 	return " " + cli.LostWrites.Flag(), []string{fmt.Sprintf("%s MAY LACK ACKNOWLEDGED WRITES. These commands accept "+
 		"that, and name what is left out.", folder)}
+}
+
+// LostCommit returns the newest entry beyond the log of x that x or another member knew to be committed at its start,
+// or 0.
+func LostCommit(x *node.StatusReport, others []*node.StatusReport) uint64 {
+	committed := x.Raft.CommitAtStart
+	for _, y := range others {
+		if sameCluster(x, y) {
+			committed = max(committed, y.Raft.CommitAtStart)
+		}
+	}
+	if committed <= x.Raft.Last {
+		return 0
+	}
+	return committed
 }

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -174,15 +173,15 @@ func (s clusterStatus) rescueFrom(most node.FolderReport, of *node.StatusReport)
 		members = append(members, p.ID)
 	}
 
-	flag, warning := acceptLoss(of, most.Folder)
+	flag, warning := acceptLoss(of, most.Folder, s.answers()...)
 	for _, id := range members {
-		folder := filepath.Join(filepath.Dir(of.DataDir), id)
+		folder := rescueFolder(of, id)
 		for _, r := range s {
 			if r.ID == id && r.Status != nil {
-				folder = r.Status.DataDir
+				folder = r.Status.DataDir + "-rescued"
 			}
 		}
-		lines = append(lines, "  "+node.Rescue(most.Folder, folder+"-rescued", of.Cluster, id, members)+flag)
+		lines = append(lines, "  "+node.Rescue(most.Folder, folder, of.Cluster, id, members)+flag)
 	}
 	return append(lines, warning...)
 }

@@ -145,7 +145,7 @@ func (s clusterStatus) replacements() (lines []string) {
 
 // Furthest returns the peer of x with the most up-to-date log, and its address, or nil if none is ahead of x.
 func Furthest(c *cobra.Command, client *node.Client, x *node.StatusReport) (address string, peer *node.StatusReport) {
-	for at, y := range peers(c, client, x) {
+	for at, y := range Peers(c, client, x) {
 		if sameCluster(x, y) && logEnd(y).Compare(logEnd(cmp.Or(peer, x))) > 0 {
 			address, peer = at, y
 		}
@@ -156,7 +156,7 @@ func Furthest(c *cobra.Command, client *node.Client, x *node.StatusReport) (addr
 // Foreign yields the address and the name of each peer of x that belongs to another cluster, such as a restored one.
 func Foreign(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
-		for address, y := range peers(c, client, x) {
+		for address, y := range Peers(c, client, x) {
 			if !sameCluster(x, y) && !yield(address, y.Node) {
 				return
 			}
@@ -164,8 +164,8 @@ func Foreign(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.S
 	}
 }
 
-// peers yields the address and the status of each peer of x that responds.
-func peers(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, *node.StatusReport] {
+// Peers yields the address and the status of each peer of x that responds.
+func Peers(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, *node.StatusReport] {
 	return func(yield func(string, *node.StatusReport) bool) {
 		for _, p := range x.Peers {
 			ctx, cancel := context.WithTimeout(c.Context(), silentAfter/2)

@@ -25,6 +25,9 @@ func (b *backup) attemptStale(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
+	if err := b.checkCommits(source); err != nil {
+		return err
+	}
 
 	if isEmpty := source.State == node.StateRunning && source.Round == 0; isEmpty {
 		err = withScratchAt(b.c, b.path, 1, func(scratch string) error {
@@ -70,6 +73,25 @@ func (b *backup) chooseSource(ctx context.Context, address string) (*staleSource
 	}
 	return nil, fmt.Errorf("the log of %s goes further than that of %s, and may have acknowledged writes. %s\n"+
 		"To back up %[2]s without them, add %[4]s", peer.Node, source.Node, remedy, cli.LostWrites.Flag())
+}
+
+// checkCommits refuses a source whose log lacks an entry that a member knows to be committed.
+func (b *backup) checkCommits(source *staleSource) error {
+	// Under a leader, any follower may be a few entries behind.
+	var peers []*node.StatusReport
+	if source.Leader == "" {
+		for _, peer := range ctl.Peers(b.c, b.client, &source.StatusReport) {
+			peers = append(peers, peer)
+		}
+	}
+
+	committed := ctl.LostCommit(&source.StatusReport, peers)
+	if committed == 0 || b.accepted.Has(cli.LostWrites) {
+		return nil
+	}
+	return fmt.Errorf("the log of %s ends with entry %d, but entry %d was committed. Start or name a replica that "+
+		"still has it.\nTo back up %[1]s without those writes, add %[4]s", source.Node, source.Raft.Last, committed,
+		cli.LostWrites.Flag())
 }
 
 // writeStale writes a --stale backup from the replica's checkpoint, and the later rounds of its log.

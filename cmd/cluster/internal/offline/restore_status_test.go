@@ -3,11 +3,14 @@ package offline
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // The old member has more log entries than the restored cluster.
@@ -56,6 +59,30 @@ func TestStatus_ReportsLostCommits(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Only n2 knows that the log of n3 lacks committed entries, and it has lost them itself.
+func TestRescuesAfterAnOutdatedLogNameTheLoss(t *testing.T) {
+	scenario(t, func(s *site) {
+		s.stop("n2")
+		older := s.copyOf(s.hosts["n2"].folder)
+		s.start("n2")
+		s.mustWrite(2)
+		time.Sleep(time.Second)
+		s.stop("n3")
+		s.mustWrite(5)
+		time.Sleep(time.Second)
+		s.stop("n1", "n2")
+		s.must(os.Rename(filepath.Join(older.dir, layout.LogFile), filepath.Join(s.hosts["n2"].dir, layout.LogFile)))
+		s.start("n2", "n3")
+		time.Sleep(5 * time.Second)
+
+		s.expect(s.ask("status"), cli.ExitUndecided, "of n3, up to", "--accept lost-writes", "MAY LACK ACKNOWLEDGED")
+		backup := "backup --stale " + s.newPath("backup")
+		s.expect(s.ask(backup), cli.ExitFault, "the log of n3 ends with", "--accept lost-writes")
+		s.succeeds(s.ask(backup + " --accept lost-writes"))
+		s.heal()
+	})
 }
 
 // A deposed leader's uncommitted entries are truncated without an alarm.
