@@ -76,6 +76,18 @@ func TestUpgradeThatKeepsState(t *testing.T) {
 	wantVerdict(t, r, runner.Held, "")
 }
 
+func TestARandomAnswerIsNoLossOfState(t *testing.T) {
+	const random = `(module (import "wasi_snapshot_preview1" "random_get" (func $random (param i32 i32) (result i32)))`
+	const key = `(func (export "canister_query key") (drop (call $random (i32.const 40) (i32.const 16)))
+		(call $append (i32.const 40) (i32.const 16)) (call $ok))`
+	m, err := workload.ParseModule("app", []byte(strings.Replace(prelude, "(module", random, 1)+key+count+alwaysTrue+")"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	target := newTestTarget(t, testConfig{FailOn: failOnState}, runner.Canister{Module: m})
+	wantVerdict(t, replayedText(t, target, "upgrade app"), runner.Held, "")
+}
+
 func TestFailOnStateNeedsAQuery(t *testing.T) {
 	r := searched(t, testConfig{FailOn: failOnState, Steps: 100}, watModule(t, "app", increment, alwaysTrue))
 	wantVerdict(t, r, runner.Undecided, "no query was asked")

@@ -175,12 +175,24 @@ func (r *Runner) compareAnswers(a *App, before []answer) error {
 		if len(after) == 0 {
 			continue
 		}
-		r.Stats.Centers[a.upgrades].compared = true
-		if now := &after[0].result; !sameAnswer(&old.result, now) {
-			r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
-				subject: wording.Format("the answer of %s", wording.Method(old.method.String())), Fuel: now.Fuel,
-				reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))})
+		now := &after[0].result
+		if sameAnswer(&old.result, now) {
+			r.Stats.Centers[a.upgrades].compared = true
+			continue
 		}
+
+		// An answer with random numbers changes by itself.
+		again, err := r.Explorer.Read(old.query)
+		if err != nil {
+			return err
+		}
+		if again.IsRandom {
+			continue
+		}
+		r.Stats.Centers[a.upgrades].compared = true
+		r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
+			subject: wording.Format("the answer of %s", wording.Method(old.method.String())), Fuel: now.Fuel,
+			reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))})
 	}
 	return nil
 }
