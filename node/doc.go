@@ -62,7 +62,7 @@
 //	the log lacks a committed entry              likewise, as after its file was replaced by an older copy
 //	the leader lacks a committed entry           likewise; the status reports it until that folder is removed
 //
-// After a quarantine the replica does not vote until a leader has sent it the state. Nor does it answer stale queries
+// After a quarantine the replica does not vote until a leader has sent it the state. Nor does it serve any call
 // while it lacks an entry that it knows to be committed. The replica of a one-node cluster has no such leader, so it
 // refuses to start instead.
 //

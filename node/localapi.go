@@ -108,13 +108,7 @@ func (r *replica) refuseRead(err error) error {
 }
 
 // read runs one query on the current state.
-// It refuses while the log lacks committed entries: the state would be older than answers that the replica has given.
 func (r *replica) read(q fsm.Query) (Answer, error) {
-	if committed := r.guards.CommittedAtStart().Index; r.raft.LastIndex() < committed {
-		return Answer{}, wire.Refused(fmt.Errorf("node %s has lost committed log entries, and answers again once a "+
-			"leader has sent it those up to %d", r.cfg.ID, committed))
-	}
-
 	result, err := r.query(q)
 	return answerOf(result), err
 }

@@ -264,6 +264,12 @@ func (n *Node) serving() (*replica, error) {
 		if err := n.peers.Removal(); err != nil {
 			return nil, fmt.Errorf("node %s is %s: %w", n.cfg.ID, StateRemoved, err)
 		}
+
+		// After a quarantine, the state would be older than answers that the replica has given.
+		if committed := n.replica.guards.CommittedAtStart().Index; n.replica.raft.LastIndex() < committed {
+			return nil, fmt.Errorf("node %s has lost committed log entries, and serves again once a leader has sent "+
+				"it those up to %d", n.cfg.ID, committed)
+		}
 		return n.replica, nil
 	}
 	if n.reason == nil {

@@ -67,6 +67,10 @@ func TestAReplicaWithAnOutdatedLogNeitherServesNorVotes(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "has lost committed log entries") {
 		t.Errorf("a stale query ends with the error %v", err)
 	}
+	err = c.postOnce(c.cfgs[outdated].self().HTTP, "/v2/json/counter/query/get?consistency=stale", nil)
+	if err == nil || !strings.Contains(err.Error(), "has lost committed log entries") {
+		t.Errorf("a stale query in JSON ends with the error %v", err)
+	}
 
 	c.start(whole)
 	c.wantEverywhere(client, "counter", 6)

@@ -46,6 +46,9 @@ Exit codes: 0 listed, 3 no replica responded or usage error.`,
 						s = leads
 					}
 				}
+				if LostCommit(&s, nil) > 0 {
+					return fmt.Errorf("%s has lost committed log entries: see cluster status", s.Node)
+				}
 
 				all := listedCanisters(s.Canisters)
 				if o.JSON {

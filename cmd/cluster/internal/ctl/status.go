@@ -294,8 +294,8 @@ func (s clusterStatus) diskTroubles() []string {
 				r.Status.Corruption)
 		}
 		if r.Status.SetAside != "" {
-			lines = append(lines, fmt.Sprintf("%s could not use its log and its checkpoints, and is receiving the "+
-				"state from the leader. They are kept in %s", r.ID, r.Status.SetAside))
+			lines = append(lines, fmt.Sprintf("%s could not use its log and its checkpoints, and so takes the "+
+				"state from a leader. They are kept in %s", r.ID, r.Status.SetAside))
 		}
 	}
 	return lines

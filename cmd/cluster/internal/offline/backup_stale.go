@@ -77,6 +77,11 @@ func (b *backup) chooseSource(ctx context.Context, address string) (*staleSource
 
 // checkCommits refuses a source whose log lacks an entry that a member knows to be committed.
 func (b *backup) checkCommits(source *staleSource) error {
+	if ctl.LostCommit(&source.StatusReport, nil) > 0 {
+		return fmt.Errorf("%s has lost committed log entries, and serves no backup until it is repaired: "+
+			"name another replica, or see cluster status", source.Node)
+	}
+
 	// Under a leader, any follower may be a few entries behind.
 	var peers []*node.StatusReport
 	if source.Leader == "" {
