@@ -63,7 +63,7 @@ func (b *backup) chooseSource(ctx context.Context, address string) (*staleSource
 		return source, nil
 	case len(addresses) > 1 && peer.State == node.StateRunning:
 		return &staleSource{address: further, StatusReport: *peer}, nil
-	case b.accepted.Has(cli.LostWrites):
+	case b.accepted.Has(cli.LostWrites), ctl.LostCommit(&status, nil) > 0: // checkCommits refuses the latter
 		return source, nil
 	}
 

@@ -201,8 +201,8 @@ func (s *site) run(line string) output { return s.runWith("", line) }
 
 func (s *site) runWith(stdin, line string) output {
 	root := &cobra.Command{Use: "cluster", SilenceErrors: true, SilenceUsage: true}
-	root.AddCommand(NewBackupCommand(), NewRestoreCommand(), NewImportCommand(), ctl.NewStatusCommand(), ctl.NewListCommand(),
-		ctl.NewMemberCommand(), NewInspectCommand(), NewVerifyCommand(), NewReplayCommand())
+	root.AddCommand(NewBackupCommand(), NewRestoreCommand(), NewImportCommand(), ctl.NewStatusCommand(),
+		ctl.NewListCommand(), ctl.NewMemberCommand(), NewInspectCommand(), NewVerifyCommand(), NewReplayCommand())
 	var stdout, stderr bytes.Buffer
 	root.SetIn(strings.NewReader(stdin))
 	root.SetOut(&stdout)
