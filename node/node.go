@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/node/internal/statesync"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -267,8 +268,8 @@ func (n *Node) serving() (*replica, error) {
 
 		// After a quarantine, the state would be older than answers that the replica has given.
 		if committed := n.replica.guards.CommittedAtStart().Index; n.replica.raft.LastIndex() < committed {
-			return nil, fmt.Errorf("node %s has lost committed log entries, and serves again once a leader has sent "+
-				"it those up to %d", n.cfg.ID, committed)
+			return nil, fmt.Errorf("node %s %w, and serves again once a leader has sent it those up to %d",
+				n.cfg.ID, wire.ErrLostCommits, committed)
 		}
 		return n.replica, nil
 	}

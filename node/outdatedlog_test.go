@@ -67,9 +67,11 @@ func TestAReplicaWithAnOutdatedLogNeitherServesNorVotes(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "has lost committed log entries") {
 		t.Errorf("a stale query ends with the error %v", err)
 	}
-	err = c.postOnce(c.cfgs[outdated].self().HTTP, "/v2/json/counter/query/get?consistency=stale", nil)
-	if err == nil || !strings.Contains(err.Error(), "has lost committed log entries") {
-		t.Errorf("a stale query in JSON ends with the error %v", err)
+	for _, path := range []string{"/v2/json/counter/query/get?consistency=stale", "/v1/states"} {
+		err := c.postOnce(c.cfgs[outdated].self().HTTP, path, nil)
+		if err == nil || !strings.Contains(err.Error(), "has lost committed log entries") {
+			t.Errorf("%s ends with the error %v", path, err)
+		}
 	}
 
 	c.start(whole)

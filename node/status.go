@@ -125,7 +125,9 @@ func describeReplica(s *StatusReport, r *replica) {
 	s.Role, s.Term = roleName(r.raft.State()), r.raft.CurrentTerm()
 	s.Leader, s.LeaderHTTP = string(leader), peer.HTTP
 	s.Raft = RaftIndexes{Last: r.raft.LastIndex(), Commit: r.raft.CommitIndex(), Applied: r.raft.AppliedIndex()}
-	s.Raft.LastTerm, s.Raft.CommitAtStart = lastTerm(r.raft.Stats()), r.guards.CommittedAtStart().Index
+	s.Raft.LastTerm = lastTerm(r.raft.Stats())
+	committed := r.guards.CommittedAtStart()
+	s.Raft.CommitAtStart, s.Raft.CommitTermAtStart = committed.Index, committed.Term
 	ahead, warning := r.clocks.Warning(s.Time)
 	if ahead > 0 {
 		warning += r.refusedAgents()

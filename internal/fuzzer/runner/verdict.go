@@ -453,7 +453,8 @@ func (t *Target) undecided(r *Result) Summary {
 		return Say("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):
-		return Say("--fail-on state judged nothing: no query was asked before and after an upgrade to the same module")
+		return Say("--fail-on state judged nothing: no query was asked before and after an upgrade to the same module, " +
+			"except those that use random numbers")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
 		return r.gateAdvice(r.failingUpdates() + " in " + steps)
 	case refusingServer != nil:

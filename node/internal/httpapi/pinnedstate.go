@@ -123,9 +123,10 @@ func (s *Server) holdState(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, http.StatusBadRequest, wire.Refused(err))
 		return
 	}
+
+	// A failed or diverged replica does not serve calls, but its state is evidence.
 	m := s.backend.Machine()
-	if m == nil {
-		_, err := s.backend.Serving()
+	if _, err := s.backend.Serving(); m == nil || errors.Is(err, wire.ErrLostCommits) {
 		s.fail(w, http.StatusServiceUnavailable, wire.Refused(fmt.Errorf("no state is at hand: %w", err)))
 		return
 	}

@@ -78,6 +78,8 @@ var (
 	ErrBusy = errors.New("too many messages wait on this node: send slower")
 	// ErrStopping: the node is being stopped.
 	ErrStopping = errors.New("this node is stopping")
+	// ErrLostCommits: the node's log lacks committed entries, and no leader has repaired it yet.
+	ErrLostCommits = errors.New("has lost committed log entries")
 )
 
 // Classify converts the error that Raft returned for a proposed round into the error for the round's messages. The

@@ -165,6 +165,8 @@ type RaftIndexes struct {
 	// CommitAtStart is the newest entry that the replica knew to be committed when it started. Until Commit has reached
 	// it, the current leader is not known to have that entry.
 	CommitAtStart uint64 `json:"commit_at_start,omitempty"`
+	// CommitTermAtStart is the term of that entry.
+	CommitTermAtStart uint64 `json:"commit_term_at_start,omitempty"`
 }
 
 // DivergenceReport is a *fsm.DivergedError in JSON.

@@ -32,7 +32,8 @@ func NewListCommand() *cobra.Command {
 gets no IDs if all programs are Go packages. It asks the leader or, if there is none, the first
 replica that responds.
 
-Exit codes: 0 listed, 3 no replica responded or usage error.`,
+Exit codes: 0 listed, 3 no replica responded, the replica has lost committed log entries, or usage
+error.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
@@ -46,8 +47,8 @@ Exit codes: 0 listed, 3 no replica responded or usage error.`,
 						s = leads
 					}
 				}
-				if LostCommit(&s, nil) > 0 {
-					return fmt.Errorf("%s has lost committed log entries: see cluster status", s.Node)
+				if err := CheckOwnLog(&s); err != nil {
+					return err
 				}
 
 				all := listedCanisters(s.Canisters)

@@ -195,6 +195,9 @@ func (l *logReader) checkCanister(ctx context.Context, c *cobra.Command) error {
 		return nil
 	}
 	s, err := l.client.Status(ctx, l.speaker)
+	if err == nil {
+		err = CheckOwnLog(&s)
+	}
 	if err == nil && !slices.ContainsFunc(s.Canisters,
 		func(c node.CanisterReport) bool { return l.wants(&node.LogLine{Canister: c.ID, Name: c.Name}) }) {
 		cli.SetTerms(c, clusterTerms(ctx, l.client, l.addresses))

@@ -75,20 +75,31 @@ func acceptLoss(x *node.StatusReport, folder string, others ...*node.StatusRepor
 		return "", nil
 	}
 	return " " + cli.LostWrites.Flag(), []string{fmt.Sprintf("%s MAY LACK ACKNOWLEDGED WRITES. These commands accept "+
-		"that, and name what is left out.", folder)}
+		"that, and name any loss that the folder itself shows.", folder)}
 }
 
-// LostCommit returns the newest entry beyond the log of x that x or another member knew to be committed at its start,
-// or 0.
-func LostCommit(x *node.StatusReport, others []*node.StatusReport) uint64 {
-	committed := x.Raft.CommitAtStart
-	for _, y := range others {
-		if sameCluster(x, y) {
-			committed = max(committed, y.Raft.CommitAtStart)
+// LostCommit returns the newest entry that the log of x lacks, although x or another member knew it to be committed at
+// its start. It returns 0 if there is none.
+func LostCommit(x *node.StatusReport, others []*node.StatusReport) (index uint64) {
+	for _, y := range append([]*node.StatusReport{x}, others...) {
+		if lacksCommitOf(x, y) {
+			index = max(index, y.Raft.CommitAtStart)
 		}
 	}
-	if committed <= x.Raft.Last {
-		return 0
+	return index
+}
+
+// lacksCommitOf reports whether the log of x lacks the entry that y knew to be committed at its start. A longer log
+// lacks it too if it ends in an earlier term, as that of a deposed leader can.
+func lacksCommitOf(x, y *node.StatusReport) bool {
+	isBehind := x.Raft.Last < y.Raft.CommitAtStart || x.Raft.LastTerm < y.Raft.CommitTermAtStart
+	return sameCluster(x, y) && isBehind
+}
+
+// CheckOwnLog returns an error if a replica has lost committed entries, so that its status describes an outdated state.
+func CheckOwnLog(x *node.StatusReport) error {
+	if lacksCommitOf(x, x) {
+		return fmt.Errorf("%s has lost committed log entries: name another replica, or see cluster status", x.Node)
 	}
-	return committed
+	return nil
 }

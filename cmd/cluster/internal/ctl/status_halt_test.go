@@ -46,3 +46,19 @@ func TestASecondRescueNeedsOtherFolders(t *testing.T) {
 		}
 	}
 }
+
+// The other member knows that entry 15 of term 3 was committed.
+func TestLostCommit(t *testing.T) {
+	other := &node.StatusReport{Raft: node.RaftIndexes{CommitAtStart: 15, CommitTermAtStart: 3}}
+	for name, tc := range map[string]struct{ last, term, want uint64 }{
+		"a log with it":           {last: 15, term: 3},
+		"a log of a later term":   {last: 20, term: 4},
+		"a shorter log":           {last: 14, term: 3, want: 15},
+		"a deposed leader's tail": {last: 20, term: 2, want: 15},
+	} {
+		x := &node.StatusReport{Raft: node.RaftIndexes{Last: tc.last, LastTerm: tc.term}}
+		if got := LostCommit(x, []*node.StatusReport{other}); got != tc.want {
+			t.Errorf("%s: got %d, want %d", name, got, tc.want)
+		}
+	}
+}

@@ -40,12 +40,12 @@ func (s clusterStatus) lostCommits() (lines []string) {
 	return lines
 }
 
-// shortLeader returns a line for each replica that knows of committed entries beyond the end of its leader's log. Such
+// shortLeader returns a line for each replica that knows of committed entries that its leader's log lacks. Such
 // a replica quarantines its log when the leader first replicates to it, which can take ten seconds.
 func (s clusterStatus) shortLeader() (lines []string) {
 	for _, leader := range s.answers() {
 		for _, x := range s.answers() {
-			if leader.Role == "leader" && sameCluster(leader, x) && leader.Raft.Last < x.Raft.CommitAtStart {
+			if leader.Role == "leader" && lacksCommitOf(leader, x) {
 				lines = append(lines, fmt.Sprintf("%s knows the log as committed up to entry %d, but that of "+
 					"leader %s ends with entry %d.", x.Node, x.Raft.CommitAtStart, leader.Node, leader.Raft.Last))
 			}

@@ -63,7 +63,7 @@ func (b *backup) chooseSource(ctx context.Context, address string) (*staleSource
 		return source, nil
 	case len(addresses) > 1 && peer.State == node.StateRunning:
 		return &staleSource{address: further, StatusReport: *peer}, nil
-	case b.accepted.Has(cli.LostWrites), ctl.LostCommit(&status, nil) > 0: // checkCommits refuses the latter
+	case b.accepted.Has(cli.LostWrites), ctl.CheckOwnLog(&status) != nil: // checkCommits refuses the latter
 		return source, nil
 	}
 
@@ -77,9 +77,8 @@ func (b *backup) chooseSource(ctx context.Context, address string) (*staleSource
 
 // checkCommits refuses a source whose log lacks an entry that a member knows to be committed.
 func (b *backup) checkCommits(source *staleSource) error {
-	if ctl.LostCommit(&source.StatusReport, nil) > 0 {
-		return fmt.Errorf("%s has lost committed log entries, and serves no backup until it is repaired: "+
-			"name another replica, or see cluster status", source.Node)
+	if err := ctl.CheckOwnLog(&source.StatusReport); err != nil {
+		return err
 	}
 
 	// Under a leader, any follower may be a few entries behind.
@@ -94,9 +93,8 @@ func (b *backup) checkCommits(source *staleSource) error {
 	if committed == 0 || b.accepted.Has(cli.LostWrites) {
 		return nil
 	}
-	return fmt.Errorf("the log of %s ends with entry %d, but entry %d was committed. Start or name a replica that "+
-		"still has it.\nTo back up %[1]s without those writes, add %[4]s", source.Node, source.Raft.Last, committed,
-		cli.LostWrites.Flag())
+	return fmt.Errorf("the log of %s lacks entry %d, which was committed. Start or name a replica that still has it.\n"+
+		"To back up %[1]s without those writes, add %[3]s", source.Node, committed, cli.LostWrites.Flag())
 }
 
 // writeStale writes a --stale backup from the replica's checkpoint, and the later rounds of its log.

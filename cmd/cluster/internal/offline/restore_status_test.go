@@ -79,7 +79,7 @@ func TestRescuesAfterAnOutdatedLogNameTheLoss(t *testing.T) {
 
 		s.expect(s.ask("status"), cli.ExitUndecided, "of n3, up to", "--accept lost-writes", "MAY LACK ACKNOWLEDGED")
 		backup := "backup --stale " + s.newPath("backup")
-		s.expect(s.ask(backup), cli.ExitFault, "the log of n3 ends with", "--accept lost-writes")
+		s.expect(s.ask(backup), cli.ExitFault, "the log of n3 lacks entry", "--accept lost-writes")
 		s.succeeds(s.ask(backup + " --accept lost-writes"))
 		for _, command := range []string{"list", backup + "2", backup + "2 --accept lost-writes"} {
 			s.expect(s.run(command+" --node "+peer("n2").HTTP), cli.ExitFault, "n2 has lost committed log entries")
