@@ -121,3 +121,23 @@ func TestAnInvalidEntropyPrefixIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkEntropy measures the steps of a round that entropy touches: its encoding on the leader, and its decoding and
+// seed on a replica.
+func BenchmarkEntropy(b *testing.B) {
+	for _, tc := range []struct {
+		name    string
+		entropy func() Entropy
+	}{{name: "without", entropy: func() Entropy { return Entropy{} }}, {name: "with", entropy: NewEntropy}} {
+		b.Run(tc.name, func(b *testing.B) {
+			round := Round{Time: 1, Messages: []Message{update("store", "put", "key=value")}}
+			for b.Loop() {
+				round.Entropy = tc.entropy()
+				got := must(DecodeRound(must(round.Encode())))
+				if seed := roundSeed(got.Attested.Root, got.Time, got.Entropy); got.Entropy != round.Entropy {
+					b.Fatalf("the seed %s has the wrong entropy", seed)
+				}
+			}
+		})
+	}
+}
