@@ -38,8 +38,8 @@ Events come only from the replicas of --node, not from their peers. All replicas
 messages, so program output is read from one of them. Each replica keeps its last 10,000 lines in
 memory, up to 4 MiB. After a restart it replays recent rounds, and their lines appear again.
 
-Exit codes: 0 shown or stopped with Ctrl-C, 3 no replica responded, no such program, or usage
-error.`,
+Exit codes: 0 shown or stopped with Ctrl-C, 3 no replica responded, no such program, the replica
+has lost committed log entries, or usage error.`,
 		Example: `  cluster logs
   cluster logs counter --follow`,
 		Args: cli.Arguments(0, 1),

@@ -227,6 +227,10 @@ func (t rootTally) lossWarnings(from *node.StatusReport) (lines []string) {
 			lines = append(lines, fmt.Sprintf("THE COMMANDS BELOW LOSE COMMITTED ENTRIES: %s knows entries %d to %d "+
 				"as committed, and the majority's logs lack them. Keep its folder %s.",
 				r.ID, from.Raft.Last+1, committed, cli.QuoteArg(x.DataDir)))
+		case lacksCommitOf(from, x):
+			lines = append(lines, fmt.Sprintf("THE COMMANDS BELOW LOSE COMMITTED ENTRIES: %s knows entry %d as "+
+				"committed, and the majority's logs lack it. Keep its folder %s.",
+				r.ID, x.Raft.CommitAtStart, cli.QuoteArg(x.DataDir)))
 		case logEnd(x).Compare(logEnd(from)) > 0 || x.LeftBehind != nil:
 			later = append(later, r)
 		}

@@ -47,7 +47,7 @@ func (s clusterStatus) shortLeader() (lines []string) {
 		for _, x := range s.answers() {
 			if leader.Role == "leader" && lacksCommitOf(leader, x) {
 				lines = append(lines, fmt.Sprintf("%s knows the log as committed up to entry %d, but that of "+
-					"leader %s ends with entry %d.", x.Node, x.Raft.CommitAtStart, leader.Node, leader.Raft.Last))
+					"leader %s lacks that entry.", x.Node, x.Raft.CommitAtStart, leader.Node))
 			}
 		}
 	}

@@ -109,7 +109,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"two clusters", clusterStatus{leader, other}, cli.ExitUndecided, []string{"NOT OF ONE CLUSTER: two clusters.",
 			"THESE ARE SEVERAL CLUSTERS, each with data of its own: n1 (identity aaaaaaaa…); n2 (identity bbbbbbbb…)."}},
 		{"the leader lacks committed entries", clusterStatus{unconfirmed, ahead}, cli.ExitUndecided,
-			[]string{"n2 knows the log as committed up to entry 12, but that of leader n1 ends with entry 9."}},
+			[]string{"n2 knows the log as committed up to entry 12, but that of leader n1 lacks that entry."}},
 		{"two empty folders began a cluster", clusterStatus{survivor, accident}, cli.ExitUndecided, []string{
 			"If it is the one that you want to keep:\nReplace n1: stop it",
 			"To keep the cluster of n1, without the writes of the others:\nThe most data is in /my data/n1 of n1"}},
