@@ -181,7 +181,8 @@ func (b *Baseline) noteFields(s *shape, v reflect.Value) (holds bool) {
 		return false // a preset is no data
 	case s.class == asStruct:
 		for _, f := range s.fields {
-			if !f.replaceable && b.noteFields(f.shape, v.FieldByName(f.name)) {
+			value := reflect.NewAt(f.shape.typ, unsafe.Add(v.Addr().UnsafePointer(), f.offset)).Elem()
+			if !f.replaceable && b.noteFields(f.shape, value) {
 				if holds = true; !slices.Contains(b.nonzero, f.label) {
 					b.nonzero = append(b.nonzero, f.label)
 				}

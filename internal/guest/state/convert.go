@@ -139,7 +139,7 @@ func (v *converter) convert(from, to *shape) *conversion {
 func (v *converter) matchFields(c *conversion) {
 	private := c.from.private || c.to.private
 	savedPkg := v.savedPackage(c)
-	var kept []*field
+	kept := make(map[*field]bool, len(c.from.fields)) // the new fields that are not added
 	for i := range c.from.fields {
 		f := fieldConversion{from: &c.from.fields[i]}
 		to := c.to.target(c.from, f.from)
@@ -152,12 +152,13 @@ func (v *converter) matchFields(c *conversion) {
 		switch {
 		case c.from == v.root && (v.old.target(c.from, f.from) != nil) != (c.to == v.old):
 			f.elsewhere = true
-			kept = append(kept, to)
+			kept[to] = true
 		case f.dropped && slices.Contains(v.discarded, f.from.label):
-			kept = append(kept, to) // it has the value from New, as a skipped field has
+			kept[to] = true // it has the value from New, as a skipped field has
 		case to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}):
 			f.to, f.convert = to, v.convert(f.from.shape, to.shape)
 			v.loadedFrom[to] = savedPkg
+			kept[to] = true
 		case private:
 			c.changed = true
 		case to != nil && !f.dropped:
@@ -166,9 +167,7 @@ func (v *converter) matchFields(c *conversion) {
 		c.fields = append(c.fields, f)
 	}
 	for i := range c.to.fields {
-		to := &c.to.fields[i]
-		loaded := slices.ContainsFunc(c.fields, func(f fieldConversion) bool { return f.to == to })
-		if !loaded && !slices.Contains(kept, to) {
+		if to := &c.to.fields[i]; !kept[to] {
 			c.added, c.changed = append(c.added, to), c.changed || private
 		}
 	}

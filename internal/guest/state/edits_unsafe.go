@@ -14,6 +14,8 @@ type edits struct {
 	before, now Meaning
 	// known is false if the old version has not saved its Meaning.
 	known bool
+	// itemsMigrated is set once a nested migration has run. It may have changed the keys of any container's items.
+	itemsMigrated bool
 
 	// root converts the state, and inInterface the values of interfaces, by their new types.
 	root        *conversion

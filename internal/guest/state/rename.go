@@ -27,10 +27,8 @@ func (s *shape) target(saved *shape, from *field) *field {
 	if to := s.field(from.name); to != nil {
 		return to
 	}
-	for i := range s.fields {
-		if to := &s.fields[i]; to.former != nil && saved.source(to) == from {
-			return to
-		}
+	if to := s.formerField(from.name); to != nil && saved.source(to) == from {
+		return to
 	}
 	return nil
 }

@@ -61,6 +61,10 @@ type shape struct {
 	// holders has the state's own fields through which Load has found values of a saved shape of class asDynamic.
 	holders []*field
 
+	// byName and byFormer find the fields by their names, and by those in their tags. They are nil until they are
+	// needed.
+	byName, byFormer map[string]*field
+
 	// The rest is not saved, and is set only in the shapes of the running program.
 	typ       reflect.Type
 	pkg       string       // the path of the package that declares the type, or the struct around an unnamed one
@@ -115,13 +119,44 @@ func (s *shape) unit() (*shape, int) {
 	return s, n
 }
 
+// maxSearchedFields is the number of fields up to which a search costs less than building an index.
+const maxSearchedFields = 16
+
+// field returns the field with a name, or nil.
 func (s *shape) field(name string) *field {
+	if len(s.fields) > maxSearchedFields {
+		s.indexFields()
+		return s.byName[name]
+	}
+
 	for i := range s.fields {
 		if s.fields[i].name == name {
 			return &s.fields[i]
 		}
 	}
 	return nil
+}
+
+// formerField returns the field whose tag lists a name, or nil. The build refuses a name that two fields list.
+func (s *shape) formerField(name string) *field {
+	s.indexFields()
+	return s.byFormer[name]
+}
+
+func (s *shape) indexFields() {
+	if s.byName != nil {
+		return
+	}
+
+	s.byName = make(map[string]*field, len(s.fields))
+	s.byFormer = map[string]*field{}
+	for i := range s.fields {
+		f := &s.fields[i]
+		s.byName[f.name] = f
+		for _, name := range f.former {
+			s.byFormer[name] = f
+		}
+	}
 }
 
 // ownQualifiers removes the dots that nameOf leaves before the names of the program's types. ^ marks the start.
