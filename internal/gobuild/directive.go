@@ -145,7 +145,7 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		d.forUpgrades.ReadVersion(c.Pos(), fields)
 	case "migrate":
 		if len(objects) != 1 || !isMethod(objects[0]) {
-			s.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state")
+			s.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state, or of a struct in it")
 			return
 		}
 		d.ignored[objects[0]] = true // no client may call it

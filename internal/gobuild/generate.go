@@ -36,7 +36,8 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 	if p.upgrades.HasInterfaces || len(p.upgrades.Migrations) > 0 {
 		s.addTypeLists(files)
 	}
-	s.addMigrations(files, p)
+	s.addMigrations(files, p.upgrades.Migrations)
+	s.addFunctionLists(files, p.upgrades.NamedFunctions)
 	if s.fsm != nil {
 		s.addFSMFiles(files, parent+"guest")
 	}
@@ -105,6 +106,7 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.Packages", s.ownPaths())
 	set("StateConfig.Dropped", config.Dropped)
 	set("StateConfig.DroppedIn", config.DroppedIn)
+	set("StateConfig.Aliases", config.Aliases)
 	set("StateConfig.PackageNames", config.PackageNames)
 	set("StateConfig.Durations", config.Durations)
 	set("StateConfig.Meaning", config.Meaning)
@@ -190,6 +192,11 @@ func addTypes(types ...any) { guest.StateConfig.Types = append(guest.StateConfig
 func addMigration(from int, method any, oldTypes map[string]any) {
 	guest.StateConfig.Migrations = append(guest.StateConfig.Migrations,
 		state.Migration{From: from, Method: method, OldTypes: oldTypes})
+}
+
+func addFunction(name, hash string, function any) {
+	guest.StateConfig.NamedFunctions = append(guest.StateConfig.NamedFunctions,
+		state.NamedFunction{Name: name, Hash: hash, Value: function})
 }
 
 func watch(name, pointer, definition, ignored any) {

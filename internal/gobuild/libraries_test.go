@@ -18,7 +18,8 @@ import (
 func TestLibraries(t *testing.T) {
 	longtest.Require(t, "compiles Go modules")
 	u := startProgram(t, "testdata/libraries", canister.OptBaseline)
-	v := versions{upgraded: u, first: u.module, edited: u.buildTagged("edited"), migrated: u.buildTagged("migrated")}
+	v := versions{upgraded: u, first: u.module, edited: u.buildTagged("testdata/libraries", "edited"),
+		migrated: u.buildTagged("testdata/libraries", "migrated")}
 	if len(u.warnings) > 0 {
 		t.Errorf("the build warns of a program that upgrades well: %q", u.warnings)
 	}
@@ -48,8 +49,8 @@ type versions struct {
 	first, edited, migrated workload.Module
 }
 
-func (u *upgraded) buildTagged(tag string) workload.Module {
-	built, err := Build(u.Context(), "testdata/libraries",
+func (u *upgraded) buildTagged(dir, tag string) workload.Module {
+	built, err := Build(u.Context(), dir,
 		Options{Cache: testcache.Builds(), Flags: Flags{Args: []string{"-tags=" + tag}}})
 	u.check(err)
 	u.warnings = append(u.warnings, built.Warnings...)
@@ -88,9 +89,8 @@ func (v versions) keepsJobs() {
 	v.module = v.first
 	v.apply(v.change(fsm.KindUpgrade), `kept: the state has version 2, and the new module has version 1.*; `+
 		`Job.Timeout had the type time.Duration, and now has the type int64.*`+
-		`//lockstep:migrate 2 Job=jobV2 above func \(s \*State\) migrate\(old \*v2\) error.*`+
-		`type v2 struct \{ google googleTable\[int,\*jobV2\]; .* memdb \*memdb.MemDB; cache \*ttlcache.Cache\[int,\*jobV2\];.*`+
-		`type jobV2 struct \{ ID int; Owner string; Timeout time.Duration \}`)
+		`//lockstep:migrate 2; func \(j \*Job\) migrateV2\(old \*struct \{ Timeout time.Duration \}\) error.*`+
+		`type v2 struct \{ google googleTable\[int,\*Job\]; .* memdb \*memdb.MemDB; cache \*ttlcache.Cache\[int,\*Job\];`)
 }
 
 // migratesUntouched migrates containers that are as New made them.
@@ -138,5 +138,36 @@ func (v versions) migratesWithinFuel() {
 	}
 	if got, want := v.call("fill", 0), fmt.Sprint(*entries); !strings.HasPrefix(strings.ReplaceAll(got, "_", ""), want) {
 		v.Errorf("the tree has %s entries, want %s", got, want)
+	}
+}
+
+// TestNestedMigrations upgrades a program whose methods create trees, with nested migrations and a moved type.
+func TestNestedMigrations(t *testing.T) {
+	longtest.Require(t, "compiles Go modules")
+	const dir = "testdata/libraries/tenants"
+	u := startProgram(t, dir, canister.OptBaseline)
+	v := versions{upgraded: u, first: u.module, migrated: u.buildTagged(dir, "migrated")}
+	if len(u.warnings) > 0 {
+		t.Errorf("the build warns of a program that upgrades well: %q", u.warnings)
+	}
+
+	u.install(fsm.KindInstall)
+	fuel := map[int]uint64{}
+	for _, tenants := range []int{1, 1000, 4000} {
+		u.module = v.first
+		u.install(fsm.KindReinstall)
+		u.call("add", tenants)
+		v.upgradeTo(v.first)
+		u.expect("show", "HOOK ANN 2 true true 3")
+
+		fuel[tenants] = v.upgradeTo(v.migrated).Fuel
+		v.upgradeTo(v.migrated)
+		u.expect("show", "[HOOK] [ANN] 2s true true 3")
+	}
+
+	small, large := fuel[1000]-fuel[1], fuel[4000]-fuel[1]
+	t.Logf("1000 tenants take %d fuel, and 4000 take %d", small, large)
+	if large > 5*small {
+		t.Error("the fuel of the migrations is not linear")
 	}
 }

@@ -2,11 +2,13 @@ package gobuild
 
 import (
 	"fmt"
+	"go/types"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
@@ -66,27 +68,63 @@ func lockstepAddTypes(...interface{})
 func init() { lockstepAddTypes(%s) }
 `
 
-// addMigrations adds a file that lists the migrations, which may be unexported, to the package of the state's type.
-func (s *source) addMigrations(files overlay, p *program) {
-	if len(p.upgrades.Migrations) == 0 {
-		return
-	}
+// addMigrations adds a file that lists the migrations, which may be unexported, to each package that has some.
+func (s *source) addMigrations(files overlay, migrations []upgrade.Migration) {
+	for _, p := range s.Users {
+		var calls strings.Builder
+		generic := map[*types.TypeName]string{} // the cases of each generic receiver
+		for _, m := range migrations {
+			if m.Method.Pkg() != p.Types {
+				continue
+			}
 
-	stateType := p.stateType()
-	var calls strings.Builder
-	for _, m := range p.upgrades.Migrations {
-		fmt.Fprintf(&calls, "\tlockstepAddMigration(%d, (*%s).%s, map[string]interface{}{", m.From, stateType.Name(),
-			m.Method.Name())
-		for _, old := range slices.Sorted(maps.Keys(m.OldTypes)) {
-			fmt.Fprintf(&calls, "%q: (*%s)(nil), ", old, m.OldTypes[old])
+			receiver := gotypes.Receiver(m.Method).Obj()
+			method := fmt.Sprintf("(*%s).%s", withTypeParameters(receiver), m.Method.Name())
+			if m.Method.Signature().RecvTypeParams().Len() > 0 {
+				generic[receiver] += fmt.Sprintf("\tcase %d:\n\t\treturn %s\n", m.From, method)
+				method = "nil"
+			}
+
+			fmt.Fprintf(&calls, "\tlockstepAddMigration(%d, %s, map[string]interface{}{", m.From, method)
+			for _, old := range slices.Sorted(maps.Keys(m.OldTypes)) {
+				fmt.Fprintf(&calls, "%q: (*%s)(nil), ", old, m.OldTypes[old])
+			}
+			calls.WriteString("})\n")
 		}
-		calls.WriteString("})\n")
-	}
+		if calls.Len() == 0 {
+			continue
+		}
 
-	pkg := s.CheckedOf(stateType.Pkg())
-	files[filepath.Join(pkg.Dir, mainDir+"_migrations.go")] = fmt.Appendf(nil, migrationListTemplate, languageVersion,
-		pkg.Name, &calls)
+		file := fmt.Appendf(nil, migrationListTemplate, languageVersion, p.Name, &calls)
+		for _, receiver := range gotypes.Objects[*types.TypeName](p.Types) {
+			if cases := generic[receiver]; cases != "" {
+				file = fmt.Appendf(file, genericMigrationTemplate, withTypeParameters(receiver), cases)
+			}
+		}
+		files[filepath.Join(p.Dir, mainDir+"_migrations.go")] = file
+	}
 }
+
+// withTypeParameters returns a defined type as the receiver of a generated method has it.
+func withTypeParameters(n *types.TypeName) string {
+	var parameters []string
+	for i := range n.Type().(*types.Named).TypeParams().Len() {
+		parameters = append(parameters, fmt.Sprint("lockstepT", i))
+	}
+	if parameters == nil {
+		return n.Name()
+	}
+	return n.Name() + "[" + strings.Join(parameters, ", ") + "]"
+}
+
+// genericMigrationTemplate is the method by which package state finds the migrations of a generic type's instances.
+const genericMigrationTemplate = `
+func (*%s) LockstepMigration(lockstepFrom int) interface{} {
+	switch lockstepFrom {
+%s	}
+	return nil
+}
+`
 
 // migrationListTemplate uses linkname as typeListTemplate does.
 const migrationListTemplate = `%spackage %s
@@ -95,6 +133,43 @@ import _ "unsafe"
 
 //go:linkname lockstepAddMigration main.addMigration
 func lockstepAddMigration(int, interface{}, map[string]interface{})
+
+func init() {
+%s}
+`
+
+// addFunctionLists adds a file to each of the user's packages that lists the named functions that it uses.
+func (s *source) addFunctionLists(files overlay, functions []upgrade.NamedFunction) {
+	for _, p := range s.Users {
+		var imports, list strings.Builder
+		names := map[*types.Package]string{p.Types: ""}
+		qualifier := func(other *types.Package) string {
+			if _, known := names[other]; !known {
+				names[other] = fmt.Sprint("lockstepImport", len(names))
+				fmt.Fprintf(&imports, "import %s %q\n", names[other], other.Path())
+			}
+			return names[other]
+		}
+
+		for _, f := range functions {
+			if f.User == p.Types {
+				fmt.Fprintf(&list, "\tlockstepAddFunction(%q, %q, %s)\n", f.Name, f.Hash, f.Source(qualifier))
+			}
+		}
+		if list.Len() > 0 {
+			name := filepath.Join(p.Dir, mainDir+"_functions.go")
+			files[name] = fmt.Appendf(nil, functionListTemplate, languageVersion, p.Name, &imports, splitInit(list.String()))
+		}
+	}
+}
+
+// functionListTemplate uses linkname as typeListTemplate does.
+const functionListTemplate = `%spackage %s
+
+import _ "unsafe"
+%s
+//go:linkname lockstepAddFunction main.addFunction
+func lockstepAddFunction(string, string, interface{})
 
 func init() {
 %s}

@@ -36,7 +36,9 @@ func CheckState(s *Source, p Program) *Analysis {
 	a.checkRenames(d)
 	if a.found.HasInterfaces {
 		s.checkAssertions()
+		a.found.Config.Aliases = s.aliases()
 	}
+	a.found.NamedFunctions = a.namedFunctions(d)
 	a.checkVariables(d)
 	return a
 }

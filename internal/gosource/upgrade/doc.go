@@ -8,6 +8,7 @@
 //
 //	Directives   what may be dropped, the version, migrations     drop.go, version.go, migrate.go
 //	CheckState   fields that cannot be saved                      state.go, later.go, texthook.go, dynamic.go
+//	             functions that are saved by their names          function.go
 //	             renamed fields: in hooks, and in JSON            rename.go, rename_hook.go, rename_json.go
 //	             package variables, and those filled lazily       variable.go, watch.go, lazy.go
 //	             losses that memory does not show                 hazard.go

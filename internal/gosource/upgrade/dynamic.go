@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
@@ -37,6 +38,51 @@ func (s *Source) checkAssertions() {
 				"is generic, an alias of each instance at package level", t.Obj().Name())
 		}
 	}
+}
+
+// aliases returns state.Config.Aliases: those of the user's packages, and of the libraries that they import.
+func (s *Source) aliases() map[string]string {
+	aliases := map[string]string{}
+	for _, user := range s.Users {
+		for _, pkg := range append([]*types.Package{user.Types}, user.Types.Imports()...) {
+			if s.IsStandard(pkg.Path()) && !s.Owns(pkg) {
+				continue
+			}
+			for _, n := range gotypes.Objects[*types.TypeName](pkg) {
+				if target := s.aliasTarget(n); target != "" {
+					aliases[s.savedName(pkg, n.Name())] = target
+				}
+			}
+		}
+	}
+	return aliases
+}
+
+// aliasTarget returns the saved name of the defined type that n is an alias of, or "". For a generic alias that passes
+// its parameters on, it is the name without type arguments.
+func (s *Source) aliasTarget(n *types.TypeName) string {
+	alias, isAlias := n.Type().(*types.Alias)
+	target, isDefined := types.Unalias(n.Type()).(*types.Named)
+	if !isAlias || !isDefined || target.Obj().Pkg() == nil || types.IsInterface(target) {
+		return ""
+	}
+
+	name := s.savedName(target.Obj().Pkg(), target.Obj().Name())
+	arguments := slices.Collect(target.TypeArgs().Types())
+	isPassedOn := func(p *types.TypeParam, argument types.Type) bool { return p == argument }
+	switch {
+	case slices.EqualFunc(slices.Collect(alias.TypeParams().TypeParams()), arguments, isPassedOn):
+		return name
+	case alias.TypeParams().Len() > 0:
+		return ""
+	}
+
+	var names []string
+	for _, argument := range arguments {
+		text := types.TypeString(argument, nil)
+		names = append(names, strings.NewReplacer(s.Root.ImportPath+".", ".", ", ", ",").Replace(text))
+	}
+	return name + "[" + strings.Join(names, ",") + "]"
 }
 
 // packageNames returns state.Config.PackageNames.

@@ -16,6 +16,8 @@ type Findings struct {
 	Hazards []state.Loss
 	// Migrations has the program's own migrations, in the order of the source.
 	Migrations []Migration
+	// NamedFunctions has the entries of state.Config.NamedFunctions.
+	NamedFunctions []NamedFunction
 	// HasInterfaces is set if the state may hold an interface. An upgrade then needs a list of the user's types.
 	HasInterfaces bool
 	// Retention is for readers outside the module, which compare it with another version's.

@@ -15,23 +15,34 @@ type laterValues struct {
 	*Source
 	// assigned has the fields that get a value other than nil or a package variable.
 	assigned map[*types.Var]bool
-	// functions has the types of the function values, except those that are only passed to a library.
+	// functions has the types of the function values, except those that are only passed to a library, and those that
+	// are saved by their names.
 	functions []*types.Signature
-	// constructed has the types that the functions of libraries return.
-	constructed map[*types.TypeName]bool
+	// constructions has the calls of libraries' functions, once for each result of a named type.
+	constructions []construction
 }
 
-func (d *digester) findLaterValues(p Program) *laterValues {
-	var roots []ast.Node
+// construction is a call of a library's function that returns a value of a named type, or a pointer to one.
+type construction struct {
+	result *types.Named
+	// given has the types of the named functions among the arguments.
+	given []types.Type
+}
+
+// laterRoots returns the declarations of the methods and migrations.
+func (d *digester) laterRoots(p Program) (roots []ast.Node) {
 	for _, method := range p.Methods {
 		roots = append(roots, d.declarationsOf(method)...)
 	}
 	for _, m := range p.Directives.migrations {
 		roots = append(roots, d.declarationsOf(m.Method)...)
 	}
+	return roots
+}
 
-	v := &laterValues{Source: d.Source, assigned: map[*types.Var]bool{}, constructed: map[*types.TypeName]bool{}}
-	for _, decl := range d.closure(roots...) {
+func (d *digester) findLaterValues(p Program) *laterValues {
+	v := &laterValues{Source: d.Source, assigned: map[*types.Var]bool{}}
+	for _, decl := range d.closure(d.laterRoots(p)...) {
 		if _, isFunction := decl.(*ast.FuncDecl); isFunction {
 			v.add(decl)
 		}
@@ -54,7 +65,7 @@ func (v *laterValues) add(function ast.Node) {
 		case *ast.CallExpr:
 			passed[gosource.NameOf(n.Fun)] = true
 			if fn := v.Callee(n); fn != nil && !v.Owns(fn.Pkg()) {
-				v.addResults(fn)
+				v.addResults(fn, n)
 				for _, arg := range n.Args {
 					passed[arg] = true
 					passed[gosource.NameOf(arg)] = true
@@ -62,7 +73,11 @@ func (v *laterValues) add(function ast.Node) {
 			}
 		case *ast.Ident, *ast.FuncLit:
 			signature, ok := v.Info.TypeOf(n.(ast.Expr)).(*types.Signature)
-			if ok && !passed[n] && v.isFunctionValue(n) {
+			if !ok || passed[n] || !v.isFunctionValue(n) {
+				continue
+			}
+			id, _ := n.(*ast.Ident)
+			if _, isNamed := v.namedFunction(id); !isNamed {
 				v.functions = append(v.functions, signature)
 			}
 		}
@@ -93,18 +108,38 @@ func (v *laterValues) isKept(e ast.Expr) bool {
 	return v.Info.Types[e].IsNil() || gotypes.IsPackageVariable(v.Info.Uses[gosource.NameOf(e)])
 }
 
-// addResults notes the results of a library's function. A method usually returns a copy or a part of its receiver.
-func (v *laterValues) addResults(fn *types.Func) {
-	if fn.Signature().Recv() != nil {
+// addResults notes the results of a call of a library's function. A method usually returns a copy or a part of its
+// receiver.
+func (v *laterValues) addResults(fn *types.Func, call *ast.CallExpr) {
+	called, isFunction := v.Info.TypeOf(call.Fun).(*types.Signature) // it has the type arguments
+	if fn.Signature().Recv() != nil || !isFunction {
 		return
 	}
-	for result := range fn.Signature().Results().Variables() {
+	for result := range called.Results().Variables() {
 		if signature, ok := result.Type().Underlying().(*types.Signature); ok {
 			v.functions = append(v.functions, signature)
 		} else if named, ok := gotypes.WithoutPointer(result.Type()).(*types.Named); ok {
-			v.constructed[named.Obj()] = true
+			v.constructions = append(v.constructions, construction{result: named, given: v.namedArguments(call)})
 		}
 	}
+}
+
+// constructionsOf returns the calls that may return a t. A call in generic code may return any instance.
+func (v *laterValues) constructionsOf(t *types.Named) (calls []construction) {
+	for _, c := range v.constructions {
+		if types.Identical(c.result, t) || (c.result.Obj() == t.Obj() && isGeneric(c.result)) {
+			calls = append(calls, c)
+		}
+	}
+	return calls
+}
+
+// givesNamed reports whether each of the calls passes a named function of the type t. There must be a call.
+func givesNamed(calls []construction, t *types.Signature) bool {
+	isSame := func(given types.Type) bool { return types.Identical(given, t) }
+	return calls != nil && !slices.ContainsFunc(calls, func(c construction) bool {
+		return !slices.ContainsFunc(c.given, isSame)
+	})
 }
 
 // makes reports whether one of the function values may have the type t.
@@ -115,19 +150,20 @@ func (v *laterValues) makes(t *types.Signature) bool {
 	})
 }
 
-// hasTypeParameter reports whether the type of a parameter is, points to or is instantiated with a type parameter.
+// hasTypeParameter reports whether isGeneric holds for the type of a parameter.
 func hasTypeParameter(signature *types.Signature) bool {
-	var isGeneric func(t types.Type) bool
-	isGeneric = func(t types.Type) bool {
-		switch t := gotypes.WithoutPointer(t).(type) {
-		case *types.TypeParam:
-			return true
-		case *types.Named:
-			return slices.ContainsFunc(slices.Collect(t.TypeArgs().Types()), isGeneric)
-		}
-		return false
-	}
 	return slices.ContainsFunc(slices.Collect(signature.Params().Variables()), func(p *types.Var) bool {
 		return isGeneric(p.Type())
 	})
+}
+
+// isGeneric reports whether t is, points to or is instantiated with a type parameter.
+func isGeneric(t types.Type) bool {
+	switch t := gotypes.WithoutPointer(t).(type) {
+	case *types.TypeParam:
+		return true
+	case *types.Named:
+		return slices.ContainsFunc(slices.Collect(t.TypeArgs().Types()), isGeneric)
+	}
+	return false
 }

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"go/token"
 	"go/types"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // Migration is a method under //lockstep:migrate.
@@ -16,7 +19,8 @@ type Migration struct {
 	// From is the version whose state Method reads.
 	From   int
 	Method *types.Func
-	// OldTypes has the type that stands for each old name of a type in an interface. It is in the method's package.
+	// OldTypes has the type that stands for each old name of a type in an interface. It is in the method's package. A
+	// name may begin with the path of its package.
 	OldTypes map[string]string
 
 	pos token.Pos // of the directive
@@ -46,27 +50,41 @@ func (d *Directives) ReadMigration(pos token.Pos, method *types.Func, fields []s
 	declared := s.CheckedOf(method.Pkg())
 	for _, pair := range fields[1:] {
 		old, now, _ := strings.Cut(pair, "=")
+		short := old[strings.LastIndexByte(old, '.')+1:]
 		switch {
-		case !token.IsIdentifier(old) || !token.IsIdentifier(now) || m.OldTypes[old] != "":
+		case !token.IsIdentifier(short) || !token.IsIdentifier(now) || m.OldTypes[old] != "":
 			s.refuse(pos, "invalid %q: want OLD=TYPE, such as Job=jobV1, once for each old type", pair)
 		case !slices.ContainsFunc(declared.DeclaredTypes(), func(n *types.TypeName) bool { return n.Name() == now }):
 			s.refuse(pos, "invalid %q: package %s does not declare %s as a type without parameters", pair, declared.Name, now)
+		default:
+			m.OldTypes[old] = now
 		}
-		m.OldTypes[old] = now
 	}
 	d.migrations = append(d.migrations, m)
 }
 
-// omitOtherMigrations removes the migrations of other services, which the program only imports.
+// receiver returns the type whose method m is.
+func (m Migration) receiver() *types.TypeName { return gotypes.Receiver(m.Method).Obj() }
+
+// omitOtherMigrations removes the migrations of other services, which the program only imports, and those of imported
+// types that its state does not hold.
 func (d *Directives) omitOtherMigrations() {
 	s := d.source
+	imported := ordered.Closure(func(p *types.Package) []*types.Package {
+		return slices.DeleteFunc(slices.Clone(p.Imports()), func(p *types.Package) bool {
+			return !s.Owns(p) || d.isOtherService(p)
+		})
+	}, s.Root.Types)
+
 	var own, held []Migration
 	for _, m := range d.migrations {
-		receiver := gotypes.Receiver(m.Method).Obj()
+		// A package that only other services import counts if the types show that the state holds the receiver.
+		pkg := m.Method.Pkg()
+		isHeld := mayHold(d.state, m.receiver(), slices.Contains(imported, pkg), map[types.Type]bool{})
 		switch {
-		case m.Method.Pkg() == s.Root.Types || receiver == d.stateName():
+		case pkg == s.Root.Types || (isHeld && !d.isOtherService(pkg)):
 			own = append(own, m)
-		case mayHold(d.state, receiver, map[types.Type]bool{}):
+		case isHeld:
 			held = append(held, m)
 		}
 	}
@@ -75,19 +93,26 @@ func (d *Directives) omitOtherMigrations() {
 	// A part of the state would keep its old meaning. The user has to show that this is considered.
 	isVersioned := len(own) > 0 || len(d.ownVersions()) > 0
 	for _, m := range held {
-		text := fmt.Sprintf("the migration %s does not run for a %s inside the state", m.Method.Name(),
-			s.TypeName(m.Method.Signature().Recv().Type()))
+		text := fmt.Sprintf("the migration %s does not run for a %s inside the state, since package %s has a New, and so "+
+			"may be a service with versions of its own: if it is none, rename that function", m.Method.Name(),
+			s.TypeName(m.Method.Signature().Recv().Type()), m.Method.Pkg().Name())
 		if isVersioned {
-			s.warn(m.pos, "%s: only those of %s do", text, s.TypeName(d.state))
+			s.warn(m.pos, "%s", text)
 		} else {
-			s.refuse(m.pos, "%s: a migration must be a method of %s. If the program needs none, write its "+
+			s.refuse(m.pos, "%s. Otherwise a migration must be a method of %s. If the program needs none, write its "+
 				"//lockstep:version in package %s", text, s.TypeName(d.state), s.Root.Name)
 		}
 	}
 }
 
-// mayHold reports whether the saved form of a t may have a value of the type part. An empty interface does not count.
-func mayHold(t types.Type, part *types.TypeName, seen map[types.Type]bool) bool {
+// isOtherService reports whether one of the user's packages may be a program with a state and versions of its own.
+func (d *Directives) isOtherService(pkg *types.Package) bool {
+	return pkg != d.source.Root.Types && pkg != d.stateName().Pkg() && mayBeService(d.source.CheckedOf(pkg))
+}
+
+// mayHold reports whether the saved form of a t may have a value of the type part. If inAny is set, any
+// interface may. Otherwise only a non-empty one that the type implements counts.
+func mayHold(t types.Type, part *types.TypeName, inAny bool, seen map[types.Type]bool) bool {
 	if named, ok := types.Unalias(t).(*types.Named); ok && named.Obj() == part {
 		return true
 	}
@@ -96,19 +121,25 @@ func mayHold(t types.Type, part *types.TypeName, seen map[types.Type]bool) bool 
 	}
 	seen[t] = true
 
+	if gotypes.IsNamed(t, "sync", "Map") || gotypes.IsNamed(t, library.MemDB, "MemDB") { // they hide their interfaces
+		return inAny
+	}
 	if gotypes.IsNamed(t, "sync/atomic", "Pointer") {
-		return mayHold(types.Unalias(t).(*types.Named).TypeArgs().At(0), part, seen)
+		return mayHold(types.Unalias(t).(*types.Named).TypeArgs().At(0), part, inAny, seen)
 	}
 	switch u := t.Underlying().(type) {
 	case *types.Struct:
 		fields, _ := savedFields(t)
-		return slices.ContainsFunc(fields, func(f *types.Var) bool { return mayHold(f.Type(), part, seen) })
+		if hasMarshaler(t) { // a hook may save the tagged ones too
+			fields = gotypes.Fields(t)
+		}
+		return slices.ContainsFunc(fields, func(f *types.Var) bool { return mayHold(f.Type(), part, inAny, seen) })
 	case *types.Interface:
-		return !u.Empty() && types.Implements(types.NewPointer(part.Type()), u)
+		return inAny || (!u.Empty() && types.Implements(types.NewPointer(part.Type()), u))
 	case *types.Map:
-		return mayHold(u.Key(), part, seen) || mayHold(u.Elem(), part, seen)
+		return mayHold(u.Key(), part, inAny, seen) || mayHold(u.Elem(), part, inAny, seen)
 	case interface{ Elem() types.Type }:
-		return mayHold(u.Elem(), part, seen)
+		return mayHold(u.Elem(), part, inAny, seen)
 	}
 	return false
 }
@@ -119,19 +150,30 @@ func (d *Directives) checkMigrations() {
 	for i, m := range d.migrations {
 		signature := m.Method.Signature()
 		results, fails := gotypes.Results(m.Method)
-		takesPointer := signature.Params().Len() == 1 && gotypes.IsPointerToNamed(signature.Params().At(0).Type())
+		isOwn, receiver := m.receiver() == d.stateName(), "*"+m.receiver().Name()
+		isTwin := func(earlier Migration) bool { return earlier.From == m.From && earlier.receiver() == m.receiver() }
+
 		switch name := m.Method.Name(); {
-		case slices.ContainsFunc(d.migrations[:i], func(earlier Migration) bool { return earlier.From == m.From }):
-			s.refuse(m.pos, "the program has a second migration from version %d", m.From)
-		case signature.RecvTypeParams().Len() > 0 || signature.TypeParams().Len() > 0:
+		case slices.ContainsFunc(d.migrations[:i], isTwin):
+			s.refuse(m.pos, "the program has a second migration from version %d for %s", m.From, m.receiver().Name())
+		case signature.TypeParams().Len() > 0:
+			s.refuse(m.pos, "the migration %s cannot have type parameters", name)
+		case isOwn && signature.RecvTypeParams().Len() > 0:
 			s.refuse(m.pos, "the migration %s cannot be generic: let New return a type that embeds the generic one", name)
-		case !types.Identical(signature.Recv().Type(), d.state):
-			s.refuse(m.pos, "the migration %s must be a method of %s", name, s.TypeName(d.state))
-		case !takesPointer || !fails || len(results) > 0:
+		case !gotypes.IsPointer(signature.Recv().Type()):
+			s.refuse(m.pos, "the migration %s must be a method of %s", name, receiver)
+		case !isOwn && !gotypes.IsStruct(m.receiver().Type()):
+			s.refuse(m.pos, "the migration %s must be a method of the state, or of a struct in it: move it to the struct "+
+				"that holds the %s", name, m.receiver().Name())
+		case !takesOld(signature, isOwn) || !fails || len(results) > 0:
 			s.refuse(m.pos, "the migration must be func (%s) %s(old *OLD) error, where the struct OLD has the old fields",
-				s.TypeName(d.state), name)
-		case types.Identical(signature.Params().At(0).Type(), d.state):
+				receiver, name)
+		case types.Identical(signature.Params().At(0).Type(), signature.Recv().Type()):
 			s.refuse(m.pos, "the migration %s needs a struct of its own for the old fields", name)
+		case !mayHold(d.state, m.receiver(), true, map[types.Type]bool{}):
+			s.refuse(m.pos, "the migration %s would never run, since the state holds no %s", name, m.receiver().Name())
+		case conflictingPair(m, d.migrations[:i]) != "":
+			s.refuse(m.pos, "another migration from version %d gives %s another type", m.From, conflictingPair(m, d.migrations[:i]))
 		case m.From == d.stateVersion() && d.version.source != "":
 			s.refuse(m.pos, "the migration %s would never run, since the program takes version %d from %s: write "+
 				"//lockstep:version %d in package %s", name, m.From, d.version.source, m.From+1, s.Root.Name)
@@ -140,4 +182,28 @@ func (d *Directives) checkMigrations() {
 				"//lockstep:version line, or write //lockstep:version %d", name, m.From, m.From+1)
 		}
 	}
+}
+
+// takesOld reports whether a migration's only parameter points to a struct. The state's own may take any named type, as
+// it gets a state that is no struct as a whole.
+func takesOld(signature *types.Signature, isOwn bool) bool {
+	if signature.Params().Len() != 1 {
+		return false
+	}
+	t := signature.Params().At(0).Type()
+	return (gotypes.IsPointer(t) && gotypes.IsStruct(gotypes.WithoutPointer(t))) || (isOwn && gotypes.IsPointerToNamed(t))
+}
+
+// conflictingPair returns an old name to which m and one of the others give different types, or "". The pairs of all
+// migrations from one version apply together.
+func conflictingPair(m Migration, others []Migration) string {
+	typeOf := func(m Migration, old string) types.Type { return m.Method.Pkg().Scope().Lookup(m.OldTypes[old]).Type() }
+	for _, old := range slices.Sorted(maps.Keys(m.OldTypes)) {
+		for _, other := range others {
+			if other.From == m.From && other.OldTypes[old] != "" && !types.Identical(typeOf(m, old), typeOf(other, old)) {
+				return old
+			}
+		}
+	}
+	return ""
 }

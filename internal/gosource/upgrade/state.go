@@ -27,6 +27,8 @@ type usedType struct {
 	fromNew bool
 	// constructed is set if a call seems to create the value anew, and with it the functions in it.
 	constructed bool
+	// calls has those calls, if they are known.
+	calls []construction
 }
 
 // part returns the type of a field or element that is created with the value of the type t.
@@ -102,7 +104,8 @@ func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
 			return "it holds an address"
 		}
 	case *types.Signature:
-		if !t.fromNew && (t.constructed || c.later.makes(u)) {
+		isUnnamed := t.constructed && !givesNamed(t.calls, u)
+		if !t.fromNew && (isUnnamed || c.later.makes(u)) {
 			return "it holds a function that a method may have stored"
 		}
 	case *types.Chan:
@@ -147,7 +150,8 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 
 	// Unless a call constructs a library's value, that can only be New's, or a copy of it.
 	if named, ok := t.Type.(*types.Named); ok && !t.fromNew && !t.constructed {
-		t.constructed = c.later.constructed[named.Obj()]
+		t.calls = c.later.constructionsOf(named)
+		t.constructed = t.calls != nil
 		t.fromNew = !t.constructed && !gotypes.IsMessage(t.Type)
 	}
 	for _, f := range fields {

@@ -9,29 +9,112 @@ import (
 	"unicode"
 )
 
-// migrationAdvice returns the migration that would read the refused fields, with its types as Go source.
+// changedStruct is a struct inside the state with fields that are retyped or removed.
+type changedStruct struct {
+	*conversion
+	refused map[*field]bool // of the saved struct
+}
+
+// adviseMigration notes that a migration could read the saved field f, which c cannot load. That is the struct's own
+// migration if it can have one, and otherwise the state's.
+func (l *loader) adviseMigration(c *conversion, f *field) {
+	if c.oldOf != nil {
+		c = c.oldOf
+	}
+	isCopy := l.standIns != nil && c.migration == nil && c.from.name != c.to.name // as the type jobV1 is
+	isState := c.from == l.saved[0].elem
+	if isState || isCopy || c.to.library || c.to.typ.Name() == "" {
+		l.outdated[c.from] = true
+		l.needsMigration()
+		return
+	}
+
+	i := slices.IndexFunc(l.changedStructs, func(s *changedStruct) bool {
+		return s.to.name == c.to.name && s.to.pkg == c.to.pkg // the instances of a generic type share a migration
+	})
+	if i < 0 {
+		i = len(l.changedStructs)
+		l.changedStructs = append(l.changedStructs, &changedStruct{conversion: c, refused: map[*field]bool{}})
+	}
+	l.changedStructs[i].refused[f] = true
+}
+
+// migrationAdvice returns the migrations that would read the refused fields, as Go source with "; " between its lines.
 func (l *loader) migrationAdvice() advice {
 	maps.DeleteFunc(l.migrated, func(_ *field, helps bool) bool { return !helps })
-	if len(l.migrated) == 0 {
+	if len(l.migrated) == 0 && len(l.changedStructs) == 0 {
 		return l.edits.advice()
 	}
 
 	d := newDeclarer(l)
-	root := l.saved[0].elem
-	name := fmt.Sprint("v", l.savedVersion)
-	types := "type " + name + " " + d.rootType(root)
+	var lines []string
+	for _, s := range l.changedStructs {
+		lines = append(lines, d.nestedMigration(s)...)
+	}
+	if len(l.migrated) > 0 {
+		lines = append(lines, d.stateMigration()...)
+	}
 	for i := 0; i < len(d.queue); i++ {
-		types += "; type " + d.oldName(d.queue[i].name) + " " + d.structure(d.queue[i], nil)
+		lines = append(lines, "type "+d.oldName(d.queue[i].name)+" "+d.structure(d.queue[i], nil))
 	}
 
-	directive := strings.Join(append([]string{fmt.Sprint("//lockstep:migrate ", l.savedVersion)}, d.pairs...), " ")
+	text := "To keep the data, add this code, and convert the old values in it: "
 	if l.migration != nil {
-		return advice{text: "To keep the data, let the migration under " + directive + " read these old types: ",
-			types: types}
+		text = "To keep the data, let the migrations read these old types: "
 	}
-	method := fmt.Sprintf("func (s *%s) migrate(old *%s) error", structName(l.plan.shapes[0].elem.typ), name)
-	return advice{text: "To keep the data, add a migration that copies it: write " + directive + " above " + method +
-		", and declare the old types: ", types: types}
+	return advice{text: text, types: strings.Join(lines, "; ")}
+}
+
+// nestedMigration returns the lines of a migration for the refused fields, and for those that it has already.
+func (d *declarer) nestedMigration(s *changedStruct) []string {
+	old := d.structure(s.from, func(f *field) bool {
+		return s.refused[f] || (s.migration != nil && d.plan.oldShape(s.migration, s.from).target(s.from, f) != nil)
+	})
+	return d.method(s.to, old, nil)
+}
+
+func (d *declarer) stateMigration() []string {
+	name := fmt.Sprint("v", d.savedVersion)
+	declaration := "type " + name + " " + d.rootType(d.saved[0].elem)
+	return append(d.method(d.plan.shapes[0].elem, name, d.pairs), declaration)
+}
+
+// method returns the lines of a migration with its directive. It panics until it is edited, and so loses nothing.
+func (d *declarer) method(receiver *shape, old string, pairs []string) []string {
+	directive := strings.Join(append([]string{fmt.Sprint("//lockstep:migrate ", d.savedVersion)}, pairs...), " ")
+
+	typeName := structName(receiver.typ)
+	variable := string(unicode.ToLower([]rune(typeName + "s")[0]))
+	if !unicode.IsLetter([]rune(variable)[0]) {
+		variable = "s"
+	}
+	if isGeneric(receiver.typ) {
+		typeName += "[" + strings.Repeat("_, ", typeArguments(receiver.typ.Name())-1) + "_]"
+	}
+
+	// The type may still have the migration from an earlier version.
+	name := "migrate"
+	if d.savedVersion > 1 {
+		name = fmt.Sprint("migrateV", d.savedVersion)
+	}
+	return []string{directive,
+		fmt.Sprintf(`func (%s *%s) %s(old *%s) error { panic("convert old") }`, variable, typeName, name, old)}
+}
+
+// typeArguments returns the number of type arguments in the name of a generic type's instance.
+func typeArguments(name string) int {
+	n, depth := 1, 0
+	for _, c := range name {
+		switch {
+		case strings.ContainsRune("[({", c):
+			depth++
+		case strings.ContainsRune("])}", c):
+			depth--
+		case c == ',' && depth == 1:
+			n++
+		}
+	}
+	return n
 }
 
 // declarer writes the saved types as Go source, on one line.
@@ -54,6 +137,11 @@ func newDeclarer(l *loader) *declarer {
 	reached := map[*shape]bool{}
 	for f := range l.migrated {
 		addParts(reached, f.shape)
+	}
+	for _, s := range l.changedStructs {
+		for f := range s.refused {
+			addParts(reached, f.shape)
+		}
 	}
 	for grown := true; grown; {
 		grown = false

@@ -122,9 +122,15 @@ func (l *loader) loadApart(a *apart, index int, t reflect.Type) (v reflect.Value
 
 	inner := a.loader
 	inner.field = l.field
-	p := inner.resolve(a.roots[index].reference, inner.convert(from, to), 1)
+	if inner.nested != nil {
+		inner.nested.begin(inner.nested.newTask())
+	}
+	p := inner.resolve(a.roots[index].reference, inner.convert(from, to), 1, 1)
 	inner.fill()
+	inner.loadNestedOld()
 	check(p != nil && len(inner.reasons) == 0)
+
+	inner.migrateNested() // the data shares nothing with the rest of the state
 	return reflect.NewAt(t, p).Elem()
 }
 
@@ -134,6 +140,9 @@ func (l *loader) openApart(a *apart) {
 	inner.readPrelude()
 	inner.start, inner.plan, inner.config, inner.standIns = l.start, l.plan, l.config, l.standIns
 	inner.renames = l.renames
+	if l.nested != nil {
+		inner.useNested(l.migrations)
+	}
 	inner.findDropScopes()
 	inner.resetConversions()
 	for i := range inner.ties.presets {

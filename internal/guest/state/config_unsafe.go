@@ -16,6 +16,11 @@ type Config struct {
 	DroppedIn map[string][]string
 	// Types has a nil pointer to each of the user's types that an interface may hold.
 	Types []any
+	// Aliases has the name of the type that each alias stands for, by the alias's name. Both are as plan.nameOf returns
+	// them.
+	Aliases map[string]string
+	// NamedFunctions has the top-level functions that the program uses as values.
+	NamedFunctions []NamedFunction
 	// Variables has the package variables of the user and of libraries. An upgrade initializes them anew.
 	Variables []Variable
 	// Unread names the variables of libraries that the program never reads. Their initial values may vary.
@@ -87,6 +92,13 @@ type Variable struct {
 	Ignored bool
 	// Library is set unless the variable is the user's.
 	Library bool
+}
+
+// NamedFunction is a function without captured variables.
+type NamedFunction struct {
+	// Name finds it in the next version. Hash is as in Function.
+	Name, Hash string
+	Value      any
 }
 
 // Function is a function or function literal of the user's.

@@ -240,15 +240,26 @@ func (l *loader) syncMap(c *conversion, m *sync.Map) {
 	outer, reasons := l.origin, len(l.reasons)
 	l.origin = allocated
 	count, stored := l.count(), 0
-	var entry [2]any
+	f, entry := l.field, new([2]any)
 	for range count {
-		l.values(c, unsafe.Pointer(&entry), len(entry))
-		if entry[0] != nil && !reflect.ValueOf(entry[0]).Comparable() {
-			fail("%s has a key that is not comparable in the new version", l.field.label)
+		before := l.stepCount()
+		l.values(c, unsafe.Pointer(entry), len(entry))
+		if l.stepCount() == before {
+			if storeEntry(f, m, entry) {
+				stored++
+			}
+			continue
 		}
-		if _, found := m.LoadOrStore(entry[0], entry[1]); !found {
-			stored++
-		}
+
+		migrated := entry
+		entry = new([2]any)
+		stored++
+		l.nested.postponed = append(l.nested.postponed, reflect.ValueOf(migrated).Elem())
+		l.nested.addStep(func() {
+			if !storeEntry(f, m, migrated) {
+				failEqualKeys(f)
+			}
+		})
 	}
 	l.origin = outer
 
@@ -257,12 +268,22 @@ func (l *loader) syncMap(c *conversion, m *sync.Map) {
 	}
 }
 
+// storeEntry adds a key and a value to the sync.Map of the field f, and reports whether the key is new.
+func storeEntry(f *field, m *sync.Map, entry *[2]any) bool {
+	checkComparable(f, reflect.ValueOf(entry[0]))
+	_, found := m.LoadOrStore(entry[0], entry[1])
+	return !found
+}
+
 // channelReference reads a channel whose values c converts.
 func (l *loader) channelReference(c *conversion) unsafe.Pointer {
 	i := l.below(len(l.maps))
 	m := &l.maps[i]
 	if m.memory == nil {
 		l.allocateChannel(i, c)
+	}
+	if l.nested != nil {
+		l.nested.addEdge(len(l.blocks) + i)
 	}
 	check(m.isChannel)
 	if !sameLayout(m.convert.to.typ, c.to.typ) {
@@ -324,21 +345,32 @@ func (l *loader) allocateChannel(index int, c *conversion) {
 }
 
 func (l *loader) fillChannel(m *savedMap) {
-	ch, value := channelAt(&m.memory, m.convert.to), reflect.New(m.convert.to.typ)
+	c := m.convert
 	_, closed, length := l.channelHeader()
-	for range length {
-		l.field = m.field
-		if m.convert.from.size > 0 {
-			l.value(m.convert, value.UnsafePointer())
-			l.edits.noteQueued(m, value.UnsafePointer())
-		}
-		if !ch.TrySend(value.Elem()) {
-			fail("a goroutine of the new version's New has filled the channel in %s", m.field.label)
-		}
-	}
+	values := reflect.MakeSlice(reflect.SliceOf(c.to.typ), length, length)
+	before := l.stepCount()
+	l.values(c, values.UnsafePointer(), length)
+	l.edits.noteQueued(m, values)
 	check(l.at == m.end)
 
-	if closed {
-		ch.Close()
+	send := func() {
+		ch := channelAt(&m.memory, c.to)
+		for i := range length {
+			if !ch.TrySend(values.Index(i)) {
+				fail("a goroutine of the new version's New has filled the channel in %s", m.field.label)
+			}
+		}
+		if closed {
+			ch.Close()
+		}
 	}
+	if l.stepCount() == before {
+		send()
+		return
+	}
+
+	for i := range length {
+		l.nested.postponed = append(l.nested.postponed, values.Index(i))
+	}
+	l.nested.addStep(send)
 }

@@ -14,6 +14,10 @@ type conversion struct {
 	added     []*field
 	// changed is set for a library's struct whose fields differ. Only the library knows what they should hold.
 	changed bool
+	// migration is the nested migration of to, if any. oldOf is set in the conversion into the struct that such a
+	// migration receives: it is the conversion with that migration.
+	migration *nestedMigration
+	oldOf     *conversion
 	// isWanted is set if the current walk visits the values, and leadsOn if it visits them or some of their parts.
 	isWanted, leadsOn bool
 }
@@ -42,13 +46,17 @@ type shapePair struct{ from, to *shape }
 // converter derives conversions.
 type converter struct {
 	config *Config
+	plan   *plan
 	dropScopes
 	// discarded has the fields that hold something that could not be saved, and that the program drops.
 	discarded   []string
 	conversions map[shapePair]*conversion
 	// targets has a conversion for each saved shape that a pointer or slice of the new types refers to.
 	targets map[*shape]*conversion
+	// derived has the conversions of all passes, in the order in which they were made.
+	derived []*conversion
 	split
+	migrations *nestedMigrations // nil if none applies
 }
 
 // split is set in a migration. old takes those fields of root, the saved state's own struct, that it has.
@@ -117,6 +125,7 @@ func (v *converter) convert(from, to *shape) *conversion {
 	}
 	c := &conversion{from: from, to: to}
 	v.conversions[shapePair{from, to}] = c
+	v.derived = append(v.derived, c)
 	if from.key != nil {
 		c.key = v.convert(from.key, to.key)
 	}
@@ -131,6 +140,7 @@ func (v *converter) convert(from, to *shape) *conversion {
 		v.targets[from] = v.convert(from, to)
 	}
 	if from.class == asStruct {
+		c.migration = v.migrations.of(to.typ)
 		v.matchFields(c)
 	}
 	return c
@@ -152,6 +162,13 @@ func (v *converter) matchFields(c *conversion) {
 		switch {
 		case c.from == v.root && (v.old.target(c.from, f.from) != nil) != (c.to == v.old):
 			f.elsewhere = true
+			kept[to] = true
+		case c.oldOf != nil && to == nil:
+			f.elsewhere = true
+		case c.migration != nil && v.plan.oldShape(c.migration, c.from).target(c.from, f.from) != nil:
+			f.elsewhere = true // the new field counts as added
+		case to != nil && v.migrations != nil && isPlaceholder(c.to, to):
+			f.dropped = true // a migration must not change it
 			kept[to] = true
 		case f.dropped && slices.Contains(v.discarded, f.from.label):
 			kept[to] = true // it has the value from New, as a skipped field has

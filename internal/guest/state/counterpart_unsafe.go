@@ -186,9 +186,15 @@ func (l *loader) findPresets(nodes []*node) (lost []string) {
 		}
 		l.presets = append(l.presets, n)
 
-		if saved.obstacle == "" && saved.marker == noMarker {
+		switch {
+		case saved.isNamedFunction():
+			l.findFunction(saved)
+		case saved.obstacle == "" && saved.marker == noMarker:
 			saved.isSuspect = l.isUnwatchedSyncMap(saved)
 			saved.obstacle = l.presetObstacle(i)
+			if saved.obstacle != "" {
+				l.findMovedFunction(saved)
+			}
 		}
 		if saved.obstacle != "" {
 			lost = append(lost, saved.label)
@@ -261,11 +267,12 @@ func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
 	switch saved := &l.ties.presets[number-1]; {
 	case saved.marker != noMarker:
 		l.loadMarked(saved, t, p)
+	case l.loadFunction(saved, t, p):
 	case l.standIns != nil:
 		l.loadStandIn(number, t, p)
 	case saved.obstacle != "":
 		// A migration can read a container without its functions.
-		inContainer := l.library != nil || l.origin == allocated || saved.path > 0 && !saved.own
+		inContainer := saved.function != nil || l.library != nil || l.origin == allocated || saved.path > 0 && !saved.own
 		switch kind := t.Kind(); {
 		case kind == reflect.Func && inContainer, saved.typ == schemaType:
 			l.needsMigration()
@@ -274,7 +281,7 @@ func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
 		}
 		l.refuseLost(l.beingRead(saved.label), "%s holds %s, %s", withArticle(saved.typ), saved.obstacle)
 	case saved.own: // the field has New's value already
-	case !l.presets[number-1].valueAs(t).IsValid():
+	case l.presets[number-1] == nil || saved.function != nil || !l.presets[number-1].valueAs(t).IsValid():
 		l.refuseSaved(l.beingRead(saved.label), "%s holds %s, which has another type in the new version",
 			withArticle(saved.typ))
 	default:

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -108,16 +109,47 @@ func arrayOf(length string, elem reflect.Type) reflect.Type {
 	return reflect.ArrayOf(int(n), elem)
 }
 
-// savedType is like typeNamed, for the name of a saved value's type. A migration may have another type for it.
+// savedType is like typeNamed, for the name of a saved value's type. A migration or an alias may have another type for
+// it.
 func (p *plan) savedType(name string) reflect.Type {
 	return p.typeNamed(mapNames(name, func(name string) string {
-		path, short := splitName(name)
-		isUsers := strings.HasPrefix(name, ".") || slices.Contains(p.Packages, path)
-		if pointer := p.oldTypes[short]; pointer != nil && isUsers {
-			return p.nameOf(reflect.TypeOf(pointer).Elem())
+		if t := p.pairedType(name); t != nil {
+			return p.nameOf(t)
+		}
+		if target, isAlias := p.Aliases[name]; isAlias && p.named[name] == nil {
+			return target
 		}
 		return name
 	}))
+}
+
+// pairedType returns the type that a migration's pair gives to a saved name, or nil. A pair without a path applies to
+// the user's types, and to those that are no longer found at their paths.
+func (p *plan) pairedType(name string) reflect.Type {
+	path, short := splitName(name)
+	pointer := p.oldTypes[name]
+	if short == name || (pointer == nil && p.oldTypes[short] == nil) {
+		return nil
+	}
+
+	if pointer == nil {
+		if isUsers := path == "" || slices.Contains(p.Packages, path); !isUsers && p.typeNamed(name) != nil {
+			return nil
+		}
+		pointer = p.oldTypes[short]
+	}
+	return reflect.TypeOf(pointer).Elem()
+}
+
+// movedTypes returns the pairs whose types have kept their names. Those only say where a type is now, so they apply
+// outside a migration's struct too.
+func movedTypes(pairs map[string]any) map[string]any {
+	moved := maps.Clone(pairs)
+	maps.DeleteFunc(moved, func(old string, pointer any) bool {
+		_, short := splitName(old)
+		return reflect.TypeOf(pointer).Elem().Name() != short
+	})
+	return moved
 }
 
 // dynamicShape returns the shape of class asDynamic for t.

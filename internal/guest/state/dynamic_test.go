@@ -14,6 +14,8 @@ import (
 	"net/textproto"
 	"net/url"
 	"reflect"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -94,4 +96,49 @@ func TestHeldLockInSyncMap(t *testing.T) {
 		old.a.Store(1, lock)
 	})
 	expectError(t, load(&next), "is in use between messages")
+}
+
+func TestTypeInAnInterfaceMoves(t *testing.T) {
+	type itemV1 item
+	saving := own
+	saving.Packages = []string{own.Packages[0], "example.com/app"} // so item is saved with its path
+	data := saveAfter(t, saving, only[any]([]*item{{1, "a"}}), func() {})
+
+	const gone = "example.com/gone"
+	oldPath := gone + strings.Repeat("x", len(own.Packages[0])-len(gone))
+	data = []byte(strings.ReplaceAll(string(data), own.Packages[0], oldPath))
+
+	pair := func(old string, pointer, method any) Config {
+		c := nesting(method)
+		c.Types = append(slices.Clip(c.Types), pointer)
+		c.Migrations[0].OldTypes = map[string]any{old: pointer}
+		return c
+	}
+	inPlace := func(*onlyA[any], *struct{}) error { return nil }
+	convert := func(s *onlyA[any], old *oldA[any]) error {
+		s.a = []*item{(*item)(old.a.([]*itemV1)[0])}
+		return nil
+	}
+	aliased := own
+	aliased.Aliases = map[string]string{oldPath + ".item": ".item"}
+
+	for _, c := range []struct {
+		name, err string
+		config    Config
+	}{
+		{name: "alias", config: aliased},
+		{name: "pair", config: pair("item", (*itemV1)(nil), convert)},
+		{name: "pair with a path", config: pair(oldPath+".item", (*itemV1)(nil), convert)},
+		{name: "pair that keeps the name", config: pair("item", (*item)(nil), inPlace)},
+		{name: "old type outside the migration", config: pair("item", (*itemV1)(nil), inPlace), err: "does not declare"},
+		{name: "neither", config: own, err: "does not declare"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := only[any](nil)
+			expectError(t, loadInto(c.config, data, s), c.err)
+			if c.err == "" && !reflect.DeepEqual(s.a, []*item{{1, "a"}}) {
+				t.Errorf("got %#v", s.a)
+			}
+		})
+	}
 }

@@ -27,10 +27,10 @@ type edits struct {
 	hasRefused bool
 }
 
-// newEdits returns nil if the new version gives all values their old meaning.
+// newEdits returns nil if the new version gives all values their old meaning, and no nested migration edits them.
 func (l *loader) newEdits() *edits {
 	saved := l.ties.annex.meaning.source
-	if saved == l.config.Meaning || l.isSameSource() {
+	if l.nested == nil && (saved == l.config.Meaning || l.isSameSource()) {
 		return nil
 	}
 	return &edits{loader: l, before: decodeMeaning(saved), now: decodeMeaning(l.config.Meaning), known: saved != "",
@@ -52,14 +52,15 @@ func (e *edits) notePass(root *conversion) {
 	}
 }
 
-// noteQueued keeps a copy of the value at p, which is about to enter a channel, where a walk cannot read it.
-func (e *edits) noteQueued(channel *savedMap, p unsafe.Pointer) {
-	if e == nil {
+// noteQueued keeps a slice of values that are about to enter a channel, where a walk cannot read them.
+func (e *edits) noteQueued(channel *savedMap, values reflect.Value) {
+	if e == nil || channel.convert.from.size == 0 {
 		return
 	}
-	c := channel.convert
-	e.queued = append(e.queued, loadedValue{conversion: c, at: copyValue(reflect.NewAt(c.to.typ, p).Elem()),
-		holder: holder{label: channel.field.label, trusted: e.migration != nil}})
+	for i := range values.Len() {
+		e.queued = append(e.queued, loadedValue{conversion: channel.convert, at: values.Index(i).Addr().UnsafePointer(),
+			holder: holder{label: channel.field.label, trusted: e.migration != nil}})
+	}
 }
 
 // checkLoaded runs when all values are loaded, or have been refused.
@@ -88,7 +89,7 @@ func (e *edits) checkLoaded() {
 	}
 }
 
-// checkMigrated fails if the migration has not dealt with an edit. It may have been written for another one.
+// checkMigrated refuses the edits that the migration has not dealt with. It may have been written for another one.
 func (e *edits) checkMigrated() {
 	if e == nil {
 		return
@@ -109,7 +110,6 @@ func (e *edits) checkMigrated() {
 		e.checkConverted(roots)
 	}
 	e.checkOrders(roots)
-	e.conclude()
 }
 
 // roots returns the state, unless a migration fills all of it, and then the values in its channels.
@@ -137,7 +137,7 @@ func (e *edits) advice() advice {
 	switch {
 	case e == nil || !e.hasRefused:
 		return advice{}
-	case e.migration != nil:
+	case e.migration != nil && e.migration.method != nil:
 		return advice{text: fmt.Sprintf("To keep the data, let the migration under //lockstep:migrate %d do so. If a "+
 			"field is right as it is, name it in the migration's struct, and copy it", e.savedVersion)}
 	}

@@ -142,10 +142,18 @@ func (l *loader) interfaceValue(to *shape, p unsafe.Pointer) {
 	if l.origin != allocated && !v.IsNil() && v.Elem().Type() == c.to.typ {
 		box.Elem().Set(v.Elem()) // New's objects may be reused
 	}
+	before := l.stepCount()
 	l.nesting++
 	l.value(c, box.UnsafePointer())
 	l.nesting--
 	v.Set(box.Elem())
+
+	if l.nested != nil {
+		l.checkIndexedRow(c)
+	}
+	if l.stepCount() > before { // the interface has a copy
+		l.nested.addStep(func() { v.Set(box.Elem()) })
+	}
 }
 
 // refuseDynamic skips a value of the dynamic type d, which the interface to cannot hold.

@@ -13,7 +13,7 @@ import (
 // If any field is skipped, Load then reuses the objects at the same places. For that it calls create twice, and leaves
 // alone what the two results share: that belongs to package variables.
 //
-// If the state has another version than the program, Load calls the migration from that version.
+// If the state has another version than the program, Load calls the migrations from that version.
 func Load(data []byte, create func() *Baseline) error {
 	return newLoader(data, maxMemory).run(create)
 }
@@ -24,7 +24,6 @@ type loader struct {
 	converter
 	refusal
 	start    *Baseline
-	plan     *plan
 	argument []byte // of the old version's New
 	saved    []shape
 	dynamic  map[*shape]*conversion // by saved shape of class asDynamic
@@ -33,8 +32,10 @@ type loader struct {
 	maps     []savedMap
 	nonzero  []string // Baseline.nonzero of the old version
 	ties     ties
-	presets  []*node   // for each of ties.presets
-	closures *digester // nil until it is needed
+	presets  []*node // for each of ties.presets
+	// closures and ownFunctions are nil until they are needed.
+	closures     *digester
+	ownFunctions []*namedFunction
 	// The blocks and maps that are allocated, in the order in which they are filled, and the numbers of those that are.
 	blockQueue, mapQueue     []int
 	filledBlocks, filledMaps int
@@ -52,9 +53,10 @@ type loader struct {
 	metricFields map[*field]bool // the fields whose metrics start again
 	edits        *edits          // nil if the constants and comparisons are unchanged
 
-	savedVersion int        // of the state, as Config.Version
-	migration    *migration // nil if the versions are equal
-	standIns     *standIns  // nil until the migration's struct is loaded
+	savedVersion int           // of the state, as Config.Version
+	migration    *migration    // nil if the versions are equal
+	nested       *nestedValues // nil unless a nested migration applies
+	standIns     *standIns     // nil until the migration's struct is loaded
 	// ownApart has the data of the saved presets, and newApart that of the new version's. isApart is set in their
 	// loaders.
 	ownApart, newApart apart
@@ -127,7 +129,6 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	}
 	if l.migration != nil {
 		l.migrate()
-		l.edits.checkMigrated()
 	}
 	return nil
 }
@@ -141,7 +142,7 @@ func (l *loader) loadNew(rootReference int) {
 	c := l.convertRoot(l.plan.shapes[0].elem)
 	l.bindRoot(rootReference, c, reflect.ValueOf(l.start.root).UnsafePointer())
 	l.fill()
-	l.refuseRetyped(c)
+	l.refuseRetyped(c, true)
 	l.edits.notePass(c)
 }
 
@@ -181,17 +182,11 @@ func (l *loader) fillQueued() {
 	for l.filledBlocks < len(l.blockQueue) || l.filledMaps < len(l.mapQueue) {
 		for l.filledBlocks < len(l.blockQueue) {
 			l.filledBlocks++
-			l.fillBlock(&l.blocks[l.blockQueue[l.filledBlocks-1]])
+			l.fillBlock(l.blockQueue[l.filledBlocks-1])
 		}
 		for l.filledMaps < len(l.mapQueue) {
 			l.filledMaps++
-			m := &l.maps[l.mapQueue[l.filledMaps-1]]
-			l.enter(m, allocated)
-			if m.isChannel {
-				l.fillChannel(m)
-			} else {
-				l.entries(m)
-			}
+			l.fillMap(l.mapQueue[l.filledMaps-1])
 		}
 	}
 }
@@ -205,9 +200,21 @@ func (l *loader) enter(o *object, memory origin) {
 	l.origin = memory
 }
 
-func (l *loader) fillBlock(b *savedBlock) {
+func (l *loader) fillBlock(index int) {
+	b := &l.blocks[index]
 	l.enter(&b.object, b.origin)
-	l.values(b.convert, b.memory, b.stored)
+	if l.nested != nil {
+		l.nested.begin(index)
+	}
+
+	if l.nested == nil || !b.mayHaveSteps() {
+		l.values(b.convert, b.memory, b.stored)
+	} else {
+		for i := range b.stored {
+			l.nested.element = int32(i)
+			l.value(b.convert, unsafe.Add(b.memory, uintptr(i)*b.convert.to.size))
+		}
+	}
 	check(l.at == b.end)
 
 	if b.origin != allocated && b.stored < b.count { // trailing zeros are not saved
@@ -237,26 +244,91 @@ func clearSaved(c *conversion, p unsafe.Pointer, n int) {
 	}
 }
 
+func (l *loader) fillMap(index int) {
+	m := &l.maps[index]
+	l.enter(m, allocated)
+	if l.nested != nil {
+		l.nested.begin(len(l.blocks) + index)
+	}
+
+	if m.isChannel {
+		l.fillChannel(m)
+	} else {
+		l.entries(m)
+	}
+}
+
 func (l *loader) entries(saved *savedMap) {
 	c := saved.convert
 	m := reflect.NewAt(c.to.typ, unsafe.Pointer(&saved.memory)).Elem()
 	key, value := reflect.New(c.key.to.typ).Elem(), reflect.New(c.elem.to.typ).Elem()
 	keyAt, valueAt := key.Addr().UnsafePointer(), value.Addr().UnsafePointer()
 
+	postponed := 0
 	for range saved.count {
 		l.field = saved.field
+		before := l.stepCount()
 		l.value(c.key, keyAt)
+		isKeyMigrated := l.stepCount() > before
 		l.value(c.elem, valueAt)
-		if len(l.dynamic) > 0 && c.key.to.refers && !key.Comparable() {
-			fail("%s has a key that is not comparable in the new version", saved.field.label)
+		if len(l.dynamic) > 0 && c.key.to.refers {
+			checkComparable(saved.field, key)
 		}
-		m.SetMapIndex(key, value)
+		if l.stepCount() == before {
+			m.SetMapIndex(key, value)
+			continue
+		}
+
+		// The migrations keep the buffers. A NaN is found by no search, so its entry can be stored only once.
+		if isKeyMigrated || !key.Equal(key) {
+			postponed++
+			l.postponeEntry(saved.field, m, key, value)
+		} else {
+			m.SetMapIndex(key, value)
+			l.postponeValue(m, key, value)
+		}
+		key, value = reflect.New(c.key.to.typ).Elem(), reflect.New(c.elem.to.typ).Elem()
+		keyAt, valueAt = key.Addr().UnsafePointer(), value.Addr().UnsafePointer()
 	}
 	check(l.at == saved.end)
 
 	if len(l.reasons) == 0 { // a refused value is zero
-		l.checkDistinct(saved.field, m.Len(), saved.count)
+		l.checkDistinct(saved.field, m.Len()+postponed, saved.count)
 	}
+}
+
+// postponeEntry adds an entry to the map m of the field f once its key is migrated.
+func (l *loader) postponeEntry(f *field, m, key, value reflect.Value) {
+	l.nested.postponed = append(l.nested.postponed, key, value)
+	l.nested.addStep(func() {
+		checkComparable(f, key)
+		size := m.Len()
+		m.SetMapIndex(key, value)
+		if m.Len() == size {
+			failEqualKeys(f)
+		}
+	})
+}
+
+// postponeValue stores the value of an entry again once it is migrated, unless a migration has deleted the entry.
+func (l *loader) postponeValue(m, key, value reflect.Value) {
+	l.nested.addStep(func() {
+		size := m.Len()
+		m.SetMapIndex(key, value)
+		if m.Len() > size {
+			m.SetMapIndex(key, reflect.Value{})
+		}
+	})
+}
+
+func checkComparable(f *field, key reflect.Value) {
+	if key.IsValid() && !key.Comparable() {
+		fail("%s has a key that is not comparable in the new version", f.label)
+	}
+}
+
+func failEqualKeys(f *field) {
+	fail("%s: the migration has made two of its keys equal, so an entry would be lost", f.label)
 }
 
 // checkDistinct fails if keys that were distinct have become equal, as when the new version drops one of their fields.

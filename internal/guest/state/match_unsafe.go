@@ -10,21 +10,28 @@ import (
 // an upgrade would damage although it is not saved.
 
 type presetUse struct {
-	node    *node // nil if the value is no preset
-	label   string
-	typ     reflect.Type
-	unmoved bool
+	node     *node // nil if the value is no preset
+	label    string
+	typ      reflect.Type
+	unmoved  bool
+	function *namedFunction // nil unless the value is saved by its name
 }
 
 // presetNumber returns the number that stands for the value at p, which is not zero and cannot be saved.
 func (w *writer) presetNumber(t reflect.Type, p unsafe.Pointer) int {
 	n, unmoved := w.graph.presets.find(t, p)
 	use := presetUse{node: n, label: w.field.label, typ: t, unmoved: unmoved}
+	if n == nil {
+		use.function = w.functionAt(t, p)
+	}
 	if number := w.presetNumbers[use]; number > 0 {
 		return number
 	}
 
 	saved := savedPreset{label: use.label, typ: t.String(), obstacle: "which cannot be saved"}
+	if f := use.function; f != nil {
+		saved.code = f.Name + nameEnd + f.Hash
+	}
 	if n != nil {
 		if code, ok := w.plan.codeOf(t, p); ok {
 			saved = savedPreset{label: use.label, typ: t.String(), own: unmoved && n.preset.own, code: code}

@@ -114,7 +114,7 @@ func TestMigrationFails(t *testing.T) {
 
 	type misspelled struct{ c int }
 	expectError(t, loadInto(migrating(func(*fields[int, int], *misspelled) error { return nil }), data, both(0, 0)),
-		"the saved state has no field c")
+		"the saved state has no field fields.c")
 	expectError(t, loadInto(migrating(func(*onlyA[int], *oldA[int]) error { return nil }), data, only(0)),
 		"fields.b holds data")
 }
@@ -199,7 +199,7 @@ func TestMigrationReadsUntouchedContainers(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			got := ""
 			expectError(t, loadInto(migrating(func(s *state, old *oldA[[]sortedSet]) error {
-				clear(s.a) // the old one must be another object
+				s.a[0].items[0] = 9 // the old one must be another object
 				for _, set := range old.a {
 					got += fmt.Sprint(set.items)
 				}
@@ -282,15 +282,15 @@ func TestRefusalHasAllReasons(t *testing.T) {
 		config.Types = []any{(*job)(nil)}
 		err := loadInto(config, data, new(after))
 		expectMatch(t, err, `^the package variable p.v has changed; before.removed holds data[^;]*; job.status had the `+
-			`type state.status, and now has the type string; job.note holds data[^;]*\. To keep the data, add a migration `+
-			regexp.QuoteMeta(`that copies it: write //lockstep:migrate 1 job=jobV1 above func (s *after) migrate(old *v1) `+
-				`error, and declare the old types: type v1 struct { byID map[int]*jobV1; any interface {}; next *jobV1; `+
-				`removed []string }; type jobV1 struct { status int8; note string; at time.Time }. To discard that data for `+
-				`good, write this line in the new version: //lockstep:drop p.v before.removed job.status job.note`)+"$")
+			`type state.status, and now has the type string; job.note holds data[^;]*\. To keep the data, add this `+
+			regexp.QuoteMeta(`code, and convert the old values in it: //lockstep:migrate 1; func (j *job) migrate(old `+
+				`*struct { status int8; note string }) error { panic("convert old") }; //lockstep:migrate 1; func (a *after) `+
+				`migrate(old *v1) error { panic("convert old") }; type v1 struct { removed []string }. To discard that data `+
+				`for good, write this line in the new version: //lockstep:drop p.v before.removed job.status job.note`)+"$")
 
 		var refusal *Refusal
 		errors.As(err, &refusal)
-		for _, limit := range []int{len(err.Error()) - 1, 500} {
+		for _, limit := range []int{len(err.Error()) - 1, 560} {
 			if text := refusal.Abridged(limit, "(short) "); len(text) > limit || !strings.Contains(text, " more") ||
 				!strings.Contains(text, "//lockstep:migrate 1") {
 				t.Errorf("within %d bytes, the refusal is %s", limit, text)

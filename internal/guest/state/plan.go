@@ -17,7 +17,7 @@ type plan struct {
 	// byFields has the names of the libraries' types whose marshalers lose data, and are not used.
 	byFields []string
 	purpose  purpose
-	// oldTypes is Migration.OldTypes while a migration's struct is loaded.
+	// oldTypes has the pairs of Migration.OldTypes that apply to the current pass.
 	oldTypes map[string]any
 	// enclosing is the package of the struct whose fields are being added, or "".
 	enclosing string
@@ -35,7 +35,11 @@ const (
 	loading
 	// probing looks at the state without writing it. It looks into the values that have a hook.
 	probing
+	// counting is like probing, but finds each of the user's structs, and leaves out the spare capacity of slices.
+	counting
 )
+
+func (p purpose) isProbe() bool { return p >= probing }
 
 // newPlan returns the plan for the state of a program. The pointer to the state has the first shape.
 func newPlan(start *Baseline, byFields []string, use purpose) *plan {
@@ -77,7 +81,7 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 	// A marshaler may omit data, and loses sharing. So the user's own is used only where the fields do not suffice.
 	m, has := marshalerOf(t)
 	isHook := has && !s.library && !s.private
-	if has && !slices.Contains(p.byFields, p.nameOf(t)) && !(isHook && p.purpose == probing) {
+	if has && !slices.Contains(p.byFields, p.nameOf(t)) && !(isHook && p.purpose.isProbe()) {
 		if plain := isPlain(t, map[reflect.Type]bool{}); s.private || !plain {
 			unhooked := *s
 			s.class = m
@@ -147,7 +151,9 @@ func (p *plan) hasReferences(s *shape) bool {
 	case s.class == asArray:
 		return p.hasReferences(s.elem)
 	case s.class == asOpaque:
-		return p.purpose == probing || isContainer(s.typ)
+		return p.purpose.isProbe() || isContainer(s.typ)
+	case s.class == asStruct && p.purpose == counting && !s.library:
+		return true
 	case s.unhooked != nil:
 		s.unhooked.refers = p.hasReferences(s.unhooked)
 		return s.unhooked.refers

@@ -127,7 +127,7 @@ func (l *loader) bind(index int, c *conversion, memory unsafe.Pointer, o origin)
 func (l *loader) pointer(c *conversion, current unsafe.Pointer) unsafe.Pointer {
 	ref := l.reference()
 	if ref < refSpans {
-		return l.resolve(ref, c, 1)
+		return l.resolve(ref, c, 1, 1)
 	}
 
 	i, _ := l.block(ref)
@@ -135,7 +135,7 @@ func (l *loader) pointer(c *conversion, current unsafe.Pointer) unsafe.Pointer {
 	if b.memory == nil && l.reusesBlock(b, c, current) {
 		l.bind(i, c, current, reused)
 	}
-	p := l.resolve(ref, c, 1)
+	p := l.resolve(ref, c, 1, 1)
 
 	// Only a pointer can be such a cast. A slice with room for one element may be part of a longer array.
 	if b.note != nil && b.note.partial != "" && b.origin != borrowed {
@@ -159,11 +159,20 @@ func (l *loader) slice(c *conversion) sliceHeader {
 		return sliceHeader{}
 	}
 	length, capacity := l.bounds()
-	return sliceHeader{l.resolve(ref, c, capacity), length, capacity}
+	return sliceHeader{l.resolve(ref, c, length, capacity), length, capacity}
 }
 
-// resolve returns the address of the n values that ref refers to, and that c converts.
-func (l *loader) resolve(ref int, c *conversion, n int) unsafe.Pointer {
+// resolve returns the address of the values that ref refers to, and that c converts.
+func (l *loader) resolve(ref int, c *conversion, length, capacity int) unsafe.Pointer {
+	p := l.address(ref, c, capacity)
+	if l.nested != nil {
+		l.noteReference(ref, c, p, length)
+	}
+	return p
+}
+
+// address is like resolve, for n values of memory.
+func (l *loader) address(ref int, c *conversion, n int) unsafe.Pointer {
 	switch ref {
 	case refNil:
 		return nil
@@ -189,6 +198,9 @@ func (l *loader) resolve(ref int, c *conversion, n int) unsafe.Pointer {
 	p := unsafe.Add(b.memory, at)
 	if room == 0 && b.origin == theRoot { // as the elements of a list.List point to it
 		p, room = l.migration.locateOld(offset, unit)
+	}
+	if room == 0 && offset/b.unit.size < uintptr(b.count) {
+		p, room = l.nested.locateOld(b, offset, unit)
 	}
 	if units == 0 || n < 1 || room/units < n {
 		if b.top != nil && b.origin != theRoot {
@@ -291,6 +303,9 @@ func (l *loader) mapReference(c *conversion, current unsafe.Pointer) unsafe.Poin
 	m := &l.maps[i]
 	if m.memory == nil {
 		l.allocateMap(i, c, current)
+	}
+	if l.nested != nil {
+		l.nested.addEdge(len(l.blocks) + i)
 	}
 	check(!m.isChannel)
 	if !sameLayout(m.convert.to.typ, c.to.typ) {

@@ -16,7 +16,9 @@ type refusal struct {
 	// not read either. outdated has the saved structs that the new version defines differently.
 	migrated map[*field]bool
 	outdated map[*shape]bool
-	failures int // of whole objects
+	// changedStructs has the structs inside the state whose own migrations could read their refused fields.
+	changedStructs []*changedStruct
+	failures       int // of whole objects
 }
 
 type reason struct {
@@ -89,8 +91,9 @@ func (l *loader) refuseLosses(losses ...loss) {
 	}
 }
 
-// refuseRetyped refuses the retyped fields that the conversion of a state reaches, also those without values.
-func (l *loader) refuseRetyped(root *conversion) {
+// refuseRetyped refuses the retyped fields that a conversion reaches, also those without values. isState reports
+// whether it converts the state itself.
+func (l *loader) refuseRetyped(root *conversion, isState bool) {
 	seen := map[*conversion]bool{}
 	var visit func(c *conversion)
 	visit = func(c *conversion) {
@@ -103,7 +106,7 @@ func (l *loader) refuseRetyped(root *conversion) {
 		visit(c.elem)
 		for i := range c.fields {
 			f := &c.fields[i]
-			if c == root {
+			if c == root && isState {
 				l.top = f.from
 			}
 			if f.retyped != nil {
@@ -113,24 +116,27 @@ func (l *loader) refuseRetyped(root *conversion) {
 		}
 	}
 
-	l.top = &rootField
+	if isState {
+		l.top = &rootField
+	}
 	visit(root)
 }
 
 // refuseField refuses a saved field of a struct that c converts, which is retyped or removed.
 func (l *loader) refuseField(c *conversion, f *fieldConversion) {
-	l.outdated[c.from] = true
 	if f.retyped == nil {
 		l.refuseRemoved(c, f, "holds data")
 		return
 	}
-	l.refuseSaved(member{c.to.pkg, f.retyped.label}, "%s had the type %v, and now has the type %v",
+	l.adviseMigration(c, f.from)
+	l.refuseLost(member{c.to.pkg, f.retyped.label}, "%s had the type %v, and now has the type %v",
 		f.from.shape, f.retyped.shape)
 }
 
 // refuseRemoved refuses a saved field that the struct of c lacks. evidence says why the field matters.
 func (l *loader) refuseRemoved(c *conversion, f *fieldConversion, evidence string) {
-	l.refuseSaved(member{l.savedPackage(c), f.from.label}, "%s %s, but the new version does not save such a field%s",
+	l.adviseMigration(c, f.from)
+	l.refuseLost(member{l.savedPackage(c), f.from.label}, "%s %s, but the new version does not save such a field%s",
 		evidence, l.renameHint(c, f.from))
 }
 
@@ -176,7 +182,7 @@ type Refusal struct {
 	migration advice
 }
 
-// advice tells how to write a migration. It is zero if none would help.
+// advice tells how to write migrations: text, followed by Go source. It is zero if none would help.
 type advice struct{ text, types string }
 
 // Error returns all reasons, then the migration that would keep the data, and last the line that would discard it.

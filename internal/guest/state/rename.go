@@ -42,8 +42,8 @@ type renames struct {
 	// currentLabels has the labels of the renamed fields, by their saved ones.
 	currentLabels map[string]string
 
-	judgedHooks   map[*shape]bool       // those that have been refused, or whose loss is accepted
-	leadsToRename map[reflect.Type]bool // caches mayHoldRename
+	judgedHooks    map[*shape]bool // those that have been refused, or whose loss is accepted
+	renamedInHooks *valueSearch    // finds the structs with a field of newRenames
 }
 
 type typeField struct {
@@ -60,7 +60,8 @@ func (l *loader) findRenames() {
 		return
 	}
 	l.renames = renames{newRenames: map[string]bool{}, savedNames: map[typeField]string{},
-		currentLabels: map[string]string{}, judgedHooks: map[*shape]bool{}, leadsToRename: map[reflect.Type]bool{}}
+		currentLabels: map[string]string{}, judgedHooks: map[*shape]bool{}}
+	l.renamedInHooks = newValueSearch(leadsOutOfHook, l.renameOf)
 
 	// An old tag in a struct that gets another name counts as new. That errs towards the refusal of a hook.
 	surplus := map[string]int{}
@@ -74,7 +75,7 @@ func (l *loader) findRenames() {
 		}
 	}
 
-	for _, c := range l.trialConversions() {
+	for _, c := range l.trialLoader().derived {
 		for i := range c.from.fields {
 			from := &c.from.fields[i]
 			to := c.to.target(c.from, from)
@@ -92,9 +93,12 @@ func (l *loader) findRenames() {
 	}
 }
 
-// trialConversions returns the conversions of all that can be loaded into the new state. Each pass derives its own.
-func (l *loader) trialConversions() map[shapePair]*conversion {
+// trialLoader returns a loader with the conversions of all that can be loaded into the new state. Each pass derives its
+// own.
+func (l *loader) trialLoader() *loader {
 	trial := *l
+	trial.derived = nil
+	trial.migrations = nil
 	trial.plan = newPlan(l.start, l.ties.byFields, loading) // l.plan must not get the types in interfaces yet
 	trial.split = split{}                                   // New also has objects in the fields that a migration fills
 
@@ -103,7 +107,7 @@ func (l *loader) trialConversions() map[shapePair]*conversion {
 	if compatible(l.saved[0].elem, root, map[shapePair]bool{}) {
 		trial.convertRoot(root)
 	}
-	return trial.conversions
+	return &trial
 }
 
 // currentLabel returns the label that a saved field has in the new version.

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
-	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
@@ -22,7 +20,7 @@ func (l *loader) checkHookRenames(c *conversion, v reflect.Value) {
 	}
 
 	typeName := structName(c.to.typ)
-	field := cmp.Or(l.firstNew(l.config.HookRenames[typeName]), l.renameIn(v.Elem()))
+	field := cmp.Or(l.firstNew(l.config.HookRenames[typeName]), l.renamedInHooks.find(v.Elem()))
 	if field == "" {
 		return
 	}
@@ -45,80 +43,6 @@ func (r *renames) firstNew(labels []string) string {
 	return ""
 }
 
-// renameIn returns the label of a newly renamed field that v holds, or "".
-func (r *renames) renameIn(v reflect.Value) string {
-	type object struct {
-		typ     reflect.Type
-		address uintptr
-		length  int
-	}
-	seen := map[object]bool{}
-
-	for stack := []reflect.Value{v}; len(stack) > 0; {
-		v, stack = stack[len(stack)-1], stack[:len(stack)-1]
-		if !v.IsValid() || !r.mayHoldRename(v.Type()) {
-			continue
-		}
-		if label := r.renameOf(v.Type()); label != "" {
-			return label
-		}
-
-		if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
-			key := object{typ: v.Type(), address: v.Pointer()}
-			if kind == reflect.Slice {
-				key.length = v.Len()
-			}
-			if seen[key] {
-				continue
-			}
-			seen[key] = true
-		}
-		stack = appendParts(stack, v)
-	}
-	return ""
-}
-
-// appendParts appends the values that v holds or points to.
-func appendParts(parts []reflect.Value, v reflect.Value) []reflect.Value {
-	if v.Type() == syncMapType && v.CanAddr() {
-		for key, value := range (*sync.Map)(v.Addr().UnsafePointer()).Range {
-			parts = append(parts, reflect.ValueOf(key), reflect.ValueOf(value))
-		}
-		return parts
-	}
-	if target := atomicTarget(v.Type()); target != nil {
-		return append(parts, reflect.NewAt(target, v.FieldByName("v").UnsafePointer()))
-	}
-
-	switch v.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		parts = append(parts, v.Elem())
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			parts = append(parts, v.Index(i))
-		}
-	case reflect.Map:
-		for entry := v.MapRange(); entry.Next(); {
-			parts = append(parts, entry.Key(), entry.Value())
-		}
-	case reflect.Struct:
-		for _, f := range fieldsOf(v.Type()) {
-			if !leadsOutOfHook(f) {
-				parts = append(parts, v.Field(f.Index[0]))
-			}
-		}
-	}
-	return parts
-}
-
-// atomicTarget returns the T of an atomic.Pointer[T], and nil for another type.
-func atomicTarget(t reflect.Type) reflect.Type {
-	if c, elem := classOf(t); c == asPointer && t.Kind() == reflect.Struct {
-		return elem
-	}
-	return nil
-}
-
 // leadsOutOfHook reports whether a field is taken for a reference to the rest of the state. Other skipped fields may
 // hold what the hook saves.
 func leadsOutOfHook(f reflect.StructField) bool {
@@ -134,38 +58,4 @@ func (r *renames) renameOf(t reflect.Type) string {
 		}
 	}
 	return ""
-}
-
-// mayHoldRename reports whether t reaches an interface, or a struct with a newly renamed field.
-func (r *renames) mayHoldRename(t reflect.Type) bool {
-	holds, known := r.leadsToRename[t]
-	if !known {
-		holds = r.reachesRename(t, map[reflect.Type]bool{})
-		r.leadsToRename[t] = holds
-	}
-	return holds
-}
-
-func (r *renames) reachesRename(t reflect.Type, seen map[reflect.Type]bool) bool {
-	if seen[t] {
-		return false
-	}
-	seen[t] = true
-
-	if t.Kind() == reflect.Interface || t == syncMapType {
-		return true
-	}
-	if target := atomicTarget(t); target != nil {
-		return r.reachesRename(target, seen)
-	}
-
-	switch t.Kind() {
-	case reflect.Map:
-		return r.reachesRename(t.Key(), seen) || r.reachesRename(t.Elem(), seen)
-	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return r.reachesRename(t.Elem(), seen)
-	}
-	return r.renameOf(t) != "" || slices.ContainsFunc(fieldsOf(t), func(f reflect.StructField) bool {
-		return !leadsOutOfHook(f) && r.reachesRename(f.Type, seen)
-	})
 }

@@ -227,8 +227,8 @@ func TestRenameIsFoundBehindUntypedPointers(t *testing.T) {
 	} {
 		h := new(holder)
 		fill(h)
-		r := renames{newRenames: map[string]bool{"jobAfter.Tries": true}, leadsToRename: map[reflect.Type]bool{}}
-		if got := r.renameIn(reflect.ValueOf(h)); (got == "") != (want == "") {
+		r := renames{newRenames: map[string]bool{"jobAfter.Tries": true}}
+		if got := newValueSearch(leadsOutOfHook, r.renameOf).find(reflect.ValueOf(h)); (got == "") != (want == "") {
 			t.Errorf("%q: got %q", want, got)
 		}
 	}

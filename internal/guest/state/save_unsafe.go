@@ -43,25 +43,27 @@ func Save(start *Baseline, now Moment) (parts [][]byte, err error) {
 // writer appends values to its output, and numbers the spans, maps and presets that they refer to.
 type writer struct {
 	output
-	plan     *plan
-	graph    *graph
-	nesting  int    // of the interfaces being written
-	field    *field // of the user's, being written
-	spans    spanSet
-	maps     []foundMap
-	mapIndex map[unsafe.Pointer]int
-	syncMaps map[unsafe.Pointer]bool // those that are saved with their entries
-	zeroCode map[uintptr]bool        // caches returnsZero, by the entry of a function
-	hooked   []hookedValue
-	detached map[addressRange]any // the copies that packing.detach has made, by their originals
+	plan      *plan
+	graph     *graph
+	nesting   int    // of the interfaces being written
+	field     *field // of the user's, being written
+	spans     spanSet
+	maps      []foundMap
+	mapIndex  map[unsafe.Pointer]int
+	syncMaps  map[unsafe.Pointer]bool    // those that are saved with their entries
+	zeroCode  map[uintptr]bool           // caches returnsZero, by the entry of a function
+	functions map[uintptr]*namedFunction // by their entries; nil until it is needed
+	hooked    []hookedValue
+	detached  map[addressRange]any // the copies that packing.detach has made, by their originals
 
 	// walkedSpans and walkedMaps count those whose references are numbered.
 	walkedSpans, walkedMaps int
 	// whole is set if no preset may stand for a value that can be saved.
 	whole bool
-	// A probe calls these, unless they are nil, for each opaque value, and for each reference with its span's index.
-	visitOpaque func(*shape, unsafe.Pointer)
-	visitSpan   func(*span, int)
+	// A probe calls these, unless they are nil, for each opaque value, for each struct, and for each reference with its
+	// span's index.
+	visitOpaque, visitStruct func(*shape, unsafe.Pointer)
+	visitSpan                func(*span, int)
 
 	ties          ties
 	presetUses    []presetUse     // one for each of ties.presets
@@ -197,7 +199,7 @@ func (w *writer) walkOn() {
 		for ; w.walkedSpans < len(w.spans.list); w.walkedSpans++ {
 			if s := w.spans.list[w.walkedSpans]; s.unit.refers {
 				w.field = s.field
-				w.scan(s.unit, s.at, s.stored())
+				w.scan(s.unit, s.at, w.scanned(&s))
 			}
 		}
 		for ; w.walkedMaps < len(w.maps); w.walkedMaps++ {
@@ -210,10 +212,18 @@ func (w *writer) walkOn() {
 	}
 }
 
+// scanned returns the number of elements of a span that a walk looks at.
+func (w *writer) scanned(s *span) int {
+	if w.plan.purpose == counting {
+		return s.count
+	}
+	return s.stored()
+}
+
 // element writes a value of a map or channel. A probe only scans it.
 func (w *writer) element(s *shape, p unsafe.Pointer) {
 	switch {
-	case w.plan.purpose != probing:
+	case !w.plan.purpose.isProbe():
 		w.value(s, p)
 	case s.refers:
 		w.scan(s, p, 1)
@@ -231,7 +241,11 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 		case asPointer:
 			w.refer(s.elem, *(*unsafe.Pointer)(p), 1)
 		case asSlice:
-			w.refer(s.elem, (*sliceHeader)(p).at, (*sliceHeader)(p).cap)
+			if h := (*sliceHeader)(p); w.plan.purpose == counting {
+				w.refer(s.elem, h.at, h.len)
+			} else {
+				w.refer(s.elem, h.at, h.cap)
+			}
 		case asMap:
 			w.referToMap(s, *(*unsafe.Pointer)(p))
 		case asTime:
@@ -247,6 +261,9 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 func (w *writer) scanFields(s *shape, p unsafe.Pointer) {
 	if s.packed {
 		p = w.savedForm(p)
+	}
+	if w.visitStruct != nil {
+		w.visitStruct(s, p)
 	}
 
 	outer := w.field

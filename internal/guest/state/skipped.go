@@ -5,7 +5,59 @@ import (
 	"slices"
 )
 
-// This file finds the migrations that an upgrade would skip, because an imported package gives the state its version.
+// This file finds the migrations that an upgrade would skip, because the state has another version than their author
+// takes it to have.
+
+// refuseLateMigrations refuses a new nested migration from a version that the state has left already, as when another
+// type's migration has that number, or the package serves a service with a lower version too.
+func (l *loader) refuseLateMigrations() {
+	if !l.ties.annex.scoped || len(l.config.Migrations) == 0 {
+		return
+	}
+
+	// The state has the number of its module's migrations from each version, without their types.
+	surplus := map[int]int{}
+	for _, from := range l.ties.annex.migrations {
+		surplus[from]--
+	}
+	var skipped []Migration
+	for _, m := range l.config.Migrations {
+		runs := func(other Migration) bool { return other.From == l.savedVersion && other.receiver() == m.receiver() }
+		if m.From < l.savedVersion && !slices.ContainsFunc(l.config.Migrations, runs) {
+			surplus[m.From]++
+			skipped = append(skipped, m)
+		}
+	}
+
+	for _, m := range skipped {
+		if surplus[m.From] > 0 && m.Method != nil && m.isNested(l.start.root) && l.couldRead(m) {
+			l.refuse(structName(m.receiver()), "the migration of %s from version %d would not run, since the state has "+
+				"version %d. If it is new, mark it //lockstep:migrate %[3]d. If it has run already, delete it",
+				m.From, l.savedVersion)
+		}
+	}
+}
+
+// receiver returns the type whose method m is, or nil if that is generic.
+func (m *Migration) receiver() reflect.Type {
+	if m.Method == nil {
+		return nil
+	}
+	return reflect.TypeOf(m.Method).In(0).Elem()
+}
+
+// couldRead reports whether the saved state has a struct whose fields a nested migration describes.
+func (l *loader) couldRead(m Migration) bool {
+	p := newPlan(l.start, l.ties.byFields, loading) // l.plan must not get the old types
+	f := fitting{stateShapes: len(p.shapes), seen: map[shapePair]bool{}}
+	old := p.add(reflect.TypeOf(m.Method).In(1).Elem(), "the old value")
+	for i := range l.saved {
+		if s := &l.saved[i]; s.name == structName(m.receiver()) && f.fits(s, old) {
+			return true
+		}
+	}
+	return false
+}
 
 // refuseSkippedMigration refuses a state whose version, which equals the program's, comes from an imported package, if
 // the program has a new migration. Its author takes the state to have another version.
@@ -50,6 +102,9 @@ func (l *loader) lastOutdatedMigration() (from int) {
 	p := newPlan(l.start, l.ties.byFields, loading) // l.plan must not get the old types
 	f := fitting{stateShapes: len(p.shapes)}
 	for _, m := range l.config.Migrations {
+		if m.isNested(l.start.root) {
+			continue
+		}
 		f.seen = map[shapePair]bool{}
 		old := p.add(reflect.TypeOf(m.Method).In(1).Elem(), "the old state")
 		if m.From < l.savedVersion && !f.fits(l.saved[0].elem, old) {

@@ -116,7 +116,7 @@ func (l *loader) untouchedValue(number int, t reflect.Type) reflect.Value {
 	return v
 }
 
-// refuseStandIns fails if the migration has left a stand-in that does not work in the new state.
+// refuseStandIns refuses the stand-ins that do not work, if a migration has left them in the new state.
 func (l *loader) refuseStandIns() {
 	if len(l.standIns.made) == 0 {
 		return
@@ -132,7 +132,6 @@ func (l *loader) refuseStandIns() {
 		}
 	}
 	w.walk(l.start.root)
-	l.conclude()
 }
 
 // prunePlainData keeps a walk from following the references that lead to no opaque value and no interface.

@@ -47,7 +47,8 @@ type match struct {
 // savedPreset stands for the values of a field that cannot be saved.
 type savedPreset struct {
 	label, typ string
-	// obstacle says why no value can stand for the saved one. If it is not empty, the other fields are zero.
+	// obstacle says why no value can stand for the saved one. If it is not empty, the other fields are zero, except
+	// the code of a function that is saved by its name.
 	obstacle string
 
 	path int  // 1 + an index of paths
@@ -61,7 +62,8 @@ type savedPreset struct {
 
 	// Load sets the rest. isSuspect is set if the old version could not see changes of the value.
 	isSuspect  bool
-	conversion *conversion // the last one of contents
+	conversion *conversion    // the last one of contents
+	function   *namedFunction // of the new version, if the preset is a top-level function
 }
 
 // blockNote has rare facts about a block.

@@ -13,7 +13,11 @@ import (
 // This file reads single values, or skips them.
 
 func (l *loader) values(c *conversion, p unsafe.Pointer, n int) {
-	if c.from.size == 0 || c.from.class.isScalar() && c.from.size == c.to.size {
+	if c.from.size == 0 {
+		l.noteZeros(c, p, n)
+		return
+	}
+	if c.from.class.isScalar() && c.from.size == c.to.size {
 		size := n * int(c.from.size)
 		copy(unsafe.Slice((*byte)(p), size), l.take(size))
 		return
@@ -136,7 +140,10 @@ func (l *loader) fields(c *conversion, p unsafe.Pointer) {
 
 		switch {
 		case f.from.shape.size == 0:
-		case f.elsewhere && isRoot:
+			if f.to != nil {
+				l.noteZeros(f.convert, unsafe.Add(p, f.to.offset), 1)
+			}
+		case f.elsewhere && (isRoot || c.migration != nil || c.oldOf != nil):
 			l.skipField(f.from)
 		case f.to != nil:
 			if l.library = c.to; !c.to.library { // the user knows the field that holds a library's type
@@ -147,7 +154,6 @@ func (l *loader) fields(c *conversion, p unsafe.Pointer) {
 		case l.skipField(f.from) && !f.dropped || f.retyped != nil:
 			l.refuseField(c, f)
 		case l.origin == theRoot && !f.dropped && slices.Contains(l.nonzero, f.from.label):
-			l.outdated[c.from] = true
 			l.refuseRemoved(c, f, "has changed from New's value to zero")
 		}
 	}
@@ -161,6 +167,9 @@ func (l *loader) fields(c *conversion, p unsafe.Pointer) {
 		for _, f := range c.added {
 			clearAdded(f, unsafe.Add(p, f.offset))
 		}
+	}
+	if c.migration != nil {
+		l.noteNested(c, p, start)
 	}
 }
 
@@ -221,12 +230,14 @@ func (l *loader) unmarshal(c *conversion, p unsafe.Pointer) {
 		}
 	}
 	if !l.bool() {
+		l.checkHookMigrations(c, v)
 		return
 	}
 
 	l.unmarshaled = true
 	err := marshalers[c.from.class-asBinary].unmarshal(v.Interface(), bytes.Clone(l.text()))
 	l.checkHookRenames(c, v)
+	l.checkHookMigrations(c, v)
 	if err != nil {
 		fail("%s: %v: %w", l.field.label, c.from, MarshalerError{err})
 	}

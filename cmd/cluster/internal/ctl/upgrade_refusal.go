@@ -10,7 +10,9 @@ import (
 // that none of a program's text passes for a line of this command.
 var refusalBreaks = strings.NewReplacer(
 	". To keep the data, ", ".\n  To keep the data, ",
-	" old types: type ", " old types:\n    type ",
+	": //lockstep:migrate ", ":\n    //lockstep:migrate ",
+	"; //lockstep:migrate ", "\n    //lockstep:migrate ",
+	"; func (", "\n    func (",
 	"; type ", "\n    type ",
 	". To discard that data ", "\n  To discard that data ")
 

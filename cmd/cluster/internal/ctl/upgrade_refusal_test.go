@@ -6,10 +6,16 @@ import (
 )
 
 func TestUpgradeRefusalLines(t *testing.T) {
-	const refusal = "the state cannot be kept: T.a holds data; T.b holds data. To keep the data, declare the old types: " +
+	const refusal = "the state cannot be kept: T.a holds data; T.b holds data. To keep the data, add this code: " +
+		"//lockstep:migrate 1; func (u *U) migrate(old *struct { c int; d int }) error { panic(0) }; " +
+		"//lockstep:migrate 1; func (t *T) migrate(old *v1) error { panic(0) }; " +
 		"type v1 struct { a int; b jobV1 }; type jobV1 struct { id int }. To discard that data for good, drop it"
 	const want = `the state cannot be kept: T.a holds data; T.b holds data.
-  To keep the data, declare the old types:
+  To keep the data, add this code:
+    //lockstep:migrate 1
+    func (u *U) migrate(old *struct { c int; d int }) error { panic(0) }
+    //lockstep:migrate 1
+    func (t *T) migrate(old *v1) error { panic(0) }
     type v1 struct { a int; b jobV1 }
     type jobV1 struct { id int }
   To discard that data for good, drop it`

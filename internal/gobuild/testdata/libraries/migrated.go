@@ -62,6 +62,8 @@ type v1 struct {
 	recent  list.List
 }
 
+//lockstep:drop State.frozen
+
 //lockstep:migrate 1 Job=jobV1
 func (s *State) migrate(old *v1) (err error) {
 	if s.waits {

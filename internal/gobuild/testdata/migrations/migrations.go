@@ -5,7 +5,17 @@ package migrations
 //lockstep:version 8 // want a second //lockstep:version
 //lockstep:version zero // want want //lockstep:version NUMBER
 
-type T struct{}
+type T struct {
+	parts []part
+	level level
+	box   box[int]
+}
+
+type part struct{}
+
+type level int
+
+type box[E any] struct{ value E }
 
 type v1 struct{}
 
@@ -28,8 +38,8 @@ func (*T) byValue(v1) error { return nil }
 //lockstep:migrate 3 // want must be func
 func (*T) noError(*v1) {}
 
-//lockstep:migrate 4 // want must be a method of \*T
-func (*v1) elsewhere(*v1) error { return nil }
+//lockstep:migrate 4 // want would never run, since the state holds no v1
+func (*v1) elsewhere(*struct{}) error { return nil }
 
 //lockstep:migrate 5 // want must be a method of \*T
 func (T) onCopy(*v1) error { return nil }
@@ -45,3 +55,18 @@ func (*T) current(*v1) error { return nil }
 
 //lockstep:migrate 10 // want directly above a method
 func function(*v1) error { return nil }
+
+//lockstep:migrate 1
+func (*part) migrate(*struct{ name string }) error { return nil }
+
+//lockstep:migrate 1 // want a second migration from version 1 for part
+func (*part) twice(*v1) error { return nil }
+
+//lockstep:migrate 2 // want must be func \(\*part\) notStruct
+func (*part) notStruct(*level) error { return nil }
+
+//lockstep:migrate 1 // want move it to the struct that holds the level
+func (*level) migrate(*v1) error { return nil }
+
+//lockstep:migrate 1 Job=part // want gives Job another type
+func (*box[E]) migrate(*struct{ value []E }) error { return nil }

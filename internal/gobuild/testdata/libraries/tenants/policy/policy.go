@@ -1,0 +1,3 @@
+package policy
+
+type Newest struct{ N int }

@@ -1,0 +1,5 @@
+//go:build reversed
+
+package tenants
+
+func init() { direction = -1 }

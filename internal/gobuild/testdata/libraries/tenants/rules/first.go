@@ -1,0 +1,5 @@
+//go:build !migrated
+
+package rules
+
+type Newest struct{ N int }

@@ -1,0 +1,291 @@
+package state
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+	"unsafe"
+)
+
+// This file refuses a migration that leaves a field empty although it held data. Nothing relates a new object to the
+// old one that a migration has copied, so the values of each field are counted, before the migrations and after them.
+// Deleting objects lowers both counts, and adding some raises them. Only emptying a field moves a value from one count
+// to the other.
+
+// fieldCensus counts the values of a field that both versions have.
+type fieldCensus struct {
+	member // in the new version
+	owner  *shape
+	// mayVary is set if some values may rightly become empty: the field's constants have other numbers, or it links the
+	// nodes of a tree, which has another form once it is rebuilt.
+	mayVary       bool
+	before, after fieldCounts
+}
+
+type fieldCounts struct{ filled, empty int }
+
+func (c *fieldCounts) add(s *shape, p unsafe.Pointer) {
+	if holdsData(s, p) {
+		c.filled++
+	} else {
+		c.empty++
+	}
+}
+
+// emptied returns the least number of values that have lost their data, if objects were only deleted or only added.
+func (c *fieldCensus) emptied() int {
+	if c.mayVary && c.after.filled > 0 {
+		return 0
+	}
+	return min(c.before.filled-c.after.filled, c.after.empty-c.before.empty)
+}
+
+// census counts all fields that both versions have.
+type census struct {
+	*loader
+	fields []*fieldCensus
+	// inNew finds a field's census by its type and name in the new state, and inLoaded by those of any struct into
+	// which it was loaded.
+	inNew, inLoaded map[typeField]*fieldCensus
+	// successors has the new state's structs that stand where a saved one stood.
+	successors map[*shape][]*shape
+}
+
+// takeCensus counts the loaded values. It must run before the first migration.
+func (l *loader) takeCensus() *census {
+	c := &census{loader: l, inNew: map[typeField]*fieldCensus{}, inLoaded: map[typeField]*fieldCensus{}}
+	c.findSuccessors()
+	for _, loaded := range l.derived {
+		for i, f := range c.censusesOf(loaded) {
+			if f != nil {
+				c.inLoaded[typeField{loaded.to.typ, loaded.fields[i].to.name}] = f
+			}
+		}
+	}
+
+	w := c.newCounter(c.inLoaded, func(f *fieldCensus) *fieldCounts { return &f.before })
+	c.omitUnloaded(w.plan)
+	if !l.migration.whole {
+		w.walk(l.start.root)
+	}
+	c.countOld(w)
+	w.walkOn()
+	return c
+}
+
+// findSuccessors relates the saved structs to the new state's: by their places, or else by their names.
+func (c *census) findSuccessors() {
+	c.successors = map[*shape][]*shape{}
+	trial := c.trialLoader()
+	for _, conversion := range trial.derived {
+		if conversion.from.class == asStruct {
+			c.successors[conversion.from] = append(c.successors[conversion.from], conversion.to)
+		}
+	}
+
+	byName := map[string][]*shape{}
+	for _, s := range trial.plan.shapes {
+		if s.unhooked != nil {
+			s = s.unhooked
+		}
+		if s.class == asStruct {
+			byName[s.name] = append(byName[s.name], s)
+		}
+	}
+	for i := range c.saved {
+		s := &c.saved[i]
+		if s.class != asStruct || c.successors[s] != nil {
+			continue
+		}
+
+		// Of several packages' structs with that name, the one in a package of the old name comes first.
+		namesakes := byName[s.name]
+		isSame := func(now *shape) bool { return i < len(c.savedStructs) && now.typ.String() == c.savedStructs[i] }
+		if j := slices.IndexFunc(namesakes, isSame); j >= 0 {
+			namesakes = namesakes[j:]
+		}
+		c.successors[s] = namesakes
+	}
+}
+
+// censusesOf returns the census for each field of a conversion, or nil for a field that is not loaded, or that the
+// new version lacks.
+func (c *census) censusesOf(loaded *conversion) []*fieldCensus {
+	successors := c.successors[loaded.from]
+	if len(successors) == 0 {
+		return nil
+	}
+	own := slices.IndexFunc(successors, func(s *shape) bool { return s.typ == loaded.to.typ })
+	owner := successors[max(own, 0)]
+	if owner.library || owner.private {
+		return nil
+	}
+
+	censuses := make([]*fieldCensus, len(loaded.fields))
+	for i, f := range loaded.fields {
+		to := owner.target(loaded.from, f.from)
+		if f.to == nil || to == nil || !isCounted(to.shape) || !compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
+			continue
+		}
+
+		key := typeField{owner.typ, to.name}
+		if c.inNew[key] == nil {
+			isRenumbered := c.edits != nil && c.edits.isRenumbered(&conversion{from: f.from.shape, to: to.shape})
+			isLink := to.shape.class == asPointer && to.shape.elem.typ == owner.typ
+			c.inNew[key] = &fieldCensus{member: member{owner.pkg, to.label}, owner: owner, mayVary: isRenumbered || isLink}
+			c.fields = append(c.fields, c.inNew[key])
+		}
+		censuses[i] = c.inNew[key]
+	}
+	return censuses
+}
+
+// isCounted reports whether fields of a shape have a census. The user's own structs are counted field by field.
+func isCounted(s *shape) bool { return s.class != asLock && (s.class != asStruct || s.library) }
+
+// newCounter returns a probe that counts the given fields of the structs that it finds.
+func (c *census) newCounter(fields map[typeField]*fieldCensus, countsOf func(*fieldCensus) *fieldCounts) *writer {
+	type countedField struct {
+		*field
+		counts *fieldCounts
+	}
+	var byShape [][]countedField // by the index of a shape; nil until the probe meets it
+
+	w := writerFor(c.start, newPlan(c.start, nil, counting))
+	w.whole = true
+	w.visitStruct = func(s *shape, p unsafe.Pointer) {
+		if missing := s.index + 1 - len(byShape); missing > 0 {
+			byShape = append(byShape, make([][]countedField, missing)...)
+		}
+		if byShape[s.index] == nil {
+			byShape[s.index] = []countedField{}
+			for i, f := range s.fields {
+				if found := fields[typeField{s.typ, f.name}]; found != nil {
+					byShape[s.index] = append(byShape[s.index], countedField{&s.fields[i], countsOf(found)})
+				}
+			}
+		}
+
+		for _, f := range byShape[s.index] {
+			f.counts.add(f.shape, unsafe.Add(p, f.offset))
+		}
+	}
+	return w
+}
+
+// omitUnloaded removes the fields that a migration's struct names from the plan of a probe. They hold no saved values.
+func (c *census) omitUnloaded(p *plan) {
+	for _, loaded := range c.derived {
+		isNewSide := loaded.migration != nil || (loaded.from == c.root && loaded.to != c.old)
+		if !isNewSide {
+			continue
+		}
+
+		unloaded := map[string]bool{}
+		for _, f := range loaded.fields {
+			if to := loaded.to.target(loaded.from, f.from); f.elsewhere && to != nil {
+				unloaded[to.name] = true
+			}
+		}
+		s := p.add(loaded.to.typ, loaded.to.name)
+		s.fields = slices.DeleteFunc(s.fields, func(f field) bool { return unloaded[f.name] })
+	}
+}
+
+// countOld counts the structs that the migrations receive, and the values that wait for a migration.
+func (c *census) countOld(w *writer) {
+	m := c.migration
+	w.refer(w.plan.add(m.old.typ, m.old.name), m.memory, 1)
+	if c.nested == nil {
+		return
+	}
+
+	for _, v := range c.nested.postponed {
+		w.refer(w.plan.add(v.Type(), ""), v.Addr().UnsafePointer(), 1)
+	}
+
+	// Several nested migrations may take one type, so here a field's census depends on the conversion.
+	censuses := map[*conversion][]*fieldCensus{}
+	for _, v := range c.nested.values {
+		old := v.oldConvert
+		found, known := censuses[old]
+		if !known {
+			found = c.censusesOf(old)
+			censuses[old] = found
+		}
+		for i, f := range found {
+			if to := old.fields[i].to; f != nil {
+				f.before.add(to.shape, unsafe.Add(v.old, to.offset))
+			}
+		}
+
+		s := w.plan.add(old.to.typ, old.to.name)
+		for _, f := range s.fields {
+			if f.shape.refers {
+				w.scan(f.shape, unsafe.Add(v.old, f.offset), 1)
+			}
+		}
+	}
+}
+
+// refuseEmptied counts the migrated state, and refuses the fields that have lost data.
+func (c *census) refuseEmptied() {
+	c.newCounter(c.inNew, func(f *fieldCensus) *fieldCounts { return &f.after }).walk(c.start.root)
+
+	for _, f := range c.fields {
+		if f.emptied() <= 0 || c.drops(f.member) {
+			continue
+		}
+
+		fix := "copy it from the old value"
+		if f.owner.typ != reflect.TypeOf(c.start.root).Elem() && c.migrations.of(f.owner.typ) == nil {
+			fix += ", or convert only the changed fields, in a migration that is a method of " + f.owner.name
+		}
+		c.refuseLost(f.member, "the migration leaves %s empty, although it held data (in %d of %d values): %s",
+			f.emptied(), f.before.filled, fix)
+	}
+}
+
+// holdsData reports whether the value at p is not empty. An empty container holds no data, whatever its settings.
+func holdsData(s *shape, p unsafe.Pointer) bool {
+	switch {
+	case s.class == asString:
+		return *(*string)(p) != ""
+	case s.class == asSlice:
+		return (*sliceHeader)(p).len > 0
+	case s.class == asTime:
+		return !(*time.Time)(p).IsZero()
+	case s.class == asLock || usedBytes(p, s.size) == 0:
+		return false
+	case s.class == asMap || s.typ.Kind() == reflect.Chan:
+		return reflect.NewAt(s.typ, p).Elem().Len() > 0
+	case s.typ == syncMapType:
+		for range (*sync.Map)(p).Range {
+			return true
+		}
+		return false
+	case s.class == asPointer && s.elem.library && s.elem.typ.Kind() == reflect.Struct:
+		return structHoldsData(s.elem, *(*unsafe.Pointer)(p))
+	case s.library && s.typ.Kind() == reflect.Struct:
+		return structHoldsData(s, p)
+	}
+	return true
+}
+
+// structHoldsData is like holdsData, for a library's struct.
+func structHoldsData(s *shape, p unsafe.Pointer) (holds bool) {
+	if usedBytes(p, s.size) == 0 {
+		return false
+	}
+
+	// A ring counts its elements anew each time. A container of the old state may call one of its stand-ins.
+	defer func() { holds = recover() != nil || holds }()
+	switch container := reflect.NewAt(s.typ, p).Interface().(type) {
+	case interface{ Len() int }:
+		return s.pkg == "container/ring" || container.Len() > 0
+	case interface{ Empty() bool }:
+		return !container.Empty()
+	}
+	return true
+}
