@@ -42,6 +42,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		s.addFSMFiles(files, parent+"guest")
 	}
 	s.addVariableLists(files, p.upgrades.Variables)
+	s.addSorters(files, p, parent+"guest")
 	s.addSentinels(files, parent+"guest")
 	if len(p.upgrades.Libraries)+len(p.upgrades.Imported) > 0 {
 		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")

@@ -14,6 +14,8 @@
 //	             losses that memory does not show                 hazard.go
 //	             hashes of code, and random values from New       digest.go, random.go
 //	             numbers of constants, and sort orders            numbering.go, meaning.go
+//	             settings, and constants in plain integers        setting.go, plainfield.go
+//	             functions that sort fields                       sorting.go, sorter.go
 //	             slices that are not kept sorted                  unsorted.go, arrival.go
 //	Finish       variables and goroutines of libraries            library.go, unread.go, goroutine.go
 //	             metrics, which may start again                   metrics.go

@@ -3,7 +3,6 @@ package upgrade
 import (
 	"go/ast"
 	"go/types"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
@@ -15,13 +14,8 @@ func (a *Analysis) meaning(d *digester) state.Meaning {
 	return state.Meaning{Enums: a.numberedTypes(), Comparisons: d.comparisons()}
 }
 
-var (
-	// comparisonMethods are the usual names of methods that order values. The edit of one with another name is missed.
-	comparisonMethods = []string{"Less", "less", "LessThan", "Compare", "compare", "Cmp"}
-	// sortingFunctions take a slice first, and a comparison last.
-	sortingFunctions = []string{"sort.Slice", "sort.SliceStable", "slices.SortFunc", "slices.SortStableFunc",
-		"slices.BinarySearchFunc"}
-)
+// comparisonMethods are the usual names of methods that order values. The edit of one with another name is missed.
+var comparisonMethods = []string{"Less", "less", "LessThan", "Compare", "compare", "Cmp"}
 
 // comparisons returns the user's methods that compare, and the functions by which a field is sorted or searched.
 func (d *digester) comparisons() (all []state.Comparison) {
@@ -33,14 +27,8 @@ func (d *digester) comparisons() (all []state.Comparison) {
 		}
 	}
 
-	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
-		if !slices.Contains(sortingFunctions, d.CalleeName(call)) {
-			continue
-		}
-		if field := d.selectedField(call.Args[0]); field != nil {
-			all = append(all, state.Comparison{Name: "the comparison of the field " + field.Name(),
-				Hash: d.hashCode(call.Args[len(call.Args)-1])})
-		}
+	for _, s := range d.sortings() {
+		all = append(all, state.Comparison{Name: state.SorterName(s.field.Name()), Hash: s.hash})
 	}
 	return all
 }

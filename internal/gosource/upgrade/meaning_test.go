@@ -35,7 +35,7 @@ func (b *Book) sort(local []int) { sort.Slice(b.bids, nil); sort.Slice(local, ni
 	for _, enum := range meaning.Enums {
 		text := fmt.Sprint(enum.Type, " escapes=", enum.Escapes)
 		for _, c := range enum.Constants {
-			kinds := [...]string{"derived", "listed", "scaled", "literal", "sentinel"}
+			kinds := [...]string{"derived", "listed", "scaled", "literal", "sentinel", "setting"}
 			text += fmt.Sprintf(", %s=%d %s", c.Name, c.Value, kinds[c.Kind])
 			if c.Flag {
 				text += " flag"
@@ -51,7 +51,7 @@ func (b *Book) sort(local []int) { sort.Slice(b.bids, nil); sort.Slice(local, ni
 		". escapes=true, plain=0 listed",
 		".Bit escapes=true, First=0 listed",
 		".Perm escapes=false, Read=1 listed flag, Write=2 listed flag, All=3 derived",
-		".Size escapes=false, KB=1024 scaled, Limit=10 literal",
+		".Size escapes=false, KB=1024 scaled, Limit=10 setting",
 		".Slot escapes=true, Front=0 listed",
 		".Status escapes=true, Pending=1 listed, StatusEnd=3 listed, numStates=4 sentinel, Default=1 derived",
 		"Size.Less",

@@ -24,13 +24,25 @@ type numbering struct {
 	// reached has the types that the state may hold, and libraries the integer types of libraries among them, by path.
 	reached   map[types.Type]bool
 	libraries map[string][]*types.Named
+
+	// integers has all integer constants that were read, in the order of the source.
+	integers []integerConstant
+	// amounts has the types with which the program calculates.
+	amounts map[types.Type]bool
+}
+
+// integerConstant is a constant with its saved form, and the declaration that it shares with its siblings.
+type integerConstant struct {
+	*types.Const
+	saved state.Constant
+	group *ast.GenDecl
 }
 
 // numberedTypes returns the user's integer constants, and those of the libraries' types that the state may hold. The
 // standard library keeps its numbers.
 func (a *Analysis) numberedTypes() (all []state.Enum) {
 	n := &numbering{Source: a.Source, enums: map[string]*state.Enum{}, reached: map[types.Type]bool{},
-		libraries: map[string][]*types.Named{}}
+		libraries: map[string][]*types.Named{}, amounts: a.amountTypes()}
 	roots := []types.Type{types.Unalias(a.State)}
 	if a.found.HasInterfaces {
 		for _, o := range a.Info.Uses {
@@ -58,6 +70,11 @@ func (a *Analysis) numberedTypes() (all []state.Enum) {
 			n.addFile(user.Types, file)
 		}
 	}
+	n.markSettings()
+	for _, c := range n.integers {
+		n.add(c)
+	}
+	n.addPlainFields()
 	n.findEscapes()
 
 	for _, name := range slices.Sorted(maps.Keys(n.enums)) {
@@ -134,8 +151,10 @@ func (n *numbering) addFile(pkg *types.Package, file *ast.File) {
 					kind = state.Listed
 				case kind == state.Listed && endsList && isSentinel(c):
 					kind = state.Sentinel
+				case kind == state.Derived && n.Owns(pkg) && !n.isAliasOrMask(values[i], c.Type()):
+					kind = state.Literal
 				}
-				n.add(c, kind, isFlag)
+				n.integers = append(n.integers, integerConstant{Const: c, saved: savedConstant(c, kind, isFlag), group: group})
 			}
 		}
 	}
@@ -193,31 +212,46 @@ func isOne(e ast.Expr) bool {
 	return false
 }
 
-func (n *numbering) add(c *types.Const, kind state.ConstantKind, isFlag bool) {
+// isAliasOrMask reports whether e only names constants of the type t, or combines their bits. Otherwise it gives a
+// number a name of its own, as base+1 does.
+func (n *numbering) isAliasOrMask(e ast.Expr, t types.Type) bool {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.BinaryExpr:
+		return isBitwise(e.Op)
+	case *ast.UnaryExpr:
+		return e.Op == token.XOR
+	}
+	other, isConstant := n.Info.Uses[gosource.NameOf(e)].(*types.Const)
+	return isConstant && types.Identical(other.Type(), t)
+}
+
+func savedConstant(c *types.Const, kind state.ConstantKind, isFlag bool) state.Constant {
 	value, exact := constant.Int64Val(c.Val())
 	if !exact {
 		unsigned, _ := constant.Uint64Val(c.Val())
 		value = int64(unsigned)
 	}
+	return state.Constant{Name: c.Name(), Value: value, Kind: kind, Flag: isFlag && value&(value-1) == 0}
+}
 
-	name, typeName := c.Name(), n.savedName(c.Pkg(), "")
+// add lists a constant under its type.
+func (n *numbering) add(c integerConstant) {
+	typeName := n.savedName(c.Pkg(), "")
 	t, isNamed := types.Unalias(c.Type()).(*types.Named)
 	switch isUsers := n.Owns(c.Pkg()); {
 	case isNamed && gotypes.IsEnum(t) && (isUsers || n.reached[t]):
 		typeName = n.savedName(t.Obj().Pkg(), t.Obj().Name())
 		if c.Pkg() != t.Obj().Pkg() {
-			name = c.Pkg().Name() + "." + name
+			c.saved.Name = c.Pkg().Name() + "." + c.saved.Name
 		}
-	case isNamed || !isUsers || kind != state.Listed:
+	case isNamed || !isUsers || c.saved.Kind != state.Listed:
 		return
 	}
 
 	if n.enums[typeName] == nil {
 		n.enums[typeName] = &state.Enum{Type: typeName, Escapes: !isNamed}
 	}
-	enum := n.enums[typeName]
-	enum.Constants = append(enum.Constants,
-		state.Constant{Name: name, Value: value, Kind: kind, Flag: isFlag && value&(value-1) == 0})
+	n.enums[typeName].Constants = append(n.enums[typeName].Constants, c.saved)
 }
 
 // findEscapes marks the types whose values are indexes or positions of bits, or are converted to other integers. In the

@@ -8,34 +8,51 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
-// checkTextHook warns if an upgrade saves the user's struct t by MarshalText, and UnmarshalText plainly omits a field.
+// checkTextHook warns if an upgrade saves the user's struct t by a hook whose unmarshaler plainly omits a field.
+// The refusal comes too late for the data, which only the running module has.
 func (c *stateChecker) checkTextHook(t types.Type) {
 	named, isNamed := t.(*types.Named)
 	if !isNamed || !gotypes.IsStruct(t) || !c.IsEditable(named.Obj()) {
 		return
 	}
 
-	// The other pairs come first, and a struct of plain data is saved by its fields.
-	pointer, hook := types.NewPointer(t), named.Obj().Name()+".MarshalText"
-	first := slices.IndexFunc(marshalerPairs, func(pair *types.Interface) bool { return types.Implements(pointer, pair) })
+	// A struct of plain data is saved by its fields.
 	fields, skips := savedFields(t)
 	isHook := skips || slices.ContainsFunc(fields, func(f *types.Var) bool { return holdsCode(f.Type()) })
-	if marshalerPairs[first] != gotypes.TextCodec || !isHook || c.dropsIn(named.Obj().Pkg(), hook) {
+	marshaler, unmarshaler := hookMethods(t)
+	pkg, name := named.Obj().Pkg(), named.Obj().Name()
+	if !isHook || c.dropsIn(pkg, name+"."+marshaler) {
 		return
 	}
 
-	restored, isKnown := c.restoredFields(gotypes.Method(t, "UnmarshalText").Origin())
+	fix := "let both keep it"
+	if marshaler == "MarshalText" {
+		fix = "add MarshalBinary and UnmarshalBinary"
+	}
+	restored, isKnown := c.restoredFields(gotypes.Method(t, unmarshaler).Origin())
 	for _, f := range fields {
-		switch f.Type().Underlying().(type) {
+		switch label := name + "." + f.Name(); f.Type().Underlying().(type) {
 		case *types.Basic, *types.Slice, *types.Map:
-			if isKnown && !restored[f.Origin()] && !holdsCode(f.Type()) {
-				c.warn(f.Pos(), "an upgrade fails while the field %s holds data, since it saves %s by MarshalText, and "+
-					"UnmarshalText omits the field: add MarshalBinary and UnmarshalBinary, or write //lockstep:drop %s",
-					f.Name(), named.Obj().Name(), hook)
-				insertSorted(&c.found.Retention.Unsavable, named.Obj().Name()+"."+f.Name())
+			if isKnown && !restored[f.Origin()] && !holdsCode(f.Type()) && !c.dropsIn(pkg, label) {
+				c.warn(f.Pos(), "an upgrade fails while the field %s holds data, since it saves %s by %s, and %s omits "+
+					"the field: %s, or write //lockstep:drop %s", f.Name(), name, marshaler, unmarshaler, fix, label)
+				insertSorted(&c.found.Retention.Unsavable, label)
 			}
 		}
 	}
+}
+
+// hookMethods returns the names of the pair that an upgrade prefers. hasMarshaler must hold for t.
+func hookMethods(t types.Type) (marshaler, unmarshaler string) {
+	pair := marshalerPairs[slices.IndexFunc(marshalerPairs, func(pair *types.Interface) bool {
+		return types.Implements(types.NewPointer(t), pair) && gotypes.EmbeddedWith(t, pair) == nil
+	})]
+
+	// An interface sorts its methods by name, which puts GobDecode first.
+	if pair.Method(0).Signature().Params().Len() > 0 {
+		return pair.Method(1).Name(), pair.Method(0).Name()
+	}
+	return pair.Method(0).Name(), pair.Method(1).Name()
 }
 
 // restoredFields returns the fields that an unmarshaler names. isKnown is false if it uses its receiver as a whole, and

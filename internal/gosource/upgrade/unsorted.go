@@ -32,13 +32,9 @@ func (r *variableChecker) unsortedFields() map[string]string {
 // sortableFields returns the user's fields for which sortableIn finds a type, by TYPE.FIELD.
 func (s *Source) sortableFields() map[string][]*types.Var {
 	byLabel := map[string][]*types.Var{}
-	for _, p := range s.Users {
-		for _, declared := range gotypes.Objects[*types.TypeName](p.Types) {
-			for _, f := range gotypes.Fields(declared.Type()) {
-				if label := declared.Name() + "." + f.Name(); sortableIn(f.Type()) != nil {
-					byLabel[label] = append(byLabel[label], f.Origin())
-				}
-			}
+	for f, owner := range s.namedFields() {
+		if label := owner.Name() + "." + f.Name(); sortableIn(f.Type()) != nil {
+			byLabel[label] = append(byLabel[label], f)
 		}
 	}
 	return byLabel

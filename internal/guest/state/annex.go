@@ -32,9 +32,15 @@ type annex struct {
 
 	meaning savedMeaning
 
-	// renamed is as in Config, and argumentNames is ArgumentNames.Renamed. The annex ends before them if both are
-	// empty.
+	// renamed is as in Config, and argumentNames is ArgumentNames.Renamed. The annex ends before them if they and the
+	// following fields are empty.
 	renamed, argumentNames []string
+
+	// omissions has the fields that hooks lose, and filled those in which they have saved data. sorted has the verdicts
+	// of the old version's Sorters. The annex ends before them if all are empty.
+	omissions []omission
+	filled    []filledFields
+	sorted    []sorterVerdict
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -55,16 +61,34 @@ func (a *annex) String() string {
 	for _, names := range [][]string{a.structs, a.durations, a.integers} {
 		b = appendList(b, names, appendText)
 	}
-	if a.scoped {
-		b = appendList(appendText(b, a.versionSource), a.migrations, appendNumber)
-		b = appendList(b, a.lossyHooks, func(b []byte, m member) []byte { return appendText(appendText(b, m.pkg), m.label) })
-		b = a.meaning.append(b)
+	if !a.scoped {
+		return string(b)
 	}
-	if len(a.renamed)+len(a.argumentNames) > 0 {
+
+	b = appendList(appendText(b, a.versionSource), a.migrations, appendNumber)
+	b = a.meaning.append(appendList(b, a.lossyHooks, appendMember))
+
+	hasTests := len(a.omissions)+len(a.filled)+len(a.sorted) > 0
+	if hasTests || len(a.renamed)+len(a.argumentNames) > 0 {
 		b = appendList(appendList(b, a.renamed, appendText), a.argumentNames, appendText)
+	}
+	if hasTests {
+		b = appendList(b, a.omissions, func(b []byte, o omission) []byte {
+			return appendMember(appendText(b, o.detail), o.field)
+		})
+		b = appendList(b, a.filled, func(b []byte, f filledFields) []byte {
+			return appendList(appendNumber(b, f.shape), f.labels, appendText)
+		})
+		b = appendList(b, a.sorted, func(b []byte, v sorterVerdict) []byte {
+			return appendNumber(appendText(appendText(b, v.label), v.hash), int(v.verdict))
+		})
 	}
 	return string(b)
 }
+
+func appendMember(b []byte, m member) []byte { return appendText(appendText(b, m.pkg), m.label) }
+
+func (r *reader) member() member { return member{pkg: r.string(), label: r.string()} }
 
 // cutAnnex moves the annex, if there is one, from t.byFields to t.annex. It ignores what a later release has added.
 func (t *ties) cutAnnex() {
@@ -90,7 +114,7 @@ func (t *ties) cutAnnex() {
 		t.annex.scoped = true
 		t.annex.versionSource = r.string()
 		t.annex.migrations = readList(r, func() int { return r.below(math.MaxInt) })
-		t.annex.lossyHooks = readList(r, func() member { return member{pkg: r.string(), label: r.string()} })
+		t.annex.lossyHooks = readList(r, r.member)
 	}
 	if r.at < len(r.data) {
 		t.annex.meaning = r.savedMeaning()
@@ -98,6 +122,15 @@ func (t *ties) cutAnnex() {
 	if r.at < len(r.data) {
 		t.annex.renamed = readList(r, r.string)
 		t.annex.argumentNames = readList(r, r.string)
+	}
+	if r.at < len(r.data) {
+		t.annex.omissions = readList(r, func() omission { return omission{detail: r.string(), field: r.member()} })
+		t.annex.filled = readList(r, func() filledFields {
+			return filledFields{shape: r.below(math.MaxInt), labels: readList(r, r.string)}
+		})
+		t.annex.sorted = readList(r, func() sorterVerdict {
+			return sorterVerdict{label: r.string(), hash: r.string(), verdict: orderVerdict(r.below(math.MaxInt))}
+		})
 	}
 	check(len(t.annex.digests) == len(t.presets))
 }

@@ -71,7 +71,23 @@ func (v *converter) savedPackage(c *conversion) string {
 func (l *loader) beingRead(label string) member { return member{l.loadedFrom[l.field], label} }
 
 // membersOf returns what the program has to drop to accept a loss.
-func (l *loader) membersOf(lost loss) (members []member) {
+func (l *loader) membersOf(lost loss) []member {
+	named := l.membersNamedBy(lost)
+	i := slices.IndexFunc(l.ties.annex.omissions, func(o omission) bool { return o.detail == lost.detail })
+	if i < 0 || !slices.ContainsFunc(named, func(m member) bool { return !l.drops(m) }) {
+		return named
+	}
+
+	// The hook's name would also accept each field that it comes to omit later.
+	field := l.ties.annex.omissions[i].field
+	if l.config.PackageNames[field.pkg] == "" { // the package has moved
+		field.pkg = ""
+	}
+	return []member{field}
+}
+
+// membersNamedBy returns the hooks, fields, variables or functions that the name of a loss stands for.
+func (l *loader) membersNamedBy(lost loss) (members []member) {
 	for _, hook := range l.ties.annex.lossyHooks {
 		if hook.label == lost.name {
 			members = append(members, hook)
@@ -100,6 +116,39 @@ func (l *loader) membersOf(lost loss) (members []member) {
 		return []member{{own, lost.name}}
 	}
 	return []member{{label: lost.name}}
+}
+
+// aspectOf returns what the program has to drop to accept a change of a field's "order" or "constants". The field's own
+// name would also let an upgrade discard its data. label is that of the old version.
+func (l *loader) aspectOf(label, aspect string) member {
+	if label == rootField.label {
+		label = structName(l.plan.shapes[0].elem.typ)
+	}
+	m := member{label: l.currentLabel(label) + "." + aspect}
+
+	typeName, _, _ := strings.Cut(m.label, ".")
+	for _, s := range l.typesNamed(typeName) {
+		switch {
+		case s.library:
+		case m.pkg != "" && m.pkg != s.pkg: // a label does not tell namesakes apart
+			return member{label: m.label}
+		default:
+			m.pkg = s.pkg
+		}
+	}
+	return m
+}
+
+// refuseAspect refuses an edit of the meaning of a field, unless the program accepts it.
+func (e *edits) refuseAspect(m member, text string) {
+	if e.drops(m) {
+		return
+	}
+	known := len(e.reasons)
+	e.refuseEdit(text)
+	if len(e.reasons) > known {
+		e.reasons[known].drop = e.dropName(m)
+	}
 }
 
 // dropName returns the name that drops m in a directive of the program's own package. It has the path of m's package

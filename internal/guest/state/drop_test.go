@@ -2,18 +2,13 @@ package state
 
 import "testing"
 
-// forgetful has a hook that omits a field.
-type forgetful struct{ value any }
-
-func (*forgetful) MarshalText() ([]byte, error) { return nil, nil }
-func (*forgetful) UnmarshalText([]byte) error   { return nil }
-
 func TestDropAppliesToItsPackage(t *testing.T) {
 	// The types belong to a package that the program m/app imports.
 	imported := own.ownPackage()
 	config := Config{Packages: []string{imported, "m/app"}, Build: "old",
 		PackageNames: map[string]string{imported: "state", "m/app": "app"}}
 	var function onlyA[func() string]
+	row := &Row{1}
 
 	for _, c := range []struct {
 		name, label string
@@ -24,7 +19,8 @@ func TestDropAppliesToItsPackage(t *testing.T) {
 		{name: "in an unnamed struct", label: "onlyA.a.B", old: only(struct{ A, B int }{1, 2}),
 			next: only(struct{ A int }{})},
 		{name: "function", label: "onlyA.a", old: &function, next: new(onlyA[func() string])},
-		{name: "hook", label: "forgetful.MarshalText", old: only(forgetful{1}), next: only(forgetful{})},
+		{name: "hook", label: "rowIndex.MarshalBinary", old: both(&rowIndex{rows: []*Row{row}}, row),
+			next: new(fields[*rowIndex, *Row])},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			function.a = nil

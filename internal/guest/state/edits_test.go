@@ -93,18 +93,24 @@ func TestEditedConstants(t *testing.T) {
 		{"removed", abc, listing("A C"), 1, "refused: .*B is gone and its 1 is now C"},
 		{"last removed", abc, listing("A B"), 2, "passed: .*C was 2 and is gone"},
 		{"sentinel", listing("A numStates"), listing("A B numStates"), 0, silent},
-		{"stored sentinel", listing("A numStates"), listing("A B numStates"), 1, "passed: .*numStates"},
+		{"stored sentinel", listing("A numStates"), listing("A B numStates"), 1, "refused: .*numStates"},
 		{"flag", flags, listing("A B X C", asFlag), 5, `refused: .*\(C was 4 and is now 8\)`},
 		{"other flags", flags, listing("A B X C", asFlag), 3, silent},
 		{"both swapped flags", flags, listing("B A C", asFlag), 3, silent},
 		{"negative", listing("A", times(-1, Listed)), listing("X A", times(-1, Listed)), -1, "refused: "},
-		{"setting", listing("A", times(10, Literal)), listing("A", times(20, Literal)), 10, silent},
+		{"setting", listing("A", times(10, Setting)), listing("A", times(20, Setting)), 10, silent},
+		{"setting takes another's number", listing("A B", times(10, Setting)), listing("A B", times(20, Setting)), 20, silent},
+		{"setting of an earlier release", listing("A", times(10, Literal)), listing("A", times(20, Setting)), 10, silent},
+		{"written and swapped", listing("A B", times(1, Literal)), listing("B A", times(1, Literal)), 1,
+			`refused: onlyA.a .*A was 1 and is now 2.*restore the old numbers.*//lockstep:drop onlyA.a.constants$`},
+		{"written and displaced", listing("A B", times(1, Literal)), listing("B", times(1, Literal)), 1,
+			"refused: .*A is gone and its 1 is now B"},
 		{"default", listing("A", times(1, Derived)), listing("X A", times(1, Derived)), 1, silent},
-		{"written out", listing("A", times(1, Literal)), listing("X A", times(1, Literal)), 1, "passed: .*A was 1"},
-		{"written list", listing("A B", times(1, Literal)), listing("A B", times(10, Literal)), 2, "passed: .*B was 2"},
+		{"written out", listing("A", times(1, Literal)), listing("X A", times(1, Literal)), 1, "refused: .*A was 1"},
+		{"written list", listing("A B", times(1, Literal)), listing("A B", times(10, Literal)), 2, "refused: .*B was 2"},
 		{"written list is cut", listing("A B", times(1, Literal)), listing("A", times(1, Literal)), 2, "passed: .*gone"},
 		{"written list is renamed", listing("A B", times(1, Literal)), listing("A X Y", times(1, Literal)), 2, silent},
-		{"amounts", tens, listing("A B", times(20, Scaled)), 20, "passed: "},
+		{"rescaled", tens, listing("A B", times(20, Scaled)), 20, "refused: "},
 		{"inserted among tens", tens, listing("A X B", times(10, Scaled)), 20, "refused: "},
 		{"earlier release", own, abc, 1, "passed: .*saves no constants.*state.status"},
 	} {
@@ -134,8 +140,8 @@ type hookedStatus struct {
 	format func()
 }
 
-func (*hookedStatus) MarshalBinary() ([]byte, error) { return []byte("B"), nil }
-func (*hookedStatus) UnmarshalBinary([]byte) error   { return nil }
+func (h *hookedStatus) MarshalBinary() ([]byte, error) { return []byte{byte(h.status)}, nil }
+func (h *hookedStatus) UnmarshalBinary(b []byte) error { h.status = status(b[0]); return nil }
 
 func TestRenumberedValuesAreFound(t *testing.T) {
 	queue := make(chan status, 1)
@@ -192,7 +198,7 @@ func TestMigrationOfConstants(t *testing.T) {
 		{"in part", "X A B", assign(0, 2), "passed: .*check that"},
 		{"removed constant", "B", assign(0, 0), "passed: .*check that"},
 		{"converted", "X A B", func(s *state, _ *oldA[[]int]) error { s.a = []status{1, 2}; return nil }, silent},
-		{"copied", "X A B", func(s *state, old *oldA[[]status]) error { s.a = old.a; return nil }, "passed: .*check that"},
+		{"copied", "X A B", func(s *state, old *oldA[[]status]) error { s.a = old.a; return nil }, "refused: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			expectOutcome(t, withMigration(listing(c.constants), c.method), data, new(state), c.want)
@@ -255,12 +261,14 @@ func TestEditedOrder(t *testing.T) {
 			unsorted: map[string]string{"onlyA.a": "rankHeap", "onlyA.b": "ranking"}},
 		{name: "same order", state: only(ranking{1, 1, 2}), less: func(a, b int) bool { return a <= b }, want: silent},
 		{name: "one item", state: only(ranking{1}), less: greater, want: silent},
-		{name: "panic", state: only(ranking{1, 2}), want: "passed: .*panics"},
+		{name: "panic", state: only(ranking{1, 2}), want: "refused: .*panics"},
 		{name: "too long", state: only(make(ranking, testedPairs+2)), less: greater, want: "passed: .*only a part"},
 		{name: "not testable", state: only([]int{1, 2}), less: greater, want: "passed: ranking.Less has changed"},
 		{name: "heap", typ: "rankHeap", state: only(rankHeap{1, 3, 2}), less: greater, want: "refused: .*heap.Init"},
 		{name: "migrated", typ: "rankHeap", state: only(rankHeap{1, 3, 2}), less: greater, want: silent,
 			migration: func(s *onlyA[rankHeap], _ *struct{}) error { heap.Init(&s.a); return nil }},
+		{name: "migrated for another edit", state: only(ranking{1, 2}), less: greater, want: "refused: .*onlyA.a.order$",
+			migration: func(*onlyA[ranking], *struct{}) error { return nil }},
 		{name: "not migrated", typ: "rankHeap", state: only(rankHeap{1, 3, 2}), less: greater, want: "refused",
 			migration: func(*onlyA[rankHeap], *struct{}) error { return nil }},
 	} {

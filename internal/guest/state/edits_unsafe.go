@@ -73,7 +73,7 @@ func (e *edits) checkLoaded() {
 	roots := e.roots()
 	if m := e.migration; m != nil && m.conversion != nil {
 		roots = append(roots, loadedValue{conversion: m.conversion, at: m.memory,
-			holder: holder{label: rootField.label, trusted: true}})
+			holder: holder{label: rootField.label}})
 	}
 	e.warnOfUncheckedConstants()
 	e.stale = e.findStale(roots)
@@ -102,7 +102,7 @@ func (e *edits) checkMigrated() {
 		to := e.root.to.target(e.root.from, f.from)
 		if f.elsewhere && to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
 			roots = append(roots, loadedValue{conversion: e.convert(f.from.shape, to.shape),
-				at: unsafe.Add(state, to.offset), holder: holder{label: f.from.label, trusted: true}})
+				at: unsafe.Add(state, to.offset), holder: holder{label: f.from.label}})
 		}
 	}
 
@@ -138,8 +138,8 @@ func (e *edits) advice() advice {
 	case e == nil || !e.hasRefused:
 		return advice{}
 	case e.migration != nil && e.migration.method != nil:
-		return advice{text: fmt.Sprintf("To keep the data, let the migration under //lockstep:migrate %d do so. If a "+
-			"field is right as it is, name it in the migration's struct, and copy it", e.savedVersion)}
+		return advice{text: fmt.Sprintf("To keep the data, let the migration under //lockstep:migrate %d do so",
+			e.savedVersion)}
 	}
 	return advice{text: fmt.Sprintf("To keep the data, add a migration that changes it in s: write //lockstep:migrate "+
 		"%d above func (s *%s) migrate(*v%[1]d) error, and declare type v%[1]d struct{}", e.savedVersion,

@@ -68,7 +68,7 @@ func (s *staleValues) isSymmetric() bool {
 // isRenumbered reports whether c converts a type with a renumbering, and notes that.
 func (e *edits) isRenumbered(c *conversion) bool {
 	names := e.ties.annex.meaning.integers
-	if isInteger := c.from.class == asInt || c.from.class == asUint; !isInteger || c.from.index >= len(names) {
+	if !c.from.isInteger() || c.from.index >= len(names) {
 		return false
 	}
 
@@ -79,18 +79,60 @@ func (e *edits) isRenumbered(c *conversion) bool {
 	return e.renumbered[c] != nil
 }
 
-// countRenumbered counts the values below roots whose types have a renumbering.
+func (s *shape) isInteger() bool { return s.class == asInt || s.class == asUint }
+
+// renumberedFields returns the renumberings of the fields that hold constants as plain integers, by their old labels.
+func (e *edits) renumberedFields() map[string]renumbering {
+	byLabel := map[string]renumbering{}
+	for i := range e.before.Enums {
+		before := &e.before.Enums[i]
+		if label, isField := strings.CutPrefix(before.Type, fieldEnumMark); isField {
+			if moved := compareEnums(before, e.now.enum(FieldEnum(e.currentLabel(label)))); moved != nil {
+				byLabel[label] = moved
+			}
+		}
+	}
+	return byLabel
+}
+
+// countRenumbered counts the values below roots whose types or fields have a renumbering.
 func (e *edits) countRenumbered(roots []loadedValue) (all []*staleValues) {
+	byLabel := e.renumberedFields()
+	isPlain := func(s *shape) bool { return len(byLabel) > 0 && s.isInteger() && !strings.Contains(s.name, ".") }
+	wanted := func(c *conversion) bool {
+		return e.isRenumbered(c) || isPlain(c.from) || (c.from.class == asMap && isPlain(c.from.key))
+	}
+
 	byKey := map[staleKey]*staleValues{}
-	e.walk(roots, e.isRenumbered, func(v loadedValue) {
+	count := func(v loadedValue, moved renumbering, n int) {
 		key := staleKey{v.holder, v.from}
 		found := byKey[key]
 		if found == nil {
-			found = &staleValues{staleKey: key, moved: e.renumbered[v.conversion], counts: map[int64]int{}}
+			found = &staleValues{staleKey: key, moved: moved, counts: map[int64]int{}}
 			byKey[key] = found
 			all = append(all, found)
 		}
-		found.counts[v.integer()]++
+		found.counts[v.integer()] += n
+		if found.counts[v.integer()] == 0 {
+			delete(found.counts, v.integer())
+		}
+	}
+
+	seenMaps := map[any]bool{}
+	e.walk(roots, wanted, func(v loadedValue) {
+		switch moved := byLabel[v.label]; {
+		case e.renumbered[v.conversion] != nil:
+			count(v, e.renumbered[v.conversion], 1)
+		case moved == nil:
+		case v.from.class != asMap:
+			count(v, moved, 1)
+		case !seenMaps[v.value().UnsafePointer()]:
+			// Only the elements of a map hold the field's constants, but the walk goes on to its keys too.
+			seenMaps[v.value().UnsafePointer()] = true
+			for entry := v.value().MapRange(); entry.Next(); {
+				count(v.part(v.key, copyValue(entry.Key())), moved, -1)
+			}
+		}
 	})
 	return all
 }
@@ -134,14 +176,18 @@ func (s *staleValues) String() string {
 // reportStale refuses the values, or warns of them if they may be right.
 func (e *edits) reportStale(s *staleValues) {
 	certain := slices.ContainsFunc(s.stored(), func(m movedConstant) bool { return m.certain })
+	accepting := e.aspectOf(s.label, "constants")
 	switch {
 	case e.migration != nil && (!certain || s.trusted || s.isSymmetric()):
 		e.warnOfUnconverted(s)
-	case certain:
-		e.refuseEdit(s.String() + ": restore the old numbers, with new constants last and _ for removed ones, or " +
-			"convert the values")
-	default:
+	case !certain:
 		e.warn("%v: they keep their numbers, and so may change their meaning", s)
+	case e.drops(accepting):
+		e.warn("%v: //lockstep:drop %s accepts that. Remove the line now, or it accepts the next change too", s,
+			e.dropName(accepting))
+	default:
+		e.refuseAspect(accepting, s.String()+": restore the old numbers, with new constants last and _ for removed "+
+			"ones, or convert the values")
 	}
 }
 
@@ -165,7 +211,7 @@ func (e *edits) warnOfUncheckedConstants() {
 		})
 
 		switch hook := hooks[before.Type]; {
-		case len(moved) == 0:
+		case len(moved) == 0 || strings.HasPrefix(before.Type, fieldEnumMark):
 		case hook != "":
 			e.warn("constants have changed (%v): if %s saves them by number, the values need a migration", moved, hook)
 		case before.Escapes || !slices.Contains(e.ties.annex.meaning.integers, before.Type):
@@ -182,7 +228,7 @@ func (e *edits) hooksByType() map[string]string {
 		parts := map[*shape]bool{}
 		addParts(parts, s.unhooked)
 		for part := range parts {
-			if part.class == asInt || part.class == asUint {
+			if part.isInteger() {
 				hooks[e.config.declaredName(part.typ)] = s.hookName()
 			}
 		}
@@ -195,7 +241,7 @@ func (e *edits) warnOfUnknownConstants() {
 	var names []string
 	isListed := func(c Constant) bool { return c.Kind == Listed }
 	for _, s := range e.plan.shapes {
-		if s.library || s.class != asInt && s.class != asUint {
+		if s.library || !s.isInteger() {
 			continue
 		}
 		if enum := e.now.enum(e.config.declaredName(s.typ)); enum != nil && slices.ContainsFunc(enum.Constants, isListed) {

@@ -16,7 +16,6 @@ type Row struct{ ID int }
 type rowIndex struct {
 	rows   []*Row
 	counts map[int]int
-	key    []byte
 	less   func(a, b int) bool
 }
 
@@ -38,6 +37,15 @@ func TestHookCanBeAdded(t *testing.T) {
 	}
 }
 
+// keyed has a hook that keeps its bytes.
+type keyed struct {
+	key  []byte
+	hash func()
+}
+
+func (k *keyed) MarshalBinary() ([]byte, error)    { return k.key, nil }
+func (k *keyed) UnmarshalBinary(data []byte) error { k.key = data; return nil }
+
 var staticRow Row
 
 func TestHookMustNotSplitAnObject(t *testing.T) {
@@ -57,7 +65,7 @@ func TestHookMustNotSplitAnObject(t *testing.T) {
 		{"in a map", both(map[int]rowIndex{1: *index(row)}, row), new(fields[map[int]rowIndex, *Row]), split + "b"},
 		{"two hooks", both(index(row), index(row)), new(fields[*rowIndex, *rowIndex]), "with rowIndex.rows"},
 		{"apart", both(index(row, row), &Row{1}), new(fields[*rowIndex, *Row]), ""},
-		{"bytes", both(&rowIndex{key: key}, key), new(fields[*rowIndex, []byte]), ""},
+		{"bytes", both(&keyed{key: key}, key), new(fields[*keyed, []byte]), ""},
 		{"variable", both(index(&staticRow), index(&staticRow)), new(fields[*rowIndex, *rowIndex]), ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -83,7 +91,9 @@ func (*linked) UnmarshalBinary([]byte) error   { return nil }
 func TestHookMayPointIntoItself(t *testing.T) {
 	old := new(onlyA[linked])
 	old.a.recent.PushBack(1)
-	expectError(t, loadInto(own, save(t, old), new(onlyA[linked])), "")
+	dropping := own
+	dropping.Dropped = []string{"linked.recent"} // which accepts no split
+	expectError(t, loadInto(dropping, save(t, old), new(onlyA[linked])), "")
 }
 
 func TestHookMustNotSplitAnObjectOfNew(t *testing.T) {

@@ -3,8 +3,8 @@ package state
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"sort"
-	"time"
 	"unsafe"
 )
 
@@ -17,8 +17,14 @@ type hookedValue struct {
 	field *field
 	place addressRange  // where the value was, which may be a buffer
 	copy  reflect.Value // a pointer
-	text  []byte        // from MarshalText
+	// data is the marshaler's result, if hasData is set. keptBytes counts that of the binary hooks up to this value.
+	data      []byte
+	hasData   bool
+	keptBytes int
 }
+
+// maxKeptBytes bounds the memory from which the round trips of binary hooks choose their sample.
+const maxKeptBytes = 16 << 20
 
 func (s *shape) hookName() string { return structName(s.typ) + "." + marshalers[s.class-asBinary].name }
 
@@ -27,8 +33,18 @@ func (w *writer) noteHooked(s *shape, v reflect.Value, data []byte) {
 	h := hookedValue{shape: s, field: w.field, place: addressRange{v.Addr().UnsafePointer(), s.size},
 		copy: reflect.New(s.typ)}
 	h.copy.Elem().Set(v)
+	if n := len(w.hooked); n > 0 {
+		h.keptBytes = w.hooked[n-1].keptBytes
+	}
+
 	if s.class == asText {
-		h.text = bytes.Clone(data)
+		h.hasData = true
+	} else if len(data) <= roundTripBytes && h.keptBytes+len(data) <= maxKeptBytes {
+		h.hasData = true
+		h.keptBytes += len(data)
+	}
+	if h.hasData {
+		h.data = bytes.Clone(data)
 	}
 	w.hooked = append(w.hooked, h)
 }
@@ -50,17 +66,46 @@ func (w *writer) hookLosses(start *Baseline, blocks []span) (losses []loss) {
 		losses = w.splitObjects(start, blocks)
 	}
 
-	lossy := map[*shape]bool{}
-	for _, h := range w.hooked {
-		if h.shape.class != asText || lossy[h.shape] {
-			continue
-		}
-		if label := w.plan.omittedField(h); label != "" {
-			lossy[h.shape] = true
-			losses = append(losses, w.hookLoss(h, "which loses the data of "+label))
-		}
+	for _, values := range w.hookedByShape() {
+		w.noteFilled(values)
+		losses = append(losses, w.omissions(values)...)
 	}
 	return losses
+}
+
+// hookedByShape returns the values of each hook. Tests that run out of budget should have seen data in every field, so
+// a value comes early if it is the first with data in one.
+func (w *writer) hookedByShape() (all [][]*hookedValue) {
+	type group struct {
+		unseen      []reflect.StructField
+		early, late []*hookedValue
+	}
+	groups := make([]*group, len(w.plan.shapes))
+	for i := range w.hooked {
+		h := &w.hooked[i]
+		g := groups[h.shape.index]
+		if g == nil {
+			g = &group{unseen: slices.Clone(fieldsOf(h.shape.typ))}
+			groups[h.shape.index] = g
+		}
+
+		unseen := len(g.unseen)
+		g.unseen = slices.DeleteFunc(g.unseen, func(f reflect.StructField) bool {
+			return usedBytes(unsafe.Add(h.copy.UnsafePointer(), f.Offset), f.Type.Size()) > 0
+		})
+		if len(g.unseen) < unseen {
+			g.early = append(g.early, h)
+		} else {
+			g.late = append(g.late, h)
+		}
+	}
+
+	for _, g := range groups {
+		if g != nil {
+			all = append(all, append(g.early, g.late...))
+		}
+	}
+	return all
 }
 
 // splitObjects returns a loss for each hook that reaches an object that the rest of the state reaches too. The
@@ -109,146 +154,4 @@ func (w *writer) splitObjects(start *Baseline, blocks []span) (losses []loss) {
 		}
 	}
 	return losses
-}
-
-// omittedField returns the label of a field that differs after a round trip through MarshalText and UnmarshalText,
-// although it could be saved. It returns "" if there is none, or if the unmarshaler fails: Load reports that.
-func (c *Config) omittedField(h hookedValue) (label string) {
-	defer func() { _ = recover() }() // the twin lacks the tagged fields that New would give it
-
-	twin := reflect.New(h.shape.typ)
-	if marshalers[asText-asBinary].unmarshal(twin.Interface(), h.text) != nil {
-		return ""
-	}
-	r := &roundTrip{Config: c, seen: map[unsafe.Pointer]bool{}}
-	return r.difference(h.copy.Elem(), twin.Elem(), structName(h.shape.typ))
-}
-
-// roundTrip compares a value with its twin.
-type roundTrip struct {
-	*Config
-	seen  map[unsafe.Pointer]bool
-	depth int
-}
-
-// maxRoundTripDepth keeps the comparison of a long list from exhausting the stack. Its beginning shows what is omitted.
-const maxRoundTripDepth = 1000
-
-// difference returns the label of a field whose data differs, or "". label is that of old and twin, which have the same
-// type. An unmarshaler may fill what was nil.
-func (r *roundTrip) difference(old, twin reflect.Value, label string) string {
-	if r.depth == maxRoundTripDepth {
-		return ""
-	}
-	r.depth++
-	defer func() { r.depth-- }()
-
-	equal := true
-	switch c, _ := classOf(old.Type()); {
-	case c == asOpaque || c == asLock:
-	case c == asTime:
-		timeType := reflect.TypeFor[time.Time]()
-		equal = old.Convert(timeType).Interface().(time.Time).Equal(twin.Convert(timeType).Interface().(time.Time))
-	case old.Kind() == reflect.Struct:
-		return r.fieldDifference(old, twin, label)
-	case c.isScalar() || c == asString:
-		isNaN := !old.Equal(old)
-		equal = old.Equal(twin) || isNaN
-	case c == asPointer || c == asInterface:
-		return r.targetDifference(old, twin, label)
-	case old.Len() == 0 && (c == asArray || old.IsNil()):
-	case old.Len() != twin.Len():
-		equal = false
-	case c == asMap:
-		return r.entryDifference(old, twin, label)
-	default:
-		for i := range old.Len() {
-			if found := r.difference(old.Index(i), twin.Index(i), label); found != "" {
-				return found
-			}
-		}
-	}
-
-	if equal {
-		return ""
-	}
-	return label
-}
-
-func (r *roundTrip) targetDifference(old, twin reflect.Value, label string) string {
-	if old.IsNil() || r.isOpenInterface(old.Type()) && r.isLibraryType(reflect.Indirect(old.Elem()).Type()) {
-		return ""
-	}
-	if old.Kind() == reflect.Pointer {
-		if r.seen[old.UnsafePointer()] {
-			return ""
-		}
-		r.seen[old.UnsafePointer()] = true
-	}
-
-	if twin.IsNil() || old.Elem().Type() != twin.Elem().Type() {
-		if isOpaque(old.Elem().Type()) || r.isReplaceable(old.Type()) {
-			return ""
-		}
-		return label
-	}
-	return r.difference(old.Elem(), twin.Elem(), label)
-}
-
-func (r *roundTrip) entryDifference(old, twin reflect.Value, label string) string {
-	for entry := old.MapRange(); entry.Next(); {
-		value := twin.MapIndex(entry.Key())
-		if kind := entry.Key().Kind(); !value.IsValid() && kind != reflect.Pointer && kind != reflect.Interface {
-			return label
-		}
-		if !value.IsValid() { // the key has another address
-			continue
-		}
-		if found := r.difference(entry.Value(), value, label); found != "" {
-			return found
-		}
-	}
-	return ""
-}
-
-func (r *roundTrip) fieldDifference(old, twin reflect.Value, label string) string {
-	t := old.Type()
-	old, twin = addressable(old), addressable(twin)
-	if r.isLibraryType(t) {
-		if m, has := marshalerOf(t); has {
-			before, _ := marshalers[m-asBinary].marshal(old.Addr().Interface())
-			if after, _ := marshalers[m-asBinary].marshal(twin.Addr().Interface()); !bytes.Equal(before, after) {
-				return label
-			}
-			return ""
-		}
-		if r.reachesUnsavable(t, map[reflect.Type]bool{}) {
-			return "" // a tree that is rebuilt may have another form
-		}
-	}
-
-	for _, f := range fieldsOf(t) {
-		if Skipped(f.Tag) {
-			continue
-		}
-		if !r.isLibraryType(t) {
-			label = structName(t) + "." + f.Name
-		}
-		field := func(v reflect.Value) reflect.Value { // also if it is unexported
-			return reflect.NewAt(f.Type, unsafe.Add(v.Addr().UnsafePointer(), f.Offset)).Elem()
-		}
-		if found := r.difference(field(old), field(twin), label); found != "" {
-			return found
-		}
-	}
-	return ""
-}
-
-func addressable(v reflect.Value) reflect.Value {
-	if v.CanAddr() {
-		return v
-	}
-	box := reflect.New(v.Type()).Elem()
-	box.Set(v)
-	return box
 }

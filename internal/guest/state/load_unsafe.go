@@ -121,6 +121,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	if l.migration != nil {
 		l.loadOld(root)
 	}
+	l.refuseUnfilled()
 	l.edits.checkLoaded()
 	l.conclude()
 

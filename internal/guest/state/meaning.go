@@ -15,12 +15,17 @@ type Meaning struct {
 // Enum has the constants of an integer type, in the order of the source.
 type Enum struct {
 	// Type is PATH.NAME, without the path of the program's own package. The constants that have no named type are
-	// listed under "PATH.".
+	// listed under "PATH.". Those that a field of plain integers holds are also listed under FieldEnum(TYPE.FIELD).
 	Type      string
 	Constants []Constant
 	// Escapes is set if the program may keep the numbers without their type: as plain integers, bits or indexes.
 	Escapes bool
 }
+
+// FieldEnum returns Enum.Type for the constants that the field with this label holds as plain integers.
+func FieldEnum(label string) string { return fieldEnumMark + label }
+
+const fieldEnumMark = "field "
 
 // Constant is an integer constant.
 type Constant struct {
@@ -35,16 +40,18 @@ type Constant struct {
 type ConstantKind int
 
 const (
-	// Derived is defined by other constants, as a default or a mask is.
+	// Derived is another constant or a combination of their bits, as a default or a mask is.
 	Derived ConstantKind = iota
 	// Listed is counted by iota, or is a value of a protobuf enum.
 	Listed
-	// Scaled is a multiple of iota, and may be an amount.
+	// Scaled is a multiple of iota.
 	Scaled
-	// Literal has its number written out, and may be a setting.
+	// Literal has its number written out, or computed.
 	Literal
 	// Sentinel ends a list, as numStates does.
 	Sentinel
+	// Setting is an amount, such as a limit. A stored value that equals it keeps its meaning if it is retuned.
+	Setting
 )
 
 // Comparison is code by which the program may keep values in order.
@@ -127,10 +134,11 @@ func (w *writer) noteMeaning() {
 	m := &w.ties.annex.meaning
 	m.source = w.plan.Meaning
 	m.orders = w.testOrders()
+	w.ties.annex.sorted = w.testSorters()
 
 	m.integers = make([]string, len(w.plan.shapes))
 	for i, s := range w.plan.shapes {
-		if s.class == asInt || s.class == asUint {
+		if s.isInteger() {
 			m.integers[i] = w.plan.declaredName(s.typ)
 		}
 	}

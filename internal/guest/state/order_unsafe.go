@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+	"math"
 	"reflect"
 	"slices"
 	"unsafe"
@@ -45,11 +47,28 @@ func (w *writer) noteContainer(s *shape, p unsafe.Pointer) {
 		s.samples = append(s.samples, orderSample{field: w.field})
 	}
 
-	isTrivial := s.class == asSlice && (*sliceHeader)(p).len < 2
-	if sample := &s.samples[i]; !isTrivial && len(sample.containers) < sampledContainers {
+	if sample := &s.samples[i]; len(sample.containers) < sampledContainers && !isTriviallyOrdered(s, p) {
 		own := copyValue(reflect.NewAt(s.typ, p).Elem()) // p may be a buffer
 		sample.containers = append(sample.containers, reflect.NewAt(s.typ, own).Elem())
 	}
+}
+
+// isTriviallyOrdered reports whether the container at p plainly has nothing to compare.
+func isTriviallyOrdered(s *shape, p unsafe.Pointer) bool {
+	if s.order != sortedFields {
+		return s.class == asSlice && (*sliceHeader)(p).len < 2
+	}
+
+	for _, sorter := range sortersOf(s.typ) {
+		f := s.field(sorter.Field)
+		if f == nil {
+			continue
+		}
+		if f.shape.typ != sorter.itemsType() || (*sliceHeader)(unsafe.Add(p, f.offset)).len >= 2 {
+			return false
+		}
+	}
+	return true
 }
 
 func (w *writer) testOrders() (orders []savedOrder) {
@@ -59,9 +78,8 @@ func (w *writer) testOrders() (orders []savedOrder) {
 			for _, v := range sample.containers {
 				test.run(s.order, v)
 			}
-			if hasCompared := test.budget < sampledPairs || test.panicked; hasCompared {
-				orders = append(orders, savedOrder{shape: s.index, label: sample.field.label,
-					held: !test.broken && !test.panicked})
+			if v := test.verdict(); v != nothingToCompare {
+				orders = append(orders, savedOrder{shape: s.index, label: sample.field.label, held: v == inOrder})
 			}
 		}
 	}
@@ -91,40 +109,75 @@ type testedField struct {
 	*conversion
 }
 
-// checkOrders tests the containers below roots if a comparison has changed, or may have.
+// orderBudget hands out the tests of one Load, which share their fuel.
+type orderBudget struct {
+	start uint64 // the result of usedFuel
+	// isUnlimited is set after migrations of nested types. They may have changed any item, and have visited all anyway.
+	isUnlimited bool
+}
+
+func (b orderBudget) newTest() *orderTest {
+	if b.isUnlimited {
+		return &orderTest{budget: math.MaxInt}
+	}
+	return &orderTest{budget: testedPairs}
+}
+
+// limit ends a test if the fuel is used up.
+func (b orderBudget) limit(t *orderTest) *orderTest {
+	if !b.isUnlimited && usedFuel()-b.start > orderFuel {
+		t.budget = 0
+	}
+	return t
+}
+
+// checkOrders tests the containers below roots if a comparison or the items have changed, or may have.
 func (e *edits) checkOrders(roots []loadedValue) {
 	changed := slices.DeleteFunc(slices.Clone(e.before.Comparisons), func(c Comparison) bool {
 		return slices.Contains(e.now.Comparisons, c)
 	})
-	if e.known && len(changed) == 0 || len(e.now.Comparisons) == 0 {
+	isUnedited := (e.known && len(changed) == 0) || len(e.now.Comparisons) == 0
+	if isUnedited && !e.itemsMigrated {
 		return
 	}
 
 	var fields []testedField
 	tests := map[testedField]*orderTest{}
-	start := usedFuel()
+	budget := orderBudget{start: usedFuel(), isUnlimited: e.itemsMigrated}
+	sorters := sorterTests{state: e.start.root, newTest: budget.newTest}
 	e.walk(roots, func(c *conversion) bool { return c.to.order != unordered }, func(v loadedValue) {
+		for _, s := range sortersOf(v.to.typ) {
+			budget.limit(sorters.of(s)).runSorter(s, sorters.state, v.value())
+		}
+		if v.to.order == sortedFields {
+			return
+		}
+
 		f := testedField{v.holder, v.conversion}
 		if tests[f] == nil {
-			tests[f] = &orderTest{budget: testedPairs}
+			tests[f] = budget.newTest()
 			fields = append(fields, f)
 		}
-		if usedFuel()-start > orderFuel {
-			tests[f].budget = 0
-		}
-		tests[f].run(v.to.order, v.value())
+		budget.limit(tests[f]).run(v.to.order, v.value())
 	})
 
-	judged := map[string]bool{} // the types whose comparisons a test has called
+	e.reportSorters(&sorters)
+	judged := e.judgedBySorters(&sorters)
 	for _, f := range fields {
 		e.reportOrder(f, tests[f])
 		for _, t := range tests[f].compared {
 			judged[e.config.declaredName(t)] = true
 		}
 	}
-	for _, c := range changed {
+
+	// A comparison that is gone orders nothing any more.
+	edited := slices.DeleteFunc(changed, func(c Comparison) bool {
 		isSame := func(now Comparison) bool { return now.Type == c.Type && now.Name == c.Name }
-		if !judged[c.Type] && slices.ContainsFunc(e.now.Comparisons, isSame) {
+		return !slices.ContainsFunc(e.now.Comparisons, isSame)
+	})
+	e.checkLinked(roots, edited)
+	for _, c := range edited {
+		if !judged[cmp.Or(c.Type, c.Name)] {
 			e.warn("%s has changed: if the state keeps values in its order, a migration must sort them again", c.Name)
 		}
 	}
@@ -139,18 +192,45 @@ func (e *edits) reportOrder(f testedField, test *orderTest) {
 		remedy = "call heap.Init"
 	}
 
-	// A slice may have been sorted by chance, so any migration is taken for the user's decision.
-	isAccepted := f.trusted || e.migration != nil && f.to.order == sortedSlice
 	isInOrderOfArrival := f.to.class == asSlice && e.config.Unsorted[e.currentLabel(f.label)] == structName(f.to.typ)
+	if test.verdict() == outOfOrder && !isInOrderOfArrival && e.heldBefore(f.from, f.label) {
+		e.refuseOrder(f.label, test, remedy)
+	} else {
+		e.warnOfOrder(f.label, test, remedy)
+	}
+}
+
+// refuseOrder refuses a field that was in order, and has failed its test.
+func (e *edits) refuseOrder(label string, test *orderTest, remedy string) {
+	now := "is not by the new one"
+	if test.panicked {
+		now = "the new one panics on its items"
+	}
+	e.refuseAspect(e.aspectOf(label, "order"),
+		label+" was in order by the old comparison, and "+now+": restore the comparison, or "+remedy)
+}
+
+// refuseUntestedOrder refuses a field whose comparison has changed, and cannot be called. A migration may have restored
+// the order, which no test could confirm, so it leaves a warning.
+func (e *edits) refuseUntestedOrder(label, why string) {
+	accepting := e.aspectOf(label, "order")
+	if e.migration == nil {
+		e.refuseAspect(accepting, label+" may have lost its order, since "+why+": restore the comparison, or put the "+
+			"items in the new order")
+	} else if !e.drops(accepting) {
+		e.warn("%s may have lost its order, since %s: check that the migration restores it", label, why)
+	}
+}
+
+// warnOfOrder reports what is doubtful about a field that is not known to have lost its order.
+func (e *edits) warnOfOrder(label string, test *orderTest, remedy string) {
 	switch {
-	case test.broken && !isAccepted && !isInOrderOfArrival && e.heldBefore(f.from, f.label):
-		e.refuseEdit(f.label + " was in order by the old comparison, and is not by the new one: restore the " +
-			"comparison, or " + remedy)
+	case e.drops(e.aspectOf(label, "order")):
 	case test.broken:
-		e.warn("%s is not in order by the new version's comparison: if it must be, %s in a migration", f.label, remedy)
+		e.warn("%s is not in order by the new version's comparison: if it must be, %s in a migration", label, remedy)
 	case test.panicked:
-		e.warn("the order of %s could not be tested: the new version's comparison panics", f.label)
+		e.warn("the order of %s could not be tested: the new version's comparison panics", label)
 	case test.partial:
-		e.warn("a comparison may have changed, and only a part of the order of %s was tested, to save fuel", f.label)
+		e.warn("a comparison may have changed, and only a part of the order of %s was tested, to save fuel", label)
 	}
 }

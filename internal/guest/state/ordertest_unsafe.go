@@ -19,6 +19,7 @@ const (
 	bTree                 // of google/btree or tidwall/btree
 	godsTree
 	godsHeap
+	sortedFields // a struct that is no container itself, but has fields with Sorters
 )
 
 const (
@@ -38,6 +39,9 @@ func (c *Config) orderOf(t reflect.Type) orderKind {
 			return binaryHeap
 		case sort.Interface:
 			return sortedSlice
+		}
+		if sortersOf(t) != nil {
+			return sortedFields
 		}
 	case path == googleBTree && hasFields(t, "root", "cow"), path == tidwallBTree && hasFields(t, "root", "less"):
 		return bTree
@@ -65,7 +69,7 @@ func fieldNamed(v reflect.Value, name string) reflect.Value {
 	fields := fieldsOf(v.Type())
 	for i := range fields {
 		if f := &fields[i]; f.Name == name {
-			return reflect.NewAt(f.Type, unsafe.Add(v.Addr().UnsafePointer(), f.Offset)).Elem()
+			return fieldAt(v, *f)
 		}
 	}
 	return reflect.Value{}
@@ -80,6 +84,8 @@ type orderTest struct {
 	fuel   uint64 // the last result of usedFuel
 
 	broken, panicked bool
+	skipped          bool // it has met items that it cannot compare
+	hasCompared      bool
 	partial          bool           // the budget has not sufficed
 	compared         []reflect.Type // of the user's containers, and of the items of libraries' containers
 
@@ -89,7 +95,10 @@ type orderTest struct {
 }
 
 // run tests the addressable container v.
-func (t *orderTest) run(kind orderKind, v reflect.Value) {
+func (t *orderTest) run(kind orderKind, v reflect.Value) { t.try(func() { t.container(kind, v) }) }
+
+// try calls a function that calls the program's comparisons, unless the test is over.
+func (t *orderTest) try(compare func()) {
 	if t.isOver() {
 		return
 	}
@@ -101,6 +110,10 @@ func (t *orderTest) run(kind orderKind, v reflect.Value) {
 
 	t.previous = reflect.Value{}
 	t.fuel = usedFuel()
+	compare()
+}
+
+func (t *orderTest) container(kind orderKind, v reflect.Value) {
 	switch kind {
 	case sortedSlice, binaryHeap:
 		t.noteType(v)
@@ -130,6 +143,29 @@ func (t *orderTest) charge(pairs int) {
 	fuel := usedFuel()
 	t.budget -= max(pairs, int((fuel-t.fuel+fuelPerPair-1)/fuelPerPair))
 	t.fuel = fuel
+	t.hasCompared = true
+}
+
+// orderVerdict is the result of an orderTest. Its numbers are part of the format.
+type orderVerdict int
+
+const (
+	nothingToCompare orderVerdict = iota
+	inOrder
+	outOfOrder // or the comparison panics
+	untested
+)
+
+func (t *orderTest) verdict() orderVerdict {
+	switch {
+	case t.broken || t.panicked:
+		return outOfOrder
+	case t.skipped:
+		return untested
+	case t.hasCompared:
+		return inOrder
+	}
+	return nothingToCompare
 }
 
 func (t *orderTest) noteType(v reflect.Value) {

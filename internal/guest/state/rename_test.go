@@ -180,6 +180,9 @@ func (h *jsonHook[T]) UnmarshalBinary(data []byte) error { return json.Unmarshal
 func TestRenameInsideAHookIsRefused(t *testing.T) {
 	type jobs = map[string][]*jobAfter
 	hooked := func(c Config, value any) []byte {
+		text, _ := json.Marshal(value)
+		value = nil
+		_ = json.Unmarshal(text, &value) // the old version's hook keeps only the types of JSON
 		old := new(onlyA[jsonHook[any]])
 		return saveAfter(t, c, old, func() { old.a = jsonHook[any]{value: value, notify: func() {}} })
 	}

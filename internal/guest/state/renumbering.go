@@ -13,7 +13,7 @@ type movedConstant struct {
 	Constant
 	// now is the new version's constant of that name, and successor the one that has its number. Each may be nil.
 	now, successor *Constant
-	// certain is false if the edit may as well be harmless.
+	// certain is false if the constant is gone, and no other old one has its number.
 	certain bool
 }
 
@@ -31,9 +31,8 @@ func compareEnums(before, now *Enum) (moved renumbering) {
 		}
 	}
 	isResized := before.members() != now.members()
-	isList := before.members() > 1
 
-	for i, c := range before.Constants {
+	for _, c := range before.Constants {
 		m := movedConstant{Constant: c, successor: byValue[c.Value]}
 		j, remains := newIndex[c.Name]
 		if remains {
@@ -48,18 +47,15 @@ func compareEnums(before, now *Enum) (moved renumbering) {
 			isDisplaced = existed && !isSynonym
 		}
 
-		isSetting := m.successor == nil && !isList || isSynonym
-		isRenamed := !remains && m.successor != nil && !isDisplaced
+		// The new version decides too, since modules of earlier releases mark no settings.
+		isSetting := c.Kind == Setting || (remains && m.now.Kind == Setting && c.Kind != Listed)
+		isRenamed := m.successor != nil && (c.Kind == Literal || !isResized)
 		switch {
-		case c.Kind == Derived || remains && m.now.Value == c.Value:
+		case c.Kind == Derived || isSetting || (remains && m.now.Value == c.Value):
 			continue
-		case c.Kind == Literal && (isSetting || isRenamed):
-			continue
-		case remains:
-			m.certain = c.Kind == Listed && !isSynonym || c.Kind == Scaled && i != j
-		case isDisplaced:
-			m.certain = c.Kind == Listed || c.Kind == Scaled
-		case isSynonym || m.successor != nil && !isResized:
+		case remains || isDisplaced:
+			m.certain = true
+		case isSynonym || isRenamed:
 			continue
 		}
 		moved = append(moved, m)

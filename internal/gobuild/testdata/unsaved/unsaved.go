@@ -128,7 +128,7 @@ func (*covered) UnmarshalBinary([]byte) error   { return nil }
 
 type ref struct {
 	name string
-	hits int // want fails while the field hits holds data.*drop ref.MarshalText
+	hits int // want fails while the field hits holds data.*drop ref.hits
 	note any
 }
 

@@ -13,7 +13,9 @@ type hooks struct {
 	refs   []ref
 }
 
-// index omits its count of lookups, as a hook may.
+// index omits its count of lookups on purpose.
+//
+//lockstep:drop index.lookups
 type index struct {
 	compare func(a, b *task) int
 	tasks   []*task

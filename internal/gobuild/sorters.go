@@ -1,0 +1,57 @@
+package gobuild
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+)
+
+// addSorters adds a file for each comparison by which the program orders a field, so that an upgrade can call it. The
+// file lies in the comparison's package, and has its imports and its version of Go.
+func (s *source) addSorters(files overlay, p *program, guestPath string) {
+	sorters := s.upgradeSource().Sorters(p.state)
+	for i, sorter := range sorters {
+		var header, imports strings.Builder
+		if sorter.File.GoVersion != "" {
+			fmt.Fprintf(&header, "//go:build %s\n\n", sorter.File.GoVersion)
+		}
+		for _, imported := range sorter.Imports {
+			fmt.Fprintf(&imports, "import %s %q\n", imported.Name(), imported.Imported().Path())
+		}
+
+		pkg := s.PackageAt(sorter.File.Package)
+		name := filepath.Join(pkg.Dir, fmt.Sprintf("%s_sorter%d.go", mainDir, i))
+		files[name] = fmt.Appendf(nil, sorterTemplate, &header, pkg.Name, &imports, i, sorter.Package, sorter.Owner,
+			sorter.Field, sorter.Hash, sorter.Heap, sorter.Items, sorter.Less)
+	}
+
+	if len(sorters) > 0 {
+		name := filepath.Join(s.Root.Dir, mainDir, "sorters.go")
+		files[name] = fmt.Appendf(nil, addSorterTemplate, languageVersion, guestPath+"/state")
+	}
+}
+
+// sorterTemplate uses linkname as typeListTemplate does.
+const sorterTemplate = `%spackage %s
+
+import _ "unsafe"
+%s
+//go:linkname lockstepAddSorter%d main.addSorter
+func lockstepAddSorter%[4]d(pkg, owner, field, hash string, heap bool, items interface{},
+	less func(state, owner, items interface{}) func(i, j int) bool)
+
+func init() {
+	lockstepAddSorter%[4]d(%[5]q, %q, %q, %q, %t, %s, %s)
+}
+`
+
+const addSorterTemplate = `%spackage main
+
+import %q
+
+func addSorter(pkg, owner, field, hash string, heap bool, items any,
+	less func(state, owner, items any) func(i, j int) bool) {
+	state.AddSorter(state.Sorter{Package: pkg, Owner: owner, Field: field, Hash: hash, Heap: heap, Items: items,
+		Less: less})
+}
+`

@@ -1,0 +1,5 @@
+//go:build reversed
+
+package sorted
+
+const direction = -1
