@@ -21,8 +21,8 @@ var linksOf = memoized(func(t reflect.Type) (links int) {
 	return min(links, 2)
 })
 
-// elementType returns the type that the pointers, arrays, slices and maps of t lead to, and whether there may be several
-// values of it.
+// elementType returns the type that the pointers, arrays, slices and maps of t lead to, and whether there may be
+// several values of it.
 func elementType(t reflect.Type) (_ reflect.Type, isSeveral bool) {
 	const maxDepth = 4 // a type may contain itself
 	for range maxDepth {
