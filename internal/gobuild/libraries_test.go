@@ -147,6 +147,7 @@ func TestNestedMigrations(t *testing.T) {
 	const dir = "testdata/libraries/tenants"
 	u := startProgram(t, dir, canister.OptBaseline)
 	v := versions{upgraded: u, first: u.module, migrated: u.buildTagged(dir, "migrated")}
+	reversed := u.buildTagged(dir, "migrated,reversed")
 	if len(u.warnings) > 0 {
 		t.Errorf("the build warns of a program that upgrades well: %q", u.warnings)
 	}
@@ -159,6 +160,9 @@ func TestNestedMigrations(t *testing.T) {
 		u.call("add", tenants)
 		v.upgradeTo(v.first)
 		u.expect("show", "HOOK ANN 2 true true 3")
+
+		u.module = reversed
+		u.apply(u.change(fsm.KindUpgrade), "parts.jobs was in order")
 
 		fuel[tenants] = v.upgradeTo(v.migrated).Fuel
 		v.upgradeTo(v.migrated)

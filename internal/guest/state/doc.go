@@ -14,13 +14,19 @@
 // returned, with a hash of those that a variable or closure reaches:
 //
 //	Save: a saved block that is a node ──▶ its path;  a function or channel that New made (a preset) ──▶ its path
+//	      another top-level function ──▶ its name (function_unsafe.go)
 //	      a node that has changed, and is not saved in place ──▶ a loss
 //	Load: a path ──▶ the node of the new version's graph, which is filled in place or stands for the preset
 //
 // # Migrations
 //
-// If the saved state has another version than the program, Load fills the migration's struct in a second pass, and
-// then calls the migration (migrate_unsafe.go). In that struct, a stand-in takes the place of each preset.
+// If the saved state has another version than the program, Load fills the migrations' structs in a second pass
+// (migrate_unsafe.go, nested_unsafe.go). In those, a stand-in takes the place of each preset. Then:
+//
+//	count each field's values ──▶ nested migrations, parts first ──▶ the state's own ──▶ count again, test the orders
+//
+// A value in a map, interface or channel is migrated in a buffer, and stored afterwards (schedule_unsafe.go). The
+// counts show the fields that a migration has left empty (emptied_unsafe.go, counter_unsafe.go).
 //
 // # Renames
 //

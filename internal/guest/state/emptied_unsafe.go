@@ -1,11 +1,9 @@
 package state
 
 import (
+	"math/bits"
 	"reflect"
 	"slices"
-	"sync"
-	"time"
-	"unsafe"
 )
 
 // This file refuses a migration that leaves a field empty although it held data. Nothing relates a new object to the
@@ -24,14 +22,6 @@ type fieldCensus struct {
 }
 
 type fieldCounts struct{ filled, empty int }
-
-func (c *fieldCounts) add(s *shape, p unsafe.Pointer) {
-	if holdsData(s, p) {
-		c.filled++
-	} else {
-		c.empty++
-	}
-}
 
 // emptied returns the least number of values that have lost their data, if objects were only deleted or only added.
 func (c *fieldCensus) emptied() int {
@@ -146,31 +136,15 @@ func isCounted(s *shape) bool { return s.class != asLock && (s.class != asStruct
 
 // newCounter returns a probe that counts the given fields of the structs that it finds.
 func (c *census) newCounter(fields map[typeField]*fieldCensus, countsOf func(*fieldCensus) *fieldCounts) *writer {
-	type countedField struct {
-		*field
-		counts *fieldCounts
-	}
-	var byShape [][]countedField // by the index of a shape; nil until the probe meets it
-
 	w := writerFor(c.start, newPlan(c.start, nil, counting))
 	w.whole = true
-	w.visitStruct = func(s *shape, p unsafe.Pointer) {
-		if missing := s.index + 1 - len(byShape); missing > 0 {
-			byShape = append(byShape, make([][]countedField, missing)...)
+	w.spans.grow(1 << bits.Len(uint(len(c.spans))))
+	w.counter = &counter{countsOf: func(s *shape, f *field) *fieldCounts {
+		if found := fields[typeField{s.typ, f.name}]; found != nil {
+			return countsOf(found)
 		}
-		if byShape[s.index] == nil {
-			byShape[s.index] = []countedField{}
-			for i, f := range s.fields {
-				if found := fields[typeField{s.typ, f.name}]; found != nil {
-					byShape[s.index] = append(byShape[s.index], countedField{&s.fields[i], countsOf(found)})
-				}
-			}
-		}
-
-		for _, f := range byShape[s.index] {
-			f.counts.add(f.shape, unsafe.Add(p, f.offset))
-		}
-	}
+		return nil
+	}}
 	return w
 }
 
@@ -206,26 +180,18 @@ func (c *census) countOld(w *writer) {
 	}
 
 	// Several nested migrations may take one type, so here a field's census depends on the conversion.
-	censuses := map[*conversion][]*fieldCensus{}
+	counted := map[*conversion]*countedStruct{}
 	for _, v := range c.nested.values {
 		old := v.oldConvert
-		found, known := censuses[old]
-		if !known {
-			found = c.censusesOf(old)
-			censuses[old] = found
-		}
-		for i, f := range found {
-			if to := old.fields[i].to; f != nil {
-				f.before.add(to.shape, unsafe.Add(v.old, to.offset))
+		if counted[old] == nil {
+			counted[old] = &countedStruct{referring: referringFields(w.plan.add(old.to.typ, old.to.name))}
+			for i, f := range c.censusesOf(old) {
+				if f != nil {
+					counted[old].fields = append(counted[old].fields, newCountedField(old.fields[i].to, &f.before))
+				}
 			}
 		}
-
-		s := w.plan.add(old.to.typ, old.to.name)
-		for _, f := range s.fields {
-			if f.shape.refers {
-				w.scan(f.shape, unsafe.Add(v.old, f.offset), 1)
-			}
-		}
+		w.countStructs(counted[old], v.old, 1)
 	}
 }
 
@@ -245,47 +211,4 @@ func (c *census) refuseEmptied() {
 		c.refuseLost(f.member, "the migration leaves %s empty, although it held data (in %d of %d values): %s",
 			f.emptied(), f.before.filled, fix)
 	}
-}
-
-// holdsData reports whether the value at p is not empty. An empty container holds no data, whatever its settings.
-func holdsData(s *shape, p unsafe.Pointer) bool {
-	switch {
-	case s.class == asString:
-		return *(*string)(p) != ""
-	case s.class == asSlice:
-		return (*sliceHeader)(p).len > 0
-	case s.class == asTime:
-		return !(*time.Time)(p).IsZero()
-	case s.class == asLock || usedBytes(p, s.size) == 0:
-		return false
-	case s.class == asMap || s.typ.Kind() == reflect.Chan:
-		return reflect.NewAt(s.typ, p).Elem().Len() > 0
-	case s.typ == syncMapType:
-		for range (*sync.Map)(p).Range {
-			return true
-		}
-		return false
-	case s.class == asPointer && s.elem.library && s.elem.typ.Kind() == reflect.Struct:
-		return structHoldsData(s.elem, *(*unsafe.Pointer)(p))
-	case s.library && s.typ.Kind() == reflect.Struct:
-		return structHoldsData(s, p)
-	}
-	return true
-}
-
-// structHoldsData is like holdsData, for a library's struct.
-func structHoldsData(s *shape, p unsafe.Pointer) (holds bool) {
-	if usedBytes(p, s.size) == 0 {
-		return false
-	}
-
-	// A ring counts its elements anew each time. A container of the old state may call one of its stand-ins.
-	defer func() { holds = recover() != nil || holds }()
-	switch container := reflect.NewAt(s.typ, p).Interface().(type) {
-	case interface{ Len() int }:
-		return s.pkg == "container/ring" || container.Len() > 0
-	case interface{ Empty() bool }:
-		return !container.Empty()
-	}
-	return true
 }

@@ -3,6 +3,7 @@
 package state
 
 import (
+	"container/heap"
 	"container/list"
 	"errors"
 	"fmt"
@@ -253,6 +254,32 @@ func TestNestedMigrationFails(t *testing.T) {
 	} {
 		expectError(t, loadInto(nesting(method), data, only(map[item]int(nil))), want)
 	}
+}
+
+type itemHeap []item
+
+func (h itemHeap) Len() int           { return len(h) }
+func (h itemHeap) Less(i, j int) bool { return h[i].id < h[j].id }
+func (h itemHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (*itemHeap) Push(any)            {}
+func (*itemHeap) Pop() any            { return nil }
+
+type itemsByID []item
+
+func (s itemsByID) Len() int           { return len(s) }
+func (s itemsByID) Less(i, j int) bool { return s[i].id < s[j].id }
+func (s itemsByID) Swap(i, j int)      { s[i], s[j] = s[j], s[i] }
+
+func TestNestedMigrationKeepsOrders(t *testing.T) {
+	scale := func(by int) any { return func(i *item, _ *struct{}) error { i.id *= by; return nil } }
+	repair := func(s *onlyA[itemHeap], _ *struct{}) error { heap.Init(&s.a); return nil }
+	data := save(t, only(itemHeap{{id: 1}, {id: 2}, {id: 3}}))
+
+	expectError(t, loadInto(nesting(scale(10)), data, only(itemHeap(nil))), "")
+	expectError(t, loadInto(nesting(scale(-1), repair), data, only(itemHeap(nil))), "")
+	expectError(t, loadInto(nesting(scale(-1)), data, only(itemHeap(nil))), "onlyA.a was in order")
+	expectError(t, loadInto(nesting(scale(-1)), save(t, only(itemsByID{{id: 1}, {id: 2}})), only(itemsByID(nil))),
+		"onlyA.a was in order")
 }
 
 // hookedItems has a hook that saves the number of its items.

@@ -164,22 +164,17 @@ func (l *loader) slice(c *conversion) sliceHeader {
 
 // resolve returns the address of the values that ref refers to, and that c converts.
 func (l *loader) resolve(ref int, c *conversion, length, capacity int) unsafe.Pointer {
-	p := l.address(ref, c, capacity)
-	if l.nested != nil {
-		l.noteReference(ref, c, p, length)
-	}
-	return p
-}
-
-// address is like resolve, for n values of memory.
-func (l *loader) address(ref int, c *conversion, n int) unsafe.Pointer {
 	switch ref {
 	case refNil:
 		return nil
 	case refEmpty:
-		return l.allocate(c.to, n)
+		p := l.allocate(c.to, capacity)
+		if c.from.size == 0 {
+			l.noteZeros(c, p, length)
+		}
+		return p
 	case refUTC, refLocal:
-		check(n == 1)
+		check(capacity == 1)
 		if c.to.typ != locationType {
 			fail("%s pointed to a time.Location, and now points to a %v", l.field.label, c.to.typ)
 		}
@@ -202,12 +197,15 @@ func (l *loader) address(ref int, c *conversion, n int) unsafe.Pointer {
 	if room == 0 && offset/b.unit.size < uintptr(b.count) {
 		p, room = l.nested.locateOld(b, offset, unit)
 	}
-	if units == 0 || n < 1 || room/units < n {
+	if units == 0 || capacity < 1 || room/units < capacity {
 		if b.top != nil && b.origin != theRoot {
 			l.migrated[b.top] = true
 		}
 		fail("%s shares memory with %s, but the new version does not save that memory as a %v: give both the same "+
 			"type, or store a copy", l.field.label, b.field.label, c.to.typ)
+	}
+	if l.nested != nil {
+		l.noteReference(i, offset, uintptr(length)*c.from.size)
 	}
 	return p
 }

@@ -60,10 +60,10 @@ type writer struct {
 	walkedSpans, walkedMaps int
 	// whole is set if no preset may stand for a value that can be saved.
 	whole bool
-	// A probe calls these, unless they are nil, for each opaque value, for each struct, and for each reference with its
-	// span's index.
-	visitOpaque, visitStruct func(*shape, unsafe.Pointer)
-	visitSpan                func(*span, int)
+	// A probe calls these, unless they are nil, for each opaque value, and for each reference with its span's index.
+	visitOpaque func(*shape, unsafe.Pointer)
+	visitSpan   func(*span, int)
+	counter     *counter // set if the plan is for counting
 
 	ties          ties
 	presetUses    []presetUse     // one for each of ties.presets
@@ -197,9 +197,13 @@ func (w *writer) walk(root any) {
 func (w *writer) walkOn() {
 	for w.walkedSpans < len(w.spans.list) || w.walkedMaps < len(w.maps) {
 		for ; w.walkedSpans < len(w.spans.list); w.walkedSpans++ {
-			if s := w.spans.list[w.walkedSpans]; s.unit.refers {
+			switch s := &w.spans.list[w.walkedSpans]; {
+			case !s.unit.refers:
+			case w.counter != nil: // trailing zeros count too
+				w.scan(s.unit, s.at, s.count)
+			default:
 				w.field = s.field
-				w.scan(s.unit, s.at, w.scanned(&s))
+				w.scan(s.unit, s.at, s.stored())
 			}
 		}
 		for ; w.walkedMaps < len(w.maps); w.walkedMaps++ {
@@ -210,14 +214,6 @@ func (w *writer) walkOn() {
 			}
 		}
 	}
-}
-
-// scanned returns the number of elements of a span that a walk looks at.
-func (w *writer) scanned(s *span) int {
-	if w.plan.purpose == counting {
-		return s.count
-	}
-	return s.stored()
 }
 
 // element writes a value of a map or channel. A probe only scans it.
@@ -232,6 +228,11 @@ func (w *writer) element(s *shape, p unsafe.Pointer) {
 
 // scan numbers the spans and maps that the n values at p refer to.
 func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
+	if w.counter != nil && s.class == asStruct && !s.packed {
+		w.countStructs(w.counter.structOf(s), p, n)
+		return
+	}
+
 	for i := range uintptr(n) {
 		switch p := unsafe.Add(p, i*s.size); s.class {
 		case asStruct:
@@ -241,7 +242,7 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 		case asPointer:
 			w.refer(s.elem, *(*unsafe.Pointer)(p), 1)
 		case asSlice:
-			if h := (*sliceHeader)(p); w.plan.purpose == counting {
+			if h := (*sliceHeader)(p); w.counter != nil {
 				w.refer(s.elem, h.at, h.len)
 			} else {
 				w.refer(s.elem, h.at, h.cap)
@@ -261,9 +262,6 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 func (w *writer) scanFields(s *shape, p unsafe.Pointer) {
 	if s.packed {
 		p = w.savedForm(p)
-	}
-	if w.visitStruct != nil {
-		w.visitStruct(s, p)
 	}
 
 	outer := w.field

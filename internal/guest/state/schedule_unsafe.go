@@ -76,20 +76,12 @@ func (b *savedBlock) mayHaveSteps() bool {
 	return b.unit.class == asStruct || b.unit.class == asInterface || b.unit.class == asOpaque
 }
 
-// noteReference notes a pointer or slice to the n values at p, which c converts. n is a slice's length.
-func (l *loader) noteReference(ref int, c *conversion, p unsafe.Pointer, n int) {
-	if ref == refEmpty && c.from.size == 0 {
-		l.noteZeros(c, p, n)
-	}
-	if ref < refSpans {
-		return
-	}
-
+// noteReference notes a pointer or slice to size bytes at an offset in a saved block. That omits spare capacity.
+func (l *loader) noteReference(index int, offset, size uintptr) {
 	s := l.nested
-	index, offset := l.block(ref)
 	s.addEdge(index)
 	b, t := &l.blocks[index], &s.tasks[index]
-	if n == 0 || !b.mayHaveSteps() {
+	if size == 0 || !b.mayHaveSteps() {
 		return
 	}
 
@@ -98,7 +90,7 @@ func (l *loader) noteReference(ref int, c *conversion, p unsafe.Pointer, n int) 
 		s.coverage = append(s.coverage, make([]int32, b.count+1)...)
 	}
 	first := offset / b.unit.size
-	end := (offset + uintptr(n)*c.from.size + b.unit.size - 1) / b.unit.size
+	end := (offset + size + b.unit.size - 1) / b.unit.size
 	coverage := s.coverage[t.coverage-1:][:b.count+1]
 	check(end <= uintptr(b.count))
 	coverage[first]++

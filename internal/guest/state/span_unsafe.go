@@ -22,7 +22,7 @@ type spanSet struct {
 // add returns the index of s, which it adds if it is new.
 func (t *spanSet) add(s span) int {
 	if len(t.list) == cap(t.list) {
-		t.grow()
+		t.grow(max(16, 4*len(t.list)))
 	}
 	slot := t.slot(&s)
 	if *slot == 0 {
@@ -44,8 +44,8 @@ func (t *spanSet) slot(s *span) *uint32 {
 	}
 }
 
-func (t *spanSet) grow() {
-	n := max(16, 4*len(t.list))
+// grow makes room for n spans, which is a power of two.
+func (t *spanSet) grow(n int) {
 	t.list, t.slots = append(make([]span, 0, n), t.list...), make([]uint32, 2*n)
 	for i := range t.list {
 		*t.slot(&t.list[i]) = uint32(i + 1)
