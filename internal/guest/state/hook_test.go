@@ -65,7 +65,7 @@ func TestHookMustNotSplitAnObject(t *testing.T) {
 		{"in a map", both(map[int]rowIndex{1: *index(row)}, row), new(fields[map[int]rowIndex, *Row]), split + "b"},
 		{"two hooks", both(index(row), index(row)), new(fields[*rowIndex, *rowIndex]), "with rowIndex.rows"},
 		{"apart", both(index(row, row), &Row{1}), new(fields[*rowIndex, *Row]), ""},
-		{"bytes", both(&keyed{key: key, hash: func() {}}, key), new(fields[*keyed, []byte]), ""},
+		{"bytes", both(&keyed{key: key, hash: nil}, key), new(fields[*keyed, []byte]), ""},
 		{"variable", both(index(&staticRow), index(&staticRow)), new(fields[*rowIndex, *rowIndex]), ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
