@@ -53,8 +53,8 @@ func (p MemoryPersistence) String() string {
 	return [...]string{"", "keep", "replace"}[min(p, MemoryReplace)]
 }
 
-// keeps reports whether an upgrade between the two programs keeps the linear memory. With MemoryByModules it does only
+// Keeps reports whether an upgrade between the two programs keeps the linear memory. With MemoryByModules it does only
 // if both have KeepMemory set.
-func (p MemoryPersistence) keeps(from, to *program.Program) bool {
-	return p == MemoryKeep || p == MemoryByModules && from.KeepMemory && to.KeepMemory
+func (p MemoryPersistence) Keeps(from, to *program.Program) bool {
+	return p == MemoryKeep || (p == MemoryByModules && from.KeepMemory && to.KeepMemory)
 }

@@ -86,7 +86,7 @@ func (u *upgrade) run(env Env, arg []byte, o UpgradeOptions) (Outcome, error) {
 		}
 	}
 	s.timer, s.env.Timer = nil, 0
-	u.kept = o.Memory.keeps(from.module.Program, to)
+	u.kept = o.Memory.Keeps(from.module.Program, to)
 	if size := uint64(from.size()) / perWasmPage; u.kept && size > to.MemoryMax {
 		return failed(Trapped, fmt.Sprintf("the memory to keep has %d pages of 64 KiB, the new module has room for %d",
 			size, to.MemoryMax), s.spent), nil

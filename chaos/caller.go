@@ -79,5 +79,5 @@ func (c *remoteCaller) send(ctx context.Context, m workload.Message) (node.Respo
 	if err != nil {
 		return node.Response{}, &node.CallError{Outcome: node.OutcomeRefused, Reason: err.Error()}
 	}
-	return c.client.Change(ctx, m.Canister, change)
+	return c.client.Change(sender.Unchecked(ctx), m.Canister, change)
 }

@@ -27,7 +27,7 @@ func (m *Machine) Inspect(msg *Message) (refusal string, err error) {
 
 func (m *Machine) inspect(p *published, msg *Message) (_ string, err error) {
 	defer pagetrie.CatchUnreadable(&err)
-	if s := p.state.sessions.get(msg.Session); s != nil && s.Sequence >= msg.Sequence {
+	if p.state.hasRun(msg) {
 		return "", nil
 	}
 	record := p.state.canisterNamed(msg.Canister)

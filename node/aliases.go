@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node/client"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -139,6 +140,11 @@ var ErrCompacted = client.ErrCompacted
 
 // NewClient calls [client.New].
 func NewClient(cfg ClientConfig) (*Client, error) { return client.New(cfg) }
+
+// WithAccepted calls [client.WithAccepted].
+func WithAccepted(ctx context.Context, risks ...preflight.Risk) context.Context {
+	return client.WithAccepted(ctx, risks...)
+}
 
 // WithCaller calls [client.WithCaller].
 func WithCaller(ctx context.Context, caller []byte) context.Context {

@@ -46,6 +46,7 @@ func (n *Node) Status() StatusReport {
 		DiskWarning:      n.disk.Warning(),
 	}
 	s.Program = ownVersion()
+	s.NewestRules = uint64(fsm.NewestRules)
 	self, _ := n.peers.Roster().Find(n.cfg.ID)
 	s.NonVoter, s.Change, s.MembersIndex = !self.Voter, self.Doing(), n.peers.Roster().Index
 	if err := n.peers.Removal(); err != nil && state == StateRunning {

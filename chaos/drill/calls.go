@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
@@ -195,5 +196,5 @@ func (r *harness) send(m *workload.Message) (node.Response, error) {
 	if err != nil {
 		return node.Response{}, fmt.Errorf("%s: %w", m.Title(), err)
 	}
-	return r.client.Change(ctx, m.Canister, change)
+	return r.client.Change(sender.Unchecked(ctx), m.Canister, change)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -110,6 +111,11 @@ func (q *request) path() string {
 		return "/v1/sessions"
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
 		values := url.Values{"mode": {q.change.String()}, "arg": {string(q.initial)}, "env": q.variables}
+		if q.change == fsm.KindUpgrade { // see sender.Unchecked
+			for _, risk := range preflight.Risks() {
+				values.Add("accept", string(risk))
+			}
+		}
 		if q.upgrade.SkipPreUpgrade {
 			values.Set("skip_pre_upgrade", "true")
 		}

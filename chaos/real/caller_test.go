@@ -19,7 +19,8 @@ func TestRequestPaths(t *testing.T) {
 	for want, m := range map[string]fsm.Message{
 		"/v1/limits":              {Kind: fsm.KindLimits},
 		"/v1/canisters/kv/limits": {Kind: fsm.KindLimits, Canister: "kv"},
-		"/v1/canisters/kv?arg=&mode=upgrade&skip_pre_upgrade=true&wasm_memory=keep": {Kind: fsm.KindUpgrade,
+		"/v1/canisters/kv?accept=broken-invariants&accept=broken-clients&accept=ignored-arg&accept=low-memory&" +
+			"accept=lost-heap&arg=&mode=upgrade&skip_pre_upgrade=true&wasm_memory=keep": {Kind: fsm.KindUpgrade,
 			Canister: "kv", Module: module, SkipPreUpgrade: true, Memory: canister.MemoryKeep},
 	} {
 		if got := requestOf(m, 1).path(); got != want {

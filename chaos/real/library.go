@@ -60,8 +60,8 @@ func (l *libraryClient) send(ctx context.Context, q *request) (history.Event, fs
 		response, err = l.update(ctx, q)
 	default:
 		l.sequence++
-		response, err = l.session.Change(ctx, q.canister, fsm.Message{Kind: q.change, Module: q.arg, Arg: q.initial,
-			SkipPreUpgrade: q.upgrade.SkipPreUpgrade, Memory: q.upgrade.Memory})
+		response, err = l.session.Change(sender.Unchecked(ctx), q.canister, fsm.Message{Kind: q.change, Module: q.arg,
+			Arg: q.initial, SkipPreUpgrade: q.upgrade.SkipPreUpgrade, Memory: q.upgrade.Memory})
 	}
 	if err != nil {
 		return sender.FailedEvent(err), 0

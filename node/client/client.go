@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -181,16 +182,29 @@ func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (
 // selects. With fsm.KindLimits, an empty name means the cluster. The only other fields of m that it uses are Module,
 // Arg, SkipPreUpgrade, Memory, Extra.Variables and Extra.Guard, which must be empty: the leader finds the invariants.
 // It does not retry after an unknown outcome.
+//
+// The leader refuses an unsafe upgrade with the status 409, unless ctx accepts its risks; see [WithAccepted].
 func (c *Client) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
-	change, err := changeOf(name, m)
+	change, err := changeOf(ctx, name, m)
 	if err != nil {
 		return Response{}, err
 	}
 	return c.write(ctx, change)
 }
 
+type acceptedKey struct{}
+
+// WithAccepted returns a context whose upgrades run despite the given risks, such as "broken-clients".
+func WithAccepted(ctx context.Context, risks ...preflight.Risk) context.Context {
+	var names []string
+	for _, r := range risks {
+		names = append(names, string(r))
+	}
+	return context.WithValue(ctx, acceptedKey{}, names)
+}
+
 // changeOf builds the request for Change.
-func changeOf(name string, m fsm.Message) (call, error) {
+func changeOf(ctx context.Context, name string, m fsm.Message) (call, error) {
 	out := call{path: "/v1/canisters/" + url.PathEscape(name)}
 	switch m.Kind {
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
@@ -200,6 +214,9 @@ func changeOf(name string, m fsm.Message) (call, error) {
 				return out, errors.New("a request can carry only the empty guard of an upgrade")
 			}
 			values.Set("mode", wire.ModeGuardedUpgrade)
+		}
+		if m.Kind == fsm.KindUpgrade {
+			values[wire.ParameterAccept], _ = ctx.Value(acceptedKey{}).([]string)
 		}
 		if len(m.Arg) > 0 {
 			values.Set("arg", string(m.Arg))

@@ -37,7 +37,7 @@ func (s *Session) Update(ctx context.Context, canister, method string, arg []byt
 
 // Change is like [Client.Change], with the retries of [Session.Update].
 func (s *Session) Change(ctx context.Context, name string, m fsm.Message) (Response, error) {
-	change, err := changeOf(name, m)
+	change, err := changeOf(ctx, name, m)
 	if err != nil {
 		return Response{}, err
 	}

@@ -3,6 +3,7 @@ package clientjson
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
@@ -168,6 +169,14 @@ func (t *Table) IsPlain(r Ref) bool {
 
 // Shape returns a shape within the parameters of a method from Load.
 func (m *Method) Shape(r Ref) *Shape { return &m.table.Shapes[r] }
+
+// HasOwnJSON reports whether a Go type with this name, without its package, has a marshaler or unmarshaler in the
+// method's table.
+func (m *Method) HasOwnJSON(name string) bool {
+	return slices.ContainsFunc(m.table.Shapes, func(s Shape) bool {
+		return (s.Kind == Text || s.Kind == Custom) && (s.Name == name || strings.HasSuffix(s.Name, "."+name))
+	})
+}
 
 // Pointee returns the shape that r has behind its pointers, if any.
 func (m *Method) Pointee(r Ref) Ref {

@@ -17,9 +17,16 @@ type Change struct {
 	IsApproximate bool
 }
 
-// Breaks describes the changes of a method that a client of the old version would notice. Each text continues a
-// sentence that begins with the method's name. It is empty if a version lacks the method.
-func (c Change) Breaks(export string) []string {
+// Break is a change of a method that affects a client of the old version.
+type Break struct {
+	// Text continues a sentence that begins with the method's name.
+	Text string
+	// IsSilent is set if the client sends or reads a wrong value without an error.
+	IsSilent bool
+}
+
+// Breaks returns the breaks of a method. There are none if a version lacks the method.
+func (c Change) Breaks(export string) []Break {
 	if c.Old.Sent[export] == nil || c.Next.Sent[export] == nil {
 		return nil
 	}
@@ -38,10 +45,10 @@ type comparison struct {
 	// place names the argument or the result that is being compared.
 	place  string
 	seen   map[[2]clientjson.Ref]bool
-	breaks []string
+	breaks []Break
 }
 
-func (c *comparison) run() []string {
+func (c *comparison) run() []Break {
 	noun, verb := "argument", "takes"
 	if c.isResult {
 		noun, verb = "result", "returns"
@@ -53,7 +60,7 @@ func (c *comparison) run() []string {
 		return nil
 	}
 	if before != now {
-		return []string{fmt.Sprintf("now %s %s, and not %d", verb, display.Count(uint64(now), noun), before)}
+		return []Break{{Text: fmt.Sprintf("now %s %s, and not %d", verb, display.Count(uint64(now), noun), before)}}
 	}
 
 	c.seen = map[[2]clientjson.Ref]bool{}
@@ -73,7 +80,13 @@ func (c *comparison) report(format, path string, args ...any) {
 	if path != "" {
 		where = strings.TrimPrefix(path, ".") + " in " + c.place
 	}
-	c.breaks = append(c.breaks, fmt.Sprintf(format, append([]any{where}, args...)...))
+	c.breaks = append(c.breaks, Break{Text: fmt.Sprintf(format, append([]any{where}, args...)...)})
+}
+
+// reportSilent is report for a break that causes no error.
+func (c *comparison) reportSilent(format, path string, args ...any) {
+	c.report(format, path, args...)
+	c.breaks[len(c.breaks)-1].IsSilent = true
 }
 
 func (c *comparison) compare(path string, oldField, nextField clientjson.Field) {
@@ -86,6 +99,9 @@ func (c *comparison) compare(path string, oldField, nextField clientjson.Field) 
 		writer, reader = now, before
 	}
 	switch {
+	case reader.misreads(writer, c.isResult):
+		c.reportSilent("changes %s from %s to %s", path, before, now)
+		return
 	case !reader.reads(writer):
 		c.report("changes %s from %s to %s", path, before, now)
 		return
@@ -96,7 +112,10 @@ func (c *comparison) compare(path string, oldField, nextField clientjson.Field) 
 		c.report("now writes %s by a marshaler, which may change it from %s", path, before)
 		return
 	case !c.isResult && now == list && isShorter(next, old):
-		c.report("keeps only %[2]d elements of %[1]s", path, next.Len)
+		c.reportSilent("keeps only %[2]d elements of %[1]s", path, next.Len)
+		return
+	case c.isResult && now == list && isShorter(old, next):
+		c.reportSilent("may return more elements of %s than the %d that a client keeps", path, old.Len)
 		return
 	case before != now || c.seen[[2]clientjson.Ref{oldRef, nextRef}]:
 		return
@@ -129,9 +148,10 @@ func (c *comparison) compareParts(path string, old, next *clientjson.Shape) {
 	c.compare(path+"[]", clientjson.Field{Shape: old.Elem}, clientjson.Field{Shape: next.Elem})
 }
 
-// isShorter reports whether next is an array that cannot hold all of the list old. encoding/json discards the rest.
-func isShorter(next, old *clientjson.Shape) bool {
-	return next.Kind == clientjson.Array && (old.Kind == clientjson.Slice || old.Len > next.Len)
+// isShorter reports whether reader is an array that cannot hold all of the list written. encoding/json discards the
+// rest.
+func isShorter(reader, written *clientjson.Shape) bool {
+	return reader.Kind == clientjson.Array && (written.Kind == clientjson.Slice || written.Len > reader.Len)
 }
 
 func (c *comparison) compareFields(path string, old, next []clientjson.Field) {
@@ -141,20 +161,22 @@ func (c *comparison) compareFields(path string, old, next []clientjson.Field) {
 		if i < 0 {
 			i = slices.IndexFunc(next, func(other clientjson.Field) bool { return c.passesFor(other.Name, f.Name) })
 		}
-		if i >= 0 {
-			c.compare(inner, f, next[i])
-			continue
-		}
 
 		// A field that has kept its name in Go has only another tag.
 		successor := ""
-		isSameInGo := func(other clientjson.Field) bool { return slices.Equal(other.Path, f.Path) }
-		if j := slices.IndexFunc(next, isSameInGo); j >= 0 {
+		j := slices.IndexFunc(next, func(other clientjson.Field) bool { return slices.Equal(other.Path, f.Path) })
+		if j >= 0 {
 			successor = ", which is now " + next[j].Name
 		}
-		if c.isResult {
-			c.report("no longer returns %s%s", inner, successor)
-		} else {
+
+		switch {
+		case i >= 0 && j >= 0 && i != j:
+			c.reportSilent("gives another field the name of %s%s", inner, successor)
+		case i >= 0:
+			c.compare(inner, f, next[i])
+		case c.isResult:
+			c.reportSilent("no longer returns %s%s", inner, successor)
+		default:
 			c.report("refuses %s%s", inner, successor)
 		}
 	}

@@ -20,7 +20,18 @@ func breaksBetween(t *testing.T, old, next string, isApproximate bool) string {
 		}
 		return c
 	}
-	return strings.Join(Change{Old: parse(old), Next: parse(next), IsApproximate: isApproximate}.Breaks("m"), "; ")
+	return strings.Join(texts(Change{Old: parse(old), Next: parse(next), IsApproximate: isApproximate}.Breaks("m")), "; ")
+}
+
+// texts marks each silent break with "!".
+func texts(breaks []Break) (all []string) {
+	for _, b := range breaks {
+		if b.IsSilent {
+			b.Text = "!" + b.Text
+		}
+		all = append(all, b.Text)
+	}
+	return all
 }
 
 func TestBreaks(t *testing.T) {
@@ -46,13 +57,18 @@ func TestBreaks(t *testing.T) {
 			want: "refuses [].a in its argument"},
 		{name: "the case of a result's field", old: "() -> (record { id : text })",
 			next: "() -> (record { ID : text })",
-			want: "no longer returns id in its result"},
+			want: "!no longer returns id in its result"},
 		{name: "a fraction", old: "() -> (vec record { text; int64 })", next: "() -> (vec record { text; float64 })",
 			want: "changes [] in its result from an integer to a number"},
 		{name: "a key", old: "(vec record { text; bool }) -> ()", next: "(vec record { int64; bool }) -> ()",
 			want: "changes [key] in its argument from a string to an integer"},
 		{name: "bytes", old: "(text) -> ()", next: "(blob) -> ()",
-			want: "changes its argument from a string to a string in base64"},
+			want: "!changes its argument from a string to a string in base64"},
+		{name: "a map for a struct", old: "(record { a : bool }) -> (record { a : bool })",
+			next: "(vec record { text; bool }) -> (vec record { text; bool })",
+			want: "!changes its argument from an object to a map; !changes its result from an object to a map"},
+		{name: "a struct for a map", old: "(vec record { text; bool }) -> ()", next: "(record { a : bool }) -> ()",
+			want: "changes its argument from a map to an object"},
 		{name: "within a recursive type", old: tree + "int64 };", next: tree + "text };",
 			want: "changes size in its argument from an integer to a string; " +
 				"changes size in its result from an integer to a string"},
@@ -71,7 +87,12 @@ func TestInterfaceShowsTags(t *testing.T) {
 		{old: tagged("attempts", "n"), next: tagged("tries", "n")},
 		{old: "() -> (record { max_tries : int64 })", next: tagged("limit", "maxTries")},
 		{old: tagged("sum", "n"), next: tagged("sum", "grand"),
-			want: "no longer returns n in its result, which is now grand"},
+			want: "!no longer returns n in its result, which is now grand"},
+		{old: `() -> (T)
+type T = record { paid : int64; due : int64 }; //lockstep:tags {"a":"paid"}`, next: `() -> (T)
+type T = record { paid : int64; due : int64 }; //lockstep:tags {"a":"due","b":"paid"}`,
+			want: "!no longer returns due in its result, which is now a; " +
+				"!gives another field the name of a in its result, which is now b"},
 	} {
 		if got := breaksBetween(t, c.old, c.next, true); got != c.want {
 			t.Errorf("from %s to %s: got %q, want %q", c.old, c.next, got, c.want)
@@ -91,7 +112,7 @@ func TestStoredContractParses(t *testing.T) {
 		{Kind: clientjson.Integer, Range: candid.Int64}}}
 	received := &clientjson.Table{Methods: methods, Shapes: []clientjson.Shape{{Kind: clientjson.Custom}}}
 
-	got := Change{Old: Parse([]byte(storedContract)), Next: Parse([]byte(Encode(sent, received)))}.Breaks("put")
+	got := texts(Change{Old: Parse([]byte(storedContract)), Next: Parse([]byte(Encode(sent, received)))}.Breaks("put"))
 	want := []string{"changes n in its argument from an integer in a string to an integer",
 		"now writes its result by a marshaler, which may change it from a string"}
 	if !slices.Equal(got, want) {
@@ -106,20 +127,21 @@ func TestStoredContractParses(t *testing.T) {
 }
 
 func TestShorterArray(t *testing.T) {
-	taking := func(list clientjson.Shape) *Contract {
+	echoing := func(list clientjson.Shape) *Contract {
 		list.Elem = 1
-		sent := &clientjson.Table{Shapes: []clientjson.Shape{list, {Kind: clientjson.Bool}},
+		table := &clientjson.Table{Shapes: []clientjson.Shape{list, {Kind: clientjson.Bool}},
 			Methods: map[string]*clientjson.Method{"m": {Params: []clientjson.Ref{0}}}}
-		return Parse([]byte(Encode(sent, &clientjson.Table{Methods: map[string]*clientjson.Method{"m": {}}})))
+		return Parse([]byte(Encode(table, table)))
 	}
-	slice := taking(clientjson.Shape{Kind: clientjson.Slice})
-	pair := taking(clientjson.Shape{Kind: clientjson.Array, Len: 2})
+	slice := echoing(clientjson.Shape{Kind: clientjson.Slice})
+	pair := echoing(clientjson.Shape{Kind: clientjson.Array, Len: 2})
 
-	want := []string{"keeps only 2 elements of its argument"}
-	if got := (Change{Old: slice, Next: pair}).Breaks("m"); !slices.Equal(got, want) {
+	want := []string{"!keeps only 2 elements of its argument"}
+	if got := texts(Change{Old: slice, Next: pair}.Breaks("m")); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if got := (Change{Old: pair, Next: slice}).Breaks("m"); got != nil {
-		t.Errorf("a slice takes what an array took, but got %q", got)
+	want = []string{"!may return more elements of its result than the 2 that a client keeps"}
+	if got := texts(Change{Old: pair, Next: slice}.Breaks("m")); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -53,4 +53,20 @@ func (f form) reads(written form) bool {
 	return false
 }
 
+// misreads reports whether a reader of the form f may take what has the form written for another value, without an
+// error. Only the reader of an argument refuses unknown fields.
+func (f form) misreads(written form, isResult bool) bool {
+	switch f {
+	case text:
+		return written == base64
+	case base64:
+		return written == text
+	case table:
+		return written == object
+	case object:
+		return written == table && isResult
+	}
+	return false
+}
+
 func isString(f form) bool { return f == text || f == base64 || f == instant || f == ownText }

@@ -2,6 +2,7 @@ package hints
 
 import (
 	"encoding/json"
+	"math/bits"
 	"slices"
 	"strconv"
 
@@ -36,6 +37,22 @@ func ParseEnums(section []byte) Enums {
 		return nil
 	}
 	return s.Enums
+}
+
+// Listed returns those constants of a type that follow or precede another, as in an iota list. Any other is taken for a
+// quantity: 100 cents stay 100 cents if MaxPrice becomes 200.
+func (e Enums) Listed(key string) map[uint64]string {
+	names := e[key]
+	has := func(n uint64) bool { return names[strconv.FormatUint(n, 10)] != "" }
+	listed := map[uint64]string{}
+	for text, name := range names {
+		n, err := strconv.ParseUint(text, 10, 64)
+		isFlag := bits.OnesCount64(n) == 1 && (has(n*2) || has(n/2))
+		if err == nil && (isFlag || has(n+1) || has(n-1)) {
+			listed[n] = name
+		}
+	}
+	return listed
 }
 
 // Place is a position in the arguments or results of a method, with its hint.

@@ -10,8 +10,7 @@ import (
 // IsGuarded reports whether msg is an upgrade with an fsm.Guard.
 func IsGuarded(msg *fsm.Message) bool { return msg.Extra != nil && msg.Extra.Guard != nil }
 
-// ListInvariants gives an empty guard the invariants of the message's module, which must be binary. It replaces
-// msg.Extra, which the sender may share.
+// ListInvariants gives an empty guard the invariants of the message's module, which must be binary.
 func ListInvariants(msg *fsm.Message) error {
 	if !IsGuarded(msg) || len(msg.Extra.Guard.Invariants) > 0 {
 		return nil
@@ -20,9 +19,16 @@ func ListInvariants(msg *fsm.Message) error {
 	if err != nil {
 		return fmt.Errorf("module: %w", err)
 	}
-
-	extra := *msg.Extra
-	extra.Guard = &fsm.Guard{Invariants: appproperty.OfProgram(p).Invariants}
-	msg.Extra = &extra
+	SetGuard(msg, appproperty.OfProgram(p).Invariants)
 	return msg.Validate()
+}
+
+// SetGuard gives msg a guard with the named invariants. It replaces msg.Extra, which the sender may share.
+func SetGuard(msg *fsm.Message, invariants []string) {
+	var extra fsm.MessageExtra
+	if msg.Extra != nil {
+		extra = *msg.Extra
+	}
+	extra.Guard = &fsm.Guard{Invariants: invariants}
+	msg.Extra = &extra
 }

@@ -1,9 +1,8 @@
 // Package dryrun rehearses an upgrade on a copy of a cluster's state, in this process.
 //
-//	checkpoint ─▶ fsm.Explorer ─▶ the upgrade ─▶ the old and the next version ─▶ Report
+//	checkpoint ─▶ package preflight ─▶ fsm.Explorer ─▶ the upgrade ─▶ the old and the next version ─▶ Report
 //
 //	their fields and properties                                   dryrun.go
-//	their methods, and the JSON of their arguments and results    clients.go
 //	the next one and a new installation of its module             settings.go
 //	their answers to calls with values from the old state         behavior.go, queries.go, json.go, updates.go
 //
@@ -14,7 +13,7 @@
 //   - Properties and queries run at one time before and after, so no answer changes by the clock.
 //   - An answer counts as changed only if it stays so under other random numbers (repeat.go).
 //   - The verdict is Succeeds only if all fields were compared and all properties have answered. Answers are a sample,
-//     and do not affect it.
+//     and affect it only on request.
 //   - Work is bounded in calls, fuel and bytes, and never by the clock.
 //
 // The package starts no goroutines.

@@ -1,6 +1,7 @@
 package dryrun
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -28,6 +31,11 @@ type Config struct {
 	Module *workload.Module
 	// Upgrade has the argument, the caller and the options. The invariants of a guard are those of Module.
 	Upgrade fsm.Message
+	// Accepted has the risks that the user accepts, and Memory the replicas' figures for this program.
+	Accepted []preflight.Risk
+	Memory   []preflight.Memory
+	// FailOnAnswers makes a changed answer, or a new panic of a query, the verdict Breaks.
+	FailOnAnswers bool
 	// Now is the time of the upgrade. The state's own time counts if it is later.
 	Now time.Time
 	// Cache is the folder of compiled modules, or "".
@@ -39,9 +47,9 @@ type Config struct {
 // rehearsal is a running Run.
 type rehearsal struct {
 	Config
+	// machine has the state before any step of explorer.
+	machine  *fsm.Machine
 	explorer *fsm.Explorer
-	limits   fsm.Limits
-	rules    fsm.Rules
 	report   *Report
 
 	// old is the program before the upgrade, and next the program after it.
@@ -95,26 +103,26 @@ func withMachine(cache string, log func(fsm.CanisterID, string), use func(*fsm.M
 }
 
 func newRehearsal(c Config, machine *fsm.Machine) *rehearsal {
-	r := &rehearsal{Config: c, limits: machine.Limits(), rules: machine.Rules(), explorer: fsm.NewExplorer(machine)}
+	r := &rehearsal{Config: c, machine: machine, explorer: fsm.NewExplorer(machine)}
 	r.report = &Report{Name: c.Module.Name, Changes: []gostate.Change{}, Fields: []gostate.Group{},
 		Properties: []Property{}, Queries: []Method{}}
 	r.explorer.Wait(max(c.Now.UnixNano()-r.explorer.Time(), 0))
 	r.resolveName()
+	r.Upgrade.Kind, r.Upgrade.Canister, r.Upgrade.Module = fsm.KindUpgrade, r.report.Name, r.Module.Wasm
 	return r
 }
 
 func (r *rehearsal) run() error {
-	defer func() { r.report.Verdict = r.report.decide() }()
+	defer func() { r.report.Verdict = r.report.decide(r.FailOnAnswers) }()
 
-	// A round checks these before it plans a message, and an Explorer has no rounds.
-	if r.Upgrade.Rules() > r.rules {
-		r.report.Refusal = fmt.Sprintf("%s: %v", fsm.StatusRefused, GuardRulesError(r.rules))
+	// A round checks this before it plans a message, and an Explorer has no rounds.
+	if size, limit := uint64(len(r.Upgrade.Arg)), r.machine.Limits().ArgBytes; size > limit {
+		r.report.Refusal = fmt.Sprintf("%s: the argument has %d bytes, and the limit ArgBytes is %d", fsm.StatusRefused,
+			size, limit)
 		return nil
 	}
-	if size := uint64(len(r.Upgrade.Arg)); size > r.limits.ArgBytes {
-		r.report.Refusal = fmt.Sprintf("%s: the argument has %d bytes, and the limit ArgBytes is %d", fsm.StatusRefused,
-			size, r.limits.ArgBytes)
-		return nil
+	if err := r.checkRisks(); err != nil {
+		return err
 	}
 
 	r.old = r.currentVersion()
@@ -129,7 +137,6 @@ func (r *rehearsal) run() error {
 		return nil
 	}
 	r.next = r.currentVersion()
-	r.report.Warnings = append(r.report.Warnings, ClientWarnings(oldModule.Program, r.canister().Module.Program)...)
 	r.formerNames, r.currentNames = renamesOf(r.canister().Module.Program)
 	r.client = newJSONClient(oldModule.Program, r.canister().Module.Program)
 
@@ -149,11 +156,26 @@ func (r *rehearsal) run() error {
 	return r.compareBehavior()
 }
 
+// checkRisks makes the checks that the leader makes before it proposes an upgrade, and adds the same guard.
+func (r *rehearsal) checkRisks() error {
+	view, err := r.machine.View(context.Background(), fsm.NewestRound)
+	if err != nil {
+		return err
+	}
+	checked, err := preflight.Check(view, &r.Upgrade, r.Accepted)
+	if err := errors.Join(err, view.Release()); err != nil {
+		return err
+	}
+
+	checked.Add(preflight.CheckMemory(r.Memory, prepared.IsGuarded(&r.Upgrade)), r.Accepted)
+	r.report.Risks, r.report.Warnings = checked.Findings, checked.Warnings
+	return nil
+}
+
 // upgrade upgrades the current state. The seed determines the new version's random numbers and the order of its maps.
 func (r *rehearsal) upgrade(seed uint64, extra *fsm.MessageExtra) (fsm.Result, error) {
 	upgrade := r.Upgrade
 	upgrade.Extra = extra
-	upgrade.Kind, upgrade.Canister, upgrade.Module = fsm.KindUpgrade, r.report.Name, r.Module.Wasm
 	step, err := r.explorer.Send(upgrade, fsm.Steering{Seed: seed})
 	return step.Result, err
 }

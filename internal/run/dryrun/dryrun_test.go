@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 func check(t *testing.T, err error) {
@@ -72,6 +73,15 @@ func configOf(t *testing.T, version int, argument string) Config {
 	return c
 }
 
+// bootstrap installs c.Module on an empty machine, with the upgrade's argument.
+func bootstrap(machine *fsm.Machine, c Config) error {
+	_, err := machine.ApplyRound(1, &fsm.Round{Time: c.Now.UnixNano(), Messages: []fsm.Message{
+		fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.NewestRules}.Message().WithSecret([32]byte{1}),
+		{Kind: fsm.KindInstall, Canister: c.Module.Name, Module: c.Module.Wasm, Arg: c.Upgrade.Arg},
+	}})
+	return err
+}
+
 // withShop calls use with a rehearsal that has not run yet, on a filled shop of version 1.
 func withShop(t *testing.T, c Config, use func(*rehearsal)) {
 	first := configOf(t, 1, `[10, "old secret"]`)
@@ -79,7 +89,7 @@ func withShop(t *testing.T, c Config, use func(*rehearsal)) {
 	check(t, withMachine(c.Cache, nil, func(machine *fsm.Machine) error {
 		check(t, bootstrap(machine, first))
 		r := newRehearsal(c, machine)
-		fill := fsm.Message{Kind: fsm.KindUpdate, Canister: "shop", Method: "fill", Arg: []byte(noArguments)}
+		fill := fsm.Message{Kind: fsm.KindUpdate, Canister: "shop", Method: "fill", Arg: []byte(preflight.NoArguments)}
 		step, err := r.explorer.Send(fill, fsm.Steering{})
 		check(t, err)
 		expect(t, "Fill", step.Result.Status, fsm.StatusReplied)
@@ -240,26 +250,18 @@ func TestUpgradeFromAModuleWithoutAContract(t *testing.T) {
 	})
 }
 
-// The second upgrade has the same argument as the first, and it still has no effect.
-func TestArgumentEffect(t *testing.T) {
-	c := configOf(t, 1, `[20, "old secret"]`)
-	withShop(t, c, func(r *rehearsal) {
-		for _, wantOld := range []Config{configOf(t, 1, `[10, "old secret"]`), c} {
-			old, err := r.memory().Open()
-			check(t, err)
-			oldArgument, err := old.Argument()
-			check(t, err)
-			expect(t, "old argument", oldArgument, wantOld.Upgrade.Arg)
-
-			_, err = r.upgrade(0, nil)
-			check(t, err)
-			upgraded, err := r.memory().Open()
-			check(t, err)
-			check(t, WithArgumentEffect(c, oldArgument, func(e *ArgumentEffect) error {
-				fields, err := e.Overridden(upgraded)
-				expect(t, "overridden", fields, []string{"quota"})
-				return err
-			}))
-		}
-	})
+func TestAnArgumentWithoutEffectIsRefused(t *testing.T) {
+	for argument, want := range map[string][]string{
+		`[10, "old secret"]`: nil,
+		`[20, "old secret"]`: {"--arg has no effect on quota: the saved state overrides New"},
+	} {
+		withShop(t, configOf(t, 1, argument), func(r *rehearsal) {
+			check(t, r.checkRisks())
+			var got []string
+			for _, f := range r.report.Risks {
+				got = append(got, f.Problems...)
+			}
+			expect(t, argument, got, want)
+		})
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 // Clients call a Go package in JSON, whose names and formats differ from Candid's. So queries are asked in JSON where
@@ -28,13 +29,13 @@ type jsonClient struct {
 
 // newJSONClient returns nil unless both versions take JSON, and one of them has a contract.
 func newJSONClient(old, next *program.Program) *jsonClient {
-	if !hasJSONClients(old) || !hasJSONClients(next) {
+	if !preflight.HasJSONClients(old) || !preflight.HasJSONClients(next) {
 		return nil
 	}
-	if c := contractOf(old); c != nil {
+	if c := preflight.ContractOf(old); c != nil {
 		return &jsonClient{Contract: c}
 	}
-	if c := contractOf(next); c != nil {
+	if c := preflight.ContractOf(next); c != nil {
 		return &jsonClient{Contract: c, isBorrowed: true}
 	}
 	return nil

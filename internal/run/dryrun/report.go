@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 // Verdict is the outcome of a rehearsal.
@@ -12,9 +13,10 @@ type Verdict string
 const (
 	// Succeeds means that the upgrade has succeeded, and the report has all changed fields.
 	Succeeds Verdict = "succeeds"
-	// Refused means that the upgrade has failed, and would leave the program as it is.
+	// Refused means that the upgrade has failed or runs a risk, and would leave the program as it is.
 	Refused Verdict = "refused"
-	// Breaks means that the upgrade has succeeded, and a property is newly false.
+	// Breaks means that the upgrade has succeeded, and a property is newly false, or an answer has changed under
+	// Config.FailOnAnswers.
 	Breaks Verdict = "breaks"
 	// Undecided means that the upgrade has succeeded, but not all its effects are known, or an added field may be the
 	// cause of a new panic.
@@ -29,11 +31,13 @@ type Report struct {
 	Verdict Verdict `json:"verdict"`
 	// Refusal says why the upgrade has failed.
 	Refusal string `json:"refusal,omitempty"`
+	// Risks has the leader's reasons to refuse it. The rest of the report describes the upgrade if they are accepted.
+	Risks []preflight.Finding `json:"risks,omitempty"`
 	// Guard sums up the findings of the upgrade's guard, if that has run. If it has refused the upgrade, the rest of
 	// the report describes the upgrade without it.
 	Guard string `json:"guard,omitempty"`
 	// Warnings has the edits that the new version could not judge, the invariants that a guard only warns of, the
-	// changes that would break clients, and the replicas that may lack memory. They do not affect the verdict.
+	// changes that would make clients' calls fail, and accepted risks. They do not affect the verdict.
 	Warnings []string `json:"warnings,omitempty"`
 	// Fuel is what the upgrade has used of MaxFuel.
 	Fuel    uint64 `json:"fuel"`
@@ -131,11 +135,21 @@ func (p Property) IsNewlyFalse() bool {
 	return p.After == "fails" && !isExcused
 }
 
-func (r *Report) decide() Verdict {
+// ChangedAnswers returns the names of the queries that have a changed answer or a new panic.
+func (r *Report) ChangedAnswers() (names []string) {
+	for _, m := range r.Queries {
+		if m.Changed+m.Panics > 0 {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+func (r *Report) decide(failsOnAnswers bool) Verdict {
 	switch {
-	case r.Refusal != "":
+	case r.Refusal != "", len(r.Risks) > 0:
 		return Refused
-	case slices.ContainsFunc(r.Properties, Property.IsNewlyFalse):
+	case slices.ContainsFunc(r.Properties, Property.IsNewlyFalse), failsOnAnswers && len(r.ChangedAnswers()) > 0:
 		return Breaks
 	case len(r.NotCompared) > 0, len(r.Suspects()) > 0:
 		return Undecided

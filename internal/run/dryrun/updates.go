@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 // tryUpdates looks for updates that panic because an added field is zero in the saved objects.
@@ -61,7 +62,7 @@ func (r *rehearsal) tryUpdates() error {
 
 func (r *rehearsal) addsNestedField() bool {
 	return len(r.report.Unset) > 0 || slices.ContainsFunc(r.report.Fields, func(g gostate.Group) bool {
-		return g.Kind == gostate.Added && isNestedField(g.Field)
+		return g.Kind == gostate.Added && preflight.IsNestedField(g.Field)
 	})
 }
 

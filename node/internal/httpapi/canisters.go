@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -55,7 +54,8 @@ func (s *Server) manage(w http.ResponseWriter, r *http.Request) {
 	s.change(w, r, fsm.KindUpdate, "update")
 }
 
-// change handles a message that changes a canister or the limits. It is like update, but first compiles the code.
+// change handles a message that changes a canister or the limits. It is like update, but first compiles the code,
+// and checks an upgrade.
 func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, name string) {
 	msg, in := s.accept(w, r, kind, name)
 	if in == nil {
@@ -66,15 +66,11 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	var a wire.Answer
 	err := admit(ctx, in.replica, &msg)
 	if err == nil {
-		err = checkGuardRules(ctx, in.replica, &msg)
-	}
-	if err == nil {
 		err = s.precompile(ctx, in.replica, &msg)
 	}
-	if err == nil {
-		if invalid := prepared.ListInvariants(&msg); invalid != nil {
-			err = wire.BadRequest("%w", invalid)
-		}
+	var warnings []string
+	if err == nil && kind == fsm.KindUpgrade {
+		warnings, err = s.checkUpgrade(r, in.replica, &msg)
 	}
 	if err == nil {
 		a, err = in.replica.Submit(ctx, msg)
@@ -86,6 +82,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, kind fsm.Kind, n
 	}
 	if err == nil && hasModule(kind) && (a.Status == fsm.StatusReplied || a.Status == fsm.StatusNoReply) {
 		response.Warning = warning(in.replica.Machine(), msg.Canister)
+		response.Warnings = warnings
 	}
 	in.answer(response, err)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -82,11 +83,15 @@ func parseVariables(r *http.Request) (*fsm.MessageExtra, error) {
 	return &fsm.MessageExtra{Variables: variables}, nil
 }
 
-// parseUpgrade reads ?mode=guarded-upgrade, ?skip_pre_upgrade=true and ?wasm_memory=keep or replace.
+// parseUpgrade reads ?mode=guarded-upgrade, ?skip_pre_upgrade=true and ?wasm_memory=keep or replace, and validates
+// ?accept.
 func parseUpgrade(r *http.Request, msg *fsm.Message) error {
 	values := r.URL.Query()
 	if values.Get("mode") == wire.ModeGuardedUpgrade {
-		addGuard(msg)
+		prepared.SetGuard(msg, nil) // the leader lists the invariants
+	}
+	if _, err := acceptedRisks(r); err != nil {
+		return err
 	}
 	if text := values.Get("skip_pre_upgrade"); text != "" {
 		var err error

@@ -3,7 +3,7 @@
 //
 //	state ──gostate──▶ counters of the Go heap ──estimate──▶ fuel and bytes ──half of a ceiling──▶ log, status
 //
-// It also estimates the memory that a replica needs for an upgrade, of which cluster upgrade warns (peak.go).
+// It also estimates the memory that a replica needs for an upgrade, by which the leader may refuse it (peak.go).
 //
 // It only reads the program's memory, so it works for modules of every release, and affects no outcome. A Monitor has
 // one goroutine.

@@ -59,6 +59,9 @@ func (a *Answer) Mark(canister string) CallMark {
 // replicas of earlier releases ignore an unknown parameter, but refuse an unknown mode.
 const ModeGuardedUpgrade = "guarded-upgrade"
 
+// ParameterAccept names a preflight.Risk that an upgrade may run. It can be repeated.
+const ParameterAccept = "accept"
+
 // Response is the result of a call that reached the state machine, including rejects and traps.
 type Response struct {
 	Status fsm.Status `json:"status"`
@@ -83,6 +86,8 @@ type Response struct {
 	Session uint64 `json:"session,omitempty"`
 	// Warning describes a likely mistake in an installed module, or is empty.
 	Warning string `json:"warning,omitempty"`
+	// Warnings has the changes of an upgrade that make clients' calls fail, and the losses that were accepted.
+	Warnings []string `json:"warnings,omitempty"`
 	// IsRandom reports that a query has used random numbers, so that its answer need not repeat.
 	IsRandom bool `json:"random,omitempty"`
 }

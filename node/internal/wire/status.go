@@ -3,6 +3,8 @@ package wire
 import (
 	"cmp"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 // StatusReport is the body of /v1/status.
@@ -25,6 +27,8 @@ type StatusReport struct {
 	Restored bool `json:"restored,omitempty"`
 	// Rules is the number of the active rule set.
 	Rules uint64 `json:"rules,omitempty"`
+	// NewestRules is the newest rule set that the replica's program knows. Releases up to 0.11.0 leave it out.
+	NewestRules uint64 `json:"newest_rules,omitempty"`
 	// Founding is the reason why a new node has not yet bootstrapped or joined a cluster, or empty.
 	Founding string `json:"founding,omitempty"`
 	// Mismatches lists the peers whose handshake fails.
@@ -265,4 +269,15 @@ type TransferReport struct {
 	Remaining float64   `json:"remaining"`
 	Started   time.Time `json:"started"`
 	Seconds   float64   `json:"seconds"`
+}
+
+// UpgradeMemory returns the replica's figures for an upgrade of the named program.
+func (s *StatusReport) UpgradeMemory(name string) preflight.Memory {
+	m := preflight.Memory{Replica: s.Node, Limit: s.MemoryLimit}
+	for _, c := range s.Canisters {
+		if c.Name == name {
+			m.Upgrade, m.Program = c.UpgradeBytes, c.MemoryBytes
+		}
+	}
+	return m
 }

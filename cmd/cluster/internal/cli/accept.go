@@ -6,16 +6,15 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 // Risk is a name for --accept. A command that sees such a risk refuses before any effect, unless it is accepted.
-type Risk string
+type Risk = preflight.Risk
 
 // LostWrites is the risk that a recovered state lacks acknowledged writes.
 const LostWrites Risk = "lost-writes"
-
-// Flag returns the arguments that accept r.
-func (r Risk) Flag() string { return "--accept " + string(r) }
 
 // Accepted is the value of the repeatable flag --accept.
 type Accepted struct {
@@ -31,6 +30,9 @@ func (a *Accepted) Register(c *cobra.Command, known ...Risk) {
 
 // Has reports whether the user has accepted r.
 func (a *Accepted) Has(r Risk) bool { return slices.Contains(a.given, r) }
+
+// All returns the risks that the user has accepted.
+func (a *Accepted) All() []Risk { return a.given }
 
 // Set implements pflag.Value.
 func (a *Accepted) Set(name string) error {

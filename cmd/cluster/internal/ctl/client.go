@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -20,6 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -260,6 +262,11 @@ func (end *outcome) succeeded() bool {
 	return end.err == nil && (status == fsm.StatusReplied || status == fsm.StatusNoReply)
 }
 
+// isUnsafeUpgrade reports whether call is the leader's refusal of an upgrade for its risks.
+func (end *outcome) isUnsafeUpgrade(call *node.CallError) bool {
+	return end.kind == fsm.KindUpgrade && call.Code == http.StatusConflict && call.Outcome == node.OutcomeRefused
+}
+
 // finish prints the result of a call and returns an error with the exit code: 0 if it succeeded, with or without a
 // reply, 1 if the canister or the state machine rejected it, 2 if its outcome is unknown, and 3 if it certainly did not
 // run.
@@ -304,6 +311,13 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 
 // failure returns the error of a call that has not succeeded, with its exit code.
 func (o *ClientOptions) failure(end outcome, terms goterms.Terms) error {
+	if call, ok := errors.AsType[*node.CallError](end.err); ok && end.isUnsafeUpgrade(call) {
+		text := cli.Escape(end.what, "") + ": refused, so the old code and state stay:"
+		for line := range strings.SplitSeq(call.Reason, "\n") {
+			text += "\n  " + cli.Escape(line, "")
+		}
+		return &cli.ExitError{Code: cli.ExitBad, Err: errors.New(text)}
+	}
 	if end.err != nil {
 		return callFailed(end.what, wording.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
 	}
@@ -315,7 +329,7 @@ func (o *ClientOptions) failure(end outcome, terms goterms.Terms) error {
 	case breaksInvariant(r):
 		summary, lines := invariantLines(r.Text, names)
 		text = summary + ":\n  " + strings.Join(lines, "\n  ") +
-			"\nTo install it anyway, leave out --fail-on properties"
+			"\nLet a migration establish it. To install it anyway, add " + preflight.BrokenInvariants.Flag()
 	case r.Status == fsm.StatusRejected && !isGo: // a Go package has no choice of codes
 		code = fmt.Sprintf("code %d: ", r.RejectCode)
 	case r.Status == fsm.StatusRefused && isGo:

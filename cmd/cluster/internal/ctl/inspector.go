@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -46,23 +45,7 @@ func (in inspector) limit(ctx context.Context) (context.Context, context.CancelF
 // inspectedCanister is a canister as of one round.
 type inspectedCanister struct {
 	fsm.CanisterContents
-	heapRoot   string
-	heapPages  uint64
-	stableUsed bool   // stable memory has a page that is not zero
-	module     []byte // nil unless requested
-}
-
-// inspectCanister reads a canister, given by name or principal, from the state after a round.
-func (in inspector) inspectCanister(ctx context.Context, name string, round uint64,
-	withModule bool) (found *inspectedCanister, err error) {
-	err = in.withHeldState(ctx, round, func(ctx context.Context, held *node.HeldState) (err error) {
-		found, err = readCanister(ctx, held, name)
-		if err == nil && withModule {
-			found.module, err = readModule(ctx, held, found.CanisterContents)
-		}
-		return err
-	})
-	return found, err
+	module []byte // nil unless requested
 }
 
 // withHeldState calls use with the state after a round, for at most inspectTimeout.
@@ -110,12 +93,7 @@ func readCanister(ctx context.Context, held *node.HeldState, name string) (*insp
 	if len(reply.Canisters) != 1 || len(reply.Canisters[0].Memories) == 0 {
 		return nil, errors.New("the replica does not have the canister")
 	}
-	state := reply.Canisters[0]
-	stableUsed := slices.ContainsFunc(state.Memories, func(m node.MemoryReport) bool {
-		return m.Name == state.Contents.Stable && m.Pages > 0
-	})
-	return &inspectedCanister{CanisterContents: state.Contents, heapRoot: state.Memories[0].Root,
-		heapPages: state.Memories[0].Size, stableUsed: stableUsed}, nil
+	return &inspectedCanister{CanisterContents: reply.Canisters[0].Contents}, nil
 }
 
 func readModule(ctx context.Context, held *node.HeldState, c fsm.CanisterContents) ([]byte, error) {

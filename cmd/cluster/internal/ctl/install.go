@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -18,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 	"github.com/lockstep-raft/lockstep/node"
@@ -65,8 +66,9 @@ text.`,
 	return c
 }
 
-// A Rehearser tries the upgrade to a module on a copy of the cluster's state, and prints the result.
-type Rehearser func(*cobra.Command, *ClientOptions, *workload.Module, fsm.Message) error
+// A Rehearser tries an upgrade on a copy of the cluster's state, and prints the result. It completes the configuration,
+// which has only what the command line says.
+type Rehearser func(*cobra.Command, *ClientOptions, dryrun.Config) error
 
 func NewUpgradeCommand(rehearse Rehearser) *cobra.Command {
 	var o moduleOptions
@@ -78,30 +80,34 @@ func NewUpgradeCommand(rehearse Rehearser) *cobra.Command {
 		Short: "Replace a program's code and keep its state",
 		Long: `PATH is the directory of a Go package, or a WebAssembly module. A Go package keeps the values of its
 fields, also over new values from New or --arg. The upgrade fails if it finds one that would be
-lost. It cannot know whether the new code gives a value the same meaning. If any step fails, the
-program is unchanged. A program with outstanding calls cannot be upgraded: stop it first.
+lost. If any step fails, the program is unchanged. A program with outstanding calls cannot be
+upgraded: stop it first.
 
-With --fail-on properties, the replicas evaluate the new version's invariants before any other
-message. If one is false that held before or is new, the old code and state stay. One that was
-false already, or runs out of fuel, only warns. Without the flag, each false invariant only warns.
+The upgrade is also refused in these cases, unless --accept names the case:
+
+  broken-invariants  an invariant would be false that held before, or is new
+  broken-clients     deployed clients would read or send wrong values without an error
+  ignored-arg        the saved state overrides a value that --arg changes
+  low-memory         it may need more memory than a replica has
+  lost-heap          no hook saves the state of a module in another language
 
 --dry-run changes nothing. It upgrades a copy of the cluster's state on this machine, and lists the
 fields and the answers of queries that would change, the changes that would break clients, the
 settings that would have no effect, the reasons for a refusal, and the properties that would become
 false. It needs the rights of a backup. It exits with 0 if the upgrade would succeed, 1 for a
-refusal or a newly false property, and 2 if it could not rehearse or compare all fields, or if an
-added field may cause a new panic.
+refusal, a newly false property or, with --fail-on answers, a changed answer, and 2 if it could not
+rehearse or compare all fields, or if an added field may cause a new panic.
 ` + callExits,
-		Example: `  cluster upgrade locks ./locks --fail-on properties --dry-run
-  cluster upgrade locks ./locks --fail-on properties`,
+		Example: `  cluster upgrade locks ./locks --dry-run --fail-on answers
+  cluster upgrade locks ./locks`,
 		Annotations: map[string]string{
 			cli.OtherLanguagesLong: "" +
 				`For a module in another language, the upgrade runs canister_pre_upgrade of the old module and
 canister_post_upgrade of the new. Stable memory, the second memory for data that outlasts upgrades,
 is kept. The heap (the Wasm linear memory) is discarded, unless you pass --wasm-memory keep or both
 modules ask to keep it, as Motoko's enhanced orthogonal persistence does. Globals are always reset.
-A module without these hooks loses the state in its heap and globals. The upgrade still succeeds,
-and then prints a warning.
+If a module without these hooks would lose its heap or its globals, the upgrade is refused, unless
+you pass --wasm-memory.
 
 --arg is the argument of canister_post_upgrade: Candid text such as '(5)', or plain text.`,
 			cli.OtherLanguagesExample: "" +
@@ -115,17 +121,19 @@ and then prints a warning.
 				return cli.UsageError(c, fmt.Errorf("--wasm-memory: %w", err))
 			}
 			msg := fsm.Message{Kind: fsm.KindUpgrade, SkipPreUpgrade: skip, Memory: persistence}
-			if msg.Extra, err = parseFailOn(failOn); err != nil {
+			failsOnAnswers, err := o.parseFailOn(failOn, dryRun)
+			if err != nil {
 				return cli.UsageError(c, err)
 			}
 			if dryRun {
-				return o.rehearse(c, args, msg, rehearse)
+				return o.rehearse(c, args, dryrun.Config{Upgrade: msg, FailOnAnswers: failsOnAnswers}, rehearse)
 			}
 			return o.send(c, args, msg)
 		},
 	}
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "rehearse on a copy of the state, and report what would change")
-	c.Flags().StringSliceVar(&failOn, "fail-on", nil, "\"properties\": undo the upgrade if it breaks an invariant")
+	c.Flags().StringSliceVar(&failOn, "fail-on", nil,
+		"\"answers\": a dry run also fails on a changed answer. \"properties\" is the default")
 	c.Flags().BoolVar(&skip, "skip-pre-upgrade", false, "skip canister_pre_upgrade, losing any data that it would save")
 	c.Flags().StringVar(&memory, "wasm-memory", "",
 		"\"keep\" or \"replace\" the program's heap (its Wasm linear memory). By default, it is kept only if both "+
@@ -142,10 +150,29 @@ const moduleTimeout = 5 * time.Minute
 // moduleOptions are the flags of the commands that send a module.
 type moduleOptions struct {
 	ClientOptions
-	arg string
+	arg      string
+	accepted cli.Accepted
+}
+
+// parseFailOn checks the words of --fail-on, and reports whether they include "answers".
+func (o *moduleOptions) parseFailOn(words []string, isDryRun bool) (answers bool, _ error) {
+	for _, word := range words {
+		switch word = strings.TrimSpace(word); {
+		case word == "answers" && !isDryRun:
+			return false, errors.New("--fail-on answers needs --dry-run: only that compares answers")
+		case word == "answers":
+			answers = true
+		case word != "properties":
+			return false, fmt.Errorf("invalid --fail-on %q: want answers or properties", word)
+		case o.accepted.Has(preflight.BrokenInvariants):
+			return false, fmt.Errorf("--fail-on properties contradicts %s", preflight.BrokenInvariants.Flag())
+		}
+	}
+	return answers, nil
 }
 
 func (o *moduleOptions) register(c *cobra.Command) {
+	o.accepted.Register(c, preflight.Risks()...)
 	c.Flags().StringVar(&o.arg, "arg", "", "arguments of a Go package's New, as a JSON array (alias: --init)")
 	cli.Alias(c, "init", "arg")
 	o.registerCaller(c)
@@ -178,13 +205,13 @@ func (o *moduleOptions) read(c *cobra.Command, app *application.App, args []stri
 }
 
 // rehearse is like send, but passes the upgrade to r.
-func (o *moduleOptions) rehearse(c *cobra.Command, args []string, msg fsm.Message, r Rehearser) error {
-	m, err := o.read(c, cli.NewApp(c, application.Spec{}), args, &msg)
+func (o *moduleOptions) rehearse(c *cobra.Command, args []string, config dryrun.Config, r Rehearser) error {
+	m, err := o.read(c, cli.NewApp(c, application.Spec{}), args, &config.Upgrade)
 	if err != nil {
 		return err
 	}
 	if o.caller != "" {
-		if msg.Caller, err = fsm.ParseCaller(o.caller); err != nil {
+		if config.Upgrade.Caller, err = fsm.ParseCaller(o.caller); err != nil {
 			return cli.UsageError(c, fmt.Errorf("--caller: %w", err))
 		}
 	}
@@ -193,7 +220,8 @@ func (o *moduleOptions) rehearse(c *cobra.Command, args []string, msg fsm.Messag
 	if !c.Flags().Changed("timeout") {
 		o.timeout = defaultTimeout
 	}
-	return r(c, &o.ClientOptions, &m, msg)
+	config.Module, config.Accepted = &m, o.accepted.All()
+	return r(c, &o.ClientOptions, config)
 }
 
 // send reads the module, and sends it.
@@ -222,20 +250,13 @@ func (o *moduleOptions) upgrade(c *cobra.Command, m *workload.Module, msg fsm.Me
 		return err
 	}
 	defer in.client.Close()
-	if prepared.IsGuarded(&msg) {
-		if err := in.checkGuardRules(c.Context()); err != nil {
-			return callFailed("upgrade "+m.Name, err)
-		}
-	}
+	c.SetContext(node.WithAccepted(c.Context(), o.accepted.All()...))
 
 	o.observe = (&upgradeSteps{command: c, name: m.Name, endCompiling: endCompiling}).observe
-	u := &upgrader{inspector: in, module: m, stderr: c.ErrOrStderr()}
+	u := &upgrader{inspector: in, module: m, accepted: o.accepted.All(), stderr: c.ErrOrStderr()}
 	u.commit = func(msg fsm.Message) (node.Response, error) {
 		defer endCompiling()
 		return o.commitChange(c, m.Name, msg)
-	}
-	if m.IsGoPackage() && dryrun.HasArgument(msg) {
-		return u.runWithArgument(c.Context(), msg, func(step string) { cli.SetStep(c, step) })
 	}
 	return u.run(c.Context(), msg)
 }
@@ -297,7 +318,7 @@ func (o *ClientOptions) commitChange(c *cobra.Command, name string, m fsm.Messag
 		if len(m.Module) > 0 {
 			text += fmt.Sprintf(", module %x", sha256.Sum256(m.Module))
 		}
-		if prepared.IsGuarded(&m) {
+		if m.Kind == fsm.KindUpgrade && r.Text != "" { // the findings of its guard
 			summary, _ := invariantLines(r.Text, gonames.Names{})
 			text += "\n" + summary
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -30,11 +31,7 @@ type Reloader struct {
 }
 
 // HeldError means that an upgrade was not sent, since it might lose data.
-type HeldError struct {
-	Reasons []string
-	// CanGuard is set if the cluster takes `cluster upgrade --fail-on properties`.
-	CanGuard bool
-}
+type HeldError struct{ Reasons []string }
 
 func (e *HeldError) Error() string { return strings.Join(e.Reasons, "; ") }
 
@@ -43,8 +40,8 @@ type InvariantError struct{ Lines []string }
 
 func (e *InvariantError) Error() string { return strings.Join(e.Lines, "; ") }
 
-// Reload upgrades the program to m, as `cluster upgrade --fail-on properties` does. In a cluster that lacks guarded
-// upgrades, a false invariant only warns. It reports whether the program had other code.
+// Reload upgrades the program to m, as `cluster upgrade --accept broken-clients` does: its caller generates the clients
+// again. It reports whether the program had other code.
 func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool, err error) {
 	client, err := node.NewClient(node.ClientConfig{Addresses: r.Nodes, Timeout: moduleTimeout})
 	if err != nil {
@@ -60,19 +57,16 @@ func (r *Reloader) Reload(ctx context.Context, m *workload.Module) (changed bool
 	if installed.Module == m.Hash {
 		return false, nil
 	}
-	canGuard := in.checkGuardRules(ctx) == nil
 	if reasons := reasonsToHold(installed.module, m.Wasm); len(reasons) > 0 {
-		return true, &HeldError{Reasons: reasons, CanGuard: canGuard}
+		return true, &HeldError{Reasons: reasons}
 	}
 
 	noArguments, _ := candid.Encode("()", nil) // it is valid
 	upgrade := fsm.Message{Kind: fsm.KindUpgrade, Module: m.Wasm, Arg: noArguments}
-	if canGuard {
-		upgrade.Extra = withGuard()
-	}
-	u := &upgrader{inspector: in, module: m, stderr: r.Command.ErrOrStderr()}
+	u := &upgrader{inspector: in, module: m, accepted: []preflight.Risk{preflight.BrokenClients},
+		stderr: r.Command.ErrOrStderr()}
 	u.commit = func(msg fsm.Message) (node.Response, error) { return r.commit(ctx, u, msg) }
-	return true, u.runInspected(ctx, upgrade, installed)
+	return true, u.run(ctx, upgrade)
 }
 
 // inspectOther reads the program that m is to replace, and its module unless that is m's.
@@ -106,7 +100,7 @@ func (r *Reloader) commit(ctx context.Context, u *upgrader, msg fsm.Message) (no
 	for _, address := range r.Nodes {
 		o.nodes = append(o.nodes, "http://"+address)
 	}
-	end, err := o.sendChange(ctx, u.client, u.module.Name, msg)
+	end, err := o.sendChange(node.WithAccepted(ctx, u.accepted...), u.client, u.module.Name, msg)
 	switch {
 	case err != nil:
 	case breaksInvariant(end.response):

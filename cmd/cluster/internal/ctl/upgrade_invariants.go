@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -11,48 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/invariant"
-	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 	"github.com/lockstep-raft/lockstep/node"
 )
-
-// failOnProperties is the value of `cluster upgrade --fail-on` that guards the upgrade.
-const failOnProperties = "properties"
-
-// parseFailOn returns the fsm.Message.Extra that the words of --fail-on ask for, or nil.
-func parseFailOn(words []string) (*fsm.MessageExtra, error) {
-	var extra *fsm.MessageExtra
-	for _, word := range words {
-		if strings.TrimSpace(word) != failOnProperties {
-			return nil, fmt.Errorf("invalid --fail-on %q: want %s", word, failOnProperties)
-		}
-		extra = withGuard()
-	}
-	return extra, nil
-}
-
-// withGuard returns the fsm.Message.Extra of a guarded upgrade. The leader lists the invariants.
-func withGuard() *fsm.MessageExtra { return &fsm.MessageExtra{Guard: new(fsm.Guard)} }
-
-// checkGuardRules returns an error if the cluster is known to lack guarded upgrades. The replicas would refuse one
-// too, but those of earlier releases only as an unknown mode.
-func (in inspector) checkGuardRules(ctx context.Context) error {
-	need := dryrun.GuardRules
-	leader := in.leaderStatus(ctx).Status
-	if leader == nil || leader.Role != "leader" || fsm.Rules(leader.Rules) >= need {
-		return nil
-	}
-
-	// A new leader may not have applied the change of the rule set yet. The read waits for that.
-	ctx, cancel := in.limit(ctx)
-	defer cancel()
-	if _, err := in.client.Limits(ctx); err != nil {
-		return nil // the upgrade reports a cluster that cannot be reached
-	}
-	if leader = in.leaderStatus(ctx).Status; leader == nil || fsm.Rules(leader.Rules) >= need {
-		return nil
-	}
-	return dryrun.GuardRulesError(fsm.Rules(leader.Rules))
-}
 
 // breaksInvariant reports whether r is the result of an upgrade that its guard has undone.
 func breaksInvariant(r node.Response) bool {
@@ -83,7 +41,7 @@ func (u *upgrader) askInvariants(ctx context.Context) (warnings []string) {
 	ctx, cancel := within(ctx, min(u.timeout, defaultTimeout)) // the first query waits for a copy of the memory
 	defer cancel()
 
-	names, anyFalse := u.names(), false
+	names := u.names()
 	for _, name := range u.module.Properties.Invariants {
 		r, err := u.client.Query(ctx, u.module.Name, name, []byte(appproperty.Arg))
 		if err != nil {
@@ -97,12 +55,6 @@ func (u *upgrader) askInvariants(ctx context.Context) (warnings []string) {
 		if verdict != appproperty.Holds {
 			warnings = append(warnings, "after the upgrade, "+names.Method(name)+" "+reason)
 		}
-		anyFalse = anyFalse || verdict == appproperty.Fails
-	}
-
-	if anyFalse {
-		warnings = append(warnings,
-			"the new code is running; --fail-on properties refuses an upgrade that breaks an invariant")
 	}
 	return warnings
 }

@@ -2,17 +2,16 @@ package ctl
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node"
 )
-
-// uncheckedWarning precedes the error of a failed inspection.
-const uncheckedWarning = "could not check whether the upgrade discarded unsaved state or removed methods: "
 
 // upgrader upgrades one program, and warns of what the upgrade has done to its state, its clients and its invariants.
 // The warnings affect neither the outcome nor the exit code. `cluster upgrade` and `cluster up --watch` share it.
@@ -20,6 +19,8 @@ type upgrader struct {
 	inspector
 	// module is the new version.
 	module *workload.Module
+	// accepted has the risks that commit accepts.
+	accepted []preflight.Risk
 	// commit sends the upgrade. It returns an error unless the upgrade has succeeded.
 	commit func(fsm.Message) (node.Response, error)
 	// stderr receives the warnings.
@@ -34,50 +35,23 @@ func (u *upgrader) warn(warnings ...string) {
 
 // run performs the upgrade msg.
 func (u *upgrader) run(ctx context.Context, msg fsm.Message) error {
-	before, inspectErr := u.inspectCanister(ctx, u.module.Name, node.NewestRound, true)
-	if inspectErr == nil {
-		return u.runInspected(ctx, msg, before)
+	if leader := u.leaderStatus(ctx).Status; leader != nil && leader.Role == "leader" && leader.NewestRules == 0 {
+		return callFailed("upgrade "+u.module.Name, fmt.Errorf("the leader %s runs Lockstep %s, which does not check "+
+			"an upgrade: upgrade the replicas first", leader.Node, leader.Program))
 	}
-
-	if _, err := u.commitAndWarn(ctx, msg); err != nil {
-		return err
-	}
-	u.warn(uncheckedWarning + inspectErr.Error())
-	return nil
-}
-
-// runInspected is run for a caller that has inspected the canister and its module.
-func (u *upgrader) runInspected(ctx context.Context, msg fsm.Message, before *inspectedCanister) error {
-	round, err := u.commitAndWarn(ctx, msg)
-	if err != nil {
-		return err
-	}
-
-	warnings, err := upgradeWarnings(before, msg, func() (*inspectedCanister, error) {
-		return u.inspectCanister(ctx, u.module.Name, round, false)
-	})
-	u.warn(warnings...)
-	if err != nil {
-		u.warn(uncheckedWarning + err.Error())
-	}
-	return nil
-}
-
-// commitAndWarn sends an upgrade, prints the warnings that need no inspection, and returns the upgrade's round.
-func (u *upgrader) commitAndWarn(ctx context.Context, msg fsm.Message) (round uint64, err error) {
-	u.warn(u.memoryWarnings(ctx, u.module.Name, msg)...) // afterwards, no replica may be left to ask
 
 	log := u.markUpgradeLog(ctx, msg.Module)
 	r, err := u.commit(msg)
 	if err != nil {
-		return 0, err
+		return err
 	}
 
+	u.warn(r.Warnings...)
 	u.warn(log.warnings(ctx, u.module.Name, r.Round)...)
-	if prepared.IsGuarded(&msg) {
-		u.warn(u.guardWarnings(r)...)
-	} else {
+	if slices.Contains(u.accepted, preflight.BrokenInvariants) {
 		u.warn(u.askInvariants(ctx)...)
+	} else {
+		u.warn(u.guardWarnings(r)...)
 	}
-	return r.Round, nil
+	return nil
 }

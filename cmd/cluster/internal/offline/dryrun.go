@@ -10,14 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/invariant"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -27,7 +26,9 @@ import (
 )
 
 // RehearseUpgrade implements `cluster upgrade --dry-run`. It is a ctl.Rehearser.
-func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, m *workload.Module, upgrade fsm.Message) error {
+func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, config dryrun.Config) error {
+	m := config.Module
+
 	// Bad flags are usage errors, as in every command. All that fails after this point leaves the question open.
 	if err := o.WithClient(c, func(context.Context, *node.Client) error { return nil }); err != nil {
 		return err
@@ -42,17 +43,17 @@ func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, m *workload.Module,
 		defer checkpoint.Close()
 
 		cli.SetStep(c, "upgrading the copy")
-		cache := filepath.Join(scratch, layout.ModulesDir)
-		defer application.RestoreUpgrade(cache, checkpoint, m).Save()
-		report, err = dryrun.Run(dryrun.Config{Checkpoint: checkpoint, Module: m, Upgrade: upgrade, Now: time.Now(),
-			Cache: cache, Familiar: !o.JSON})
+		config.Cache = filepath.Join(scratch, layout.ModulesDir)
+		defer application.RestoreUpgrade(config.Cache, checkpoint, m).Save()
+		config.Checkpoint, config.Now, config.Familiar = checkpoint, time.Now(), !o.JSON
+		config.Memory = o.UpgradeMemory(c, m.Name)
+		report, err = dryrun.Run(config)
 		return err
 	})
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUndecided,
 			Err: fmt.Errorf("the upgrade of %s was not rehearsed: %w", m.Name, err)}
 	}
-	report.Warnings = append(report.Warnings, o.MemoryWarnings(c, m.Name, upgrade)...)
 
 	if o.JSON {
 		err = cli.PrintJSON(c, report)
@@ -100,10 +101,11 @@ var declarationTexts = map[gostate.Declaration]string{
 func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: rehearsed on a copy of round %d; the cluster is unchanged\n", r.Name, r.Round)
-	if r.Verdict == dryrun.Refused && r.Guard == "" {
+	if r.Refusal != "" && r.Guard == "" {
 		refusal := cli.Escape(terms.Render(wording.Answer(r.Refusal)), "")
-		fmt.Fprintf(&b, "%s\nthe upgrade would fail\n", ctl.UpgradeRefusalLines(refusal))
-		return b.String()
+		fmt.Fprintf(&b, "%s\n", ctl.UpgradeRefusalLines(refusal))
+		printRisks(&b, r)
+		return b.String() + "the upgrade would fail\n"
 	}
 
 	printRehearsedFields(&b, r)
@@ -117,22 +119,32 @@ func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 		fmt.Fprintf(&b, "not compared: %s\n", cli.Escape(reason, ""))
 	}
 
-	if r.Verdict == dryrun.Refused {
+	printRisks(&b, r)
+	switch {
+	case r.Refusal != "":
 		return b.String() + "the upgrade would fail, since it breaks an invariant\n"
+	case len(r.Risks) > 0:
+		return b.String() + "the upgrade would be refused\n"
 	}
-	if r.Guard == invariant.None {
-		fmt.Fprintln(&b, r.Guard)
-	}
+
 	fmt.Fprintf(&b, "the upgrade would succeed, with %d%% of its fuel", r.Fuel*100/max(r.MaxFuel, 1))
 	switch {
-	case r.Verdict == dryrun.Breaks:
+	case len(broken) > 0:
 		fmt.Fprintf(&b, ", but leave %s false", strings.Join(broken, ", "))
+	case r.Verdict == dryrun.Breaks:
+		fmt.Fprintf(&b, ", but change the answers of %s", cli.Escape(strings.Join(r.ChangedAnswers(), ", "), ""))
 	case len(r.NotCompared) > 0:
 		b.WriteString(", but may change more than is listed")
 	case r.Verdict == dryrun.Undecided:
 		fmt.Fprintf(&b, ", but %s may then panic", cli.Escape(strings.Join(r.Suspects(), ", "), ""))
 	}
 	return b.String() + "\n"
+}
+
+func printRisks(w io.Writer, r *dryrun.Report) {
+	for _, line := range preflight.Lines(r.Risks) {
+		fmt.Fprintln(w, cli.Escape(line, ""))
+	}
 }
 
 func printRehearsedFields(w io.Writer, r *dryrun.Report) {

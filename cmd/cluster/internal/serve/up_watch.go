@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 const (
@@ -168,19 +169,15 @@ func (w *watcher) refreshClients(ctx context.Context, p *watched) {
 func (w *watcher) report(p *watched, err error) {
 	stderr := w.Command.ErrOrStderr()
 	if held, ok := errors.AsType[*ctl.HeldError](err); ok {
-		command := w.upgradeCommand(p)
-		if held.CanGuard {
-			command += " --fail-on properties"
-		}
 		cli.Printf(stderr, "%s is not upgraded, since this edit could lose data:\n  %s\n"+
 			"When the edit is complete, rehearse it and install it:\n  %[3]s --dry-run\n  %[3]s\n",
-			p.name, strings.Join(held.Reasons, "\n  "), command)
+			p.name, strings.Join(held.Reasons, "\n  "), w.upgradeCommand(p))
 		return
 	}
 	if broken, ok := errors.AsType[*ctl.InvariantError](err); ok {
 		cli.Printf(stderr, "%s is not upgraded, since this edit breaks an invariant:\n  %s\n"+
-			"It keeps its code and its state. To install the edit anyway:\n  %s\n",
-			p.name, strings.Join(broken.Lines, "\n  "), w.upgradeCommand(p))
+			"It keeps its code and its state. To install the edit anyway:\n  %s %s\n",
+			p.name, strings.Join(broken.Lines, "\n  "), w.upgradeCommand(p), preflight.BrokenInvariants.Flag())
 		return
 	}
 

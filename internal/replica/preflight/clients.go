@@ -1,4 +1,4 @@
-package dryrun
+package preflight
 
 import (
 	"fmt"
@@ -17,12 +17,21 @@ const (
 	forClients   = "for deployed clients, "
 )
 
-// ClientWarnings describes the changes from old to next that would break a deployed client: the methods and
-// invariants that are gone and, for a Go package, the queries that become updates, and the changed arguments and
-// results.
-func ClientWarnings(old, next *program.Program) (warnings []string) {
+// checkClients refuses the changes after which a deployed client gets or sends wrong values without an error. It warns
+// of those that make calls fail.
+func (u *upgrade) checkClients() {
+	silent, warnings := clientBreaks(u.old, u.next)
+	u.report.Warnings = append(u.report.Warnings, warnings...)
+	u.report.Add(Finding{Risk: BrokenClients, Problems: silent, Fix: "Keep what clients see: give a renamed field its " +
+		`old name with a tag such as json:"Old", append new constants, or make the change in a new method.`}, u.accepted)
+}
+
+// clientBreaks describes the changes from old to next that affect a deployed client: the methods and invariants that
+// are gone and, for a Go package, the queries that become updates, and the changed arguments and results.
+func clientBreaks(old, next *program.Program) (silent, warnings []string) {
 	names := gonames.Parse(old.Sections[metadata.NamesSection])
 	change, hasContracts := contractChange(old, next)
+	renumbered := renumberedConstants(old, next, change.Old)
 
 	kept, invariants := methodsOf(next), appproperty.OfProgram(old).Invariants
 	for _, export := range methodsOf(old) {
@@ -33,16 +42,21 @@ func ClientWarnings(old, next *program.Program) (warnings []string) {
 		case !isKept:
 			warnings = append(warnings, "the upgrade removes the method "+name+", so calls of it fail")
 		case hasContracts:
-			warnings = append(warnings, breakWarnings(name, change.Breaks(export), change.IsApproximate)...)
+			texts := map[bool][]string{true: renumbered[export]} // by Break.IsSilent
+			for _, b := range change.Breaks(export) {
+				texts[b.IsSilent] = append(texts[b.IsSilent], b.Text)
+			}
+			silent = append(silent, breakSentences(name, texts[true], change.IsApproximate)...)
+			warnings = append(warnings, breakSentences(name, texts[false], change.IsApproximate)...)
 			if slices.Contains(old.Queries, export) && slices.Contains(next.Updates, export) {
 				warnings = append(warnings, forClients+name+" is no longer a query, so queries of it fail")
 			}
 		}
 	}
-	return warnings
+	return silent, warnings
 }
 
-func breakWarnings(method string, breaks []string, isApproximate bool) (warnings []string) {
+func breakSentences(method string, breaks []string, isApproximate bool) (sentences []string) {
 	if more := len(breaks) - listedBreaks; more > 1 {
 		breaks = append(breaks[:listedBreaks], fmt.Sprintf("has %d more such changes", more))
 	}
@@ -51,22 +65,23 @@ func breakWarnings(method string, breaks []string, isApproximate bool) (warnings
 		if isApproximate {
 			text += " (a guess: one of the modules does not describe its JSON)"
 		}
-		warnings = append(warnings, forClients+method+" "+text)
+		sentences = append(sentences, forClients+method+" "+text)
 	}
-	return warnings
+	return sentences
 }
 
 // contractChange returns the contracts of two modules, and reports whether both have one.
 func contractChange(old, next *program.Program) (_ contract.Change, ok bool) {
-	change := contract.Change{Old: contractOf(old), Next: contractOf(next)}
-	if (change.Old == nil || change.Next == nil) && hasJSONClients(old) && hasJSONClients(next) {
+	change := contract.Change{Old: ContractOf(old), Next: ContractOf(next)}
+	if (change.Old == nil || change.Next == nil) && HasJSONClients(old) && HasJSONClients(next) {
 		change = contract.Change{Old: contract.OfInterface(interfaceOf(old)),
 			Next: contract.OfInterface(interfaceOf(next)), IsApproximate: true}
 	}
 	return change, change.Old != nil && change.Next != nil
 }
 
-func contractOf(p *program.Program) *contract.Contract {
+// ContractOf returns the contract of a module, or nil.
+func ContractOf(p *program.Program) *contract.Contract {
 	return contract.Parse(p.Sections[contract.Section])
 }
 
@@ -74,8 +89,8 @@ func interfaceOf(p *program.Program) string {
 	return string(p.Sections[program.PublicSection+"candid:service"])
 }
 
-// hasJSONClients reports whether p serves /v2/json. The clients of a raft.FSM are those of its own Raft.
-func hasJSONClients(p *program.Program) bool {
+// HasJSONClients reports whether p serves /v2/json. The clients of a raft.FSM are those of its own Raft.
+func HasJSONClients(p *program.Program) bool {
 	return metadata.TakesJSON(interfaceOf(p)) && p.Sections[metadata.FSMSection] == nil
 }
 
