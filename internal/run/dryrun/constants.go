@@ -2,7 +2,6 @@ package dryrun
 
 import (
 	"encoding/json"
-	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,16 +21,16 @@ type enum map[uint64]string
 // numbers count.
 func sharedEnums(own, other hints.Enums) map[string]enum {
 	isShared := map[string]bool{}
-	for _, names := range other {
-		for _, name := range parseEnum(names) {
+	for key := range other {
+		for _, name := range other.Listed(key) {
 			isShared[name] = true
 		}
 	}
 
 	shared := map[string]enum{}
-	for key, names := range own {
+	for key := range own {
 		shared[key] = enum{}
-		for value, name := range parseEnum(names) {
+		for value, name := range own.Listed(key) {
 			if isShared[name] {
 				shared[key][value] = name
 			} else if other[key][strconv.FormatUint(value, 10)] != "" { // neither version reads it as a set of flags
@@ -40,21 +39,6 @@ func sharedEnums(own, other hints.Enums) map[string]enum {
 		}
 	}
 	return shared
-}
-
-// parseEnum returns the constants that follow or precede another, as those of an iota list do. Any other is taken for a
-// quantity: 100 cents stay 100 cents if MaxPrice becomes 200.
-func parseEnum(names map[string]string) enum {
-	has := func(n uint64) bool { return names[strconv.FormatUint(n, 10)] != "" }
-	e := enum{}
-	for text, name := range names {
-		n, err := strconv.ParseUint(text, 10, 64)
-		isFlag := bits.OnesCount64(n) == 1 && (has(n*2) || has(n/2))
-		if err == nil && (isFlag || has(n+1) || has(n-1)) {
-			e[n] = name
-		}
-	}
-	return e
 }
 
 // name returns an integer as a constant or a set of flags, or else as it is.

@@ -51,7 +51,7 @@ func (s *Server) routeTable() []route {
 			"install a canister\tcurl --data-binary @FILE.wasm ~/v1/canisters/NAME\n" +
 				"(Wasm or WAT; the argument of canister_init is ?arg=TEXT or the header Lockstep-Arg)\n" +
 				"upgrade, reinstall\tcurl --data-binary @FILE.wasm '~/v1/canisters/NAME?mode=upgrade' " +
-				"(or mode=reinstall)\n(mode=guarded-upgrade is undone if it breaks an invariant)"},
+				"(or mode=reinstall)\n(an unsafe upgrade is refused, and names the &accept=NAME that allows it)"},
 		{"POST /v1/canisters/{canister}/stop", s.stopCanister, write, "stop, start, delete\t" +
 			"curl -X POST ~/v1/canisters/NAME/stop (or .../start); curl -X DELETE ~/v1/canisters/NAME\n" +
 			"(an upgrade also takes &skip_pre_upgrade=true and &wasm_memory=keep or replace)"},

@@ -148,7 +148,7 @@ func reasonsToHold(installed, next []byte) (reasons []string) {
 	}
 
 	for _, name := range now.Dropped {
-		add("//lockstep:drop %s lets every upgrade discard data", name)
+		add("//lockstep:drop %s accepts a loss in every upgrade", name)
 	}
 	for _, name := range now.Ignored {
 		if slices.Contains(old.Variables, name) {
@@ -166,7 +166,7 @@ func reasonsToHold(installed, next []byte) (reasons []string) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(now.Hooks)) {
 		if now.Hooks[name] != old.Hooks[name] {
-			add("%s or its marshaler is new or has changed, and an upgrade that calls it cannot check it", name)
+			add("%s or its marshaler is new or has changed, and an upgrade that calls it cannot check it in full", name)
 		}
 	}
 	return reasons
