@@ -114,6 +114,7 @@ func TestModulesWaitForTheCharter(t *testing.T) {
 		m := &beginning{}
 		r := &Manager{cfg: Config{Machine: m, Fence: raftguard.NewFence()}}
 		r.identity = &clusterIdentity{known: link.NewAcquaintances(link.Hello{}, nil)}
+		r.newestRules.Store(true) // Only the first entry is awaited, which needs no Raft.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := r.AwaitBootstrap(ctx); wire.OutcomeOf(err) != wire.OutcomeRefused {
