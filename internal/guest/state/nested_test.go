@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -335,5 +336,24 @@ func TestNestedMigrationOfAReleasedState(t *testing.T) {
 	data := asReleased(t, save(t, only([]tenantBefore{{"a", 1}})))
 	if expectError(t, loadInto(nesting((*tenantAfter).migrate), data, s), ""); fmt.Sprint(s.a) != "[{[a] 1 1}]" {
 		t.Errorf("got %v", s.a)
+	}
+}
+
+func TestNestedMigrationOfStoredStates(t *testing.T) {
+	for _, name := range []string{"version1.bin", "version2.bin"} {
+		data, err := os.ReadFile("testdata/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		s := new(sample)
+		expectError(t, loadInto(nesting(func(i *item, old *struct{ name string }) error {
+			i.name = old.name + "!"
+			return nil
+		}), data, s), "")
+		got := fmt.Sprint(s.item, *s.whole, s.middle)
+		if got != "{-1 embedded!} {5 e!} [{3 c!}]" || s.element != &s.middle[0] {
+			t.Errorf("%s: got %s", name, got)
+		}
 	}
 }
