@@ -84,7 +84,7 @@ func (m *MessageLine) decodeUsual(line []byte) bool {
 // AppendJSON appends the line and a newline to b.
 func (o *OutcomeLine) AppendJSON(b []byte) []byte {
 	r := o.Response
-	if r == nil || r.Reply == nil || r.Session != 0 || r.Warning != "" || r.IsRandom ||
+	if r == nil || r.Reply == nil || r.Session != 0 || r.Warning != "" || r.Warnings != nil || r.IsRandom ||
 		o.Error != "" || o.Outcome != 0 {
 		return append(b, JSONLine(*o)...)
 	}

@@ -28,6 +28,8 @@ func fill(v reflect.Value, mask uint32, number uint64, text string) uint32 {
 		case field.Kind() == reflect.Pointer:
 			field.Set(reflect.New(field.Type().Elem()))
 			mask = fill(field.Elem(), mask, number, text)
+		case field.Type() == reflect.TypeFor[[]string]():
+			field.Set(reflect.ValueOf([]string{own}))
 		default:
 			field.Set(reflect.ValueOf(own).Convert(field.Type()))
 		}
