@@ -96,7 +96,7 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 		{"log file", "raft.db has version 9, this program reads version 1", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, datadir.RaftFile), func(b []byte) { b[11], b[44] = 9, ^b[44] })
 		}},
-		{"rounds", "the round has version 9, this program reads versions 2 to 5", func(t *testing.T, dir string) {
+		{"rounds", "the round has version 9, this program reads versions 2 to 6", func(t *testing.T, dir string) {
 			edit(t, filepath.Join(dir, datadir.RaftFile), func(b []byte) {
 				for at := 0; ; at += 5 {
 					next := bytes.Index(b[at:], []byte(datadir.RoundMagic))
@@ -108,7 +108,7 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 				}
 			})
 		}},
-		{"one round of a newer program", "the round has version 9, this program reads versions 2 to 5",
+		{"one round of a newer program", "the round has version 9, this program reads versions 2 to 6",
 			appendNewerRound},
 	} {
 		t.Run(test.what, func(t *testing.T) {
