@@ -158,14 +158,21 @@ func TestEveryReplicaHoldsItsLog(t *testing.T) {
 		}
 	}
 
-	hold(after + 10)
-	c.addUntil(client, "counter", func() bool { return c.logBegins(0) > after+1 && c.logBegins(1) > after+1 })
+	// The log is released up to a checkpoint, and a slow replica takes few. Both have one before this index.
+	later := max(c.nodes[0].Status().Index, c.nodes[1].Status().Index)
+	hold(later)
+	c.addUntil(client, "counter", func() bool {
+		isReleased := func(i int) bool {
+			return c.logBegins(i) > after+1 && c.nodes[i].Status().Checkpoints.Index > later+30
+		}
+		return isReleased(0) && isReleased(1)
+	})
 	err := client.Rounds(c.ctx, c.addresses()[0], after, func(uint64, []byte) error { return nil })
 	if failed, _ := errors.AsType[*CallError](err); !errors.Is(err, ErrCompacted) || failed.Code != http.StatusGone {
 		t.Errorf("the download of released entries ends with %v", err)
 	}
-	if first := max(c.logBegins(0), c.logBegins(1)); first > after+11 {
-		t.Errorf("a log begins at %d, and is held after %d", first, after+10)
+	if first := max(c.logBegins(0), c.logBegins(1)); first > later+1 {
+		t.Errorf("a log begins at %d, and is held after %d", first, later)
 	}
 }
 
