@@ -200,7 +200,11 @@ func TestCallsInJSON(t *testing.T) {
 			jsonCall{path: "app/update/" + method, body: body, session: session, sequence: sequence, want: want}.check(c)
 		}
 		upgrade := func(param, field string) {
-			c.mustChange(client, "app", fsm.Message{Kind: fsm.KindUpgrade, Module: goModule(t, param, field)})
+			ctx := WithAccepted(c.ctx, "lost-heap", "broken-clients")
+			upgrade := fsm.Message{Kind: fsm.KindUpgrade, Module: goModule(t, param, field)}
+			if r, err := c.session(client).Change(ctx, "app", upgrade); err != nil || r.Status != fsm.StatusReplied {
+				t.Fatalf("%+v, %v", r, err)
+			}
 		}
 
 		send(1, "Next", "[]", "400 refused")

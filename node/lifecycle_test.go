@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 )
@@ -74,7 +75,7 @@ func TestCallsTimersAndLife(t *testing.T) {
 	if r, err := session.Update(ctx, "relay", "relay", nil); err != nil || r.Status != fsm.StatusRefused {
 		t.Fatalf("a stopped canister: %+v, error %v", r, err)
 	}
-	do(fsm.Message{Kind: fsm.KindUpgrade, Module: []byte(relayWAT)}, fsm.StatusReplied)
+	do(fsm.Message{Kind: fsm.KindUpgrade, Module: []byte(relayWAT), Memory: canister.MemoryReplace}, fsm.StatusReplied)
 	do(fsm.Message{Kind: fsm.KindStart}, fsm.StatusReplied)
 	if r, err := session.Update(ctx, "relay", "relay", nil); err != nil || nodetest.Count(r) != 1 {
 		t.Fatalf("after the upgrade: %+v, error %v", r, err)

@@ -3,6 +3,7 @@ package preflight
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ import (
 )
 
 // checkArgument refuses an upgrade of a Go package whose argument changes a value that the saved state overrides.
-func (u *upgrade) checkArgument() error {
+func (u *upgrade) checkArgument(ctx context.Context) error {
 	if !HasArgument(u.Message) || u.isAccepted(IgnoredArg) {
 		return nil
 	}
@@ -29,7 +30,7 @@ func (u *upgrade) checkArgument() error {
 		if bytes.Equal(stored, u.Arg) {
 			return nil
 		}
-		err = u.withInstaller(func(in *Installer, old []byte) (err error) {
+		err = u.withInstaller(ctx, func(in *Installer, old []byte) (err error) {
 			fields, err = u.overriddenFields(in, live, Installation{Module: old, Argument: stored})
 			return err
 		})
@@ -102,10 +103,13 @@ func (u *upgrade) changedSettings(in *Installer, old, next Installation,
 	fresh *gostate.State) ([]gostate.Change, error) {
 	changes, err := in.Differences(Installation{Module: next.Module, Argument: old.Argument}, fresh)
 
-	// If New's parameters have changed, all values that depend on them count.
+	// If New's parameters have changed, the values count that depend on them, and that the old New made otherwise.
 	if errors.Is(err, ErrNewFailed) {
 		d, _ := candid.Parse(interfaceOf(u.next)) // without one, the installation fails again
 		changes, err = in.Differences(Installation{Module: next.Module, Argument: ZeroArgument(d)}, fresh)
+		if err == nil {
+			changes.List, err = in.withoutUnchanged(changes.List, old, fresh)
+		}
 	}
 
 	// If it refuses zeros too, only the old version's New is left to compare with.
@@ -116,4 +120,26 @@ func (u *upgrade) changedSettings(in *Installer, old, next Installation,
 		return nil, err
 	}
 	return in.WithoutRandom(changes.List, next, fresh)
+}
+
+// withoutUnchanged removes the settings that have the same value in fresh as in the result of old.
+func (in *Installer) withoutUnchanged(settings []gostate.Change, old Installation,
+	fresh *gostate.State) (changed []gostate.Change, _ error) {
+	before, err := in.Install(old)
+	if errors.Is(err, ErrNewFailed) { // its argument is unknown
+		return settings, nil
+	} else if err != nil {
+		return nil, err
+	}
+
+	for _, s := range settings {
+		isChanged, err := DifferAt(before, fresh, s.Path)
+		if err != nil {
+			return nil, err
+		}
+		if isChanged {
+			changed = append(changed, s)
+		}
+	}
+	return changed, nil
 }

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -29,7 +30,7 @@ type upgrade struct {
 // canister by name. Check gives msg a guard if the new version has invariants, unless BrokenInvariants is accepted.
 //
 // The report is empty if there is no such program: the state machine refuses that itself.
-func Check(view *fsm.StateView, msg *fsm.Message, accepted []Risk) (*Report, error) {
+func Check(ctx context.Context, view *fsm.StateView, msg *fsm.Message, accepted []Risk) (*Report, error) {
 	u := &upgrade{Message: msg, view: view, old: view.Program(msg.Canister), accepted: accepted, report: new(Report)}
 	if u.old == nil {
 		return u.report, nil
@@ -42,10 +43,10 @@ func Check(view *fsm.StateView, msg *fsm.Message, accepted []Risk) (*Report, err
 
 	u.addGuard()
 	u.checkClients()
-	if err := u.checkHeap(); err != nil {
+	if err := u.checkHeap(ctx); err != nil {
 		return nil, fmt.Errorf("check whether the upgrade would lose the heap: %w", err)
 	}
-	if err := u.checkArgument(); err != nil {
+	if err := u.checkArgument(ctx); err != nil {
 		return nil, fmt.Errorf("check whether the saved state overrides the argument: %w", err)
 	}
 	return u.report, nil
@@ -72,12 +73,12 @@ func (u *upgrade) addGuard() {
 }
 
 // withInstaller calls use with the old module, and an Installer on a scratch copy of the canister without its state.
-func (u *upgrade) withInstaller(use func(in *Installer, old []byte) error) error {
+func (u *upgrade) withInstaller(ctx context.Context, use func(in *Installer, old []byte) error) error {
 	old, err := u.installed.Module()
 	if err != nil {
 		return err
 	}
 	return u.view.WithScratch(u.Canister, func(e *fsm.Explorer) error {
-		return use(&Installer{Explorer: e, Name: u.Canister}, old)
+		return use(&Installer{Explorer: e, Name: u.Canister, Context: ctx}, old)
 	})
 }

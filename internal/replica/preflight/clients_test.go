@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -28,18 +29,42 @@ func TestRemovedMethodsOnlyWarn(t *testing.T) {
 }
 
 func TestRenumbering(t *testing.T) {
-	before := map[uint64]string{0: "Open", 1: "Paid", 2: "numStates"}
+	for _, sentinel := range []string{"numStates", "NumStates", "StateCount"} {
+		before := map[uint64]string{0: "Open", 1: "Paid", 2: sentinel}
+		for name, tc := range map[string]struct {
+			now  map[string]string
+			want string
+		}{
+			"appended": {now: map[string]string{"0": "Open", "1": "Paid", "2": "Sent", "3": sentinel}},
+			"renamed":  {now: map[string]string{"0": "Pending", "1": "Paid"}},
+			"inserted": {now: map[string]string{"0": "Open", "1": "Approved", "2": "Paid"},
+				want: "now has the number 2 for the constant Paid, and not 1"},
+			"spread": {now: map[string]string{"0": "Open", "10": "Paid"},
+				want: "now has the number 10 for the constant Paid, and not 1"},
+		} {
+			if got := renumbering(before, tc.now); got != tc.want {
+				t.Errorf("%s, with %s: got %q, want %q", name, sentinel, got, tc.want)
+			}
+		}
+	}
+}
+
+func TestSuccessor(t *testing.T) {
+	place := func(method, enum string) hints.Place {
+		return hints.Place{Method: method, Result: true, Path: []string{"0", "status"}, Hint: hints.Hint{Enum: enum}}
+	}
+	old := place("get", "desk.Status")
 	for name, tc := range map[string]struct {
-		now  map[uint64]string
-		want string
+		now, want hints.Place
+		methods   []string
 	}{
-		"appended": {now: map[uint64]string{0: "Open", 1: "Paid", 2: "Sent", 3: "numStates"}},
-		"renamed":  {now: map[uint64]string{0: "Pending", 1: "Paid"}},
-		"inserted": {now: map[uint64]string{0: "Open", 1: "Approved", 2: "Paid"},
-			want: "now has the number 2 for the constant Paid, and not 1"},
+		"a renamed type":     {place("get", "desk.State"), place("get", "desk.State"), []string{"get"}},
+		"a removed method":   {place("list", "desk.Status"), place("list", "desk.Status"), []string{"list"}},
+		"a new first method": {place("all", "desk.Status"), old, []string{"all", "get"}},
 	} {
-		if got := renumbering(before, tc.now); got != tc.want {
-			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		got := successor(old, []hints.Place{tc.now}, tc.methods)
+		if got.Method != tc.want.Method || got.Enum != tc.want.Enum {
+			t.Errorf("%s: got %+v, want %+v", name, got, tc.want)
 		}
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"go/token"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
@@ -18,11 +20,12 @@ import (
 // numbers one of them differently. A migration converts the stored values, but a deployed client keeps the old numbers.
 // The texts are listed by the export of a method that has the type. c is old's contract, or nil.
 func renumberedConstants(old, next *program.Program, c *contract.Contract) map[string][]string {
-	var before hints.Section
-	if c == nil || json.Unmarshal(old.Sections[program.PrivateSection+hints.Metadata], &before) != nil {
+	var before, now hints.Section
+	const section = program.PrivateSection + hints.Metadata
+	if c == nil || json.Unmarshal(old.Sections[section], &before) != nil ||
+		json.Unmarshal(next.Sections[section], &now) != nil {
 		return nil
 	}
-	now := hints.ParseEnums(next.Sections[program.PrivateSection+hints.Metadata])
 
 	texts := map[string][]string{}
 	for _, place := range before.Places {
@@ -35,26 +38,51 @@ func renumberedConstants(old, next *program.Program, c *contract.Contract) map[s
 			continue
 		}
 
-		text := renumbering(before.Enums.Listed(place.Enum), now.Listed(place.Enum))
-		if text != "" && !slices.Contains(texts[place.Method], text) {
-			texts[place.Method] = append(texts[place.Method], text)
+		kept := successor(place, now.Places, methodsOf(next))
+		text := renumbering(before.Enums.Listed(place.Enum), now.Enums[kept.Enum])
+		if text != "" && !slices.Contains(texts[kept.Method], text) {
+			texts[kept.Method] = append(texts[kept.Method], text)
 		}
 	}
 	return texts
 }
 
-// renumbering describes the first constant that has another number now, or returns "". Clients can name only exported
-// constants, so a sentinel such as numStates does not count.
-func renumbering(before, now map[uint64]string) string {
-	numbers := map[string]uint64{}
+// successor returns where clients of the new version meet the constants of an old place. The type may have been renamed
+// or moved. A struct's places are listed only for its first method, which may be gone while others still have it.
+func successor(old hints.Place, now []hints.Place, methods []string) hints.Place {
+	isSamePlace := func(p hints.Place) bool {
+		return p.Method == old.Method && p.Result == old.Result && slices.Equal(p.Path, old.Path) && p.Enum != ""
+	}
+	if i := slices.IndexFunc(now, isSamePlace); i >= 0 {
+		return now[i]
+	}
+
+	i := slices.IndexFunc(now, func(p hints.Place) bool { return p.Enum == old.Enum })
+	if i >= 0 && !slices.Contains(methods, old.Method) {
+		return now[i]
+	}
+	return old
+}
+
+// countName matches a constant that ends a list in order to count it. No client sends or gets it.
+var countName = regexp.MustCompile(`^Num[A-Z]|Count$`)
+
+// renumbering describes the first listed constant that has another number now, or returns "". now has the names by
+// their values in decimal. Clients can name only exported constants.
+func renumbering(before map[uint64]string, now map[string]string) string {
+	numbers := map[string]string{}
 	for n, name := range now {
 		numbers[name] = n
 	}
 
-	for _, was := range slices.Sorted(maps.Keys(before)) {
+	values := slices.Sorted(maps.Keys(before))
+	for i, was := range values {
 		name := before[was]
-		if is, isKept := numbers[name]; isKept && is != was && token.IsExported(name) {
-			return fmt.Sprintf("now has the number %d for the constant %s, and not %d", is, name, was)
+		if !token.IsExported(name) || i == len(values)-1 && countName.MatchString(name) {
+			continue
+		}
+		if is, isKept := numbers[name]; isKept && is != strconv.FormatUint(was, 10) {
+			return fmt.Sprintf("now has the number %s for the constant %s, and not %d", is, name, was)
 		}
 	}
 	return ""

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"context"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -10,7 +11,7 @@ import (
 
 // checkHeap refuses an upgrade that would discard state which no hook saves. If the user has chosen what happens to the
 // heap or to the hook, it only warns.
-func (u *upgrade) checkHeap() error {
+func (u *upgrade) checkHeap(ctx context.Context) error {
 	keepsHeap := u.Memory.Keeps(u.old, u.next)
 	cause := u.unsavedCause(keepsHeap)
 	if cause == "" || u.isAccepted(LostHeap) {
@@ -19,14 +20,15 @@ func (u *upgrade) checkHeap() error {
 
 	// A heap that is as an upgrade to the same module would leave it has nothing to lose.
 	var pristine fsm.Heap
-	err := u.withInstaller(func(in *Installer, old []byte) error {
+	err := u.withInstaller(ctx, func(in *Installer, old []byte) error {
 		// If that upgrade fails, the canister stays empty, and any heap differs.
 		_, err := in.Explorer.Send(fsm.Message{Kind: fsm.KindUpgrade, Canister: in.Name, Module: old}, fsm.Steering{})
 		pristine = in.Explorer.Heap(in.Name)
 		return err
 	})
 	now := u.view.Heap(u.Canister)
-	if err != nil || (slices.Equal(now.Globals, pristine.Globals) && (keepsHeap || now.Root == pristine.Root)) {
+	hasSameGlobals := slices.Equal(now.Globals, pristine.Globals)
+	if err != nil || (hasSameGlobals && (keepsHeap || now.Root == pristine.Root)) {
 		return err
 	}
 
@@ -38,8 +40,12 @@ func (u *upgrade) checkHeap() error {
 		u.report.Warnings = append(u.report.Warnings, problem)
 		return nil
 	}
-	u.report.Add(Finding{Risk: LostHeap, Problems: []string{problem},
-		Fix: "If the new module lays out its heap as the old one does, keep it with --wasm-memory keep."}, nil)
+
+	fix := "If the new module lays out its heap as the old one does, keep it with --wasm-memory keep."
+	if !hasSameGlobals {
+		fix = "No flag keeps the globals: read the data out, and restore it after the upgrade. Then add hooks."
+	}
+	u.report.Add(Finding{Risk: LostHeap, Problems: []string{problem}, Fix: fix}, nil)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -55,6 +56,8 @@ type Installer struct {
 	Explorer *fsm.Explorer
 	Name     string
 	Caller   []byte
+	// Context ends a series of installations.
+	Context context.Context
 }
 
 // Install replaces the program in the current state, and returns the result of its New.
@@ -63,6 +66,9 @@ func (in *Installer) Install(i Installation) (*gostate.State, error) {
 }
 
 func (in *Installer) send(kind fsm.Kind, i Installation) (*gostate.State, error) {
+	if err := in.Context.Err(); err != nil {
+		return nil, err
+	}
 	step, err := in.Explorer.Send(fsm.Message{Kind: kind, Canister: in.Name, Module: i.Module, Arg: i.Argument,
 		Caller: in.Caller}, fsm.Steering{Seed: i.Seed})
 	if err != nil {

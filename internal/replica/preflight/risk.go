@@ -40,7 +40,8 @@ type Finding struct {
 type Report struct {
 	// Findings refuse the upgrade.
 	Findings []Finding
-	// Warnings do not. They include the problems of accepted risks.
+	// Warnings do not. They include the problems of an accepted BrokenClients or LowMemory. The other risks are not
+	// checked once they are accepted.
 	Warnings []string
 }
 

@@ -162,7 +162,7 @@ func (r *rehearsal) checkRisks() error {
 	if err != nil {
 		return err
 	}
-	checked, err := preflight.Check(view, &r.Upgrade, r.Accepted)
+	checked, err := preflight.Check(context.Background(), view, &r.Upgrade, r.Accepted)
 	if err := errors.Join(err, view.Release()); err != nil {
 		return err
 	}

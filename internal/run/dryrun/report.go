@@ -37,7 +37,8 @@ type Report struct {
 	// the report describes the upgrade without it.
 	Guard string `json:"guard,omitempty"`
 	// Warnings has the edits that the new version could not judge, the invariants that a guard only warns of, the
-	// changes that would make clients' calls fail, and accepted risks. They do not affect the verdict.
+	// changes that would make clients' calls fail, and accepted breaks of clients or lack of memory. They do not affect
+	// the verdict.
 	Warnings []string `json:"warnings,omitempty"`
 	// Fuel is what the upgrade has used of MaxFuel.
 	Fuel    uint64 `json:"fuel"`

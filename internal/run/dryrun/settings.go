@@ -2,6 +2,7 @@ package dryrun
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -86,7 +87,8 @@ func (r *rehearsal) differences(i preflight.Installation, fresh *gostate.State) 
 }
 
 func (r *rehearsal) installer() *preflight.Installer {
-	return &preflight.Installer{Explorer: r.explorer, Name: r.report.Name, Caller: r.Upgrade.Caller}
+	return &preflight.Installer{Explorer: r.explorer, Name: r.report.Name, Caller: r.Upgrade.Caller,
+		Context: context.Background()}
 }
 
 // judgeSetting reports the setting at a path, unless it takes effect or a migration has replaced it.

@@ -7,12 +7,14 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -90,8 +92,10 @@ func parseUpgrade(r *http.Request, msg *fsm.Message) error {
 	if values.Get("mode") == wire.ModeGuardedUpgrade {
 		prepared.SetGuard(msg, nil) // the leader lists the invariants
 	}
-	if _, err := acceptedRisks(r); err != nil {
+	if accepted, err := acceptedRisks(r); err != nil {
 		return err
+	} else if prepared.IsGuarded(msg) && slices.Contains(accepted, preflight.BrokenInvariants) {
+		return wire.BadRequest("accept=%s needs mode=upgrade", preflight.BrokenInvariants)
 	}
 	if text := values.Get("skip_pre_upgrade"); text != "" {
 		var err error

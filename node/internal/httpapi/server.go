@@ -76,6 +76,8 @@ type Server struct {
 	queries chan struct{}
 	// conversions limits the large conversions of /v1/json in the same way.
 	conversions chan struct{}
+	// upgradeChecks lets one upgrade be checked at a time, since a check runs programs.
+	upgradeChecks chan struct{}
 	// held is the total size of the request bodies in memory, and of what their conversions keep.
 	held atomic.Int64
 	// holds are the states that clients have pinned for reading.
@@ -141,6 +143,8 @@ func newServer(lifetime context.Context, cfg Config, backend Backend, peers http
 		conversions: make(chan struct{}, largeConversions),
 		polls:       pollLimit{files: pollFiles(hostlimit.OpenFiles())},
 		peerClient:  &http.Client{Transport: peers},
+
+		upgradeChecks: make(chan struct{}, 1),
 	}
 }
 

@@ -36,6 +36,13 @@ func (s *Server) checkUpgrade(r *http.Request, rep Replica, msg *fsm.Message) (w
 	ctx := r.Context()
 	accepted, _ := acceptedRisks(r) // parseUpgrade has checked them
 
+	select {
+	case s.upgradeChecks <- struct{}{}:
+		defer func() { <-s.upgradeChecks }()
+	case <-ctx.Done():
+		return nil, wire.Refused(ctx.Err())
+	}
+
 	// A new leader may not have applied an earlier attempt, an earlier upgrade or a change of the rule set yet.
 	if err := rep.WaitLinearizable(ctx); err != nil {
 		return nil, wire.Refused(err)
@@ -49,14 +56,18 @@ func (s *Server) checkUpgrade(r *http.Request, rep Replica, msg *fsm.Message) (w
 		return nil, nil
 	}
 
-	report, err := preflight.Check(view, msg, accepted)
+	report, err := preflight.Check(ctx, view, msg, accepted)
 	if err != nil {
 		return nil, wire.Refused(err)
 	}
 	if err := msg.Validate(); err != nil {
 		return nil, wire.BadRequest("%w", err)
 	}
-	report.Add(preflight.CheckMemory(s.estimateMemory(ctx, msg.Canister), prepared.IsGuarded(msg)), accepted)
+	figures, silent := s.estimateMemory(ctx, msg.Canister)
+	report.Add(preflight.CheckMemory(figures, prepared.IsGuarded(msg)), accepted)
+	for _, id := range silent {
+		report.Warnings = append(report.Warnings, id+" did not answer, so its memory was not checked")
+	}
 
 	if len(report.Findings) > 0 {
 		refusal := strings.Join(preflight.Lines(report.Findings), "\n")
@@ -65,18 +76,18 @@ func (s *Server) checkUpgrade(r *http.Request, rep Replica, msg *fsm.Message) (w
 	return report.Warnings, nil
 }
 
-// estimateMemory returns the members' figures for an upgrade of the named program. A member that does not answer in
-// time is left out.
-func (s *Server) estimateMemory(ctx context.Context, name string) []preflight.Memory {
+// estimateMemory returns the members' figures for an upgrade of the named program, and the IDs of those that did
+// not answer in time.
+func (s *Server) estimateMemory(ctx context.Context, name string) (all []preflight.Memory, silent []string) {
 	own := s.backend.Status()
 	if own.UpgradeMemory(name).Upgrade == 0 { // a small program need not wait for a member that hangs
-		return nil
+		return nil, nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, estimateTimeout)
 	defer cancel()
 	peers := s.backend.Peers()
-	all := make([]preflight.Memory, len(peers))
+	all = make([]preflight.Memory, len(peers))
 	var asked sync.WaitGroup
 	for i, peer := range peers {
 		asked.Go(func() {
@@ -88,7 +99,13 @@ func (s *Server) estimateMemory(ctx context.Context, name string) []preflight.Me
 		})
 	}
 	asked.Wait()
-	return all
+
+	for i, peer := range peers {
+		if all[i].Replica == "" {
+			silent = append(silent, peer.ID)
+		}
+	}
+	return all, silent
 }
 
 // statusOf returns a member's status, which is zero if the member does not answer.

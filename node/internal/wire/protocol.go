@@ -86,7 +86,7 @@ type Response struct {
 	Session uint64 `json:"session,omitempty"`
 	// Warning describes a likely mistake in an installed module, or is empty.
 	Warning string `json:"warning,omitempty"`
-	// Warnings has the changes of an upgrade that make clients' calls fail, and the losses that were accepted.
+	// Warnings has the doubts about an upgrade that do not refuse it, such as changes that make clients' calls fail.
 	Warnings []string `json:"warnings,omitempty"`
 	// IsRandom reports that a query has used random numbers, so that its answer need not repeat.
 	IsRandom bool `json:"random,omitempty"`

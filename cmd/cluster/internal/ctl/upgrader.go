@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -35,9 +36,14 @@ func (u *upgrader) warn(warnings ...string) {
 
 // run performs the upgrade msg.
 func (u *upgrader) run(ctx context.Context, msg fsm.Message) error {
-	if leader := u.leaderStatus(ctx).Status; leader != nil && leader.Role == "leader" && leader.NewestRules == 0 {
-		return callFailed("upgrade "+u.module.Name, fmt.Errorf("the leader %s runs Lockstep %s, which does not check "+
-			"an upgrade: upgrade the replicas first", leader.Node, leader.Program))
+	// Without a leader, the status is that of a replica that may become one.
+	if s := u.leaderStatus(ctx).Status; s != nil && s.NewestRules == 0 {
+		return callFailed("upgrade "+u.module.Name, fmt.Errorf("the %s %s runs Lockstep %s, which does not check an "+
+			"upgrade: upgrade the replicas first", s.Role, s.Node, s.Program))
+	}
+	isGuarded := !slices.Contains(u.accepted, preflight.BrokenInvariants)
+	if isGuarded && len(u.module.Properties.Invariants) > 0 {
+		prepared.SetGuard(&msg, nil) // an older replica may still take over, and adds none by itself
 	}
 
 	log := u.markUpgradeLog(ctx, msg.Module)
@@ -48,10 +54,10 @@ func (u *upgrader) run(ctx context.Context, msg fsm.Message) error {
 
 	u.warn(r.Warnings...)
 	u.warn(log.warnings(ctx, u.module.Name, r.Round)...)
-	if slices.Contains(u.accepted, preflight.BrokenInvariants) {
-		u.warn(u.askInvariants(ctx)...)
-	} else {
+	if isGuarded {
 		u.warn(u.guardWarnings(r)...)
+	} else {
+		u.warn(u.askInvariants(ctx)...)
 	}
 	return nil
 }
