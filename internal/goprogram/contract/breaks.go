@@ -15,6 +15,8 @@ type Change struct {
 	Old, Next *Contract
 	// IsApproximate is set if both are from OfInterface. Names are then compared without case and underscores.
 	IsApproximate bool
+	// OldParams and NextParams have the names of each method's parameters, where they are known.
+	OldParams, NextParams map[string][]string
 }
 
 // Break is a change of a method that affects a client of the old version.
@@ -34,7 +36,22 @@ func (c Change) Breaks(export string) []Break {
 	arguments := &comparison{old: c.Old.Sent[export], next: c.Next.Sent[export], isApproximate: c.IsApproximate}
 	results := &comparison{old: c.Old.Received[export], next: c.Next.Received[export], isApproximate: c.IsApproximate,
 		isResult: true}
-	return slices.Concat(arguments.run(), results.run())
+
+	breaks := arguments.run()
+	if len(breaks) == 0 {
+		breaks = movedParameter(c.OldParams[export], c.NextParams[export])
+	}
+	return append(breaks, results.run()...)
+}
+
+// movedParameter returns a break if a parameter has taken another one's place. If the types fit, only names show that.
+func movedParameter(old, next []string) []Break {
+	for i, name := range old {
+		if j := slices.Index(next, name); j >= 0 && j != i && strings.Trim(name, "_") != "" {
+			return []Break{{Text: fmt.Sprintf("now takes %s as argument %d, and not %d", name, j+1, i+1), IsSilent: true}}
+		}
+	}
+	return nil
 }
 
 // comparison compares the parameters or the results of one method.

@@ -145,3 +145,21 @@ func TestShorterArray(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestMovedParameter(t *testing.T) {
+	old := []string{"tenant", "key", "owner", "_", ""}
+	for name, tc := range map[string]struct {
+		next []string
+		want []Break
+	}{
+		"the same": {next: old},
+		"renamed":  {next: []string{"team", "name", "owner", "", "_"}},
+		"unknown":  {},
+		"swapped": {next: []string{"tenant", "owner", "key", "_", ""},
+			want: []Break{{Text: "now takes key as argument 3, and not 2", IsSilent: true}}},
+	} {
+		if got := movedParameter(old, tc.next); !slices.Equal(got, tc.want) {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
+		}
+	}
+}

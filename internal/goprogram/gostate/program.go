@@ -55,7 +55,7 @@ func ReadProgram(module []byte) (*Program, error) {
 	p.own, p.dropped = metadata.ParseDeclarations(sections[metadata.DeclarationsSection])
 	p.droppedIn = metadata.ParseDroppedIn(sections[metadata.DeclarationsSection])
 	p.renames = metadata.ParseRenames(sections[metadata.DeclarationsSection])
-	p.enums = hints.ParseEnums(sections[program.PrivateSection+hints.Metadata])
+	p.enums = hints.SectionOf(sections).Enums
 
 	release, supported := goversion.Lookup(p.version)
 	switch {

@@ -30,13 +30,12 @@ type Section struct {
 // in decimal.
 type Enums map[string]map[string]string
 
-// ParseEnums returns the Enums in the section Metadata. An invalid one has none.
-func ParseEnums(section []byte) Enums {
-	var s struct{ Enums Enums }
-	if json.Unmarshal(section, &s) != nil {
-		return nil
+// SectionOf returns the Section in a module's custom sections. It is empty if that is missing or invalid.
+func SectionOf(sections map[string][]byte) (s Section) {
+	if json.Unmarshal(sections[program.PrivateSection+Metadata], &s) != nil {
+		return Section{}
 	}
-	return s.Enums
+	return s
 }
 
 // Listed returns those constants of a type that follow or precede another, as in an iota list. Any other is taken for a

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -23,17 +24,20 @@ func (u *upgrade) checkClients() {
 	silent, warnings := clientBreaks(u.old, u.next)
 	u.report.Warnings = append(u.report.Warnings, warnings...)
 	u.report.Add(Finding{Risk: BrokenClients, Problems: silent, Fix: "Keep what clients see: give a renamed field its " +
-		`old name with a tag such as json:"Old", append new constants, or make the change in a new method.`}, u.accepted)
+		`old name with a tag such as json:"Old", append new constants, and keep the order of parameters. ` +
+		"Or make the change in a new method."}, u.accepted)
 }
 
 // clientBreaks describes the changes from old to next that affect a deployed client: the methods and invariants that
 // are gone and, for a Go package, the queries that become updates, and the changed arguments and results.
 func clientBreaks(old, next *program.Program) (silent, warnings []string) {
 	names := gonames.Parse(old.Sections[metadata.NamesSection])
-	change, hasContracts := contractChange(old, next)
-	renumbered := renumberedConstants(old, next, change.Old)
-
 	kept, invariants := methodsOf(next), appproperty.OfProgram(old).Invariants
+	before, now := hints.SectionOf(old.Sections), hints.SectionOf(next.Sections)
+	change, hasContracts := contractChange(old, next)
+	change.OldParams, change.NextParams = before.Params, now.Params
+	renumbered := renumberedConstants(before, now, change.Old, kept)
+
 	for _, export := range methodsOf(old) {
 		name := names.Method(export)
 		switch _, isKept := slices.BinarySearch(kept, export); {

@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"encoding/json"
 	"fmt"
 	"go/token"
 	"maps"
@@ -11,19 +10,16 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // renumberedConstants returns a text for each type whose constants clients send or get as numbers, if the new version
 // numbers one of them differently. A migration converts the stored values, but a deployed client keeps the old numbers.
-// The texts are listed by the export of a method that has the type. c is old's contract, or nil.
-func renumberedConstants(old, next *program.Program, c *contract.Contract) map[string][]string {
-	var before, now hints.Section
-	const section = program.PrivateSection + hints.Metadata
-	if c == nil || json.Unmarshal(old.Sections[section], &before) != nil ||
-		json.Unmarshal(next.Sections[section], &now) != nil {
+// The texts are listed by the export of a method that has the type. c is the old contract, or nil, and methods
+// are those of the new version.
+func renumberedConstants(before, now hints.Section, c *contract.Contract, methods []string) map[string][]string {
+	if c == nil {
 		return nil
 	}
 
@@ -38,7 +34,7 @@ func renumberedConstants(old, next *program.Program, c *contract.Contract) map[s
 			continue
 		}
 
-		kept := successor(place, now.Places, methodsOf(next))
+		kept := successor(place, now.Places, methods)
 		text := renumbering(before.Enums.Listed(place.Enum), now.Enums[kept.Enum])
 		if text != "" && !slices.Contains(texts[kept.Method], text) {
 			texts[kept.Method] = append(texts[kept.Method], text)

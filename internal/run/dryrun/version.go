@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
@@ -56,7 +55,7 @@ func (v *version) open() (err error) {
 
 	sections := gostate.CustomSections(wasm)
 	v.hints = hints.InSections(sections, v.module.Interface)
-	v.enums = hints.ParseEnums(sections[program.PrivateSection+hints.Metadata])
+	v.enums = hints.SectionOf(sections).Enums
 	v.printer = callprint.New(v.module.Wasm, v.module.Interface)
 	v.sourceName = goterms.Of(v.module)[v.module.Name].Method
 	return nil
