@@ -31,7 +31,7 @@ func (w *writer) omissions(values []*hookedValue) (losses []loss) {
 	tested, size := 0, 0
 	for _, h := range values {
 		isAffordable := tested < roundTripValues && size+len(h.data) <= roundTripBytes
-		if !h.hasData || (!isAffordable && !r.isExact) {
+		if !h.hasData || (!isAffordable && !r.isExact) || h.needsTaggedFields() {
 			continue
 		}
 		if !r.isExact && usedFuel()-start > roundTripFuel {
@@ -50,6 +50,16 @@ func (w *writer) omissions(values []*hookedValue) (losses []loss) {
 		}
 	}
 	return losses
+}
+
+// needsTaggedFields reports whether the unmarshaler may need a tagged field, which the twin would lack. It could then
+// evict data, or never return. A copy of the field is no remedy: Load passes the value from New, not the present one.
+func (h *hookedValue) needsTaggedFields() bool {
+	return slices.ContainsFunc(fieldsOf(h.shape.typ), func(f reflect.StructField) bool {
+		// A text hook is mostly meant for display, and ignores the field. It is left out only if it could block.
+		mayBeUsed := h.shape.class != asText || f.Type.Kind() == reflect.Chan
+		return mayBeUsed && Skipped(f.Tag) && !fieldAt(h.copy.Elem(), f).IsZero()
+	})
 }
 
 // roundTrip compares values with their twins, which the unmarshaler makes of their saved form.

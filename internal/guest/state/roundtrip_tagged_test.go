@@ -1,0 +1,59 @@
+//lint:file-ignore U1000 Save and Load use the fields by reflection.
+
+package state
+
+import (
+	"testing"
+	"testing/synctest"
+)
+
+// recentKeys has an unmarshaler that needs its tagged field.
+type recentKeys struct {
+	keys     []byte
+	capacity int `lockstep:"-"`
+}
+
+func (r *recentKeys) MarshalBinary() ([]byte, error) { return r.keys, nil }
+
+func (r *recentKeys) UnmarshalBinary(data []byte) error {
+	r.keys = data[max(len(data)-r.capacity, 0):]
+	return nil
+}
+
+func TestHookThatNeedsATaggedSetting(t *testing.T) {
+	s := only(recentKeys{capacity: 2})
+	data := saveAfter(t, own, s, func() { s.a.keys = []byte("ab") })
+
+	next := only(recentKeys{capacity: 2})
+	if expectError(t, loadInto(own, data, next), ""); string(next.a.keys) != "ab" {
+		t.Errorf("got %+v", next.a)
+	}
+	expectError(t, loadInto(own, data, only(recentKeys{})), "recentKeys.keys")
+}
+
+// announcer has a text hook that sends on a tagged channel.
+type announcer struct {
+	name   string
+	loaded chan bool `lockstep:"-"`
+}
+
+func (a *announcer) MarshalText() ([]byte, error) { return []byte(a.name), nil }
+
+func (a *announcer) UnmarshalText(data []byte) error {
+	a.name = string(data)
+	a.loaded <- true
+	return nil
+}
+
+// No later version could correct a Save that blocks. synctest turns that into a failure.
+func TestHookThatSendsOnATaggedChannel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := only(announcer{loaded: make(chan bool, 1)})
+		data := saveAfter(t, own, s, func() { s.a.name = "a" })
+
+		next := only(announcer{loaded: make(chan bool, 1)})
+		if expectError(t, loadInto(own, data, next), ""); next.a.name != "a" {
+			t.Errorf("got %+v", next.a)
+		}
+	})
+}
