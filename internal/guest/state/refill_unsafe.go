@@ -16,6 +16,9 @@ const (
 	sampledValues   = 10_000
 )
 
+// searchedValues bounds the values of one hook in which Load looks for data.
+const searchedValues = 2_000_000
+
 // filledFields has the labels of the fields in which Save has found data, inside the values of one saved shape.
 type filledFields struct {
 	shape  int
@@ -60,10 +63,8 @@ func (l *loader) noteRefilled(c *conversion, v reflect.Value) {
 		l.expectFilled(f, c)
 	}
 
-	const unlimited = 1 << 30
-	for _, elements := range []int{sampledElements, unlimited} {
-		if len(f.empty) > 0 {
-			f.scanner.budget = unlimited
+	for _, elements := range []int{sampledElements, searchedValues} {
+		if len(f.empty) > 0 && f.scanner.budget > 0 {
 			f.scanner.scan(v.Elem(), elements)
 		}
 	}
@@ -79,6 +80,10 @@ func (l *loader) expectFilled(f *filledFields, c *conversion) {
 			f.scanner.budget = 0
 		}
 	})
+	f.scanner.budget = searchedValues
+	f.scanner.isSought = func(label string) bool {
+		return slices.ContainsFunc(f.empty, func(m member) bool { return m.label == label })
+	}
 	if l.drops(member{c.to.pkg, f.hook}) {
 		return
 	}
@@ -123,7 +128,12 @@ func (l *loader) refuseUnfilled() {
 
 	for _, f := range l.ties.annex.filled {
 		for _, m := range f.empty {
-			if name := l.dropName(m); !l.seen[reasonKey{label: name}] { // the round trip may have found it
+			switch name := l.dropName(m); {
+			case l.seen[reasonKey{label: name}]: // the round trip has found it
+			case f.scanner.budget <= 0:
+				l.warn("%s is too large to test in full, and %s is empty in the tested part: check that %s and its "+
+					"unmarshaler keep the field", f.holder, m.label, f.hook)
+			default:
 				l.addReason(reason{drop: name}, m.label, "%s held data inside %s, and is empty after %s and its "+
 					"unmarshaler: let them keep the field", f.holder, f.hook)
 			}
@@ -136,6 +146,8 @@ type dataScanner struct {
 	*Config
 	found  func(label string)
 	budget int // the values that it may still read
+	// isSought reports whether data in a field is still of interest. It is nil if all is.
+	isSought func(label string) bool
 
 	structs  map[reflect.Type][]scannedField
 	elements int
@@ -217,6 +229,10 @@ func (s *dataScanner) contents(v reflect.Value, label string) {
 			s.value(entry.Value(), label)
 		}
 	default:
+		// Many zeros in another field must not use up the budget.
+		if c, _ := classOf(v.Type().Elem()); c.isScalar() && s.isSought != nil && !s.isSought(label) {
+			return
+		}
 		for i := 0; i < min(v.Len(), s.elements) && s.budget > 0; i++ {
 			s.value(v.Index(i), label)
 		}

@@ -142,3 +142,46 @@ func TestRoundTripsHaveABudget(t *testing.T) {
 		})
 	}
 }
+
+// sparseImage has a hook that saves a large value in few bytes, and omits its stamp.
+type sparseImage struct {
+	pixels []byte
+	cells  []struct{ n int8 }
+	stamp  int
+	draw   func()
+}
+
+func (s *sparseImage) MarshalBinary() ([]byte, error) {
+	return json.Marshal([2]int{len(s.pixels), len(s.cells)})
+}
+
+func (s *sparseImage) UnmarshalBinary(data []byte) error {
+	var lengths [2]int
+	err := json.Unmarshal(data, &lengths)
+	s.pixels = make([]byte, lengths[0])
+	s.cells = make([]struct{ n int8 }, lengths[1])
+	return err
+}
+
+func TestOneValueCannotExceedTheBudget(t *testing.T) {
+	const large = searchedValues + 1
+	var fuel uint64
+	defer func(real func() uint64) { usedFuel = real }(usedFuel)
+	usedFuel = func() uint64 { fuel += roundTripFuel / 100; return fuel }
+
+	for _, c := range []struct {
+		name  string
+		image sparseImage
+		want  string
+	}{
+		{"kept", sparseImage{pixels: make([]byte, large)}, silent},
+		{"after many numbers", sparseImage{pixels: make([]byte, large), stamp: 1}, "^refused: .*is empty after.*stamp$"},
+		{"after many structs", sparseImage{cells: make([]struct{ n int8 }, large), stamp: 1},
+			"^passed: onlyA.a is too large.*sparseImage.stamp"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			state := only(c.image)
+			expectOutcome(t, own, save(t, state), state, c.want)
+		})
+	}
+}

@@ -26,15 +26,14 @@ type omission struct {
 
 // omissions returns a loss for each field that the hook of the values loses. It runs the unmarshaler.
 func (w *writer) omissions(values []*hookedValue) (losses []loss) {
-	r := &roundTrip{Config: w.plan.Config, isExact: values[0].shape.class == asText}
-	start := usedFuel()
+	r := &roundTrip{Config: w.plan.Config, isExact: values[0].shape.class == asText, start: usedFuel()}
 	tested, size := 0, 0
 	for _, h := range values {
 		isAffordable := tested < roundTripValues && size+len(h.data) <= roundTripBytes
 		if !h.hasData || (!isAffordable && !r.isExact) || h.needsTaggedFields() {
 			continue
 		}
-		if !r.isExact && usedFuel()-start > roundTripFuel {
+		if r.isOutOfFuel() {
 			break
 		}
 		tested++
@@ -67,11 +66,15 @@ type roundTrip struct {
 	*Config
 	// isExact is set if a tree or list must keep its form.
 	isExact bool
+	start   uint64 // the result of usedFuel
 	lost    []member
 
 	seen  map[unsafe.Pointer]bool
 	depth int
 }
+
+// isOutOfFuel reports whether the test must end, even inside a value: a few bytes may stand for a large one.
+func (r *roundTrip) isOutOfFuel() bool { return !r.isExact && usedFuel()-r.start > roundTripFuel }
 
 // run tests one value. It finds nothing if the unmarshaler fails: Load reports that.
 func (r *roundTrip) run(h *hookedValue) {
@@ -97,7 +100,7 @@ const maxRoundTripDepth = 1000
 // compare notes the fields whose data differs. in holds old and twin, which have the same type. An unmarshaler may fill
 // what was nil.
 func (r *roundTrip) compare(old, twin reflect.Value, in member) {
-	if r.depth == maxRoundTripDepth {
+	if r.depth == maxRoundTripDepth || r.isOutOfFuel() {
 		return
 	}
 	r.depth++
@@ -122,7 +125,7 @@ func (r *roundTrip) compare(old, twin reflect.Value, in member) {
 	case c == asMap:
 		r.compareEntries(old, twin, in)
 	default:
-		for i := range old.Len() {
+		for i := 0; i < old.Len() && !r.isOutOfFuel(); i++ {
 			r.compare(old.Index(i), twin.Index(i), in)
 		}
 	}
@@ -164,7 +167,7 @@ func (c *Config) holdsLibraryValue(v reflect.Value) bool {
 }
 
 func (r *roundTrip) compareEntries(old, twin reflect.Value, in member) {
-	for entry := old.MapRange(); entry.Next(); {
+	for entry := old.MapRange(); entry.Next() && !r.isOutOfFuel(); {
 		kind := entry.Key().Kind()
 		mayHaveMoved := kind == reflect.Pointer || kind == reflect.Interface // the key has another address
 		if value := twin.MapIndex(entry.Key()); value.IsValid() {
