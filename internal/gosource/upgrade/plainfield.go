@@ -23,9 +23,14 @@ func (n *numbering) addPlainFields() {
 		}
 
 		partners := n.partnersOf(field)
+		isCounter := slices.ContainsFunc(partners, n.isCalculatedWith)
 		enum := &state.Enum{Type: state.FieldEnum(owner.Name() + "." + field.Name())}
 		for _, list := range n.listsOf(partners) {
 			for _, c := range list {
+				// A phase may be counted too, so only the name tells a counter's limit from a phase.
+				if isCounter && c.saved.Kind == state.Literal && settingName.MatchString(c.Name()) {
+					c.saved.Kind = state.Setting
+				}
 				enum.Constants = append(enum.Constants, c.saved)
 			}
 		}

@@ -71,6 +71,19 @@ func (s *Source) amountTypes() map[types.Type]bool {
 	return amounts
 }
 
+// isCalculatedWith reports whether e is an operand of arithmetic, of ++ or of --.
+func (s *Source) isCalculatedWith(e ast.Expr) bool {
+	switch p := s.Parent(e).(type) {
+	case *ast.IncDecStmt:
+		return true
+	case *ast.AssignStmt:
+		return isArithmetic(p.Tok)
+	case *ast.BinaryExpr:
+		return isArithmetic(p.Op)
+	}
+	return false
+}
+
 // isStep reports whether e is 1. Adding that, as ++ does, may as well go on to the next name of a list.
 func (s *Source) isStep(e ast.Expr) bool { return s.Info.Types[e].Value != nil && isOne(e) }
 

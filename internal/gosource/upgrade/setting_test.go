@@ -87,3 +87,23 @@ func (t *T) GobDecode(b []byte) error { t.name = string(b); return nil }`})
 		}
 	}
 }
+
+func TestLimitOfAPlainCounterIsASetting(t *testing.T) {
+	const prelude = `type T struct{ n int }
+const (maxAttempts = 3; pageSize = 20)
+const (draft = 1; live = 2; phaseDefault = 3)
+func (t *T) F() { `
+	for use, want := range map[string]state.ConstantKind{
+		"t.n++; _ = t.n == maxAttempts":         state.Setting,
+		"t.n += 2; _ = t.n != maxAttempts":      state.Setting,
+		"t.n = t.n + 1; _ = t.n == maxAttempts": state.Setting,
+		"t.n = draft; t.n++; _ = t.n == live":   state.Literal,
+		"_ = t.n == phaseDefault":               state.Literal,
+	} {
+		for _, c := range enumsOf(t, prelude+use+" }")[0].Constants {
+			if c.Kind != want {
+				t.Errorf("%s: got %+v, want the kind %d", use, c, want)
+			}
+		}
+	}
+}
