@@ -54,6 +54,9 @@ func (d *digester) sortings() (all []sorting) {
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
 		if s, ok := d.sortingIn(call); ok {
 			for _, s.field = range d.fieldsBehind(s.items) {
+				if s.form == byIndexes || s.form == byItems {
+					s.hash = d.hashComparison(s.by, s.field)
+				}
 				add(s)
 			}
 		}
@@ -71,7 +74,8 @@ func (d *digester) sortings() (all []sorting) {
 	return all
 }
 
-// sortingIn returns the sorting of a call of one of sortingFunctions, without its field.
+// sortingIn returns the sorting of a call of one of sortingFunctions, without its field. The hash of a function
+// depends on the field, and is left out too.
 func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 	s = sorting{call: call, form: sortingFunctions[d.CalleeName(call)], hash: "natural"}
 	if s.form == 0 {
@@ -85,7 +89,6 @@ func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 		if v := d.localVariable(s.by); v != nil && len(d.valuesOf(v)) == 1 && v.Kind() == types.LocalVar {
 			s.by = d.valuesOf(v)[0]
 		}
-		s.hash = d.hashComparison(s.by)
 	case byInterface:
 		// A field that is a sort.Interface itself is tested without help.
 		s.by = s.items
@@ -106,11 +109,14 @@ func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 }
 
 // hashComparison is like hashCode, but also covers the functions that e takes from fields, parameters and local
-// variables, and the values of the other local variables that it captures.
-func (d *digester) hashComparison(e ast.Expr) string {
+// variables, and the values of the other local variables that it captures, as far as they apply to the field.
+func (d *digester) hashComparison(e ast.Expr, field *types.Var) string {
 	var hashes []string
-	for _, code := range ordered.Closure(d.valuesBehind, e) {
-		hashes = append(hashes, d.hashCode(code))
+	behind := func(e ast.Expr) []ast.Expr { return d.valuesBehind(e, field) }
+	for _, code := range ordered.Closure(behind, e) {
+		if code == e || d.localVariable(code) == nil { // a variable only passes its values on
+			hashes = ordered.Add(hashes, d.hashCode(code))
+		}
 	}
 	if len(hashes) == 1 {
 		return hashes[0]
@@ -119,7 +125,7 @@ func (d *digester) hashComparison(e ast.Expr) string {
 }
 
 // valuesBehind returns the values of the functions and plain local variables that e uses, and does not declare.
-func (s *Source) valuesBehind(e ast.Expr) (values []ast.Expr) {
+func (s *Source) valuesBehind(e ast.Expr, field *types.Var) (values []ast.Expr) {
 	for _, o := range s.Uses(e) {
 		v, isVariable := o.(*types.Var)
 		if !isVariable || v.Kind() == types.PackageVar || gosource.Has(e, v.Pos()) {
@@ -129,10 +135,30 @@ func (s *Source) valuesBehind(e ast.Expr) (values []ast.Expr) {
 		// A number or flag may give the direction.
 		isPlain := v.Kind() == types.LocalVar && gotypes.Is[*types.Basic](v.Type())
 		if isPlain || gotypes.Is[*types.Signature](v.Type()) {
-			values = append(values, s.valuesOf(v)...)
+			values = append(values, s.valuesFor(v, field)...)
 		}
 	}
 	return values
+}
+
+// valuesFor is like valuesOf. If v is a parameter, and some calls pass the field, it leaves out the other calls.
+func (s *Source) valuesFor(v, field *types.Var) []ast.Expr {
+	isField := func(e ast.Expr) bool { return slices.Contains(s.fieldsBehind(e), field) }
+	callOf := func(value ast.Expr) *ast.CallExpr { call, _ := s.Parent(value).(*ast.CallExpr); return call }
+	passesField := func(value ast.Expr) bool {
+		call := callOf(value)
+		if call == nil {
+			return false
+		}
+		method, isMethod := call.Fun.(*ast.SelectorExpr)
+		return slices.ContainsFunc(call.Args, isField) || (isMethod && isField(method.X))
+	}
+
+	values := s.valuesOf(v)
+	if !slices.ContainsFunc(values, passesField) {
+		return values
+	}
+	return slices.DeleteFunc(values, func(value ast.Expr) bool { return callOf(value) != nil && !passesField(value) })
 }
 
 // methodSortings returns the sortings of a call such as x.Less(s.f[i]).
