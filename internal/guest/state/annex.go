@@ -37,10 +37,13 @@ type annex struct {
 	renamed, argumentNames []string
 
 	// omissions has the fields that hooks lose, and filled those in which they have saved data. sorted has the verdicts
-	// of the old version's Sorters. The annex ends before them if all are empty.
+	// of the old version's Sorters. The annex ends before them if they and the following field are empty.
 	omissions []omission
 	filled    []filledFields
 	sorted    []sorterVerdict
+
+	// migrationIDs has the old version's migrations. The annex ends before it if it is empty.
+	migrationIDs []migrationID
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -68,7 +71,7 @@ func (a *annex) String() string {
 	b = appendList(appendText(b, a.versionSource), a.migrations, appendNumber)
 	b = a.meaning.append(appendList(b, a.lossyHooks, appendMember))
 
-	hasTests := len(a.omissions)+len(a.filled)+len(a.sorted) > 0
+	hasTests := len(a.omissions)+len(a.filled)+len(a.sorted)+len(a.migrationIDs) > 0
 	if hasTests || len(a.renamed)+len(a.argumentNames) > 0 {
 		b = appendList(appendList(b, a.renamed, appendText), a.argumentNames, appendText)
 	}
@@ -81,6 +84,11 @@ func (a *annex) String() string {
 		})
 		b = appendList(b, a.sorted, func(b []byte, v sorterVerdict) []byte {
 			return appendNumber(appendText(appendText(b, v.label), v.hash), int(v.verdict))
+		})
+	}
+	if len(a.migrationIDs) > 0 {
+		b = appendList(b, a.migrationIDs, func(b []byte, id migrationID) []byte {
+			return appendText(appendNumber(b, id.from), id.receiver)
 		})
 	}
 	return string(b)
@@ -130,6 +138,11 @@ func (t *ties) cutAnnex() {
 		})
 		t.annex.sorted = readList(r, func() sorterVerdict {
 			return sorterVerdict{label: r.string(), hash: r.string(), verdict: orderVerdict(r.below(math.MaxInt))}
+		})
+	}
+	if r.at < len(r.data) {
+		t.annex.migrationIDs = readList(r, func() migrationID {
+			return migrationID{from: r.below(math.MaxInt), receiver: r.string()}
 		})
 	}
 	check(len(t.annex.digests) == len(t.presets))

@@ -46,15 +46,27 @@ func (n *nestedMigrations) of(t reflect.Type) *nestedMigration {
 	}
 
 	n.byType[t] = nil
-	generic, ok := reflect.Zero(reflect.PointerTo(t)).Interface().(genericMigrator)
-	if !ok || !isGeneric(t) {
+	if method := genericMigration(t, n.from); method != nil {
+		return n.add(method)
+	}
+	return nil
+}
+
+// genericMigration returns Migration.Method for a version if t is an instance of a generic struct, or else nil.
+func genericMigration(t reflect.Type, from int) any {
+	if !isGeneric(t) {
 		return nil
 	}
-	method := generic.LockstepMigration(n.from)
+	generic, ok := reflect.Zero(reflect.PointerTo(t)).Interface().(genericMigrator)
+	if !ok {
+		return nil
+	}
+
+	method := generic.LockstepMigration(from)
 	if method == nil || reflect.TypeOf(method).In(0).Elem() != t { // an embedded field may have promoted it
 		return nil
 	}
-	return n.add(method)
+	return method
 }
 
 func isGeneric(t reflect.Type) bool { return structName(t) != t.Name() }

@@ -167,6 +167,9 @@ func (w *writer) writeTies() {
 	for _, m := range w.plan.Migrations {
 		w.ties.annex.migrations = append(w.ties.annex.migrations, m.From)
 	}
+	for _, m := range w.plan.instantiatedMigrations() {
+		w.ties.annex.migrationIDs = append(w.ties.annex.migrationIDs, m.id())
+	}
 
 	w.out = w.ties.append(w.out, len(w.plan.shapes))
 	if w.ties.hasMarkers() {

@@ -8,51 +8,69 @@ import (
 // This file finds the migrations that an upgrade would skip, because the state has another version than their author
 // takes it to have.
 
-// refuseLateMigrations refuses a new nested migration from a version that the state has left already, as when another
-// type's migration has that number, or the package serves a service with a lower version too.
+// migrationID identifies a migration in all versions of a program, unless its receiver is renamed.
+type migrationID struct {
+	from     int
+	receiver string
+}
+
+// id must not be called without a Method.
+func (m *Migration) id() migrationID {
+	return migrationID{from: m.From, receiver: structName(reflect.TypeOf(m.Method).In(0).Elem())}
+}
+
+// instantiatedMigrations returns the Migrations, with those of the plan's instances in place of the generic ones.
+func (p *plan) instantiatedMigrations() (all []Migration) {
+	for _, m := range p.Migrations {
+		if m.Method != nil {
+			all = append(all, m)
+			continue
+		}
+		for _, s := range p.shapes {
+			if s.class != asStruct {
+				continue
+			}
+			if m.Method = genericMigration(s.typ, m.From); m.Method != nil {
+				all = append(all, m)
+			}
+		}
+	}
+	return all
+}
+
+// refuseLateMigrations refuses a new migration from a version that the state has left already, as when another type's
+// migration has that number, or the package serves a service with a lower version too.
 func (l *loader) refuseLateMigrations() {
-	if !l.ties.annex.scoped || len(l.config.Migrations) == 0 {
+	if !l.ties.annex.scoped {
 		return
 	}
 
-	// The state has the number of its module's migrations from each version, without their types.
-	surplus := map[int]int{}
-	for _, from := range l.ties.annex.migrations {
-		surplus[from]--
-	}
-	var skipped []Migration
-	for _, m := range l.config.Migrations {
-		runs := func(other Migration) bool { return other.From == l.savedVersion && other.receiver() == m.receiver() }
-		if m.From < l.savedVersion && !slices.ContainsFunc(l.config.Migrations, runs) {
-			surplus[m.From]++
-			skipped = append(skipped, m)
+	known, all := l.ties.annex.migrationIDs, l.plan.instantiatedMigrations()
+	for _, m := range all {
+		id := m.id()
+		runs := func(other Migration) bool { return other.id() == migrationID{l.savedVersion, id.receiver} }
+		if m.From >= l.savedVersion || slices.Contains(known, id) || slices.ContainsFunc(all, runs) {
+			continue
 		}
-	}
 
-	for _, m := range skipped {
-		if surplus[m.From] > 0 && m.Method != nil && m.isNested(l.start.root) && l.couldRead(m) {
-			l.refuse(structName(m.receiver()), "the migration of %s from version %d would not run, since the state has "+
+		// An earlier release saves no IDs, and has no nested migrations. So the state's own counts as new only if
+		// another type had its number. A renamed receiver passes, since no saved struct has its name.
+		isReplacement := slices.ContainsFunc(known, func(other migrationID) bool { return other.from == m.From })
+		if (m.isNested(l.start.root) || isReplacement) && l.couldRead(m) {
+			l.refuse(id.receiver, "the migration of %s from version %d would not run, since the state has "+
 				"version %d. If it is new, mark it //lockstep:migrate %[3]d. If it has run already, delete it",
 				m.From, l.savedVersion)
 		}
 	}
 }
 
-// receiver returns the type whose method m is, or nil if that is generic.
-func (m *Migration) receiver() reflect.Type {
-	if m.Method == nil {
-		return nil
-	}
-	return reflect.TypeOf(m.Method).In(0).Elem()
-}
-
-// couldRead reports whether the saved state has a struct whose fields a nested migration describes.
+// couldRead reports whether the saved state has a struct of the receiver's name, whose fields m describes.
 func (l *loader) couldRead(m Migration) bool {
 	p := newPlan(l.start, l.ties.byFields, loading) // l.plan must not get the old types
 	f := fitting{stateShapes: len(p.shapes), seen: map[shapePair]bool{}}
 	old := p.add(reflect.TypeOf(m.Method).In(1).Elem(), "the old value")
 	for i := range l.saved {
-		if s := &l.saved[i]; s.name == structName(m.receiver()) && f.fits(s, old) {
+		if s := &l.saved[i]; s.name == m.id().receiver && f.fits(s, old) {
 			return true
 		}
 	}
