@@ -255,6 +255,8 @@ func (l *loader) syncMap(c *conversion, m *sync.Map) {
 		entry = new([2]any)
 		stored++
 		l.nested.postponed = append(l.nested.postponed, reflect.ValueOf(migrated).Elem())
+		l.edits.notePostponed(f, c, unsafe.Pointer(&migrated[0]))
+		l.edits.notePostponed(f, c, unsafe.Pointer(&migrated[1]))
 		l.nested.addStep(func() {
 			if !storeEntry(f, m, migrated) {
 				failEqualKeys(f)

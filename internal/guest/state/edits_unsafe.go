@@ -21,6 +21,7 @@ type edits struct {
 	root        *conversion
 	inInterface map[reflect.Type]*conversion
 	queued      []loadedValue // copies of the values in channels
+	postponed   []loadedValue // the keys and values that enter their maps only after their migrations
 
 	renumbered map[*conversion]renumbering
 	stale      []*staleValues // as they were loaded
@@ -63,6 +64,13 @@ func (e *edits) noteQueued(channel *savedMap, values reflect.Value) {
 	}
 }
 
+// notePostponed keeps a key or value of the map in the field f, which c has loaded into the buffer at p.
+func (e *edits) notePostponed(f *field, c *conversion, p unsafe.Pointer) {
+	if e != nil {
+		e.postponed = append(e.postponed, loadedValue{conversion: c, at: p, holder: holder{label: f.label}})
+	}
+}
+
 // checkLoaded runs when all values are loaded, or have been refused.
 func (e *edits) checkLoaded() {
 	if e == nil || e.root == nil {
@@ -70,10 +78,16 @@ func (e *edits) checkLoaded() {
 	}
 	isComplete := len(e.reasons) == 0
 
-	roots := e.roots()
+	roots := append(e.roots(), e.postponed...)
 	if m := e.migration; m != nil && m.conversion != nil {
 		roots = append(roots, loadedValue{conversion: m.conversion, at: m.memory,
 			holder: holder{label: rootField.label}})
+	}
+	if e.nested != nil {
+		for _, v := range e.nested.values {
+			roots = append(roots, loadedValue{conversion: v.oldConvert, at: v.old,
+				holder: holder{label: v.field.label}})
+		}
 	}
 	e.warnOfUncheckedConstants()
 	e.stale = e.findStale(roots)
@@ -95,21 +109,30 @@ func (e *edits) checkMigrated() {
 		return
 	}
 
-	// A field that the migration has filled is compared with the saved field of its name.
+	e.includeMigratedFields()
 	roots := e.roots()
-	state := reflect.ValueOf(e.start.root).UnsafePointer()
-	for _, f := range e.root.fields {
-		to := e.root.to.target(e.root.from, f.from)
-		if f.elsewhere && to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
-			roots = append(roots, loadedValue{conversion: e.convert(f.from.shape, to.shape),
-				at: unsafe.Add(state, to.offset), holder: holder{label: f.from.label}})
-		}
-	}
-
 	if len(e.stale) > 0 {
 		e.checkConverted(roots)
 	}
 	e.checkOrders(roots)
+}
+
+// includeMigratedFields lets walks enter the fields that migrations have filled, as if the saved fields of their names
+// had been loaded there. The conversions cannot load values afterwards.
+func (e *edits) includeMigratedFields() {
+	for i := 0; i < len(e.derived); i++ { // convert may add conversions
+		c := e.derived[i]
+		for j := range c.fields {
+			f := &c.fields[j]
+			if !f.elsewhere {
+				continue
+			}
+			if to := c.to.target(c.from, f.from); to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
+				f.to = to
+				f.convert = e.convert(f.from.shape, to.shape)
+			}
+		}
+	}
 }
 
 // roots returns the state, unless a migration fills all of it, and then the values in its channels.

@@ -284,6 +284,8 @@ func (l *loader) entries(saved *savedMap) {
 		if isKeyMigrated || !key.Equal(key) {
 			postponed++
 			l.postponeEntry(saved.field, m, key, value)
+			l.edits.notePostponed(saved.field, c.key, keyAt)
+			l.edits.notePostponed(saved.field, c.elem, valueAt)
 		} else {
 			m.SetMapIndex(key, value)
 			l.postponeValue(m, key, value)

@@ -165,6 +165,7 @@ func (l *loader) loadOld(rootReference int) {
 		l.loadOldState(rootReference)
 	}
 	l.loadNestedOld()
+	l.edits.notePass(m.conversion)
 }
 
 // loadOldState loads the struct that the state's own migration receives.
@@ -185,7 +186,6 @@ func (l *loader) loadOldState(rootReference int) {
 	}
 	l.fill()
 	l.refuseRetyped(m.conversion, true)
-	l.edits.notePass(m.conversion)
 }
 
 // forgetNew lets an object that New had created be allocated like any other.
