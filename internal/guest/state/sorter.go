@@ -167,7 +167,11 @@ func (e *edits) judgedBySorters(tests *sorterTests) map[string]bool {
 		earlier, hasNamesake := judged[SorterName(s.Field)]
 		judged[SorterName(s.Field)] = isJudged && (earlier || !hasNamesake)
 
-		if test != nil && test.verdict() == inOrder {
+		// A slice that was out of order may have been kept in the reverse order, which the edit has just turned around.
+		hasHeld := slices.ContainsFunc(e.ties.annex.sorted, func(v sorterVerdict) bool {
+			return e.currentLabel(v.label) == s.label() && v.verdict == inOrder
+		})
+		if hasHeld && test != nil && test.verdict() == inOrder {
 			judged[e.config.declaredName(s.itemsType())] = true
 			judged[e.config.declaredName(s.itemsType().Elem())] = true
 		}

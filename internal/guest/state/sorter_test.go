@@ -171,3 +171,21 @@ func TestStoredVerdictsRefuse(t *testing.T) {
 	}
 	expectOutcome(t, dropping(next, "wallet.Balance", "wallet.Name", "market.prices.order"), data, new(verdicts), silent)
 }
+
+// The build cannot tell the direction of a loop, so a slice that it keeps in descending order fails the old test.
+func TestReversedMethodOfADescendingSliceWarns(t *testing.T) {
+	version := func(name string) Config {
+		c := sortedBy(t, "prices", name)
+		meaning := decodeMeaning(c.Meaning)
+		meaning.Comparisons = append(meaning.Comparisons, Comparison{Type: "int", Name: "item.Less", Hash: name})
+		c.Meaning = meaning.Encode()
+		return c
+	}
+
+	state := &market{prices: []int{2, 1}}
+	data := saveFilled(t, version("up"), state)
+	expectOutcome(t, version("down"), data, state, "^passed: item.Less has changed")
+
+	data = saveFilled(t, version("up"), &market{prices: []int{1, 2}})
+	expectOutcome(t, version("up again"), data, state, silent)
+}
