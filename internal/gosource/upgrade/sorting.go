@@ -118,10 +118,36 @@ func (d *digester) hashComparison(e ast.Expr, field *types.Var) string {
 			hashes = ordered.Add(hashes, d.hashCode(code))
 		}
 	}
+	hashes = append(hashes, d.constantArguments(e, field)...)
 	if len(hashes) == 1 {
 		return hashes[0]
 	}
 	return shortHash(hashes)
+}
+
+// constantArguments returns the constants that calls pass for the field, in the plain parameters that e captures.
+// Such a number or flag may give the direction.
+func (s *Source) constantArguments(e ast.Expr, field *types.Var) (texts []string) {
+	passed := func(argument ast.Expr) []ast.Expr {
+		if v := s.localVariable(argument); v != nil {
+			return s.valuesFor(v, field)
+		}
+		return nil
+	}
+
+	for _, o := range s.Uses(e) {
+		v, isVariable := o.(*types.Var)
+		if !isVariable || v.Kind() != types.ParamVar || gosource.Has(e, v.Pos()) {
+			continue
+		}
+		for _, argument := range ordered.Closure(passed, s.valuesFor(v, field)...) {
+			if value := s.Info.Types[argument].Value; value != nil {
+				texts = append(texts, v.Name()+"="+value.ExactString())
+			}
+		}
+	}
+	slices.Sort(texts)
+	return slices.Compact(texts)
 }
 
 // valuesBehind returns the values of the functions and plain local variables that e uses, and does not declare.

@@ -32,6 +32,14 @@ func TestHashOfASortingHelper(t *testing.T) {
 		{"through a wrapper", "insert(&b.bids, up)", "add(&b.bids, up)", false},
 		{"another function", "insert(&b.bids, up)", "insert(&b.bids, down)", true},
 		{"another function in a wrapper", "add(&b.bids, up)", "add(&b.bids, down)", true},
+		{"another direction", "arrange(b.bids, true)", "arrange(b.bids, false)", true},
+		{"another direction in a wrapper", "rearrange(b.bids, true)", "rearrange(b.bids, false)", true},
+		{"another direction for a method", "b.sort(1)", "b.sort(-1)", true},
+		{"swapped directions", "arrange(b.bids, true); arrange(b.by[k], false)",
+			"arrange(b.bids, false); arrange(b.by[k], true)", true},
+		{"the same direction", "arrange(b.bids, true)",
+			"const on = true; arrange(b.bids, on); rearrange(b.bids, true)", false},
+		{"for another field", "arrange(b.bids, true)", "arrange(b.bids, true); arrange(b.by[k], false)", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if isEdited := helperHash(t, c.old) != helperHash(t, c.next); isEdited != c.isEdited {
