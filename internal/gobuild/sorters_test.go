@@ -26,5 +26,6 @@ func TestEditedSortersAreRefused(t *testing.T) {
 	u.module, err = workload.ParseModule("upgraded", built.Wasm)
 	u.check(err)
 	u.apply(u.change(fsm.KindUpgrade), "book.captured may have lost its order.*//lockstep:drop book.byItems.order "+
-		"book.searched.order book.converted.order book.captured.order book.byIndexes.order book.byHand.order$")
+		"book.searched.order book.converted.order book.captured.order book.byIndexes.order "+
+		"book.byKey.order book.byHand.order book.descending.order$")
 }

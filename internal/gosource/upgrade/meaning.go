@@ -30,7 +30,7 @@ func (d *digester) comparisons() (all []state.Comparison) {
 	for _, s := range d.sortings() {
 		all = append(all, state.Comparison{Name: state.SorterName(s.field.Name()), Hash: s.hash})
 	}
-	return all
+	return append(all, d.searchComparisons()...)
 }
 
 // selectedField returns the field f of an expression such as s.f or s.f[key], or nil.

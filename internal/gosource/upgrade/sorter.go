@@ -52,7 +52,7 @@ func (s *Source) Sorters(state types.Type) (all []Sorter) {
 			}
 			sorter.Imports = l.imports
 
-			// A method call alone is too weak a sign of an order to refuse an upgrade without a test.
+			// A method call or a predicate alone is too weak a sign of an order to refuse an upgrade without a test.
 			if sorter.Less != "nil" || found.form < byMethod {
 				all = append(all, sorter)
 			}
@@ -108,16 +108,8 @@ func (l *lifter) less() string {
 	const pair = "return func(i, j int) bool { return %s }"
 	var body string
 	switch l.form {
-	case natural:
-		body = fmt.Sprintf(pair, "lockstepItems[i] < lockstepItems[j]")
-	case byMethod, byHeapMethod:
-		method := l.FuncOf(l.by)
-		test := "lockstepItems[i]." + method.Name() + "(lockstepItems[j])"
-		if results := method.Signature().Results(); results.Len() == 1 &&
-			gotypes.IsBasicWith(results.At(0).Type(), types.IsInteger) {
-			test += " < 0"
-		}
-		body = fmt.Sprintf(pair, test)
+	case natural, byMethod, byHeapMethod, bySearch:
+		body = fmt.Sprintf(pair, l.keyComparison())
 	default:
 		bindings, by, ok := l.restate()
 		if !ok {
@@ -140,6 +132,25 @@ func (l *lifter) less() string {
 
 	return fmt.Sprintf("func(lockstepState, lockstepOwner, lockstepSlice interface{}) func(i, j int) bool {\n"+
 		"lockstepItems := lockstepSlice.(%s)\n_ = lockstepItems\n%s\n}", l.typeText(l.Info.TypeOf(l.items)), body)
+}
+
+// keyComparison returns the test of the items i and j for the forms that compare by < or by a method.
+func (l *lifter) keyComparison() string {
+	first, second := "lockstepItems[i]"+l.keyPath, "lockstepItems[j]"+l.keyPath
+	if l.isDescending {
+		first, second = second, first
+	}
+	if l.by == nil {
+		return first + " < " + second
+	}
+
+	method := l.FuncOf(l.by)
+	test := first + "." + method.Name() + "(" + second + ")"
+	if results := method.Signature().Results(); results.Len() == 1 &&
+		gotypes.IsBasicWith(results.At(0).Type(), types.IsInteger) {
+		test += " < 0"
+	}
+	return test
 }
 
 // restate returns the comparison with lockstepItems in place of the slice, and the declarations of its other local

@@ -11,6 +11,8 @@ func sortingFixture(t *testing.T, body string) *fixture {
 		sample{"sort", `package sort
 type Interface interface{ Less(i, j int) bool }
 func Sort(Interface) {}
+func Search(int, func(int) bool) int { return 0 }
+func Find(int, func(int) int) {}
 func Slice(any, func(i, j int) bool) {}`},
 		sample{"slices", `package slices
 func Sort[S ~[]E, E any](S) {}
@@ -23,6 +25,7 @@ import (c "cmp"; "slices"; "sort")
 var _, _, _ = c.Compare[int], sort.Sort, slices.Sort[[]int]
 type Bid struct{ price int }
 func (a Bid) Less(b Bid) bool { return a.price < b.price }
+func (a Bid) Compare(b Bid) int { return a.price - b.price }
 type byPrice []Bid
 func (p byPrice) Less(i, j int) bool { return p[i].Less(p[j]) }
 func order(l []Bid) { slices.SortFunc(l, func(a, b Bid) int { return 7 }) }

@@ -17,9 +17,13 @@ type sorting struct {
 	field *types.Var
 	call  *ast.CallExpr
 	form  sortingForm
-	// items is the slice, and by the comparison: a function, a sort.Interface, or nil for the form natural.
+	// items is the slice, and by the comparison: a function, a sort.Interface, a method, or nil for <.
 	items, by ast.Expr
 	hash      string
+
+	// These are set only for the form bySearch. keyPath has the selectors from an item to its key, such as ".price".
+	keyPath      string
+	isDescending bool
 }
 
 // sortingForm is the way in which a sorting compares.
@@ -32,6 +36,7 @@ const (
 	byInterface                         // as in sort.Sort
 	byMethod                            // by a method of the items, in a loop of the user's
 	byHeapMethod                        // likewise, if that loop may keep a heap
+	bySearch                            // as in sort.Search, by < or a method
 )
 
 // sortingFunctions take the slice first, and any comparison last.
@@ -62,7 +67,15 @@ func (d *digester) sortings() (all []sorting) {
 		}
 	}
 
-	// A function that sorts may call the items' method too, and in any direction.
+	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
+		if s, ok := d.searchSorting(call); ok {
+			for _, s.field = range d.fieldsBehind(s.items) {
+				add(s)
+			}
+		}
+	}
+
+	// A function that sorts or searches may call the items' method too, and in any direction.
 	byFunction := slices.Clone(all)
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
 		for _, s := range d.methodSortings(call) {
@@ -85,10 +98,7 @@ func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 
 	switch s.form {
 	case byIndexes, byItems:
-		s.by = call.Args[len(call.Args)-1]
-		if v := d.localVariable(s.by); v != nil && len(d.valuesOf(v)) == 1 && v.Kind() == types.LocalVar {
-			s.by = d.valuesOf(v)[0]
-		}
+		s.by = d.soleValue(call.Args[len(call.Args)-1])
 	case byInterface:
 		// A field that is a sort.Interface itself is tested without help.
 		s.by = s.items
@@ -106,6 +116,14 @@ func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 		return s, s.items != s.by
 	}
 	return s, true
+}
+
+// soleValue returns the value of e if that is a local variable with only one, and otherwise e.
+func (s *Source) soleValue(e ast.Expr) ast.Expr {
+	if v := s.localVariable(e); v != nil && len(s.valuesOf(v)) == 1 && v.Kind() == types.LocalVar {
+		return s.valuesOf(v)[0]
+	}
+	return e
 }
 
 // hashComparison is like hashCode, but also covers the functions that e takes from fields, parameters and local

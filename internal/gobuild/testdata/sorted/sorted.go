@@ -19,6 +19,7 @@ func (p byPrice) Swap(i, j int)      { p[i], p[j] = p[j], p[i] }
 
 type book struct {
 	byItems, searched, converted, byHand, captured []bid
+	descending, byKey                              []bid
 	byIndexes                                      map[int][]bid
 	kept                                           []int
 }
@@ -41,6 +42,11 @@ func (m *Market) Bid(price int) {
 
 	at = sort.Search(len(b.byHand), func(i int) bool { return next.less(b.byHand[i]) })
 	b.byHand = slices.Insert(b.byHand, at, next)
+
+	at = sort.Search(len(b.descending), func(i int) bool { return b.descending[i].less(next) })
+	b.descending = slices.Insert(b.descending, at, next)
+
+	b.insertByKey(next)
 
 	b.captured = append(b.captured, next)
 	slices.SortFunc(b.captured, func(x, y bid) int { return sign * (x.price - y.price) })
