@@ -127,7 +127,8 @@ func (e *edits) includeMigratedFields() {
 			if !f.elsewhere {
 				continue
 			}
-			if to := c.to.target(c.from, f.from); to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
+			to := c.to.target(c.from, f.from)
+			if to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
 				f.to = to
 				f.convert = e.convert(f.from.shape, to.shape)
 			}

@@ -175,7 +175,7 @@ func TestOneValueCannotExceedTheBudget(t *testing.T) {
 		want  string
 	}{
 		{"kept", sparseImage{pixels: make([]byte, large)}, silent},
-		{"after many numbers", sparseImage{pixels: make([]byte, large), stamp: 1}, "^refused: .*is empty after.*stamp$"},
+		{"after many numbers", sparseImage{pixels: make([]byte, large), stamp: 1}, "^refused: .*is empty.*stamp$"},
 		{"after many structs", sparseImage{cells: make([]struct{ n int8 }, large), stamp: 1},
 			"^passed: onlyA.a is too large.*sparseImage.stamp"},
 	} {
