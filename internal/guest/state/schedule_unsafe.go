@@ -6,7 +6,7 @@ import "unsafe"
 // is a task. Its steps are the migrations of the values in it, and the stores of those that were loaded into a buffer.
 //
 // A task runs after the tasks that it refers to, unless those refer back to it. So a migration finds its value's parts
-// migrated, and may copy them.
+// migrated, and may copy them. The elements of one block run by index, whatever they refer to.
 type schedule struct {
 	tasks []task // the blocks, the maps, and then the old structs
 	steps []step
