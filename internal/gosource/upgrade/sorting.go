@@ -17,9 +17,13 @@ type sorting struct {
 	field *types.Var
 	call  *ast.CallExpr
 	form  sortingForm
-	// items is the slice, and by the comparison: a function, a sort.Interface, or nil for the form natural.
+	// items is the slice, and by the comparison: a function, a sort.Interface, a method, or nil for <.
 	items, by ast.Expr
 	hash      string
+
+	// These are set only for the form bySearch. keyPath has the selectors from an item to its key, such as ".price".
+	keyPath      string
+	isDescending bool
 }
 
 // sortingForm is the way in which a sorting compares.
@@ -32,6 +36,7 @@ const (
 	byInterface                         // as in sort.Sort
 	byMethod                            // by a method of the items, in a loop of the user's
 	byHeapMethod                        // likewise, if that loop may keep a heap
+	bySearch                            // as in sort.Search, by < or a method
 )
 
 // sortingFunctions take the slice first, and any comparison last.
@@ -54,12 +59,23 @@ func (d *digester) sortings() (all []sorting) {
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
 		if s, ok := d.sortingIn(call); ok {
 			for _, s.field = range d.fieldsBehind(s.items) {
+				if s.form == byIndexes || s.form == byItems {
+					s.hash = d.hashComparison(s.by, s.field)
+				}
 				add(s)
 			}
 		}
 	}
 
-	// A function that sorts may call the items' method too, and in any direction.
+	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
+		if s, ok := d.searchSorting(call); ok {
+			for _, s.field = range d.fieldsBehind(s.items) {
+				add(s)
+			}
+		}
+	}
+
+	// A function that sorts or searches may call the items' method too, and in any direction.
 	byFunction := slices.Clone(all)
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
 		for _, s := range d.methodSortings(call) {
@@ -71,7 +87,8 @@ func (d *digester) sortings() (all []sorting) {
 	return all
 }
 
-// sortingIn returns the sorting of a call of one of sortingFunctions, without its field.
+// sortingIn returns the sorting of a call of one of sortingFunctions, without its field. The hash of a function
+// depends on the field, and is left out too.
 func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 	s = sorting{call: call, form: sortingFunctions[d.CalleeName(call)], hash: "natural"}
 	if s.form == 0 {
@@ -81,11 +98,7 @@ func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 
 	switch s.form {
 	case byIndexes, byItems:
-		s.by = call.Args[len(call.Args)-1]
-		if v := d.localVariable(s.by); v != nil && len(d.valuesOf(v)) == 1 && v.Kind() == types.LocalVar {
-			s.by = d.valuesOf(v)[0]
-		}
-		s.hash = d.hashComparison(s.by)
+		s.by = d.soleValue(call.Args[len(call.Args)-1])
 	case byInterface:
 		// A field that is a sort.Interface itself is tested without help.
 		s.by = s.items
@@ -105,21 +118,58 @@ func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 	return s, true
 }
 
-// hashComparison is like hashCode, but also covers the functions that e takes from fields, parameters and local
-// variables, and the values of the other local variables that it captures.
-func (d *digester) hashComparison(e ast.Expr) string {
-	var hashes []string
-	for _, code := range ordered.Closure(d.valuesBehind, e) {
-		hashes = append(hashes, d.hashCode(code))
+// soleValue returns the value of e if that is a local variable with only one, and otherwise e.
+func (s *Source) soleValue(e ast.Expr) ast.Expr {
+	if v := s.localVariable(e); v != nil && len(s.valuesOf(v)) == 1 && v.Kind() == types.LocalVar {
+		return s.valuesOf(v)[0]
 	}
+	return e
+}
+
+// hashComparison is like hashCode, but also covers the functions that e takes from fields, parameters and local
+// variables, and the values of the other local variables that it captures, as far as they apply to the field.
+func (d *digester) hashComparison(e ast.Expr, field *types.Var) string {
+	var hashes []string
+	behind := func(e ast.Expr) []ast.Expr { return d.valuesBehind(e, field) }
+	for _, code := range ordered.Closure(behind, e) {
+		if code == e || d.localVariable(code) == nil { // a variable only passes its values on
+			hashes = ordered.Add(hashes, d.hashCode(code))
+		}
+	}
+	hashes = append(hashes, d.constantArguments(e, field)...)
 	if len(hashes) == 1 {
 		return hashes[0]
 	}
 	return shortHash(hashes)
 }
 
+// constantArguments returns the constants that calls pass for the field, in the plain parameters that e captures.
+// Such a number or flag may give the direction.
+func (s *Source) constantArguments(e ast.Expr, field *types.Var) (texts []string) {
+	passed := func(argument ast.Expr) []ast.Expr {
+		if v := s.localVariable(argument); v != nil {
+			return s.valuesFor(v, field)
+		}
+		return nil
+	}
+
+	for _, o := range s.Uses(e) {
+		v, isVariable := o.(*types.Var)
+		if !isVariable || v.Kind() != types.ParamVar || gosource.Has(e, v.Pos()) {
+			continue
+		}
+		for _, argument := range ordered.Closure(passed, s.valuesFor(v, field)...) {
+			if value := s.Info.Types[argument].Value; value != nil {
+				texts = append(texts, v.Name()+"="+value.ExactString())
+			}
+		}
+	}
+	slices.Sort(texts)
+	return slices.Compact(texts)
+}
+
 // valuesBehind returns the values of the functions and plain local variables that e uses, and does not declare.
-func (s *Source) valuesBehind(e ast.Expr) (values []ast.Expr) {
+func (s *Source) valuesBehind(e ast.Expr, field *types.Var) (values []ast.Expr) {
 	for _, o := range s.Uses(e) {
 		v, isVariable := o.(*types.Var)
 		if !isVariable || v.Kind() == types.PackageVar || gosource.Has(e, v.Pos()) {
@@ -129,10 +179,30 @@ func (s *Source) valuesBehind(e ast.Expr) (values []ast.Expr) {
 		// A number or flag may give the direction.
 		isPlain := v.Kind() == types.LocalVar && gotypes.Is[*types.Basic](v.Type())
 		if isPlain || gotypes.Is[*types.Signature](v.Type()) {
-			values = append(values, s.valuesOf(v)...)
+			values = append(values, s.valuesFor(v, field)...)
 		}
 	}
 	return values
+}
+
+// valuesFor is like valuesOf. If v is a parameter, and some calls pass the field, it leaves out the other calls.
+func (s *Source) valuesFor(v, field *types.Var) []ast.Expr {
+	isField := func(e ast.Expr) bool { return slices.Contains(s.fieldsBehind(e), field) }
+	callOf := func(value ast.Expr) *ast.CallExpr { call, _ := s.Parent(value).(*ast.CallExpr); return call }
+	passesField := func(value ast.Expr) bool {
+		call := callOf(value)
+		if call == nil {
+			return false
+		}
+		method, isMethod := call.Fun.(*ast.SelectorExpr)
+		return slices.ContainsFunc(call.Args, isField) || (isMethod && isField(method.X))
+	}
+
+	values := s.valuesOf(v)
+	if !slices.ContainsFunc(values, passesField) {
+		return values
+	}
+	return slices.DeleteFunc(values, func(value ast.Expr) bool { return callOf(value) != nil && !passesField(value) })
 }
 
 // methodSortings returns the sortings of a call such as x.Less(s.f[i]).

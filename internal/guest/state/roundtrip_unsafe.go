@@ -26,15 +26,14 @@ type omission struct {
 
 // omissions returns a loss for each field that the hook of the values loses. It runs the unmarshaler.
 func (w *writer) omissions(values []*hookedValue) (losses []loss) {
-	r := &roundTrip{Config: w.plan.Config, isExact: values[0].shape.class == asText}
-	start := usedFuel()
+	r := &roundTrip{Config: w.plan.Config, isExact: values[0].shape.class == asText, start: usedFuel()}
 	tested, size := 0, 0
 	for _, h := range values {
 		isAffordable := tested < roundTripValues && size+len(h.data) <= roundTripBytes
-		if !h.hasData || (!isAffordable && !r.isExact) {
+		if !h.hasData || (!isAffordable && !r.isExact) || h.needsTaggedFields() {
 			continue
 		}
-		if !r.isExact && usedFuel()-start > roundTripFuel {
+		if r.isOutOfFuel() {
 			break
 		}
 		tested++
@@ -52,16 +51,30 @@ func (w *writer) omissions(values []*hookedValue) (losses []loss) {
 	return losses
 }
 
+// needsTaggedFields reports whether the unmarshaler may need a tagged field, which the twin would lack. It could then
+// evict data, or never return. A copy of the field is no remedy: Load passes the value from New, not the present one.
+func (h *hookedValue) needsTaggedFields() bool {
+	return slices.ContainsFunc(fieldsOf(h.shape.typ), func(f reflect.StructField) bool {
+		// A text hook is mostly meant for display, and ignores the field. It is left out only if it could block.
+		mayBeUsed := h.shape.class != asText || f.Type.Kind() == reflect.Chan
+		return mayBeUsed && Skipped(f.Tag) && !fieldAt(h.copy.Elem(), f).IsZero()
+	})
+}
+
 // roundTrip compares values with their twins, which the unmarshaler makes of their saved form.
 type roundTrip struct {
 	*Config
 	// isExact is set if a tree or list must keep its form.
 	isExact bool
+	start   uint64 // the result of usedFuel
 	lost    []member
 
 	seen  map[unsafe.Pointer]bool
 	depth int
 }
+
+// isOutOfFuel reports whether the test must end, even inside a value: a few bytes may stand for a large one.
+func (r *roundTrip) isOutOfFuel() bool { return !r.isExact && usedFuel()-r.start > roundTripFuel }
 
 // run tests one value. It finds nothing if the unmarshaler fails: Load reports that.
 func (r *roundTrip) run(h *hookedValue) {
@@ -87,7 +100,7 @@ const maxRoundTripDepth = 1000
 // compare notes the fields whose data differs. in holds old and twin, which have the same type. An unmarshaler may fill
 // what was nil.
 func (r *roundTrip) compare(old, twin reflect.Value, in member) {
-	if r.depth == maxRoundTripDepth {
+	if r.depth == maxRoundTripDepth || r.isOutOfFuel() {
 		return
 	}
 	r.depth++
@@ -112,7 +125,7 @@ func (r *roundTrip) compare(old, twin reflect.Value, in member) {
 	case c == asMap:
 		r.compareEntries(old, twin, in)
 	default:
-		for i := range old.Len() {
+		for i := 0; i < old.Len() && !r.isOutOfFuel(); i++ {
 			r.compare(old.Index(i), twin.Index(i), in)
 		}
 	}
@@ -154,7 +167,7 @@ func (c *Config) holdsLibraryValue(v reflect.Value) bool {
 }
 
 func (r *roundTrip) compareEntries(old, twin reflect.Value, in member) {
-	for entry := old.MapRange(); entry.Next(); {
+	for entry := old.MapRange(); entry.Next() && !r.isOutOfFuel(); {
 		kind := entry.Key().Kind()
 		mayHaveMoved := kind == reflect.Pointer || kind == reflect.Interface // the key has another address
 		if value := twin.MapIndex(entry.Key()); value.IsValid() {
