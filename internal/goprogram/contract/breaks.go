@@ -38,20 +38,28 @@ func (c Change) Breaks(export string) []Break {
 		isResult: true}
 
 	breaks := arguments.run()
-	if len(breaks) == 0 {
-		breaks = movedParameter(c.OldParams[export], c.NextParams[export])
+	if arguments.takesOldForms() {
+		breaks = append(breaks, movedParameter(c.OldParams[export], c.NextParams[export])...)
 	}
 	return append(breaks, results.run()...)
 }
 
 // movedParameter returns a break if a parameter has taken another one's place. If the types fit, only names show that.
-func movedParameter(old, next []string) []Break {
+// It is silent only if names have changed places: otherwise both may have been renamed.
+func movedParameter(old, next []string) (breaks []Break) {
 	for i, name := range old {
-		if j := slices.Index(next, name); j >= 0 && j != i && strings.Trim(name, "_") != "" {
-			return []Break{{Text: fmt.Sprintf("now takes %s as argument %d, and not %d", name, j+1, i+1), IsSilent: true}}
+		j := slices.Index(next, name)
+		if j < 0 || j == i || len(old) != len(next) || strings.Trim(name, "_") == "" {
+			continue
+		}
+
+		breaks = []Break{{Text: fmt.Sprintf("now takes %s as argument %d, and not %d", name, j+1, i+1),
+			IsSilent: slices.Contains(old, next[i]) && slices.Contains(next, old[j])}}
+		if breaks[0].IsSilent {
+			break
 		}
 	}
-	return nil
+	return breaks
 }
 
 // comparison compares the parameters or the results of one method.
@@ -89,6 +97,13 @@ func (c *comparison) run() []Break {
 		c.compare("", clientjson.Field{Shape: c.old.Params[i]}, clientjson.Field{Shape: c.next.Params[i]})
 	}
 	return c.breaks
+}
+
+// takesOldForms reports whether each parameter reads the kind of JSON that an old client sends in its place.
+func (c *comparison) takesOldForms() bool {
+	return slices.EqualFunc(c.old.Params, c.next.Params, func(old, next clientjson.Ref) bool {
+		return formOf(c.next.Shape(c.next.Pointee(next)), false).reads(formOf(c.old.Shape(c.old.Pointee(old)), false))
+	})
 }
 
 // report adds a break of the value at path.

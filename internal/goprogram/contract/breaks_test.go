@@ -147,19 +147,25 @@ func TestShorterArray(t *testing.T) {
 }
 
 func TestMovedParameter(t *testing.T) {
-	old := []string{"tenant", "key", "owner", "_", ""}
-	for name, tc := range map[string]struct {
-		next []string
-		want []Break
+	for _, tc := range []struct {
+		signature, names string
+		want             []Break
 	}{
-		"the same": {next: old},
-		"renamed":  {next: []string{"team", "name", "owner", "", "_"}},
-		"unknown":  {},
-		"swapped": {next: []string{"tenant", "owner", "key", "_", ""},
-			want: []Break{{Text: "now takes key as argument 3, and not 2", IsSilent: true}}},
+		{"(text, text, int64)", "from to n", nil},
+		{"(text, text, int64)", "source target _", nil},
+		{"(text, text, int64)", "", nil},
+		{"(text, text, int64)", "to field n", []Break{{Text: "now takes to as argument 1, and not 2"}}},
+		{"(text, text, int64)", "to from n", []Break{{Text: "now takes from as argument 2, and not 1", IsSilent: true}}},
+		{"(text, text, int32)", "to from n", []Break{{Text: "narrows argument 3 from int64 to int32"},
+			{Text: "now takes from as argument 2, and not 1", IsSilent: true}}},
+		{"(text, text)", "to from", []Break{{Text: "now takes 2 arguments, and not 3"}}},
 	} {
-		if got := movedParameter(old, tc.next); !slices.Equal(got, tc.want) {
-			t.Errorf("%s: got %v, want %v", name, got, tc.want)
+		change := Change{Old: OfInterface("service : { m : (text, text, int64) -> () }"),
+			Next:       OfInterface("service : { m : " + tc.signature + " -> () }"),
+			OldParams:  map[string][]string{"m": {"from", "to", "n"}},
+			NextParams: map[string][]string{"m": strings.Fields(tc.names)}}
+		if got := change.Breaks("m"); !slices.Equal(got, tc.want) {
+			t.Errorf("%s %s: got %v, want %v", tc.signature, tc.names, got, tc.want)
 		}
 	}
 }

@@ -62,3 +62,11 @@ func TestOtherSearchIsOnlyAComparison(t *testing.T) {
 		earlier = got
 	}
 }
+
+func TestSearchByAKeyLeavesTheMethodTested(t *testing.T) {
+	f := sortingFixture(t, searching("b.bids[i].price >= k")+"; for i := range b.bids { _ = x.Less(b.bids[i]) }")
+	sorters := f.Sorters(f.program().State)
+	if len(sorters) != 2 || !strings.Contains(sorters[0].Less+sorters[1].Less, ".Less(") {
+		t.Errorf("got %+v, want the key's and the method's", sorters)
+	}
+}

@@ -29,6 +29,8 @@ type filledFields struct {
 	hook    string // "" until a value is loaded
 	holder  string
 	scanner *dataScanner
+	// remarshaled counts the saved bytes of the values that refuseShrunk has tested.
+	remarshaled int
 }
 
 // noteFilled adds the fields of a hook's values to the annex.
@@ -52,8 +54,8 @@ func (w *writer) noteFilled(values []*hookedValue) {
 }
 
 // noteRefilled looks for the listed fields in the value that the unmarshaler of c has put at the pointer v. As a rule,
-// the beginning of the first value has them all.
-func (l *loader) noteRefilled(c *conversion, v reflect.Value) {
+// the beginning of the first value has them all. size is that of the value's saved form.
+func (l *loader) noteRefilled(c *conversion, v reflect.Value, size int) {
 	i := slices.IndexFunc(l.ties.annex.filled, func(f filledFields) bool { return f.shape == c.from.index })
 	if i < 0 {
 		return
@@ -67,6 +69,35 @@ func (l *loader) noteRefilled(c *conversion, v reflect.Value) {
 		if len(f.empty) > 0 && f.scanner.budget > 0 {
 			f.scanner.scan(v.Elem(), elements)
 		}
+	}
+	if l.origin == allocated && c.from.class != asText && f.remarshaled+size <= roundTripBytes {
+		l.refuseShrunk(f, c, v, size)
+	}
+}
+
+// refuseShrunk tests a value that has no counterpart in New, and so has lost its tagged numbers. Save has not tested
+// it. An unmarshaler that takes such a number for a capacity evicts data, and the value's saved form then shrinks.
+func (l *loader) refuseShrunk(f *filledFields, c *conversion, v reflect.Value, size int) {
+	fields := fieldsOf(c.to.typ)
+	i := slices.IndexFunc(fields, func(field reflect.StructField) bool {
+		isNumber := reflect.Int <= field.Type.Kind() && field.Type.Kind() <= reflect.Uint64
+		return Skipped(field.Tag) && isNumber && fieldAt(v.Elem(), field).IsZero()
+	})
+	hook := member{c.to.pkg, f.hook}
+	if i < 0 || l.drops(hook) {
+		return
+	}
+
+	defer func() { _ = recover() }() // the next Save reports a marshaler that fails
+	f.remarshaled += size
+	again, err := marshalers[c.from.class-asBinary].marshal(v.Interface())
+
+	// The order of a map or a more compact format changes the size a little.
+	if err == nil && len(again) <= size*3/4 {
+		f.remarshaled = roundTripBytes
+		l.addReason(reason{drop: l.dropName(hook)}, f.hook, "the result of %s for a value in %s has shrunk from %d to %d "+
+			"bytes. The unmarshaler gets zero for the tagged field %s: let the hook save that field", f.holder, size,
+			len(again), fields[i].Name)
 	}
 }
 

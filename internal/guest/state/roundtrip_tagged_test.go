@@ -31,6 +31,27 @@ func TestHookThatNeedsATaggedSetting(t *testing.T) {
 	expectError(t, loadInto(own, data, only(recentKeys{})), "recentKeys.keys")
 }
 
+// newestKeys always keeps one key, so its field is never empty.
+type newestKeys struct {
+	keys     []byte
+	capacity int `lockstep:"-"`
+}
+
+func (n *newestKeys) MarshalBinary() ([]byte, error) { return n.keys, nil }
+
+func (n *newestKeys) UnmarshalBinary(data []byte) error {
+	n.keys = data[max(len(data)-max(n.capacity, 1), 0):]
+	return nil
+}
+
+func TestHookThatEvictsWithoutItsTaggedSetting(t *testing.T) {
+	for keys, want := range map[string]string{"a": "", "abcd": "has shrunk from 4 to 1 bytes"} {
+		s := only[*newestKeys](nil)
+		data := saveAfter(t, own, s, func() { s.a = &newestKeys{keys: []byte(keys), capacity: 9} })
+		expectError(t, loadInto(own, data, only[*newestKeys](nil)), want)
+	}
+}
+
 // announcer has a text hook that sends on a tagged channel.
 type announcer struct {
 	name   string

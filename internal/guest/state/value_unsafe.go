@@ -235,13 +235,14 @@ func (l *loader) unmarshal(c *conversion, p unsafe.Pointer) {
 	}
 
 	l.unmarshaled = true
-	err := marshalers[c.from.class-asBinary].unmarshal(v.Interface(), bytes.Clone(l.text()))
+	data := l.text()
+	err := marshalers[c.from.class-asBinary].unmarshal(v.Interface(), bytes.Clone(data))
 	l.checkHookRenames(c, v)
 	l.checkHookMigrations(c, v)
 	if err != nil {
 		fail("%s: %v: %w", l.field.label, c.from, MarshalerError{err})
 	}
-	l.noteRefilled(c, v)
+	l.noteRefilled(c, v, len(data))
 	for _, path := range needed {
 		if m := nilReference(v, path); m != nil && !l.drops(*m) {
 			fail("%s: %v: %w", l.field.label, c.from, MarshalerError{fmt.Errorf("the unmarshaler has left %s nil. It "+

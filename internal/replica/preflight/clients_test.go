@@ -1,7 +1,10 @@
 package preflight
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
@@ -29,22 +32,30 @@ func TestRemovedMethodsOnlyWarn(t *testing.T) {
 }
 
 func TestRenumbering(t *testing.T) {
-	for _, sentinel := range []string{"numStates", "NumStates", "StateCount"} {
-		before := map[uint64]string{0: "Open", 1: "Paid", 2: sentinel}
-		for name, tc := range map[string]struct {
-			now  map[string]string
-			want string
-		}{
-			"appended": {now: map[string]string{"0": "Open", "1": "Paid", "2": "Sent", "3": sentinel}},
-			"renamed":  {now: map[string]string{"0": "Pending", "1": "Paid"}},
-			"inserted": {now: map[string]string{"0": "Open", "1": "Approved", "2": "Paid"},
-				want: "now has the number 2 for the constant Paid, and not 1"},
-			"spread": {now: map[string]string{"0": "Open", "10": "Paid"},
-				want: "now has the number 10 for the constant Paid, and not 1"},
-		} {
-			if got := renumbering(before, tc.now); got != tc.want {
-				t.Errorf("%s, with %s: got %q, want %q", name, sentinel, got, tc.want)
-			}
+	// enum turns "A B=5" into constants. One without a number has its position.
+	enum := func(constants string) hints.Enums {
+		names := map[string]string{}
+		for i, constant := range strings.Fields(constants) {
+			name, number, _ := strings.Cut(constant, "=")
+			names[cmp.Or(number, strconv.Itoa(i))] = name
+		}
+		return hints.Enums{"State": names}
+	}
+
+	for _, tc := range []struct{ before, now, moved string }{
+		{"Open Paid numStates", "Open Paid Sent numStates", ""},
+		{"Open Paid NumStates", "Open Paid Sent NumStates", ""},
+		{"Open Paid StateCount", "Open Paid Sent StateCount", ""},
+		{"Open Paid", "Pending Paid", ""},
+		{"DefaultPage=32 MaxPage=64", "DefaultPage=32 MaxPage=100", ""},
+		{"Open Paid", "Open Approved Paid", "2 for the constant Paid, and not 1"},
+		{"Open Paid", "Open Paid=10", "10 for the constant Paid, and not 1"},
+		{"ByName ByCount", "ByName ByDate ByCount", "2 for the constant ByCount, and not 1"},
+		{"StateSum StateCount", "StateSum StateMean StateCount", "2 for the constant StateCount, and not 1"},
+	} {
+		got := renumbering("State", enum(tc.before).Listed("State"), enum(tc.now), "State")
+		if strings.TrimPrefix(got, "now has the number ") != tc.moved {
+			t.Errorf("%s to %s: got %q, want %q", tc.before, tc.now, got, tc.moved)
 		}
 	}
 }

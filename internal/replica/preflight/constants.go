@@ -5,7 +5,6 @@ import (
 	"go/token"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,7 +34,7 @@ func renumberedConstants(before, now hints.Section, c *contract.Contract, method
 		}
 
 		kept := successor(place, now.Places, methods)
-		text := renumbering(before.Enums.Listed(place.Enum), now.Enums[kept.Enum])
+		text := renumbering(typeName, before.Enums.Listed(place.Enum), now.Enums, kept.Enum)
 		if text != "" && !slices.Contains(texts[kept.Method], text) {
 			texts[kept.Method] = append(texts[kept.Method], text)
 		}
@@ -60,26 +59,33 @@ func successor(old hints.Place, now []hints.Place, methods []string) hints.Place
 	return old
 }
 
-// countName matches a constant that ends a list in order to count it. No client sends or gets it.
-var countName = regexp.MustCompile(`^Num[A-Z]|Count$`)
-
-// renumbering describes the first listed constant that has another number now, or returns "". now has the names by
-// their values in decimal. Clients can name only exported constants.
-func renumbering(before map[uint64]string, now map[string]string) string {
-	numbers := map[string]string{}
-	for n, name := range now {
-		numbers[name] = n
+// renumbering describes the first listed constant of a type that has another number now, or returns "". key is the
+// type's in now. Clients can name only exported constants.
+func renumbering(typeName string, before map[uint64]string, now hints.Enums, key string) string {
+	values := slices.Sorted(maps.Keys(before))
+	listed := now.Listed(key)
+	numbers := map[string]uint64{}
+	for text, name := range now[key] {
+		// A list that begins elsewhere than at 0 or 1 may be a few settings, which a change moves apart.
+		n, err := strconv.ParseUint(text, 10, 64)
+		if err == nil && (listed[n] != "" || len(values) > 0 && values[0] <= 1) {
+			numbers[name] = n
+		}
 	}
 
-	values := slices.Sorted(maps.Keys(before))
 	for i, was := range values {
 		name := before[was]
-		if !token.IsExported(name) || i == len(values)-1 && countName.MatchString(name) {
-			continue
-		}
-		if is, isKept := numbers[name]; isKept && is != strconv.FormatUint(was, 10) {
-			return fmt.Sprintf("now has the number %s for the constant %s, and not %d", is, name, was)
+		isSentinel := i == len(values)-1 && isCountOf(typeName, name, before[values[0]])
+		if is, isKept := numbers[name]; isKept && is != was && token.IsExported(name) && !isSentinel {
+			return fmt.Sprintf("now has the number %d for the constant %s, and not %d", is, name, was)
 		}
 	}
 	return ""
+}
+
+// isCountOf reports whether the last constant of a type only counts the others, so that no client sends or gets it.
+// StatusCount does so after Open, but MetricCount is a value like MetricSum.
+func isCountOf(typeName, last, first string) bool {
+	stem := strings.TrimSuffix(typeName, "y") // as in NumPriorities
+	return strings.HasPrefix(last, "Num"+stem) || last == typeName+"Count" && !strings.HasPrefix(first, typeName)
 }
