@@ -13,12 +13,18 @@ import (
 // maxEnumNames limits the constants of one type that a module names.
 const maxEnumNames = 1024
 
-// enums returns the names of the constants of each integer type that a variable, field or parameter of the user's has.
+// enums returns the names of the constants of each integer type that a variable, field, parameter or result of the
+// user's has.
 func (s *source) enums() hints.Enums {
 	var declared []types.Type
 	for _, o := range s.Info.Defs {
-		if v, ok := o.(*types.Var); ok {
-			declared = append(declared, types.Unalias(v.Type()))
+		switch o := o.(type) {
+		case *types.Var:
+			declared = append(declared, types.Unalias(o.Type()))
+		case *types.Func: // a result without a name is not among the variables
+			for result := range o.Signature().Results().Variables() {
+				declared = append(declared, types.Unalias(result.Type()))
+			}
 		}
 	}
 

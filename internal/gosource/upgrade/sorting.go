@@ -77,7 +77,8 @@ func (d *digester) sortings() (all []sorting) {
 
 	// A function that sorts or searches may call the items' method too, and in any direction. A search by a key
 	// says nothing about that method.
-	byFunction := slices.DeleteFunc(slices.Clone(all), func(s sorting) bool { return s.form == bySearch && s.by == nil })
+	isByKey := func(s sorting) bool { return s.form == bySearch && s.by == nil }
+	byFunction := slices.DeleteFunc(slices.Clone(all), isByKey)
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
 		for _, s := range d.methodSortings(call) {
 			if !slices.ContainsFunc(byFunction, func(other sorting) bool { return other.field == s.field }) {

@@ -95,9 +95,9 @@ func (l *loader) refuseShrunk(f *filledFields, c *conversion, v reflect.Value, s
 	// The order of a map or a more compact format changes the size a little.
 	if err == nil && len(again) <= size*3/4 {
 		f.remarshaled = roundTripBytes
-		l.addReason(reason{drop: l.dropName(hook)}, f.hook, "the result of %s for a value in %s has shrunk from %d to %d "+
-			"bytes. The unmarshaler gets zero for the tagged field %s: let the hook save that field", f.holder, size,
-			len(again), fields[i].Name)
+		l.addReason(reason{drop: l.dropName(hook)}, f.hook, "the result of %s for a value in %s has shrunk from %d "+
+			"to %d bytes. The unmarshaler gets zero for the tagged field %s: let the hook save that field", f.holder,
+			size, len(again), fields[i].Name)
 	}
 }
 
