@@ -41,6 +41,8 @@ type State struct {
 	peer *Program
 	// commonNames has one name for all that a field has in the two versions. It is set with peer.
 	commonNames map[string]string
+	// upgradeFrom is the old version. It is valid only with upgradeTo.
+	upgradeFrom *Program
 	// upgradeTo is the new version during CompareUpgrade, and otherwise nil.
 	upgradeTo    *Program
 	declarations map[*goType]*typeDeclarations

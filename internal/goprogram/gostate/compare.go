@@ -114,6 +114,7 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 			s.begin(o)
 			s.twins = c.twins
 			if c.upgrade {
+				s.upgradeFrom = c.a.program
 				s.upgradeTo, s.declarations = c.b.program, map[*goType]*typeDeclarations{}
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -109,8 +110,15 @@ func (s *State) drops(t *goType, field string) bool {
 	_, name, _ = strings.Cut(name, ".")
 	unnamed := strings.HasPrefix(t.name, "struct {") // it is called after the field that holds it
 	return slices.ContainsFunc(s.upgradeTo.droppedFor(s.program, path), func(dropped string) bool {
+		dropped = s.upgradeFrom.withoutValuesMark(dropped)
 		return dropped == name+"."+field || dropped == name+".*" || unnamed && strings.HasSuffix(dropped, "."+field)
 	})
+}
+
+// withoutValuesMark returns TYPE.FIELD for the name that lets the migrations from p's version empty that field, and any
+// other name as it is.
+func (p *Program) withoutValuesMark(name string) string {
+	return strings.TrimSuffix(name, ".values@"+strconv.Itoa(p.stateVersion))
 }
 
 // droppedFor returns the names of p's //lockstep:drop directives that apply to a package of the version from. path is

@@ -25,3 +25,13 @@ func TestDropsApplyToTheirPackage(t *testing.T) {
 		}
 	}
 }
+
+func TestDropOfValuesAppliesToItsVersion(t *testing.T) {
+	old := &Program{stateVersion: 4}
+	for name, want := range map[string]string{"T.note.values@4": "T.note", "T.note.values@3": "T.note.values@3",
+		"T.note.values": "T.note.values"} {
+		if got := old.withoutValuesMark(name); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}

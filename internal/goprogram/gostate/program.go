@@ -39,6 +39,8 @@ type Program struct {
 	droppedIn    map[string][]string // the names that apply to one package only, by its path
 	renames      []metadata.Rename
 	enums        hints.Enums
+	// stateVersion is the number of //lockstep:version. It is 1 for a module that does not record it.
+	stateVersion int
 }
 
 // ReadProgram reads a module, which may be gzipped. It returns ErrNotGo or an ErrUnknownLayout if the module's states
@@ -55,6 +57,7 @@ func ReadProgram(module []byte) (*Program, error) {
 	p.own, p.dropped = metadata.ParseDeclarations(sections[metadata.DeclarationsSection])
 	p.droppedIn = metadata.ParseDroppedIn(sections[metadata.DeclarationsSection])
 	p.renames = metadata.ParseRenames(sections[metadata.DeclarationsSection])
+	p.stateVersion = max(metadata.ParseRetention(sections[metadata.RetentionSection]).Version, 1)
 	p.enums = hints.SectionOf(sections).Enums
 
 	release, supported := goversion.Lookup(p.version)

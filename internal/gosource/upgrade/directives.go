@@ -14,7 +14,7 @@ type Directives struct {
 
 	dropped    []string            // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
 	droppedIn  map[string][]string // likewise, but only in the package with this path
-	dropLines  []string            // both, as they are written
+	dropLines  []string            // both, as they are written, without those that apply to one version only
 	versions   []versionDirective
 	migrations []Migration
 

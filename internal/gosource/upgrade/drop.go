@@ -18,7 +18,9 @@ func (d *Directives) ReadDrop(pos token.Pos, names []string) {
 	}
 
 	for _, name := range names {
-		insertSorted(&d.dropLines, name)
+		if !strings.Contains(name, state.ValuesMark) {
+			insertSorted(&d.dropLines, name)
+		}
 		if path := s.dropScope(s.PackageAt(pos), name); path != "" {
 			d.droppedIn[path] = append(d.droppedIn[path], name)
 		} else {

@@ -25,3 +25,11 @@ func TestDropMeansItsOwnPackageFirst(t *testing.T) {
 		t.Errorf("got %q, want %q", d.dropped, want)
 	}
 }
+
+// Retention lists the lines that make every upgrade risky.
+func TestDropOfValuesIsNotRetained(t *testing.T) {
+	d, _ := resolveServices(t, services{app: "type T struct{}\n//lockstep:drop T.gone T.emptied.values@1"})
+	if !slices.Equal(d.dropLines, []string{"T.gone"}) || len(d.droppedIn["m"]) != 2 {
+		t.Errorf("got the lines %q and the names %q", d.dropLines, d.droppedIn)
+	}
+}

@@ -45,14 +45,19 @@ func TestEmptiedFields(t *testing.T) {
 		{name: "rows with data deleted", mistake: func(s *state) { delete(s.tenants, 1); delete(s.tenants, 2) }},
 		{name: "empty row added", mistake: func(s *state) { s.tenants[4] = &tenant{} }},
 		{name: "retyped field left empty", mistake: func(s *state) { s.tenants[1].hooks = nil }},
-		{name: "cleared on purpose", drop: "tenant.leases", mistake: func(s *state) { s.tenants[1].leases = nil }},
+		{name: "cleared on purpose", drop: "tenant.leases.values@1",
+			mistake: func(s *state) { s.tenants[1].leases = nil }},
+		{name: "line of another migration", drop: "state.limit.values@2", mistake: func(s *state) { s.limit = 0 },
+			err: `drop state.limit.values@1$`},
+		{name: "line for a removed field", drop: "state.limit", mistake: func(s *state) { s.limit = 0 },
+			err: `drop state.limit.values@1$`},
 		{name: "sibling forgotten", mistake: func(s *state) { clear(s.tenants[1].leases); s.tenants[2].leases = nil },
 			err: `^the migration leaves tenant.leases empty, although it held data \(in 2 of 2 values\): copy it.*` +
-				`a method of tenant\..*//lockstep:drop tenant.leases$`},
+				`a method of tenant\..*//lockstep:drop tenant.leases.values@1$`},
 		{name: "forgotten in one row", mistake: func(s *state) { s.tenants[2].leases = nil }, err: `in 1 of 2 values`},
-		{name: "rows forgotten", mistake: func(s *state) { clear(s.tenants) }, err: `drop state.tenants$`},
-		{name: "container forgotten", mistake: func(s *state) { s.recent.Init() }, err: `drop state.recent$`},
-		{name: "cleared in place", mistake: func(s *state) { s.limit = 0 }, err: `drop state.limit$`},
+		{name: "rows forgotten", mistake: func(s *state) { clear(s.tenants) }, err: `drop state.tenants.values@1$`},
+		{name: "container forgotten", mistake: func(s *state) { s.recent.Init() }, err: `drop state.recent.values@1$`},
+		{name: "cleared in place", mistake: func(s *state) { s.limit = 0 }, err: `drop state.limit.values@1$`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			err := loadInto(migrating(func(s *state, old *v1) error {
@@ -72,6 +77,14 @@ func TestEmptiedFields(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The line stays in the source, and a later version removes the field, or a nested one that is named like the suffix.
+func TestEmptyingAcceptsNoOtherLoss(t *testing.T) {
+	data := save(t, both(1, struct{ values int }{2}))
+	next := dropping(own, "fields.b.values@1")
+	expectError(t, loadInto(next, data, only(0)), "fields.b holds data")
+	expectError(t, loadInto(next, data, both(0, struct{}{})), "fields.b.values holds data")
 }
 
 // The struct keeps only its name, and not its place.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"fmt"
 	"math/bits"
 	"reflect"
 	"slices"
@@ -10,6 +11,10 @@ import (
 // old one that a migration has copied, so the values of each field are counted, before the migrations and after them.
 // Deleting objects lowers both counts, and adding some raises them. Only emptying a field moves a value from one count
 // to the other.
+
+// ValuesMark joins a field and a version in the name that lets the migrations from that version empty the field, as in
+// Job.note.values@4. No field can have such a name, so a line that stays in the source accepts no later loss.
+const ValuesMark = ".values@"
 
 // fieldCensus counts the values of a field that both versions have.
 type fieldCensus struct {
@@ -200,7 +205,8 @@ func (c *census) refuseEmptied() {
 	c.newCounter(c.inNew, func(f *fieldCensus) *fieldCounts { return &f.after }).walk(c.start.root)
 
 	for _, f := range c.fields {
-		if f.emptied() <= 0 || c.drops(f.member) {
+		accepting := member{f.pkg, fmt.Sprint(f.label, ValuesMark, c.savedVersion)}
+		if f.emptied() <= 0 || c.drops(accepting) {
 			continue
 		}
 
@@ -208,7 +214,8 @@ func (c *census) refuseEmptied() {
 		if f.owner.typ != reflect.TypeOf(c.start.root).Elem() && c.migrations.of(f.owner.typ) == nil {
 			fix += ", or convert only the changed fields, in a migration that is a method of " + f.owner.name
 		}
-		c.refuseLost(f.member, "the migration leaves %s empty, although it held data (in %d of %d values): %s",
+		c.addReason(reason{drop: c.dropName(accepting), discards: true}, c.dropName(f.member),
+			"the migration leaves %s empty, although it held data (in %d of %d values): %s",
 			f.emptied(), f.before.filled, fix)
 	}
 }

@@ -62,7 +62,7 @@ type v1 struct {
 	recent  list.List
 }
 
-//lockstep:drop State.frozen
+//lockstep:drop State.frozen.values@1
 
 //lockstep:migrate 1 Job=jobV1
 func (s *State) migrate(old *v1) (err error) {
