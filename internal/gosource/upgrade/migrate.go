@@ -152,10 +152,12 @@ func (d *Directives) checkMigrations() {
 		results, fails := gotypes.Results(m.Method)
 		isOwn, receiver := m.receiver() == d.stateName(), "*"+m.receiver().Name()
 		isTwin := func(earlier Migration) bool { return earlier.From == m.From && earlier.receiver() == m.receiver() }
+		first := slices.IndexFunc(d.migrations, isTwin)
 
 		switch name := m.Method.Name(); {
-		case slices.ContainsFunc(d.migrations[:i], isTwin):
-			s.refuse(m.pos, "the program has a second migration from version %d for %s", m.From, m.receiver().Name())
+		case first < i:
+			s.refuse(m.pos, "the program has a second migration from version %d for %s: add its fields and its code to "+
+				"%s, and delete it", m.From, m.receiver().Name(), d.migrations[first].Method.Name())
 		case signature.TypeParams().Len() > 0:
 			s.refuse(m.pos, "the migration %s cannot have type parameters", name)
 		case isOwn && signature.RecvTypeParams().Len() > 0:

@@ -51,6 +51,8 @@ func TestVersionsOfOtherPackages(t *testing.T) {
 		{name: "two imported versions", code: services{app: plain, users: version("2"), schema: version("3")},
 			want: programVersion{number: 3, source: "m/schema"}, diagnostic: "write its own in package app"},
 		{name: "migration of a service", code: services{app: plain + migrate("1"), users: migrate("1")}, migrations: 1},
+		{name: "second migration", migrations: 2, diagnostic: "add its fields and its code to up",
+			code: services{app: plain + migrate("1") + strings.Replace(migrate("1"), "up", "again", 1)}},
 		{name: "nested migration", code: services{app: "type T struct{ parts []part }\ntype part struct{}\n" +
 			nested("part") + migrate("1")}, migrations: 2},
 		{name: "nested migration in an imported package", migrations: 1,

@@ -39,6 +39,24 @@ func (l *loader) adviseMigration(c *conversion, f *field) {
 	l.changedStructs[i].refused[f] = true
 }
 
+// adviseAliases notes an alias for each of the user's names in a saved type that the new version does not declare.
+func (l *loader) adviseAliases(typ string) {
+	mapNames(typ, func(name string) string {
+		path, short := splitName(name)
+		alias := "type " + short + " = NEWTYPE"
+		if path != "" {
+			alias += " // in " + path
+		}
+
+		isEditable := short != name && (path == "" || slices.Contains(l.config.Packages, path))
+		isMissing := !strings.Contains(typ, name+"[") && l.plan.savedType(name) == nil
+		if isEditable && isMissing && !slices.Contains(l.aliases, alias) {
+			l.aliases = append(l.aliases, alias)
+		}
+		return name
+	})
+}
+
 // migrationAdvice returns the migrations that would read the refused fields, as Go source with "; " between its lines.
 func (l *loader) migrationAdvice() advice {
 	maps.DeleteFunc(l.migrated, func(_ *field, helps bool) bool { return !helps })
@@ -55,14 +73,37 @@ func (l *loader) migrationAdvice() advice {
 		lines = append(lines, d.stateMigration()...)
 	}
 	for i := 0; i < len(d.queue); i++ {
-		lines = append(lines, "type "+d.oldName(d.queue[i].name)+" "+d.structure(d.queue[i], nil))
+		lines = append(lines, d.oldType(d.queue[i]))
+	}
+	return d.advice("convert the old values", lines)
+}
+
+// advice returns the advice to paste the lines, and to do the task in them. An alias is shorter, so it comes first.
+func (d *declarer) advice(task string, lines []string) advice {
+	text := "To keep the data, "
+	if len(d.aliases) > 0 {
+		text += "leave an alias for a renamed or moved type, with its new name as NEWTYPE: " +
+			strings.Join(d.aliases, "; ") + ". For any other change, "
 	}
 
-	text := "To keep the data, add this code, and convert the old values in it: "
-	if l.migration != nil {
-		text = "To keep the data, let the migrations read these old types: "
+	text += "add this code, and " + task + " in it"
+	for _, name := range d.extended {
+		text += fmt.Sprintf(". %s has a migration from version %d already, so add what is missing to that one", name,
+			d.savedVersion)
 	}
-	return advice{text: text, types: strings.Join(lines, "; ")}
+	return advice{text: text + ": ", types: strings.Join(lines, "; ")}
+}
+
+// oldType returns the declaration of a renamed struct. It embeds the interfaces that hold it, to have their methods.
+func (d *declarer) oldType(s *shape) string {
+	text := strings.TrimSuffix(d.structure(s, nil), " }")
+	for _, t := range s.interfaces {
+		if !strings.HasSuffix(text, "{ ") {
+			text += "; "
+		}
+		text += d.source(t.String())
+	}
+	return "type " + d.oldName(s.name) + " " + text + " }"
 }
 
 // nestedMigration returns the lines of a migration for the refused fields, and for those that it has already.
@@ -70,20 +111,46 @@ func (d *declarer) nestedMigration(s *changedStruct) []string {
 	old := d.structure(s.from, func(f *field) bool {
 		return s.refused[f] || (s.migration != nil && d.plan.oldShape(s.migration, s.from).target(s.from, f) != nil)
 	})
-	return d.method(s.to, old, nil)
+	return d.method(s.to, old, "convert old", nil)
 }
 
 func (d *declarer) stateMigration() []string {
 	name := fmt.Sprint("v", d.savedVersion)
 	declaration := "type " + name + " " + d.rootType(d.saved[0].elem)
-	return append(d.method(d.plan.shapes[0].elem, name, d.pairs), declaration)
+	d.keepPairs()
+	return append(d.method(d.plan.shapes[0].elem, name, "convert old", d.pairs), declaration)
 }
 
-// method returns the lines of a migration with its directive. It panics until it is edited, and so loses nothing.
-func (d *declarer) method(receiver *shape, old string, pairs []string) []string {
+// keepPairs adds the pairs that the program has already, unless d.pairs replaces them.
+func (d *declarer) keepPairs() {
+	if d.migration == nil {
+		return
+	}
+	for _, old := range slices.Sorted(maps.Keys(d.migration.oldTypes)) {
+		if !slices.ContainsFunc(d.pairs, func(pair string) bool { return strings.HasPrefix(pair, old+"=") }) {
+			d.pairs = append(d.pairs, old+"="+reflect.TypeOf(d.migration.oldTypes[old]).Elem().Name())
+		}
+	}
+}
+
+// hasMigration reports whether a type of the new version has a migration from the saved version.
+func (l *loader) hasMigration(s *shape) bool {
+	if s.typ == l.plan.shapes[0].elem.typ {
+		return l.migration != nil && l.migration.method != nil
+	}
+	return l.migrations.of(s.typ) != nil
+}
+
+// method returns the lines of a migration with its directive. It panics with its task until it is edited, and so loses
+// nothing.
+func (d *declarer) method(receiver *shape, old, task string, pairs []string) []string {
 	directive := strings.Join(append([]string{fmt.Sprint("//lockstep:migrate ", d.savedVersion)}, pairs...), " ")
 
 	typeName := structName(receiver.typ)
+	if d.hasMigration(receiver) {
+		d.extended = append(d.extended, typeName)
+	}
+
 	variable := string(unicode.ToLower([]rune(typeName + "s")[0]))
 	if !unicode.IsLetter([]rune(variable)[0]) {
 		variable = "s"
@@ -98,7 +165,7 @@ func (d *declarer) method(receiver *shape, old string, pairs []string) []string 
 		name = fmt.Sprint("migrateV", d.savedVersion)
 	}
 	return []string{directive,
-		fmt.Sprintf(`func (%s *%s) %s(old *%s) error { panic("convert old") }`, variable, typeName, name, old)}
+		fmt.Sprintf(`func (%s *%s) %s(old *%s) error { panic(%q) }`, variable, typeName, name, old, task)}
 }
 
 // typeArguments returns the number of type arguments in the name of a generic type's instance.
@@ -127,6 +194,8 @@ type declarer struct {
 	queue   []*shape // those of renamed that the text mentions
 	pairs   []string // OLD=TYPE for those that interfaces hold
 	depth   int
+	// extended names the receivers in the text that have a migration from the saved version already.
+	extended []string
 }
 
 func newDeclarer(l *loader) *declarer {
@@ -200,10 +269,14 @@ func (d *declarer) current(s *shape) *shape {
 // rootType returns the type of the migration's parameter. It has the refused fields, and those that may share an
 // object of an outdated type with them.
 func (d *declarer) rootType(root *shape) string {
+	held := map[*shape]bool{}
 	for i := range d.saved {
 		if s := &d.saved[i]; s.class == asDynamic && d.outdated[s] {
 			for _, f := range s.holders {
-				d.migrated[f] = true
+				if f != nil {
+					d.migrated[f] = true
+					addParts(held, f.shape)
+				}
 			}
 			mapNames(s.name, func(name string) string {
 				_, short := splitName(name)
@@ -219,9 +292,22 @@ func (d *declarer) rootType(root *shape) string {
 		return d.structure(root, nil)
 	}
 	return d.structure(root, func(f *field) bool {
-		return d.migrated[f] || d.migrated[&rootField] || d.outdated[f.shape] ||
-			d.old != nil && d.old.target(root, f) != nil
+		return d.migrated[f] || d.migrated[&rootField] || d.outdated[f.shape] || mayShareInterface(f.shape, held) ||
+			(d.old != nil && d.old.target(root, f) != nil)
 	})
+}
+
+// mayShareInterface reports whether s reaches one of the held shapes that leads to an interface. Load reads a shared
+// object only once, so it finds only the first of the fields that reach it.
+func mayShareInterface(s *shape, held map[*shape]bool) bool {
+	parts, below := map[*shape]bool{}, map[*shape]bool{}
+	addParts(parts, s)
+	for part := range parts {
+		if held[part] && part.class != asInterface {
+			addParts(below, part)
+		}
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Keys(below)), func(s *shape) bool { return s.class == asInterface })
 }
 
 // oldName returns the name for the old version of a struct, such as jobV1.

@@ -145,7 +145,7 @@ func (e *edits) refuseAspect(m member, text string) {
 		return
 	}
 	known := len(e.reasons)
-	e.refuseEdit(text)
+	e.refuseEdit(m, text)
 	if len(e.reasons) > known {
 		e.reasons[known].drop = e.dropName(m)
 	}

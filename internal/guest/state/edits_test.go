@@ -85,7 +85,7 @@ func TestEditedConstants(t *testing.T) {
 		stored    status
 		want      string
 	}{
-		{"inserted", abc, listing("A X B C"), 2, `refused: onlyA.a .*\(C was 2 and is now 3\).*type v1 struct{}`},
+		{"inserted", abc, listing("A X B C"), 2, `refused: onlyA.a .*\(C was 2 and is now 3\).*old \*struct{}`},
 		{"inserted after the value", abc, listing("A B X C"), 1, silent},
 		{"appended", abc, listing("A B C D"), 2, silent},
 		{"renamed", abc, listing("A X C"), 1, silent},
@@ -193,7 +193,7 @@ func TestMigrationOfConstants(t *testing.T) {
 	}{
 		{"in place", "X A B", assign(1, 2), silent},
 		{"swapped in place", "B A", assign(1, 0), "passed: "},
-		{"for another edit", "X A B", assign(0, 1), "refused: .*let the migration"},
+		{"for another edit", "X A B", assign(0, 1), "refused: .*has a migration from version 1 already"},
 		{"for another edit, which removes a value", "X A B", assign(1), "passed: .*check that"},
 		{"in part", "X A B", assign(0, 2), "passed: .*check that"},
 		{"removed constant", "B", assign(0, 0), "passed: .*check that"},

@@ -1,9 +1,9 @@
 package state
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"unsafe"
 )
 
@@ -25,7 +25,7 @@ type edits struct {
 
 	renumbered map[*conversion]renumbering
 	stale      []*staleValues // as they were loaded
-	hasRefused bool
+	refused    []member       // the results of aspectOf that the program does not accept
 }
 
 // newEdits returns nil if the new version gives all values their old meaning, and no nested migration edits them.
@@ -148,24 +148,54 @@ func (e *edits) roots() []loadedValue {
 }
 
 // refuseEdit adds a reason that a migration removes by changing the loaded values.
-func (e *edits) refuseEdit(text string) {
-	e.hasRefused = true
+func (e *edits) refuseEdit(m member, text string) {
+	if !slices.Contains(e.refused, m) {
+		e.refused = append(e.refused, m)
+	}
 	e.refuse(text, "%s")
 	if e.root.from.class != asStruct { // a migration gets such a state only as a whole
 		e.migrated[&rootField] = true
 	}
 }
 
-// advice returns the migration that lifts the refusals. It works in place, which suits shared and nested values too.
+// advice returns the migrations that lift the refusals. They work in place, which suits shared values too.
 func (e *edits) advice() advice {
-	switch {
-	case e == nil || !e.hasRefused:
+	if e == nil || len(e.refused) == 0 {
 		return advice{}
-	case e.migration != nil && e.migration.method != nil:
-		return advice{text: fmt.Sprintf("To keep the data, let the migration under //lockstep:migrate %d do so",
-			e.savedVersion)}
 	}
-	return advice{text: fmt.Sprintf("To keep the data, add a migration that changes it in s: write //lockstep:migrate "+
-		"%d above func (s *%s) migrate(*v%[1]d) error, and declare type v%[1]d struct{}", e.savedVersion,
-		structName(e.root.to.typ))}
+
+	var receivers []*shape
+	tasks := map[*shape][]string{}
+	for _, m := range e.refused {
+		receiver, task := e.repairOf(m)
+		if tasks[receiver] == nil {
+			receivers = append(receivers, receiver)
+		}
+		tasks[receiver] = append(tasks[receiver], task)
+	}
+
+	d := newDeclarer(e.loader)
+	var lines []string
+	for _, s := range receivers {
+		lines = append(lines, d.method(s, "struct{}", strings.Join(tasks[s], ", "), nil)...)
+	}
+	return d.advice("repair the loaded values", lines)
+}
+
+// repairOf returns the type whose migration can repair a result of aspectOf, and the task of that migration. The type
+// is the struct that holds the field, if the label identifies one, and otherwise the state.
+func (e *edits) repairOf(m member) (receiver *shape, task string) {
+	label, aspect := splitName(m.label)
+	verb := "convert "
+	if aspect == "order" {
+		verb = "reorder "
+	}
+
+	typeName, fieldName, isField := strings.Cut(label, ".")
+	for _, s := range e.typesNamed(typeName) {
+		if isField && s.class == asStruct && !s.library && s.pkg == m.pkg {
+			return s, verb + fieldName
+		}
+	}
+	return e.plan.shapes[0].elem, verb + label
 }

@@ -134,9 +134,7 @@ func (l *loader) interfaceValue(to *shape, p unsafe.Pointer) {
 		return
 	}
 
-	if !slices.Contains(d.holders, l.top) {
-		d.holders = append(d.holders, l.top)
-	}
+	l.noteHolder(d)
 
 	box := reflect.New(c.to.typ)
 	if l.origin != allocated && !v.IsNil() && v.Elem().Type() == c.to.typ {
@@ -163,17 +161,24 @@ func (l *loader) refuseDynamic(d, to *shape) {
 		l.refuse(label, "%s holds a %s, which cannot be saved: remove the value first, or rename the field and drop "+
 			"the old one to discard its data", d)
 	} else {
-		l.needsMigration()
+		c := l.dynamic[d]
+		if c == nil { // otherwise a migration would lack the same methods
+			l.needsMigration()
+			l.noteHolder(d)
+		}
+
 		switch key := (reasonKey{label, d.name}); {
 		case l.seen[key]:
-		case l.dynamic[d] != nil:
-			l.refuse(label, "%s holds a %s, which does not implement %v in the new version", d, to.typ)
+		case c != nil:
+			l.refuse(label, "%s holds a %s, which does not implement %v in the new version: give %v the methods of "+
+				"that interface", d, to.typ, c.to.typ)
 		case l.plan.savedType(d.name) == nil:
-			l.outdate(d.elem)
+			l.outdate(d.elem, to)
+			l.adviseAliases(d.name)
 			l.refuse(label, "%s holds a %s, which the new version does not declare, by its name or an alias, at package "+
 				"level", d)
 		default:
-			l.outdate(d.elem)
+			l.outdate(d.elem, to)
 			l.refuse(label, "%s holds a %s, which the new version defines differently", d)
 		}
 		l.seen[reasonKey{label, d.name}] = true
@@ -190,12 +195,24 @@ func (l *loader) skipDynamic(d *shape) {
 	}
 }
 
-// outdate notes that the new version lacks the saved type s, or the struct that it points to.
-func (l *loader) outdate(s *shape) {
+// noteHolder notes that the state's own field that is being read leads to a value of the dynamic type d.
+func (l *loader) noteHolder(d *shape) {
+	if !slices.Contains(d.holders, l.top) {
+		d.holders = append(d.holders, l.top)
+	}
+}
+
+// outdate notes that the new version lacks the saved type s in the interface to, or the struct that s points to.
+func (l *loader) outdate(s, to *shape) {
 	if s.class == asPointer {
 		s = s.elem
 	}
 	l.outdated[s] = true
+
+	isEmbeddable := to.typ.Name() != "" && to.typ.NumMethod() > 0
+	if isEmbeddable && !slices.Contains(s.interfaces, to.typ) {
+		s.interfaces = append(s.interfaces, to.typ)
+	}
 }
 
 func (l *loader) skipInterface() (holds bool) {

@@ -18,7 +18,9 @@ type refusal struct {
 	outdated map[*shape]bool
 	// changedStructs has the structs inside the state whose own migrations could read their refused fields.
 	changedStructs []*changedStruct
-	failures       int // of whole objects
+	// aliases has the declarations that would keep the names of the saved types that the new version lacks.
+	aliases  []string
+	failures int // of whole objects
 }
 
 type reason struct {

@@ -60,6 +60,8 @@ type shape struct {
 
 	// holders has the state's own fields through which Load has found values of a saved shape of class asDynamic.
 	holders []*field
+	// interfaces has the new version's interfaces in which Load has refused values of a saved struct.
+	interfaces []reflect.Type
 
 	// byName and byFormer find the fields by their names, and by those in their tags. They are nil until they are
 	// needed.
