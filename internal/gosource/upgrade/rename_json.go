@@ -71,9 +71,11 @@ func (c *jsonChecker) visitField(f *types.Var, tag string) {
 		return
 	}
 
-	verb := "send"
+	// An argument with an unknown field fails, so only a changed result refuses the upgrade.
+	verb, flag := "send", ""
 	if c.isResult {
 		verb = "get"
+		flag = ", and upgrade with --accept broken-clients"
 	}
 	exported := slices.IndexFunc(former, token.IsExported)
 	switch {
@@ -84,12 +86,12 @@ func (c *jsonChecker) visitField(f *types.Var, tag string) {
 		return
 	case !f.Exported():
 		c.warn(f.Pos(), "the field %s is no longer exported, so the clients of %s cannot %s %q any more: add "+
-			"`json:\"-\"` if you mean it", f.Name(), c.method.Name(), verb, former[exported])
+			"`json:\"-\"` if you mean it%s", f.Name(), c.method.Name(), verb, former[exported], flag)
 	case !c.isResult && strings.EqualFold(f.Name(), former[exported]): // encoding/json reads a name in any case
 		return
 	default:
 		c.warn(f.Pos(), "the rename changes what the clients of %s %s, from %q to %q: add `json:%[3]q` to keep the "+
-			"old name, or `json:%[4]q` if you mean it", c.method.Name(), verb, former[exported], f.Name())
+			"old name, or `json:%[4]q` if you mean it%s", c.method.Name(), verb, former[exported], f.Name(), flag)
 	}
 	c.warned[f.Origin()] = true
 }

@@ -45,7 +45,8 @@ func TestRenameThatClientsSee(t *testing.T) {
 	const get, put = "func (*T) Get() (map[string][]*job, error) { return nil, nil }", "func (*T) Put(job) {}"
 	for _, c := range []struct{ name, field, code, want string }{
 		{name: "result", field: `Tries int 'lockstep:"was=Attempts"'`, code: get,
-			want: `what the clients of Get get, from "Attempts" to "Tries"`},
+			want: `what the clients of Get get, from "Attempts" to "Tries": add ` + "`json:\"Attempts\"` to keep the " +
+				"old name, or `json:\"Tries\"` if you mean it, and upgrade with --accept broken-clients"},
 		{name: "argument", field: `Tries int 'json:",omitempty" lockstep:"was=Attempts"'`, code: put,
 			want: "what the clients of Put send"},
 		{name: "case of a result", field: `ID int 'lockstep:"was=Id"'`, code: get, want: `from "Id" to "ID"`},
