@@ -10,6 +10,9 @@ import (
 // that none of a program's text passes for a line of this command.
 var refusalBreaks = strings.NewReplacer(
 	". To keep the data, ", ".\n  To keep the data, ",
+	"NEWTYPE: type ", "NEWTYPE:\n    type ",
+	". For any other change, ", "\n  For any other change, ",
+	"}. To accept the loss, ", "}\n  To accept the loss, ",
 	": //lockstep:migrate ", ":\n    //lockstep:migrate ",
 	"; //lockstep:migrate ", "\n    //lockstep:migrate ",
 	"; func (", "\n    func (",
