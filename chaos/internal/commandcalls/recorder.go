@@ -111,7 +111,7 @@ func invocation(request *http.Request, prefix string) (e history.Event, ok bool)
 		}
 	case "POST ":
 		if e.Text = canister + ":" + fsm.KindInstall.String(); values.Get("mode") != "" {
-			e.Text = canister + ":" + values.Get("mode")
+			e.Text = canister + ":" + strings.TrimPrefix(values.Get("mode"), "guarded-")
 		}
 	case "POST stop", "POST start":
 		e.Text, arg = canister+":"+action, nil

@@ -92,6 +92,7 @@ func TestRequests(t *testing.T) {
 			"1 " + history.StaleQuery.String() + " kv.get(a)|1 ok trapped: oh"},
 		{"POST /v1/canisters/kv?mode=upgrade Lockstep-Arg=v2", "module", 200, replied,
 			"1 update kv:upgrade(v2)|1 ok replied ok"},
+		{"POST /v1/canisters/kv?mode=guarded-upgrade", "module", 200, replied, "1 update kv:upgrade()|1 ok replied ok"},
 		{"DELETE /v1/canisters/kv", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
 		{"DELETE /v1/canisters/kv?canisterId=aaaaa-aa", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
 		{"POST /v1/json/kv/update/PutID Lockstep-Session=6 Lockstep-Sequence=2", "[1]", 200,
