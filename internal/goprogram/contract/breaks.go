@@ -38,7 +38,7 @@ func (c Change) Breaks(export string) []Break {
 		isResult: true}
 
 	breaks := arguments.run()
-	if arguments.takesOldForms() {
+	if !arguments.isUnreadable {
 		breaks = append(breaks, movedParameter(c.OldParams[export], c.NextParams[export])...)
 	}
 	return append(breaks, results.run()...)
@@ -71,6 +71,8 @@ type comparison struct {
 	place  string
 	seen   map[[2]clientjson.Ref]bool
 	breaks []Break
+	// isUnreadable is set if a value has another kind of JSON, or a field that is now refused.
+	isUnreadable bool
 }
 
 func (c *comparison) run() []Break {
@@ -97,13 +99,6 @@ func (c *comparison) run() []Break {
 		c.compare("", clientjson.Field{Shape: c.old.Params[i]}, clientjson.Field{Shape: c.next.Params[i]})
 	}
 	return c.breaks
-}
-
-// takesOldForms reports whether each parameter reads the kind of JSON that an old client sends in its place.
-func (c *comparison) takesOldForms() bool {
-	return slices.EqualFunc(c.old.Params, c.next.Params, func(old, next clientjson.Ref) bool {
-		return formOf(c.next.Shape(c.next.Pointee(next)), false).reads(formOf(c.old.Shape(c.old.Pointee(old)), false))
-	})
 }
 
 // report adds a break of the value at path.
@@ -135,6 +130,7 @@ func (c *comparison) compare(path string, oldField, nextField clientjson.Field) 
 		c.reportSilent("changes %s from %s to %s", path, before, now)
 		return
 	case !reader.reads(writer):
+		c.isUnreadable = true
 		c.report("changes %s from %s to %s", path, before, now)
 		return
 	case !c.isResult && before == integer && now == integer && !includes(next.Range, old.Range):
@@ -209,6 +205,7 @@ func (c *comparison) compareFields(path string, old, next []clientjson.Field) {
 		case c.isResult:
 			c.reportSilent("no longer returns %s%s", inner, successor)
 		default:
+			c.isUnreadable = true
 			c.report("refuses %s%s", inner, successor)
 		}
 	}

@@ -159,6 +159,7 @@ func TestMovedParameter(t *testing.T) {
 			[]Break{{Text: "now takes from as argument 2, and not 1", IsSilent: true}}},
 		{"(text, text, int32)", "to from n", []Break{{Text: "narrows argument 3 from int64 to int32"},
 			{Text: "now takes from as argument 2, and not 1", IsSilent: true}}},
+		{"(text, bool, int64)", "to from n", []Break{{Text: "changes argument 2 from a string to a Boolean"}}},
 		{"(text, text)", "to from", []Break{{Text: "now takes 2 arguments, and not 3"}}},
 	} {
 		change := Change{Old: OfInterface("service : { m : (text, text, int64) -> () }"),

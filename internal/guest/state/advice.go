@@ -98,10 +98,15 @@ func (d *declarer) advice(task string, lines []string) advice {
 func (d *declarer) oldType(s *shape) string {
 	text := strings.TrimSuffix(d.structure(s, nil), " }")
 	for _, t := range s.interfaces {
-		if !strings.HasSuffix(text, "{ ") {
-			text += "; "
+		embedded := d.source(t.String())
+		switch field := " " + t.Name() + " " + embedded; {
+		case strings.Contains(text+";", field+";"): // a decorator has that field already
+			text = strings.TrimSuffix(strings.Replace(text+";", field+";", " "+embedded+";", 1), ";")
+		case strings.HasSuffix(text, "{ "):
+			text += embedded
+		default:
+			text += "; " + embedded
 		}
-		text += d.source(t.String())
 	}
 	return "type " + d.oldName(s.name) + " " + text + " }"
 }

@@ -55,6 +55,16 @@ func TestAdviceForATypeInAnInterface(t *testing.T) {
 		`does not implement state.figure in the new version: give state.bare the methods of that interface$`)
 }
 
+func TestAdviceForADecorator(t *testing.T) {
+	type logged struct{ figure }
+	saving, loading := own, own
+	saving.Types = []any{(*logged)(nil), (*disc)(nil)}
+	loading.Types = []any{(*disc)(nil)}
+	data := saveFilled(t, saving, only[figure](logged{disc{2}}))
+
+	expectMatch(t, loadInto(loading, data, only[figure](nil)), `type loggedV1 struct \{ figure \}$`)
+}
+
 func TestAdviceExtendsAMigration(t *testing.T) {
 	data := save(t, both(1, item{2, "a"}))
 	config := migrating(func(*onlyA[string], *oldA[int]) error { return nil })

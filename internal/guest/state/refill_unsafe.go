@@ -1,8 +1,10 @@
 package state
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"unsafe"
 )
@@ -54,8 +56,8 @@ func (w *writer) noteFilled(values []*hookedValue) {
 }
 
 // noteRefilled looks for the listed fields in the value that the unmarshaler of c has put at the pointer v. As a rule,
-// the beginning of the first value has them all. size is that of the value's saved form.
-func (l *loader) noteRefilled(c *conversion, v reflect.Value, size int) {
+// the beginning of the first value has them all. data is the value's saved form.
+func (l *loader) noteRefilled(c *conversion, v reflect.Value, data []byte) {
 	i := slices.IndexFunc(l.ties.annex.filled, func(f filledFields) bool { return f.shape == c.from.index })
 	if i < 0 {
 		return
@@ -70,35 +72,50 @@ func (l *loader) noteRefilled(c *conversion, v reflect.Value, size int) {
 			f.scanner.scan(v.Elem(), elements)
 		}
 	}
-	if l.origin == allocated && c.from.class != asText && f.remarshaled+size <= roundTripBytes {
-		l.refuseShrunk(f, c, v, size)
+	if l.origin == allocated && c.from.class != asText && f.remarshaled+len(data) <= roundTripBytes {
+		l.refuseShrunk(f, c, v, data)
 	}
 }
 
-// refuseShrunk tests a value that has no counterpart in New, and so has lost its tagged numbers. Save has not tested
-// it. An unmarshaler that takes such a number for a capacity evicts data, and the value's saved form then shrinks.
-func (l *loader) refuseShrunk(f *filledFields, c *conversion, v reflect.Value, size int) {
-	fields := fieldsOf(c.to.typ)
-	i := slices.IndexFunc(fields, func(field reflect.StructField) bool {
-		isNumber := reflect.Int <= field.Type.Kind() && field.Type.Kind() <= reflect.Uint64
-		return Skipped(field.Tag) && isNumber && fieldAt(v.Elem(), field).IsZero()
-	})
+// refuseShrunk tests a value that has no counterpart in New, and so has lost its tagged integers. Save has not tested
+// it. An unmarshaler that takes one for a capacity evicts data, which a twin with room for all would keep.
+func (l *loader) refuseShrunk(f *filledFields, c *conversion, v reflect.Value, data []byte) {
+	twin := reflect.New(c.to.typ)
+	var zeros []string
+	for _, field := range fieldsOf(c.to.typ) {
+		if Skipped(field.Tag) && fieldAt(v.Elem(), field).IsZero() && setAbout(fieldAt(twin.Elem(), field), len(data)) {
+			zeros = append(zeros, field.Name)
+		}
+	}
 	hook := member{c.to.pkg, f.hook}
-	if i < 0 || l.drops(hook) {
+	if zeros == nil || l.drops(hook) {
 		return
 	}
 
 	defer func() { _ = recover() }() // the next Save reports a marshaler that fails
-	f.remarshaled += size
-	again, err := marshalers[c.from.class-asBinary].marshal(v.Interface())
+	f.remarshaled += len(data)
+	pair := marshalers[c.from.class-asBinary]
+	kept, err := pair.marshal(v.Interface())
+	if err != nil || len(kept) >= len(data) || pair.unmarshal(twin.Interface(), bytes.Clone(data)) != nil {
+		return
+	}
 
-	// The order of a map or a more compact format changes the size a little.
-	if err == nil && len(again) <= size*3/4 {
+	// The order of a map can change the size of a compressed form a little.
+	if whole, err := pair.marshal(twin.Interface()); err == nil && len(kept) < len(whole)*7/8 {
 		f.remarshaled = roundTripBytes
 		l.addReason(reason{drop: l.dropName(hook)}, f.hook, "the result of %s for a value in %s has shrunk from %d "+
-			"to %d bytes. The unmarshaler gets zero for the tagged field %s: let the hook save that field", f.holder,
-			size, len(again), fields[i].Name)
+			"to %d bytes, since the unmarshaler gets zero for the tagged field %s: let the hook save it", f.holder,
+			len(whole), len(kept), strings.Join(zeros, " or "))
 	}
+}
+
+// setAbout sets v to n, or to a smaller number that fits. It reports whether v is an integer.
+func setAbout(v reflect.Value, n int) bool {
+	if !v.CanInt() && !v.CanUint() {
+		return false
+	}
+	v.Set(reflect.ValueOf(min(uint64(n), 1<<(v.Type().Bits()-1)-1)).Convert(v.Type()))
+	return true
 }
 
 // expectFilled prepares f for the new version's type. A field that this lacks is no loss: a hook may change the

@@ -3,6 +3,7 @@
 package state
 
 import (
+	"bytes"
 	"testing"
 	"testing/synctest"
 )
@@ -46,10 +47,25 @@ func (n *newestKeys) UnmarshalBinary(data []byte) error {
 
 func TestHookThatEvictsWithoutItsTaggedSetting(t *testing.T) {
 	for keys, want := range map[string]string{"a": "", "abcd": "has shrunk from 4 to 1 bytes"} {
-		s := only[*newestKeys](nil)
-		data := saveAfter(t, own, s, func() { s.a = &newestKeys{keys: []byte(keys), capacity: 9} })
-		expectError(t, loadInto(own, data, only[*newestKeys](nil)), want)
+		s := only[[]*newestKeys](nil)
+		data := saveAfter(t, own, s, func() { s.a = []*newestKeys{{keys: []byte(keys), capacity: 9}, {capacity: 9}} })
+		expectError(t, loadInto(own, data, only[[]*newestKeys](nil)), want)
 	}
+}
+
+// paddedKeys has an unmarshaler that shortens its saved form, whatever its tagged field is.
+type paddedKeys struct {
+	keys []byte
+	hits int `lockstep:"-"`
+}
+
+func (p *paddedKeys) MarshalBinary() ([]byte, error)    { return p.keys, nil }
+func (p *paddedKeys) UnmarshalBinary(data []byte) error { p.keys = bytes.TrimSpace(data); return nil }
+
+func TestHookThatShrinksForAnotherReason(t *testing.T) {
+	s := only[*paddedKeys](nil)
+	data := saveAfter(t, own, s, func() { s.a = &paddedKeys{keys: []byte("a       "), hits: 1} })
+	expectError(t, loadInto(own, data, only[*paddedKeys](nil)), "")
 }
 
 // announcer has a text hook that sends on a tagged channel.

@@ -242,7 +242,7 @@ func (l *loader) unmarshal(c *conversion, p unsafe.Pointer) {
 	if err != nil {
 		fail("%s: %v: %w", l.field.label, c.from, MarshalerError{err})
 	}
-	l.noteRefilled(c, v, len(data))
+	l.noteRefilled(c, v, data)
 	for _, path := range needed {
 		if m := nilReference(v, path); m != nil && !l.drops(*m) {
 			fail("%s: %v: %w", l.field.label, c.from, MarshalerError{fmt.Errorf("the unmarshaler has left %s nil. It "+

@@ -48,12 +48,13 @@ func TestRenumbering(t *testing.T) {
 		{"Open Paid StateCount", "Open Paid Sent StateCount", ""},
 		{"Open Paid", "Pending Paid", ""},
 		{"DefaultPage=32 MaxPage=64", "DefaultPage=32 MaxPage=100", ""},
+		{"NotFound=100 Denied=101", "NotFound=100 Denied=200", "200 for the constant Denied, and not 101"},
 		{"Open Paid", "Open Approved Paid", "2 for the constant Paid, and not 1"},
 		{"Open Paid", "Open Paid=10", "10 for the constant Paid, and not 1"},
 		{"ByName ByCount", "ByName ByDate ByCount", "2 for the constant ByCount, and not 1"},
 		{"StateSum StateCount", "StateSum StateMean StateCount", "2 for the constant StateCount, and not 1"},
 	} {
-		got := renumbering("State", enum(tc.before).Listed("State"), enum(tc.now), "State")
+		got := renumbering("OrderState", enum(tc.before).Listed("State"), enum(tc.now), "State")
 		if strings.TrimPrefix(got, "now has the number ") != tc.moved {
 			t.Errorf("%s to %s: got %q, want %q", tc.before, tc.now, got, tc.moved)
 		}

@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,6 +60,8 @@ func successor(old hints.Place, now []hints.Place, methods []string) hints.Place
 	return old
 }
 
+var settingName = regexp.MustCompile(`^(Max|Min|Default)[A-Z]|(Max|Min|Default|Limit)$`)
+
 // renumbering describes the first listed constant of a type that has another number now, or returns "". key is the
 // type's in now. Clients can name only exported constants.
 func renumbering(typeName string, before map[uint64]string, now hints.Enums, key string) string {
@@ -66,9 +69,9 @@ func renumbering(typeName string, before map[uint64]string, now hints.Enums, key
 	listed := now.Listed(key)
 	numbers := map[string]uint64{}
 	for text, name := range now[key] {
-		// A list that begins elsewhere than at 0 or 1 may be a few settings, which a change moves apart.
+		// Two settings can look like a list, until a change moves them apart.
 		n, err := strconv.ParseUint(text, 10, 64)
-		if err == nil && (listed[n] != "" || len(values) > 0 && values[0] <= 1) {
+		if err == nil && (listed[n] != "" || !settingName.MatchString(name)) {
 			numbers[name] = n
 		}
 	}
@@ -84,8 +87,10 @@ func renumbering(typeName string, before map[uint64]string, now hints.Enums, key
 }
 
 // isCountOf reports whether the last constant of a type only counts the others, so that no client sends or gets it.
-// StatusCount does so after Open, but MetricCount is a value like MetricSum.
+// StatusCount does so after Open. After MetricSum, MetricCount may be a value, and a refusal is the smaller harm.
 func isCountOf(typeName, last, first string) bool {
-	stem := strings.TrimSuffix(typeName, "y") // as in NumPriorities
-	return strings.HasPrefix(last, "Num"+stem) || last == typeName+"Count" && !strings.HasPrefix(first, typeName)
+	if stem, isCount := strings.CutSuffix(last, "Count"); isCount {
+		return strings.HasSuffix(typeName, stem) && !strings.HasPrefix(first, stem)
+	}
+	return strings.HasPrefix(last, "Num") && strings.HasSuffix(last, "s")
 }
