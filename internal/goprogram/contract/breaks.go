@@ -71,7 +71,7 @@ type comparison struct {
 	place  string
 	seen   map[[2]clientjson.Ref]bool
 	breaks []Break
-	// isUnreadable is set if a value has another kind of JSON, or a field that is now refused.
+	// isUnreadable is set if a whole argument or result has another kind of JSON. A part of one may be left out.
 	isUnreadable bool
 }
 
@@ -130,7 +130,7 @@ func (c *comparison) compare(path string, oldField, nextField clientjson.Field) 
 		c.reportSilent("changes %s from %s to %s", path, before, now)
 		return
 	case !reader.reads(writer):
-		c.isUnreadable = true
+		c.isUnreadable = c.isUnreadable || path == ""
 		c.report("changes %s from %s to %s", path, before, now)
 		return
 	case !c.isResult && before == integer && now == integer && !includes(next.Range, old.Range):
@@ -205,7 +205,6 @@ func (c *comparison) compareFields(path string, old, next []clientjson.Field) {
 		case c.isResult:
 			c.reportSilent("no longer returns %s%s", inner, successor)
 		default:
-			c.isUnreadable = true
 			c.report("refuses %s%s", inner, successor)
 		}
 	}

@@ -5,8 +5,8 @@
 //
 // # Invariants
 //
-//   - Hints guide the generation of arguments, and name the constants in what is printed. No replica reads them. Only
-//     clustertest judges by them: they tell whether a model has the program's types.
+//   - Hints guide the generation of arguments, and name the constants in what is printed. No round depends on them.
+//     clustertest checks by them that a model has the program's types, and a leader that an upgrade keeps its clients.
 //   - Load ignores what does not fit the interface, which the user may have replaced.
 //
 // The package starts no goroutines. Hints are immutable once loaded.

@@ -3,6 +3,7 @@ package hints
 import (
 	"encoding/json"
 	"math/bits"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -53,6 +54,12 @@ func (e Enums) Listed(key string) map[uint64]string {
 	}
 	return listed
 }
+
+var settingName = regexp.MustCompile(`(^(default|max|min|initial|limit)|Default|Max|Min|Initial|Limit|Timeout|` +
+	`Threshold|Quota|Capacity)(imum)?([^a-z]|$)`)
+
+// IsSettingName reports whether the name of a constant has one of the usual words for a limit or a default.
+func IsSettingName(name string) bool { return settingName.MatchString(name) }
 
 // Place is a position in the arguments or results of a method, with its hint.
 type Place struct {

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
@@ -28,7 +29,7 @@ func (n *numbering) addPlainFields() {
 		for _, list := range n.listsOf(partners) {
 			for _, c := range list {
 				// A phase may be counted too, so only the name tells a counter's limit from a phase.
-				if isCounter && c.saved.Kind == state.Literal && settingName.MatchString(c.Name()) {
+				if isCounter && c.saved.Kind == state.Literal && hints.IsSettingName(c.Name()) {
 					c.saved.Kind = state.Setting
 				}
 				enum.Constants = append(enum.Constants, c.saved)

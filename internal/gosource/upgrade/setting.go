@@ -4,18 +4,14 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"regexp"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // A stored 100 stays 100 cents if MaxPrice becomes 200, but a stored 1 is no guest any more if Guest becomes 2. This
 // file tells settings from such names by their uses. In doubt a constant is a name, which errs towards a refusal.
-
-// settingName matches the usual words for a limit or a default.
-var settingName = regexp.MustCompile(`(^(default|max|min|initial|limit)|Default|Max|Min|Initial|Limit|Timeout|` +
-	`Threshold|Quota|Capacity)(imum)?([^a-z]|$)`)
 
 // markSettings gives the settings among n.integers their kind.
 func (n *numbering) markSettings() {
@@ -28,19 +24,19 @@ func (n *numbering) markSettings() {
 
 	for i, c := range n.integers {
 		t := types.Unalias(c.Type())
-		hints := 0
-		for _, isHint := range []bool{n.amounts[t], settingName.MatchString(c.Name()), members[t] == 1} {
+		score := 0
+		for _, isHint := range []bool{n.amounts[t], hints.IsSettingName(c.Name()), members[t] == 1} {
 			if isHint {
-				hints++
+				score++
 			}
 		}
 
 		// A counter is compared with its limit too, so a test for equality outweighs only one hint.
 		if n.isMatched(c.Const) {
-			hints--
+			score--
 		}
 		mayBeSetting := c.saved.Kind == state.Literal || (c.saved.Kind == state.Scaled && n.amounts[t])
-		if mayBeSetting && hints > 0 {
+		if mayBeSetting && score > 0 {
 			n.integers[i].saved.Kind = state.Setting
 		}
 	}

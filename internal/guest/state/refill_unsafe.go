@@ -81,10 +81,10 @@ func (l *loader) noteRefilled(c *conversion, v reflect.Value, data []byte) {
 // it. An unmarshaler that takes one for a capacity evicts data, which a twin with room for all would keep.
 func (l *loader) refuseShrunk(f *filledFields, c *conversion, v reflect.Value, data []byte) {
 	twin := reflect.New(c.to.typ)
-	var zeros []string
+	var zeros []reflect.StructField
 	for _, field := range fieldsOf(c.to.typ) {
 		if Skipped(field.Tag) && fieldAt(v.Elem(), field).IsZero() && setAbout(fieldAt(twin.Elem(), field), len(data)) {
-			zeros = append(zeros, field.Name)
+			zeros = append(zeros, field)
 		}
 	}
 	hook := member{c.to.pkg, f.hook}
@@ -100,12 +100,18 @@ func (l *loader) refuseShrunk(f *filledFields, c *conversion, v reflect.Value, d
 		return
 	}
 
+	var names []string
+	for _, field := range zeros { // the marshaler must see what it saw in v
+		fieldAt(twin.Elem(), field).SetZero()
+		names = append(names, field.Name)
+	}
+
 	// The order of a map can change the size of a compressed form a little.
-	if whole, err := pair.marshal(twin.Interface()); err == nil && len(kept) < len(whole)*7/8 {
+	if whole, err := pair.marshal(twin.Interface()); err == nil && 8*len(kept) < 7*len(whole) {
 		f.remarshaled = roundTripBytes
 		l.addReason(reason{drop: l.dropName(hook)}, f.hook, "the result of %s for a value in %s has shrunk from %d "+
 			"to %d bytes, since the unmarshaler gets zero for the tagged field %s: let the hook save it", f.holder,
-			len(whole), len(kept), strings.Join(zeros, " or "))
+			len(whole), len(kept), strings.Join(names, " or "))
 	}
 }
 

@@ -53,18 +53,21 @@ func TestHookThatEvictsWithoutItsTaggedSetting(t *testing.T) {
 	}
 }
 
-// paddedKeys has an unmarshaler that shortens its saved form, whatever its tagged field is.
+// paddedKeys has a shorter saved form without its tagged field, but the same data.
 type paddedKeys struct {
-	keys []byte
-	hits int `lockstep:"-"`
+	keys    []byte
+	padding int `lockstep:"-"`
 }
 
-func (p *paddedKeys) MarshalBinary() ([]byte, error)    { return p.keys, nil }
+func (p *paddedKeys) MarshalBinary() ([]byte, error) {
+	return append(bytes.Repeat([]byte(" "), p.padding), p.keys...), nil
+}
+
 func (p *paddedKeys) UnmarshalBinary(data []byte) error { p.keys = bytes.TrimSpace(data); return nil }
 
 func TestHookThatShrinksForAnotherReason(t *testing.T) {
 	s := only[*paddedKeys](nil)
-	data := saveAfter(t, own, s, func() { s.a = &paddedKeys{keys: []byte("a       "), hits: 1} })
+	data := saveAfter(t, own, s, func() { s.a = &paddedKeys{keys: []byte("a"), padding: 7} })
 	expectError(t, loadInto(own, data, only[*paddedKeys](nil)), "")
 }
 

@@ -5,7 +5,6 @@ import (
 	"go/token"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,8 +59,6 @@ func successor(old hints.Place, now []hints.Place, methods []string) hints.Place
 	return old
 }
 
-var settingName = regexp.MustCompile(`^(Max|Min|Default)[A-Z]|(Max|Min|Default|Limit)$`)
-
 // renumbering describes the first listed constant of a type that has another number now, or returns "". key is the
 // type's in now. Clients can name only exported constants.
 func renumbering(typeName string, before map[uint64]string, now hints.Enums, key string) string {
@@ -71,7 +68,7 @@ func renumbering(typeName string, before map[uint64]string, now hints.Enums, key
 	for text, name := range now[key] {
 		// Two settings can look like a list, until a change moves them apart.
 		n, err := strconv.ParseUint(text, 10, 64)
-		if err == nil && (listed[n] != "" || !settingName.MatchString(name)) {
+		if err == nil && (listed[n] != "" || !hints.IsSettingName(name)) {
 			numbers[name] = n
 		}
 	}
