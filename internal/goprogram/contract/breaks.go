@@ -23,7 +23,7 @@ type Change struct {
 type Break struct {
 	// Text continues a sentence that begins with the method's name.
 	Text string
-	// IsSilent is set if the client sends or reads a wrong value without an error.
+	// IsSilent is set if the client may send or read a wrong value without an error.
 	IsSilent bool
 }
 

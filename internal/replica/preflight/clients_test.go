@@ -49,6 +49,7 @@ func TestRenumbering(t *testing.T) {
 		{"Open Paid", "Pending Paid", ""},
 		{"DefaultPage=32 MaxPage=64", "DefaultPage=32 MaxPage=100", ""},
 		{"NotFound=100 Denied=101", "NotFound=100 Denied=200", "200 for the constant Denied, and not 101"},
+		{"Open Paid Timeout", "Open Paid Timeout=10", "10 for the constant Timeout, and not 2"},
 		{"Open Paid", "Open Approved Paid", "2 for the constant Paid, and not 1"},
 		{"Open Paid", "Open Paid=10", "10 for the constant Paid, and not 1"},
 		{"ByName ByCount", "ByName ByDate ByCount", "2 for the constant ByCount, and not 1"},

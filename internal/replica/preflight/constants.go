@@ -68,7 +68,7 @@ func renumbering(typeName string, before map[uint64]string, now hints.Enums, key
 	for text, name := range now[key] {
 		// Two settings can look like a list, until a change moves them apart.
 		n, err := strconv.ParseUint(text, 10, 64)
-		if err == nil && (listed[n] != "" || !hints.IsSettingName(name)) {
+		if err == nil && (len(listed) > 0 || !hints.IsSettingName(name)) {
 			numbers[name] = n
 		}
 	}
