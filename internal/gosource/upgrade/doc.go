@@ -8,11 +8,14 @@
 //
 //	Directives   what may be dropped, the version, migrations     drop.go, version.go, migrate.go
 //	CheckState   fields that cannot be saved                      state.go, later.go, texthook.go, dynamic.go
+//	             functions that are saved by their names          function.go
 //	             renamed fields: in hooks, and in JSON            rename.go, rename_hook.go, rename_json.go
 //	             package variables, and those filled lazily       variable.go, watch.go, lazy.go
 //	             losses that memory does not show                 hazard.go
 //	             hashes of code, and random values from New       digest.go, random.go
 //	             numbers of constants, and sort orders            numbering.go, meaning.go
+//	             settings, and constants in plain integers        setting.go, plainfield.go
+//	             functions that sort fields                       sorting.go, sorter.go
 //	             slices that are not kept sorted                  unsorted.go, arrival.go
 //	Finish       variables and goroutines of libraries            library.go, unread.go, goroutine.go
 //	             metrics, which may start again                   metrics.go

@@ -43,17 +43,18 @@ func Save(start *Baseline, now Moment) (parts [][]byte, err error) {
 // writer appends values to its output, and numbers the spans, maps and presets that they refer to.
 type writer struct {
 	output
-	plan     *plan
-	graph    *graph
-	nesting  int    // of the interfaces being written
-	field    *field // of the user's, being written
-	spans    spanSet
-	maps     []foundMap
-	mapIndex map[unsafe.Pointer]int
-	syncMaps map[unsafe.Pointer]bool // those that are saved with their entries
-	zeroCode map[uintptr]bool        // caches returnsZero, by the entry of a function
-	hooked   []hookedValue
-	detached map[addressRange]any // the copies that packing.detach has made, by their originals
+	plan      *plan
+	graph     *graph
+	nesting   int    // of the interfaces being written
+	field     *field // of the user's, being written
+	spans     spanSet
+	maps      []foundMap
+	mapIndex  map[unsafe.Pointer]int
+	syncMaps  map[unsafe.Pointer]bool    // those that are saved with their entries
+	zeroCode  map[uintptr]bool           // caches returnsZero, by the entry of a function
+	functions map[uintptr]*namedFunction // by their entries; nil until it is needed
+	hooked    []hookedValue
+	detached  map[addressRange]any // the copies that packing.detach has made, by their originals
 
 	// walkedSpans and walkedMaps count those whose references are numbered.
 	walkedSpans, walkedMaps int
@@ -62,6 +63,7 @@ type writer struct {
 	// A probe calls these, unless they are nil, for each opaque value, and for each reference with its span's index.
 	visitOpaque func(*shape, unsafe.Pointer)
 	visitSpan   func(*span, int)
+	counter     *counter // set if the plan is for counting
 
 	ties          ties
 	presetUses    []presetUse     // one for each of ties.presets
@@ -195,7 +197,11 @@ func (w *writer) walk(root any) {
 func (w *writer) walkOn() {
 	for w.walkedSpans < len(w.spans.list) || w.walkedMaps < len(w.maps) {
 		for ; w.walkedSpans < len(w.spans.list); w.walkedSpans++ {
-			if s := w.spans.list[w.walkedSpans]; s.unit.refers {
+			switch s := &w.spans.list[w.walkedSpans]; {
+			case !s.unit.refers:
+			case w.counter != nil: // trailing zeros count too
+				w.scan(s.unit, s.at, s.count)
+			default:
 				w.field = s.field
 				w.scan(s.unit, s.at, s.stored())
 			}
@@ -213,7 +219,7 @@ func (w *writer) walkOn() {
 // element writes a value of a map or channel. A probe only scans it.
 func (w *writer) element(s *shape, p unsafe.Pointer) {
 	switch {
-	case w.plan.purpose != probing:
+	case !w.plan.purpose.isProbe():
 		w.value(s, p)
 	case s.refers:
 		w.scan(s, p, 1)
@@ -222,6 +228,11 @@ func (w *writer) element(s *shape, p unsafe.Pointer) {
 
 // scan numbers the spans and maps that the n values at p refer to.
 func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
+	if w.counter != nil && s.class == asStruct && !s.packed {
+		w.countStructs(w.counter.structOf(s), p, n)
+		return
+	}
+
 	for i := range uintptr(n) {
 		switch p := unsafe.Add(p, i*s.size); s.class {
 		case asStruct:
@@ -231,7 +242,11 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 		case asPointer:
 			w.refer(s.elem, *(*unsafe.Pointer)(p), 1)
 		case asSlice:
-			w.refer(s.elem, (*sliceHeader)(p).at, (*sliceHeader)(p).cap)
+			if h := (*sliceHeader)(p); w.counter != nil {
+				w.refer(s.elem, h.at, h.len)
+			} else {
+				w.refer(s.elem, h.at, h.cap)
+			}
 		case asMap:
 			w.referToMap(s, *(*unsafe.Pointer)(p))
 		case asTime:
