@@ -52,7 +52,7 @@ func slowReplica(session, message time.Duration) http.HandlerFunc {
 		}
 		select {
 		case <-time.After(delay):
-			fmt.Fprint(w, `{"status": "replied", "round": 7, "session": 1}`)
+			fmt.Fprint(w, `{"status": "replied", "round": 7, "session": 1, "newest_rules": 10}`)
 		case <-r.Context().Done():
 		}
 	}
