@@ -83,8 +83,9 @@ func TestEverySourceOpensAndStaysUnchanged(t *testing.T) {
 			if !maps.Equal(before, fingerprint(t, dir)) {
 				t.Error("the source has changed")
 			}
+			omitsLog := filepath.Base(c.source) == "checkpoints" // the user has chosen no round
 			if !strings.HasPrefix(s.Root.String(), c.root) || s.Voters != 3 || c.fromLog != (s.LogRounds > 0) ||
-				len(s.Notes) > 0 || s.Time.Year() < 2020 {
+				(len(s.Notes) > 0) != omitsLog || s.Omits.Unread != omitsLog || s.Time.Year() < 2020 {
 				t.Errorf("got %+v, want root %s", s, c.root)
 			}
 			must(t, os.RemoveAll(dir))

@@ -155,7 +155,9 @@ func TestIdenticalUpgradeChangesNothing(t *testing.T) {
 }
 
 func TestEditedUpgrade(t *testing.T) {
-	report := rehearse(t, configOf(t, 2, `[20, "new secret"]`))
+	c := configOf(t, 2, `[20, "new secret"]`)
+	c.Accepted = []preflight.Risk{preflight.BrokenClients, preflight.IgnoredArg}
+	report := rehearse(t, c)
 
 	t.Run("300 changes hide no other", func(t *testing.T) {
 		var groups []string
@@ -171,6 +173,8 @@ func TestEditedUpgrade(t *testing.T) {
 			"for deployed clients, Annotate refuses Note in its argument",
 			"the upgrade removes the method Old, so calls of it fail",
 			"for deployed clients, Page now takes 2 arguments, and not 1",
+			"for deployed clients, Next now has the number 2 for the constant Paid, and not 1",
+			"for deployed clients, StatusOf now has the number 2 for the constant Paid, and not 1",
 			"for deployed clients, Totals no longer returns sum in its result, which is now grand",
 		})
 	})
@@ -232,12 +236,16 @@ func TestUpgradeFromAModuleWithoutAContract(t *testing.T) {
 	check(t, err)
 	shops[1] = &stripped
 
-	report := rehearse(t, configOf(t, 2, ""))
+	c := configOf(t, 2, "")
+	c.Accepted = []preflight.Risk{preflight.BrokenClients}
+	report := rehearse(t, c)
 	const guess = " (a guess: one of the modules does not describe its JSON)"
 	expect(t, "warnings", report.Warnings, []string{
 		"for deployed clients, Annotate refuses note in its argument" + guess,
 		"the upgrade removes the method Old, so calls of it fail",
 		"for deployed clients, Page now takes 2 arguments, and not 1" + guess,
+		"for deployed clients, Next now has the number 2 for the constant Paid, and not 1" + guess,
+		"for deployed clients, StatusOf now has the number 2 for the constant Paid, and not 1" + guess,
 		"for deployed clients, Totals no longer returns sum in its result, which is now grand" + guess,
 	})
 

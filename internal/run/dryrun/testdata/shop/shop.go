@@ -76,7 +76,7 @@ type Shop struct {
 	//v2 limit int
 }
 
-//v2 //lockstep:drop Shop.lastID
+//v2 //lockstep:drop Shop.lastID Order.Status.constants Shop.prices.order
 
 func New(quota int, secret string) *Shop {
 	s := &Shop{store: &store{orders: map[Key]*Order{}}, owners: map[UUID]string{}, timeout: 30, opened: time.Now(),
