@@ -9,12 +9,15 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/internal"
 )
 
 const (
 	// guestParent begins the import paths of the packages in internal.Guest.
 	guestParent = "github.com/lockstep-raft/lockstep/internal/"
+	// clientParent begins the import path of package exactjson.
+	clientParent = "github.com/lockstep-raft/lockstep/client/"
 	// mainDir is the directory, below the user's package, in which the overlay puts the main package.
 	mainDir = "lockstep_main"
 	// languageVersion lets a generated file use Go 1.24 even if the user's go.mod names an older version.
@@ -55,8 +58,19 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, languageVersion, parent+"guest")
 	}
 
-	// The user's module cannot import this one's internal packages, so it gets a copy of them under its own path.
-	return files, fs.WalkDir(internal.Guest, "guest", func(name string, e fs.DirEntry, err error) error {
+	// The user's module need not require this one, so it gets a copy of the packages under its own path.
+	if err := s.addCopies(files, client.Source, "exactjson"); err != nil {
+		return nil, err
+	}
+	return files, s.addCopies(files, internal.Guest, "guest")
+}
+
+// addCopies adds the packages in the folder root of from, below the main package.
+func (s *source) addCopies(files overlay, from fs.FS, root string) error {
+	dir, parent := filepath.Join(s.Root.Dir, mainDir), s.Root.ImportPath+"/"+mainDir+"/"
+	imports := strings.NewReplacer(`"`+guestParent, `"`+parent, `"`+clientParent, `"`+parent)
+
+	return fs.WalkDir(from, root, func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
@@ -69,10 +83,9 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 			return nil
 		}
 
-		text, err := internal.Guest.ReadFile(name)
+		text, err := fs.ReadFile(from, name)
 		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
-		text = bytes.ReplaceAll(text, []byte(`"`+guestParent), []byte(`"`+parent))
-		files[filepath.Join(dir, name)] = append([]byte(languageVersion), text...)
+		files[filepath.Join(dir, name)] = []byte(languageVersion + imports.Replace(string(text)))
 		return err
 	})
 }

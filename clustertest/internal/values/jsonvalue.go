@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
 )
 
 // A test converts a JSON value (see codec.JSONField) in the direction opposite to the program's. A type with a method

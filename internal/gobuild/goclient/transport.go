@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal"
+	"github.com/lockstep-raft/lockstep/client"
 )
 
 //go:embed transport/*.go
@@ -35,8 +35,8 @@ var sections = []section{
 	{heading: "Many calls in one stream", from: embedded, dir: "transport",
 		files: []string{"streamslot.go", "stream.go"}},
 	{heading: "The choice of a replica", from: embedded, dir: "transport", files: []string{"router.go"}},
-	{heading: "Corrections for the few values that encoding/json would change", from: internal.Guest,
-		dir:   "guest/exactjson",
+	{heading: "Corrections for the few values that encoding/json would change", from: client.Source,
+		dir:   "exactjson",
 		files: []string{"marshal.go", "restore.go", "string.go", "time.go", "shape.go", "omit.go"}},
 }
 

@@ -8,7 +8,7 @@ import (
 	"io"
 	"reflect"
 
-	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/plainjson"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
 )
 
 // A test decodes the arguments of a call in JSON as the module does, since only the program's types know their meaning.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
 
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.

@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/guest/exactjson"
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
 
 // A poll is a query that the leader holds until its answer differs from the one that the client has. The next one begins

@@ -100,3 +100,12 @@ func forEachMember(object []byte, visit func(name, member []byte)) {
 		}
 	}
 }
+
+// Unmarshal reads what Marshal has written. It ignores fields that the value lacks.
+func Unmarshal(text []byte, pointer any) error {
+	if err := json.Unmarshal(text, pointer); err != nil {
+		return err
+	}
+	Restore(text, pointer, json.Unmarshal)
+	return nil
+}
