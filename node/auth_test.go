@@ -18,8 +18,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	lockstep "github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/internal/access"
-	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient/transport"
 	"github.com/lockstep-raft/lockstep/internal/replica/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
@@ -294,7 +294,7 @@ func TestAGeneratedClientStreamsOverTLS(t *testing.T) {
 	a := newIssuer(t)
 	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
 	c.install(a.client(c, a.write), "counter")
-	client, err := transport.New(transport.Config{URLs: []string{"https://" + c.nodes[c.follower()].HTTPAddr()},
+	client, err := lockstep.New(lockstep.Config{URLs: []string{"https://" + c.nodes[c.follower()].HTTPAddr()},
 		Program: "counter", Token: a.write,
 		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: a.tls.Clone()}}})
 	a.check(err)
@@ -302,7 +302,7 @@ func TestAGeneratedClientStreamsOverTLS(t *testing.T) {
 
 	streamed := regexp.MustCompile(`(?m)^lockstep_requests_streamed_total\S* [1-9]`)
 	c.eventually("a call is streamed", func() bool {
-		if err := transport.Update(c.ctx, client, "Add", nil); !strings.Contains(fmt.Sprint(err), "not a Go package") {
+		if err := lockstep.Update(c.ctx, client, "Add", nil); !strings.Contains(fmt.Sprint(err), "not a Go package") {
 			t.Fatal(err)
 		}
 		return streamed.MatchString(a.visit(c.nodes[c.leader()], a.read, "GET /metrics"))
@@ -310,7 +310,7 @@ func TestAGeneratedClientStreamsOverTLS(t *testing.T) {
 
 	a.check(a.RevokeToken("write"))
 	c.eventually("calls are denied", func() bool {
-		return strings.Contains(fmt.Sprint(transport.Update(c.ctx, client, "Add", nil)), "does not know the token")
+		return strings.Contains(fmt.Sprint(lockstep.Update(c.ctx, client, "Add", nil)), "does not know the token")
 	})
 }
 

@@ -5,20 +5,20 @@ import (
 	"context"
 	"errors"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient/transport"
+	lockstep "github.com/lockstep-raft/lockstep/client"
 	program "github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
 )
 
 // generatedStore calls package store as its generated client does.
-type generatedStore struct{ client *transport.Client }
+type generatedStore struct{ client *lockstep.Client }
 
 // addGeneratedClient adds a way to call s through one client that has the URLs of all replicas.
 func (b *bench) addGeneratedClient(s *system) error {
-	config := transport.Config{Program: "store"}
+	config := lockstep.Config{Program: "store"}
 	for _, address := range s.addresses {
 		config.URLs = append(config.URLs, "http://"+address)
 	}
-	client, err := transport.New(config)
+	client, err := lockstep.New(config)
 	if err != nil {
 		return err
 	}
@@ -30,22 +30,22 @@ func (b *bench) addGeneratedClient(s *system) error {
 
 func (s generatedStore) put(ctx context.Context, key string, value []byte) error {
 	var receipt program.Receipt
-	err := transport.Update(ctx, s.client, "Put", []any{&program.Entry{Key: key, Value: string(value)}}, &receipt)
+	err := lockstep.Update(ctx, s.client, "Put", []any{&program.Entry{Key: key, Value: string(value)}}, &receipt)
 	return cmp.Or(err, checkReceipt(key, receipt))
 }
 
 func (s generatedStore) get(ctx context.Context, key string) ([]byte, error) {
 	var entry program.Entry
-	err := transport.Query(ctx, s.client, "Get", []any{&key}, &entry)
+	err := lockstep.Query(ctx, s.client, "Get", []any{&key}, &entry)
 	return []byte(entry.Value), err
 }
 
 func (s generatedStore) watch(ctx context.Context, key string, got func([]byte)) error {
-	for entry, err := range transport.Watch[program.Entry](ctx, s.client, "Get", []any{&key}) {
+	for entry, err := range lockstep.Watch[program.Entry](ctx, s.client, "Get", []any{&key}) {
 		if ctx.Err() != nil {
 			break
 		}
-		if _, isMissing := errors.AsType[*transport.MethodError](err); err != nil && !isMissing {
+		if _, isMissing := errors.AsType[*lockstep.MethodError](err); err != nil && !isMissing {
 			return err
 		}
 		got([]byte(entry.Value))

@@ -1,7 +1,6 @@
 package goclient
 
 import (
-	"embed"
 	"go/ast"
 	"go/parser"
 	"go/scanner"
@@ -14,9 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/client"
 )
 
-//go:embed transport/*.go
-var embedded embed.FS
-
 // section is a part of the code that a client gets.
 type section struct {
 	heading string
@@ -26,15 +22,15 @@ type section struct {
 }
 
 var sections = []section{
-	{heading: "Errors and configuration", from: embedded, dir: "transport",
+	{heading: "Errors and configuration", from: client.Source, dir: ".",
 		files: []string{"errors.go", "config.go", "token.go"}},
-	{heading: "A call: update or query, then send, then attempt", from: embedded, dir: "transport",
+	{heading: "A call: update or query, then send, then attempt", from: client.Source, dir: ".",
 		files: []string{"call.go", "send.go"}},
-	{heading: "A watch: one poll after the other", from: embedded, dir: "transport",
+	{heading: "A watch: one poll after the other", from: client.Source, dir: ".",
 		files: []string{"watch.go", "pollconns.go"}},
-	{heading: "Many calls in one stream", from: embedded, dir: "transport",
+	{heading: "Many calls in one stream", from: client.Source, dir: ".",
 		files: []string{"streamslot.go", "stream.go"}},
-	{heading: "The choice of a replica", from: embedded, dir: "transport", files: []string{"router.go"}},
+	{heading: "The choice of a replica", from: client.Source, dir: ".", files: []string{"router.go"}},
 	{heading: "Corrections for the few values that encoding/json would change", from: client.Source,
 		dir:   "exactjson",
 		files: []string{"marshal.go", "restore.go", "string.go", "time.go", "shape.go", "omit.go"}},

@@ -8,6 +8,6 @@
 // The bodies end their lines, so they pass unchanged and unparsed. A header that a request or a response would lack is
 // "-", or 0 if it is a number. A replica that ends the stream says why in a line of JSON, as for /v1/messages.
 //
-// Generated clients import only the standard library, so package goclient/transport has its own half of this format.
+// Generated clients import only the standard library, so package client has its own half of this format.
 // Clients that are in use must keep working: a change needs another value of [Header].
 package callline

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	lockstep "github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/gobuild/goclient/transport"
 )
 
 // watchQuery is `cluster query --watch`. It uses the code of a generated client, so it fails over as a service does.
@@ -41,7 +41,7 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 	cli.SetStep(c, "waiting for the cluster, up to "+timeoutText(c, o.timeout))
 	hasAnswer := false
 	var unprinted error
-	err = transport.WatchJSON(ctx, client, args[1], []byte(arguments), func(answer transport.Answer) bool {
+	err = lockstep.WatchJSON(ctx, client, args[1], []byte(arguments), func(answer lockstep.Answer) bool {
 		timeout.Stop()
 		hasAnswer = true
 		cli.SetStep(c, "")
@@ -72,7 +72,7 @@ func (o *argOptions) jsonText(c *cobra.Command, rest []string) (string, error) {
 }
 
 // printAnswer prints one line.
-func (o *ClientOptions) printAnswer(c *cobra.Command, answer transport.Answer) error {
+func (o *ClientOptions) printAnswer(c *cobra.Command, answer lockstep.Answer) error {
 	if o.JSON {
 		return cli.PrintJSON(c, answer)
 	}
@@ -85,7 +85,7 @@ func (o *ClientOptions) printAnswer(c *cobra.Command, answer transport.Answer) e
 }
 
 // generatedClient returns a client for a Go package, with the command's addresses and credentials.
-func (o *ClientOptions) generatedClient(c *cobra.Command, program string) (*transport.Client, error) {
+func (o *ClientOptions) generatedClient(c *cobra.Command, program string) (*lockstep.Client, error) {
 	addresses, err := o.Addresses(c)
 	if err != nil {
 		return nil, err
@@ -105,11 +105,11 @@ func (o *ClientOptions) generatedClient(c *cobra.Command, program string) (*tran
 		own.TLS.MinVersion = tls.VersionTLS13
 	}
 
-	config := transport.Config{Program: program, Token: own.Token, HTTPClient: &http.Client{Transport: sockets}}
+	config := lockstep.Config{Program: program, Token: own.Token, HTTPClient: &http.Client{Transport: sockets}}
 	for _, address := range addresses {
 		config.URLs = append(config.URLs, scheme+address)
 	}
-	client, err := transport.New(config)
+	client, err := lockstep.New(config)
 	if err != nil {
 		return nil, cli.UsageError(c, fmt.Errorf("--node: %w", err))
 	}

@@ -1,4 +1,4 @@
-package transport
+package client
 
 // The generator writes these declarations for each program, and does not copy this file.
 
