@@ -39,7 +39,7 @@ var sections = []section{
 // unexporter makes package exactjson a private part of the client.
 var unexporter = strings.NewReplacer(
 	"exactjson.Marshal(", "marshalExact(", "func Marshal(", "func marshalExact(", "// Marshal ", "// marshalExact ",
-	"exactjson.Restore(", "restoreBytes(", "func Restore(", "func restoreBytes(", "// Restore ", "// restoreBytes ")
+	"exactjson.Restore(", "restoreBytes(", "\tRestore(", "\trestoreBytes(", "func Restore(", "func restoreBytes(", "// Restore ", "// restoreBytes ")
 
 // transport is the code that all clients have in common.
 type transport struct {
