@@ -4,15 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/url"
-	"reflect"
 	"strconv"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
 
 // session numbers the updates of one caller at a time. The cluster runs each number once, and keeps its result.
@@ -21,8 +16,8 @@ type session struct {
 	identity     string // of its cluster
 }
 
-// update runs a method at most once. args and results are pointers, so that encoding/json finds all their methods.
-func (c *Client) update(ctx context.Context, method string, args []any, results ...any) error {
+// Update runs a method at most once. args and results are pointers, so that encoding/json finds all their methods.
+func (c *Client) Update(ctx context.Context, method string, args []any, results ...any) error {
 	ctx, body, finish, err := c.beginCall(ctx, args)
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", method, ErrRefused, err)
@@ -30,7 +25,7 @@ func (c *Client) update(ctx context.Context, method string, args []any, results 
 	defer finish()
 
 	s := c.idleSession()
-	for pause := firstPause; ; pause = doubled(pause, longestSessionPause) {
+	for pause := firstPause; ; pause = min(2*pause, longestSessionPause) {
 		if s == nil {
 			if s, err = c.openSession(ctx); err != nil {
 				return fmt.Errorf("%s: %w: open a session: %w", method, ErrRefused, err)
@@ -48,7 +43,7 @@ func (c *Client) update(ctx context.Context, method string, args []any, results 
 			return fmt.Errorf("%s: %w: %w", method, ErrUnknown, r.cause)
 		}
 		if !r.endsSession() {
-			return r.decode(method, results)
+			return c.program.decode(r, method, results)
 		}
 
 		// No attempt has run, so a new session is safe. But it may evict that of another caller, who would do the same.
@@ -59,8 +54,8 @@ func (c *Client) update(ctx context.Context, method string, args []any, results 
 	}
 }
 
-// query runs a method that sees every completed update. It changes nothing, so it needs no session.
-func (c *Client) query(ctx context.Context, method string, args []any, results ...any) error {
+// Query runs a method that sees every completed update. It changes nothing, so it needs no session.
+func (c *Client) Query(ctx context.Context, method string, args []any, results ...any) error {
 	ctx, body, finish, err := c.beginCall(ctx, args)
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", method, ErrRefused, err)
@@ -68,7 +63,7 @@ func (c *Client) query(ctx context.Context, method string, args []any, results .
 	defer finish()
 
 	r, _ := c.send(ctx, &callRequest{path: c.path("query", method, len(results)), body: body})
-	return r.decode(method, results)
+	return c.program.decode(r, method, results)
 }
 
 // beginCall encodes the arguments, and waits for a slot. The context that it returns also ends with the client.
@@ -76,7 +71,7 @@ func (c *Client) beginCall(ctx context.Context, args []any) (_ context.Context, 
 	if c.lifetime.Err() != nil {
 		return nil, nil, nil, errClientClosed
 	}
-	if body, err = exactjson.Marshal(&args); err != nil {
+	if body, err = c.program.Marshal(&args); err != nil {
 		return nil, nil, nil, err
 	}
 
@@ -114,7 +109,7 @@ func (c *Client) withLifetime(ctx context.Context) (context.Context, context.Can
 
 // path returns the path of a call. A replica or module of an earlier release ignores the options that it lacks.
 func (c *Client) path(kind, method string, results int) string {
-	return url.PathEscape(c.program) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names&exact=" +
+	return url.PathEscape(c.program.Name) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names&exact=" +
 		strconv.Itoa(results)
 }
 
@@ -131,7 +126,7 @@ func (c *Client) openSession(ctx context.Context) (*session, error) {
 // randomBits returns 52 random bits, so that every reader of JSON keeps such a number. A program may seed math/rand.
 func randomBits() uint64 {
 	var b [8]byte
-	_, _ = rand.Read(b[:]) // it does not fail on any supported system
+	_, _ = rand.Read(b[:]) // it never fails
 	return binary.LittleEndian.Uint64(b[:]) >> 12
 }
 
@@ -149,55 +144,4 @@ func (c *Client) release(s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.idle = append(c.idle, s)
-}
-
-// decode stores the method's results, or returns the call's error.
-func (r *response) decode(method string, results []any) error {
-	switch r.Outcome {
-	case "ok":
-		if err := decodeResults(r.Result, results); err != nil {
-			return fmt.Errorf("%s: %w: %w", method, ErrResultLost, err)
-		}
-		return nil
-	case "error":
-		return &MethodError{text: r.Error, names: r.ErrorIs}
-	case "panic":
-		return fmt.Errorf("%s: %w: %w", method, ErrPanic, r.cause)
-	case "ran":
-		return fmt.Errorf("%s: %w: %w", method, ErrResultLost, r.cause)
-	default:
-		return fmt.Errorf("%s: %w: %w", method, ErrRefused, r.cause)
-	}
-}
-
-// decodeResults reads one result as itself, and several as an array.
-func decodeResults(text json.RawMessage, results []any) error {
-	values := []json.RawMessage{text}
-	if len(results) > 1 && (json.Unmarshal(text, &values) != nil || len(values) != len(results)) {
-		return errors.New("the method has another number of results: generate the client again")
-	}
-	for i, result := range results {
-		if string(values[i]) == "null" && !isNullable(result) {
-			return fmt.Errorf("the method has returned no %v: generate the client again", reflect.TypeOf(result).Elem())
-		}
-		if err := json.Unmarshal(values[i], result); err != nil {
-			return err
-		}
-		exactjson.Restore(values[i], result, json.Unmarshal)
-	}
-	return nil
-}
-
-// isNullable reports whether null can be the JSON of the value that pointer points to.
-func isNullable(pointer any) bool {
-	t := reflect.TypeOf(pointer)
-	switch t.Elem().Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
-		return true
-	}
-	_, isTime := pointer.(*time.Time)
-	_, writesJSON := pointer.(json.Marshaler)
-	_, readsJSON := pointer.(json.Unmarshaler)
-	_, readsStream := t.MethodByName("UnmarshalJSONFrom") // from Go 1.27 on
-	return (writesJSON || readsJSON || readsStream) && !isTime
 }

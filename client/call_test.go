@@ -28,9 +28,8 @@ func (e listError) Error() string { return strings.Join(e, " ") }
 
 var errBusy, errOther = errors.New("busy"), errors.New("busy")
 
-func init() {
-	sentinels = map[string]error{"app.ErrBusy": errBusy, "app.ErrOther": errOther, "app.ErrList": listError{"a"}}
-}
+var testProgram = Program{Name: "app", Marshal: json.Marshal, Unmarshal: json.Unmarshal,
+	Errors: map[string]error{"app.ErrBusy": errBusy, "app.ErrOther": errOther, "app.ErrList": listError{"a"}}}
 
 // responses has what a script can answer to an update, by name.
 var responses = map[string]struct {
@@ -97,7 +96,7 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func newClient(t *testing.T, config Config) *Client {
 	t.Helper()
-	c, err := New(config)
+	c, err := New(config, testProgram)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,9 +147,9 @@ func TestRetries(t *testing.T) {
 				s := &script{steps: strings.Fields(test.script + " ok")}
 				c := s.client(t)
 				var result uint64
-				checkOutcome(t, c.update(t.Context(), "First", []any{}, &result), test.want)
+				checkOutcome(t, c.Update(t.Context(), "First", []any{}, &result), test.want)
 
-				if err := c.update(t.Context(), "Second", []any{}, &result); err != nil || result != 1<<64-1 {
+				if err := c.Update(t.Context(), "Second", []any{}, &result); err != nil || result != 1<<64-1 {
 					t.Errorf("the next call: %d, %v", result, err)
 				}
 				if got := strings.Join(s.sent, " "); got != test.sent {
@@ -170,15 +169,15 @@ func TestDeadline(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 
-			err := c.update(ctx, "M", []any{})
+			err := c.Update(ctx, "M", []any{})
 			if checkOutcome(t, err, want); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%s: %v does not wrap the context's error", steps, err)
 			}
 			if strings.Contains(err.Error(), "try again") {
 				t.Errorf("%s: %v advises a second call", steps, err)
 			}
-			checkOutcome(t, c.update(ctx, "M", []any{}), ErrRefused)
-			checkOutcome(t, c.query(ctx, "M", []any{}), ErrRefused)
+			checkOutcome(t, c.Update(ctx, "M", []any{}), ErrRefused)
+			checkOutcome(t, c.Query(ctx, "M", []any{}), ErrRefused)
 		})
 	}
 }
@@ -204,7 +203,7 @@ func TestLostConnections(t *testing.T) {
 	for first, want := range map[string]error{"http://" + dead.Addr: ErrRefused, dropping: ErrUnknown} {
 		c := newClient(t, Config{URLs: []string{first, refusing}})
 		c.release(&session{id: 1})
-		checkOutcome(t, c.update(t.Context(), "M", []any{}), want)
+		checkOutcome(t, c.Update(t.Context(), "M", []any{}), want)
 	}
 }
 
@@ -219,7 +218,7 @@ func TestConcurrentUpdates(t *testing.T) {
 		arrived.Add(callers)
 		var done sync.WaitGroup
 		for range callers {
-			done.Go(func() { checkOutcome(t, c.update(t.Context(), "M", []any{}), nil) })
+			done.Go(func() { checkOutcome(t, c.Update(t.Context(), "M", []any{}), nil) })
 		}
 		done.Wait()
 	}
@@ -249,11 +248,11 @@ func (g gate) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestSeveralResults(t *testing.T) {
 	var n int
 	var s string
-	if err := decodeResults([]byte(`[1,"a"]`), []any{&n, &s}); err != nil || n != 1 || s != "a" {
+	if err := testProgram.decodeResults([]byte(`[1,"a"]`), []any{&n, &s}); err != nil || n != 1 || s != "a" {
 		t.Errorf("got %d, %q, %v", n, s, err)
 	}
 	for _, text := range []string{`null`, `1`, `[1]`, `[1,"a",2]`, `["a",1]`} {
-		if decodeResults([]byte(text), []any{&n, &s}) == nil {
+		if testProgram.decodeResults([]byte(text), []any{&n, &s}) == nil {
 			t.Errorf("%s is taken for a number and a string", text)
 		}
 	}
@@ -262,12 +261,12 @@ func TestSeveralResults(t *testing.T) {
 // The module of an earlier release does not check the number of results, and answers null for none.
 func TestNullIsOnlyAResultOfNullableTypes(t *testing.T) {
 	for _, result := range []any{new(*int), new([]int), new(map[string]int), new(json.RawMessage), new(big.Int)} {
-		if err := decodeResults([]byte("null"), []any{result}); err != nil {
+		if err := testProgram.decodeResults([]byte("null"), []any{result}); err != nil {
 			t.Errorf("%T: %v", result, err)
 		}
 	}
 	for _, result := range []any{new(int), new(string), new(struct{ A int }), new(time.Time), new(netip.Addr)} {
-		if decodeResults([]byte("null"), []any{result}) == nil {
+		if testProgram.decodeResults([]byte("null"), []any{result}) == nil {
 			t.Errorf("%T is zero without an error", result)
 		}
 	}
@@ -278,7 +277,7 @@ func TestSequencesBeginAtRandom(t *testing.T) {
 	var firsts []uint64
 	for range 2 {
 		s := &script{steps: []string{"ok"}}
-		checkOutcome(t, s.client(t).update(t.Context(), "M", []any{}), nil)
+		checkOutcome(t, s.client(t).Update(t.Context(), "M", []any{}), nil)
 		firsts = append(firsts, s.first["1"])
 	}
 	if firsts[0] == firsts[1] || max(firsts[0], firsts[1]) > 1<<53 {
@@ -291,7 +290,7 @@ func TestExpiredSessionsAreReplacedWithBackoff(t *testing.T) {
 		s := &script{steps: []string{"expired"}}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		if checkOutcome(t, s.client(t).update(ctx, "M", []any{}), ErrRefused); s.sessions < 5 || s.sessions > 20 {
+		if checkOutcome(t, s.client(t).Update(ctx, "M", []any{}), ErrRefused); s.sessions < 5 || s.sessions > 20 {
 			t.Errorf("%d sessions were opened in 10 s", s.sessions)
 		}
 	})
@@ -300,13 +299,13 @@ func TestExpiredSessionsAreReplacedWithBackoff(t *testing.T) {
 func TestCloseEndsCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := (&script{steps: []string{"silence"}}).client(t)
-		time.AfterFunc(time.Second, c.CloseClient)
+		time.AfterFunc(time.Second, c.Close)
 
-		err := c.update(t.Context(), "M", []any{})
+		err := c.Update(t.Context(), "M", []any{})
 		if checkOutcome(t, err, ErrUnknown); !errors.Is(err, errClientClosed) {
 			t.Errorf("got %v", err)
 		}
-		checkOutcome(t, c.query(t.Context(), "M", []any{}), ErrRefused)
-		c.CloseClient()
+		checkOutcome(t, c.Query(t.Context(), "M", []any{}), ErrRefused)
+		c.Close()
 	})
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -39,12 +40,9 @@ const (
 	connectTimeout = 10 * time.Second
 )
 
-// Client calls the program. It is safe for concurrent use, and a process needs only one.
-//
-// A call tries one replica after the other, until it has a result or its context ends. So give the context a deadline.
-// An update runs at most once, however often it is sent.
+// Client calls a program's methods by name. It is safe for concurrent use.
 type Client struct {
-	program     string
+	program     Program
 	http        http.Client
 	router      *replicaRouter
 	credentials bearerToken
@@ -62,11 +60,9 @@ type Client struct {
 }
 
 // New returns a client. It does not connect yet.
-func New(config Config) (*Client, error) {
-	c := &Client{program: config.Program, router: &replicaRouter{}, firstPolls: make(chan struct{}, maxFirstPolls)}
-	if c.program == "" {
-		c.program = DefaultProgram
-	}
+func New(config Config, program Program) (*Client, error) {
+	program.Name = cmp.Or(config.Program, program.Name)
+	c := &Client{program: program, router: &replicaRouter{}, firstPolls: make(chan struct{}, maxFirstPolls)}
 
 	urls := config.URLs
 	if len(urls) == 0 {
@@ -79,7 +75,7 @@ func New(config Config) (*Client, error) {
 	hasTLS := false
 	for _, text := range urls {
 		u, err := url.Parse(text)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, fmt.Errorf("invalid URL %q of a replica: want http://HOST:PORT or https://HOST:PORT", text)
 		}
 		hasTLS = hasTLS || u.Scheme == "https"
@@ -110,9 +106,9 @@ func New(config Config) (*Client, error) {
 	return c, nil
 }
 
-// CloseClient ends the calls and watches under way, and closes the connections, except those of Config.HTTPClient.
+// Close ends the calls and watches under way, and closes the connections, except those of Config.HTTPClient.
 // Later calls get ErrRefused.
-func (c *Client) CloseClient() {
+func (c *Client) Close() {
 	c.endLifetime()
 	if c.callSlots != nil {
 		c.http.CloseIdleConnections()

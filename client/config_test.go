@@ -60,7 +60,7 @@ func TestCredentials(t *testing.T) {
 		t.Setenv("LOCKSTEP_CA", test.ca)
 
 		var header string
-		err := newClient(t, Config{Token: test.token}).query(t.Context(), "M", []any{}, &header)
+		err := newClient(t, Config{Token: test.token}).Query(t.Context(), "M", []any{}, &header)
 		if got := header + fmt.Sprint(err); !strings.HasPrefix(got, test.want) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
@@ -76,7 +76,7 @@ func TestInvalidConfig(t *testing.T) {
 		"invalid token":         {URLs: []string{"http://a"}, Token: "a\nb"},
 		"has no certificate":    {URLs: []string{"https://a"}},
 	} {
-		if _, err := New(config); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := New(config, testProgram); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -115,7 +115,7 @@ func TestTokenFileIsReadAgainAfterADenial(t *testing.T) {
 			t.Fatal(err)
 		}
 		wanted.Store(step.accepted)
-		checkOutcome(t, c.query(t.Context(), "M", []any{}), step.want)
+		checkOutcome(t, c.Query(t.Context(), "M", []any{}), step.want)
 	}
 }
 
@@ -134,7 +134,7 @@ func serveInMemory(t *testing.T, c *Client, h func(net.Conn)) *atomic.Int64 {
 		}()
 		return near, nil
 	}
-	t.Cleanup(c.CloseClient)
+	t.Cleanup(c.Close)
 	return &open
 }
 
@@ -145,7 +145,7 @@ func TestAbandonedHandshakesTimeOut(t *testing.T) {
 		open := serveInMemory(t, c, func(conn net.Conn) { io.Copy(io.Discard, conn) })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		checkOutcome(t, c.query(ctx, "M", []any{}), ErrRefused)
+		checkOutcome(t, c.Query(ctx, "M", []any{}), ErrRefused)
 
 		if time.Sleep(time.Minute); open.Load() != 0 {
 			t.Error("the connection is still open")
@@ -177,14 +177,14 @@ func TestConnectionsAreBoundedAndClosed(t *testing.T) {
 
 		var done sync.WaitGroup
 		for range callers {
-			done.Go(func() { checkOutcome(t, c.query(t.Context(), "M", []any{}), nil) })
+			done.Go(func() { checkOutcome(t, c.Query(t.Context(), "M", []any{}), nil) })
 		}
 		if time.Sleep(4 * time.Second); open.Load() > maxCalls+1 {
 			t.Errorf("%d connections are open", open.Load())
 		}
 		done.Wait()
 
-		c.CloseClient()
+		c.Close()
 		if synctest.Wait(); open.Load() != 0 || calls.Load() != callers {
 			t.Errorf("%d connections stay open, after %d attempts", open.Load(), calls.Load())
 		}

@@ -1,11 +1,12 @@
-// Package client is the part of a generated client that is the same for all programs. Package goclient copies its
-// files into the client, so no user imports it; it is a package so that it can be tested and measured.
+// Package client is the part of a generated client that is the same for all programs. The generated file has the typed
+// methods, and describes its program to New.
 //
-// The code must compile in any user's module. So it imports only the standard library, and uses nothing that is newer
-// than Go 1.21. It avoids min, max, clear, new and delete, which a package that the client joins may declare.
+//	Update, Query ─▶ send ─▶ attempt ─▶ a request of its own, or a line of a stream
+//	Watch ─▶ one poll after the other ─▶ send
 //
-// The exported methods of Client are the program's, and CloseClient. The generator renames that one and all private
-// names where they would clash with the user's, so no identifier may be both the client's and the standard library's.
+// cluster build --client copies this package into the user's module, so it imports only the standard library. All
+// clients of a module share that copy, and are generated one at a time: a change here must keep older generated files
+// compiling. A process can hold several copies, so other packages recognize its errors and hooks by their methods.
 //
 // Frequent calls share a stream (streamslot.go, stream.go), which has a goroutine that reads the responses.
 //

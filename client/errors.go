@@ -8,21 +8,36 @@ import (
 // Each error of a call is a *MethodError, or wraps one of these. If the context has ended, it also wraps its error.
 var (
 	// ErrRefused means that the method did not run, and never will for this call.
-	ErrRefused = errors.New("the call did not run")
+	ErrRefused error = clientError{"refused", "the call did not run"}
 	// ErrUnknown means that the update may have run, or may still run. Calling it again could run it twice.
-	ErrUnknown = errors.New("the call may have run")
+	ErrUnknown error = clientError{"unknown", "the call may have run"}
 	// ErrPanic means that the method panicked or ran out of fuel. Its changes are undone.
-	ErrPanic = errors.New("the method panicked")
+	ErrPanic error = clientError{"panic", "the method panicked"}
 	// ErrResultLost means that the method has returned and its changes stay, but its result is not available.
-	ErrResultLost = errors.New("the result is lost")
+	ErrResultLost error = clientError{"result-lost", "the result is lost"}
 )
 
 var errClientClosed = errors.New("the client is closed")
 
+// clientError is the type of those errors. A process has a copy of this package for each module with a client, and the
+// errors of all copies match.
+type clientError struct{ kind, text string }
+
+func (e clientError) Error() string { return e.text }
+
+// LockstepErrorKind identifies the error to other copies, so neither its name nor its results may change.
+func (e clientError) LockstepErrorKind() string { return e.kind }
+
+func (e clientError) Is(target error) bool {
+	other, ok := target.(interface{ LockstepErrorKind() string })
+	return ok && other.LockstepErrorKind() == e.kind
+}
+
 // MethodError is an error that the method has returned. The method's changes stay.
 type MethodError struct {
-	text  string
-	names []string // keys of sentinels
+	text      string
+	names     []string // keys of sentinels
+	sentinels map[string]error
 }
 
 // Error returns the text of the method's error.
@@ -31,7 +46,7 @@ func (e *MethodError) Error() string { return e.text }
 // Is reports whether target is an exported error of the program, and errors.Is has found it in the method's error.
 func (e *MethodError) Is(target error) bool {
 	for _, name := range e.names {
-		if sentinel := sentinels[name]; sentinel != nil && sameError(sentinel, target) {
+		if sentinel := e.sentinels[name]; sentinel != nil && sameError(sentinel, target) {
 			return true
 		}
 	}

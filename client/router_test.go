@@ -126,7 +126,7 @@ func (s scenario) take() (calls, probes string) {
 func (s scenario) call(timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), timeout)
 	defer cancel()
-	return s.client.query(ctx, "M", []any{})
+	return s.client.Query(ctx, "M", []any{})
 }
 
 // expect makes n calls, 100 ms apart, that must succeed in 3 s each. It checks the hosts of all attempts since the last
@@ -299,7 +299,7 @@ func TestScoutingUpdateGetsItsTime(t *testing.T) {
 		s.client.release(&session{id: 1})
 		for range 3 {
 			ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
-			checkOutcome(t, s.client.update(ctx, "M", []any{}), nil)
+			checkOutcome(t, s.client.Update(ctx, "M", []any{}), nil)
 			cancel()
 		}
 		s.expect(0, "baa")
@@ -386,7 +386,7 @@ func TestFrozenFollowerIsNotScoutedForEver(t *testing.T) {
 		for range 12 {
 			ctx, cancel := context.WithCancel(s.t.Context())
 			time.AfterFunc(500*time.Millisecond, cancel)
-			_ = s.client.query(ctx, "M", []any{})
+			_ = s.client.Query(ctx, "M", []any{})
 			time.Sleep(seekPause)
 		}
 		s.take()
@@ -462,7 +462,7 @@ func TestFrozenLeaderIsNotScoutedForEver(t *testing.T) {
 			}
 			ctx, cancel := context.WithCancel(s.t.Context())
 			time.AfterFunc(500*time.Millisecond, cancel)
-			_ = s.client.query(ctx, "M", []any{})
+			_ = s.client.Query(ctx, "M", []any{})
 			time.Sleep(seekPause)
 		}
 		if got, _ := s.take(); got != "bbbbbbbbbb" {

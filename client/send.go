@@ -80,7 +80,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 	timeout := firstTimeout
 	began := time.Now()
 	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
-	for pause := firstPause; ; pause = doubled(pause, longestPause) {
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		a := &callAttempt{to: to, isScout: isScout, isPoll: call.poller != nil, wait: call.wait, caller: ctx}
 		limit := timeout
 		if isScout {
@@ -140,13 +140,6 @@ func contextError(ctx context.Context) error {
 		return errClientClosed
 	}
 	return ctx.Err()
-}
-
-func doubled(pause, limit time.Duration) time.Duration {
-	if 2*pause > limit {
-		return limit
-	}
-	return 2 * pause
 }
 
 // attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.

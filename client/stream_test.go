@@ -73,7 +73,7 @@ func withStreamingReplica(t *testing.T, f func(*streamingReplica)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &streamingReplica{t: t, opened: make(chan *peerStream, 1)}
 		s.client = newClient(t, Config{URLs: []string{"http://a"}, HTTPClient: &http.Client{Transport: s}})
-		defer s.client.CloseClient()
+		defer s.client.Close()
 		f(s)
 	})
 }
@@ -81,7 +81,7 @@ func withStreamingReplica(t *testing.T, f func(*streamingReplica)) {
 // start begins an update, and returns when it waits or has ended.
 func (s *streamingReplica) start(ctx context.Context, arg string) <-chan error {
 	done := make(chan error, 1)
-	go func() { done <- s.client.update(ctx, "Put", []any{&arg}, new(int)) }()
+	go func() { done <- s.client.Update(ctx, "Put", []any{&arg}, new(int)) }()
 	synctest.Wait()
 	return done
 }
@@ -245,12 +245,12 @@ func TestAQuietStreamIsRetired(t *testing.T) {
 	})
 }
 
-func TestCloseClientEndsTheStream(t *testing.T) {
+func TestCloseEndsTheStream(t *testing.T) {
 	withStreamingReplica(t, func(s *streamingReplica) {
 		p := s.open()
 		done := s.start(s.t.Context(), "")
 		s.read(p)
-		s.client.CloseClient()
+		s.client.Close()
 		checkOutcome(t, <-done, ErrUnknown)
 		synctest.Wait()
 		if _, err := p.request.Body.Read(make([]byte, 1)); !p.isClosed() || err == nil {
@@ -379,11 +379,11 @@ func TestProxiesSeeEachCall(t *testing.T) {
 			}))
 			defer proxy.Close()
 			c := newClient(t, Config{URLs: []string{proxy.URL}})
-			defer c.CloseClient()
+			defer c.Close()
 
 			made := int32(0)
 			for ; made < calls || streams.Load() < tc.streams; made++ {
-				if err := c.query(t.Context(), "Get", nil, new(int)); err != nil {
+				if err := c.Query(t.Context(), "Get", nil, new(int)); err != nil {
 					t.Fatal(err)
 				}
 			}

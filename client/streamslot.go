@@ -147,7 +147,7 @@ func (slot *streamSlot) opened(s *callStream) {
 	case slot.pause == 0:
 		slot.pause = firstStreamPause
 	default:
-		slot.pause = doubled(slot.pause, longestStreamPause)
+		slot.pause = min(2*slot.pause, longestStreamPause)
 	}
 	slot.openAfter = time.Now().Add(slot.pause)
 }

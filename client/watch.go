@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"net/url"
 	"reflect"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
 
 // A poll is a query that the leader holds until its answer differs from the one that the client has. The next one begins
@@ -23,12 +22,10 @@ const (
 	maxFirstPolls = 32
 )
 
-// watchQuery sets answers to an iterator, whose type is not called iter.Seq2 because that needs Go 1.23. Unless the query
-// has exactly one result, T is a struct of the results.
-func watchQuery[T any](
-	ctx context.Context, c *Client, method string, args []any, results int, answers *func(func(T, error) bool),
-) {
-	body, invalid := exactjson.Marshal(&args)
+// Watch sets answers to an iterator over a query's answers. Unless the query has exactly one result, T is a struct of
+// the results. The pointer lets a generated method infer T, whose package one of its parameters may hide.
+func (c *Client) Watch[T any](ctx context.Context, method string, args []any, results int, answers *iter.Seq2[T, error]) {
+	body, invalid := c.program.Marshal(&args)
 	*answers = func(yield func(T, error) bool) {
 		var zero T
 		if invalid != nil {
@@ -38,7 +35,7 @@ func watchQuery[T any](
 
 		c.followAnswers(ctx, c.path("watch", method, results), body, func(r *response) bool {
 			var answer T
-			if err := r.decode(method, resultPointers(&answer, results)); err != nil {
+			if err := c.program.decode(r, method, resultPointers(&answer, results)); err != nil {
 				return yield(zero, err) && !errors.Is(err, ErrResultLost)
 			}
 			return yield(answer, nil)
@@ -50,7 +47,7 @@ func resultPointers(answer any, results int) (pointers []any) {
 	if results == 1 {
 		return []any{answer}
 	}
-	for i := 0; i < results; i++ {
+	for i := range results {
 		pointers = append(pointers, reflect.ValueOf(answer).Elem().Field(i).Addr().Interface())
 	}
 	return pointers

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -36,6 +37,11 @@ func scripted(t *testing.T, script ...string) (_ *Client, seen *[]string) {
 	return newClient(t, Config{URLs: []string{server.URL}}), seen
 }
 
+func watchInts(ctx context.Context, c *Client) (answers iter.Seq2[int, error]) {
+	c.Watch(ctx, "M", []any{}, 1, &answers)
+	return answers
+}
+
 func TestAnswersOfAWatch(t *testing.T) {
 	const (
 		first   = `200 {"outcome":"ok","result":1,"token":"a+","status":"replied"}`
@@ -61,7 +67,7 @@ func TestAnswersOfAWatch(t *testing.T) {
 	} {
 		c, seen := scripted(t, tc.script...)
 		got := ""
-		for n, err := range Watch[int](t.Context(), c, "M", []any{}) {
+		for n, err := range watchInts(t.Context(), c) {
 			got += fmt.Sprint(n, " ", err, "|")
 		}
 		if got != tc.want || strings.Join(*seen, " ") != tc.seen {
@@ -76,8 +82,8 @@ func TestSeveralResultsAreAStruct(t *testing.T) {
 		N    int
 	}
 	c, _ := scripted(t, `200 {"outcome":"ok","result":["a",2],"token":"a","status":"replied"}`)
-	var answers func(func(pair, error) bool)
-	watchQuery(t.Context(), c, "M", []any{}, 2, &answers)
+	var answers iter.Seq2[pair, error]
+	c.Watch(t.Context(), "M", []any{}, 2, &answers)
 	answers(func(got pair, err error) bool {
 		if got != (pair{"a", 2}) || err != nil {
 			t.Errorf("got %v, %v", got, err)
@@ -91,7 +97,7 @@ func (s scenario) watchFor(d time.Duration) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), d)
 	defer cancel()
 	var errs []error
-	for _, err := range Watch[int](ctx, s.client, "M", []any{}) {
+	for _, err := range watchInts(ctx, s.client) {
 		errs = append(errs, err)
 	}
 	if len(errs) != 2 || errs[0] != nil || !errors.Is(errs[1], context.DeadlineExceeded) {
@@ -157,14 +163,14 @@ func TestABurstOfWatchesTakesTurns(t *testing.T) {
 		var watchers sync.WaitGroup
 		for range 1000 {
 			watchers.Go(func() {
-				for range Watch[int](t.Context(), c, "M", []any{}) {
+				for range watchInts(t.Context(), c) {
 				}
 			})
 		}
 		if synctest.Wait(); dials.Load() != maxFirstPolls {
 			t.Errorf("%d connections at once", dials.Load())
 		}
-		c.CloseClient()
+		c.Close()
 		watchers.Wait()
 		time.Sleep(time.Second)
 	})
@@ -198,7 +204,7 @@ func TestPollsTakeNothingFromCalls(t *testing.T) {
 			var watchers sync.WaitGroup
 			for range watches {
 				watchers.Go(func() {
-					for _, err := range Watch[int](t.Context(), c, "M", []any{}) {
+					for _, err := range watchInts(t.Context(), c) {
 						if err != nil && !errors.Is(err, errClientClosed) {
 							t.Error(err)
 						}
@@ -206,11 +212,11 @@ func TestPollsTakeNothingFromCalls(t *testing.T) {
 				})
 			}
 			waiting.Wait()
-			if err := c.query(t.Context(), "M", []any{}); err != nil {
+			if err := c.Query(t.Context(), "M", []any{}); err != nil {
 				t.Error(err)
 			}
 
-			c.CloseClient()
+			c.Close()
 			c.http.CloseIdleConnections()
 			watchers.Wait()
 			connections.Wait()

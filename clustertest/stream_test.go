@@ -60,7 +60,7 @@ func TestDefectsOfStreamsAreFound(t *testing.T) {
 		want string
 	}{
 		"the client retries without its session": {want: `a new lock: busy`,
-			edit: overlay.Edit{File: "examples/leases/fixed/client/client.go", From: "case call.broken != nil:",
+			edit: overlay.Edit{File: "client/stream.go", From: "case call.broken != nil:",
 				To: "case call.broken != nil:\nrequest.session = session{}"}},
 		"a replica drops the session": {want: `got Acquire.* but its session has not run it`,
 			edit: overlay.Edit{File: "node/internal/httpapi/json_stream.go",
@@ -112,7 +112,7 @@ func TestOutagesOfAStreamedCall(t *testing.T) {
 // That test would also pass if its call were not streamed.
 func TestACrashNeedsTheClientsHelp(t *testing.T) {
 	longtest.Require(t, "builds this test binary again")
-	edit := overlay.Edit{File: "examples/leases/fixed/client/client.go",
+	edit := overlay.Edit{File: "client/streamslot.go",
 		From: "defer simulated.AwaitLockstepCaller()", To: "_ = simulated"}
 	mustMatch(t, runWithDefect(t, "TestOutagesOfAStreamedCall", edit), `want "never returns"`, `want "<nil> after 3s"`)
 }

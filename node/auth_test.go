@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -295,14 +296,14 @@ func TestAGeneratedClientStreamsOverTLS(t *testing.T) {
 	c := startCluster(t, 2, func(cfg *Config) { a.equip(cfg); steady(cfg) })
 	c.install(a.client(c, a.write), "counter")
 	client, err := lockstep.New(lockstep.Config{URLs: []string{"https://" + c.nodes[c.follower()].HTTPAddr()},
-		Program: "counter", Token: a.write,
-		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: a.tls.Clone()}}})
+		Token: a.write, HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: a.tls.Clone()}}},
+		lockstep.Program{Name: "counter", Marshal: json.Marshal})
 	a.check(err)
-	defer client.CloseClient()
+	defer client.Close()
 
 	streamed := regexp.MustCompile(`(?m)^lockstep_requests_streamed_total\S* [1-9]`)
 	c.eventually("a call is streamed", func() bool {
-		if err := lockstep.Update(c.ctx, client, "Add", nil); !strings.Contains(fmt.Sprint(err), "not a Go package") {
+		if err := client.Update(c.ctx, "Add", nil); !strings.Contains(fmt.Sprint(err), "not a Go package") {
 			t.Fatal(err)
 		}
 		return streamed.MatchString(a.visit(c.nodes[c.leader()], a.read, "GET /metrics"))
@@ -310,7 +311,7 @@ func TestAGeneratedClientStreamsOverTLS(t *testing.T) {
 
 	a.check(a.RevokeToken("write"))
 	c.eventually("calls are denied", func() bool {
-		return strings.Contains(fmt.Sprint(lockstep.Update(c.ctx, client, "Add", nil)), "does not know the token")
+		return strings.Contains(fmt.Sprint(client.Update(c.ctx, "Add", nil)), "does not know the token")
 	})
 }
 

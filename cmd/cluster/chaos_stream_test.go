@@ -56,7 +56,7 @@ func buildEdited(t *testing.T, pkg string, edits ...overlay.Edit) string {
 func TestChaosWithAStreamingClient(t *testing.T) {
 	longtest.Require(t, "starts clusters of processes")
 	correct := buildEdited(t, "./testdata/busyclient")
-	broken := buildEdited(t, "./testdata/busyclient", overlay.Edit{File: "examples/leases/fixed/client/client.go",
+	broken := buildEdited(t, "./testdata/busyclient", overlay.Edit{File: "client/stream.go",
 		From: "case call.broken != nil:", To: "case call.broken != nil:\nrequest.session = session{}"})
 	plan := writeKillsPlan(t, "leader")
 

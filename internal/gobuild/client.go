@@ -1,7 +1,6 @@
 package gobuild
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -23,37 +22,33 @@ type Client struct {
 	Program string
 }
 
-// Write writes the client of the package in dir, and returns its path. The warnings name the types that it lacks.
-func (c Client) Write(ctx context.Context, dir string) (path string, warnings []string, err error) {
+// WrittenClient describes the files of a client.
+type WrittenClient = goclient.Written
+
+// Write writes the client of the package in dir. The warnings name the types that it lacks.
+func (c Client) Write(ctx context.Context, dir string) (_ WrittenClient, warnings []string, err error) {
 	return c.writeIf(ctx, dir, func() bool { return true })
 }
 
-// Refresh is like Write, but creates no file, and returns the path only if the file has changed. It calls isCurrent
-// after it has read the source, and writes nothing if that reports false.
+// Refresh is like Write, but only if the client exists. It calls isCurrent after it has read the source, and writes
+// nothing if that reports false.
 func (c Client) Refresh(ctx context.Context, dir string,
-	isCurrent func() bool) (path string, warnings []string, err error) {
-	file := filepath.Join(c.Dir, "client.go")
-	var old []byte
+	isCurrent func() bool) (_ WrittenClient, warnings []string, err error) {
 	exists := func() bool {
-		var err error
-		old, err = os.ReadFile(file)
+		_, err := os.Stat(filepath.Join(c.Dir, "client.go"))
 		return !errors.Is(err, fs.ErrNotExist) // goclient.Write reports other errors
 	}
 	if !exists() {
-		return "", nil, nil
+		return WrittenClient{}, nil, nil
 	}
 
 	// The load takes long enough for the user to remove the file.
-	path, warnings, err = c.writeIf(ctx, dir, func() bool { return isCurrent() && exists() })
-	if now, _ := os.ReadFile(file); bytes.Equal(now, old) {
-		path = ""
-	}
-	return path, warnings, err
+	return c.writeIf(ctx, dir, func() bool { return isCurrent() && exists() })
 }
 
 // writeIf loads the package in dir, and then writes its client if isWanted reports true.
 func (c Client) writeIf(ctx context.Context, dir string,
-	isWanted func() bool) (path string, warnings []string, err error) {
+	isWanted func() bool) (written WrittenClient, warnings []string, err error) {
 	_, err = withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, Flags{}, func(ctx context.Context) error {
 			s, err := loadProgram(ctx, dir, false)
@@ -62,16 +57,16 @@ func (c Client) writeIf(ctx context.Context, dir string,
 			}
 			p, err := s.clientProgram(c)
 			if err == nil && isWanted() {
-				path, err = goclient.Write(p, c.Dir)
+				written, err = goclient.Write(p, c.Dir)
 			}
 			warnings = s.warnings
 			return err
 		})
 	})
 	if err != nil {
-		return "", nil, fmt.Errorf("generate the client of %s: %w", dir, err)
+		return WrittenClient{}, nil, fmt.Errorf("generate the client of %s: %w", dir, err)
 	}
-	return path, warnings, nil
+	return written, warnings, nil
 }
 
 // clientProgram returns the program as its client sees it. Properties are for tests, so it leaves them out.

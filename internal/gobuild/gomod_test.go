@@ -93,11 +93,11 @@ func TestBuildKeepsGoMod(t *testing.T) {
 				t.Errorf("the module names the error: %t", got)
 			}
 
-			path, _, err := Client{Dir: dir + "/client", Program: "app"}.Write(t.Context(), dir)
+			written, _, err := Client{Dir: dir + "/client", Program: "app"}.Write(t.Context(), dir)
 			if err != nil {
 				t.Fatal(err)
 			}
-			client, _ := os.ReadFile(path)
+			client, _ := os.ReadFile(written.File)
 			if got := strings.Contains(string(client), "limits.ErrReached"); got != c.inClient {
 				t.Errorf("the client names the error: %t", got)
 			}

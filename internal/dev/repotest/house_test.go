@@ -18,11 +18,6 @@ import (
 // modulePath begins every import of this module.
 const modulePath = "github.com/lockstep-raft/lockstep/"
 
-// longFiles are the production files over maxFileLines, each with its reason.
-var longFiles = map[string]string{
-	"examples/leases/fixed/client/client.go": "a generated client is one file",
-}
-
 const maxFileLines = 500
 
 // tracked are the files that git tracks, or nil outside a checkout. Untracked files are not checked.
@@ -142,8 +137,8 @@ func TestFilesAreShort(t *testing.T) {
 			lines++
 		}
 		_ = file.Close()
-		if lines > maxFileLines && !isTest(name) && longFiles[name] == "" {
-			t.Errorf("%s has %d lines, over %d: split it, or give the reason in longFiles", name, lines, maxFileLines)
+		if lines > maxFileLines && !isTest(name) {
+			t.Errorf("%s has %d lines, over %d: split it", name, lines, maxFileLines)
 		}
 	}
 }

@@ -34,6 +34,7 @@ var homes = map[string][]string{
 	"go.etcd.io/bbolt": {"examples/counters", "internal/fsmjudge/raftfolder",
 		"internal/replica/logstore"},
 	"go.yaml.in/yaml/v3": {"cmd/cluster"},
+	"golang.org/x/mod":   {"internal/gobuild/goclient"},
 	"golang.org/x/net":   {"chaos/bench/rounds", "internal/replica/outcall"},
 	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "internal/fsmjudge",
 		"internal/fuzzer"},

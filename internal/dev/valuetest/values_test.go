@@ -121,9 +121,9 @@ var methodName = regexp.MustCompile(`\b(Put|Get)\d+\b`)
 // generateClient returns the methods that have a warning. It marks the subjects whose methods the build leaves out.
 func generateClient(t *testing.T, dir string, subjects []subject) map[string]bool {
 	writeProgram(t, dir, subjects)
-	path, warnings, err := gobuild.Client{Dir: filepath.Join(dir, "client"), Program: "values"}.Write(t.Context(), dir)
+	written, warnings, err := gobuild.Client{Dir: filepath.Join(dir, "client"), Program: "values"}.Write(t.Context(), dir)
 	check(t, err)
-	text, err := os.ReadFile(path)
+	text, err := os.ReadFile(written.File)
 	check(t, err)
 	for i := range subjects {
 		for _, verb := range []string{"Put", "Get"} {

@@ -8,8 +8,6 @@ import (
 	"go/token"
 	"go/types"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
@@ -42,44 +40,31 @@ type Method struct {
 	Doc     string // without comment markers
 }
 
-// Sentinel is an exported variable or constant that is an error.
-type Sentinel struct {
-	types.Object
-	// Label is its name in a reply to a call without codec.ExactSuffix. It is PACKAGE.NAME, so that it survives a move of
-	// the package. If an earlier error has taken that, it is IMPORTPATH.NAME.
-	Label string
-	// ExactNames are its names in the other replies: IMPORTPATH#NAME, and PACKAGE.NAME if that is unique.
-	ExactNames []string
-}
-
 // generator writes one client.
 type generator struct {
 	Program
 	scope *fileScope
 	// members has the fields and methods of Client that the user or the program has named.
 	members names
-	losses  lossFinder
-	body    bytes.Buffer
+	// field is the name of the field of Client that has the library's client.
+	field  string
+	losses lossFinder
+	body   bytes.Buffer
 }
 
 // generate returns the client of p, as a file of the package with the given name. user has the names that the
 // package's other files declare, and gets those of the program's methods.
-func generate(p Program, packageName string, user declaredNames) ([]byte, error) {
-	common, err := readTransport()
-	if err != nil {
-		return nil, err
-	}
+func generate(p Program, l library, packageName string, user declaredNames) ([]byte, error) {
+	g := &generator{Program: p, scope: newFileScope(user.topLevel), members: user.members}
 	for _, m := range p.Methods {
-		user.members[m.Func.Name()] = true
+		g.members[m.Func.Name()] = true
 	}
-	scope := newFileScope(common, user)
+	g.field = g.members.add("caller")
 
-	g := &generator{Program: p, scope: scope, members: user.members}
-	g.printf("// DefaultProgram is the name that cluster up gives the program.\nconst DefaultProgram = %q\n", p.Name)
+	g.frame(l)
 	for _, m := range p.Methods {
 		g.method(m)
 	}
-	g.sentinels()
 	for _, loss := range g.losses.found {
 		g.Warn(loss.method.Pos(), "%v", loss)
 	}
@@ -88,8 +73,8 @@ func generate(p Program, packageName string, user declaredNames) ([]byte, error)
 	if packageName != "main" {
 		doc = fmt.Sprintf("// Package %s calls the program %s on a Lockstep cluster.\n", packageName, p.Name)
 	}
-	return format.Source(fmt.Appendf(nil, "%s\n\n%s\n\n%spackage %s\n\n%s\n%s%s", p.header(), lintDirective, doc,
-		packageName, scope.imports(), &g.body, common.renamed(scope.newNames)))
+	return format.Source(fmt.Appendf(nil, "%s\n\n%s\n\n%s\n\n%spackage %s\n\n%s\n%s", p.header(), languageVersion,
+		lintDirective, doc, packageName, g.scope.imports(), &g.body))
 }
 
 func (g *generator) printf(format string, args ...any) { fmt.Fprintf(&g.body, format, args...) }
@@ -109,9 +94,9 @@ type signature struct {
 type result struct{ name, typ string }
 
 func (g *generator) signature(fn *types.Func) signature {
-	s := signature{locals: names{"c": true, "ctx": true, "err": true, "any": true, g.scope.name("watchQuery"): true}}
+	s := signature{locals: names{"c": true, "ctx": true, "err": true, "any": true}}
 	declared := gotypes.Params(fn)
-	params, args := []string{"ctx " + g.scope.name("context") + ".Context"}, make([]string, len(declared))
+	params, args := []string{"ctx " + g.scope.standard("context") + ".Context"}, make([]string, len(declared))
 	for i, v := range declared {
 		name := s.locals.add(cmp.Or(strings.Trim(v.Name(), "_"), "arg"))
 		typ := g.typeName(fn, v, name, false)
@@ -136,13 +121,13 @@ func (g *generator) signature(fn *types.Func) signature {
 // method writes a method that takes a context first, and returns an error last. A query also gets a watch.
 func (g *generator) method(m Method) {
 	s := g.signature(m.Func)
-	kind := "update"
+	kind := "Update"
 	if m.IsQuery {
-		kind = "query"
+		kind = "Query"
 	}
 
 	var results, values string
-	call := fmt.Sprintf("c.%s(ctx, %q, %s", g.scope.name(kind), m.Func.Name(), s.args)
+	call := fmt.Sprintf("c.%s.%s(ctx, %q, %s", g.field, kind, m.Func.Name(), s.args)
 	for _, r := range s.results {
 		results += r.name + " " + r.typ + ", "
 		values += r.name + ", "
@@ -150,7 +135,7 @@ func (g *generator) method(m Method) {
 	}
 
 	g.printf("\n")
-	for line := range strings.Lines(cmp.Or(m.Doc, m.Func.Name()+" calls the "+kind+" of that name.\n")) {
+	for line := range strings.Lines(cmp.Or(m.Doc, m.Func.Name()+" calls the "+strings.ToLower(kind)+" of that name.\n")) {
 		if !toolComment.MatchString(line) {
 			g.printf("// %s", line)
 		}
@@ -185,28 +170,5 @@ func (g *generator) typeName(fn *types.Func, v *types.Var, name string, isResult
 	}
 
 	g.Warn(fn.Pos(), "the client's %s has json.RawMessage in place of %s: %s", fn.Name(), shortName(t), obstacle)
-	return g.scope.name("json") + ".RawMessage"
-}
-
-// sentinels writes the table of errors. It lacks a PACKAGE.NAME that is not unique, which may mean another error in a
-// later version of the program.
-func (g *generator) sentinels() {
-	table := g.scope.name("sentinels")
-	g.printf("\n// %s has the program's exported errors, by their names in responses.\n", table)
-	g.printf("var %s = map[string]error{\n", table)
-	byLabel := func(a, b Sentinel) int { return cmp.Compare(a.Label, b.Label) }
-	for _, s := range slices.SortedFunc(slices.Values(g.Sentinels), byLabel) {
-		if !g.CanImport(s.Pkg().Path()) {
-			continue
-		}
-
-		keys := s.ExactNames
-		if s.Label != s.Pkg().Name()+"."+s.Name() { // the module of an earlier release sends it
-			keys = append(slices.Clip(keys), s.Label)
-		}
-		for _, key := range keys {
-			g.printf("%s: %s.%s,\n", strconv.Quote(key), g.scope.qualify(s.Pkg()), s.Name())
-		}
-	}
-	g.printf("}\n")
+	return g.scope.standard("encoding/json") + ".RawMessage"
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/token"
 	"go/types"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +19,7 @@ import (
 // A script of cmd/cluster compiles such a client, and calls a cluster with it.
 func TestSignatures(t *testing.T) {
 	code := sourcetest.Load(t, "m/app", `package app
-		import ("context"; "m/errors"; "m/app/internal/hidden"; s "m/session")
+		import ("context"; "m/config"; "m/app/internal/hidden"; s "m/session")
 		type T struct{}
 		type id string
 		type ID = id
@@ -29,7 +30,7 @@ func TestSignatures(t *testing.T) {
 		type Page[E any] struct{ Items []E }
 		func (T) Plain(ctx context.Context, _ int, _ int, tags ...string) {}
 		func (T) Clash(c, ctx, err, any, result int) (_ int, _ string, _ error) { return }
-		func (T) Imports(errors errors.Code) (s.User) { return 0 }
+		func (T) Imports(config config.Code) (s.User) { return 0 }
 		func (T) Aliases(ID) (l lease, p Page[Lease]) { return }
 		func (T) Private(id, ...id) (Page[id], hidden.Row) { panic(0) }
 		type Money struct{ Cents int }
@@ -40,7 +41,7 @@ func TestSignatures(t *testing.T) {
 		func (T) Pay(Money, Checked, any) Bill { panic(0) }
 		func (T) Open() (any, Drawing) { panic(0) }`,
 		map[string]string{"context": "package context; type Context interface{}",
-			"m/errors": "package errors; type Code int", "m/session": "package session; type User int",
+			"m/config": "package config; type Code int", "m/session": "package session; type User int",
 			"m/app/internal/hidden": "package hidden; type Row int"})
 
 	var warnings []string
@@ -51,7 +52,7 @@ func TestSignatures(t *testing.T) {
 	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
 		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: fn.Name() == "Open", Doc: "Text.\n+build ignore\n"})
 	}
-	text, err := generate(p, "client", newDeclaredNames())
+	text, err := generate(p, library{importPath: "m/lib"}, "client", newDeclaredNames())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,15 +60,15 @@ func TestSignatures(t *testing.T) {
 	for _, want := range []string{
 		"\n\n// Text.\nfunc (c *Client) Plain(",
 		`Plain(ctx context.Context, arg int, arg2 int, tags ...string) error {`,
-		`return c.update(ctx, "Plain", []any{&arg, &arg2, &tags})`,
+		`return c.caller.Update(ctx, "Plain", []any{&arg, &arg2, &tags})`,
 		`Clash(ctx context.Context, c2 int, ctx2 int, err2 int, any2 int, result int) (result2 int, result3 string`,
-		`Imports(ctx context.Context, errors errors2.Code) (result session2.User, err error)`,
-		`errors2 "m/errors"`,
+		`Imports(ctx context.Context, config config2.Code) (result session.User, err error)`,
+		`config2 "m/config"`,
 		`Aliases(ctx context.Context, arg app.ID) (l app.Lease, p app.Page[app.Lease], err error)`,
 		`Private(ctx context.Context, arg json.RawMessage, arg2 json.RawMessage) (result json.RawMessage, result2 json.`,
 		`Pay(ctx context.Context, arg json.RawMessage, arg2 app.Checked, arg3 any) (result json.RawMessage, err error)`,
 		`Open(ctx context.Context) (result json.RawMessage, result2 json.RawMessage, err error)`,
-		`err = c.query(ctx, "Open", []any{}, &result, &result2)`,
+		`err = c.caller.Query(ctx, "Open", []any{}, &result, &result2)`,
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("the client lacks %s", want)
@@ -96,7 +97,9 @@ func TestWrite(t *testing.T) {
 		{name: "the user's package", want: "\npackage api\n", files: map[string]string{
 			"a_gen.go": "//go:build ignore\n\npackage main", "a_test.go": "package api_test", "b.go": "package api"}},
 	} {
-		dir := filepath.Join(testfiles.Write(t, test.files), test.dir)
+		files := map[string]string{"go.mod": "module m"}
+		maps.Copy(files, test.files)
+		dir := filepath.Join(testfiles.Write(t, files), test.dir)
 		_, err := Write(p, dir)
 		text, _ := os.ReadFile(filepath.Join(dir, "client.go"))
 		if got := fmt.Sprint(err, string(text)); !strings.Contains(got, test.want) {
@@ -108,42 +111,35 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// The client joins a package that declares every private name of its own, and imports packages that have such names.
+func runGo(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	command := exec.CommandContext(t.Context(), "go", args...)
+	command.Dir = dir
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Errorf("go %s: %v: %s", args[0], err, out)
+	}
+}
+
+// The client joins a package that declares the names of its imports and members, in a module of an old version of Go.
 func TestNamesAvoidTheUsers(t *testing.T) {
-	common, err := readTransport()
-	if err != nil {
-		t.Fatal(err)
-	}
-	source := "package api\nfunc min() {}\nfunc max() {}\nfunc clear() {}\nfunc new() {}\nfunc delete() {}\n" +
-		"var sentinels int\n"
-	for _, set := range []names{common.declared.topLevel, common.declared.imports} {
-		for name := range set {
-			if !token.IsExported(name) && name != "response" && name != "exactjson" {
-				source += "var " + name + " int\n"
-			}
-		}
-	}
-	for name := range common.declared.members {
-		source += "func (*Client) " + name + "() {}\n"
-	}
-	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.18", "api/api.go": source,
-		"api/api_test.go":    "package api\nimport \"m/response/v2\"\nvar _ response.T\nvar _ = (*Client).CloseClient2",
-		"response/v2/doc.go": "package response\ntype T int"})
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.16", "api/api.go": `package api
+		var context, iter, json, lockstep, exactjson int
+		func (*Client) caller() {}
+		func (*Client) CloseClient() {}`,
+		"api/api_test.go":  "package api\nvar _ = (*Client).CloseClient2",
+		"config/config.go": "package config\nvar ErrX error"})
 
 	code := sourcetest.Load(t, "m/app", "package app\ntype T struct{}\nfunc (T) Close() any", nil)
-	p := Program{Name: "app", Path: "m/app", Warn: func(token.Pos, string, ...any) {}}
+	hidden := Sentinel{Object: types.NewVar(0, types.NewPackage("m/config", "config"), "ErrX", nil), Label: "x"}
+	p := Program{Name: "app", Path: "m/app", Warn: func(token.Pos, string, ...any) {}, Sentinels: []Sentinel{hidden},
+		CanImport: func(string) bool { return true }}
 	for fn := range code.Root.Types.Scope().Lookup("T").Type().(*types.Named).Methods() {
 		p.Methods = append(p.Methods, Method{Func: fn, IsQuery: true})
 	}
 	if _, err := Write(p, filepath.Join(dir, "api")); err != nil {
 		t.Fatal(err)
 	}
-
-	vet := exec.CommandContext(t.Context(), "go", "vet", "./api")
-	vet.Dir = dir
-	if out, err := vet.CombinedOutput(); err != nil {
-		t.Errorf("%v: %s", err, out)
-	}
+	runGo(t, dir, "vet", "./api")
 }
 
 // A name that two packages share is left out: in another version of the program, it may be the other's.
@@ -154,9 +150,9 @@ func TestSentinelTable(t *testing.T) {
 	}
 	p := Program{CanImport: func(string) bool { return true }, Sentinels: []Sentinel{
 		sentinel("m/a/errs", "errs.ErrX", "m/a/errs#ErrX"), sentinel("m/b/errs", "m/b/errs.ErrX", "m/b/errs#ErrX")}}
-	text, err := generate(p, "client", newDeclaredNames())
+	text, err := generate(p, library{importPath: "m/lib"}, "client", newDeclaredNames())
 
-	const want = `{ "m/a/errs#ErrX": errs.ErrX, "m/b/errs#ErrX": errs2.ErrX, "m/b/errs.ErrX": errs2.ErrX, }`
+	const want = `{ "m/a/errs#ErrX": errs.ErrX, "m/b/errs#ErrX": errs2.ErrX, "m/b/errs.ErrX": errs2.ErrX, },`
 	if !strings.Contains(strings.Join(strings.Fields(string(text)), " "), want) {
 		t.Errorf("got %v, or a table other than %s", err, want)
 	}
@@ -165,7 +161,7 @@ func TestSentinelTable(t *testing.T) {
 func TestWatchMethods(t *testing.T) {
 	code := sourcetest.Load(t, "m/app", `package app
 		type T struct{}
-		func (T) One(watchQuery string, answers ...int) (string, error) { panic(0) }
+		func (T) One(iter string, answers ...int) (string, error) { panic(0) }
 		func (T) Pair() (name string, Name, 数 int) { return }
 		func (T) Check() error { return nil }
 		func (T) WatchPair() {}`, nil)
@@ -175,21 +171,16 @@ func TestWatchMethods(t *testing.T) {
 	}
 
 	// The user has written one watch by hand.
-	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.21", "api/api.go": `package api
-		import "context"
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.23", "api/api.go": `package api
+		import ("context"; "iter")
 		func (*Client) WatchCheck() {}
 		var c *Client
 		var _ func(context.Context) error = c.WatchPair
-		var _ func(context.Context, string, ...int) func(func(string, error) bool) = c.WatchOne
-		var _ func(context.Context) func(func(struct{ Name string; Name2, Result int }, error) bool) = c.WatchPair2
-		var _ func(context.Context) func(func(struct{}, error) bool) = c.WatchCheck2`})
+		var _ func(context.Context, string, ...int) iter.Seq2[string, error] = c.WatchOne
+		var _ func(context.Context) iter.Seq2[struct{ Name string; Name2, Result int }, error] = c.WatchPair2
+		var _ func(context.Context) iter.Seq2[struct{}, error] = c.WatchCheck2`})
 	if _, err := Write(p, filepath.Join(dir, "api")); err != nil {
 		t.Fatal(err)
 	}
-
-	vet := exec.CommandContext(t.Context(), "go", "vet", "./api")
-	vet.Dir = dir
-	if out, err := vet.CombinedOutput(); err != nil {
-		t.Errorf("%v: %s", err, out)
-	}
+	runGo(t, dir, "vet", "./api")
 }

@@ -1,23 +1,15 @@
 package goclient
 
-import (
-	"go/ast"
-	"go/token"
-	"path"
-	"regexp"
-	"strconv"
-	"strings"
-)
+import "go/ast"
 
-// declaredNames has the names that some files of one package declare.
+// declaredNames has the names that the user's files in a client's package declare.
 type declaredNames struct {
 	topLevel names
-	members  names // the fields and methods of Client
-	imports  names // no other file may declare these at the top level
+	members  names // the methods of Client
 }
 
 func newDeclaredNames() declaredNames {
-	return declaredNames{topLevel: names{}, members: names{}, imports: names{}}
+	return declaredNames{topLevel: names{}, members: names{}}
 }
 
 func (d declaredNames) addFile(file *ast.File) {
@@ -53,31 +45,5 @@ func (d declaredNames) addSpec(spec ast.Spec) {
 		}
 	case *ast.TypeSpec:
 		d.topLevel[spec.Name.Name] = true
-		if client, ok := spec.Type.(*ast.StructType); ok && spec.Name.Name == "Client" {
-			for _, field := range client.Fields.List {
-				for _, name := range field.Names {
-					d.members[name.Name] = true
-				}
-			}
-		}
-	case *ast.ImportSpec:
-		d.addImport(spec)
-	}
-}
-
-var majorVersion = regexp.MustCompile(`/v\d+$`)
-
-// addImport adds the name of an import. Unless the file states it, each word of the path's last element may be it.
-func (d declaredNames) addImport(spec *ast.ImportSpec) {
-	if spec.Name != nil {
-		d.imports[spec.Name.Name] = true
-		return
-	}
-	importPath, _ := strconv.Unquote(spec.Path.Value) // a path with a syntax error has no name
-	last := path.Base(majorVersion.ReplaceAllString(importPath, ""))
-	for word := range strings.FieldsFuncSeq(last, func(r rune) bool { return r == '-' || r == '.' }) {
-		if token.IsIdentifier(word) {
-			d.imports[word] = true
-		}
 	}
 }

@@ -17,28 +17,70 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// Write writes the client of p into dir, which it creates if needed, and returns the file's path.
-func Write(p Program, dir string) (path string, err error) {
-	path = filepath.Join(dir, "client.go")
-	old, err := os.ReadFile(path)
+// Written describes the files of a client.
+type Written struct {
+	// File is the path of the generated file.
+	File string
+	// IsChanged is false if that file was up to date.
+	IsChanged bool
+	// Copy is the path of the module's copy of the library, or "" if that has not changed.
+	Copy string
+}
+
+// Write writes the client of p into dir, which it creates if needed, and the copy of the library that it imports.
+func Write(p Program, dir string) (Written, error) {
+	w := Written{File: filepath.Join(dir, "client.go")}
+	old, err := os.ReadFile(w.File)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
-		return "", err
+		return Written{}, err
 	case !bytes.Contains(old, []byte(p.header())):
-		return "", fmt.Errorf("%s was not generated from %s, so it is not replaced: remove it, or name another "+
-			"directory", path, p.Path)
+		return Written{}, fmt.Errorf("%s was not generated from %s, so it is not replaced: remove it, or name another "+
+			"directory", w.File, p.Path)
 	}
 
+	l, err := libraryFor(dir)
+	if err != nil {
+		return Written{}, err
+	}
 	name := packageName(dir)
-	text, err := generate(p, name, userNames(dir, name))
-	if err != nil || bytes.Equal(text, old) {
-		return path, err
+	text, err := generate(p, l, name, userNames(dir, name))
+	if err != nil {
+		return Written{}, err
 	}
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return "", err
+
+	// The copy comes first: an earlier client does not need it, and the new one does not compile without it.
+	isCopied, err := l.write()
+	if err != nil {
+		return Written{}, err
 	}
-	return path, fsutil.WriteFile(path, text, 0o644)
+	if isCopied {
+		w.Copy = relative(l.dir)
+	}
+
+	w.IsChanged = !bytes.Equal(text, old)
+	if !w.IsChanged {
+		return w, nil
+	}
+	return w, writeFile(w.File, text)
+}
+
+// relative returns the way from the working directory to an absolute path.
+func relative(path string) string {
+	here, _ := os.Getwd() // without one, the path stays absolute
+	if way, err := filepath.Rel(here, path); err == nil {
+		return way
+	}
+	return path
+}
+
+// writeFile replaces a file, and creates its directory if needed.
+func writeFile(path string, text []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	return fsutil.WriteFile(path, text, 0o644)
 }
 
 // userNames returns the names that the user's files of a package declare, in tests and for any platform too.

@@ -1,7 +1,6 @@
 package goclient
 
 import (
-	"cmp"
 	"fmt"
 	"go/token"
 	"go/types"
@@ -33,59 +32,33 @@ type fileScope struct {
 	taken    names
 	imported map[string]string // names by import path
 	renamed  names             // those of them that are not their packages' own
-	// newNames replaces the identifiers of the common code that would clash with the user's.
-	newNames map[string]string
 }
 
-// newFileScope returns the scope of a client that has the code t, and shares its package with the user's names.
-func newFileScope(t *transport, user declaredNames) *fileScope {
-	s := &fileScope{taken: names{"init": true, "main": true}, imported: map[string]string{}, renamed: names{},
-		newNames: map[string]string{}}
-	own := t.declared
-	own.topLevel["DefaultProgram"] = true
-	own.topLevel["sentinels"] = true
-	for _, set := range []names{own.topLevel, user.topLevel} {
-		maps.Copy(s.taken, set)
-	}
-	for _, name := range types.Universe.Names() {
-		s.taken[name] = true
-	}
-
-	// A new name must differ from all others, of whichever kind.
-	all := maps.Clone(s.taken)
-	for _, set := range []names{own.members, own.imports, user.members, user.imports} {
-		maps.Copy(all, set)
-	}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		isPrivate := own.topLevel[name] && !token.IsExported(name) // the user's code needs the others as they are
-		clashesInPackage := isPrivate && (user.topLevel[name] || user.imports[name])
-		clashesAsImport := own.imports[name] && user.topLevel[name]
-		clashesInClient := own.members[name] && user.members[name]
-		if clashesInPackage || clashesAsImport || clashesInClient {
-			s.newNames[name] = all.add(name)
-			s.taken[s.newNames[name]] = true
-		}
-	}
-
-	for _, importPath := range t.imports {
-		name := s.name(path.Base(importPath))
-		s.imported[importPath] = name
+// newFileScope returns the scope of a client whose package has the given names in the user's files.
+func newFileScope(user names) *fileScope {
+	s := &fileScope{taken: maps.Clone(user), imported: map[string]string{}, renamed: names{}}
+	for _, name := range slices.Concat(types.Universe.Names(), frameNames, []string{"init", "main"}) {
 		s.taken[name] = true
 	}
 	return s
 }
 
-// name returns what the client calls an identifier of the common code.
-func (s *fileScope) name(original string) string { return cmp.Or(s.newNames[original], original) }
-
 // qualify is a types.Qualifier that imports p.
-func (s *fileScope) qualify(p *types.Package) string {
-	if s.imported[p.Path()] == "" {
-		name := s.taken.add(p.Name())
-		s.imported[p.Path()] = name
-		s.renamed[name] = name != p.Name()
+func (s *fileScope) qualify(p *types.Package) string { return s.importAs(p.Path(), p.Name()) }
+
+// standard imports a package of the standard library, and returns its name in the client.
+func (s *fileScope) standard(importPath string) string {
+	return s.importAs(importPath, path.Base(importPath))
+}
+
+// importAs imports a package, if possible under the wanted name, and returns its name in the client.
+func (s *fileScope) importAs(importPath, wanted string) string {
+	if s.imported[importPath] == "" {
+		name := s.taken.add(wanted)
+		s.imported[importPath] = name
+		s.renamed[name] = name != wanted
 	}
-	return s.imported[p.Path()]
+	return s.imported[importPath]
 }
 
 // imports returns the import declaration, with the standard library first.

@@ -13,9 +13,9 @@ func (g *generator) watch(query string, s signature) {
 	g.printf("\n// %s yields the answer of %s, and then each new one. It may skip answers.\n", name, query)
 	g.printf("// So a change that is undone may go unseen: a worker begins a new watch after each job.\n")
 	g.printf("// It goes on after an error of the program. Any other error, such as the end of ctx, is the last.\n")
-	g.printf("func (c *Client) %s(%s) (%s func(func(%s, error) bool)) {\n", name, s.params, answers,
-		answerType(s.results))
-	g.printf("%s(ctx, c, %q, %s, %d, &%s)\n", g.scope.name("watchQuery"), query, s.args, len(s.results), answers)
+	g.printf("func (c *Client) %s(%s) (%s %s.Seq2[%s, error]) {\n", name, s.params, answers,
+		g.scope.standard("iter"), answerType(s.results))
+	g.printf("c.%s.Watch(ctx, %q, %s, %d, &%s)\n", g.field, query, s.args, len(s.results), answers)
 	g.printf("return %s\n}\n", answers)
 }
 

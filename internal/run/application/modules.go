@@ -56,26 +56,27 @@ func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, err
 	return m, nil
 }
 
-// WriteClient writes the typed client of the Go package in dir into the directory out, and returns its path.
-func (a *App) WriteClient(ctx context.Context, dir, out string) (string, error) {
+// WriteClient writes the typed client of the Go package in dir into the directory out.
+func (a *App) WriteClient(ctx context.Context, dir, out string) (gobuild.WrittenClient, error) {
 	done := announceBuild(ctx, dir, a.slow)
-	path, warnings, err := clientOf(dir, out).Write(ctx, dir)
+	written, warnings, err := clientOf(dir, out).Write(ctx, dir)
 	done()
 	for _, warning := range warnings {
 		a.Warn(warning)
 	}
-	return path, err
+	return written, err
 }
 
 // RefreshClient is like WriteClient, with the rules of gobuild.Client.Refresh.
-func (a *App) RefreshClient(ctx context.Context, dir, out string, isCurrent func() bool) (string, error) {
+func (a *App) RefreshClient(ctx context.Context, dir, out string,
+	isCurrent func() bool) (gobuild.WrittenClient, error) {
 	done := a.slow("generating the client of " + dir)
-	path, warnings, err := clientOf(dir, out).Refresh(ctx, dir, isCurrent)
+	written, warnings, err := clientOf(dir, out).Refresh(ctx, dir, isCurrent)
 	done()
 	for _, warning := range warnings {
 		a.Warn(warning)
 	}
-	return path, err
+	return written, err
 }
 
 func clientOf(dir, out string) gobuild.Client {

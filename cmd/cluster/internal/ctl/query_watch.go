@@ -29,7 +29,7 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 	if err != nil {
 		return err
 	}
-	defer client.CloseClient()
+	defer client.Close()
 
 	interrupted, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer forget()
@@ -105,11 +105,11 @@ func (o *ClientOptions) generatedClient(c *cobra.Command, program string) (*lock
 		own.TLS.MinVersion = tls.VersionTLS13
 	}
 
-	config := lockstep.Config{Program: program, Token: own.Token, HTTPClient: &http.Client{Transport: sockets}}
+	config := lockstep.Config{Token: own.Token, HTTPClient: &http.Client{Transport: sockets}}
 	for _, address := range addresses {
 		config.URLs = append(config.URLs, scheme+address)
 	}
-	client, err := lockstep.New(config)
+	client, err := lockstep.New(config, lockstep.Program{Name: program})
 	if err != nil {
 		return nil, cli.UsageError(c, fmt.Errorf("--node: %w", err))
 	}

@@ -32,8 +32,9 @@ machine without Go. The build needs ` + goversion.Range() + `, and edits none of
   //lockstep:every 10s           above an update without arguments, makes the leader call it
   func (t *T) InvariantX() error a property, which run, fuzz and chaos check
 
---client writes a typed Go client for the package, as the file client.go in another directory. It
-replaces no file but an earlier client. The module is then written only with --out. If a
+--client writes a typed Go client for the package, as the file client.go in another directory,
+and the code that a Go module's clients share, in its folder internal/lockstep_client. It replaces
+only files that it has generated. The WebAssembly module is then written only with --out. If a
 //go:generate line has this command, "cluster up --watch" keeps the client up to date.
 
 A package with a state machine for hashicorp/raft needs no New: see docs/raft-fsm.md.
@@ -85,6 +86,8 @@ type built struct {
 	Bytes  uint64 `json:"bytes,omitempty"`
 	Module string `json:"module,omitempty"` // SHA-256
 	Client string `json:"client,omitempty"`
+	// Library is the folder of the code that the module's clients share, if that has changed.
+	Library string `json:"library,omitempty"`
 }
 
 func (o *buildOptions) build(c *cobra.Command, dir string) error {
@@ -113,10 +116,11 @@ func (o *buildOptions) build(c *cobra.Command, dir string) error {
 	}
 
 	if o.client != "" {
-		var err error
-		if b.Client, err = app.WriteClient(c.Context(), dir, o.client); err != nil {
+		written, err := app.WriteClient(c.Context(), dir, o.client)
+		if err != nil {
 			return err
 		}
+		b.Client, b.Library = written.File, written.Copy
 	}
 	if wasm != nil {
 		b.File = cmp.Or(o.out, application.ModuleName(dir)+".wasm")
@@ -135,8 +139,10 @@ func (o *buildOptions) print(c *cobra.Command, b built) (err error) {
 	if b.File != "" {
 		_, err = cli.Printf(c.OutOrStdout(), "wrote %s (%s), module %s\n", b.File, cli.BytesText(b.Bytes), b.Module)
 	}
-	if b.Client != "" && err == nil {
-		_, err = cli.Printf(c.OutOrStdout(), "wrote %s\n", b.Client)
+	for _, path := range []string{b.Library, b.Client} {
+		if path != "" && err == nil {
+			_, err = cli.Printf(c.OutOrStdout(), "wrote %s\n", path)
+		}
 	}
 	return err
 }

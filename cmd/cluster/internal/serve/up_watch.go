@@ -153,10 +153,14 @@ func (w *watcher) refreshClients(ctx context.Context, p *watched) {
 	isCurrent := func() bool { return !p.inputs.HasChanged() }
 
 	for _, c := range gogenerate.Clients(p.dir) {
-		path, err := w.App.RefreshClient(ctx, c.Package, c.Out, isCurrent)
+		written, err := w.App.RefreshClient(ctx, c.Package, c.Out, isCurrent)
+		if written.Copy != "" {
+			cli.Printf(w.out, "wrote %s\n", written.Copy)
+		}
+
 		switch {
-		case path != "":
-			cli.Printf(w.out, "wrote %s\n", path)
+		case written.IsChanged:
+			cli.Printf(w.out, "wrote %s\n", written.File)
 		case ctx.Err() != nil || !isCurrent():
 			return
 		case err != nil: // App.Warn would not repeat it for a later edit
