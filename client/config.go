@@ -33,6 +33,10 @@ type Config struct {
 	// replica that is frozen, and not 2 s. Frequent calls share one request only with an *http.Transport, and without a
 	// Timeout.
 	HTTPClient *http.Client
+	// WatchTimeout ends a watch with ErrCutOff once it has not heard from a leader for this long, so that a worker can
+	// tell an outage from an answer that does not change. It is at least a second, and should outlast an election. With
+	// zero, a watch waits for the cluster until its context ends.
+	WatchTimeout time.Duration
 }
 
 const (
@@ -50,7 +54,10 @@ type Client struct {
 	callSlots chan struct{}
 	// firstPolls has a value for each watch whose first poll is under way.
 	firstPolls chan struct{}
-	pollConns  pollConnections
+	// firstContact is that of all first polls, since they wait for each other.
+	firstContact contact
+	pollConns    pollConnections
+	watchTimeout time.Duration
 	// lifetime ends when the client is closed.
 	lifetime    context.Context
 	endLifetime context.CancelFunc
@@ -63,6 +70,11 @@ type Client struct {
 func New(config Config, program Program) (*Client, error) {
 	program.Name = cmp.Or(config.Program, program.Name)
 	c := &Client{program: program, router: &replicaRouter{}, firstPolls: make(chan struct{}, maxFirstPolls)}
+
+	c.watchTimeout = config.WatchTimeout
+	if c.watchTimeout != 0 && c.watchTimeout < time.Second {
+		return nil, fmt.Errorf("invalid WatchTimeout %v: want at least 1s, or 0 for none", c.watchTimeout)
+	}
 
 	urls := config.URLs
 	if len(urls) == 0 {

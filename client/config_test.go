@@ -73,6 +73,7 @@ func TestInvalidConfig(t *testing.T) {
 	for want, config := range map[string]Config{
 		"set LOCKSTEP_URL":      {},
 		"want http://HOST:PORT": {URLs: []string{"localhost:8000"}},
+		"want at least 1s":      {URLs: []string{"http://a"}, WatchTimeout: 30},
 		"invalid token":         {URLs: []string{"http://a"}, Token: "a\nb"},
 		"has no certificate":    {URLs: []string{"https://a"}},
 	} {
@@ -184,8 +185,9 @@ func TestConnectionsAreBoundedAndClosed(t *testing.T) {
 		}
 		done.Wait()
 
+		// A slow call may get a hedge, which this replica serves to its end.
 		c.Close()
-		if synctest.Wait(); open.Load() != 0 || calls.Load() != callers {
+		if time.Sleep(5 * time.Second); open.Load() != 0 || calls.Load() > callers+10 {
 			t.Errorf("%d connections stay open, after %d attempts", open.Load(), calls.Load())
 		}
 	})

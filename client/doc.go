@@ -12,6 +12,10 @@
 //
 // A watch is a sequence of long polls (watch.go), if possible on a connection of its own (pollconns.go).
 //
-// A call or watch runs on its caller's goroutine. Probes run on timers of the replicaRouter, at most one for each
-// replica, and only while a replica owes a response, a call is being retried, or another replica may be the leader.
+// An attempt (attempt.go) times out only while nothing arrives. One that may be on a dead connection, or waits behind a
+// large response, gets a second request (hedge.go).
+//
+// A call or watch runs on its caller's goroutine. A hedge has its own, as has a poll's cut-off (cutoff.go). Probes run
+// on timers of the replicaRouter, at most one for each replica, and only while a replica owes a response, a call is
+// being retried, or another replica may be the leader.
 package client

@@ -17,6 +17,9 @@ var (
 	ErrResultLost error = clientError{"result-lost", "the result is lost"}
 )
 
+// ErrCutOff ends a watch that has not heard from a leader for Config.WatchTimeout. That error also wraps ErrRefused.
+var ErrCutOff error = clientError{"cut-off", "the watch is cut off"}
+
 var errClientClosed = errors.New("the client is closed")
 
 // clientError is the type of those errors. A process has a copy of this package for each module with a client, and the

@@ -25,9 +25,6 @@ type pollConnections struct {
 
 // take returns the transport for a watch. If the calls have an *http.Transport, that is a copy without its limits.
 func (p *pollConnections) take(calls http.RoundTripper) (_ http.RoundTripper, giveBack func()) {
-	if calls == nil { // a test may replace the default at any time
-		calls = http.DefaultTransport
-	}
 	original, ok := calls.(*http.Transport)
 	if !ok {
 		return calls, func() {}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +19,8 @@ const (
 	scoutTimeout = time.Second      // of a query
 	scoutPause   = time.Minute      // replaces seekPause after a scout has had no response
 )
+
+const probePath = "/v1/roots?max=1"
 
 // replicaRouter chooses the replica for each attempt. It prefers the leader, since a follower must forward each call,
 // and takes the attempts away from a replica that has fallen silent.
@@ -37,6 +40,8 @@ type replica struct {
 	url       string
 	getsToken bool
 	streams   streamSlot // has a lock of its own
+	// isMultiplexed is set if its last response has come over HTTP/2.
+	isMultiplexed atomic.Bool
 
 	id        string // of the node that has answered last
 	askedFor  string // the ID of the leader that it is known not to be, or is being asked about
@@ -50,35 +55,31 @@ type replica struct {
 	endedAt    time.Time // of the last attempt
 	quietSince time.Time // since when it owes a response and has sent none, or zero
 	isWatched  bool      // a call of check is due, or running
+
+	unansweredSince time.Time // the start of the first attempt that was given up since its last response, or zero
+	droppedAt       time.Time // when the calls' idle connections were closed for its sake
+	isTesting       bool      // a hedge is testing a connection to it
 }
 
 func (r *replica) mayBeAsked() bool {
 	return time.Since(r.failedAt) >= avoidTime && !time.Now().Before(r.askAfter)
 }
 
-// callAttempt is one request of a call.
-type callAttempt struct {
-	to      *replica
-	isScout bool
-	isPoll  bool
-	wait    time.Duration // before the replica owes a response
-	caller  context.Context
-
-	ctx     context.Context // of the request
-	cancel  context.CancelFunc
-	listed  *list.Element // in to.attempts, or in to.polls while overdue is not nil; nil after the end
-	overdue *time.Timer
-	silence error // why the router has canceled it, or nil
+// underWay yields all attempts at r.
+func (r *replica) underWay(yield func(*callAttempt) bool) {
+	for _, attempts := range []*list.List{&r.attempts, &r.polls} {
+		for e := attempts.Front(); e != nil; e = e.Next() {
+			if !yield(e.Value.(*callAttempt)) {
+				return
+			}
+		}
+	}
 }
 
 // first returns the replica for the first attempt of a request that goes through t.
 func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
-
-	if t == nil { // a test may replace the default at any time
-		t = http.DefaultTransport
-	}
 
 	// Any other RoundTripper may be a mock that expects only calls. The method is for simulated clusters and wrappers.
 	rr.probeVia = nil
@@ -142,28 +143,6 @@ func timeoutOfScout(ctx context.Context, isUpdate bool) time.Duration {
 	return timeout
 }
 
-// begin starts an attempt, whose timeout counts from the end of its wait. The caller must end it.
-func (rr *replicaRouter) begin(a *callAttempt, timeout time.Duration) {
-	a.ctx, a.cancel = context.WithTimeout(a.caller, a.wait+timeout)
-	rr.mu.Lock()
-	defer rr.mu.Unlock()
-	if a.wait == 0 {
-		rr.expect(a)
-		return
-	}
-
-	a.listed = a.to.polls.PushBack(a)
-	a.overdue = time.AfterFunc(a.wait, func() {
-		rr.mu.Lock()
-		defer rr.mu.Unlock()
-		if a.listed != nil {
-			a.to.polls.Remove(a.listed)
-			a.overdue = nil
-			rr.expect(a)
-		}
-	})
-}
-
 // expect notes that an attempt's replica owes it a response.
 func (rr *replicaRouter) expect(a *callAttempt) {
 	to := a.to
@@ -177,20 +156,24 @@ func (rr *replicaRouter) expect(a *callAttempt) {
 	rr.watch(to, quietTime)
 }
 
-// end learns from the result of an attempt, and reports whether the attempt has used up its time.
-func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
-	defer a.cancel()
+// end learns from the result of an attempt, and reports whether the connections to its replica may be dead.
+func (rr *replicaRouter) end(a *callAttempt, r *response) (doubtsConnections bool) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
+	defer a.abort()
+	a.timer.Stop()
 	to := a.to
-	if a.overdue != nil {
-		a.overdue.Stop()
+	if a.isHeld {
 		to.polls.Remove(a.listed)
 	} else {
 		to.attempts.Remove(a.listed)
 		to.endedAt = time.Now()
 	}
 	a.listed = nil
+	isGivenUp := r.code == 0 && a.first.ctx.Err() != nil
+	if isGivenUp && a.timedOut {
+		r.cause = fmt.Errorf("%s has sent nothing for %v", to.url, a.timeout)
+	}
 
 	switch {
 	case r.code != 0:
@@ -199,7 +182,7 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 	case a.silence != nil:
 		to.resetQuiet()
 		r.cause = a.silence
-	case a.ctx.Err() == nil: // the connection has failed
+	case !isGivenUp: // the connection has failed
 		to.resetQuiet()
 		rr.fail(to)
 	case a.isScout && a.caller.Err() == nil:
@@ -221,7 +204,20 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (timedOut bool) {
 			to.askAfter = time.Now().Add(scoutPause)
 		}
 	}
-	return a.ctx.Err() == context.DeadlineExceeded
+	return isGivenUp && to.noteUnanswered(a)
+}
+
+// noteUnanswered notes an attempt that was given up, and reports whether the connections to r may be dead. Callers can
+// be too impatient for a hedge, and would then meet the dead connections one after the other.
+func (r *replica) noteUnanswered(a *callAttempt) bool {
+	wasOwed := !a.isHeld || a.silence != nil
+	if !wasOwed || !a.first.isReused.Load() || a.first.received > 0 {
+		return false
+	}
+	if r.unansweredSince.IsZero() {
+		r.unansweredSince = a.began
+	}
+	return a.silence != nil || time.Since(r.unansweredSince) >= quietTime
 }
 
 // judge moves the calls after a response of a replica, if they have a better place.
@@ -230,7 +226,7 @@ func (rr *replicaRouter) judge(a *callAttempt, r *response) {
 	case r.isDenial() || r.isForeign:
 		rr.fail(a.to)
 	case r.isFinal() || r.code == http.StatusTooManyRequests: // a follower would only forward to the busy leader
-		rr.seekLeader(a.to, r.header, !a.isPoll)
+		rr.seekLeader(a.to, r.header, a.call.poller == nil)
 	default:
 		rr.leave(a.to)
 	}
@@ -240,6 +236,7 @@ func (rr *replicaRouter) judge(a *callAttempt, r *response) {
 func (r *replica) heard(header http.Header) {
 	r.id = header.Get("Lockstep-Node")
 	r.silentAt = time.Time{}
+	r.unansweredSince = time.Time{}
 	r.isFailing = false
 	r.resetQuiet()
 }
@@ -360,11 +357,8 @@ func (rr *replicaRouter) abandon(r *replica, why error) {
 		rr.probeSilent()
 		return
 	}
-	for _, attempts := range []*list.List{&r.attempts, &r.polls} {
-		for e := attempts.Front(); e != nil; e = e.Next() {
-			a := e.Value.(*callAttempt)
-			a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
-			a.cancel()
-		}
+	for a := range r.underWay {
+		a.silence = fmt.Errorf("%s does not answer a probe: %v", r.url, why)
+		a.abort()
 	}
 }

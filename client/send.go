@@ -1,7 +1,7 @@
 package client
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -9,16 +9,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptrace"
 	"slices"
-	"strconv"
-	"strings"
-	"sync/atomic"
 	"time"
 )
 
 const (
-	firstTimeout = 10 * time.Second // of an attempt; it doubles whenever it has passed
+	firstTimeout = 10 * time.Second // of an attempt without any response; it doubles whenever it has passed
 	firstPause   = 10 * time.Millisecond
 	longestPause = 500 * time.Millisecond
 	// longestSessionPause bounds the mean pause before a call replaces an expired session.
@@ -30,9 +26,10 @@ type callRequest struct {
 	path    string  // below /v2/json/
 	session session // zero except for an update
 	body    []byte  // nil for the request that opens a session
-	// poller is set only for a request of a watch, and wait is how long a replica may hold that.
+	// The remaining fields are set only for the poll of a watch. wait is how long a replica may hold it.
 	poller *http.Client
 	wait   time.Duration
+	heard  *contact
 }
 
 // response is the result of one attempt.
@@ -50,6 +47,8 @@ type response struct {
 	size      int   // of the body
 	isForeign bool  // the response is not a replica's
 	cause     error // of an outcome other than ok
+	// hedgeMayHaveRun is set if the attempt has had a second request, which this response does not speak for.
+	hedgeMayHaveRun bool
 }
 
 // endsSession reports whether the session has expired, or is another cluster's. This attempt has then not run.
@@ -77,27 +76,24 @@ func (r *response) isDenial() bool {
 func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
-	timeout := firstTimeout
+	wait, timeout := call.wait, firstTimeout
 	began := time.Now()
-	to, isScout := c.router.first(c.http.Transport) // a scout is an attempt at a replica that may be the leader
+	to, isScout := c.router.first(transportOf(&c.http)) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		a := &callAttempt{to: to, isScout: isScout, isPoll: call.poller != nil, wait: call.wait, caller: ctx}
-		limit := timeout
+		a := &callAttempt{call: call, caller: ctx, to: to, token: c.credentials.of(to), isScout: isScout, wait: wait,
+			timeout: timeout, client: cmp.Or(call.poller, &c.http)}
 		if isScout {
-			limit = timeoutOfScout(ctx, call.session.id != 0)
+			a.timeout = timeoutOfScout(ctx, call.session.id != 0)
 			a.wait = 0
 		}
-		token := c.credentials.of(to)
-		c.router.begin(a, limit)
-		r = c.attempt(a, token, call)
-		timedOut := c.router.end(a, r)
-		if timedOut && !isScout {
+		r = c.attempt(a)
+		if a.timedOut && !isScout {
 			timeout *= 2
 		}
-		unclear = unclear || (r.Outcome == "unknown" && !r.endsSession())
+		unclear = unclear || r.hedgeMayHaveRun || (r.Outcome == "unknown" && !r.endsSession())
 
 		blamesToken := r.code == http.StatusUnauthorized || r.code == http.StatusForbidden
-		hasNewToken := blamesToken && to.getsToken && c.credentials.reload() != token
+		hasNewToken := blamesToken && to.getsToken && c.credentials.reload() != a.token
 		if hasNewToken || !r.isDenial() {
 			deniers = nil
 		} else if !slices.Contains(deniers, to) {
@@ -120,6 +116,11 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		}
 		to = c.router.after(a, began)
 		isScout = false
+
+		// A held poll would not show in time that the cluster is back.
+		if c.watchTimeout > 0 {
+			wait = 0
+		}
 	}
 }
 
@@ -134,89 +135,41 @@ func sleepFor(ctx context.Context, pause time.Duration) error {
 	return contextError(ctx)
 }
 
-// contextError is like ctx.Err, but reports a closed client as such.
+// contextError is like ctx.Err, but reports a closed client and a cut-off watch as such.
 func contextError(ctx context.Context) error {
-	if context.Cause(ctx) == errClientClosed {
-		return errClientClosed
+	cause := context.Cause(ctx)
+	if _, isCutOff := cause.(cutOffError); isCutOff || cause == errClientClosed {
+		return cause
 	}
 	return ctx.Err()
 }
 
-// attempt sends a call once: in the replica's stream if that takes it, and otherwise as a request of its own.
-func (c *Client) attempt(a *callAttempt, token string, call *callRequest) *response {
-	if a.isPoll {
-		return call.postPoll(a, token)
-	}
-
-	ctx, to := a.ctx, a.to
-	via := streamTransport(ctx, &c.http)
-	if via == nil {
-		return call.post(ctx, &c.http, to.url, call.header(token))
-	}
-
-	r, wasStreamed := to.streams.try(ctx, via, call)
-	if !wasStreamed {
-		header := call.header(token)
-		header.Set(streamHeader, "1")
-		r = call.post(ctx, &c.http, to.url, header)
-	}
-	if mustOpen := to.streams.learn(call, r); mustOpen {
-		go c.runStream(to, via, token)
+// attempt makes an attempt, and returns its response.
+func (c *Client) attempt(a *callAttempt) *response {
+	c.router.begin(a)
+	r := a.settle(c.sendFirst(a))
+	if doubtsConnections := c.router.end(a, r); doubtsConnections && c.lifetime.Err() == nil {
+		a.dropConnections()
 	}
 	return r
 }
 
-func (call *callRequest) header(token string) http.Header {
-	header := tokenHeader(token)
-	if s := call.session; s.id != 0 {
-		header.Set("Lockstep-Session", strconv.FormatUint(s.id, 10))
-		header.Set("Lockstep-Sequence", strconv.FormatUint(s.sequence, 10))
-		header.Set("Lockstep-Identity", s.identity)
-	}
-	return header
-}
-
-// post sends the request to the replica whose URL is base.
-func (call *callRequest) post(ctx context.Context, client *http.Client, base string, header http.Header) *response {
-	var dialing, connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { dialing.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
-	})
-	address := base + "/v2/json/" + call.path
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(call.body))
-	if err = errors.Join(err, ctx.Err()); err != nil {
-		return &response{Outcome: "refused", cause: err}
-	}
-	request.Header = header
-
-	// A RoundTripper that does not trace its connections may always have sent the request.
-	answer, err := client.Do(request)
-	if err != nil && dialing.Load() && !connected.Load() {
-		return &response{Outcome: "refused", cause: err}
-	} else if err != nil {
-		return &response{Outcome: "unknown", cause: err}
-	}
-	defer answer.Body.Close()
-
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		return &response{Outcome: "unknown", cause: fmt.Errorf("read the response of %s: %w", base, err)}
-	}
-	return parseResponse(base, answer.StatusCode, answer.Header, text)
-}
-
-// parseResponse reads the body of a response from the URL base.
-func parseResponse(base string, code int, header http.Header, text []byte) *response {
-	r := &response{code: code, header: header, size: len(text)}
-	if json.Unmarshal(text, r) != nil || r.Outcome == "" {
-		status := fmt.Sprint(code, " ", http.StatusText(code))
-		err := fmt.Errorf("%s does not answer like a replica: %s, %.100q", base, status, text)
-		return &response{Outcome: "unknown", code: code, isForeign: true, cause: err}
+// sendFirst sends an attempt's first request: in the replica's stream if that takes it, and otherwise on its own.
+func (c *Client) sendFirst(a *callAttempt) *response {
+	via := streamTransport(a.caller, &c.http)
+	if via == nil || a.call.poller != nil {
+		return a.first.post(a.client, a.wait, a.call.header(a.token))
 	}
 
-	// That advice is about one attempt. After an unclear one, calling again could run the update twice.
-	r.cause = errors.New(strings.TrimSuffix(r.Error, "; try again"))
+	r, wasStreamed := a.to.streams.try(a, via)
+	if !wasStreamed {
+		header := a.call.header(a.token)
+		header.Set(streamHeader, "1")
+		r = a.first.post(a.client, 0, header)
+	}
+	if mustOpen := a.to.streams.learn(a.call, r); mustOpen {
+		go c.runStream(a.to, via, a.token)
+	}
 	return r
 }
 
@@ -224,7 +177,7 @@ func parseResponse(base string, code int, header http.Header, text []byte) *resp
 func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error) {
 	ctx, cancel := context.WithTimeout(c.lifetime, probeTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, to.url+"/v1/roots?max=1", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, to.url+probePath, nil)
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return nil, err
 	}
@@ -232,10 +185,7 @@ func (c *Client) sendProbe(t http.RoundTripper, to *replica) (http.Header, error
 
 	// A probe must not wait for the connection of a slow call.
 	if bounded, ok := t.(*http.Transport); ok && bounded.MaxConnsPerHost > 0 {
-		unbounded := bounded.Clone()
-		unbounded.MaxConnsPerHost = 0
-		unbounded.DisableKeepAlives = true
-		t = unbounded
+		t = unpooled(bounded)
 	}
 
 	prober := http.Client{Transport: t, CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}

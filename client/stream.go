@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -61,7 +60,8 @@ type callStream struct {
 // streamedCall is an attempt in a stream.
 type streamedCall struct {
 	*callRequest
-	id int
+	attempt *callAttempt
+	id      int
 	// done is closed when the caller may read the other fields. If code is 0 then, the stream has ended.
 	done chan struct{}
 	code int
@@ -73,11 +73,15 @@ type streamedCall struct {
 }
 
 // exchange queues a call, and waits for its response. It reports false if no replica has run or will run this attempt.
-func (s *callStream) exchange(ctx context.Context, request *callRequest) (*response, bool) {
-	call := &streamedCall{callRequest: request, done: make(chan struct{}), isWaiting: true}
+func (s *callStream) exchange(a *callAttempt) (*response, bool) {
+	ctx, request := a.first.ctx, a.call
+	call := &streamedCall{callRequest: request, attempt: a, done: make(chan struct{}), isWaiting: true}
 	if ctx.Err() != nil || !s.queue(call) {
 		return nil, false
 	}
+	a.first.isReused.Store(true)
+	a.stream.Store(s)
+	defer a.stream.Store(nil)
 
 	select {
 	case <-call.done:
@@ -192,7 +196,7 @@ func (c *Client) runStream(to *replica, via http.RoundTripper, token string) {
 	s.heardAt = time.Now()
 	time.AfterFunc(streamIdleTime, s.watchIdle)
 	to.streams.opened(s)
-	s.end(s.readResponses(bufio.NewReaderSize(lines, 32<<10)))
+	s.end(s.readResponses(lines))
 }
 
 // open returns the body of the stream's response, or nil. A proxy that buffers requests would never answer.
@@ -220,19 +224,59 @@ func (s *callStream) open(ctx context.Context, client *http.Client, token string
 }
 
 // readResponses passes each response to its call. It returns nil if the replica has ended the stream.
-func (s *callStream) readResponses(lines *bufio.Reader) error {
-	for {
-		line, err := lines.ReadBytes('\n')
+func (s *callStream) readResponses(body io.Reader) error {
+	var line []byte
+	for buffer := make([]byte, readStep); ; {
+		n, err := body.Read(buffer)
+		for part := range bytes.Lines(buffer[:n]) {
+			line = append(line, part...)
+			if line[len(line)-1] != '\n' {
+				s.noteUnfinished(line)
+				break
+			}
+			if bytes.HasPrefix(line, []byte(`{"end":`)) {
+				return nil
+			}
+			fields := bytes.SplitN(line, []byte(" "), 4)
+			if len(fields) < 4 || !s.deliver(fields[0], fields[1], fields[3]) {
+				return fmt.Errorf("invalid line %.100q", line)
+			}
+			line = nil // its call keeps the bytes
+		}
 		if err != nil {
 			return err
 		}
-		if bytes.HasPrefix(line, []byte(`{"end":`)) {
-			return nil
+	}
+}
+
+// noteUnfinished reports the progress of a line to its call. If the line is slow, it blocks the other calls.
+func (s *callStream) noteUnfinished(line []byte) {
+	id, _, hasID := bytes.Cut(line, []byte(" "))
+	number, err := strconv.Atoi(string(id))
+	if !hasID || err != nil {
+		return
+	}
+
+	var owner *callAttempt
+	var others []*callAttempt
+	s.mu.Lock()
+	isSlow := s.isIdle()
+	for _, call := range s.unanswered {
+		switch {
+		case call == nil || !call.isWaiting:
+		case call.id == number:
+			owner = call.attempt
+		case isSlow:
+			others = append(others, call.attempt)
 		}
-		fields := bytes.SplitN(line, []byte(" "), 4)
-		if len(fields) < 4 || !s.deliver(fields[0], fields[1], fields[3]) {
-			return fmt.Errorf("invalid line %.100q", line)
-		}
+	}
+	s.mu.Unlock() // the router's lock comes first
+
+	if owner != nil {
+		owner.first.progress(len(line))
+	}
+	for _, a := range others {
+		a.blocked()
 	}
 }
 
@@ -293,6 +337,13 @@ func (s *callStream) watchIdle() {
 	} else {
 		time.AfterFunc(streamIdleTime-time.Since(s.heardAt), s.watchIdle)
 	}
+}
+
+// silence returns the time since the stream's last response.
+func (s *callStream) silence() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.heardAt)
 }
 
 // state reports whether the stream takes calls, and if not, whether it has fallen idle after only a few.

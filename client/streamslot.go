@@ -43,11 +43,8 @@ func streamTransport(ctx context.Context, client *http.Client) http.RoundTripper
 	if client.Timeout != 0 || httptrace.ContextClientTrace(ctx) != nil {
 		return nil
 	}
-	via := client.Transport
-	if via == nil { // a test may replace the default at any time
-		via = http.DefaultTransport
-	}
 
+	via := transportOf(client)
 	switch t := via.(type) {
 	case *http.Transport:
 		if t.MaxConnsPerHost == 0 && t.ResponseHeaderTimeout == 0 {
@@ -77,7 +74,8 @@ type streamSlot struct {
 }
 
 // try makes an attempt in the stream. If it reports false, no replica has run that attempt, and the call must go alone.
-func (slot *streamSlot) try(ctx context.Context, via http.RoundTripper, call *callRequest) (*response, bool) {
+func (slot *streamSlot) try(a *callAttempt, via http.RoundTripper) (*response, bool) {
+	call := a.call
 	slot.mu.Lock()
 	s, hasLargeResult := slot.current, slot.hasLargeResults[call.path]
 	slot.mu.Unlock()
@@ -89,7 +87,7 @@ func (slot *streamSlot) try(ctx context.Context, via http.RoundTripper, call *ca
 	if simulated, ok := via.(simulatedTransport); ok {
 		defer simulated.AwaitLockstepCaller()
 	}
-	return s.exchange(ctx, call)
+	return s.exchange(a)
 }
 
 // learn records the response to an attempt, and reports whether the caller must now open a stream.

@@ -16,8 +16,8 @@ import (
 // up behind a slow loop.
 
 const (
-	// pollWait is how long a replica may hold a poll. A frozen one goes unnoticed for that long, unless there are calls.
-	pollWait = 8 * time.Second
+	// longestPollWait is also how long a frozen replica goes unnoticed, unless there are calls.
+	longestPollWait = 8 * time.Second
 	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
 	maxFirstPolls = 32
 )
@@ -59,11 +59,11 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 	defer cancel()
 
 	// The user's Timeout is for calls.
-	via, giveBack := c.pollConns.take(c.http.Transport)
+	via, giveBack := c.pollConns.take(transportOf(&c.http))
 	defer giveBack()
 	poller := &http.Client{Transport: via, CheckRedirect: c.http.CheckRedirect, Jar: c.http.Jar}
 
-	poll := &callRequest{path: path, body: body, poller: poller}
+	poll := &callRequest{path: path, body: body, poller: poller, heard: &c.firstContact}
 	for {
 		r := c.sendPoll(ctx, poll)
 		if r.Outcome == "unchanged" {
@@ -73,13 +73,24 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 		if !yield(r) || r.Token == "" {
 			return
 		}
-		poll.path = path + "&seen=" + url.QueryEscape(r.Token)
-		poll.wait = pollWait
+		poll = &callRequest{path: path + "&seen=" + url.QueryEscape(r.Token), body: body, poller: poller,
+			wait: c.pollWait(), heard: &contact{}}
 	}
+}
+
+// pollWait returns how long a replica may hold a poll.
+func (c *Client) pollWait() time.Duration {
+	if c.watchTimeout == 0 {
+		return longestPollWait
+	}
+	return min(longestPollWait, c.watchTimeout/pollsPerTimeout).Round(time.Millisecond)
 }
 
 // sendPoll is send for a poll. A first one waits for its turn, unless it has no connection of its own.
 func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
+	ctx, cancel := c.withCutOff(ctx, poll.heard)
+	defer cancel()
+
 	if _, dials := poll.poller.Transport.(*http.Transport); dials && poll.wait == 0 {
 		select {
 		case c.firstPolls <- struct{}{}:
@@ -92,22 +103,15 @@ func (c *Client) sendPoll(ctx context.Context, poll *callRequest) *response {
 			return &response{Outcome: "refused", cause: err}
 		}
 	}
+
 	r, _ := c.send(ctx, poll)
+	if r.Status != "" {
+		poll.heard.note()
+	}
 	return r
 }
 
 // meetsWatchLimit reports whether r refuses a new watch for a replica's limit. A running watch keeps trying.
 func (call *callRequest) meetsWatchLimit(r *response) bool {
 	return call.wait == 0 && r.header.Get("Lockstep-Watch-Limit") != ""
-}
-
-// postPoll makes one attempt of a poll.
-func (call *callRequest) postPoll(a *callAttempt, token string) *response {
-	request := *call
-	if a.wait > 0 {
-		request.path += "&wait=" + a.wait.String()
-	} else { // a replica takes no wait of 0
-		request.path += "&wait=1ms"
-	}
-	return request.post(a.ctx, call.poller, a.to.url, tokenHeader(token))
 }

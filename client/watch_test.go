@@ -120,7 +120,7 @@ func TestAnOverduePollLeavesAFrozenReplica(t *testing.T) {
 	for isProbed, bound := range map[bool]time.Duration{true: quietTime + probeTimeout, false: firstTimeout} {
 		runScenario(t, "abc", isProbed, func(s scenario) {
 			time.AfterFunc(time.Second, func() { s.set(func() { s.faults["a"], s.leader = "frozen", "B" }) })
-			s.watchFor(2*pollWait + bound + time.Second)
+			s.watchFor(2*longestPollWait + bound + time.Second)
 			if calls, _ := s.take(); calls != "aaab" {
 				t.Errorf("with probes %t: polls at %s", isProbed, calls)
 			}

@@ -6,10 +6,11 @@ var frameNames = []string{"DefaultProgram", "Config", "MethodError", "ErrRefused
 
 // frame writes the declarations that every client has. Most are aliases, since users cannot import the library.
 func (g *generator) frame(l library) {
+	cutOff := g.scope.taken.add("ErrCutOff")
 	lockstep := g.scope.importAs(l.importPath, "lockstep")
 	exactjson := g.scope.importAs(l.importPath+"/exactjson", "exactjson")
 
-	g.printf(frameStart, lockstep, g.Name, g.field, exactjson)
+	g.printf(frameStart, lockstep, g.Name, g.field, exactjson, cutOff)
 	g.errorTable()
 	g.printf(frameEnd, g.field, g.members.add("CloseClient"))
 }
@@ -30,6 +31,9 @@ var (
 	ErrPanic = %[1]s.ErrPanic // the method panicked or ran out of fuel, and its changes are undone
 	ErrResultLost = %[1]s.ErrResultLost // the method's changes stay, but its result is not available
 )
+
+// %[5]s ends a watch that has not heard from a leader for Config.WatchTimeout.
+var %[5]s = %[1]s.ErrCutOff
 
 // Client calls the program. It is safe for concurrent use, and a process needs only one.
 //

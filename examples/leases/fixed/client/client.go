@@ -33,6 +33,9 @@ var (
 	ErrResultLost = lockstep.ErrResultLost // the method's changes stay, but its result is not available
 )
 
+// ErrCutOff ends a watch that has not heard from a leader for Config.WatchTimeout.
+var ErrCutOff = lockstep.ErrCutOff
+
 // Client calls the program. It is safe for concurrent use, and a process needs only one.
 //
 // A call tries one replica after the other, until it has a result or its context ends. So give the context a deadline.
