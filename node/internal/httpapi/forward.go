@@ -73,7 +73,7 @@ func (s *Server) forwardRequest(w http.ResponseWriter, r *http.Request, name str
 		return
 	}
 	relayHeader(w, response)
-	_, _ = w.Write(answer) // the client may have disconnected
+	writeSteadily(w, answer)
 }
 
 // relayHeader writes the status and the headers of the leader's response. Only Connection is left out: it is about the

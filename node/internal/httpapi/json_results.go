@@ -75,7 +75,7 @@ func (j *jsonAnswer) write(w http.ResponseWriter) {
 	w.WriteHeader(j.code)
 	buffer := j.appendHead(make([]byte, 0, usualFieldBytes))
 	_, _ = w.Write(buffer)
-	_, _ = w.Write(j.Result)
+	writeSteadily(w, j.Result)
 	if j.stream != nil {
 		j.stream(w)
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -89,6 +91,22 @@ func explain(err error) (code int, public error) {
 		return http.StatusTooManyRequests, err
 	}
 	return http.StatusServiceUnavailable, err
+}
+
+// partTimeout is the time in which a client must read each part of a large body.
+const partTimeout = time.Minute
+
+// writeSteadily writes a body that may be large. Each part moves the write deadline, so that a slow link does not lose
+// an answer that keeps arriving. Write errors are ignored: the client may have disconnected.
+func writeSteadily(w http.ResponseWriter, body []byte) {
+	for part := range slices.Chunk(body, wire.StreamBuffer) {
+		if len(body) > wire.StreamBuffer { // not every ResponseWriter has deadlines
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(partTimeout))
+		}
+		if _, err := w.Write(part); err != nil {
+			return
+		}
+	}
 }
 
 func writeJSON(w http.ResponseWriter, code int, body any) {
