@@ -5,11 +5,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	leases "github.com/lockstep-raft/lockstep/examples/leases/fixed"
 	"github.com/lockstep-raft/lockstep/examples/leases/fixed/client"
 )
+
+// WatchTimeout is for the Config of a worker's client. Without one, an outage looks like a lock that stays taken.
+const WatchTimeout = 10 * time.Second
 
 const (
 	lock = "job"
@@ -24,7 +28,12 @@ type Worker struct {
 	// Job works until its context ends.
 	Job func(context.Context)
 	Log *slog.Logger
+
+	isCutOff atomic.Bool
 }
+
+// IsCutOff reports whether the worker has lost the cluster, so that a health check can fail.
+func (w *Worker) IsCutOff() bool { return w.isCutOff.Load() }
 
 // Run does the job whenever the worker gets the lease, until ctx ends.
 func (w *Worker) Run(ctx context.Context) {
@@ -49,6 +58,7 @@ func (w *Worker) Run(ctx context.Context) {
 // seen the lock free would not report that it is still free after a failed attempt.
 func (w *Worker) awaitFreeLock(ctx context.Context) error {
 	for holder, err := range w.Leases.WatchHolder(ctx, lock) {
+		w.isCutOff.Store(errors.Is(err, client.ErrCutOff))
 		if err != nil || holder == "" {
 			return err
 		}
