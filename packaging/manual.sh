@@ -24,3 +24,6 @@ for example in $(find examples -name '*.go' ! -name '*_test.go' | cut -d/ -f2 | 
 		install -m644 go.sum "$folder"
 	fi
 done
+
+# Outside Lockstep's module, a generated client needs its own copy of the library.
+go run ./cmd/cluster build "$out/examples/leases/fixed" --client "$out/examples/leases/fixed/client" >/dev/null
