@@ -57,6 +57,8 @@ var denied = []struct {
 		reason: "a replica reads a module without Go's type checker"},
 	{folders: []string{"canister", "fsm"}, imports: []string{"internal/text/display", "internal/text/wording"},
 		reason: "the texts of outcomes are replicated, so they must not follow the wording for people"},
+	{folders: []string{"client"}, imports: []string{"client"},
+		reason: "its packages are copied unchanged, so they import only the standard library"},
 	{folders: []string{"node/client"}, imports: []string{"node/internal/httpapi", "node/internal/datadir"},
 		reason: "a client does not link the server"},
 }
