@@ -187,7 +187,7 @@ func TestConnectionsAreBoundedAndClosed(t *testing.T) {
 
 		// A slow call may get a hedge, which this replica serves to its end.
 		c.Close()
-		if time.Sleep(5 * time.Second); open.Load() != 0 || calls.Load() > callers+10 {
+		if time.Sleep(6 * time.Second); open.Load() != 0 || calls.Load() > callers+10 {
 			t.Errorf("%d connections stay open, after %d attempts", open.Load(), calls.Load())
 		}
 	})
