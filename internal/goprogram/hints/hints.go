@@ -61,6 +61,13 @@ var settingName = regexp.MustCompile(`(^(default|max|min|initial|limit)|Default|
 // IsSettingName reports whether the name of a constant has one of the usual words for a limit or a default.
 func IsSettingName(name string) bool { return settingName.MatchString(name) }
 
+var sentinelName = regexp.MustCompile(`^_?(n|[nN]um|[mM]ax|last|end)[A-Z_]|^_?(count|max|last|end)$|` +
+	`^[a-z_].*(Count|Max|Last|End|Len|Limit|_end)$|[sS]entinel`)
+
+// IsSentinelName reports whether the name of a list's last constant says that it counts or bounds the others. An exported
+// PhaseEnd or OpMax is as likely a member.
+func IsSentinelName(name string) bool { return sentinelName.MatchString(name) }
+
 // Place is a position in the arguments or results of a method, with its hint.
 type Place struct {
 	Method string `json:"method"`

@@ -8,9 +8,9 @@ import (
 	"go/types"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -120,10 +120,6 @@ func (n *numbering) addLibrary(l *gosource.Listed) {
 	}
 }
 
-// sentinelName matches the names that count or bound a list. An exported PhaseEnd or OpMax is as likely a member.
-var sentinelName = regexp.MustCompile(`^_?(n|[nN]um|[mM]ax|last|end)[A-Z_]|^_?(count|max|last|end)$|` +
-	`^[a-z_].*(Count|Max|Last|End|Len|Limit|_end)$|[sS]entinel`)
-
 func (n *numbering) addFile(pkg *types.Package, file *ast.File) {
 	isSchema := gosource.IsProtobuf(file)
 	for _, decl := range file.Decls {
@@ -162,7 +158,7 @@ func (n *numbering) addFile(pkg *types.Package, file *ast.File) {
 
 func isSentinel(c *types.Const) bool {
 	t, isNamed := c.Type().(*types.Named)
-	return sentinelName.MatchString(c.Name()) || isNamed && c.Name() == t.Obj().Name()+"Count"
+	return hints.IsSentinelName(c.Name()) || (isNamed && c.Name() == t.Obj().Name()+"Count")
 }
 
 // classifyConstant returns the kind of a constant with the expression e, and whether e shifts a bit into its place.

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"go/ast"
-	"go/token"
 	"go/types"
 	"iter"
 	"slices"
@@ -85,7 +84,7 @@ func (s *Source) partnersOf(field *types.Var) (partners []ast.Expr) {
 				partners = append(partners, p.Rhs[i])
 			}
 		case *ast.BinaryExpr:
-			if p.Op == token.EQL || p.Op == token.NEQ || isBitwise(p.Op) {
+			if isMatch(p.Op) {
 				partners = append(partners, p.X, p.Y)
 			}
 		case *ast.SwitchStmt:

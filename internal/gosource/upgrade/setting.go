@@ -96,6 +96,9 @@ func isBitwise(op token.Token) bool {
 	return op == token.AND || op == token.OR || op == token.XOR || op == token.AND_NOT
 }
 
+// isMatch reports whether op tests for a value, or works on its bits.
+func isMatch(op token.Token) bool { return op == token.EQL || op == token.NEQ || isBitwise(op) }
+
 // isMatched reports whether the program tests a value for being c, or for having its bits.
 func (s *Source) isMatched(c *types.Const) bool {
 	for _, id := range s.References(c) {
@@ -108,7 +111,7 @@ func (s *Source) isMatched(c *types.Const) bool {
 				return true
 			}
 		case *ast.BinaryExpr:
-			if p.Op == token.EQL || p.Op == token.NEQ || isBitwise(p.Op) {
+			if isMatch(p.Op) {
 				return true
 			}
 		}

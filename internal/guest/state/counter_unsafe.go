@@ -111,10 +111,7 @@ func holdsData(s *shape, p unsafe.Pointer) bool {
 	case s.class == asMap || s.typ.Kind() == reflect.Chan:
 		return reflect.NewAt(s.typ, p).Elem().Len() > 0
 	case s.typ == syncMapType:
-		for range (*sync.Map)(p).Range {
-			return true
-		}
-		return false
+		return hasEntry((*sync.Map)(p))
 	case s.class == asPointer && s.elem.library && s.elem.typ.Kind() == reflect.Struct:
 		return structHoldsData(s.elem, *(*unsafe.Pointer)(p))
 	case s.library && s.typ.Kind() == reflect.Struct:
@@ -138,4 +135,11 @@ func structHoldsData(s *shape, p unsafe.Pointer) (holds bool) {
 		return !container.Empty()
 	}
 	return true
+}
+
+func hasEntry(m *sync.Map) bool {
+	for range m.Range {
+		return true
+	}
+	return false
 }

@@ -272,7 +272,8 @@ func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
 		l.loadStandIn(number, t, p)
 	case saved.obstacle != "":
 		// A migration can read a container without its functions.
-		inContainer := saved.function != nil || l.library != nil || l.origin == allocated || saved.path > 0 && !saved.own
+		isNestedPreset := saved.path > 0 && !saved.own
+		inContainer := saved.function != nil || l.library != nil || l.origin == allocated || isNestedPreset
 		switch kind := t.Kind(); {
 		case kind == reflect.Func && inContainer, saved.typ == schemaType:
 			l.needsMigration()

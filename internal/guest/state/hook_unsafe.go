@@ -28,6 +28,11 @@ const maxKeptBytes = 16 << 20
 
 func (s *shape) hookName() string { return structName(s.typ) + "." + marshalers[s.class-asBinary].name }
 
+// hookName names the hook that has saved the value, with the new version's name of the type.
+func (c *conversion) hookName() string {
+	return structName(c.to.typ) + "." + marshalers[c.from.class-asBinary].name
+}
+
 // noteHooked notes the value at v, for which the hook has returned data.
 func (w *writer) noteHooked(s *shape, v reflect.Value, data []byte) {
 	h := hookedValue{shape: s, field: w.field, place: addressRange{v.Addr().UnsafePointer(), s.size},

@@ -248,7 +248,7 @@ func (l *loader) checkHookMigrations(c *conversion, v reflect.Value) {
 	}
 
 	l.nested.migratingHooks[c.to] = true
-	hook := structName(c.to.typ) + "." + marshalers[c.from.class-asBinary].name
+	hook := c.hookName()
 	l.refuseLosses(loss{kind: other, name: hook, detail: "the migration of " + typeName + " cannot run inside " +
 		l.field.label + ", which " + hook + " saves: let the unmarshaler convert those values"})
 }

@@ -127,7 +127,7 @@ func setAbout(v reflect.Value, n int) bool {
 // expectFilled prepares f for the new version's type. A field that this lacks is no loss: a hook may change the
 // representation.
 func (l *loader) expectFilled(f *filledFields, c *conversion) {
-	f.hook = structName(c.to.typ) + "." + marshalers[c.from.class-asBinary].name
+	f.hook = c.hookName()
 	f.holder = l.field.label
 	f.scanner = newDataScanner(l.config, func(label string) {
 		if f.empty = slices.DeleteFunc(f.empty, func(m member) bool { return m.label == label }); len(f.empty) == 0 {
@@ -294,11 +294,9 @@ func (s *dataScanner) contents(v reflect.Value, label string) {
 }
 
 // structure reads the fields of a struct, and reports whether it is a sync.Map that has an entry.
-func (s *dataScanner) structure(v reflect.Value, label string) (hasEntry bool) {
-	if v.Type() == syncMapType {
-		for range (*sync.Map)(v.Addr().UnsafePointer()).Range {
-			return true
-		}
+func (s *dataScanner) structure(v reflect.Value, label string) bool {
+	if v.Type() == syncMapType && hasEntry((*sync.Map)(v.Addr().UnsafePointer())) {
+		return true
 	}
 
 	for _, f := range s.fieldsOf(v.Type()) {

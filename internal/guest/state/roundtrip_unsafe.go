@@ -223,7 +223,5 @@ func addressable(v reflect.Value) reflect.Value {
 	if v.CanAddr() {
 		return v
 	}
-	box := reflect.New(v.Type()).Elem()
-	box.Set(v)
-	return box
+	return reflect.NewAt(v.Type(), copyValue(v)).Elem()
 }

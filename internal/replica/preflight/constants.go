@@ -84,10 +84,11 @@ func renumbering(typeName string, before map[uint64]string, now hints.Enums, key
 }
 
 // isCountOf reports whether the last constant of a type only counts the others, so that no client sends or gets it.
-// StatusCount does so after Open. After MetricSum, MetricCount may be a value, and a refusal is the smaller harm.
+// StatusCount does so after Open. MetricCount after MetricSum may be a value, as may MaxPrice after MinPrice, and a
+// refusal is the smaller harm.
 func isCountOf(typeName, last, first string) bool {
 	if stem, isCount := strings.CutSuffix(last, "Count"); isCount {
 		return strings.HasSuffix(typeName, stem) && !strings.HasPrefix(first, stem)
 	}
-	return strings.HasPrefix(last, "Num") && strings.HasSuffix(last, "s")
+	return hints.IsSentinelName(last) && !strings.HasPrefix(first, "Min")
 }

@@ -237,6 +237,13 @@ func TestUpgradeFromAModuleWithoutAContract(t *testing.T) {
 	shops[1] = &stripped
 
 	c := configOf(t, 2, "")
+	withShop(t, c, func(r *rehearsal) {
+		check(t, r.checkRisks())
+		if len(r.report.Risks) == 0 {
+			t.Error("a guessed break does not refuse the upgrade")
+		}
+	})
+
 	c.Accepted = []preflight.Risk{preflight.BrokenClients}
 	report := rehearse(t, c)
 	const guess = " (a guess: one of the modules does not describe its JSON)"
