@@ -13,7 +13,7 @@ PARTS := check-platforms check-packages check-recovery check-members check-plant
 check-all: check-full $(PARTS) ## check-full, and all parts below; takes hours
 
 ##@ Parts of check-all
-check-platforms: platforms go-versions installs ic-clients arm64 starters ## platforms, go-versions, installs, ic-clients, arm64, starters
+check-platforms: platforms installs ic-clients arm64 starters ## platforms, installs, ic-clients, arm64, starters
 check-packages: upgrade-check package-check story monitoring-check campaign-examples ## upgrade-check, package-check, story, monitoring-check, campaign-examples
 check-recovery: restore-campaign power-loss drills ## restore-campaign, power-loss, drills
 check-members: members-campaign chaos-coverage ## members-campaign, chaos-coverage
@@ -33,7 +33,7 @@ check-sweeps: sweeps ## sweeps
 sweeps: link ## the tests of which check-full runs only a slice, in full
 	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/goprogram/gostate/... ./node \
 		./canister ./chaos/workload ./memstore ./testdata/conformance/spec
-	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state long-cluster other-go $(CONTAINED_JOBS)
+	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state long-cluster $(CONTAINED_JOBS)
 
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
 installs: ## install from a git URL, and import by the new and the old path
@@ -53,19 +53,6 @@ soak: ## a million messages for each of five guests, then all drills
 	$(GO) build -o dist/soak/cluster ./cmd/cluster
 	for backup in dist/soak/*.backup; do \
 		dist/soak/cluster drill restore --data $$backup && dist/soak/cluster drill --all --data $$backup || exit 1; \
-	done
-
-# The test binaries are built with the newest Go, which reads what all versions compile. Go fetches the toolchains.
-GO_VERSIONS ?= $(TOOLCHAINS)
-go-versions: export GOTOOLCHAIN = $(NEWEST_GO)
-go-versions: ## build, read and upgrade Go packages with each supported Go
-	for version in $(GO_VERSIONS); do \
-		echo "packages built with $$version"; \
-		GOTOOLCHAIN=$$version internal/guest/plainjson/versions.sh -seeds 100000 && \
-		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" ./internal/goprogram/gostate && \
-		$(GOTEST) -count=1 -short -exec "env GOTOOLCHAIN=$$version" ./internal/fuzzer/twin && \
-		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" -run '$(RUNTIME_TESTS)' ./internal/gobuild && \
-		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gobuild -from-go $$version || exit 1; \
 	done
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.

@@ -78,28 +78,3 @@ SEQUENTIAL := Laws|Persistence|ModelSteps|SetOperations|Diff|Rehashing|RootCost|
 race-concurrent:: ## raftguard and pagetrie, under the race detector
 	@$(RACE_TEST) '-skip=^TestConversionsKeepEverything$$' ./raftguard
 race-concurrent:: ; @$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
-
-# The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
-VERSION_PACKAGES := ./internal/gobuild/... ./internal/gosource/... ./internal/guest/... ./internal/goprogram/gostate/... \
-	./internal/goprogram/clientjson ./internal/fuzzer/native/... ./internal/fuzzer/twin ./internal/harness/story/... \
-	./internal/fsmjudge/fsmbuild ./internal/fsmjudge/fsmgen ./internal/fsmjudge/machine/... \
-	./internal/run/diagnose ./cmd/exactly ./clustertest/...
-RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
-
-# Of the command's scripts, other-go repeats three stored releases, and one that reads a Go program's state.
-OTHER_SCRIPTS := fd97099b e311427d fd933b51 state $(if $(LOCKSTEP_SWEEPS),$(NEWEST_RELEASE) 6d44cc2d failure)
-
-# with_go is the flag that runs test binaries with the toolchain $(1) in PATH.
-with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROOT)'"
-
-other-go:: ## the tests that depend on the version of Go, with the previous Go in PATH
-	@$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) -short $(call packages,$(VERSION_PACKAGES))
-other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gobuild
-other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestHooks$$' ./internal/gobuild/stdlib
-other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestRecordingsRepeat$$' ./internal/fuzzer/native/record
-other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) ./internal/dev/valuetest
-other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) $(call scripts,$(OTHER_SCRIPTS))
-other-go:: ; @$(JOBTEST) $(call with_go,$(PREVIOUS_GO)) '-run=^TestCases$$/^(Deadlocks|Leaks)$$' ./cmd/exactly
-# Users compile plainjson and fsmtest with their own Go.
-other-go:: ; @GOTOOLCHAIN=$(PREVIOUS_GO) internal/guest/plainjson/versions.sh
-other-go:: ; @cd fsmtest && export GOTOOLCHAIN=$(PREVIOUS_GO) && $(JOBTEST) -short ./...

@@ -20,8 +20,8 @@ const (
 	clientParent = "github.com/lockstep-raft/lockstep/client/"
 	// mainDir is the directory, below the user's package, in which the overlay puts the main package.
 	mainDir = "lockstep_main"
-	// languageVersion lets a generated file use Go 1.24 even if the user's go.mod names an older version.
-	languageVersion = "//go:build go1.24\n\n"
+	// languageVersion lets a generated file use Go 1.27 even if the user's go.mod names an older version.
+	languageVersion = "//go:build go1.27\n\n"
 )
 
 // optionalFiles has the guest's files that support a package of the standard library, and that package. They

@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/types"
-	"go/version"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
@@ -43,12 +41,10 @@ func (s *source) addJSON(files overlay, p *program) {
 }
 
 // addJSONDraws gives a module without JSON the random numbers and map orders of the replicas' module, whose failures
-// it replays. From Go 1.27 on, encoding/json calls time.ParseDuration. The linker then keeps that function's map of
+// it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that function's map of
 // units, and making a map draws a random number.
 func (s *source) addJSONDraws(files overlay) {
-	if version.Compare(goversion.Minor(s.settings.goVersion), "go1.27") >= 0 {
-		files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(languageVersion + jsonDrawsFile)
-	}
+	files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(languageVersion + jsonDrawsFile)
 }
 
 const jsonDrawsFile = `package main

@@ -103,7 +103,7 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case errors.Is(err, exec.ErrNotFound):
-		return nil, errors.New("a directory is built as a Go package, which needs " + goversion.Range() + " in PATH")
+		return nil, errors.New("a directory is built as a Go package, which needs " + goversion.Required() + " in PATH")
 	case strings.Contains(text, "go.mod file not found"):
 		return nil, errors.New("it is in no Go module: run `go mod init NAME` there")
 	case strings.Contains(text, "could not create module cache") || strings.Contains(text, "module cache not found"):

@@ -18,8 +18,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
 
-var fromGo = flag.String("from-go", "", "the toolchain of the old module in TestUpgradeFromOlderGo, such as go1.26.8")
-
 // TestRuntimeInternals is a short form of the tests of upgrades and limits. Each step fails without a part of
 // internals_unsafe.go, explain_unsafe.go or args.go.
 func TestRuntimeInternals(t *testing.T) {
@@ -87,28 +85,4 @@ func TestGo127Features(t *testing.T) {
 	u.expect("owners", `variant { Ok = "ann" }`)
 	u.upgrade()
 	u.expect("owners", `variant { Ok = "ann" }`)
-}
-
-// TestUpgradeFromOlderGo loads states that the runtime of another version has laid out. make go-versions runs it.
-func TestUpgradeFromOlderGo(t *testing.T) {
-	if *fromGo == "" {
-		t.Skip("-from-go names no toolchain")
-	}
-	next := newUpgraded(t)
-	t.Setenv("GOTOOLCHAIN", *fromGo)
-	u := newUpgraded(t)
-	if !strings.Contains(string(u.module.Wasm), *fromGo) {
-		t.Fatalf("the old module was not built with %s", *fromGo)
-	}
-
-	u.install(fsm.KindInstall)
-	for seed := range *valueSeeds {
-		u.install(fsm.KindReinstall)
-		u.call("fill", seed)
-		u.call("use", 2)
-		before := u.call("dump")
-		u.apply(next.change(fsm.KindUpgrade), "^replied")
-		u.expect("dump", before)
-		u.expect("recent", "4")
-	}
 }

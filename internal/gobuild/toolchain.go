@@ -29,9 +29,9 @@ var errExportData = errors.New("the compiler's export data cannot be read")
 func (s *settings) withToolchain(ctx context.Context, dir string, work func(context.Context) error) error {
 	ctx = context.WithValue(ctx, settingsKey{}, s)
 	theirs, own := goversion.Minor(s.goVersion), goversion.Minor(ownGo)
-	if theirs != "" && version.Compare(theirs, goversion.Minor(goversion.Oldest().Toolchain)) < 0 {
-		return fmt.Errorf("go is %s, but Lockstep supports %s: run again with GOTOOLCHAIN=%s, or install that version",
-			s.goVersion, goversion.Range(), readableToolchain())
+	if theirs != "" && version.Compare(theirs, goversion.Minor(goversion.Newest().Toolchain)) < 0 {
+		return fmt.Errorf("go is %s, but Lockstep needs %s: run again with GOTOOLCHAIN=%s, or install that version",
+			s.goVersion, goversion.Required(), readableToolchain())
 	}
 
 	if isNewer := own != "" && version.Compare(theirs, own) > 0; !isNewer {
@@ -114,7 +114,7 @@ func (s *settings) isSupported() bool {
 
 // unsupportedGo returns the beginning and the end of a text that explains the effect of an unsupported toolchain.
 func (s *settings) unsupportedGo() (cause, advice string) {
-	return fmt.Sprintf("%s is not supported yet, only %s", s.goVersion, goversion.Range()),
+	return fmt.Sprintf("%s is not supported yet, only %s", s.goVersion, goversion.Required()),
 		"Build with GOTOOLCHAIN=" + goversion.Newest().Toolchain
 }
 

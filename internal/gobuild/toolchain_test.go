@@ -64,8 +64,8 @@ func TestToolchainIsOneThatCanBeRead(t *testing.T) {
 			want: `(?s)^error: go is go1.99.0.*requires go >= 1.99.*go install.*go mod edit -go=` + minor[2:]},
 		{name: "the readable one is not available", theirs: "go1.99.0", own: "go1.24.1", goLine: "1.24",
 			want: `(?s)^error: .*go1.24.1: toolchain not available\nInstall Lockstep with go1.99.0: .*in its clone$`},
-		{name: "too old", theirs: "go1.23.4", goLine: "1.23",
-			want: `^error: go is go1.23.4, but Lockstep supports Go 1.24 to .* GOTOOLCHAIN=go1\.\d+\.\d+`},
+		{name: "too old", theirs: "go1.26.8", goLine: "1.23",
+			want: `^error: go is go1.26.8, but Lockstep needs Go 1.27: .* GOTOOLCHAIN=go1\.\d+\.\d+`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if goversion.Minor(readableToolchain()) != minor {

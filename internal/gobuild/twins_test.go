@@ -79,7 +79,6 @@ func TestLocalFields(t *testing.T) {
 	}
 }
 
-// make go-versions runs this test with each supported version of Go.
 func TestRedirections(t *testing.T) {
 	const dir = "../fuzzer/twin/testdata/mixed" // it reads every source
 	build := func(o Options) []byte {

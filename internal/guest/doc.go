@@ -1,5 +1,5 @@
 // Package guest is the part of a Go package's module that is the same for all packages. It is compiled for wasip1 by the
-// user's toolchain, so it and its subpackages use only the standard library of Go 1.24. Only protocall also uses the
+// user's toolchain, so it and its subpackages use only the standard library. Only protocall also uses the
 // program's own protobuf.
 //
 //	export ──▶ Method.Update ──codec──▶ the user's method ──codec──▶ reply

@@ -21,7 +21,8 @@ type Release struct {
 	OldCollector string
 }
 
-// Supported lists the supported versions, oldest first and without gaps. toolchains.sh reads its rows too.
+// Supported lists the versions whose modules can be read, oldest first and without gaps. Only the last one builds
+// modules. toolchains.sh reads the rows too.
 var Supported = []Release{
 	{Toolchain: "go1.24.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
 	{Toolchain: "go1.25.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
@@ -45,14 +46,13 @@ func Lookup(text string) (Release, bool) {
 	return Supported[i], true
 }
 
-// Oldest returns the first row of Supported.
-func Oldest() Release { return Supported[0] }
-
 // Newest returns the last row of Supported.
 func Newest() Release { return Supported[len(Supported)-1] }
 
+// Required returns the version that builds modules as a text, such as "Go 1.27".
+func Required() string { return "Go " + Newest().number() }
+
 // Range returns the supported versions as a text, such as "Go 1.24 to 1.27".
-func Range() string {
-	number := func(r Release) string { return strings.TrimPrefix(Minor(r.Toolchain), "go") }
-	return "Go " + number(Oldest()) + " to " + number(Newest())
-}
+func Range() string { return "Go " + Supported[0].number() + " to " + Newest().number() }
+
+func (r Release) number() string { return strings.TrimPrefix(Minor(r.Toolchain), "go") }

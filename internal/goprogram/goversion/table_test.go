@@ -49,7 +49,7 @@ func TestCopiesFollowTheTable(t *testing.T) {
 	for _, tc := range []struct{ file, pattern, want string }{
 		{file: "packaging/Dockerfile", pattern: `golang:[\d.]+`, want: "golang:" + number},
 		{file: "Makefile", pattern: `ENABLED=0 GOEXPERIMENT=\w*`, want: "ENABLED=0 GOEXPERIMENT=" + Newest().OldCollector},
-		{file: "docs/install.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
+		{file: "docs/install.md", pattern: `needs Go [\d.]+ in`, want: "needs " + Required() + " in"},
 		{file: "docs/raft-fsm.md", pattern: `go-version: [\d.]+`, want: "go-version: " + number},
 		{file: "README.md", pattern: `Go [\d.]+ or newer`, want: "Go " + number + " or newer"},
 		{file: "docs/install.md", pattern: `1\.\d+\.\d+ or newer`, want: number + " or newer"},
@@ -61,7 +61,7 @@ func TestCopiesFollowTheTable(t *testing.T) {
 		{file: "go.mod", pattern: `(?m)^go [\d.]+`, want: "go " + number},
 		{file: starters + "go/go.mod.txt", pattern: `(?m)^go [\d.]+`, want: "go " + minor},
 		{file: starters + "package/go.mod.txt", pattern: `(?m)^go [\d.]+`, want: "go " + minor},
-		{file: "docs/reference/go-packages.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
+		{file: "docs/reference/go-packages.md", pattern: `needs Go [\d.]*\d`, want: "needs " + Required()},
 	} {
 		text, err := os.ReadFile("../../../" + tc.file)
 		if err != nil {

@@ -1,5 +1,5 @@
 // Package codec converts the arguments and results of a Go package's methods to and from binary Candid. It runs inside
-// the module, so it uses only the standard library of Go 1.24.
+// the module, so it uses only the standard library.
 //
 //	Go                                          Candid
 //	bool, string, float32, float64              bool, text, float32, float64

@@ -3,5 +3,5 @@
 //	Tries int `lockstep:"was=Attempts,Count"`
 //
 // It also has the saved form of a rename in New's argument.
-// It runs inside the module and in the build, so it uses only the standard library of Go 1.24.
+// It runs inside the module and in the build, so it uses only the standard library.
 package rename

@@ -1,5 +1,5 @@
 // Package state saves the state of a Go package before an upgrade, and loads it into the next version's types. It runs
-// inside the module, so it uses only the standard library of Go 1.24. It assumes a little-endian machine.
+// inside the module, so it uses only the standard library. It assumes a little-endian machine.
 //
 //	Save: types ──▶ shapes;  pointers and slices ──▶ spans ──merge overlaps──▶ blocks ──▶ bytes
 //	Load: saved shapes × new shapes ──▶ conversions;  a reference ──▶ its block, allocated once ──▶ an address in it

@@ -24,7 +24,7 @@ func NewBuildCommand() *cobra.Command {
 		Short: "Generate a Go package's typed client, or build the package as a WebAssembly module",
 		Long: `Builds the Go package in DIR, and writes its module. The same source and Go version give the same
 bytes. Commands that take a module also take DIR itself; the file is for keeping a version, or for a
-machine without Go. The build needs ` + goversion.Range() + `, and edits none of your code.
+machine without Go. The build needs ` + goversion.Required() + `, and edits none of your code.
 
   func New() *T                  returns the state; it may take the install argument
   func (t *T) Put(k, v string)   an exported method is an update, here "put"
