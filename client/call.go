@@ -109,7 +109,7 @@ func (c *Client) withLifetime(ctx context.Context) (context.Context, context.Can
 
 // path returns the path of a call. A replica or module of an earlier release ignores the options that it lacks.
 func (c *Client) path(kind, method string, results int) string {
-	return url.PathEscape(c.program.Name) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names&exact=" +
+	return url.PathEscape(c.program.Name) + "/" + kind + "/" + url.PathEscape(method) + "?errors=names&error_as&exact=" +
 		strconv.Itoa(results)
 }
 

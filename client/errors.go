@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/json"
 	"errors"
 	"reflect"
 )
@@ -38,9 +39,10 @@ func (e clientError) Is(target error) bool {
 
 // MethodError is an error that the method has returned. The method's changes stay.
 type MethodError struct {
-	text      string
-	names     []string // keys of sentinels
-	sentinels map[string]error
+	text    string
+	names   []string // keys of program.Errors
+	values  ErrorValues
+	program *Program
 }
 
 // Error returns the text of the method's error.
@@ -49,11 +51,37 @@ func (e *MethodError) Error() string { return e.text }
 // Is reports whether target is an exported error of the program, and errors.Is has found it in the method's error.
 func (e *MethodError) Is(target error) bool {
 	for _, name := range e.names {
-		if sentinel := e.sentinels[name]; sentinel != nil && sameError(sentinel, target) {
+		if sentinel := e.program.Errors[name]; sentinel != nil && sameError(sentinel, target) {
 			return true
 		}
 	}
 	return false
+}
+
+// As sets target if it points to an exported error type of the program, and errors.As has found that in the method's
+// error. The value has only its exported fields.
+func (e *MethodError) As(target any) bool {
+	return e.values != nil && e.values.As(target, e.program.Unmarshal)
+}
+
+// ErrorValues has the values that errors.As has found in a method's error, by the names of their types.
+type ErrorValues map[string]json.RawMessage
+
+// As reads the value for a target of errors.As, and reports whether there is one that fits.
+func (values ErrorValues) As(target any, unmarshal func(text []byte, pointer any) error) bool {
+	t := reflect.TypeOf(target).Elem()
+	key := t.PkgPath() + "#" + t.Name()
+	if t.Kind() == reflect.Pointer {
+		key = "*" + t.Elem().PkgPath() + "#" + t.Elem().Name()
+	}
+
+	text, found := values[key]
+	value := reflect.New(t)
+	if !found || unmarshal(text, value.Interface()) != nil {
+		return false
+	}
+	reflect.ValueOf(target).Elem().Set(value.Elem())
+	return true
 }
 
 func sameError(a, b error) bool {

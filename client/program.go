@@ -28,7 +28,7 @@ func (p *Program) decode(r *response, method string, results []any) error {
 		}
 		return nil
 	case "error":
-		return &MethodError{text: r.Error, names: r.ErrorIs, sentinels: p.Errors}
+		return &MethodError{text: r.Error, names: r.ErrorIs, values: r.ErrorAs, program: p}
 	case "panic":
 		return fmt.Errorf("%s: %w: %w", method, ErrPanic, r.cause)
 	case "ran":

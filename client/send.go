@@ -37,7 +37,8 @@ type response struct {
 	Outcome string
 	Result  json.RawMessage
 	Error   string
-	ErrorIs []string `json:"error_is"`
+	ErrorIs []string    `json:"error_is"`
+	ErrorAs ErrorValues `json:"error_as"`
 	Session uint64
 	Token   string // of a watch's answer
 	Status  string // empty unless the replicas have agreed on the outcome

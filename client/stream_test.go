@@ -135,7 +135,7 @@ func TestResponsesReachTheirCallsInAnyOrder(t *testing.T) {
 		first := s.read(p)
 		quick := s.start(s.t.Context(), "quick")
 		second := s.read(p)
-		const target = "app/update/Put?errors=names&exact=1"
+		const target = "app/update/Put?errors=names&error_as&exact=1"
 		if first.Target != target || string(first.Args) != `["slow"]` || first.Session != 1 {
 			t.Errorf("the line is %+v", first)
 		}

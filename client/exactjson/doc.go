@@ -1,20 +1,20 @@
-// Package exactjson corrects encoding/json where that would silently change a value on its way between a generated
-// client and a module.
+// Package exactjson converts values as encoding/json does, except that a value arrives equal or its conversion fails.
 //
-//	value ──Marshal──▶ text ──json.Unmarshal──▶ value with U+FFFD ──Restore──▶ value
+//	value ──encoding/json/v2──▶ text ──encoding/json/v2──▶ value
+//	  └── check.go: errors, and whether the text needs the corrections of marshal.go
 //
-// encoding/json writes the text. Marshal then replaces only these parts, or returns an error if it cannot:
+// The text differs from that of encoding/json in these parts:
 //
-//   - a value whose marshaler has a pointer receiver, in a map or an interface, where encoding/json skips it;
-//   - a map's key that encoding/json would write without MarshalText, and then read with UnmarshalText;
-//   - a string that is not UTF-8. The byte 0xNN becomes the unpaired surrogate \udcNN, as in Python's surrogateescape.
-//     A reader without Restore gets U+FFFD for it, as it would from encoding/json;
-//   - a time whose zone has an offset with seconds, which RFC 3339 drops. It is written in UTC.
+//   - A marshaler with a pointer receiver is called in maps and interfaces too. MarshalText is called for each map key
+//     that UnmarshalText reads.
+//   - In a string that is not UTF-8, the byte 0xNN becomes the unpaired surrogate \udcNN, as in Python's surrogateescape.
+//     Another reader gets U+FFFD for it, as it would from encoding/json.
+//   - A time whose zone has an offset with seconds, which RFC 3339 drops, is written in UTC.
+//   - A large float64 in an interface has an exponent, so that the reader does not take it for an integer.
 //
-// What a type's own marshaler writes stays, except for the times that movedTimes finds. Bytes that losesBytes finds
-// lost there are an error.
+// Go's own rules stay: unexported fields, json:"-", omitempty and omitzero, and the types inside an interface. A type
+// that declares both a marshaler and an unmarshaler is trusted, except for the mistakes that roundtrip.go looks for.
 //
-// Modules import this package. Clients get a copy of its files, in which Marshal and Restore are not exported. So it
-// uses only the standard library of Go 1.21, and not min, max, clear, new or delete, which a user's package may
-// declare itself. Its cache draws a random number on first use.
+// Modules and generated clients get a copy of this package, so it imports only the standard library. Its caches draw
+// random numbers on first use.
 package exactjson

@@ -2,10 +2,12 @@ package exactjson
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math/big"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,9 +26,60 @@ func (t *tag) UnmarshalText(text []byte) error {
 	return nil
 }
 
-type checked struct{ Name string }
+// request has an unmarshaler that only sets a default.
+type request struct {
+	Name    string
+	Retries int `json:",omitempty"`
+}
 
-func (*checked) UnmarshalJSON([]byte) error { return nil }
+func (r *request) UnmarshalJSON(text []byte) error {
+	type plain request
+	r.Retries = 3
+	return json.Unmarshal(text, (*plain)(r))
+}
+
+type lowerCase string
+
+func (l *lowerCase) UnmarshalText(text []byte) error {
+	*l = lowerCase(strings.ToLower(string(text)))
+	return nil
+}
+
+type masked string
+
+func (masked) MarshalText() ([]byte, error) { return []byte("***"), nil }
+
+// weekday cannot be a key in its own JSON.
+type weekday int
+
+func (w weekday) MarshalJSON() ([]byte, error) { return json.Marshal([]int{int(w)}) }
+
+type optional[T any] struct {
+	value T
+	isSet bool
+}
+
+func (o optional[T]) MarshalJSON() ([]byte, error) { return json.Marshal(o.value) }
+
+func (o *optional[T]) UnmarshalJSON(text []byte) error {
+	o.isSet = string(text) != "null"
+	return json.Unmarshal(text, &o.value)
+}
+
+type booking struct {
+	time.Time
+	Guest string
+}
+
+type order struct {
+	Name     string
+	Customer inner `json:",embed"`
+}
+
+type item struct {
+	Owner  string
+	Labels map[string]string `json:",embed"`
+}
 
 // note writes its body twice, and keeps data that it does not write.
 type note struct {
@@ -118,7 +171,7 @@ func TestForms(t *testing.T) {
 		differs bool // after the way back, for reflect.DeepEqual
 	}{
 		{value: "<é\ufffd", want: "\"\\u003cé\ufffd\""},
-		{value: "a\xff\"\ufffd\n\\udc80", want: "\"a\\udcff\\u0022\ufffd\\u000a\\u005cudc80\""},
+		{value: "a\xff\"\ufffd\n\\udc80", want: `"a\udcff\"` + "\ufffd" + `\n\\udc80"`},
 		{value: map[string]int{"k\xff": 1, "k\xfe": 2}, want: `{"k\udcfe":2,"k\udcff":1}`},
 		{value: []any{"\x80", map[string]any{"\x81": true}}, want: `["\udc80",{"\udc81":true}]`},
 		{value: map[int]string{1: "\xff"}, want: `{"1":"\udcff"}`},
@@ -130,13 +183,32 @@ func TestForms(t *testing.T) {
 		{value: time.Time{}.In(localMeanTime), want: `"0001-01-01T00:00:00Z"`, differs: true},
 		{value: stamp{Time: time.Time{}.In(localMeanTime)}, want: `"0001-01-01T00:00:00Z"`, differs: true},
 		{value: note{body: "\ufffd", stale: []byte("\xff")}, want: "[\"\ufffd\",\"\ufffd\"]", differs: true},
-		{value: nested("\xff", 100), want: strings.Repeat("[", 100) + `"\udcff"` + strings.Repeat("]", 100)},
+		{value: nested("\xff", 500), want: strings.Repeat("[", 500) + `"\udcff"` + strings.Repeat("]", 500)},
 		{value: nested("\ufffd", 500), want: strings.Repeat("[", 500) + "\"\ufffd\"" + strings.Repeat("]", 500)},
 		{value: period{From: time.Unix(0, 0).In(localMeanTime), To: new(time.Unix(1, 0).In(localMeanTime))},
 			want: `["1970-01-01T00:00:00Z","1970-01-01T00:00:01Z"]`, differs: true},
 		{value: instant(time.Unix(0, 0).In(localMeanTime)), want: `"1970-01-01T00:00:00Z"`, differs: true},
 		{value: json.RawMessage("[ \"\xff\"]"), want: "[\"\xff\"]", differs: true},
-		{value: cyclic, want: `{"Hidden":"a","Name":"\udcff"}`, differs: true},
+		{value: cyclic, want: `{"Name":"\udcff","Hidden":"a"}`, differs: true},
+		{value: "\ufdd00\ufdd1ff\xff", want: "\"\ufdd00\ufdd1ff\\udcff\""}, // has the first marker
+		{value: []any{1.2345e19, 1e15, 1e21}, want: `[1.2345e+19,1000000000000000,1e+21]`},
+		{value: []any{int64(1) << 60}, want: `[1152921504606846976]`, differs: true},
+
+		// On a key, methods for JSON have no effect, nor has a string's MarshalText without UnmarshalText.
+		{value: map[weekday]int{1: 2}, want: `{"1":2}`},
+		{value: []any{map[weekday]int{1: 2}}, want: `[{"1":2}]`, differs: true},
+		{value: map[masked]int{"a": 1}, want: `{"a":1}`},
+
+		// These are the nearest correct values to those of TestRefusals.
+		{value: &[]int{}, want: `[]`},
+		{value: item{Owner: "a", Labels: map[string]string{"color": "b"}}, want: `{"Owner":"a","color":"b"}`},
+		{value: booking{Time: time.Unix(0, 0).UTC()}, want: `"1970-01-01T00:00:00Z"`},
+		{value: []request{{Name: "a"}, {Name: "a"}}, want: `[{"Name":"a"},{"Name":"a"}]`, differs: true},
+		{value: lowerCase("a"), want: `"a"`},
+		{value: big.NewFloat(0.1), want: `"0.1"`, differs: true},
+		{value: optional[[]int]{value: []int{}, isSet: true}, want: `[]`},
+		{value: optional[any]{value: "a", isSet: true}, want: `"a"`},
+		{value: optional[*int]{}, want: `null`},
 	} {
 		text, err := Marshal(pointerToCopy(c.value))
 		if string(text) != c.want {
@@ -144,10 +216,9 @@ func TestForms(t *testing.T) {
 		}
 
 		back := reflect.New(reflect.TypeOf(c.value))
-		if err := json.Unmarshal(text, back.Interface()); err != nil {
-			t.Fatal(err)
+		if err := Unmarshal(text, back.Interface()); err != nil {
+			t.Errorf("%s: %v", text, err)
 		}
-		Restore(text, back.Interface(), json.Unmarshal)
 		if !c.differs && !reflect.DeepEqual(back.Elem().Interface(), c.value) {
 			t.Errorf("%s is read as %#v", text, back.Elem())
 		}
@@ -159,21 +230,36 @@ func TestRefusals(t *testing.T) {
 		S string `json:",string"`
 	}
 	at := time.Unix(0, 0)
+	third := new(big.Float).SetPrec(200).Quo(big.NewFloat(1), big.NewFloat(3))
 	for _, c := range []struct {
 		value any
 		want  string
 	}{
-		{value: tag("\xff\ufffd"), want: "a string in exactjson.tag is not UTF-8"},
-		{value: map[tag]int{"\xff": 1}, want: "a string in exactjson.tag is not UTF-8"},
-		{value: []checked{{Name: "\xff"}}, want: "a string in exactjson.checked is not UTF-8"},
-		{value: note{body: "\xff", stale: []byte("\ufffd\ufffd")}, want: "a string in exactjson.note is not UTF-8"},
-		{value: nested("\xff", 101), want: "encoding/json would change a string, which is nested more than 100"},
-		{value: set{{Name: "\xff"}: true}, want: "a string in exactjson.set is not UTF-8"},
-		{value: labeled{At: at.In(localMeanTime), Label: "1969-12-31T19:03:58-04:56"}, want: "a marshaler would move"},
-		{value: quoted{S: "\xff"}, want: "a string in exactjson.quoted is not UTF-8"},
-		{value: map[time.Time]int{at.UTC(): 1, at.In(time.FixedZone("GMT", 0)): 2}, want: "two keys of a map[time.Time]int"},
+		{value: tag("\xff\ufffd"), want: "exactjson.tag: .* not UTF-8"},
+		{value: map[tag]int{"\xff": 1}, want: "exactjson.tag: .* not UTF-8"},
+		{value: []request{{Name: "\xff"}}, want: "exactjson.request: .* not UTF-8"},
+		{value: note{body: "\xff", stale: []byte("\ufffd\ufffd")}, want: "exactjson.note: .* not UTF-8"},
+		{value: set{{Name: "\xff"}: true}, want: "exactjson.set: .* not UTF-8"},
+		{value: quoted{S: "\xff"}, want: `not UTF-8 has the option "string"`},
+		{value: labeled{At: at.In(localMeanTime), Label: "1969-12-31T19:03:58-04:56"}, want: "would move a time"},
+		{value: optional[time.Time]{value: at.In(localMeanTime), isSet: true}, want: "would move a time"},
+		{value: map[time.Time]int{at.UTC(): 1, at.In(time.FixedZone("GMT", 0)): 2}, want: "two keys are both written"},
+		{value: map[lowerCase]int{"A": 1}, want: `UnmarshalText reads the key "A" as another`},
+
+		{value: outer{inner: inner{Hidden: "a"}}, want: "the field inner.Hidden is left out, since the field Hidden has"},
+		{value: []any{map[string]any{"a": &outer{inner: inner{Hidden: "a"}}}}, want: "the field inner.Hidden is left out"},
+		{value: order{Customer: inner{Name: "a"}}, want: "the field Customer.Name is left out"},
+		{value: item{Labels: map[string]string{"owner": "b"}}, want: `key "owner" .* would be read as the field Owner`},
+		{value: booking{Time: at, Guest: "a"}, want: "the embedded Time, which leaves the field Guest out"},
+		{value: new([]int(nil)), want: "a pointer to nil"},
+
+		{value: lowerCase("A"), want: `its unmarshaler reads "A" as another value`},
+		{value: third, want: "big.Float: its methods change"},
+		{value: optional[any]{value: 1<<53 + 1, isSet: true}, want: "change 9007199254740993 to 9007199254740992"},
+		{value: optional[[]int]{isSet: true}, want: "its nil value is written as null"},
 	} {
-		if text, err := Marshal(pointerToCopy(c.value)); !strings.HasPrefix(fmt.Sprint(err), c.want) {
+		text, err := Marshal(pointerToCopy(c.value))
+		if !regexp.MustCompile(c.want).MatchString(fmt.Sprint(err)) {
 			t.Errorf("%#v is written as %s (%v), want the error %s", c.value, text, err, c.want)
 		}
 	}
@@ -187,20 +273,56 @@ func TestUnmarshalerThatPanics(t *testing.T) {
 	}
 }
 
-// Other writers of JSON may use pairs of surrogates, white space, other cases and repeated names.
-func TestRestoreOfOtherWriters(t *testing.T) {
-	for text, want := range map[string]string{
-		`{"Name": "\ud800\udc80\udc80\/"}`:             "\U00010080\x80/",
-		` { "Hidden" : "" , "name" : "\udcff\udc00" }`: "\xff\ufffd",
-		`{"Name":"\udcff","Name":"a"}`:                 "a",
+// Other writers of JSON may use pairs of surrogates, raw bytes, white space, other cases and repeated names.
+func TestTextsOfOtherWriters(t *testing.T) {
+	type target struct {
+		Name  string
+		Tag   tag
+		Pair  [2]int
+		Any   any
+		Count int64
+		Raw   json.RawMessage
+	}
+	for text, want := range map[string]any{
+		`{"Name": "\ud800\udc80\udc80\/"}`:      target{Name: "\U00010080\x80/"},
+		` { "Any" : null , "name" : "\uDCFF" }`: target{Name: "\xff"},
+		"{\"Name\":\"\xff\"}":                   target{Name: "\xff"},
+		`{"Name":"\udcff","Name":"a"}`:          target{Name: "a"},
+		`{"Raw":["\ud800"]}`:                    target{Raw: json.RawMessage(`["\ud800"]`)},
+		`{"Name":"\udc00"}`:                     "half of a surrogate pair",
+		`{"Name":"\ud800ab"}`:                   "half of a surrogate pair",
+		`{"Tag":"\udcff"}`:                      "not UTF-8",
+
+		`{"Pair":[1]}`:     "too few array elements",
+		`{"Pair":[1,2,3]}`: "too many array elements",
+
+		`{"Count":9007199254740993,"Any":[9007199254740992,0.12345678901234567891]}`: target{Count: 1<<53 + 1,
+			Any: []any{float64(1 << 53), 0.12345678901234567891}},
+		`{"Any":{"id":[-9007199254740993]}}`: "cannot hold -9007199254740993",
 	} {
-		var got outer
-		if err := json.Unmarshal([]byte(text), &got); err != nil {
-			t.Fatal(err)
+		var got target
+		err := Unmarshal([]byte(text), &got)
+		if part, fails := want.(string); fails && !strings.Contains(fmt.Sprint(err), part) {
+			t.Errorf("%s is read as %+v (%v), want an error with %q", text, got, err, part)
+		} else if !fails && (err != nil || !reflect.DeepEqual(got, want)) {
+			t.Errorf("%s is read as %+v (%v), want %+v", text, got, err, want)
 		}
-		Restore([]byte(text), &got, json.Unmarshal)
-		if got.Name != want {
-			t.Errorf("%s is read as %q, want %q", text, got.Name, want)
-		}
+	}
+}
+
+// level has no text for its zero value, as is usual for an enumeration.
+type level int
+
+func (l level) MarshalText() ([]byte, error) { return nil, errors.New("invalid level") }
+
+func TestOmittedFieldsHaveNoEffect(t *testing.T) {
+	value := struct {
+		*inner
+		Label string
+		Level level     `json:",omitempty"`
+		Due   time.Time `json:",omitzero"`
+	}{Label: "\ufffd", Due: time.Time{}.In(localMeanTime)} // U+FFFD starts the walk
+	if text, err := Marshal(&value); string(text) != "{\"Label\":\"\ufffd\"}" {
+		t.Errorf("%#v is written as %s (%v)", value, text, err)
 	}
 }

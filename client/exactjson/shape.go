@@ -2,151 +2,272 @@ package exactjson
 
 import (
 	"encoding"
-	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
 )
 
-// jsonShape says how encoding/json treats the values of a type.
-type jsonShape struct {
-	marshals, unmarshals bool // a pointer to the value has such a method
-	needsAddress         bool // only the pointer has the marshaler
-	isTextKey            bool // UnmarshalText reads it as a map's key
-	fields               []jsonField
+// shape says how encoding/json treats the values of a type. A walk follows its pointers, since looking a type up costs
+// more than checking most values.
+type shape struct {
+	typ reflect.Type
+	methods
+	// elem is that of a pointer, list or map, and key that of a map.
+	elem, key *shape
+	// fields are those of a struct, also if it has a marshaler.
+	fields []field
+	// embeddedWriters has the indexes of the embedded fields whose marshaler a struct may have inherited.
+	embeddedWriters []int
+	doubt           doubt
+
+	// has describes the type together with its parts.
+	has traits
 }
 
-// jsonField is a field that a struct sends, or that it promotes from an embedded struct.
-type jsonField struct {
-	name  string
-	index []int
-	rank  int // among fields of one name, only the lowest is sent
+// traits is a set of reasons to look at a value.
+type traits uint8
 
-	isQuoted   bool                     // the option string
-	omitsEmpty bool                     // the option omitempty
-	isZero     func(reflect.Value) bool // the test of the option omitzero; nil without it, or before Go 1.24
+const (
+	// anInterface may hold anything.
+	anInterface traits = 1 << iota
+	// aSilentChange is a part that can change although its text looks ordinary.
+	aSilentChange
+	// aTime matters if the text has the offset of a zone.
+	aTime
+	// aHiddenTime is a time that a marshaler writes, and that movedTimes may not find.
+	aHiddenTime
+	// aString, which a marshaler may write too, matters if the text has U+FFFD.
+	aString
+)
+
+// methods has the methods of a pointer to a type that encoding/json calls.
+type methods struct {
+	writesJSON, writesText bool
+	readsJSON, readsText   bool
 }
 
-// These have the results of shapeOf and maySkipMarshaler, by reflect.Type.
-var jsonShapes, skippingTypes sync.Map
+func (m methods) writes() bool { return m.writesJSON || m.writesText }
 
-var shapeWithoutMethods jsonShape
+func (m methods) reads() bool { return m.readsJSON || m.readsText }
 
-func shapeOf(t reflect.Type) *jsonShape {
-	if t.Kind() != reflect.Struct && t.PkgPath() == "" { // such as string or []T; that is faster than the map
-		return &shapeWithoutMethods
+// methodsOf returns the methods of *t. A pointer or an interface has none: those of its target are called.
+func methodsOf(t reflect.Type) methods { return methodsIn(reflect.PointerTo(t)) }
+
+// methodsIn returns the methods in the method set of t itself.
+func methodsIn(t reflect.Type) methods {
+	return methods{
+		writesJSON: implements[jsonv2.Marshaler](t) || implements[jsonv2.MarshalerTo](t),
+		writesText: implements[encoding.TextMarshaler](t) || implements[encoding.TextAppender](t),
+		readsJSON:  implements[jsonv2.Unmarshaler](t) || implements[jsonv2.UnmarshalerFrom](t),
+		readsText:  implements[encoding.TextUnmarshaler](t),
 	}
-	if s, found := jsonShapes.Load(t); found {
-		return s.(*jsonShape)
+}
+
+func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
+
+// shapes has the results of shapeOf, by reflect.Type.
+var shapes sync.Map
+
+func shapeOf(t reflect.Type) *shape {
+	if s, found := shapes.Load(t); found {
+		return s.(*shape)
 	}
 
-	pointer := reflect.PointerTo(t)
-	_, readsStream := pointer.MethodByName("UnmarshalJSONFrom") // from Go 1.27 on
-	s := &jsonShape{marshals: marshalerOf(pointer) != ""}
-	s.needsAddress = s.marshals && marshalerOf(t) != marshalerOf(pointer)
-	s.isTextKey = implements[encoding.TextUnmarshaler](pointer)
-	s.unmarshals = readsStream || implements[json.Unmarshaler](pointer) || s.isTextKey
+	var b shapeBuilder
+	root := b.shapeOf(t)
 
-	if t.Kind() == reflect.Struct {
-		all := declaredFields(t, nil, nil)
-		for i := range all {
-			isHidden := false
-			for j := range all {
-				isHidden = isHidden || (j != i && all[j].name == all[i].name && all[j].rank <= all[i].rank)
+	// Types can contain each other, so the traits of parts may take several passes.
+	for isGrowing := true; isGrowing; {
+		isGrowing = false
+		for _, s := range slices.Backward(b.made) {
+			before := s.has
+			for _, part := range s.parts() {
+				s.has |= part.has
 			}
-			if !isHidden {
-				s.fields = append(s.fields, all[i])
-			}
+			isGrowing = isGrowing || s.has != before
 		}
 	}
-	jsonShapes.Store(t, s)
+
+	for _, s := range b.made {
+		shapes.Store(s.typ, s)
+	}
+	return root
+}
+
+// shapeBuilder makes the shapes of a type and its parts.
+type shapeBuilder struct{ made []*shape }
+
+func (b *shapeBuilder) shapeOf(t reflect.Type) *shape {
+	if s, found := shapes.Load(t); found {
+		return s.(*shape)
+	}
+	if i := slices.IndexFunc(b.made, func(s *shape) bool { return s.typ == t }); i >= 0 {
+		return b.made[i]
+	}
+	s := &shape{typ: t, methods: methodsOf(t), doubt: doubtOf(t)}
+	b.made = append(b.made, s)
+
+	switch t.Kind() {
+	case reflect.Map:
+		s.key = b.shapeOf(t.Key())
+		s.elem = b.shapeOf(t.Elem())
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		s.elem = b.shapeOf(t.Elem())
+	case reflect.Struct:
+		s.fields = fieldsOf(t)
+		for i, f := range s.fields {
+			s.fields[i].shape = b.shapeOf(f.typ)
+		}
+		if s.writes() && t.NumField() > 1 {
+			s.embeddedWriters = embeddedWith(t, methods.writes)
+		}
+	}
+	s.has = s.ownTraits()
 	return s
 }
 
-// maySkipMarshaler reports whether a value of the pointer type t can have a marshaler that encoding/json skips, or a
-// map with a marshaler for its keys.
-func maySkipMarshaler(t reflect.Type) bool {
-	if skips, found := skippingTypes.Load(t); found {
-		return skips.(bool)
-	}
-
-	seen := map[[2]any]bool{}
-	var visit func(t reflect.Type, hasAddress bool) bool
-	visit = func(t reflect.Type, hasAddress bool) bool {
-		if seen[[2]any{t, hasAddress}] {
-			return false
-		}
-		seen[[2]any{t, hasAddress}] = true
-
-		switch shape, kind := shapeOf(t), t.Kind(); {
-		case shape.marshals:
-			return shape.needsAddress && !hasAddress
-		case kind == reflect.Map:
-			return shapeOf(t.Key()).marshals || visit(t.Elem(), false)
-		case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array:
-			return visit(t.Elem(), hasAddress || kind != reflect.Array)
-		default:
-			return kind == reflect.Interface || slices.ContainsFunc(shape.fields, func(f jsonField) bool {
-				return visit(t.FieldByIndex(f.index).Type, hasAddress)
-			})
-		}
-	}
-
-	skips := visit(t, true)
-	skippingTypes.Store(t, skips)
-	return skips
-}
-
-// marshalerOf returns the name of the method of t that encoding/json prefers, or "".
-func marshalerOf(t reflect.Type) string {
-	switch _, writesStream := t.MethodByName("MarshalJSONTo"); {
-	case writesStream:
-		return "MarshalJSONTo"
-	case implements[json.Marshaler](t):
-		return "MarshalJSON"
-	case implements[encoding.TextMarshaler](t):
-		return "MarshalText"
-	}
-	return ""
-}
-
-func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeOf((*I)(nil)).Elem()) }
-
-// declaredFields returns the visible fields of the struct t, which the outer ones embed at index.
-func declaredFields(t reflect.Type, index []int, outer []reflect.Type) (fields []jsonField) {
-	if slices.ContainsFunc(outer, func(o reflect.Type) bool { return o == t }) {
+// parts returns the shapes that encoding/json itself writes for a value.
+func (s *shape) parts() (parts []*shape) {
+	if s.writes() {
 		return nil
 	}
+	for _, f := range s.fields {
+		parts = append(parts, f.shape)
+	}
+	return slices.DeleteFunc(append(parts, s.key, s.elem), func(part *shape) bool { return part == nil })
+}
 
-	for i := 0; i < t.NumField(); i++ {
-		declared := t.Field(i)
-		inner := declared.Type
-		if inner.Kind() == reflect.Pointer {
-			inner = inner.Elem()
+// ownTraits returns the traits of a type without those of its parts.
+func (s *shape) ownTraits() (has traits) {
+	kind := s.typ.Kind()
+	switch {
+	case s.typ == timeType:
+		return aTime
+	case s.typ == rawType:
+		return 0
+	case kind == reflect.Interface:
+		return anInterface
+	case s.writes():
+		has = aString | hiddenTraits(s.typ)
+	case kind == reflect.String:
+		has = aString
+	}
+
+	pointsToNilable := kind == reflect.Pointer && isNilable(s.elem.typ) && !s.elem.writes()
+	hasKeyMethods := kind == reflect.Map && methodsOf(withoutPointer(s.key.typ)) != methods{}
+	hasOddField := slices.ContainsFunc(s.fields, func(f field) bool { return f.omission != "" || f.isFallback })
+	isOdd := pointsToNilable || hasKeyMethods || hasOddField
+	if s.doubt != trusted || s.embeddedWriters != nil || (isOdd && !s.writes()) {
+		has |= aSilentChange
+	}
+	return has
+}
+
+// hiddenTraits returns the traits of the parts that a marshaler of t may pass on to encoding/json.
+func hiddenTraits(t reflect.Type) (has traits) {
+	if t.ConvertibleTo(timeType) {
+		return aTime
+	}
+
+	isPlain := !isGeneric(t) && t.Kind() == reflect.Struct
+	visitParts(t, map[reflect.Type]bool{}, func(part reflect.Type, _ bool) {
+		isPlain = isPlain && (isScalar(part) || part.Kind() == reflect.Struct)
+		if part.Kind() == reflect.Interface {
+			has |= anInterface | aTime
+		} else if part.ConvertibleTo(timeType) {
+			has |= aTime
 		}
-		embedsStruct := declared.Anonymous && inner.Kind() == reflect.Struct
+	})
+	if has&aTime != 0 && !isPlain {
+		has |= aHiddenTime
+	}
+	return has
+}
 
-		tag := declared.Tag.Get("json")
-		parts := strings.Split(tag, ",")
-		f := jsonField{name: parts[0], index: append(slices.Clip(index), i), rank: 2 * len(index)}
-		f.isQuoted = slices.Contains(parts[1:], "string")
-		f.omitsEmpty = slices.Contains(parts[1:], "omitempty")
-		if slices.Contains(parts[1:], "omitzero") && supportsOmitZero() {
-			f.isZero = zeroTestOf(declared)
-		}
+// visitParts visits the parts of t that its marshaler may pass on, unless they were seen: its exported fields, and all
+// fields of a generic type. hasAddress is set for a part that is addressable even in a copy.
+func visitParts(t reflect.Type, seen map[reflect.Type]bool, visit func(part reflect.Type, hasAddress bool)) {
+	if seen[t] {
+		return
+	}
+	seen[t] = true
 
-		switch {
-		case tag == "-" || !(declared.IsExported() || embedsStruct):
-		case f.name != "":
-			fields = append(fields, f)
-		case embedsStruct:
-			fields = append(fields, declaredFields(inner, f.index, append(outer, t))...)
-		default:
-			f.name = declared.Name
-			f.rank++ // a tag wins at the same depth
-			fields = append(fields, f)
+	var parts []reflect.Type
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		parts = append(parts, t.Elem())
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if f.IsExported() || f.Anonymous || isGeneric(t) {
+				parts = append(parts, f.Type)
+			}
 		}
 	}
-	return fields
+
+	for _, part := range parts {
+		visit(part, t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice)
+		visitParts(part, seen, visit)
+	}
 }
+
+// Prepare fills the caches of this package and of encoding/json for the types. It runs none of their methods.
+func Prepare(types []reflect.Type) {
+	seen := map[*shape]bool{}
+	var prepare func(s *shape)
+	prepare = func(s *shape) {
+		if !seen[s] {
+			seen[s] = true
+			_, _ = jsonv2.Marshal(reflect.Zero(reflect.PointerTo(s.typ)).Interface(), writing) // it writes null
+			for _, part := range s.parts() {
+				prepare(part)
+			}
+		}
+	}
+	for _, t := range types {
+		prepare(shapeOf(t))
+	}
+}
+
+// embeddedWith returns the indexes of the embedded fields of the struct t whose methods pass a test.
+func embeddedWith(t reflect.Type, test func(methods) bool) (indexes []int) {
+	for i := range t.NumField() {
+		if f := t.Field(i); f.Anonymous && test(methodsOf(withoutPointer(f.Type))) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+func isScalar(t reflect.Type) bool { return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String }
+
+func isNilable(t reflect.Type) bool {
+	kind := t.Kind()
+	return kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map || kind == reflect.Interface
+}
+
+func isGeneric(t reflect.Type) bool { return strings.Contains(t.Name(), "[") }
+
+func withoutPointer(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
+}
+
+// addressable returns v, or a copy that has an address. The result may be used although v is in an unexported field,
+// if v has an address.
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanSet() {
+		return v
+	}
+	if v.CanAddr() {
+		return reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
+	}
+	variable := reflect.New(v.Type()).Elem()
+	variable.Set(v)
+	return variable
+}
+
+func pointerTo(v reflect.Value) any { return addressable(v).Addr().Interface() }

@@ -1,13 +1,15 @@
 package exactjson
 
 import (
-	"fmt"
+	jsonv2 "encoding/json/v2"
 	"reflect"
 	"strings"
 	"time"
 )
 
-var timeType = reflect.TypeOf(time.Time{})
+var timeType = reflect.TypeFor[time.Time]()
+
+const timeLayout = time.RFC3339Nano
 
 // hasZoneOffset reports whether a string in text ends like +01:00.
 func hasZoneOffset(text []byte) bool {
@@ -24,8 +26,7 @@ func hasZoneOffset(text []byte) bool {
 func movedTimes(v reflect.Value) (times []time.Time) {
 	switch kind := v.Kind(); {
 	case kind == reflect.Struct && v.Type() == timeType && v.CanInterface():
-		t := pointerTo(v).(*time.Time)
-		if _, offset := t.Zone(); offset%60 != 0 {
+		if t := pointerTo(v).(*time.Time); hasSecondsInZone(*t) {
 			times = append(times, *t)
 		}
 	case kind == reflect.Struct && v.Type().ConvertibleTo(timeType) && v.CanInterface():
@@ -46,9 +47,14 @@ func movedTimes(v reflect.Value) (times []time.Time) {
 	return times
 }
 
-// inUTC returns the JSON of a marshaler with the given times in UTC, where they are written as usual.
-func inUTC(text []byte, times []time.Time) ([]byte, error) {
-	const layout = `"` + time.RFC3339Nano + `"`
+// marshalInUTC returns the JSON of a marshaler with the given times in UTC, where they are written as usual.
+func marshalInUTC(pointer any, times []time.Time) ([]byte, error) {
+	text, err := jsonv2.Marshal(pointer, writing)
+	if err != nil {
+		return nil, err
+	}
+
+	const layout = `"` + timeLayout + `"`
 	var pairs []string
 	for _, t := range times {
 		pairs = append(pairs, t.Format(layout), "\x00"+t.UTC().Format(layout)) // JSON has no such byte, so it counts them
@@ -56,7 +62,16 @@ func inUTC(text []byte, times []time.Time) ([]byte, error) {
 
 	marked := strings.NewReplacer(pairs...).Replace(string(text))
 	if strings.Count(marked, "\x00") > len(times) { // another value has the same text
-		return nil, fmt.Errorf("a marshaler would move the time %v by seconds: convert it to UTC", times[0])
+		return nil, movesTime(reflect.TypeOf(pointer).Elem())
 	}
 	return []byte(strings.ReplaceAll(marked, "\x00", "")), nil
+}
+
+func hasSecondsInZone(t time.Time) bool {
+	_, offset := t.Zone()
+	return offset%60 != 0
+}
+
+func movesTime(t reflect.Type) error {
+	return changed(t, "its marshaler would move a time by seconds: convert the time to UTC")
 }

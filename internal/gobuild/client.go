@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"go/token"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -90,6 +91,10 @@ func (s *source) clientProgram(c Client) (goclient.Program, error) {
 		CanImport: func(path string) bool {
 			return s.isVisibleFrom(clientDir, path) && !s.importChangesGoMod(clientDir, path)
 		}}
+	client.Lossy = p.lossy
+	client.Locate = func(pos token.Pos, text string) string { return s.add(nil, pos, text)[0] }
+	s.warnOfErrorTypes()
+
 	for _, m := range p.methods {
 		if m.kind == property {
 			continue

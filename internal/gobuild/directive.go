@@ -27,7 +27,9 @@ type directives struct {
 	directed map[types.Object][]infer.Directive
 	// accepted has the findings about a raft.FSM that are not to be reported.
 	accepted []accept.Directive
-	every    []everyDirective
+	// lossy has the types that a generated client may lose.
+	lossy []string
+	every []everyDirective
 }
 
 // directivePattern also accepts a space after the slashes, and any letter case: ignoring a mistyped directive would
@@ -140,7 +142,11 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		}
 		d.local = append(d.local, structFields...)
 	case "accept":
-		s.readAccept(d, c.Pos(), match[2])
+		if len(fields) > 1 && fields[0] == "lossy:" {
+			d.lossy = append(d.lossy, fields[1:]...)
+		} else {
+			s.readAccept(d, c.Pos(), match[2])
+		}
 	case "version":
 		d.forUpgrades.ReadVersion(c.Pos(), fields)
 	case "migrate":

@@ -11,6 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
+var errorInterface = types.Universe.Lookup("error").Type().Underlying().(*types.Interface)
+
 // sentinels returns the user's exported errors that the main package can name. A raft.FSM has none: its clients are
 // those of its own Raft.
 func (s *source) sentinels() (all []goclient.Sentinel) {
@@ -18,7 +20,6 @@ func (s *source) sentinels() (all []goclient.Sentinel) {
 		return nil
 	}
 
-	errorType := types.Universe.Lookup("error").Type().Underlying().(*types.Interface)
 	uses := map[string]int{}
 	for _, p := range slices.Backward(s.Users) { // the root is the last
 		if !s.CanImport(p.ImportPath) {
@@ -26,7 +27,7 @@ func (s *source) sentinels() (all []goclient.Sentinel) {
 		}
 		for _, o := range gotypes.Objects[types.Object](p.Types) {
 			_, isType := o.(*types.TypeName)
-			if isType || !o.Exported() || !types.Implements(o.Type(), errorType) {
+			if isType || !o.Exported() || !types.Implements(o.Type(), errorInterface) {
 				continue
 			}
 
@@ -49,19 +50,77 @@ func (s *source) sentinels() (all []goclient.Sentinel) {
 	return all
 }
 
-// addSentinels adds the file that lists the sentinels. A module without calls in JSON gets it too: the references make
-// the linker keep code whose maps draw random numbers, and both modules must draw the same ones.
+// errorType is an exported type, or a pointer to one, that is an error.
+type errorType struct {
+	*types.TypeName
+	// star is "*" for a pointer.
+	star string
+	// obstacle says why its values cannot reach a client. It is empty if they can.
+	obstacle string
+}
+
+// errorTypes returns the user's exported error types that the main package can name.
+func (s *source) errorTypes() (all []errorType) {
+	for _, p := range s.Users {
+		if s.fsm != nil || !s.CanImport(p.ImportPath) {
+			continue
+		}
+		for _, name := range gotypes.Objects[*types.TypeName](p.Types) {
+			t, isNamed := types.Unalias(name.Type()).(*types.Named)
+			if !isNamed || !name.Exported() || t.TypeParams().Len() > 0 || types.IsInterface(t) {
+				continue
+			}
+
+			obstacle := goclient.ErrorTypeObstacle(t)
+			if types.Implements(types.NewPointer(t), errorInterface) {
+				all = append(all, errorType{TypeName: name, star: "*", obstacle: obstacle})
+			}
+			if types.Implements(t, errorInterface) {
+				all = append(all, errorType{TypeName: name, obstacle: obstacle})
+			}
+		}
+	}
+	return all
+}
+
+// key returns the name of the type in a response. An alias has that of its target, since a client uses reflection.
+func (e errorType) key() string {
+	target := types.Unalias(e.Type()).(*types.Named).Obj()
+	return e.star + target.Pkg().Path() + "#" + target.Name()
+}
+
+// warnOfErrorTypes names the error types that a client's errors.As does not find.
+func (s *source) warnOfErrorTypes() {
+	for _, e := range s.errorTypes() {
+		if e.obstacle != "" && e.star != "" {
+			s.warn(e.Pos(), `errors.As does not find %s behind the client: %s. Tag such a field json:"-"`, e.Name(), e.obstacle)
+		}
+	}
+}
+
+// addSentinels adds the file that lists the sentinels and the error types. A module without calls in JSON gets it too:
+// the references make the linker keep code whose maps draw random numbers, and both modules must draw the same ones.
 func (s *source) addSentinels(files overlay, guestPath string) {
 	var paths []string
 	var imports, calls strings.Builder
-	for _, e := range s.sentinels() {
-		path := e.Pkg().Path()
+	qualified := func(o types.Object) string {
+		path := o.Pkg().Path()
 		if !slices.Contains(paths, path) {
 			fmt.Fprintf(&imports, "\tp%d %q\n", len(paths), path)
 			paths = append(paths, path)
 		}
-		fmt.Fprintf(&calls, "\tguest.AddSentinel(p%d.%s, %q, %#v...)\n", slices.Index(paths, path), e.Name(), e.Label,
-			e.ExactNames)
+		return fmt.Sprintf("p%d.%s", slices.Index(paths, path), o.Name())
+	}
+
+	for _, e := range s.sentinels() {
+		fmt.Fprintf(&calls, "\tguest.AddSentinel(%s, %q, %#v...)\n", qualified(e), e.Label, e.ExactNames)
+	}
+	var keys []string
+	for _, e := range s.errorTypes() {
+		if e.obstacle == "" && !slices.Contains(keys, e.key()) {
+			keys = append(keys, e.key())
+			fmt.Fprintf(&calls, "\tguest.AddErrorType[%s%s](%q)\n", e.star, qualified(e), e.key())
+		}
 	}
 
 	if len(paths) > 0 {

@@ -25,8 +25,7 @@ func Inspect() {
 // inspect returns the reason to reject a request. An argument that does not decode has none: a call would report that.
 func (m *Method) inspect(request codec.Inspection) error {
 	if isJSON(request.Arg) {
-		_, exact := codec.WantsExact(request.Arg)
-		_ = m.json.readParams(request.Arg, exact)
+		_ = m.json.readParams(request.Arg)
 		return nil
 	}
 

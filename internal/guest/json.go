@@ -13,8 +13,9 @@ import (
 var JSON interface {
 	UsePlain()
 	Prepare(types []reflect.Type)
-	Reader(params []reflect.Value) func(arg []byte, exact bool) error
-	Writer(results []reflect.Value) func(b []byte, exact bool) ([]byte, error)
+	Reader(params []reflect.Value) func(arg []byte) error
+	Writer(results []reflect.Value) func(b []byte) ([]byte, error)
+	MarshalSmall(pointer any, limit int) []byte
 	Examples(request []byte, methods [][]reflect.Type) ([]byte, error)
 	Refusal(values []reflect.Value, unmarshaled map[reflect.Type]bool) error
 }
@@ -24,8 +25,8 @@ func isJSON(arg []byte) bool { return JSON != nil && codec.IsJSON(arg) }
 // jsonCall holds what all calls of a method in JSON reuse.
 type jsonCall struct {
 	variables
-	readParams    func(arg []byte, exact bool) error
-	appendResults func(b []byte, exact bool) ([]byte, error)
+	readParams    func(arg []byte) error
+	appendResults func(b []byte) ([]byte, error)
 	resultCount   int // without a final error
 }
 
@@ -103,7 +104,7 @@ func (m *Method) serveJSON(arg []byte) {
 	if expected != 0 && expected != m.json.resultCount {
 		reject("the method has " + strconv.Itoa(m.json.resultCount) + " results, and the client expects " +
 			strconv.Itoa(expected) + ": generate the client again")
-	} else if err := m.json.readParams(arg, exact); err != nil {
+	} else if err := m.json.readParams(arg); err != nil {
 		text := err.Error()
 		reject(errorText(errors.New(text[:min(len(text), maxRejection)])))
 	} else {
@@ -113,7 +114,7 @@ func (m *Method) serveJSON(arg []byte) {
 			m.answerTyped(m.json.results)
 		} else {
 			hasJSONClients = true
-			m.answerJSON(codec.WantsSentinels(arg), exact)
+			m.answerJSON(codec.WantsSentinels(arg), exact, codec.WantsErrorValues(arg))
 		}
 	}
 
@@ -123,8 +124,8 @@ func (m *Method) serveJSON(arg []byte) {
 	}
 }
 
-// answerJSON replies with the method's results.
-func (m *Method) answerJSON(withSentinels, exact bool) {
+// answerJSON replies with the method's results. An error gets its values too, up to a message of valueLimit bytes.
+func (m *Method) answerJSON(withSentinels, exact bool, valueLimit int) {
 	// The header has the length of the text. So the text is written first, behind room for any header, and then moves.
 	const room = 40
 	data := buffer[:room]
@@ -133,13 +134,16 @@ func (m *Method) answerJSON(withSentinels, exact bool) {
 	failure := m.failure(m.json.results)
 	if failure != nil {
 		data = append(data, errorText(failure)...)
-	} else if data, err = m.json.appendResults(data, exact); err != nil {
+	} else if data, err = m.json.appendResults(data); err != nil {
 		trap(codec.MarshalTrap + errorText(err))
 	}
 
 	answer := codec.JSONReply{Text: data[room:], Failed: failure != nil}
 	if answer.Failed && withSentinels {
 		answer.Sentinels = sentinelsOf(failure, exact)
+	}
+	if answer.Failed && valueLimit > 0 {
+		addErrorValues(&answer, failure, valueLimit)
 	}
 	message := answer.Append(data[:0])
 	reply(message)

@@ -90,7 +90,7 @@ func TestCallsInJSON(t *testing.T) {
 	}
 }
 
-// The suffixes are spelled out, since logs store them. A call without one keeps the bytes of earlier releases.
+// The suffixes are spelled out, since logs store them. Values are exact without them too.
 func TestExactCalls(t *testing.T) {
 	const anyResults, oneResult = "\r\r\t\t", " \r\r\t\t"
 	number := method(func() struct{ N big.Int } { return struct{ N big.Int }{*big.NewInt(7)} }, "record {}")
@@ -98,12 +98,11 @@ func TestExactCalls(t *testing.T) {
 		method    Method
 		arg, want string
 	}{
-		{method: number, arg: "[]", want: `JSON: {"N":{}}`},
-		{method: number, arg: "[]" + codec.SentinelsSuffix, want: `JSON: {"N":{}}`},
+		{method: number, arg: "[]", want: `JSON: {"N":7}`},
 		{method: number, arg: "[]" + anyResults, want: `JSON: {"N":7}`},
 		{method: number, arg: "[ ]" + oneResult + codec.SentinelsSuffix, want: `JSON: {"N":7}`},
 
-		{method: method(strings.Repeat, "text"), arg: `["\udcff", 2]`, want: "JSON: \"\ufffd\ufffd\""},
+		{method: method(strings.Repeat, "text"), arg: `["\udcff", 2]`, want: `JSON: "\udcff\udcff"`},
 		{method: method(strings.Repeat, "text"), arg: `["\udcff", 2]` + oneResult, want: `JSON: "\udcff\udcff"`},
 
 		{method: method(func() error { panic("called") }, orError("null")), arg: "[]" + oneResult,
@@ -115,6 +114,53 @@ func TestExactCalls(t *testing.T) {
 			useJSON()
 			r.install(c.method)
 			r.expect(r.update(0, c.arg), c.want)
+		})
+	}
+}
+
+type lockedError struct {
+	Holder string
+	Detail any
+	secret string
+}
+
+func (e *lockedError) Error() string { return "locked" }
+
+type codeError int
+
+func (codeError) Error() string { return "code" }
+
+func TestErrorValues(t *testing.T) {
+	defer func() { errorTypes = nil }()
+	AddErrorType[*lockedError]("*m#Locked")
+	AddErrorType[codeError]("m#Code")
+	cyclic := map[string]any{}
+	cyclic["self"] = cyclic
+
+	asks := codec.ErrorValuesSuffix(200)
+	for _, c := range []struct {
+		name, suffix string
+		detail       any
+		want         string
+	}{
+		{name: "not asked", suffix: codec.SentinelsSuffix},
+		{name: "asked", suffix: asks, want: `{"*m#Locked":{"Holder":"a b","Detail":null},"m#Code":7}`},
+		{name: "with the other suffixes", suffix: asks + codec.ExactSuffix(0) + codec.SentinelsSuffix, detail: 1,
+			want: `{"*m#Locked":{"Holder":"a b","Detail":1},"m#Code":7}`},
+
+		// Each of these leaves the outcome as it is.
+		{name: "too long", suffix: asks, detail: strings.Repeat("x", 100), want: `{"m#Code":7}`},
+		{name: "cycle", suffix: asks, detail: cyclic, want: `{"m#Code":7}`},
+		{name: "panic", suffix: asks, detail: panicking(0), want: `{"m#Code":7}`},
+		{name: "no room", suffix: codec.ErrorValuesSuffix(10)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newReplica(t)
+			useJSON()
+			locked := &lockedError{Holder: "a b", Detail: c.detail, secret: "s"}
+			r.install(method(func() error { return fmt.Errorf("%w: %w", locked, codeError(7)) }, orError("null")))
+
+			r.expect(r.update(0, "[]"+c.suffix), "JSON error: locked: code"+c.want)
 		})
 	}
 }

@@ -101,7 +101,7 @@ func (r *replica) argumentOf(text string) []byte {
 // describeReply returns "JSON: TEXT", "JSON error: TEXT", the text of Candid values, or else "bytes: DATA".
 func describeReply(data []byte) string {
 	if r, ok := codec.ParseJSONReply(data); ok && r.Failed {
-		return "JSON error: " + string(r.Text)
+		return "JSON error: " + string(r.Text) + string(r.Values)
 	} else if ok {
 		return "JSON: " + string(r.Text)
 	}

@@ -30,7 +30,7 @@ func (m *Method) marshalResults() []byte {
 		}
 	}()
 
-	text, err := m.json.appendResults(make([]byte, 0, 128), false) // buffer is about to hold the reply
+	text, err := m.json.appendResults(make([]byte, 0, 128)) // buffer is about to hold the reply
 	if err != nil {
 		trap(codec.MarshalTrap + errorText(err))
 	}

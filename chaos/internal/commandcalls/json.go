@@ -45,6 +45,7 @@ func jsonResult(class history.Class, prefix string, body []byte) history.Event {
 		Result  json.RawMessage `json:"result"`
 		Error   string          `json:"error"`
 		ErrorIs []string        `json:"error_is"`
+		ErrorAs json.RawMessage `json:"error_as"`
 	}
 	switch {
 	case json.Unmarshal(body, &answer) != nil:
@@ -74,7 +75,8 @@ func jsonResult(class history.Class, prefix string, body []byte) history.Event {
 	if prefix == jsonV2 && (answer.Outcome == "ok" || answer.Outcome == "error") {
 		reply := codec.JSONReply{Text: answer.Result}
 		if answer.Outcome == "error" {
-			reply = codec.JSONReply{Text: []byte(answer.Error), Failed: true, Sentinels: answer.ErrorIs}
+			reply = codec.JSONReply{Text: []byte(answer.Error), Failed: true, Sentinels: answer.ErrorIs,
+				Values: answer.ErrorAs}
 		}
 		e.Digest = sender.Digest(answer.Status, reply.Append(nil), "")
 	}

@@ -72,7 +72,7 @@ func (s *Signature) readJSON(array []byte, like []reflect.Value) ([]reflect.Valu
 		}
 		types[i] = v.Type()
 	}
-	return jsonCodec.Arguments(array, types, s.exact)
+	return jsonCodec.Arguments(array, types)
 }
 
 // readResults is readJSON for the text of a reply.
@@ -123,7 +123,7 @@ func (s *Signature) matchesJSON(text []byte, results []reflect.Value) (bool, err
 	if err != nil {
 		return false, err
 	}
-	want, err := jsonCodec.Results(results, s.exact)
+	want, err := jsonCodec.Results(results)
 	if err != nil {
 		return false, err
 	}
@@ -177,7 +177,7 @@ func (s *Signature) sameValues(text, want []byte, like []reflect.Value) (bool, e
 	}
 
 	// A JSON value counts in every detail, which reading may have lost.
-	if again, _ := jsonCodec.Results(got, s.exact); s.returnsJSON && sortedJSON(again) != sortedJSON(text) {
+	if again, _ := jsonCodec.Results(got); s.returnsJSON && sortedJSON(again) != sortedJSON(text) {
 		return false, errors.New("the model's types change the reply")
 	}
 	encoded, err := s.encodeResults(got)
@@ -252,7 +252,7 @@ func joinJSON(list []json.RawMessage) string {
 
 // FormatJSONResults is FormatResults for a call in JSON.
 func (s *Signature) FormatJSONResults(results []reflect.Value) string {
-	text, err := jsonCodec.Results(results, s.exact)
+	text, err := jsonCodec.Results(results)
 	if err != nil {
 		return "(" + err.Error() + ")"
 	}

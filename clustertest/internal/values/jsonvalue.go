@@ -1,7 +1,6 @@
 package values
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -215,13 +214,6 @@ func sortedJSON(text []byte) string {
 
 // treeOf decodes valid JSON. Numbers keep all their digits, and strings all their bytes.
 func treeOf(text []byte) (tree any) {
-	decode := func(text []byte, pointer any) error {
-		d := json.NewDecoder(bytes.NewReader(text))
-		d.UseNumber()
-		return d.Decode(pointer)
-	}
-	if decode(text, &tree) == nil {
-		exactjson.Restore(text, &tree, decode)
-	}
+	_ = exactjson.Decoder{UseNumber: true}.Unmarshal(text, &tree)
 	return tree
 }

@@ -1,5 +1,5 @@
 // Package valuetest tests that a value arrives as it was sent between a generated client and a real module, or the call
-// fails, or the generator has warned.
+// fails.
 //
 // The test generates a program with random types, builds it with the Go in PATH, and installs it on a node. A second
 // program calls it through the generated client. Both copy package sample, so each can make the same value from a seed,

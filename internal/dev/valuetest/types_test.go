@@ -17,7 +17,7 @@ var (
 	// The values of these can change, or cannot be sent.
 	riskyLeaves = []string{"any", "sample.Dollars", "sample.Secret", "big.Float", "sample.Box[sample.Cents]",
 		"sample.Box[any]", "sample.Box[map[string]big.Int]", "map[sample.Level]bool",
-		"struct{ sample.Box[struct{ N int }] }", "sample.Account"}
+		"struct{ sample.Box[struct{ N int }] }", "sample.Account", "sample.Appended", "sample.Labeled"}
 	riskyEmbedded = []string{"time.Time", "big.Int", "*big.Int", "sample.Cents", "sample.Set", "sample.Secret",
 		"sample.Name", "netip.Addr"}
 )
@@ -25,7 +25,7 @@ var (
 // typeMaker generates the source of types.
 type typeMaker struct {
 	*rand.Rand
-	// isRisky allows the constructs for which the generator may warn. Each is rare, so that one warning seldom excuses
+	// isRisky allows the constructs for which a call may fail. Each is rare, so that one failure seldom hides
 	// another loss.
 	isRisky      bool
 	declarations strings.Builder
@@ -83,6 +83,8 @@ func (m *typeMaker) newStruct(prefix string, depth int) string {
 		fields = append(fields, "ID int", m.pick("", "*")+m.newStructWithID())
 	case m.risks():
 		fields = append(fields, m.newStructWithID(), m.newStructWithID())
+	case m.risks():
+		fields = append(fields, "ID int", m.newName("F")+" "+m.newStructWithID()+" `json:\",embed\"`")
 	case m.IntN(8) == 0:
 		fields = append(fields, m.newName("Next")+" *"+name)
 	}

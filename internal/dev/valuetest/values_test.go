@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,11 +47,11 @@ func newSubjects() []subject {
 	return subjects
 }
 
-func TestValuesArriveOrFailOrWereWarnedOf(t *testing.T) {
+func TestValuesArriveOrFail(t *testing.T) {
 	longtest.Require(t, "builds a module with hundreds of methods")
 	subjects, dir := newSubjects(), newModule(t)
-	warned := generateClient(t, dir, subjects)
-	outcomes := runClient(t, dir, subjects, startProgram(t, dir))
+	generateClient(t, dir, subjects)
+	outcomes := runClient(t, dir, subjects, "http://"+startProgram(t, dir).HTTPAddr())
 
 	counts := map[string]int{}
 	for _, o := range outcomes {
@@ -66,17 +65,16 @@ func TestValuesArriveOrFailOrWereWarnedOf(t *testing.T) {
 		}
 		counts[kind]++
 
-		// Without the last two, a client that always failed or warned would pass.
-		isSilentLoss := kind == "changed" && !warned[o.Method]
+		// Without the second condition, a client that always failed would pass.
 		failsNeedlessly := kind == "failed" && !s.isRisky && !sample.IsHard(o.Seed)
-		if isSilentLoss || failsNeedlessly || (warned[o.Method] && !s.isRisky) {
-			t.Fatalf("-seed=%d: %s, value %d, is %s (warned: %t) %s\nsent %s\ngot  %s\n%s\n%s", *seed, o.Method, o.Seed, kind,
-				warned[o.Method], o.Error, o.Sent, o.Got, s.expression, s.declarations)
+		if kind == "changed" || failsNeedlessly {
+			t.Fatalf("-seed=%d: %s, value %d, is %s %s\nsent %s\ngot  %s\n%s\n%s", *seed, o.Method, o.Seed, kind, o.Error,
+				o.Sent, o.Got, s.expression, s.declarations)
 		}
 	}
 
-	t.Logf("%v, with warnings for %d methods", counts, len(warned))
-	if len(outcomes) < typeCount*valuesPerType*3/2 || counts["changed"] == 0 || counts["failed"] == 0 {
+	t.Log(counts)
+	if len(outcomes) < typeCount*valuesPerType*3/2 || counts["failed"] == 0 {
 		t.Errorf("-seed=%d: too few values of some outcome: %v", *seed, counts)
 	}
 }
@@ -101,6 +99,7 @@ func check(t *testing.T, err error) {
 const programHead = `package values
 import ("math/big"; "net/netip"; "time"; "example.com/values/sample")
 var _ = []any{big.Int{}, netip.Addr{}, time.Time{}}
+//lockstep:accept lossy: sample.Secret // no value has its unexported data
 type Program struct{ calls int }
 func New() *Program { return new(Program) }
 `
@@ -116,12 +115,10 @@ func writeProgram(t *testing.T, dir string, subjects []subject) {
 	check(t, os.WriteFile(filepath.Join(dir, "program.go"), []byte(text), 0o644))
 }
 
-var methodName = regexp.MustCompile(`\b(Put|Get)\d+\b`)
-
-// generateClient returns the methods that have a warning. It marks the subjects whose methods the build leaves out.
-func generateClient(t *testing.T, dir string, subjects []subject) map[string]bool {
+// generateClient marks the subjects whose methods the build leaves out.
+func generateClient(t *testing.T, dir string, subjects []subject) {
 	writeProgram(t, dir, subjects)
-	written, warnings, err := gobuild.Client{Dir: filepath.Join(dir, "client"), Program: "values"}.Write(t.Context(), dir)
+	written, _, err := gobuild.Client{Dir: filepath.Join(dir, "client"), Program: "values"}.Write(t.Context(), dir)
 	check(t, err)
 	text, err := os.ReadFile(written.File)
 	check(t, err)
@@ -130,20 +127,10 @@ func generateClient(t *testing.T, dir string, subjects []subject) map[string]boo
 			subjects[i].isRefused = subjects[i].isRefused || !bytes.Contains(text, fmt.Appendf(nil, ") %s%d(", verb, i))
 		}
 	}
-
-	warned := map[string]bool{}
-	for _, w := range warnings {
-		if _, text, found := strings.Cut(w, "the client's "); found {
-			for _, name := range methodName.FindAllString(text, -1) {
-				warned[name] = true
-			}
-		}
-	}
-	return warned
 }
 
-// startProgram installs the program on a new node, and returns its URL.
-func startProgram(t *testing.T, dir string) string {
+// startProgram installs the program on a new node.
+func startProgram(t *testing.T, dir string) *node.Node {
 	built, err := gobuild.Build(t.Context(), dir, gobuild.Options{Cache: testcache.Builds()})
 	check(t, err)
 
@@ -160,7 +147,7 @@ func startProgram(t *testing.T, dir string) string {
 	defer c.Close()
 	_, err = c.Install(t.Context(), "values", built.Wasm, nil)
 	check(t, err)
-	return "http://" + n.HTTPAddr()
+	return n
 }
 
 const callerTemplate = `package main

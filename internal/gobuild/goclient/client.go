@@ -3,6 +3,7 @@ package goclient
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"go/format"
 	"go/token"
@@ -29,8 +30,12 @@ type Program struct {
 	Sentinels  []Sentinel
 	// CanImport reports whether the client may import the package with this path.
 	CanImport func(path string) bool
-	// Warn reports a part of the program that the client cannot offer with its type, or whose values it can change.
+	// Lossy has the types whose loss the program accepts, as PACKAGE.NAME.
+	Lossy []string
+	// Warn reports a part of the program that the client cannot offer with its type.
 	Warn func(pos token.Pos, format string, args ...any)
+	// Locate returns a text after its place in the source.
+	Locate func(pos token.Pos, text string) string
 }
 
 // Method is an update or a query.
@@ -47,15 +52,17 @@ type generator struct {
 	// members has the fields and methods of Client that the user or the program has named.
 	members names
 	// field is the name of the field of Client that has the library's client.
-	field  string
-	losses lossFinder
-	body   bytes.Buffer
+	field    string
+	losses   lossFinder
+	refusals []error
+	body     bytes.Buffer
 }
 
 // generate returns the client of p, as a file of the package with the given name. user has the names that the
 // package's other files declare, and gets those of the program's methods.
 func generate(p Program, l library, packageName string, user declaredNames) ([]byte, error) {
 	g := &generator{Program: p, scope: newFileScope(user.topLevel), members: user.members}
+	g.losses.seen = map[types.Type]bool{}
 	for _, m := range p.Methods {
 		g.members[m.Func.Name()] = true
 	}
@@ -65,8 +72,8 @@ func generate(p Program, l library, packageName string, user declaredNames) ([]b
 	for _, m := range p.Methods {
 		g.method(m)
 	}
-	for _, loss := range g.losses.found {
-		g.Warn(loss.method.Pos(), "%v", loss)
+	if err := errors.Join(g.refusals...); err != nil {
+		return nil, err
 	}
 
 	doc := ""
@@ -158,14 +165,14 @@ func (g *generator) typeName(fn *types.Func, v *types.Var, name string, isResult
 	named, obstacle := g.nameable(t)
 	switch {
 	case gotypes.HoldsMessage(t):
-		obstacle = "a protobuf message needs protojson"
+		obstacle = needsProtojson
 	case isResult && types.IsInterface(t):
 		obstacle = unknownType
 	case obstacle == "":
 		obstacle = undecodable(t)
 	}
 	if obstacle == "" {
-		g.losses.check(fn, v, name)
+		g.checkLosses(fn, v, name)
 		return types.TypeString(named, g.scope.qualify)
 	}
 

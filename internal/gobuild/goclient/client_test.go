@@ -76,7 +76,7 @@ func TestSignatures(t *testing.T) {
 	}
 	const hidden = "the client's Private has json.RawMessage in place of hidden.Row: " +
 		"it may not import m/app/internal/hidden"
-	if len(warnings) != 11 || !slices.Contains(warnings, hidden) || strings.Contains(string(text), "internal/hidden") {
+	if len(warnings) != 8 || !slices.Contains(warnings, hidden) || strings.Contains(string(text), "internal/hidden") {
 		t.Errorf("got the warnings %q", warnings)
 	}
 }

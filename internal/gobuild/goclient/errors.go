@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Sentinel is an exported variable or constant that is an error.
@@ -35,4 +37,12 @@ func (g *generator) errorTable() {
 		}
 	}
 	g.printf("},\n")
+}
+
+// ErrorTypeObstacle returns why the exported fields of an error of type t cannot reach a client, or "".
+func ErrorTypeObstacle(t types.Type) string {
+	if gotypes.HoldsMessage(t) {
+		return needsProtojson
+	}
+	return undecodable(t)
 }

@@ -77,6 +77,9 @@ func (c decodeCheck) obstacle(v visit) (obstacle string) {
 	if marshals && !unmarshals {
 		return oneWay(v.Type)
 	}
+	if f := promotingField(v.Type, gotypes.Unmarshaler(v.Type)); f != nil && gotypes.IsPointer(f.Type()) {
+		return shortName(v.Type) + " would call the unmarshaler of its embedded " + f.Name() + " on a nil pointer"
+	}
 
 	var parts []types.Type
 	switch u := v.Underlying().(type) {
@@ -111,8 +114,23 @@ func (c decodeCheck) obstacle(v visit) (obstacle string) {
 	return obstacle
 }
 
+// promotingField returns the embedded field of t that has the method, or nil if t declares that itself.
+func promotingField(t types.Type, method *types.Func) *types.Var {
+	if method == nil {
+		return nil
+	}
+	_, index, _ := types.LookupFieldOrMethod(t, true, nil, method.Name())
+	if len(index) < 2 {
+		return nil
+	}
+	return gotypes.Fields(t)[index[0]]
+}
+
 func oneWay(t types.Type) string {
 	return shortName(t) + " has a method that marshals it, and none that unmarshals it"
 }
 
-const unknownType = "JSON does not say which type an interface has"
+const (
+	unknownType    = "JSON does not say which type an interface has"
+	needsProtojson = "a protobuf message needs protojson"
+)

@@ -21,8 +21,6 @@ type JSONField struct {
 	// IsFlattened is set for an embedded struct whose fields take its place. They follow it, unless IsRecursive is set:
 	// it has the type of a struct on its Path.
 	IsFlattened, IsRecursive bool
-	// HasInvalidName is set if its tag has a name that encoding/json does not take as it is.
-	HasInvalidName bool
 
 	isTagged bool
 }
@@ -64,8 +62,8 @@ func jsonFields(t types.Type, path []*types.Var, outer []types.Type) (all []*JSO
 
 		parts := strings.Split(tag, ",")
 		name := parts[0]
-		f := &JSONField{Path: append(slices.Clip(path), v), HasInvalidName: strings.ContainsFunc(name, isReservedInTag)}
-		if f.HasInvalidName {
+		f := &JSONField{Path: append(slices.Clip(path), v)}
+		if strings.ContainsFunc(name, isReservedInTag) {
 			name = ""
 		}
 		f.Name = cmp.Or(name, v.Name())

@@ -2,7 +2,11 @@ package codec
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/binary"
+	"math"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -33,8 +37,9 @@ func WantsSentinels(arg []byte) bool {
 	return IsJSON(arg) && bytes.HasSuffix(arg, []byte(SentinelsSuffix))
 }
 
-// exactSuffix marks a call that wants its values converted by package exactjson. A space for each result that the caller
-// expects comes before it, and only SentinelsSuffix may follow. The module of an earlier release ignores all that.
+// exactSuffix marks the call of a generated client. A module of 0.11.0 converts values exactly only for such a call. A
+// space for each result that the caller expects comes before it, and only SentinelsSuffix may follow. The modules of
+// earlier releases ignore all that.
 const exactSuffix = "\r\r\t\t"
 
 // ExactSuffix returns the end of the argument of such a call. With 0 results, the caller accepts any number.
@@ -42,14 +47,43 @@ func ExactSuffix(results int) string { return strings.Repeat(" ", results) + exa
 
 // WantsExact reports whether arg is that of a call in JSON with an ExactSuffix, and returns its number of results.
 func WantsExact(arg []byte) (results int, ok bool) {
-	rest, ok := bytes.CutSuffix(bytes.TrimSuffix(arg, []byte(SentinelsSuffix)), []byte(exactSuffix))
+	_, results, ok = cutExact(arg)
+	return results, ok
+}
+
+// cutExact returns arg without SentinelsSuffix and its ExactSuffix, and the results of WantsExact.
+func cutExact(arg []byte) (rest []byte, results int, ok bool) {
+	rest, ok = bytes.CutSuffix(bytes.TrimSuffix(arg, []byte(SentinelsSuffix)), []byte(exactSuffix))
 	if !ok || !IsJSON(arg) {
-		return 0, false
+		return rest, 0, false
 	}
 	for rest[len(rest)-1-results] == ' ' {
 		results++
 	}
-	return results, true
+	return rest[:len(rest)-results], results, true
+}
+
+// These write the limit in an ErrorValuesSuffix: a carriage return, its digits in base 3, and valuesEnd.
+const valuesDigits, valuesEnd = " \t\n", "\r\n\r"
+
+// ErrorValuesSuffix returns the suffix of a call that wants JSONReply.Values, as far as the reply stays within limit
+// bytes. It comes before an ExactSuffix. The limit is that of a session, which the module cannot learn in another way.
+func ErrorValuesSuffix(limit uint64) string {
+	digit := func(r rune) rune { return rune(valuesDigits[r-'0']) }
+	return "\r" + strings.Map(digit, strconv.FormatUint(min(limit, math.MaxInt32), 3)) + valuesEnd
+}
+
+// WantsErrorValues returns the limit in the ErrorValuesSuffix of a call in JSON, or 0 if it has none.
+func WantsErrorValues(arg []byte) (limit int) {
+	rest, _, _ := cutExact(arg)
+	rest, ok := bytes.CutSuffix(rest, []byte(valuesEnd))
+	if !ok {
+		return 0
+	}
+	for _, digit := range rest[len(bytes.TrimRight(rest, valuesDigits)):] {
+		limit = min(3*limit+strings.IndexByte(valuesDigits, digit), math.MaxInt32)
+	}
+	return limit
 }
 
 // MarshalTrap begins the text of the trap for a result that json.Marshal refuses.
@@ -72,7 +106,13 @@ type JSONReply struct {
 	// Sentinels names the program's exported errors that match the method's error, each as PACKAGE.NAME. A call
 	// with an ExactSuffix gets IMPORTPATH#NAME, and PACKAGE.NAME too if no other error has that name.
 	Sentinels []string
+	// Values is a JSON object with the values that errors.As finds in the method's error. A member's name is
+	// IMPORTPATH#NAME, after a star for a pointer. It travels as a last name, valuesMark and then base64, which the
+	// replicas of 0.11.0 can parse.
+	Values []byte
 }
+
+const valuesMark = "="
 
 // Append appends the reply's message to b.
 func (r JSONReply) Append(b []byte) []byte {
@@ -80,14 +120,18 @@ func (r JSONReply) Append(b []byte) []byte {
 	if r.Failed {
 		index = 0
 	}
-	if len(r.Sentinels) > 0 {
+	names := r.Sentinels
+	if r.Values != nil {
+		names = append(slices.Clip(names), valuesMark+base64.RawStdEncoding.EncodeToString(r.Values))
+	}
+	if len(names) > 0 {
 		header = sentinelsHeader
 	}
 
 	b = append(append(b, header...), index)
 	b = append(binary.AppendUvarint(b, uint64(len(r.Text))), r.Text...)
-	if len(r.Sentinels) > 0 {
-		b = AppendText(b, strings.Join(r.Sentinels, " "))
+	if len(names) > 0 {
+		b = AppendText(b, strings.Join(names, " "))
 	}
 	return b
 }
@@ -107,7 +151,11 @@ func ParseJSONReply(message []byte) (r JSONReply, ok bool) {
 	if ok && hasSentinels {
 		var names []byte
 		names, rest, ok = cutBlob(rest)
-		r.Sentinels = strings.Fields(string(names))
+		sentinels, values, hasValues := bytes.Cut(names, []byte(valuesMark))
+		r.Sentinels = strings.Fields(string(sentinels))
+		if hasValues {
+			r.Values, _ = base64.RawStdEncoding.AppendDecode(nil, values) // its readers find a cut text invalid
+		}
 	}
 	if !ok || len(rest) > 0 {
 		return JSONReply{}, false

@@ -1,9 +1,9 @@
 package jsoncall
 
 import (
+	"bytes"
 	"encoding/json"
-	"errors"
-	"io"
+	"encoding/json/jsontext"
 	"reflect"
 	"strings"
 
@@ -33,12 +33,12 @@ func (c *Codec) UsePlain() { c.usePlain = true }
 
 // Reader returns a function that is like Arguments, but sets params. They must be addressable, and zero before each
 // call. The values do not alias arg.
-func (c *Codec) Reader(params []reflect.Value) func(arg []byte, exact bool) error {
+func (c *Codec) Reader(params []reflect.Value) func(arg []byte) error {
 	variables := c.plan(params)
-	return func(arg []byte, exact bool) error { return c.readAll(arg, variables, exact) }
+	return func(arg []byte) error { return c.readAll(arg, variables) }
 }
 
-func (c *Codec) readAll(arg []byte, params []variable, exact bool) error {
+func (c *Codec) readAll(arg []byte, params []variable) error {
 	text, ok := cutDelimiter(arg, '[')
 	for i, p := range params {
 		if i > 0 {
@@ -49,7 +49,7 @@ func (c *Codec) readAll(arg []byte, params []variable, exact bool) error {
 		}
 
 		var err error
-		text, err = c.read(text, p, exact)
+		text, err = c.read(text, p)
 		if err == nil {
 			continue
 		}
@@ -78,41 +78,42 @@ func cutDelimiter(text []byte, delimiter byte) (rest []byte, found bool) {
 
 // read sets p to the value with which text begins, and returns the rest. With an error, it returns the rest only if
 // the value is valid JSON.
-func (c *Codec) read(text []byte, p variable, exact bool) ([]byte, error) {
+func (c *Codec) read(text []byte, p variable) ([]byte, error) {
 	if rest, ok := p.plan.Read(text, p.value); ok {
 		return rest, nil
 	}
 
-	// An unmarshaler may keep its receiver and its text. So it gets a new variable, and the decoder's copy of the text.
-	d, v := newDecoder(text), reflect.New(p.value.Type()).Elem()
-	var syntax *json.SyntaxError
-	switch err := c.decode(d, text, v, exact); {
-	case errors.As(err, &syntax), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), json.DefaultOptionsV1())
+	value, err := d.ReadValue()
+	if err != nil {
 		return nil, err
-	case err != nil:
-		return text[d.InputOffset():], err
 	}
-	p.value.Set(v)
-	return text[d.InputOffset():], nil
+
+	// An unmarshaler may keep its receiver and its text. So it gets a new variable, and a copy of the text.
+	v := reflect.New(p.value.Type()).Elem()
+	if err = c.decode(value.Clone(), v); err == nil {
+		p.value.Set(v)
+	}
+	return text[d.InputOffset():], err
 }
 
 // Writer returns a function that is like Results, but appends to b. The results must be addressable.
-func (c *Codec) Writer(results []reflect.Value) func(b []byte, exact bool) ([]byte, error) {
+func (c *Codec) Writer(results []reflect.Value) func(b []byte) ([]byte, error) {
 	variables := c.plan(results)
-	return func(b []byte, exact bool) ([]byte, error) { return c.writeAll(b, variables, exact) }
+	return func(b []byte) ([]byte, error) { return c.writeAll(b, variables) }
 }
 
-func (c *Codec) writeAll(b []byte, results []variable, exact bool) (_ []byte, err error) {
+func (c *Codec) writeAll(b []byte, results []variable) (_ []byte, err error) {
 	switch len(results) {
 	case 0:
 		return append(b, "null"...), nil
 	case 1:
-		return c.write(b, results[0], exact)
+		return c.write(b, results[0])
 	}
 
 	delimiter := byte('[')
 	for _, r := range results {
-		if b, err = c.write(append(b, delimiter), r, exact); err != nil {
+		if b, err = c.write(append(b, delimiter), r); err != nil {
 			return nil, err
 		}
 		delimiter = ','
@@ -120,11 +121,11 @@ func (c *Codec) writeAll(b []byte, results []variable, exact bool) (_ []byte, er
 	return append(b, ']'), nil
 }
 
-func (c *Codec) write(b []byte, r variable, exact bool) ([]byte, error) {
+func (c *Codec) write(b []byte, r variable) ([]byte, error) {
 	if longer := r.plan.Append(b, r.value); longer != nil {
 		return longer, nil
 	}
 
-	text, err := c.encodeResult(r.value, exact)
+	text, err := c.encode(r.value)
 	return append(b, text...), err
 }

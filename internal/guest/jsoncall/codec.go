@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/plainjson"
@@ -23,19 +23,14 @@ type Codec struct {
 	plans    plainjson.Plans
 }
 
-// Prepare has encoding/json and exactjson analyze the types. It runs none of their methods.
+// Prepare has exactjson analyze the types. It runs none of their methods.
 func (c *Codec) Prepare(types []reflect.Type) {
-	for _, t := range types {
-		// The encoder of a pointer type includes that of its element, and writes nil without calling it.
-		if !c.isMessage(t) {
-			_, _ = exactjson.Marshal(reflect.Zero(reflect.PointerTo(t)).Interface())
-		}
-	}
+	exactjson.Prepare(slices.DeleteFunc(slices.Clone(types), c.isMessage))
 }
 
 // Arguments decodes a JSON array that has one value of each type.
-func (c *Codec) Arguments(arg []byte, types []reflect.Type, exact bool) ([]reflect.Value, error) {
-	values, err := c.arguments(arg, types, exact)
+func (c *Codec) Arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
+	values, err := c.arguments(arg, types)
 	if err != nil {
 		return nil, explain(err, arg, len(types))
 	}
@@ -59,90 +54,65 @@ func invalidArgument(i int, err error) error { return fmt.Errorf("invalid argume
 
 var errNoArray = errors.New("want a JSON array of the arguments")
 
-func (c *Codec) arguments(arg []byte, types []reflect.Type, exact bool) ([]reflect.Value, error) {
-	d := newDecoder(arg)
-	if token, _ := d.Token(); token != json.Delim('[') {
+func (c *Codec) arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
+	var texts []json.RawMessage
+	if json.Unmarshal(arg, &texts) != nil || texts == nil || len(texts) != len(types) {
 		return nil, errNoArray
 	}
 
 	values := make([]reflect.Value, len(types))
 	for i, t := range types {
 		values[i] = reflect.New(t).Elem()
-		if err := c.decode(d, arg, values[i], exact); err != nil {
+		if err := c.decode(texts[i], values[i]); err != nil {
 			return nil, invalidArgument(i, err)
 		}
-	}
-
-	if token, _ := d.Token(); token != json.Delim(']') {
-		return nil, errNoArray
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return nil, errNoArray
 	}
 	return values, nil
 }
 
-func newDecoder(text []byte) *json.Decoder {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	return d
-}
+// strict reads arguments. An unknown field is most likely a typo, whose value would be lost.
+var strict = exactjson.Decoder{DisallowUnknownFields: true}
 
-// decode reads the next value into v, which is zero. input is all that d reads.
-func (c *Codec) decode(d *json.Decoder, input []byte, v reflect.Value, exact bool) error {
+// decode reads text into v, which is zero.
+func (c *Codec) decode(text []byte, v reflect.Value) error {
 	if c.isMessage(v.Type()) {
-		var text json.RawMessage
-		if err := d.Decode(&text); err != nil {
-			return err
-		}
 		return c.Messages.Unmarshal(text, v)
 	}
-
-	start := d.InputOffset()
-	err := d.Decode(v.Addr().Interface())
-	if err == nil && exact {
-		text := bytes.TrimLeft(input[start:d.InputOffset()], ", \t\r\n")
-		exactjson.Restore(text, v.Addr().Interface(), json.Unmarshal)
-	}
-	return err
+	return strict.Unmarshal(text, v.Addr().Interface())
 }
 
 // Results encodes one value as itself, several as an array, and none as null.
-func (c *Codec) Results(values []reflect.Value, exact bool) ([]byte, error) {
+func (c *Codec) Results(values []reflect.Value) ([]byte, error) {
 	switch len(values) {
 	case 0:
 		return []byte("null"), nil
 	case 1:
-		return c.encodeResult(values[0], exact)
+		return c.encode(values[0])
 	}
 
 	texts := make([][]byte, len(values))
 	for i, v := range values {
 		var err error
-		if texts[i], err = c.encodeResult(v, exact); err != nil {
+		if texts[i], err = c.encode(v); err != nil {
 			return nil, err
 		}
 	}
 	return array(texts), nil
 }
 
-// encodeResult encodes a copy of v, so that no marshaler sees the variable.
-func (c *Codec) encodeResult(v reflect.Value, exact bool) ([]byte, error) {
-	result := v.Interface()
-	if !exact || result == nil || c.isMessage(reflect.TypeOf(result)) {
-		return c.encode(result)
+// encode encodes a copy of v, so that no marshaler sees the variable.
+func (c *Codec) encode(v reflect.Value) ([]byte, error) {
+	result := reflect.ValueOf(v.Interface()) // of an interface, this is the content
+	switch {
+	case !result.IsValid():
+		return []byte("null"), nil
+	case c.isMessage(result.Type()):
+		return c.Messages.Marshal(result)
 	}
 
-	pointer := reflect.New(reflect.TypeOf(result))
-	pointer.Elem().Set(reflect.ValueOf(result))
+	pointer := reflect.New(result.Type())
+	pointer.Elem().Set(result)
 	return exactjson.Marshal(pointer.Interface())
-}
-
-func (c *Codec) encode(v any) ([]byte, error) {
-	if v != nil && c.isMessage(reflect.TypeOf(v)) {
-		return c.Messages.Marshal(reflect.ValueOf(v))
-	}
-	return json.Marshal(v)
 }
 
 func array(texts [][]byte) []byte {

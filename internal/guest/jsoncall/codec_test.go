@@ -64,8 +64,8 @@ func TestArguments(t *testing.T) {
 		`[1, {"misspelt": }]`:     "invalid JSON",
 		`[1, 22]`:                 "invalid argument 2: ",
 	} {
-		values, err := c.Arguments([]byte(arg), types, false)
-		got, _ := c.Results(values, false)
+		values, err := c.Arguments([]byte(arg), types)
+		got, _ := c.Results(values)
 		if err != nil {
 			got = []byte(err.Error())
 		}
@@ -74,7 +74,7 @@ func TestArguments(t *testing.T) {
 		}
 
 		params := []reflect.Value{reflect.New(types[0]).Elem(), reflect.New(types[1]).Elem()}
-		if other := c.Reader(params)([]byte(arg), false); fmt.Sprint(other) != fmt.Sprint(err) {
+		if other := c.Reader(params)([]byte(arg)); fmt.Sprint(other) != fmt.Sprint(err) {
 			t.Errorf("%s: a reader returns %v, want %v", arg, other, err)
 		}
 	}
@@ -97,7 +97,7 @@ func TestAnErrorDoesNotReadTheValuesAgain(t *testing.T) {
 	params := []reflect.Value{reflect.ValueOf(new(string)).Elem(), reflect.ValueOf(new(eraser)).Elem()}
 
 	const want = "invalid argument 2: refused"
-	if err := new(Codec).Reader(params)(arg, false); fmt.Sprint(err) != want {
+	if err := new(Codec).Reader(params)(arg); fmt.Sprint(err) != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

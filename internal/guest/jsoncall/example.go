@@ -133,7 +133,7 @@ func (e *exampleMaker) guess(v reflect.Value) {
 // roundTrip encodes v, and reports whether the text decodes again.
 func (e *exampleMaker) roundTrip(v reflect.Value) (text []byte, ok bool) {
 	defer func() { _ = recover() }() // a marshaler need not expect a zero value
-	text, err := e.encode(v.Addr().Interface())
+	text, err := e.encode(v)
 	if err != nil {
 		return nil, false
 	}
@@ -145,5 +145,5 @@ func (e *exampleMaker) roundTrip(v reflect.Value) (text []byte, ok bool) {
 func (e *exampleMaker) try(text []byte, t reflect.Type) (v reflect.Value, ok bool) {
 	defer func() { _ = recover() }() // nor an unmarshaler a guess
 	v = reflect.New(t).Elem()
-	return v, e.decode(newDecoder(text), text, v, false) == nil
+	return v, e.decode(text, v) == nil
 }

@@ -10,5 +10,5 @@ import (
 func LinkJSONValues() {
 	codec.JSONValues.Valid = json.Valid
 	codec.JSONValues.Marshal = json.Marshal
-	codec.JSONValues.Unmarshal = func(text []byte, pointer any) error { return newDecoder(text).Decode(pointer) }
+	codec.JSONValues.Unmarshal = strict.Unmarshal
 }

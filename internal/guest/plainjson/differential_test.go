@@ -26,9 +26,8 @@ type method struct {
 	codec     jsoncall.Codec
 	types     []reflect.Type
 	variables []reflect.Value
-	read      func([]byte, bool) error
-	write     func([]byte, bool) ([]byte, error)
-	exact     bool
+	read      func([]byte) error
+	write     func([]byte) ([]byte, error)
 }
 
 func newMethod(types ...reflect.Type) *method {
@@ -51,8 +50,8 @@ func outcome(f func() error) (text string) {
 
 func (m *method) compareWrite() error {
 	var got, want []byte
-	gotOutcome := outcome(func() (err error) { got, err = m.write(nil, m.exact); return err })
-	wantOutcome := outcome(func() (err error) { want, err = m.codec.Results(m.variables, m.exact); return err })
+	gotOutcome := outcome(func() (err error) { got, err = m.write(nil); return err })
+	wantOutcome := outcome(func() (err error) { want, err = m.codec.Results(m.variables); return err })
 	if gotOutcome != wantOutcome || !bytes.Equal(got, want) {
 		return fmt.Errorf("wrote %q (%s), want %q (%s)", got, gotOutcome, want, wantOutcome)
 	}
@@ -64,11 +63,11 @@ func (m *method) compareRead(text []byte) error {
 		v.SetZero()
 	}
 	buffer := bytes.Clone(text)
-	gotOutcome := outcome(func() error { return m.read(buffer, m.exact) })
+	gotOutcome := outcome(func() error { return m.read(buffer) })
 	clear(buffer) // no value may alias it
 
 	var want []reflect.Value
-	wantOutcome := outcome(func() (err error) { want, err = m.codec.Arguments(text, m.types, m.exact); return err })
+	wantOutcome := outcome(func() (err error) { want, err = m.codec.Arguments(text, m.types); return err })
 	if gotOutcome != wantOutcome {
 		return fmt.Errorf("read %q: %s, want %s", text, gotOutcome, wantOutcome)
 	}
@@ -90,7 +89,6 @@ func sameDetails(a, b reflect.Value) bool {
 
 // compareGenerated writes generated values, and reads their text and mutations of it.
 func (m *method) compareGenerated(g generator) error {
-	m.exact = !m.exact
 	values := []any{}
 	for _, v := range m.variables {
 		v.SetZero()
@@ -161,7 +159,7 @@ func TestDeepValues(t *testing.T) {
 	}
 }
 
-// U+FFFD makes exactjson look for values to correct. If it corrected the omitted time, it would sort the members.
+// U+FFFD makes exactjson look for values to correct.
 func TestOmittedTimeInAZoneWithSeconds(t *testing.T) {
 	type task struct {
 		Name string
@@ -169,7 +167,6 @@ func TestOmittedTimeInAZoneWithSeconds(t *testing.T) {
 		Due  time.Time `json:",omitzero"`
 	}
 	m := newMethod(reflect.TypeFor[task]())
-	m.exact = true
 	m.variables[0].Set(reflect.ValueOf(task{Name: "\ufffd", Due: time.Time{}.In(time.FixedZone("LMT", -17762))}))
 	if err := m.compareWrite(); err != nil {
 		t.Error(err)

@@ -2,8 +2,8 @@ package plainjson
 
 import (
 	"encoding"
+	"encoding/json/v2"
 	"reflect"
-	"strings"
 	"time"
 )
 
@@ -110,20 +110,13 @@ func kindOf(t reflect.Type) kind {
 	return declined
 }
 
-// hasOwnForm reports whether encoding/json of any version converts t other than by its kind.
-//
-// It goes by the names of methods and packages, since Go 1.24 lacks the newer interfaces. A wrong yes costs only speed.
-// A method that a later Go adds would be missed, so modules use this package only with the supported versions.
+// hasOwnForm reports whether encoding/json converts t other than by its kind. A method that a later Go adds would be
+// missed, so modules use this package only with a supported version.
 func hasOwnForm(t reflect.Type) bool {
-	pointer := reflect.PointerTo(t)
-	switch reflect.Zero(pointer).Interface().(type) {
-	case interface{ MarshalJSON() ([]byte, error) }, interface{ UnmarshalJSON([]byte) error },
+	switch reflect.Zero(reflect.PointerTo(t)).Interface().(type) {
+	case json.Marshaler, json.MarshalerTo, json.Unmarshaler, json.UnmarshalerFrom,
 		encoding.TextMarshaler, encoding.TextAppender, encoding.TextUnmarshaler:
 		return true
 	}
-
-	// These two take types of Go 1.27. Their names must be constants, or the linker keeps all methods of all types.
-	_, marshals := pointer.MethodByName("MarshalJSONTo")
-	_, unmarshals := pointer.MethodByName("UnmarshalJSONFrom")
-	return marshals || unmarshals || strings.HasPrefix(t.PkgPath(), "encoding/json") // such as json.Number
+	return t.PkgPath() == "encoding/json" // such as json.Number
 }

@@ -44,7 +44,12 @@ func (p *Plan) appendValue(b []byte, at unsafe.Pointer, depth int) []byte {
 	case timeKind:
 		return appendTime(b, (*time.Time)(at))
 	case pointerKind:
-		return p.elem.appendValue(b, *(*unsafe.Pointer)(at), depth+1)
+		target := *(*unsafe.Pointer)(at)
+		isNilable := p.elem.kind == pointerKind || p.elem.kind == sliceKind || p.elem.kind == bytesKind
+		if isNilable && *(*unsafe.Pointer)(target) == nil { // it would arrive as a nil pointer
+			return nil
+		}
+		return p.elem.appendValue(b, target, depth+1)
 	case sliceKind:
 		s := (*sliceHeader)(at)
 		return p.appendElements(b, s.data, s.len, depth+1)

@@ -13,11 +13,11 @@ import (
 )
 
 func echo(c *jsoncall.Codec, t reflect.Type, text string) string {
-	values, err := c.Arguments([]byte("["+text+"]"), []reflect.Type{t}, false)
+	values, err := c.Arguments([]byte("["+text+"]"), []reflect.Type{t})
 	if err != nil {
 		return err.Error()
 	}
-	result, err := c.Results(values, false)
+	result, err := c.Results(values)
 	if err != nil {
 		return err.Error()
 	}

@@ -35,6 +35,7 @@ type jsonAnswer struct {
 	Result  json.RawMessage `json:"result,omitempty"`
 	Error   *string         `json:"error,omitempty"` // a Go error's text may be empty
 	ErrorIs []string        `json:"error_is,omitempty"`
+	ErrorAs json.RawMessage `json:"error_as,omitempty"`
 	Session uint64          `json:"session,omitempty"`
 	Token   string          `json:"token,omitempty"` // of a watch's answer
 	// The other fields are those of wire.Response.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -90,6 +91,9 @@ func (s *Server) newCallV2(m Machine, q fsm.Query, o callOptions) (goCall, error
 	if o.invalid != nil {
 		return goCall{}, o.invalid
 	}
+	if o.wantsErrorValues { // a retry must get the same error
+		o.suffix = codec.ErrorValuesSuffix(m.Limits().SessionReplyBytes) + o.suffix
+	}
 	if o.suffix != "" {
 		call.arg = slices.Concat(call.arg, []byte(o.suffix))
 	}
@@ -106,12 +110,14 @@ func (s *Server) newCallV2(m Machine, q fsm.Query, o callOptions) (goCall, error
 
 // callOptions are the parameters of a call's URL.
 type callOptions struct {
-	suffix  string // see argumentSuffix
-	invalid error
+	suffix           string // see argumentSuffix
+	wantsErrorValues bool
+	invalid          error
 }
 
 func optionsOf(values url.Values) (o callOptions) {
 	o.suffix, o.invalid = argumentSuffix(values)
+	o.wantsErrorValues = values.Has("error_as")
 	return o
 }
 
@@ -162,6 +168,9 @@ func answerV2(r goResult) jsonAnswer {
 	case reply.Failed:
 		j.fail(http.StatusUnprocessableEntity, outcomeError, string(reply.Text))
 		j.ErrorIs = reply.Sentinels
+		if json.Valid(reply.Values) {
+			j.ErrorAs = reply.Values
+		}
 	default:
 		j.Result = reply.Text
 	}

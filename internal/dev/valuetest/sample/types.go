@@ -109,6 +109,9 @@ type Stamp struct{ time.Time }
 // Secret has only unexported data, and no methods.
 type Secret struct{ n int64 }
 
+// N returns that data.
+func (s Secret) N() int64 { return s.n }
+
 // Account passes a copy of its fields to encoding/json, which then skips the marshaler of Cents.
 type Account struct{ Balance Cents }
 
@@ -117,3 +120,16 @@ type plainAccount Account
 func (a Account) MarshalJSON() ([]byte, error) { return json.Marshal(plainAccount(a)) }
 
 func (a *Account) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, (*plainAccount)(a)) }
+
+// Appended is written by AppendText, and read without its prefix.
+type Appended string
+
+func (a *Appended) AppendText(b []byte) ([]byte, error) { return append(append(b, '#'), *a...), nil }
+
+func (a *Appended) UnmarshalText(text []byte) error { return (*Tag)(a).UnmarshalText(text) }
+
+// Labeled has a map whose keys are its own members, and can take the name of its field.
+type Labeled struct {
+	A      string
+	Labels map[string]string `json:",embed"`
+}

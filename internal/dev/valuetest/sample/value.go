@@ -63,15 +63,14 @@ func (m maker) fillLeaf(pointer any) bool {
 		p.SetPrec(200).Quo(big.NewFloat(1), big.NewFloat(3))
 	case *netip.Addr:
 		*p = pick(m, netip.Addr{}, netip.IPv6Loopback(), netip.AddrFrom4([4]byte{192, 0, 2, byte(m.Uint32())}))
-	case *Secret:
-		p.n = m.integer()
+	case *Secret: // its field is documented not to be sent
 	case *Set:
 		m.isParsed = true
 		for range m.IntN(3) {
 			p.add(m.text())
 		}
 	case *any:
-		*p = pick[any](m, nil, m.text(), m.integer(), Cents(1234), []any{m.text()}, map[string]any{m.text(): true})
+		*p = pick[any](m, nil, m.text(), m.integer(), m.Float64()*1e20, []any{m.text()}, map[string]any{m.text(): true})
 	default:
 		return false
 	}
@@ -144,7 +143,7 @@ func (m maker) fillStruct(v reflect.Value) {
 }
 
 // Describe returns a text in ASCII that two values share only if they are equal. Times are equal if they are the same
-// instant, and a field with omitempty may be nil in place of empty.
+// instant, and a field with omitempty or embed may be nil in place of empty.
 func Describe[T any](v T) string { return describe(reflect.ValueOf(&v).Elem()) }
 
 func describeLeaf(v reflect.Value) (text string, isLeaf bool) {
@@ -182,6 +181,12 @@ func describe(v reflect.Value) string {
 	case reflect.Pointer:
 		return "&" + describe(v.Elem())
 	case reflect.Interface:
+		// As documented, a number in an interface arrives as a float64.
+		if held := v.Elem(); held.CanInt() {
+			return new(big.Rat).SetInt64(held.Int()).String()
+		} else if held.CanFloat() {
+			return new(big.Rat).SetFloat64(held.Float()).String()
+		}
 		return v.Elem().Type().String() + ":" + describe(v.Elem())
 	case reflect.String:
 		return fmt.Sprintf("%+q", v.String())
@@ -206,7 +211,8 @@ func describe(v reflect.Value) string {
 
 func describeField(f reflect.StructField, v reflect.Value) string {
 	text := describe(v)
-	if strings.HasSuffix(f.Tag.Get("json"), ",omitempty") && text == "{}" {
+	tag := f.Tag.Get("json")
+	if (strings.HasSuffix(tag, ",omitempty") || tag == ",embed") && text == "{}" {
 		return "nil"
 	}
 	return text

@@ -3,6 +3,7 @@ package gotest
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"go/types"
 	"reflect"
@@ -71,14 +72,12 @@ func (l *literals) jsonScalar(t types.Type, text []byte) string {
 // binaryString returns the literal of a string that is not UTF-8, or "" if the JSON of an exact call has none. A test
 // can decode a larger value only with encoding/json, which would change such a string.
 func (l *literals) binaryString(t types.Type, text []byte) string {
-	var changed, sent any
-	_ = json.Unmarshal(text, &changed) // it has been parsed
-	_ = json.Unmarshal(text, &sent)
-	exactjson.Restore(text, &sent, json.Unmarshal)
-	if reflect.DeepEqual(sent, changed) {
+	if jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)) {
 		return ""
 	}
 
+	var sent any
+	_ = exactjson.Unmarshal(text, &sent) // without a string, the check below fails
 	s, isString := sent.(string)
 	if !isString || !gotypes.IsBasicWith(t, types.IsString) || hasUnmarshaler(t) {
 		l.check(fmt.Errorf("a call in JSON has a %s with a string that is not UTF-8", l.typeText(t)))

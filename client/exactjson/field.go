@@ -1,0 +1,91 @@
+package exactjson
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// field is a field that encoding/json looks at, of a struct or of one that it flattens.
+type field struct {
+	// name is that in JSON, and path that in Go.
+	name, path string
+	index      []int
+	typ        reflect.Type
+	shape      *shape
+	// rank decides between fields of one name: only the lowest is written, and none if two have it.
+	rank int
+	// isFallback is set for a map or raw value with the option embed, whose entries are members of the struct.
+	isFallback bool
+	// omission says why the field is never written, with the remedy. It is empty for a field that is written.
+	omission string
+}
+
+// fieldsOf returns the fields of the struct t. It follows makeStructFields of encoding/json/v2.
+func fieldsOf(t reflect.Type) []field {
+	all := declaredFields(t, field{}, nil)
+	for i, f := range all {
+		for j, other := range all {
+			isRival := j != i && other.name == f.name && other.isFallback == f.isFallback
+			if isRival && other.rank <= f.rank && f.omission == "" {
+				all[i].omission = "the field " + other.path + ` has its name in JSON: rename one, or tag this one json:"-"`
+			}
+		}
+	}
+	return all
+}
+
+// declaredFields returns the fields of the struct t, which is flattened into the structs in outer as the field parent.
+func declaredFields(t reflect.Type, parent field, outer []reflect.Type) (fields []field) {
+	outer = append(slices.Clip(outer), t)
+	for i := range t.NumField() {
+		declared := t.Field(i)
+		target := withoutPointer(declared.Type)
+		embedsStruct := declared.Anonymous && target.Kind() == reflect.Struct
+		tag := declared.Tag.Get("json")
+		if tag == "-" || (!declared.IsExported() && !embedsStruct) {
+			continue
+		}
+
+		name, options, _ := strings.Cut(tag, ",")
+		name = name[:strings.IndexAny(name+`"`, "\\'\"`")] // encoding/json reserves these
+		isEmbedded := name == "" && (embedsStruct || slices.Contains(strings.Split(options, ","), "embed"))
+		f := field{
+			name:  cmp.Or(name, declared.Name),
+			path:  strings.TrimPrefix(parent.path+"."+declared.Name, "."),
+			index: append(slices.Clip(parent.index), i),
+			typ:   declared.Type,
+			rank:  2 * len(parent.index),
+		}
+		if name == "" {
+			f.rank++ // a tag wins at the same depth
+		}
+
+		switch {
+		case !isEmbedded:
+		case isFallback(target):
+			f.name = ""
+			f.isFallback = true
+		case target.Kind() != reflect.Struct:
+		case slices.Contains(outer, target):
+			f.name = ","
+			f.omission = "its struct embeds itself: give it a name in a json tag"
+		default:
+			inner := declaredFields(target, f, outer)
+			if len(inner) > 0 || !methodsOf(target).writes() {
+				fields = append(fields, inner...)
+				continue
+			}
+			f.name = ","
+			f.omission = "it is embedded, so its marshaler is not called: make it an ordinary field"
+		}
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+// isFallback reports whether a field of type t with the option embed holds the members that no other field has.
+func isFallback(t reflect.Type) bool {
+	return t == rawType || (t.Kind() == reflect.Map && t.Key().Kind() == reflect.String && methodsOf(t.Key()) == methods{})
+}
