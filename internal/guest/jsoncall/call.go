@@ -122,8 +122,10 @@ func (c *Codec) writeAll(b []byte, results []variable) (_ []byte, err error) {
 }
 
 func (c *Codec) write(b []byte, r variable) ([]byte, error) {
-	if longer := r.plan.Append(b, r.value); longer != nil {
-		return longer, nil
+	if r.value.CanAddr() {
+		if longer := r.plan.Append(b, r.value); longer != nil {
+			return longer, nil
+		}
 	}
 
 	text, err := c.encode(r.value)

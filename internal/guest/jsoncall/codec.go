@@ -30,11 +30,22 @@ func (c *Codec) Prepare(types []reflect.Type) {
 
 // Arguments decodes a JSON array that has one value of each type.
 func (c *Codec) Arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
-	values, err := c.arguments(arg, types)
-	if err != nil {
-		return nil, explain(err, arg, len(types))
+	values := make([]reflect.Value, len(types))
+	for i, t := range types {
+		values[i] = reflect.New(t).Elem()
+	}
+	if err := c.readAll(arg, unplanned(values)); err != nil {
+		return nil, err
 	}
 	return values, nil
+}
+
+// unplanned returns variables that plainjson declines.
+func unplanned(values []reflect.Value) (variables []variable) {
+	for _, v := range values {
+		variables = append(variables, variable{value: v, plan: new(plainjson.Plan)})
+	}
+	return variables
 }
 
 // explain returns the error to report for arg, whose decoding has failed with err. Invalid syntax or a wrong count
@@ -54,22 +65,6 @@ func invalidArgument(i int, err error) error { return fmt.Errorf("invalid argume
 
 var errNoArray = errors.New("want a JSON array of the arguments")
 
-func (c *Codec) arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
-	var texts []json.RawMessage
-	if json.Unmarshal(arg, &texts) != nil || texts == nil || len(texts) != len(types) {
-		return nil, errNoArray
-	}
-
-	values := make([]reflect.Value, len(types))
-	for i, t := range types {
-		values[i] = reflect.New(t).Elem()
-		if err := c.decode(texts[i], values[i]); err != nil {
-			return nil, invalidArgument(i, err)
-		}
-	}
-	return values, nil
-}
-
 // strict reads arguments. An unknown field is most likely a typo, whose value would be lost.
 var strict = exactjson.Decoder{DisallowUnknownFields: true}
 
@@ -83,21 +78,7 @@ func (c *Codec) decode(text []byte, v reflect.Value) error {
 
 // Results encodes one value as itself, several as an array, and none as null.
 func (c *Codec) Results(values []reflect.Value) ([]byte, error) {
-	switch len(values) {
-	case 0:
-		return []byte("null"), nil
-	case 1:
-		return c.encode(values[0])
-	}
-
-	texts := make([][]byte, len(values))
-	for i, v := range values {
-		var err error
-		if texts[i], err = c.encode(v); err != nil {
-			return nil, err
-		}
-	}
-	return array(texts), nil
+	return c.writeAll(nil, unplanned(values))
 }
 
 // encode encodes a copy of v, so that no marshaler sees the variable.
