@@ -3,7 +3,6 @@
 package gobuild
 
 import (
-	"flag"
 	"go/version"
 	"os"
 	"os/exec"
