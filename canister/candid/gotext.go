@@ -3,6 +3,7 @@ package candid
 import (
 	"encoding/json"
 	"regexp"
+	"strings"
 )
 
 // goTextDefinition matches the line with which the interface of a Go package defines a type that has UnmarshalText. The
@@ -37,6 +38,23 @@ func (d *Description) readGoTags(did string) {
 		var tags map[string]string
 		if t := d.types[match[1]]; t != nil && json.Unmarshal([]byte(match[2]), &tags) == nil {
 			t.tags = tags
+		}
+	}
+}
+
+// GoUnmarshalersComment begins the line that lists the types for which HasGoUnmarshaler is true, with spaces between them.
+const GoUnmarshalersComment = "//lockstep:unmarshalers "
+
+// HasGoUnmarshaler reports whether t stands for a compound Go type that reads its own JSON. The modules of releases up
+// to 0.11.0 do not tell.
+func (t *Type) HasGoUnmarshaler() bool { return t.resolved().unmarshals }
+
+func (d *Description) readGoUnmarshalers(did string) {
+	_, rest, _ := strings.Cut(did, "\n"+GoUnmarshalersComment)
+	list, _, _ := strings.Cut(rest, "\n")
+	for name := range strings.SplitSeq(list, " ") {
+		if t := d.types[name]; t != nil {
+			t.unmarshals = true
 		}
 	}
 }

@@ -64,6 +64,7 @@ func ParseFile(did string, read func(name string) ([]byte, error)) (*Description
 	}
 	d.readGoExamples(did)
 	d.readGoTags(did)
+	d.readGoUnmarshalers(did)
 	d.Service = actor != nil || d.inherited != nil
 	return d, p.err
 }

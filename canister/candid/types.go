@@ -43,8 +43,9 @@ type Type struct {
 	name string // set if this is a reference to a named type
 	ref  *Type  // that type's definition, once it is resolved
 
-	examples []string          // see GoExamples
-	tags     map[string]string // see GoField
+	examples   []string          // see GoExamples
+	tags       map[string]string // see GoField
+	unmarshals bool              // see HasGoUnmarshaler
 }
 
 // Field is a field of a record or a case of a variant.

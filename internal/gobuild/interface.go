@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/derive"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
@@ -22,6 +24,7 @@ type describer struct {
 	named         []types.Type
 	names         []string // of named
 	definitions   []string
+	unmarshalers  []string // the names of the compound types with a JSON of their own
 	goNames       gonames.Names
 	shapes        *derive.Deriver
 	hasJSONValues bool
@@ -58,6 +61,9 @@ func (s *source) describe(p *program) string {
 	if len(leftOut) > 0 && !slices.ContainsFunc(offered, func(m method) bool { return m.kind == update }) {
 		s.refusals = append(s.refusals, s.leftOut...)
 		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.TypeName(p.state))
+	}
+	if len(d.unmarshalers) > 0 {
+		d.definitions = append(d.definitions, candid.GoUnmarshalersComment+strings.Join(d.unmarshalers, " ")+"\n")
 	}
 	header := metadata.InterfaceHeader + metadata.JSONLine
 	return header + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
@@ -191,7 +197,11 @@ func (d *describer) typ(t types.Type) string {
 	case d.isJSONValue(t):
 		return d.jsonValue(t)
 	case isDefined || tagsComment(t) != "":
-		return d.define(t, func(t types.Type) string { return d.compound(t) + ";" + tagsComment(t) })
+		name := d.define(t, func(t types.Type) string { return d.compound(t) + ";" + tagsComment(t) })
+		if gotypes.Method(t, "UnmarshalJSON") != nil || gotypes.Method(t, "UnmarshalJSONFrom") != nil {
+			d.unmarshalers = ordered.Add(d.unmarshalers, name)
+		}
+		return name
 	}
 	return d.compound(t)
 }

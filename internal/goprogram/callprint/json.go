@@ -49,27 +49,8 @@ func (p Printer) ResultJSON(method string, reply []byte) (result json.RawMessage
 	if m == nil {
 		return nil, ""
 	}
-	values, err := candidjson.Read(reply, m.Results)
-	if err != nil {
-		return nil, ""
-	}
-	if values.Len() == 0 {
-		return json.RawMessage("null"), ""
-	}
-
-	name, inner := values.Case()
-	if name == "Ok" || name == "Err" {
-		values = inner
-	}
-	var text bytes.Buffer
-	if _, err := values.Print(&text); err != nil {
-		return nil, ""
-	}
-	if name != "Err" {
-		return text.Bytes(), ""
-	}
-	_ = json.Unmarshal(text.Bytes(), &failure) // in other languages, an error need not be a string
-	return nil, cmp.Or(failure, text.String())
+	result, failure, _ = candidjson.Result(reply, m.Results)
+	return result, failure
 }
 
 func (p Printer) signature(method string) *candid.Method {

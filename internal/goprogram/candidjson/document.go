@@ -136,6 +136,18 @@ func (d *document) count(parent position) (n int) {
 	return n
 }
 
+// arguments returns the elements of the array root, or else root alone. It fails unless there are want of them.
+func (d *document) arguments(root position, want int) ([]position, error) {
+	n, args := 1, slices.Values([]position{root})
+	if d.first(root) == '[' {
+		n, args = d.count(root), d.children(root)
+	}
+	if n != want {
+		return nil, fmt.Errorf("%d arguments, the method takes %d: want a JSON array of them", n, want)
+	}
+	return slices.Collect(args), nil
+}
+
 type member struct {
 	key   string
 	value position

@@ -37,16 +37,13 @@ func EncodeWithin(text string, types []*candid.Type, maxBytes int) ([]byte, erro
 		return nil, err
 	}
 
-	n, args := 1, slices.Values([]position{root})
-	if d.first(root) == '[' {
-		n, args = d.count(root), d.children(root)
-	}
-	if n != len(types) {
-		return nil, fmt.Errorf("%d arguments, the method takes %d: want a JSON array of them", n, len(types))
+	args, err := d.arguments(root, len(types))
+	if err != nil {
+		return nil, err
 	}
 
 	e := encoder{document: d, out: candid.Header(types), limit: maxBytes}
-	for i, arg := range slices.Collect(args) {
+	for i, arg := range args {
 		if err := e.value(arg, types[i], 0); err != nil {
 			slices.Reverse(e.path)
 			return nil, fmt.Errorf("argument %d: %s%w", i+1, strings.Join(e.path, ""), err)

@@ -48,8 +48,7 @@ func (e *encoder) fromString(s string, t *candid.Type) error {
 
 // fromTime writes one of Go's or protobuf's types for times and durations.
 func (e *encoder) fromTime(s string, t *candid.Type) error {
-	isDuration := len(t.Fields) == 1
-	if !isDuration {
+	if !isDuration(t) {
 		if at, err := time.Parse(time.RFC3339Nano, s); err == nil {
 			e.instant(t, at.Unix(), int64(at.Nanosecond()))
 			return nil
@@ -57,9 +56,9 @@ func (e *encoder) fromTime(s string, t *candid.Type) error {
 	}
 
 	switch d, err := time.ParseDuration(s); {
-	case isDuration && err != nil:
+	case isDuration(t) && err != nil:
 		return fmt.Errorf(`%q is no duration: want one such as "1m30s"`, s)
-	case isDuration:
+	case isDuration(t):
 		e.fixed(uint64(d), 64)
 	case t.IsGoTime():
 		return fmt.Errorf(`%q is no time: want one such as "2030-01-31T12:00:00Z"`, s)
@@ -92,7 +91,7 @@ func (e *encoder) fromNumber(number string, t *candid.Type) error {
 		return e.fromInteger(number, t)
 	case isFloat(t):
 		return e.fromFloat(number, t)
-	case t.IsGoTime() && len(t.Fields) == 1: // encoding/json writes a duration as nanoseconds
+	case isDuration(t): // encoding/json writes a duration as nanoseconds
 		return e.fromTime(number+"ns", t)
 	case t.GoExamples() != nil: // such as a decimal; the number keeps all its digits
 		return e.fromString(number, t)

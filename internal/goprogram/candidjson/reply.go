@@ -1,7 +1,10 @@
 package candidjson
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -22,6 +25,32 @@ func Decode(message []byte, types []*candid.Type) (string, error) {
 	var text strings.Builder
 	_, err = r.Print(&text)
 	return text.String(), err
+}
+
+// Result is like Decode for a method's reply, without the Ok or Err around it. It returns either the result, which is
+// null if there is none, or the method's error.
+func Result(reply []byte, types []*candid.Type) (result []byte, failure string, _ error) {
+	values, err := Read(reply, types)
+	if err != nil {
+		return nil, "", err
+	}
+	if values.Len() == 0 {
+		return []byte("null"), "", nil
+	}
+
+	name, inner := values.Case()
+	if name == "Ok" || name == "Err" {
+		values = inner
+	}
+	var text bytes.Buffer
+	if _, err := values.Print(&text); err != nil {
+		return nil, "", err
+	}
+	if name != "Err" {
+		return text.Bytes(), "", nil
+	}
+	_ = json.Unmarshal(text.Bytes(), &failure) // in other languages, an error need not be a string
+	return nil, cmp.Or(failure, text.String()), nil
 }
 
 // Reply is a valid Candid message that can be written as JSON. The JSON may be far longer than the message, so it is

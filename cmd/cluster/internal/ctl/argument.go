@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
@@ -33,7 +32,8 @@ type argOptions struct {
 	plain                     bool
 	file, did                 string
 	query                     bool          // the argument is for a query
-	goPackage                 bool          // the canister is a Go package, which also takes JSON
+	goPackage                 bool          // the canister is a Go package
+	takesJSON                 bool          // its module reads JSON itself
 	names                     gonames.Names // of that package
 	contents                  []byte        // of file
 	// staleAddress is the replica of a stale query, or "".
@@ -42,8 +42,7 @@ type argOptions struct {
 
 func (o *argOptions) register(c *cobra.Command) {
 	f := c.Flags()
-	f.BoolVar(&o.plain, "plain", false,
-		"take and print a Go package's values as encoding/json does; exit with 1 if the method returns an error")
+	f.BoolVar(&o.plain, "plain", false, "print a Go package's result on one line, also on a terminal")
 	f.BoolVar(&o.text, "text", false, "send ARG as plain text, and do not decode the reply as Candid")
 	f.BoolVar(&o.hex, "hex", false, "read ARG as hexadecimal; print the reply as text or hex, not as Candid")
 	f.BoolVar(&o.base64, "base64", false, "read ARG as base64; print the reply as text or hex, not as Candid")
@@ -63,6 +62,8 @@ type method struct {
 	arg []byte
 	// show formats a reply.
 	show func(reply []byte) string
+	// read is nil unless the method is a Go package's.
+	read replyReader
 	// hint is appended to the error if the canister traps or rejects with a text that blames the argument.
 	hint string
 }
@@ -92,9 +93,6 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	if err := o.readFile(c, args[2:]); err != nil {
 		return method{}, err
 	}
-	if o.plain {
-		return o.plainMethod(ctx, c, client, args)
-	}
 	if o.text || o.hex || o.base64 || o.fileIsRaw(ctx, client, args[0]) {
 		o.resolveGoName(ctx, c, client, args)
 		arg, err := o.bytes(c, args[2:])
@@ -104,6 +102,9 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	d, err := o.description(ctx, c, client, args[0])
 	if err != nil {
 		return method{}, err
+	}
+	if o.plain && !o.goPackage {
+		return method{}, fmt.Errorf("the cluster has no Go package %q, which --plain needs: see cluster list", args[0])
 	}
 	if d == nil && !o.candid && o.file != "" { // the interface could be read a moment ago
 		return method{arg: o.contents, show: showBytes}, nil
@@ -116,12 +117,10 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		return method{}, err
 	}
 
-	// Without an argument, a script gets a Go package's reply as Candid. A person gets JSON.
-	unspecified := o.goPackage && len(args) < 3 && o.file == "" && !o.candid
-	if unspecified && cli.NewScreen(c.OutOrStdout()).Terminal && !c.Flags().Changed("json") {
+	if o.goPackage && len(args) < 3 && o.file == "" && !o.candid {
 		text = "[]"
 	}
-	isJSON := !candid.IsText(text)
+	isJSON := o.plain || !candid.IsText(text)
 	if isJSON && (!o.goPackage || o.candid) {
 		return method{}, cli.UsageError(c, o.notCandid(text, args[0]))
 	}
@@ -140,30 +139,24 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		}
 		types, results, names = append([]*candid.Type{}, m.Args...), m.Results, d.Names()
 	}
-	encode := candid.Encode
 	if isJSON {
-		encode = candidjson.Encode
-		text = candidjson.QuoteEntry(d, args[1], text)
+		return o.goMethod(c, d, args[1], text)
 	}
-	if unspecified && len(types) > 0 { // for the error
-		text, encode = "[]", candidjson.Encode
-	}
-	arg, err := encode(text, types)
+
+	arg, err := candid.Encode(text, types)
 	if err != nil {
-		err = cmp.Or(candidjson.CheckEntry(d, args[1], text), err)
 		return method{}, cli.UsageError(c, fmt.Errorf("argument of %s: %w", o.names.Method(args[1]), err))
 	}
-	return method{arg: arg, show: func(reply []byte) string {
-		if isJSON {
-			if text, err := candidjson.Decode(reply, results); err == nil {
-				return text
-			}
-		}
+	m := method{arg: arg, show: func(reply []byte) string {
 		if text, err := candid.DecodeAs(reply, results, names); d != nil && err == nil {
 			return text
 		}
 		return showCandid(reply, names)
-	}}, nil
+	}}
+	if o.goPackage {
+		m.read = goReader(results)
+	}
+	return m, nil
 }
 
 // resolveGoName replaces the method in args with its exported name, if it is a Go package's and is written as in the
@@ -235,7 +228,7 @@ func (o *argOptions) readInterface(ctx context.Context, client *node.Client, nam
 // fileIsRaw reports whether --file is set, and is to be sent as it is. A Go package rejects all bytes but binary
 // Candid, so any other file for it is read like ARG.
 func (o *argOptions) fileIsRaw(ctx context.Context, client *node.Client, canister string) bool {
-	if o.file == "" || o.candid {
+	if o.file == "" || o.candid || o.plain {
 		return false
 	}
 	if candidjson.IsEncoded(o.contents) {
@@ -292,8 +285,8 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 		return application.ReadInterface(cli.Files(c), o.did)
 	}
 	did, err := o.readInterface(ctx, client, name)
-	if err != nil && ctx.Err() != nil {
-		// No time is left for the call itself.
+	if err != nil && (ctx.Err() != nil || o.plain) {
+		// No time is left for the call itself, or it needs the interface.
 		return nil, &cli.ExitError{Code: cli.ExitFault,
 			Err: wording.Errorf("the call was not sent: the interface of canister %s could not be read first: %w", name,
 				err)}
@@ -317,6 +310,7 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 // that messages must use.
 func (o *argOptions) parseInterface(c *cobra.Command, name, did string) (*candid.Description, error) {
 	o.goPackage = metadata.IsInterface(did)
+	o.takesJSON = metadata.TakesJSON(did)
 	if o.goPackage {
 		o.names = gonames.OfInterface(did)
 		cli.SetTerms(c, goterms.Terms{name: o.names})

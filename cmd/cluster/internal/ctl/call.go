@@ -19,9 +19,8 @@ is unknown, 3 the request was not executed or usage error.`
 
 const callArguments = `
 For a Go package, ARG is a JSON array of the method's arguments, such as '[5, "text"]' or '[]', and
-the reply is printed as JSON. --file takes the same text, for arguments that are too long for ARG.
-With --plain, both are the JSON of encoding/json, as in the HTTP API, and a returned error exits
-with 1. Without it, fields are in snake case, and an error is the successful reply {"Err":…}.
+the result is printed as JSON. Values are as in encoding/json, but a duration may be given as "1m".
+A method's error goes to standard error, and exits with 1. --file takes the same text as ARG.
 The Apply of a raft.FSM takes a JSON object as the entry itself, or any entry as '["BASE64"]'.
 `
 
@@ -63,7 +62,7 @@ func NewCallCommand() *cobra.Command {
 		Long: `Calls an update method of the program NAME and prints the reply. The call executes at most once,
 even if it is retried.
 ` + callArguments + callExits,
-		Example: `  cluster call --plain locks Acquire '["door", "alice"]'
+		Example: `  cluster call locks Acquire '["door", "alice"]'
   cluster call store Apply '{"Op": "set", "Key": "a", "Value": "b"}'
   cluster call --node 127.0.0.1:8001 bank Deposit --file arguments.json`,
 		Annotations: map[string]string{
@@ -96,7 +95,7 @@ even if it is retried.
 				}
 				r, err := session.Update(ctx, args[0], args[1], m.arg)
 				return o.finish(c, outcome{what: what, canister: args[0], method: args[1],
-					response: r, err: err, show: m.show, hint: m.hint, isPlain: a.plain})
+					response: r, err: err, show: m.show, hint: m.hint, arg: m.arg, read: m.read})
 			})
 		},
 	}
@@ -118,12 +117,12 @@ func NewQueryCommand() *cobra.Command {
 reflects every write acknowledged before it. With --stale, it reads the local state of the first
 replica that responds.
 
-With --watch, it prints a line for the answer of a Go package, as with --plain, and another for each
-new answer, until Ctrl-C. A line for a failure begins with error:, panic: or refused:. The watch
+With --watch, it prints a line for the answer of a Go package, and another for each new
+answer, until Ctrl-C. A line for a failure begins with error:, panic: or refused:. The watch
 follows the leader, and --timeout bounds only the wait for the first answer. It exits with 1 if the
 program or the method is removed.
 ` + callArguments + callExits,
-		Example: `  cluster query --plain bank Balance '["alice"]'
+		Example: `  cluster query bank Balance '["alice"]'
   cluster query --watch bank Balance '["alice"]'`,
 		Annotations: map[string]string{
 			cli.OtherLanguagesLong: callOtherLanguages,
@@ -154,7 +153,7 @@ program or the method is removed.
 				}
 				what := fmt.Sprintf("query %s of %s", a.names.Method(args[1]), args[0])
 				return o.finish(c, outcome{what: what, canister: args[0], method: args[1],
-					response: r, err: err, show: m.show, hint: m.hint, isPlain: a.plain})
+					response: r, err: err, show: m.show, hint: m.hint, arg: m.arg, read: m.read})
 			})
 		},
 	}

@@ -253,8 +253,9 @@ type outcome struct {
 	show func([]byte) string
 	// hint is appended to the error if the canister traps or rejects with a text that blames the argument.
 	hint string
-	// isPlain is set for a call with --plain.
-	isPlain bool
+	// arg is the argument of a method call. read is nil unless the method is a Go package's.
+	arg  []byte
+	read replyReader
 }
 
 func (end *outcome) succeeded() bool {
@@ -284,8 +285,8 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 			return err
 		}
 	}
-	if end.isPlain {
-		if failure := plainFailure(end); failure != nil {
+	if end.read != nil {
+		if failure := goFailure(end); failure != nil {
 			return failure
 		}
 	}
