@@ -61,7 +61,7 @@ func (m *Module) checkArg(method string, arg []byte) argcheck.Verdict {
 	return m.checker.Check(argcheck.Setup{Arg: m.Arg, Variables: m.Variables}, slices.Index(names, method), arg)
 }
 
-// candidArg is like generatedArg, but may return a refused value, or an invalid json.RawMessage or json.Number.
+// candidArg is like generatedArg, but may return a refused value, or one that JSON lacks.
 func (m *Module) candidArg(method string, r *rand.Rand) []byte {
 	// Many a raft.FSM panics on an invalid entry by design.
 	if arg := generatedCommand(m.commands[method], m.raftFSM, r); arg != nil {

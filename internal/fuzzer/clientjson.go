@@ -15,7 +15,7 @@ import (
 )
 
 // translator sends some of a worker's calls in JSON, as the clients of a Go package do (see package clientjson). Most
-// stay in Candid, which is faster, and has values that other routes can send.
+// stay in Candid, which is faster.
 //
 // It has its own random numbers, so it has no effect on the search of a program to which JSON makes no difference.
 type translator struct {

@@ -21,7 +21,7 @@ func (r *Release) addJSON(section []byte) {
 	}
 }
 
-// Repaired returns a generated argument of m with a valid value for each json.RawMessage and json.Number.
+// Repaired returns a generated argument of m without the values that JSON lacks.
 func (m *Method) Repaired(arg []byte) []byte {
 	if m.IsCommand() || len(m.Args) > 0 {
 		return arg

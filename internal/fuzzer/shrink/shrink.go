@@ -171,8 +171,8 @@ func (s *shrinker) change(edit func(steps []sequence.Step)) bool {
 		s.try(candidate)
 }
 
-// isValid reports whether a step may get an argument. Like the search, the shrinker makes no invalid json.RawMessage or
-// json.Number.
+// isValid reports whether a step may get an argument. Like the search, the shrinker makes no value that JSON
+// lacks.
 func (s *shrinker) isValid(step *sequence.Step, arg []byte) bool {
 	m := s.method(step)
 	return m == nil || bytes.Equal(m.Repaired(arg), arg)

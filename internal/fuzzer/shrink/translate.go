@@ -43,8 +43,8 @@ func (s *shrinker) settleTranslations() {
 	})
 }
 
-// A violation may need a value that only Candid carries, such as NaN. It is still one, since other routes and other
-// Rafts can send that value. But a user whose clients send JSON would dismiss it, so one in JSON is better. The search
+// A violation may need a value for which no JSON is known: one that only an unmarshaler can make, or a NaN in a saved
+// sequence. It is still one. But a user whose clients send JSON would dismiss it, so one in JSON is better. The search
 // decides afterwards about a value that an unmarshaler refuses.
 
 // JSONSources help to find a counterexample in JSON. Both may be nil.

@@ -9,8 +9,8 @@
 //	                       ▲
 //	                     Values, for what the argument lacks: the input of an unmarshaler, an any
 //
-// The package also has the host's side of the JSON values in Candid messages (value.go), and makes generated
-// json.RawMessages and json.Numbers valid (repair.go).
+// The package also has the host's side of the JSON values in Candid messages (value.go), and replaces generated
+// values that JSON lacks (repair.go).
 //
 // # Invariants
 //

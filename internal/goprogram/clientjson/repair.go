@@ -3,15 +3,18 @@ package clientjson
 import (
 	"encoding/binary"
 	"hash/fnv"
+	"math"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
-// Repair returns a Candid argument in which each json.RawMessage and json.Number is valid, since a program may rely on
-// that. Equal invalid values get equal replacements. m may be nil.
+// Repair returns a Candid argument without the values that JSON lacks, since a program may rely on their absence: a
+// number that is not finite, a time outside the years 0 to 9999, an invalid json.RawMessage or json.Number, and the
+// entries of a map whose keys have no text. Equal values get equal replacements. m may be nil.
 func (m *Method) Repair(message []byte) []byte {
-	if m == nil || !m.kinds[Raw] && !m.kinds[Number] {
+	if m == nil || !slices.ContainsFunc(repairable, func(k Kind) bool { return m.kinds[k] }) {
 		return message
 	}
 	parts, err := candid.Parts(nil, message)
@@ -22,22 +25,62 @@ func (m *Method) Repair(message []byte) []byte {
 	var out []byte
 	copied := 0
 	shapes, _ := m.shapesOf(parts)
-	for i, s := range shapes {
-		p := parts[i]
-		isVerbatim := s.Kind == Raw && IsBlob(p.Type) || s.Kind == Number && p.Type.Kind == candid.Text
-		if !isVerbatim || isValidVerbatim(s.Kind, contents(message[p.Start:p.End])) {
+	for i, p := range parts {
+		if p.Start < copied { // it lies in a value that was replaced
 			continue
 		}
-
-		text := replacement(s.Kind, message[p.Start:p.End])
-		out = binary.AppendUvarint(append(out, message[copied:p.Start]...), uint64(len(text)))
-		out = append(out, text...)
-		copied = p.End
+		if encoded := repaired(shapes[i].Kind, p.Type, message[p.Start:p.End]); encoded != nil {
+			out = append(append(out, message[copied:p.Start]...), encoded...)
+			copied = p.End
+		}
 	}
 	if out == nil {
 		return message
 	}
 	return append(out, message[copied:]...)
+}
+
+var repairable = []Kind{Raw, Number, Float, Time, Null}
+
+// The first and the last second that RFC 3339 has, since 1970.
+const firstSecond, lastSecond = -62167219200, 253402300799
+
+// repaired returns the encoding that replaces that of a value, or nil if JSON has the value.
+func repaired(k Kind, t *candid.Type, encoded []byte) []byte {
+	order := binary.LittleEndian
+	isVerbatim := (k == Raw && IsBlob(t)) || (k == Number && t.Kind == candid.Text)
+	switch {
+	case isVerbatim && !isValidVerbatim(k, contents(encoded)):
+		return codec.AppendText(nil, replacement(k, encoded))
+	case k == Null && t.Kind == candid.Vec && encoded[0] != 0:
+		return []byte{0}
+	case k == Float && t.Kind == candid.Float32:
+		if x, changed := finite(float64(math.Float32frombits(order.Uint32(encoded))), math.MaxFloat32); changed {
+			return order.AppendUint32(nil, math.Float32bits(float32(x)))
+		}
+	case k == Float && t.Kind == candid.Float64:
+		if x, changed := finite(math.Float64frombits(order.Uint64(encoded)), math.MaxFloat64); changed {
+			return order.AppendUint64(nil, math.Float64bits(x))
+		}
+	case k == Time && t.IsGoTime() && len(t.Fields) == 2:
+		// Nanoseconds may exceed a second.
+		seconds, carry := int64(order.Uint64(encoded)), int64(order.Uint32(encoded[8:])/1e9)
+		if seconds < firstSecond || seconds > lastSecond-carry {
+			return order.AppendUint32(order.AppendUint64(nil, uint64(min(max(seconds, firstSecond), lastSecond))), 0)
+		}
+	}
+	return nil
+}
+
+// finite returns 0 for NaN, and the largest number with its sign for an infinity.
+func finite(x, largest float64) (_ float64, changed bool) {
+	switch {
+	case math.IsNaN(x):
+		return 0, true
+	case math.IsInf(x, 0):
+		return math.Copysign(largest, x), true
+	}
+	return x, false
 }
 
 func replacement(k Kind, invalid []byte) string {

@@ -2,7 +2,9 @@ package clientjson
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
+	"math"
 	"strings"
 	"testing"
 
@@ -159,6 +161,21 @@ func TestRepair(t *testing.T) {
 		if a.Doubt != "" || !bytes.HasPrefix(a.JSON, []byte(`["ew==",`)) {
 			t.Errorf("%q gives %s, with the doubt %q", invalid, a.JSON, a.Doubt)
 		}
+	}
+}
+
+func TestRepairRemovesWhatJSONLacks(t *testing.T) {
+	m := methodOf(aFloat, aTime, aTime, undecodable)
+	late := strings.Replace(epoch, "0 : int64", "300_000_000_000 : int64", 1)
+	arg := encoded(t, "2.5 : float64, "+late+", "+epoch+", vec { record { 1; 2 } }")
+	bits := func(x float64) []byte { return binary.LittleEndian.AppendUint64(nil, math.Float64bits(x)) }
+	arg = bytes.Replace(arg, bits(2.5), bits(math.Inf(-1)), 1)
+
+	last := `record { "time.sec" = 253402300799 : int64; "time.nsec" = 0 : nat32 }`
+	want := encoded(t, "-1.7976931348623157e308 : float64, "+last+", "+epoch+", vec { record { 1; 2 } }")
+	want = append(want[:len(want)-3], 0)
+	if got := m.Repair(arg); !bytes.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

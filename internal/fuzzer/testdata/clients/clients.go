@@ -135,7 +135,7 @@ func (l *Level) UnmarshalText(text []byte) error {
 
 func (s *Service) Named(l Level)   { s.broken = l >= 2 }
 func (s *Service) Refused(l Level) { s.broken = l > 2 }
-func (s *Service) Nan(x float64)   { s.broken = math.IsNaN(x) }
+func (s *Service) Nan(x float64)   { s.broken = math.IsNaN(x) || math.IsInf(x, 0) }
 
 // Detour fails at once for a level that JSON lacks, and after three calls for one that it has.
 func (s *Service) Detour(l Level) {
@@ -183,14 +183,6 @@ func (t *Timeout) UnmarshalText(text []byte) error {
 }
 
 func (s *Service) Exact(t Timeout) { s.broken = t == 771_235 }
-
-// Masked fails at once for a level that JSON lacks, and for a valid one after two numbers that only Candid has.
-func (s *Service) Masked(l Level, x float64) {
-	if math.IsNaN(x) || math.IsInf(x, 0) {
-		s.raises++
-	}
-	s.broken = l < 0 || l > 2 || s.raises == 2
-}
 
 // Strike fails for the second level that JSON lacks.
 func (s *Service) Strike(l Level) {
