@@ -130,6 +130,17 @@ func (f *jsonFields) text(name, otherwise string) string {
 	return otherwise
 }
 
+// arguments returns the text of a member that is an array. A string stands for its contents, so that a template can
+// have a variable in place of a number.
+func (f *jsonFields) arguments(name string) (text string, isGiven bool) {
+	if value := f.members[name]; bytes.HasPrefix(value, []byte("[")) {
+		f.known = append(f.known, name)
+		return string(value), true
+	}
+	isGiven = f.take(name, &text, "an array")
+	return text, isGiven
+}
+
 // name is like text for a member that holds the name of a canister or method. It records an error if the name is empty
 // or too long.
 func (f *jsonFields) name(name, otherwise string) string {

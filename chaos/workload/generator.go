@@ -19,6 +19,7 @@ type generatedCall struct {
 	canister string
 	methods  []string // one is chosen uniformly at random
 	argument template
+	form     argumentForm
 	query    bool
 }
 
@@ -57,7 +58,7 @@ func (g *generator) message(n uint64, choices *randomChoices) Message {
 		Method:   method,
 		Arg:      chosen.argument.fill(&g.values, n, choices),
 		Query:    chosen.query,
-		text:     true,
+		form:     chosen.form,
 	}
 }
 

@@ -151,25 +151,36 @@ func readCalls(f *jsonFields, g *generator, d callDefaults) {
 	canister := f.name("canister", d.canister)
 	g.readFraction = f.fraction(fractionField{name: "read_fraction", otherwise: 0, min: 0, max: 1})
 	g.write = generatedCall{canister: canister, methods: f.names("method", d.method...)}
-	g.write.argument = readTemplate(f, g, templateField{"text", d.text, d.names})
+	g.write.argument, g.write.form = readTemplate(f, g, templateField{"", d.text, d.names})
 	g.read = generatedCall{canister: canister, methods: f.names("read_method", d.readMethod), query: true}
-	g.read.argument = readTemplate(f, g, templateField{"read_text", d.readText, d.names})
+	g.read.argument, g.read.form = readTemplate(f, g, templateField{"read_", d.readText, d.names})
 }
 
 // A templateField is a template and the variables that it may use.
 type templateField struct {
-	name, otherwise string
-	names           []string
+	// prefix precedes "text" or "args" in its name.
+	prefix    string
+	otherwise string
+	names     []string
 }
 
-func readTemplate(f *jsonFields, g *generator, t templateField) template {
-	parsed, err := parseTemplate(f.text(t.name, t.otherwise), t.names)
+func readTemplate(f *jsonFields, g *generator, t templateField) (template, argumentForm) {
+	name, form := t.prefix+"text", asText
+	text := f.text(name, t.otherwise)
+	if args, isGiven := f.arguments(t.prefix + "args"); isGiven {
+		if f.has(name) {
+			f.fault("%s and %sargs are given; only one of them may be", name, t.prefix)
+		}
+		name, text, form = t.prefix+"args", args, asArgs
+	}
+
+	parsed, err := parseTemplate(text, t.names)
 	if err != nil {
-		f.fault("field %q: %w", t.name, err)
-		return nil
+		f.fault("field %q: %w", name, err)
+		return nil, form
 	}
 	if size := parsed.size(&g.values); size > MaxArgBytes {
-		f.fault("field %q makes arguments of up to %d bytes; at most %d are allowed", t.name, size, MaxArgBytes)
+		f.fault("field %q makes arguments of up to %d bytes; at most %d are allowed", name, size, MaxArgBytes)
 	}
-	return parsed
+	return parsed, form
 }

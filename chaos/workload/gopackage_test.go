@@ -13,6 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	leases "github.com/lockstep-raft/lockstep/examples/leases/buggy"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 const goMarker = `(@custom "icp:public lockstep:go" "app")`
@@ -128,6 +130,30 @@ func TestTextIsJSONOnlyForAGoPackage(t *testing.T) {
 		if got := string(w.Message(1, 0).Arg); got != test.want {
 			t.Errorf("%s: got %q, want %q", test.fields, got, test.want)
 		}
+	}
+}
+
+func TestArgsReachTheModuleAsJSON(t *testing.T) {
+	did := metadata.InterfaceHeader + metadata.JSONLine + "service : { put : (record { n : nat8 }) -> () }"
+	m, err := InstalledGoPackage("m", did)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for fields, want := range map[string]string{
+		`"args":[{"N": 1}]`: `[{"N": 1}]` + codec.TypedReplySuffix,
+		`"generate":"uniform","keys":1,"args":"[{\"N\": $key}]"`: `[{"N": 0}]` + codec.TypedReplySuffix,
+	} {
+		lines := mustParse(t, `{"canister":"m","method":"Put",`+fields+`}`)
+		w, err := lines.For([]Module{m})
+		if err != nil || string(w.Message(1, 0).Arg) != want {
+			t.Errorf("%s: want %q; the error is %v", fields, want, err)
+		}
+	}
+
+	_, err = mustParse(t, `{"canister":"m","method":"put","args":[1]}`).For(moduleWith(t, "", "nat8", "put"))
+	if !strings.Contains(fmt.Sprint(err), "only for the methods of a Go package") {
+		t.Errorf("for another language, the error is %v", err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,12 +26,14 @@ func (w *Workload) bind(modules []Module, principals map[string][]byte) (*Worklo
 	fitted := *w
 	fitted.principals = principals
 	fitted.interfaces, fitted.callers = make(map[string]*candid.Description), make(map[string][]byte)
-	fitted.goPackages = make(map[string]bool)
+	fitted.goPackages = make(map[string]*Module)
 	for _, m := range modules {
 		fitted.callers[m.Name] = m.Caller
-		fitted.goPackages[m.Name] = m.goPackage
 		if m.Interface != nil {
 			fitted.interfaces[m.Name] = m.Interface
+		}
+		if m.Interface != nil && m.goPackage {
+			fitted.goPackages[m.Name] = &m
 		}
 	}
 	fitted.blocks = slices.Clone(w.blocks)
@@ -69,7 +72,11 @@ func (w *Workload) check(m Message, modules []Module) error {
 		return wording.Errorf("canister %s exports no %s %q: it has %s", m.Canister, kindOf(m), m.Method,
 			textfile.Escape(modules[i].methods(), ""))
 	}
-	if _, err := w.encoded(m); err != nil {
+	arg, err := w.encoded(m)
+	if err == nil && m.form == asArgs {
+		err = w.goPackages[m.Canister].checkJSON(m.Method, arg)
+	}
+	if err != nil {
 		return fmt.Errorf("argument of %s: %w", m.Title(), err)
 	}
 	return nil
@@ -78,7 +85,7 @@ func (w *Workload) check(m Message, modules []Module) error {
 // exported returns the exported name of a message's method. That of a Go package may be written as in its source.
 func (w *Workload) exported(m Message) string {
 	d := w.interfaces[m.Canister]
-	if d == nil || !w.goPackages[m.Canister] || d.Methods[m.Method] != nil {
+	if d == nil || w.goPackages[m.Canister] == nil || d.Methods[m.Method] != nil {
 		return m.Method
 	}
 	if name := gonames.Exported(m.Method); d.Methods[name] != nil {
@@ -89,7 +96,15 @@ func (w *Workload) exported(m Message) string {
 
 // encoded returns the bytes of a message's argument, encoding it if it is Candid text or a Go package's JSON.
 func (w *Workload) encoded(m Message) ([]byte, error) {
-	if !m.text || w.interfaces[m.Canister] == nil {
+	if m.form == asArgs {
+		module := w.goPackages[m.Canister]
+		if module == nil || module.Interface.Methods[m.Method] == nil {
+			return nil, errors.New(`"args" is only for the methods of a Go package: use "text"`)
+		}
+		return module.CallArgument(m.Method, string(m.Arg))
+	}
+
+	if m.form != asText || w.interfaces[m.Canister] == nil {
 		return m.Arg, nil
 	}
 	method, text := w.interfaces[m.Canister].Methods[m.Method], strings.TrimSpace(string(m.Arg))
@@ -97,7 +112,7 @@ func (w *Workload) encoded(m Message) ([]byte, error) {
 	case method == nil:
 	case candid.IsText(text):
 		return candid.Encode(text, method.Args)
-	case w.goPackages[m.Canister] && !candidjson.IsEncoded(m.Arg):
+	case w.goPackages[m.Canister] != nil && !candidjson.IsEncoded(m.Arg):
 		return candidjson.Encode(candidjson.QuoteEntry(w.interfaces[m.Canister], m.Method, text), method.Args)
 	}
 	return m.Arg, nil
@@ -188,7 +203,8 @@ func calledBy(source messageSource) (out []Message) {
 		for _, call := range calls {
 			for _, method := range call.methods {
 				sample := call.argument.fill(&s.values, 0, newRandomChoices(0))
-				out = append(out, Message{Canister: call.canister, Method: method, Query: call.query, Arg: sample, text: true})
+				out = append(out, Message{Canister: call.canister, Method: method, Query: call.query, Arg: sample,
+					form: call.form})
 			}
 		}
 	}

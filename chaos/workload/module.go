@@ -106,8 +106,9 @@ func InstalledModule(c fsm.CanisterContents, wasm []byte) (Module, error) {
 
 // InstalledGoPackage returns the Module of a Go package that a running cluster has. It has no binary, and serves only to
 // encode arguments in Workload.For.
-func InstalledGoPackage(name string, d *candid.Description) Module {
-	return Module{Name: name, Interface: d, Installed: true, goPackage: true}
+func InstalledGoPackage(name, did string) (Module, error) {
+	d, err := candid.Parse(did)
+	return Module{Name: name, Interface: d, Installed: true, goPackage: true, goInterface: did}, err
 }
 
 func prepareModule(name string, wasm []byte, prepare func([]byte) (*program.Program, error)) (Module, error) {
@@ -147,7 +148,7 @@ func prepareModule(name string, wasm []byte, prepare func([]byte) (*program.Prog
 			m.jsonMethods = clientjson.Load(p.Sections[clientjson.Section])
 		}
 	}
-	if m.jsonMethods != nil && slices.Contains(p.Queries, metadata.InspectExport) {
+	if m.goPackage && slices.Contains(p.Queries, metadata.InspectExport) {
 		m.checker = argcheck.New(wasm)
 	}
 	m.readGoMethods(p)
@@ -193,9 +194,10 @@ func (m *Module) Installation() fsm.Message {
 var noValues = []byte("DIDL\x00\x00")
 
 // argument returns the argument for an install, upgrade or reinstall: normally m.Arg. For an upgrade, if m.Arg is
-// Candid, it returns the empty Candid argument list instead, since canister_post_upgrade usually takes no values.
+// Candid or a Go package's, it returns the empty Candid argument list instead, since canister_post_upgrade usually takes
+// no values.
 func (m *Module) argument(change fsm.Kind) []byte {
-	if change == fsm.KindUpgrade && bytes.HasPrefix(m.Arg, noValues[:4]) {
+	if change == fsm.KindUpgrade && (m.goPackage || bytes.HasPrefix(m.Arg, noValues[:4])) {
 		return noValues
 	}
 	return m.Arg

@@ -116,7 +116,7 @@ func (p *parser) readLine(text []byte) {
 // readMessage reads a line such as {"canister":"kv","method":"put","text":"a=1","repeat":3}.
 func (p *parser) readMessage(f *jsonFields) part {
 	m := Message{Canister: f.name("canister", ""), Method: f.name("method", ""), Query: f.flag("query")}
-	m.Arg, m.text = readArgument(f), f.has("text")
+	m.Arg, m.form = readArgument(f)
 	repeat := f.number(numberField{name: "repeat", otherwise: 1, min: 1, max: MaxRepeat})
 	r := p.readRoute(f)
 	f.unknown("a message")
@@ -138,7 +138,7 @@ func readCaller(f *jsonFields) []byte {
 }
 
 // readArgument reads the argument in one of its encodings. The default is empty.
-func readArgument(f *jsonFields) []byte {
+func readArgument(f *jsonFields) (argument []byte, form argumentForm) {
 	spellings := []struct {
 		name   string
 		decode func(string) ([]byte, error)
@@ -147,8 +147,14 @@ func readArgument(f *jsonFields) []byte {
 		{"hex", hex.DecodeString},
 		{"base64", base64.StdEncoding.DecodeString},
 	}
-	var argument []byte
 	var given []string
+	if args, isGiven := f.arguments("args"); isGiven {
+		given = append(given, "args")
+		argument, form = []byte(args), asArgs
+	}
+	if f.has("text") {
+		form = asText
+	}
 	for _, spelling := range spellings {
 		text := f.text(spelling.name, "")
 		if !f.has(spelling.name) {
@@ -162,10 +168,10 @@ func readArgument(f *jsonFields) []byte {
 		argument = decoded
 	}
 	if len(given) > 1 {
-		f.fault("%s are given; only one of text, hex and base64 may be", strings.Join(given, " and "))
+		f.fault("%s are given; only one of args, text, hex and base64 may be", strings.Join(given, " and "))
 	}
 	if len(argument) > MaxArgBytes {
 		f.fault("the argument is %d bytes long; at most %d are allowed", len(argument), MaxArgBytes)
 	}
-	return argument
+	return argument, form
 }

@@ -46,8 +46,17 @@ type Message struct {
 
 	route   *route
 	upgrade canister.UpgradeOptions
-	text    bool // Arg was written as a text, which may be Candid
+	form    argumentForm
 }
+
+// argumentForm says how the Arg of a line was written.
+type argumentForm uint8
+
+const (
+	asBytes argumentForm = iota
+	asText               // it may be Candid, or JSON that the host converts for a Go package
+	asArgs               // it is JSON that a Go package reads itself
+)
 
 // Replicated converts m to a state machine message without a session. An install or upgrade uses the canister's own
 // module, which must be in modules.
@@ -96,8 +105,8 @@ type Workload struct {
 	canisters []string
 	// interfaces holds the Candid interface of each canister that has one. It is set by For.
 	interfaces map[string]*candid.Description
-	// goPackages reports which canisters are Go packages, and so take JSON. It is set by For.
-	goPackages map[string]bool
+	// goPackages has the canisters that are Go packages, and so take JSON. It is set by For.
+	goPackages map[string]*Module
 	// callers holds each canister's default caller. It is set by For.
 	callers map[string][]byte
 	// principals holds each canister's principal. It is nil unless the run installs them all (Load.Open).
@@ -177,7 +186,7 @@ func (w *Workload) Message(seed, index uint64) Message {
 		m.Arg = arg
 	}
 	m = w.relayed(m)
-	if m.text = false; m.Caller == nil {
+	if m.form = asBytes; m.Caller == nil {
 		m.Caller = w.callers[m.Canister]
 	}
 	return m

@@ -47,10 +47,10 @@ func newValuer(r *runner.Runner, random *rand.Rand) *valuer {
 
 	for _, a := range r.Apps {
 		v.readConstants(a, r.Named(a.Name).Module)
-		v.Learn(a.First.Module.Arg)
+		v.Learn(value.InCandid(a.First.Module.Arg))
 	}
 	for _, m := range r.Config.Messages {
-		v.Learn(m.Arg)
+		v.Learn(value.InCandid(m.Arg))
 	}
 	return v
 }

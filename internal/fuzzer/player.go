@@ -168,7 +168,7 @@ func (p *player) rewind(h *history) error {
 		return err
 	}
 	for _, a := range p.Apps {
-		p.Values = p.Values.WithMessage(a.First.Module.Arg)
+		p.Values = p.Values.WithMessage(value.InCandid(a.First.Module.Arg))
 	}
 	if p.history = h; h == nil {
 		return nil

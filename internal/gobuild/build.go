@@ -34,6 +34,8 @@ type Options struct {
 	Twins bool
 	// NoJSON leaves out calls in JSON if none could differ from a call in Candid. The module then compiles faster.
 	NoJSON bool
+	// GivenJSON says that the user's own arguments may be in JSON. It overrides NoJSON, except for a raft.FSM.
+	GivenJSON bool
 	// Flags select the program, together with GOFLAGS.
 	Flags Flags
 }
@@ -103,7 +105,8 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 
 	table := s.jsonTable(p)
-	takesJSON := !o.NoJSON || table != nil || p.hasJSONValues
+	getsJSON := metadata.NewTakesJSON(did) || (o.GivenJSON && s.fsm == nil)
+	takesJSON := !o.NoJSON || getsJSON || table != nil || p.hasJSONValues
 	if takesJSON {
 		s.addJSON(files, p)
 	} else {

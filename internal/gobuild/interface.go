@@ -66,6 +66,9 @@ func (s *source) describe(p *program) string {
 		d.definitions = append(d.definitions, candid.GoUnmarshalersComment+strings.Join(d.unmarshalers, " ")+"\n")
 	}
 	header := metadata.InterfaceHeader + metadata.JSONLine
+	if s.newNeedsJSON(p) {
+		header += metadata.NewJSONLine
+	}
 	return header + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
 }
 
@@ -118,8 +121,8 @@ func (d *describer) constructor(p *program) string {
 	params := gotypes.Params(p.constructor)
 	if last := len(params) - 1; p.constructor.Signature().Variadic() && d.obstacle(params[last].Type(), inCandid) != "" {
 		p.options = true
-		params = params[:last]
 	}
+	params = p.constructorParams()
 
 	if obstacle := d.paramsObstacle(params, asArgument); obstacle != "" {
 		d.refuse(p.constructor.Pos(), "New: %s. Its parameters are the install argument, so let New create such a "+
@@ -127,6 +130,15 @@ func (d *describer) constructor(p *program) string {
 		return "()"
 	}
 	return d.params(params)
+}
+
+// constructorParams returns the parameters of New that an installation sets.
+func (p *program) constructorParams() []*types.Var {
+	params := gotypes.Params(p.constructor)
+	if p.options {
+		return params[:len(params)-1]
+	}
+	return params
 }
 
 func (d *describer) signature(m method) string {

@@ -23,7 +23,7 @@ func (s *source) addJSON(files overlay, p *program) {
 	dir := filepath.Join(s.Root.Dir, mainDir)
 	used := s.jsonTypesOf(p)
 	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, languageVersion, guest,
-		guest+"/jsoncall", used.texts, metadata.ExamplesExport, metadata.InspectExport)
+		guest+"/jsoncall", guest+"/storedarg", used.texts, metadata.ExamplesExport, metadata.InspectExport)
 	if p.hasJSONValues {
 		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, languageVersion,
 			guest+"/jsoncall")
@@ -59,11 +59,15 @@ const jsonCallsTemplate = `%spackage main
 import (
 	%q
 	%q
+	%q
 )
 
 var jsonCodec = jsoncall.Codec{Texts: %#v}
 
-func init() { guest.JSON = &jsonCodec }
+func init() {
+	guest.JSON = &jsonCodec
+	guest.AdaptStored = storedarg.Adapt
+}
 
 //go:wasmexport canister_query_%s
 func examples() { guest.Examples() }
@@ -105,7 +109,7 @@ func (s *source) hasProtojson() bool {
 	return err == nil
 }
 
-// jsonTypes describes the types in the signatures of a program's methods.
+// jsonTypes describes the types in the signatures of a program's New and methods.
 type jsonTypes struct {
 	*source
 	seen        map[*types.Named]bool
@@ -115,6 +119,9 @@ type jsonTypes struct {
 
 func (s *source) jsonTypesOf(p *program) *jsonTypes {
 	j := &jsonTypes{source: s, seen: map[*types.Named]bool{}}
+	for _, v := range p.constructorParams() {
+		j.visit(v.Type())
+	}
 	for _, m := range p.methods {
 		results, _ := gotypes.Results(m.fn)
 		for _, t := range results {

@@ -52,6 +52,20 @@ func (s *source) jsonTable(p *program) *clientjson.Table {
 	return &d.Table
 }
 
+// newNeedsJSON reports whether a parameter of New is other than a bool, integer or string without an unmarshaler. The
+// constructor of a raft.FSM takes only constants, which the build reads too.
+func (s *source) newNeedsJSON(p *program) bool {
+	d := s.newDeriver()
+	return s.fsm == nil && slices.ContainsFunc(p.constructorParams(), func(v *types.Var) bool {
+		if gotypes.HoldsMessage(v.Type()) {
+			return true
+		}
+		shape := d.Shape(v.Type())
+		kind := d.Table.Shapes[shape].Kind
+		return kind != clientjson.Bool && kind != clientjson.Integer && kind != clientjson.String
+	})
+}
+
 // contractSection returns the contents of contract.Section.
 func (s *source) contractSection(p *program) string {
 	sent, received := s.newDeriver(), s.newDeriver()

@@ -22,10 +22,12 @@ func Inspect() {
 	})
 }
 
-// inspect returns the reason to reject a request. An argument that does not decode has none: a call would report that.
+// inspect returns the reason to reject a request. Candid that does not decode has none: a call would report that.
 func (m *Method) inspect(request codec.Inspection) error {
 	if isJSON(request.Arg) {
-		_ = m.json.readParams(request.Arg)
+		if err := m.json.readParams(request.Arg); request.Unmarshalers {
+			return err
+		}
 		return nil
 	}
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // Program describes the user's package. The generated main package fills it in.
@@ -210,12 +211,12 @@ func errorText(err error) string { return strings.ToValidUTF8(err.Error(), "\uFF
 var ConstructorName = "New"
 
 // create calls New with arg, binds the methods to the state, and returns the state.
-func (p Program) create(arg []byte) (any, *codec.Names) {
+func (p Program) create(arg []byte) (any, state.ArgumentNames) {
 	m := Method{Func: p.New, options: p.Options}
 	m.prepare()
 
 	var out []reflect.Value
-	in, names, err := codec.DecodeStored(arg, m.params)
+	in, names, err := m.decodeArgument(arg)
 	if err == nil {
 		out = m.invoke(in)
 		err = m.failure(out)
@@ -227,12 +228,12 @@ func (p Program) create(arg []byte) (any, *codec.Names) {
 		trap(ConstructorName + " returned nil")
 	}
 
-	state := out[0].Interface()
-	methods = p.Bind(state)
+	root := out[0].Interface()
+	methods = p.Bind(root)
 	for i := range methods {
 		methods[i].prepare()
 	}
-	return state, names
+	return root, names
 }
 
 // Init handles the installation.

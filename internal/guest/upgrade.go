@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -57,13 +56,13 @@ func (p Program) install(arg []byte) *state.Baseline {
 	config.Build += fmt.Sprint(reflect.ValueOf(p.Bind).Pointer(), reflect.ValueOf(&installed).Pointer())
 
 	var root any
-	var names *codec.Names
-	installed.baseline = state.NewBaseline(config, bytes.Clone(arg), func() any {
+	var names state.ArgumentNames
+	installed.baseline = state.NewBaseline(config, storedForm(arg), func() any {
 		root, names = p.create(bytes.Clone(arg)) // New's parameters may alias it
 		runGoroutines()
 		return root
 	})
-	installed.baseline.NoteArgument(state.ArgumentNames{Renamed: names.Renamed, Follows: names.Follows})
+	installed.baseline.NoteArgument(names)
 	installed.ofNew = markBackground()
 	publish(root)
 	prepareJSON()

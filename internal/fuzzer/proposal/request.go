@@ -5,10 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/search"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
@@ -27,6 +29,11 @@ func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 	if a.First != a.Last && a.UpgradeArg != nil {
 		r.Init = a.UpgradeArg
 	}
+	if codec.IsJSON(r.Init) {
+		if r.Init, err = approximated(r.Init, a.Interface.Init); err != nil {
+			return r, errors.New("a native search cannot read this --init")
+		}
+	}
 	if t.Config.Off.Has(sequence.FaultTime) {
 		r.MaxWait = 0
 	}
@@ -37,9 +44,17 @@ func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 	}
 
 	for _, m := range a.Last.Methods {
-		if m.Described && !m.IsCommand() && !slices.Contains(a.SnapshotPair, m.Name) {
-			r.Methods = append(r.Methods, wire.Method{Name: m.Name, Query: m.Query, Weight: m.Weight, Fixed: m.Args})
+		if !m.Described || m.IsCommand() || slices.Contains(a.SnapshotPair, m.Name) {
+			continue
 		}
+		method := wire.Method{Name: m.Name, Query: m.Query, Weight: m.Weight}
+		for _, arg := range m.Args {
+			if arg, err = approximated(arg, m.Types); err != nil {
+				return r, errors.New("a native search cannot read the arguments of this --call")
+			}
+			method.Fixed = append(method.Fixed, arg)
+		}
+		r.Methods = append(r.Methods, method)
 	}
 	search.Describe(&r, a.Interface, &a.Last.Hints)
 
@@ -47,15 +62,29 @@ func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 	return r, err
 }
 
+// approximated returns an argument in Candid, which is all that a native search reads. It may miss the effect of an
+// unmarshaler. That costs only proposals, since the module replays them with the argument itself.
+func approximated(arg []byte, types []*candid.Type) ([]byte, error) {
+	if !codec.IsJSON(arg) {
+		return arg, nil
+	}
+	return candidjson.Encode(string(arg), types)
+}
+
 // workloadOf returns the updates of a in the target's workload.
 func workloadOf(t *runner.Target, a *runner.App) (calls []wire.Call, _ error) {
+	errWorkload := errors.New("a native search cannot start from the state after this --workload")
 	for _, message := range t.Config.Messages {
 		switch m := a.Last.ByName[message.Method]; {
 		case message.Canister != a.Name:
-		case message.Change != 0 || m == nil || a.First != a.Last || codec.IsJSON(message.Arg):
-			return nil, errors.New("a native search cannot start from the state after this --workload")
+		case message.Change != 0 || m == nil || a.First != a.Last:
+			return nil, errWorkload
 		case !m.Query:
-			calls = append(calls, wire.Call{Method: m.Name, Arg: message.Arg})
+			arg, err := approximated(message.Arg, m.Types)
+			if err != nil {
+				return nil, errWorkload
+			}
+			calls = append(calls, wire.Call{Method: m.Name, Arg: arg})
 		}
 	}
 	return calls, nil

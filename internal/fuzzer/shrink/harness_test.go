@@ -28,7 +28,8 @@ func newTarget(t *testing.T) *runner.Target {
 	check(t, err)
 
 	app := workload.Module{Name: "app", Interface: d}
-	pkg := workload.InstalledGoPackage("pkg", d)
+	pkg, err := workload.InstalledGoPackage("pkg", service)
+	check(t, err)
 	for name := range d.Methods {
 		app.Updates = append(app.Updates, name)
 	}

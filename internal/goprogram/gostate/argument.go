@@ -3,6 +3,8 @@ package gostate
 import (
 	"bytes"
 	"errors"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 const (
@@ -12,7 +14,7 @@ const (
 	maxArgumentBytes = 64 << 20
 )
 
-// Argument returns the Candid message with which New was called. The module keeps it for the next upgrade, in a
+// Argument returns the Candid or JSON with which New was called. The module keeps it for the next upgrade, in a
 // state.Baseline to which a variable points. There it directly precedes an interface that holds the state.
 func (s *State) Argument() (argument []byte, err error) {
 	s.begin(Options{Steps: openSteps})
@@ -42,7 +44,7 @@ func (s *State) argumentIn(baseline uint64) (argument []byte, found bool) {
 		if length == 0 || length > maxArgumentBytes {
 			continue
 		}
-		if b := s.bytes(data, length); bytes.HasPrefix(b, []byte("DIDL")) {
+		if b := s.bytes(data, length); bytes.HasPrefix(b, []byte("DIDL")) || codec.IsStored(b) {
 			return bytes.Clone(b), true
 		}
 	}

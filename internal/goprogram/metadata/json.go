@@ -17,6 +17,15 @@ const JSONLine = "// Its methods also take JSON.\n"
 // TakesJSON reports whether did is the interface of such a module. Those of releases up to 0.5 take only Candid.
 func TakesJSON(did string) bool { return strings.HasPrefix(did, InterfaceHeader+JSONLine) }
 
+// NewJSONLine follows JSONLine if the module must read the argument of New itself. Without it, New takes only values
+// that JSON and Candid give alike, or an earlier release has built the module.
+const NewJSONLine = "// So does New.\n"
+
+// NewTakesJSON reports whether did has NewJSONLine.
+func NewTakesJSON(did string) bool {
+	return strings.HasPrefix(did, InterfaceHeader+JSONLine+NewJSONLine)
+}
+
 // ExamplesExport is a query of such a module that is in no interface. Its argument is a JSON array with the names of
 // each method's parameters, in the order of the methods' exported names. Its result has valid arguments for each.
 const ExamplesExport = "__lockstep_examples"

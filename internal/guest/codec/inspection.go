@@ -7,8 +7,8 @@ import "encoding/binary"
 type Inspection struct {
 	// Method is the index of the method, in the order of the names in the interface.
 	Method int
-	// Unmarshalers asks whether an unmarshaler refuses a value in Arg, which is in Candid. Otherwise the module only
-	// decodes Arg.
+	// Unmarshalers asks whether an unmarshaler refuses a value in Arg or, if that is JSON, whether a call would
+	// refuse it. Otherwise the module only decodes Arg.
 	Unmarshalers bool
 	Arg          []byte
 }

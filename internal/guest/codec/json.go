@@ -86,6 +86,13 @@ func WantsErrorValues(arg []byte) (limit int) {
 	return limit
 }
 
+// StoredSuffix ends an argument of New in JSON that a module has kept for its next version. Only such an argument may
+// have members that no field takes.
+const StoredSuffix = "\t\t\r\n"
+
+// IsStored reports whether arg is in JSON, and has StoredSuffix.
+func IsStored(arg []byte) bool { return IsJSON(arg) && bytes.HasSuffix(arg, []byte(StoredSuffix)) }
+
 // MarshalTrap begins the text of the trap for a result that json.Marshal refuses.
 const MarshalTrap = "the result cannot be written as JSON, so the method's changes are undone: "
 

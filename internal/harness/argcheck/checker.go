@@ -80,21 +80,14 @@ func (c *Checker) Check(setup Setup, method int, arg []byte) Verdict {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if !c.tried || !c.setup.equal(setup) {
-		c.tried = true
-		c.setup = setup
-		c.verdicts = map[string]Verdict{}
-		c.remembered = 0
-		c.explorer, _ = c.install() // the run itself reports a host that cannot run the module
-	}
-
+	c.prepare(setup)
 	request := codec.Inspection{Method: method, Unmarshalers: true, Arg: arg}
 	question := request.Encode()
 	if verdict, ok := c.verdicts[string(question)]; ok {
 		return verdict
 	}
 
-	verdict := c.ask(question)
+	verdict, _ := c.ask(question)
 	if c.remembered+len(question) <= maxRemembered {
 		c.verdicts[string(question)] = verdict
 		c.remembered += len(question)
@@ -102,9 +95,34 @@ func (c *Checker) Check(setup Setup, method int, arg []byte) Verdict {
 	return verdict
 }
 
-func (c *Checker) ask(question []byte) Verdict {
+// Refusal is like Check, but returns the module's reason for the verdict Refused, and otherwise "".
+func (c *Checker) Refusal(setup Setup, method int, arg []byte) string {
+	if c == nil {
+		return ""
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.prepare(setup)
+	_, reason := c.ask(codec.Inspection{Method: method, Unmarshalers: true, Arg: arg}.Encode())
+	return reason
+}
+
+// prepare installs the module, unless it has this setup already.
+func (c *Checker) prepare(setup Setup) {
+	if c.tried && c.setup.equal(setup) {
+		return
+	}
+	c.tried = true
+	c.setup = setup
+	c.verdicts = map[string]Verdict{}
+	c.remembered = 0
+	c.explorer, _ = c.install() // the run itself reports a host that cannot run the module
+}
+
+func (c *Checker) ask(question []byte) (_ Verdict, reason string) {
 	if c.explorer == nil {
-		return Unknown
+		return Unknown, ""
 	}
 
 	result, err := c.explorer.Query(fsm.Query{Canister: name, Method: metadata.InspectExport, Arg: question}, 0)
@@ -112,11 +130,11 @@ func (c *Checker) ask(question []byte) Verdict {
 	case err != nil:
 		c.explorer = nil
 	case result.Status == fsm.StatusReplied:
-		return Accepted
+		return Accepted, ""
 	case result.Status == fsm.StatusRejected:
-		return Refused
+		return Refused, result.Text
 	}
-	return Unknown
+	return Unknown, ""
 }
 
 // install replaces the machine. If the constructor fails, the new one refuses all queries.

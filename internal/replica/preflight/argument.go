@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // checkArgument refuses an upgrade of a Go package whose argument changes a value that the saved state overrides.
@@ -27,7 +28,7 @@ func (u *upgrade) checkArgument(ctx context.Context) error {
 	if err == nil {
 		// A module of an early release may not show its argument. Zeros then stand for it.
 		stored, _ := live.Argument()
-		if bytes.Equal(stored, u.Arg) {
+		if bytes.Equal(bytes.TrimSuffix(stored, []byte(codec.StoredSuffix)), u.Arg) {
 			return nil
 		}
 		err = u.withInstaller(ctx, func(in *Installer, old []byte) (err error) {

@@ -11,9 +11,11 @@ import (
 )
 
 // argument encodes argument text in the same way as `cluster call`. If described is set, the module has a Candid
-// interface and text must be Candid of the given types, or JSON for a Go package. Otherwise CandidOrText decides.
-func argument(m *workload.Module, text string, types []*candid.Type, described bool) ([]byte, error) {
-	if !described {
+// interface and text must be Candid of the given types, or JSON for a Go package, which fromJSON encodes. Otherwise
+// CandidOrText decides.
+func argument(m *workload.Module, text string, described *candid.Method,
+	fromJSON func(text string) ([]byte, error)) ([]byte, error) {
+	if described == nil {
 		return CandidOrText(text)
 	}
 	text, err := StripBOM(text)
@@ -21,9 +23,21 @@ func argument(m *workload.Module, text string, types []*candid.Type, described b
 		return nil, err
 	}
 	if m.IsGoPackage() && !candid.IsText(text) {
-		return candidjson.Encode(text, types)
+		return fromJSON(text)
 	}
-	return candid.Encode(text, types)
+	return candid.Encode(text, append([]*candid.Type{}, described.Args...))
+}
+
+// givesJSON reports whether a module may get arguments in JSON although none of its calls would be generated so.
+func (s *Spec) givesJSON() bool {
+	isCompound := func(call string) bool {
+		at := strings.IndexAny(call, "([{")
+		return at >= 0 && call[at] != '(' && !candidjson.HasOnlyScalars(call[at:])
+	}
+
+	// An upgrade passes on the argument of an earlier version's New.
+	inheritsArgument := s.Data != "" || (len(s.UpgradeFrom) > 0 && len(s.Inits) > 0)
+	return inheritsArgument || s.Workload != "" || slices.ContainsFunc(slices.Concat(s.Calls, s.Queries), isCompound)
 }
 
 // unnamedInits returns the values of --init. With one module, it removes the NAME= of those that cannot be meant as
@@ -44,11 +58,11 @@ func unnamedInits(values []string, modules []workload.Module) []string {
 
 // initArgument encodes the argument of an installation.
 func initArgument(m *workload.Module, text string) ([]byte, error) {
-	var types []*candid.Type
+	var described *candid.Method
 	if m.Interface != nil {
-		types = append([]*candid.Type{}, m.Interface.Init...)
+		described = &candid.Method{Args: m.Interface.Init}
 	}
-	return argument(m, text, types, m.Interface != nil)
+	return argument(m, text, described, m.InitArgument)
 }
 
 // CandidOrText encodes the argument for a canister without an interface: as Candid if the text parses as Candid, such

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -68,11 +67,8 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 		call.Draw = described != nil
 		return call, nil
 	}
-	var types []*candid.Type
-	if described != nil {
-		types = append([]*candid.Type{}, described.Args...)
-	}
-	call.Arg, err = argument(m, candidjson.QuoteEntry(m.Interface, word, rest), types, described != nil)
+	fromJSON := func(text string) ([]byte, error) { return m.CheckedArgument(word, text) }
+	call.Arg, err = argument(m, rest, described, fromJSON)
 	return call, err
 }
 

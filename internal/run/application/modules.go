@@ -44,6 +44,7 @@ func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, err
 	forSearch := a.sources != nil
 	options := gobuild.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
 	options.NoJSON = forSearch && !a.ReplaysJSON
+	options.GivenJSON = options.NoJSON && a.Spec.givesJSON()
 	options.Flags.PreferFSM = a.Spec.PreferFSM
 	m, err := gobuild.Build(ctx, path, options)
 	done()

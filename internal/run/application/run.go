@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
@@ -109,11 +108,11 @@ func goPackagesOf(ctx context.Context, addresses, names []string) (packages []wo
 		if err != nil || !metadata.IsInterface(did) {
 			continue
 		}
-		d, err := candid.Parse(did)
+		m, err := workload.InstalledGoPackage(name, did)
 		if err != nil {
 			return nil, wording.Errorf("the interface of canister %s: %w", name, err)
 		}
-		packages = append(packages, workload.InstalledGoPackage(name, d))
+		packages = append(packages, m)
 	}
 	return packages, nil
 }

@@ -29,6 +29,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		// The verdict on a raft.FSM needs line coverage.
 		done := a.slow("building package " + path + " for twins")
 		options := gobuild.Options{Cache: usercache.Default(), Twins: true, NoJSON: true, Cover: isFSM}
+		options.GivenJSON = a.Spec.givesJSON()
 		options.Flags.PreferFSM = a.Spec.PreferFSM
 		built, err := gobuild.Build(ctx, path, options)
 		done()

@@ -94,9 +94,9 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		return method{}, err
 	}
 	if o.text || o.hex || o.base64 || o.fileIsRaw(ctx, client, args[0]) {
-		o.resolveGoName(ctx, c, client, args)
+		read := o.resolveGoName(ctx, c, client, args)
 		arg, err := o.bytes(c, args[2:])
-		return method{arg: arg, show: showBytes}, err
+		return method{arg: arg, show: showBytes, read: read}, err
 	}
 
 	d, err := o.description(ctx, c, client, args[0])
@@ -160,17 +160,23 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 }
 
 // resolveGoName replaces the method in args with its exported name, if it is a Go package's and is written as in the
-// source. Other names cost no request.
-func (o *argOptions) resolveGoName(ctx context.Context, c *cobra.Command, client *node.Client, args []string) {
+// source. It then returns the method's reader, and otherwise nil. Other names cost no request.
+func (o *argOptions) resolveGoName(ctx context.Context, c *cobra.Command, client *node.Client,
+	args []string) replyReader {
 	exported := gonames.Exported(args[1])
 	if exported == args[1] {
-		return
+		return nil
 	}
-	if terms := cli.LiveTerms(ctx, client, args[:1]); terms.IsGo(args[0]) {
-		cli.SetTerms(c, terms)
-		o.names = terms[args[0]]
-		args[1] = exported
+
+	d, _ := o.description(ctx, c, client, args[0]) // the call itself will report the error
+	if d == nil || !o.goPackage {
+		return nil
 	}
+	args[1] = exported
+	if d.Methods[exported] == nil {
+		return nil
+	}
+	return goReader(d.Methods[exported].Results)
 }
 
 // shownArgument is the number of characters of an argument that an error quotes.

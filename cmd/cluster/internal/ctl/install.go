@@ -16,7 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
@@ -290,7 +289,7 @@ func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, erro
 	case candid.IsText(text):
 		return candid.Encode(text, types)
 	case m.IsGoPackage():
-		return candidjson.Encode(text, types)
+		return m.InitArgument(text)
 	}
 	return []byte(text), nil
 }

@@ -20,16 +20,21 @@ import (
 // A test decodes the arguments of a call in JSON as the module does, since only the program's types know their meaning.
 
 // jsonArguments is arguments for a call in JSON.
-func (l *literals) jsonArguments(fn *types.Func, message []byte) string {
-	var sent []json.RawMessage
+func (l *literals) jsonArguments(fn *types.Func, message []byte, withoutOptions bool) string {
 	params := gotypes.Params(fn)
+	hasContext := len(params) < fn.Signature().Params().Len()
+	if withoutOptions {
+		params = params[:len(params)-1]
+	}
+
+	var sent []json.RawMessage
 	if err := json.Unmarshal(message, &sent); err != nil || len(sent) != len(params) {
 		l.check(fmt.Errorf("the arguments of %s are invalid", fn.Name()))
 		return ""
 	}
 
 	var list []string
-	if len(params) < fn.Signature().Params().Len() {
+	if hasContext {
 		list = append(list, l.std("context", "Background()"))
 	}
 	_, exact := codec.WantsExact(message)
@@ -44,7 +49,7 @@ func (l *literals) jsonArguments(fn *types.Func, message []byte) string {
 		list = append(list, expr)
 	}
 
-	if fn.Signature().Variadic() {
+	if fn.Signature().Variadic() && !withoutOptions {
 		list[len(list)-1] += "..."
 	}
 	return strings.Join(list, ", ")

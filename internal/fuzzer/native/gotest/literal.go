@@ -98,7 +98,7 @@ func (l *literals) importBlock() string {
 // arguments returns the arguments of a call of fn with a message. withoutOptions leaves out its last parameter.
 func (l *literals) arguments(fn *types.Func, message []byte, withoutOptions bool) string {
 	if codec.IsJSON(message) {
-		return l.jsonArguments(fn, message)
+		return l.jsonArguments(fn, message, withoutOptions)
 	}
 
 	var sent []candid.Raw
