@@ -115,7 +115,7 @@ func TestModelFindsWrongReplies(t *testing.T) {
 		bug, want string
 		steps     int
 	}{
-		{bug: "cache outlives delete", want: `(?s)Get\("."\) disagrees.*want: \(0, 0\)`, steps: 3},
+		{bug: "cache outlives delete", want: `(?s)Get\("."\) disagrees.*want: 0, 0`, steps: 3},
 		{bug: "overwrite keeps expiry", want: `disagrees with the model`, steps: 4},
 		{bug: "swap of a missing key", want: `(?s)Swap\(.*got: ok\nwant: error: conflict`, steps: 5},
 		{bug: "full queue drops", want: `Pop\(\) disagrees`, steps: 10},

@@ -97,6 +97,38 @@ func (m *likeShop) Reset()                    { m.total = 0 }
 func (m *likeShop) Redeem(code string) string { return code }
 func (m *likeShop) Password() string          { return "abc" }
 
+func TestCallSendsJSON(t *testing.T) {
+	longtest.Require(t, "builds a Go package")
+	o := Options{Programs: []Program{{Path: "testdata/shop"}}, Layer: NoRaft, Seeds: 1}
+	t.Run("values", func(t *testing.T) {
+		Run(t, o, func(c *Client) {
+			added := time.Date(2030, 1, 1, 0, 0, 0, 0, time.FixedZone("", 3600))
+			var item shop.Item
+			var total json.RawMessage
+			err := c.Call("Add", shop.Item{Name: "\xff", Count: 2, Added: added}).Scan(&item, &total)
+			if _, offset := item.Added.Zone(); err != nil || item.Tags != nil || item.Name != "\xff" || offset != 3600 {
+				c.Errorf("got %+v, %v", item, err)
+			}
+			if string(total) != "2" {
+				c.Errorf("the total is %s", total)
+			}
+			if got := c.Call("Redeem", "a").String(); got != `"A"` {
+				c.Errorf("got %s, want the effect of the unmarshaler", got)
+			}
+		})
+	})
+
+	for want, args := range map[string][]any{
+		`call Hold: invalid argument 1`:               {"Hold", "1s"},
+		`call Redeem: .*has another meaning in JSON`:  {"Redeem", []byte("a")},
+		`call Redeem: .*unmarshaler but no marshaler`: {"Redeem", shop.Code("a")},
+	} {
+		t.Run("refused", func(t *testing.T) {
+			mustFail(t, o, func(c *Client) { c.Call(args[0].(string), args[1:]...) }, want)
+		})
+	}
+}
+
 func TestStartJudgesCallsInJSON(t *testing.T) {
 	longtest.Require(t, "builds a Go package")
 	const v2 = "/v2/json/shop/update/"

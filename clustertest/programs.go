@@ -55,6 +55,8 @@ type method struct {
 	name    string
 	title   string // the name in messages: with the program's name, if there are several
 	query   bool
+	// takesJSON is set if the module reads the call's values itself.
+	takesJSON bool
 	// period is that of an update under //lockstep:every, and otherwise 0.
 	period time.Duration
 	// printer is that of the version, and terms are those of all programs.
@@ -99,7 +101,7 @@ func (ps *programs) newMethod(v *version, name string, query bool) *method {
 		declared = d.Methods[name]
 	}
 	m := &method{Signature: values.NewSignature(declared, ps.names), program: v.program, name: name, title: name,
-		query: query, printer: v.printer, terms: ps.terms}
+		query: query, takesJSON: declared != nil && v.Module.TakesJSON(), printer: v.printer, terms: ps.terms}
 	m.AcceptJSON(v.goTypes)
 	if len(ps.List) > 1 {
 		m.title = v.program.Name + "." + name
@@ -152,7 +154,13 @@ func (ps *programs) installArg(v *version, args []any) ([]byte, error) {
 	for len(args) < len(d.Init) && d.Init[len(args)].Resolved().Kind == candid.Opt {
 		args = append(slices.Clip(args), nil)
 	}
-	return values.NewSignature(&candid.Method{Args: d.Init}, ps.names).EncodeArgs(args)
+
+	s := values.NewSignature(&candid.Method{Args: d.Init}, ps.names)
+	if v.Module.NewTakesJSON() {
+		s.AcceptJSON(v.goTypes)
+		return s.EncodeJSON(args)
+	}
+	return s.EncodeArgs(args)
 }
 
 // exact returns the method with the given name, or nil.

@@ -22,7 +22,7 @@ var (
 // Reply is the outcome of a call: the method's results, or an error.
 type Reply struct {
 	method *method
-	arg    []byte // of a call that a model judges
+	arg    []byte // of the call
 	data   []byte
 	err    error
 	// fatal reports a mistake in the test, and does not return.
@@ -45,12 +45,12 @@ func (r Reply) Scan(dst ...any) error {
 	for i, d := range dst {
 		p := reflect.ValueOf(d)
 		if p.Kind() != reflect.Pointer || p.IsNil() {
-			r.fatal(fmt.Errorf("scan the reply of %s: %T is not a pointer to a value", r.method.title, d))
+			r.fatal(fmt.Errorf("scan the reply of %s: %T is not a pointer to a value", r.method.sourceTitle(), d))
 		}
 		targets[i] = p.Elem()
 	}
 	if err := r.method.ForCall(r.arg).DecodeResults(r.data, targets); err != nil {
-		r.fatal(fmt.Errorf("scan the reply of %s: %w", r.method.title, err))
+		r.fatal(fmt.Errorf("scan the reply of %s: %w", r.method.sourceTitle(), err))
 	}
 	return nil
 }

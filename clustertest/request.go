@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -14,6 +15,8 @@ import (
 type request struct {
 	method  *method
 	message fsm.Message
+	// args are the test's own.
+	args []any
 }
 
 // session is an open session with the sequence number of its latest message.
@@ -30,21 +33,54 @@ func (c *Client) prepare(name string, args []any) *request {
 		c.Fatal(err)
 	}
 	r := &request{method: m, message: fsm.Message{Kind: fsm.KindUpdate, Canister: p.Name, Method: m.name,
-		Caller: c.principal()}}
-	if r.message.Arg, err = m.EncodeArgs(args); err == nil {
+		Caller: c.principal()}, args: args}
+	if r.message.Arg, err = m.encode(args); err == nil {
 		err = r.message.Validate()
 	}
 	if err != nil {
-		c.Fatalf("call %s: %v", m.title, err)
+		c.Fatalf("call %s: %v", m.sourceTitle(), err)
 	}
-	c.noteFirstCall(func() string { return m.format(r.message.Arg) })
+	c.noteFirstCall(r.storedSpelling)
 	return r
 }
 
+// encode returns the argument of a call. A Go package gets it as from a generated client.
+func (m *method) encode(args []any) ([]byte, error) {
+	if !m.takesJSON {
+		return m.EncodeArgs(args)
+	}
+	arg, err := m.EncodeJSON(args)
+	return append(arg, codec.ExactSuffix(0)...), err
+}
+
+// storedSpelling returns the text by which a saved case knows the call. It is derived from Candid in all releases.
+func (r *request) storedSpelling() string {
+	if arg, err := r.method.EncodeArgs(r.args); err == nil {
+		return r.method.format(arg)
+	}
+	return r.method.format(r.message.Arg)
+}
+
+// isMismatch reports whether the program has refused arguments that do not have its types. If they have, an
+// unmarshaler has refused their values, which is the call's error.
+func (r *request) isMismatch(result *fsm.Result) bool {
+	if !r.method.takesJSON || result.Status != fsm.StatusRejected {
+		return false
+	}
+	_, err := r.method.EncodeArgs(r.args)
+	return err != nil
+}
+
 func (c *Client) reply(r *request, result fsm.Result) Reply {
+	if r.isMismatch(&result) {
+		c.Fatalf("call %s: %s", r.method.sourceTitle(), result.Text)
+	}
 	c.run.countAnswer(r.method, &result)
 	c.run.service.reached(c.caller.Name)
-	return replyOf(r.method, &result, func(err error) { c.Fatal(err) })
+
+	reply := replyOf(r.method, &result, func(err error) { c.Fatal(err) })
+	reply.arg = r.message.Arg
+	return reply
 }
 
 // retry repeats an attempt until it has a result.

@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// A call has a stored spelling, with the module's names and JSON. Saved cases are compared in it, and Reply.String
-// returns it. A failure shows the calls of a Go package as the commands do.
+// A call has a stored spelling, with the module's names and JSON. Saved cases are compared in it.
+// A failure shows the calls of a Go package as the commands do.
 
 // format returns a call in its stored spelling, such as acquire("L", "alice").
 func (m *method) format(arg []byte) string { return m.title + "(" + shorten(m.FormatArgs(arg)) + ")" }

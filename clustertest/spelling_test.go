@@ -41,7 +41,7 @@ func TestFailuresOfAGoPackage(t *testing.T) {
 				for range 3 {
 					c.Call("Put", "a")
 				}
-			}, `^(after round \d+, )?kv.InvariantX failed: `+own+"\n", `Put\("a"\) → {OwnKey`)
+			}, `^(after round \d+, )?kv.InvariantX failed: `+own+"\n", `Put\("a"\) → {"OwnKey"`)
 		})
 	})
 
@@ -58,8 +58,8 @@ func TestFailuresOfAGoPackage(t *testing.T) {
 				c.Call("Put", "a")
 			}
 		}, f)
-		mustMatch(t, err, `^Put\("a"\) disagrees with the model\n got: {OwnKey: "a", Puts: 1}\n`+
-			`want: {OwnKey: "a", Puts: 7}\n`, `Put\("a"\) → {OwnKey: "a", Puts: 1}\n`)
+		mustMatch(t, err, `^Put\("a"\) disagrees with the model\n got: {"OwnKey":"a","Puts":1}\n`+
+			`want: {"OwnKey":"a","Puts":7}\n`, `Put\("a"\) → {OwnKey: "a", Puts: 1}\n`)
 
 		// A saved case is compared with the test's calls, also by later releases.
 		saved, _ := filepath.Glob(filepath.Join(f.cases, "*.json"))
@@ -78,7 +78,7 @@ func TestFailuresOfAGoPackage(t *testing.T) {
 		Run(t, o, func(c *Client) {
 			crash, _, _ := strings.Cut(c.Call("Crash").Err().Error(), ", at kv.go:")
 			for _, tc := range []struct{ got, want string }{
-				{c.Call("Put", "a").String(), `{"own_key":"a","puts":1}`},
+				{c.Call("Put", "a").String(), `{"OwnKey":"a","Puts":1}`},
 				{c.Call("Fail").Err().Error(), ownText},
 				{crash, "trapped: canister trapped: panic: " + ownText},
 			} {
@@ -90,7 +90,7 @@ func TestFailuresOfAGoPackage(t *testing.T) {
 	})
 }
 
-// The list shows calls in JSON as it shows those of a Client.
+// The list shows calls in JSON with Go's values.
 func TestCallsInJSONHaveGoSpelling(t *testing.T) {
 	longtest.Require(t, "builds a Go package")
 	o := Options{Programs: []Program{{Path: "testdata/shop"}}, Layer: NoRaft}

@@ -15,5 +15,6 @@
 // A single result of the type variant { Ok; Err } is a Go function's results and its error. A method without an
 // interface takes and returns one string or []byte.
 //
-// A Go package also takes calls in JSON. Their values pass through encoding/json, as in the module.
+// A Go package gets its calls in JSON, unless release 0.5.0 or an earlier one has built it. Their values pass through
+// encoding/json, as in the module. Candid then gives the spelling of a call in a saved case.
 package values

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/guest/jsoncall"
 	"github.com/lockstep-raft/lockstep/internal/guest/protocall"
@@ -63,6 +64,52 @@ func (s *Signature) checkTypes(list []reflect.Value, types []*candid.Type) (look
 	return e.check.lookalike, err
 }
 
+// EncodeJSON returns the JSON array of a call's arguments, as a generated client writes it.
+func (s *Signature) EncodeJSON(args []any) ([]byte, error) {
+	if len(args) != len(s.method.Args) {
+		return nil, fmt.Errorf("%d arguments, the program takes %d", len(args), len(s.method.Args))
+	}
+
+	texts := make([][]byte, len(args))
+	for i, arg := range args {
+		var err error
+		if texts[i], err = s.jsonArgument(arg, s.method.Args[i].Resolved()); err != nil {
+			return nil, fmt.Errorf("argument %d: %w", i+1, err)
+		}
+	}
+	return slices.Concat([]byte("["), bytes.Join(texts, []byte(",")), []byte("]")), nil
+}
+
+// jsonArgument returns the JSON of an argument of the type t. It refuses one that would silently arrive changed.
+func (s *Signature) jsonArgument(arg any, t *candid.Type) ([]byte, error) {
+	v := reflect.ValueOf(arg)
+	_, isString := arg.(string)
+	_, isBytes := arg.([]byte)
+	takesBytes := clientjson.IsBlob(t) && !s.goTypes().mayMarshal(s.goTypes().hints.Of(t).Type)
+	switch {
+	case arg == nil:
+		return []byte("null"), nil
+	case isString && takesBytes, isBytes && !takesBytes && !clientjson.IsValue(t): // bytes are a string in base64
+		return nil, fmt.Errorf("%T is not the program's type, and has another meaning in JSON", arg)
+	}
+
+	text, err := jsonCodec.Results([]reflect.Value{v}, true)
+	if err != nil {
+		return nil, err
+	}
+	oneWay := checkReversible(v, true) // v has no cycle, since it has a text
+	if oneWay == nil {
+		return text, nil
+	}
+
+	// Such a value may still arrive, as when it is omitted.
+	back, err := jsonCodec.Arguments(slices.Concat([]byte("["), text, []byte("]")), []reflect.Type{v.Type()}, true)
+	if err != nil || !reflect.DeepEqual(back[0].Interface(), arg) {
+		return nil, fmt.Errorf("%w: pass the argument as a json.RawMessage with its JSON", oneWay)
+	}
+	return text, nil
+}
+
 // readJSON returns the values in a JSON array, with the types of the values in like.
 func (s *Signature) readJSON(array []byte, like []reflect.Value) ([]reflect.Value, error) {
 	types := make([]reflect.Type, len(like))
@@ -94,7 +141,11 @@ func (s *Signature) decodeJSONArgs(arg []byte, dst []reflect.Value) error {
 	if err != nil {
 		return unsound(err)
 	}
-	return s.store(dst, list, s.method.Args)
+	for i, v := range list {
+		dst[i].Set(v)
+	}
+	_, err = s.checkTypes(list, s.method.Args)
+	return unsound(err)
 }
 
 func (s *Signature) decodeJSONResults(text []byte, dst []reflect.Value, types []*candid.Type) error {
@@ -105,16 +156,29 @@ func (s *Signature) decodeJSONResults(text []byte, dst []reflect.Value, types []
 	if err != nil {
 		return unsound(err)
 	}
-	return s.store(dst, list, types)
+
+	for i, v := range list {
+		t := types[i].Resolved()
+		if t.Kind == candid.Opt && v.Kind() != reflect.Pointer && string(text) != "null" && len(list) == 1 {
+			t = t.Elem
+		}
+
+		// A json.RawMessage and an any hold every result.
+		dst[i].Set(v)
+		if v.Type() == rawJSONType || v.Kind() == reflect.Interface || s.mayReturnAny() {
+			continue
+		}
+		if _, err := s.checkTypes(list[i:i+1], []*candid.Type{t}); err != nil {
+			return unsound(err)
+		}
+	}
+	return nil
 }
 
-// store sets dst to the values that were read from JSON, and checks their types.
-func (s *Signature) store(dst, list []reflect.Value, types []*candid.Type) error {
-	for i, v := range list {
-		dst[i].Set(v)
-	}
-	_, err := s.checkTypes(list, types)
-	return unsound(err)
+// mayReturnAny reports whether the method's result may have the type any. The interface has a text with its JSON then,
+// and does not tell it from a string.
+func (s *Signature) mayReturnAny() bool {
+	return s.ok != nil && s.ok.Type.Resolved().Kind == candid.Text
 }
 
 // matchesJSON is Matches for the text of a reply in JSON.
@@ -136,9 +200,7 @@ func (s *Signature) matchesJSON(text []byte, results []reflect.Value) (bool, err
 		return false, unsound(err)
 	}
 
-	// For a result of type any, the interface has a text with its JSON, and does not tell it from a string.
-	returnsText := s.ok != nil && s.ok.Type.Resolved().Kind == candid.Text
-	if returnsText && results[0].Type() == reflect.TypeFor[string]() && !lookalike {
+	if s.mayReturnAny() && results[0].Type() == reflect.TypeFor[string]() && !lookalike {
 		same := results[0].String() == string(text)
 		if !bytes.HasPrefix(text, []byte(`"`)) {
 			return same, nil
