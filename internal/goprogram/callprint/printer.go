@@ -1,13 +1,16 @@
 package callprint
 
 import (
+	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
@@ -23,6 +26,8 @@ type Printer struct {
 	fsm      *metadata.FSM // nil unless the program is a raft.FSM
 	// fromJSON has the methods under their exported names. It is nil unless calls in JSON are respelled.
 	fromJSON map[string]*candid.Method
+	// contract is nil unless the program is a Go package. isGuess is set if its module has none.
+	contract func() (c *contract.Contract, isGuess bool)
 }
 
 // New returns the Printer of a module that was built from a Go package. shared is its interface, which is not changed.
@@ -30,9 +35,16 @@ func New(wasm []byte, shared *candid.Description) Printer {
 	sections := gostate.CustomSections(wasm)
 	p := Printer{names: gonames.Parse(sections[metadata.NamesSection]), fsm: gostate.FSMOf(wasm)}
 	p.style.Go = true
+	did := string(sections[program.PublicSection+"candid:service"])
+	p.contract = sync.OnceValues(func() (*contract.Contract, bool) {
+		if c := contract.Parse(sections[contract.Section]); c != nil {
+			return c, false
+		}
+		return cmp.Or(contract.OfInterface(did), new(contract.Contract)), true
+	})
 
 	// Renaming changes a description, so it needs its own.
-	if service, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
+	if service, err := candid.Parse(did); err == nil {
 		p.commands = command.Of(wasm, shared)
 		p.style.ConstantName = new(hints.InSections(sections, service)).ConstantName
 		p.names.Rename(service)
@@ -79,7 +91,7 @@ func (p Printer) Reply(method string, reply []byte) string {
 	return p.style.Reply(p.MethodName(method), p.respelledReply(method, reply), p.service)
 }
 
-// WholeReply formats a reply as the JSON of `cluster call`. Unlike Reply it cuts nothing, so replies can be compared.
+// WholeReply formats a reply as JSON. Unlike Reply it cuts nothing, so replies can be compared.
 func (p Printer) WholeReply(method string, reply []byte) string {
 	if m := p.signature(method); m != nil {
 		if text, err := candidjson.Decode(reply, m.Results); err == nil {

@@ -192,6 +192,9 @@ func (m *Method) Pointee(r Ref) Ref {
 // HasFreeInput reports whether the method takes JSON whose structure its Candid types do not show.
 func (m *Method) HasFreeInput() bool { return m.kinds[Custom] || m.kinds[Any] || m.kinds[Raw] }
 
+// KeepsText reports whether the method takes a value that may keep its JSON as it was written.
+func (m *Method) KeepsText() bool { return m.kinds[Custom] || m.kinds[Raw] }
+
 // HasUnmarshaler reports whether the method takes a type with UnmarshalJSON or UnmarshalText.
 func (m *Method) HasUnmarshaler() bool { return m.kinds[Custom] || m.kinds[Text] }
 

@@ -70,6 +70,21 @@ func (w *Writer) Translate(m *Method, message []byte) Argument {
 	return w.write(m, message, style{likeliest: true})
 }
 
+// Exact returns the JSON of each of the values, which have the shapes of m.Params. ok is false unless that certainly
+// stands for the same values.
+func (m *Method) Exact(values []candid.Raw) (texts []string, ok bool) {
+	if m == nil || len(values) != len(m.Params) {
+		return nil, false
+	}
+
+	w := NewSmallWriter(0)
+	w.begin(m.table, style{likeliest: true})
+	for i, r := range m.Params {
+		texts = append(texts, cmp.Or(w.value(r, values[i]), null))
+	}
+	return texts, w.result.Doubt == "" && !w.result.Altered
+}
+
 // TranslateIDs is like Translate, but takes an integer whose unmarshaler knows no names for an ID in decimal.
 func (w *Writer) TranslateIDs(m *Method, message []byte) Argument {
 	return w.write(m, message, style{likeliest: true, digits: true})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 )
 
@@ -22,9 +21,7 @@ type Call struct {
 	Method   string `json:"method,omitempty"`
 	Session  uint64 `json:"session,omitempty"`
 	Sequence uint64 `json:"sequence,omitempty"`
-	// ArgsForm is set with Args: "plain" for the JSON of `cluster call --plain`, and "call" for that without the flag.
-	ArgsForm string `json:"args_form,omitempty"`
-	// Args is an array. ArgBytes takes its place if the program's interface does not describe the argument.
+	// Args is an array. ArgBytes is the argument itself, if Args is missing or may not repeat it exactly.
 	Args     json.RawMessage `json:"args,omitempty"`
 	ArgBytes []byte          `json:"arg_bytes,omitempty"`
 
@@ -77,13 +74,8 @@ func (p *program) newCall(number uint64, round *fsm.Round, m *fsm.Message) *Call
 	if m.Kind == fsm.KindLimits {
 		c.text += " " + calltext.Quoted(m.Arg)
 	}
-	switch {
-	case c.Args == nil:
+	if c.Args == nil || p.NeedsExactText(m.Method, m.Arg) {
 		c.ArgBytes = m.Arg
-	case codec.IsJSON(m.Arg):
-		c.ArgsForm = "plain"
-	default:
-		c.ArgsForm = "call"
 	}
 	return c
 }

@@ -23,11 +23,12 @@ func TestTheGuideSendsOnlySuccessfulCallsAgain(t *testing.T) {
 	replied, pending := fsm.StatusReplied.String(), fsm.StatusPending.String()
 	var listing bytes.Buffer
 	for _, c := range []Call{
-		{Method: "Plain", ArgsForm: "plain", Status: replied},
+		{Method: "Plain", Status: replied},
 		{Method: "Retried", Status: replied, IsRetry: true},
 		{Method: "Failed", Status: replied, Error: "no"},
-		{Method: "Late", ArgsForm: "call", Status: pending},
-		{Method: "Late", ArgsForm: "call", Status: replied, Began: 1},
+		{Method: "Late", Status: pending},
+		{Method: "Late", Status: replied, Began: 1},
+		{Method: "Raw", Status: replied, ArgBytes: []byte("[ 1]")},
 	} {
 		c.Program, c.Args = "app", []byte(`["it's"]`)
 		archivetest.Must(t, json.NewEncoder(&listing).Encode(c))
@@ -36,8 +37,9 @@ func TestTheGuideSendsOnlySuccessfulCallsAgain(t *testing.T) {
 	jq := exec.CommandContext(t.Context(), "jq", "-r", string(filter))
 	jq.Stdin = &listing
 	got, err := jq.CombinedOutput()
-	const want = `cluster call --plain=true 'app' 'Plain' '["it'\''s"]'
-cluster call --plain=false 'app' 'Late' '["it'\''s"]'
+	const want = `cluster call 'app' 'Plain' '["it'\''s"]'
+cluster call 'app' 'Late' '["it'\''s"]'
+cluster call 'app' 'Raw' --base64 'WyAxXQ=='
 `
 	if err != nil || string(got) != want {
 		t.Errorf("got %s, %v", got, err)

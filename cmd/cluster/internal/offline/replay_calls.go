@@ -2,6 +2,7 @@ package offline
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -25,9 +26,13 @@ func (o *replayOptions) listCalls(c *cobra.Command, past *storedstate.Past) erro
 	}
 	printWarnings(c, notes)
 
+	// An escape would change the bytes of a json.RawMessage.
+	lines := json.NewEncoder(c.OutOrStdout())
+	lines.SetEscapeHTML(false)
+
 	lister := pastcalls.Lister{Method: o.method, Each: func(call *pastcalls.Call) error {
 		if o.asJSON {
-			return cli.PrintJSON(c, call)
+			return lines.Encode(call)
 		}
 		_, err := fmt.Fprintln(c.OutOrStdout(), call)
 		return err
