@@ -87,9 +87,8 @@ var (
 	// text, and the names that the scripts' methods have in their modules.
 	foreignWords = regexp.MustCompile(`(?i:candid\b|canister|principal|cycles)|-cai\b|user\d calls|DIDL|` +
 		`\b(record|variant|vec) \{|add_ids|invariant_\w+|\b(acquire|compare)\(|\.(acquire|compare)\b`)
-	// scriptsRead matches the parts of an output that keep those: the property in a piped verdict, and the user's own
-	// flags in a command to repeat.
-	scriptsRead = regexp.MustCompile(`(?m)^VIOLATION: .*?\.invariant_\w+|--call \S+( add_ids)?`)
+	// ownFlags matches the parts of an output that keep those: the user's own flags in a command to repeat.
+	ownFlags = regexp.MustCompile(`--call \S+( add_ids)?`)
 )
 
 // scriptPlainWords is "plainwords [FILE…]": the last command's output and the files must have no foreignWords.
@@ -98,7 +97,7 @@ func scriptPlainWords(ts *testscript.TestScript, neg bool, files []string) {
 		ts.Fatalf("usage: plainwords [FILE…]")
 	}
 	for _, name := range append(files, "stdout", "stderr") {
-		text := scriptsRead.ReplaceAllString(ts.ReadFile(name), "")
+		text := ownFlags.ReplaceAllString(ts.ReadFile(name), "")
 		if at := foreignWords.FindStringIndex(text); at != nil {
 			ts.Fatalf("%s has %q in: %s", name, text[at[0]:at[1]], text[max(at[0]-80, 0):min(at[1]+80, len(text))])
 		}

@@ -112,6 +112,31 @@ type CorpusFiles struct {
 // Wording returns Summary with its parts.
 func (r *Result) Wording() wording.Text { return r.Clauses.Wording() }
 
+// JSON returns the value that --json prints, with the names in the source of a Go package. report is the path of the
+// page, or "".
+func (r *Result) JSON(report string) any {
+	shown := *r
+	shown.Canisters = slices.Clone(r.Canisters)
+	for i := range shown.Canisters {
+		c := &shown.Canisters[i]
+		c.Methods, c.Properties = slices.Clone(c.Methods), slices.Clone(c.Properties)
+		for _, list := range [][]NamedCounts{c.Methods, c.Properties} {
+			for j := range list {
+				list[j].Name = r.Terms[c.Name].Method(list[j].Name)
+			}
+		}
+	}
+
+	texts := append(wording.Export(&r.notes), r.Wording())
+	for _, f := range slices.Concat(r.Violations, r.Warnings) {
+		texts = append(texts, f.SubjectWording(), f.reason.Edited(f.Reason))
+	}
+	return r.Terms.JSON(struct {
+		*Result
+		Report string `json:"report,omitempty"`
+	}{&shown, report}, texts...)
+}
+
 // Conclude sets the verdict and its reason, in the place of any earlier ones.
 func (r *Result) Conclude(v Verdict, reason Summary) {
 	r.Verdict = v

@@ -3,39 +3,33 @@ package goterms
 import (
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Render spells a text for a reader: the subject locks.invariant_one_holder is locks.InvariantOneHolder.
-func (t Terms) Render(text wording.Text) string { return t.render(text, false) }
-
-// ForScripts is like Render, but keeps the names of properties, which scripts look for in a verdict.
-func (t Terms) ForScripts(text wording.Text) string { return t.render(text, true) }
+func (t Terms) Render(text wording.Text) string {
+	if len(t) == 0 {
+		return text.String()
+	}
+	return t.spell(text)
+}
 
 // Prose renders a text that has nothing of the user's in it, such as a heading.
 func (t Terms) Prose(words string) string { return t.Render(wording.Words(words)) }
 
 // InGo is like Render, but assumes that the text is about a Go package.
-func InGo(text wording.Text) string { return Terms(nil).spell(text, false) }
+func InGo(text wording.Text) string { return Terms(nil).spell(text) }
 
 var programWords = strings.NewReplacer("canister", "program", "Canister", "Program")
 
-func (t Terms) render(text wording.Text, keepProperties bool) string {
-	if len(t) == 0 {
-		return text.String()
-	}
-	return t.spell(text, keepProperties)
-}
-
-func (t Terms) spell(text wording.Text, keepProperties bool) string {
+func (t Terms) spell(text wording.Text) string {
 	var b strings.Builder
 	for _, p := range text {
 		switch p.Kind {
 		case wording.KindWords:
 			b.WriteString(programWords.Replace(p.Stored))
 		case wording.KindMethod:
-			b.WriteString(t.title(p.Stored, keepProperties))
+			b.WriteString(t.title(p.Stored))
 		case wording.KindVariant:
 			b.WriteString(p.InGo)
 		default:
@@ -46,22 +40,14 @@ func (t Terms) spell(text wording.Text, keepProperties bool) string {
 }
 
 // title spells PROGRAM.METHOD. A program's name may have dots, but that of a Go method has none.
-func (t Terms) title(title string, keepProperties bool) string {
+func (t Terms) title(title string) string {
 	dot := strings.LastIndexByte(title, '.')
 	if dot < 0 {
 		return title
 	}
 
 	name, method := title[:dot], title[dot+1:]
-	if keepProperties && isProperty(method) {
-		return title
-	}
 	return name + "." + t[name].Method(method)
-}
-
-func isProperty(exported string) bool {
-	return strings.HasPrefix(exported, appproperty.InvariantPrefix) ||
-		strings.HasPrefix(exported, appproperty.AtRestPrefix)
 }
 
 // trapStart begins the line that a replica logs for a trap: "trapped in EXPORT: TEXT", and then a line for each frame.

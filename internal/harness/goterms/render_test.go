@@ -1,6 +1,7 @@
 package goterms
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
@@ -32,11 +33,15 @@ func TestRender(t *testing.T) {
 	}
 }
 
-func TestForScripts(t *testing.T) {
-	got := locks.ForScripts(wording.Format("%s failed. WARNING: %s never succeeded",
-		wording.Method("my.locks.invariant_one_holder"), wording.Method("my.locks.add_ids")))
-	if want := "my.locks.invariant_one_holder failed. WARNING: my.locks.AddIDs never succeeded"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+func TestJSON(t *testing.T) {
+	sentence := wording.Property(`my.locks.invariant_one_holder failed: "method":"my.locks.add_ids"`)
+	got, err := json.Marshal(locks.JSON(map[string]any{"method": "my.locks.add_ids", "own": "my.locks.add_ids",
+		"texts": []string{sentence.String()}}, sentence))
+
+	const want = `{"method":"my.locks.AddIDs","own":"my.locks.add_ids",` +
+		`"texts":["my.locks.InvariantOneHolder failed: \"method\":\"my.locks.add_ids\""]}`
+	if err != nil || string(got) != want {
+		t.Errorf("got %s, %v", got, err)
 	}
 }
 

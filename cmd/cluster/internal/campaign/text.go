@@ -37,6 +37,15 @@ func (r *Result) render(stored string) string {
 	return stored
 }
 
+// JSON returns the value that --json prints.
+func (r *Result) JSON() any {
+	var texts []wording.Text
+	for _, f := range r.folders {
+		texts = append(texts, f.Wordings...)
+	}
+	return r.terms().JSON(r, texts...)
+}
+
 // markName spells the name of a mark. Those of a search are methods.
 func (r *Result) markName(name history.MarkName) string {
 	return r.terms().Render(wording.Method(string(name)))

@@ -233,8 +233,8 @@ func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch,
 	}
 
 	if b.out.json {
-		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": sentence.String(),
-			"runs": b.sum.Runs, "search": r, "report": report})
+		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": r.Terms.Render(sentence),
+			"runs": b.sum.Runs, "search": r.JSON(""), "report": report})
 	} else {
 		err = errors.Join(err, cli.Paint(b.out.w, fuzzcmd.ViolationText(b.out.w, r, v)+"\n"+notice+"\n"))
 	}

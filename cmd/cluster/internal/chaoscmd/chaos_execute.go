@@ -89,7 +89,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			o.junit.Add(result)
 			text := fmt.Sprintf("agreed: %d rounds", r.Verdict.Totals.Rounds)
 			if r.Verdict.Untested {
-				text = "is " + out.quoted(r.sentence())
+				text = "is " + out.sentence(r.sentence())
 			}
 			out.say(fmt.Sprintf("run %d of %d %s", n, o.runs, text))
 			if o.out == "" {
@@ -240,9 +240,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	r := chaosRun{Outcome: chaosrun.Outcome{Job: j, Verdict: v}}
 	out := o.output(c)
 	cli.SetTerms(c, goterms.Saved(o.rejudge))
-	if out.brief {
-		out.terms = cli.Terms(c)
-	}
+	out.terms = cli.Terms(c)
 	out.verdict(r)
 	result := r.junitCase(&o.junit, "report "+o.rejudge)
 	result.Status, result.Again = junit.Status(v.Judgement), cmp.Or(result.Again, testcmd.GivenCommand(c))

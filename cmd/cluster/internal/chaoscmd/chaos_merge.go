@@ -64,7 +64,7 @@ func merge(c *cobra.Command, dirs []string, out string, asJSON bool) error {
 		err = fmt.Errorf("write the page: %w; name another directory with --out", err)
 	}
 	if asJSON {
-		err = errors.Join(err, cli.PrintJSON(c, r))
+		err = errors.Join(err, cli.PrintJSON(c, r.JSON()))
 	} else {
 		err = errors.Join(err, r.Print(c.OutOrStdout()))
 	}

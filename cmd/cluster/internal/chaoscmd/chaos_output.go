@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -44,8 +45,7 @@ type chaosOutput struct {
 	unplayed []string
 	// played has the calls of unit tests that the clients play, while a campaign waits to name all calls in one row.
 	played []string
-	// terms are those of the user's Go packages, and own is set if the user has given programs. Only the brief output
-	// has them.
+	// terms are those of the user's Go packages, and own is set if the brief output is about the user's programs.
 	terms goterms.Terms
 	own   bool
 }
@@ -55,12 +55,12 @@ func newChaosOutput(w io.Writer, asJSON bool) *chaosOutput {
 		slow: func(string) func() { return func() {} }}
 }
 
-// object prints fields as one line of JSON, after adding the field "event".
-func (t *chaosOutput) object(event string, fields map[string]any) {
+// object prints fields as one line of JSON, after adding the field "event". It renders the texts among them.
+func (t *chaosOutput) object(event string, fields map[string]any, texts ...wording.Text) {
 	fields["event"] = event
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	_ = json.NewEncoder(t.w).Encode(fields) // a closed output raises SIGPIPE
+	_ = json.NewEncoder(t.w).Encode(t.terms.JSON(fields, texts...)) // a closed output raises SIGPIPE
 }
 
 // isForReader reports whether the output is brief and on a terminal, and so may differ from what scripts rely on.
@@ -89,15 +89,7 @@ func (t *chaosOutput) verdictRow(label string, verdict wording.Text) {
 
 // sentence renders a verdict, on one line.
 func (t *chaosOutput) sentence(verdict wording.Text) string {
-	return display.OneLine(cli.Verdict(t.w, t.terms, verdict))
-}
-
-// quoted prepares a text that may quote a program for say. JSON keeps it as it is.
-func (t *chaosOutput) quoted(text wording.Text) string {
-	if t.json {
-		return text.String()
-	}
-	return t.sentence(text)
+	return display.OneLine(t.terms.Render(verdict))
 }
 
 // plan prints a run's full plan.
@@ -146,7 +138,7 @@ func (t *chaosOutput) progress(p real.Progress) {
 func (t *chaosOutput) verdict(r chaosRun) {
 	if t.json {
 		t.sayNotJudged()
-		t.object("verdict", r.fields())
+		t.object("verdict", r.fields(), wording.Export(&r.Verdict)...)
 		return
 	}
 	t.findings(&r)
@@ -208,7 +200,7 @@ func (t *chaosOutput) nextSteps(r *chaosRun) {
 // fullVerdict prints the verdict, then the evidence for a violation or else the outcomes of the calls.
 func (t *chaosOutput) fullVerdict(r *chaosRun) {
 	t.neverSucceeded(r.reach, r.Verdict.Judgement)
-	_ = cli.Paint(t.w, "\n"+display.OneLine(r.Verdict.Sentence)+"\n")
+	_ = cli.Paint(t.w, "\n"+t.sentence(wording.Of(&r.Verdict, r.Verdict.Sentence))+"\n")
 	if figures := r.figures(false); figures != "" {
 		cli.Println(t.w, figures)
 	}
@@ -335,7 +327,7 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 		m := r.fields()
 		delete(m, "verdict")
 		m["seed"], m["marks"] = seed, r.Verdict.Marks
-		t.object("run", m)
+		t.object("run", m, wording.Export(&r.Verdict)...)
 		return
 	}
 	t.mu.Lock()
@@ -444,16 +436,33 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	}
 }
 
+// withSourceNames returns a copy of the canisters in which a Go package's properties are spelled as in its source.
+func withSourceNames(canisters []chaos.Canister, terms goterms.Terms) []chaos.Canister {
+	canisters = slices.Clone(canisters)
+	for i, c := range canisters {
+		spell := func(exported []string) (names []string) {
+			for _, name := range exported {
+				names = append(names, terms[c.Name].Method(name))
+			}
+			return names
+		}
+		canisters[i].Properties.Invariants = spell(c.Properties.Invariants)
+		canisters[i].Properties.AtRest = spell(c.Properties.AtRest)
+	}
+	return canisters
+}
+
 // introduce prints the user's canisters at the start of a command. If none of their properties will be checked, it
 // saves a notice to print with each verdict.
 func (t *chaosOutput) introduce(app *application.App) {
 	t.notJudged = testcmd.WithFSMNotice(testcmd.NotJudged(&app.Spec, app.Modules, app.Canisters), app.Modules)
+	t.terms = goterms.Of(app.Modules...)
 	if t.json && len(app.Canisters) > 0 {
-		t.object("canisters", map[string]any{"canisters": app.Canisters})
+		t.object("canisters", map[string]any{"canisters": withSourceNames(app.Canisters, t.terms)})
 		return
 	}
 	if t.brief {
-		t.terms, t.own = goterms.Of(app.Modules...), len(app.Modules) > 0
+		t.own = len(app.Modules) > 0
 		for _, line := range append(testcmd.ProgramLines(app.Canisters, t.terms), testcmd.FSMLines(app.Modules...)...) {
 			t.say(line)
 		}

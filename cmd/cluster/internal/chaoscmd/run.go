@@ -137,7 +137,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 	var sayCompiling func(string)
 	switch {
 	case o.asJSON:
-		out = newJSONOutput(c.OutOrStdout(), o)
+		out = newJSONOutput(c, o)
 		sayCompiling = out.say
 	case o.verbose:
 		text := newTextOutput(c.OutOrStdout(), o)

@@ -133,7 +133,7 @@ func (b *briefOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 	}
 
 	w := b.c.OutOrStdout()
-	fmt.Fprintf(&text, "\n%s\n%s", display.OneLine(cli.Verdict(w, b.terms, wording.Of(v, v.Sentence))), told.Text())
+	fmt.Fprintf(&text, "\n%s\n%s", display.OneLine(b.terms.Render(wording.Of(v, v.Sentence))), told.Text())
 	if !b.cluster.Temporary() {
 		fmt.Fprintf(&text, "data and logs: %s\n", b.cluster.Path())
 	}

@@ -9,10 +9,13 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -168,14 +171,15 @@ func (t *textOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 
 // jsonOutput prints one JSON object per line. The name of each time field ends with its unit.
 type jsonOutput struct {
+	c       *cobra.Command
 	options *runOptions
 	mu      sync.Mutex // guards the encoder
 	encoder *json.Encoder
 	err     error
 }
 
-func newJSONOutput(w io.Writer, o *runOptions) *jsonOutput {
-	return &jsonOutput{options: o, encoder: json.NewEncoder(w)}
+func newJSONOutput(c *cobra.Command, o *runOptions) *jsonOutput {
+	return &jsonOutput{c: c, options: o, encoder: json.NewEncoder(c.OutOrStdout())}
 }
 
 func (j *jsonOutput) print(event any) {
@@ -230,7 +234,7 @@ func (j *jsonOutput) ready(e chaos.Equipment) {
 }
 
 func (j *jsonOutput) installed(canisters []chaos.Canister) {
-	j.print(map[string]any{"event": "canisters", "canisters": canisters})
+	j.print(map[string]any{"event": "canisters", "canisters": withSourceNames(canisters, cli.Terms(j.c))})
 }
 
 func (j *jsonOutput) say(text string) { j.print(map[string]string{"event": "note", "text": text}) }
@@ -251,10 +255,10 @@ func (j *jsonOutput) settling() {}
 func (j *jsonOutput) judging(string, time.Duration) {}
 
 func (j *jsonOutput) verdict(v *chaos.Verdict, told *story.Story) error {
-	j.print(struct {
+	j.print(cli.Terms(j.c).JSON(struct {
 		Event string `json:"event"`
 		*chaos.Verdict
 		Story *story.Story `json:"story,omitempty"`
-	}{"verdict", v, told})
+	}{"verdict", v, told}, wording.Export(v)...))
 	return j.err
 }

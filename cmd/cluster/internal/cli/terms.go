@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"io"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -10,7 +9,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -59,12 +57,4 @@ func LiveTerms(ctx context.Context, client *node.Client, names []string) goterms
 		}
 	}
 	return t
-}
-
-// Verdict renders a verdict for w. In a pipe, a property keeps the name that scripts look for.
-func Verdict(w io.Writer, t goterms.Terms, sentence wording.Text) string {
-	if NewScreen(w).Terminal {
-		return t.Render(sentence)
-	}
-	return t.ForScripts(sentence)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // restoreOptions are the flags of `cluster drill restore`.
@@ -145,7 +146,7 @@ func (o *restoreOptions) restore(c *cobra.Command) error {
 	o.junit.Add(shown.Case(testcmd.GivenCommand(c)))
 	page, written := o.out.Write(&r)
 	if o.asJSON {
-		err = cli.PrintJSON(c, &r)
+		err = cli.PrintJSON(c, shown.Terms.JSON(&r, wording.Export(&r)...))
 	} else {
 		err = shown.Print(c.OutOrStdout(), page)
 	}

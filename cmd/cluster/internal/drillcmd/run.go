@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // runDrills runs the chosen drills on replica processes, and reports on them.
@@ -58,7 +59,10 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		o.junit.Add(r.Case(&result))
 		if !o.asJSON {
 			r.PrintDrill(c.OutOrStdout(), &result)
-		} else if err := cli.PrintJSON(c, drillEvent{&result, r.Stories[d.Name]}); err != nil {
+			continue
+		}
+		event := r.Terms.JSON(drillEvent{&result, r.Stories[d.Name]}, wording.Export(&result)...)
+		if err := cli.PrintJSON(c, event); err != nil {
 			return err
 		}
 	}

@@ -27,7 +27,7 @@ type Restore struct {
 
 // Print prints the result. page is the path of the report, or "".
 func (r Restore) Print(w io.Writer, page string) error {
-	sentence := cli.Verdict(w, r.Terms, wording.Of(r.RestoreResult, r.Sentence()))
+	sentence := r.Terms.Render(wording.Of(r.RestoreResult, r.Sentence()))
 	if !cli.NewScreen(w).Terminal { // scripts read the verdict from the first line
 		fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, strings.ReplaceAll(sentence, "\n", " "))
 	}

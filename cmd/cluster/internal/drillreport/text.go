@@ -76,7 +76,7 @@ func (r *Report) PrintSummary(w io.Writer, page string) error {
 	if page != "" {
 		fmt.Fprintf(w, "report  %s\n", page)
 	}
-	return PrintVerdict(w, r.Verdict(), cli.Verdict(w, r.Terms, r.Sentence()))
+	return PrintVerdict(w, r.Verdict(), r.Terms.Render(r.Sentence()))
 }
 
 // PrintVerdict prints the last line of a command.

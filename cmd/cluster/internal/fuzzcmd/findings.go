@@ -153,7 +153,7 @@ func indented(indent string, lines []string) string {
 func ViolationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 	var b strings.Builder
 	if v.Confirmed {
-		fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(out, r.Terms, v.Wording()))
+		fmt.Fprintf(&b, "\nVIOLATION: %s\n", r.Terms.Render(v.Wording()))
 	}
 	if note := v.WaitsNote(); note != "" {
 		b.WriteString(note + "\n")
@@ -191,7 +191,7 @@ func (p findingPrinter) causes(t *runner.Table) string {
 			short.File = ""
 			b.WriteString(p.abridged(short, p.violation))
 		} else if !cli.NewScreen(p.out).Terminal {
-			fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(p.out, p.r.Terms, v.Wording()))
+			fmt.Fprintf(&b, "\nVIOLATION: %s\n", p.r.Terms.Render(v.Wording()))
 		}
 	}
 	return b.String()

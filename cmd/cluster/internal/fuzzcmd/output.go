@@ -193,10 +193,7 @@ func (f *fuzzOutput) end(r *runner.Result) error {
 	}
 	var err error
 	if f.o.json {
-		err = cli.PrintJSON(f.c, struct {
-			*runner.Result
-			Report string `json:"report,omitempty"`
-		}{r, report})
+		err = cli.PrintJSON(f.c, r.JSON(report))
 	} else {
 		err = cli.Paint(f.c.OutOrStdout(), fuzzText(f.c.OutOrStdout(), r, report))
 	}
@@ -221,7 +218,7 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 			details = append(rowLines(v, v.Field.Name, ""), details...)
 		}
 
-		c := junit.Case{Name: ViolationName(v).String(), Status: junit.Violation,
+		c := junit.Case{Name: r.Terms.Render(ViolationName(v)), Status: junit.Violation,
 			Message: r.Terms.Render(v.Wording()), Details: strings.Join(details, "\n"), Again: v.Again}
 		if !v.Confirmed {
 			c.Status, c.Message = junit.Undecided, c.Message+", but that did not repeat"
@@ -362,7 +359,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		if cli.NewScreen(out).Terminal {
 			summary = r.Headline()
 		}
-		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), cli.Verdict(out, r.Terms, summary))
+		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), r.Terms.Render(summary))
 	}
 	b.WriteString(findings.violations())
 	if isShort {
