@@ -119,9 +119,9 @@ func TestCallSendsJSON(t *testing.T) {
 	})
 
 	for want, args := range map[string][]any{
-		`call Hold: invalid argument 1`:               {"Hold", "1s"},
-		`call Redeem: .*has another meaning in JSON`:  {"Redeem", []byte("a")},
-		`call Redeem: .*unmarshaler but no marshaler`: {"Redeem", shop.Code("a")},
+		`call Hold: invalid argument 1`:              {"Hold", "1s"},
+		`call Redeem: .*has another meaning in JSON`: {"Redeem", []byte("a")},
+		`call Redeem: argument 1: .*RawMessage`:      {"Redeem", shop.Code("a")},
 	} {
 		t.Run("refused", func(t *testing.T) {
 			mustFail(t, o, func(c *Client) { c.Call(args[0].(string), args[1:]...) }, want)

@@ -82,7 +82,6 @@ func (s *Signature) EncodeJSON(args []any) ([]byte, error) {
 
 // jsonArgument returns the JSON of an argument of the type t. It refuses one that would silently arrive changed.
 func (s *Signature) jsonArgument(arg any, t *candid.Type) ([]byte, error) {
-	v := reflect.ValueOf(arg)
 	_, isString := arg.(string)
 	_, isBytes := arg.([]byte)
 	takesBytes := clientjson.IsBlob(t) && !s.goTypes().mayMarshal(s.goTypes().hints.Of(t).Type)
@@ -93,19 +92,9 @@ func (s *Signature) jsonArgument(arg any, t *candid.Type) ([]byte, error) {
 		return nil, fmt.Errorf("%T is not the program's type, and has another meaning in JSON", arg)
 	}
 
-	text, err := jsonCodec.Results([]reflect.Value{v}, true)
+	text, err := jsonCodec.Results([]reflect.Value{reflect.ValueOf(arg)})
 	if err != nil {
-		return nil, err
-	}
-	oneWay := checkReversible(v, true) // v has no cycle, since it has a text
-	if oneWay == nil {
-		return text, nil
-	}
-
-	// Such a value may still arrive, as when it is omitted.
-	back, err := jsonCodec.Arguments(slices.Concat([]byte("["), text, []byte("]")), []reflect.Type{v.Type()}, true)
-	if err != nil || !reflect.DeepEqual(back[0].Interface(), arg) {
-		return nil, fmt.Errorf("%w: pass the argument as a json.RawMessage with its JSON", oneWay)
+		return nil, fmt.Errorf("%w; a json.RawMessage is sent as it is", err)
 	}
 	return text, nil
 }
