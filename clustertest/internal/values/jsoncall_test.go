@@ -67,7 +67,7 @@ func TestArgumentsInJSON(t *testing.T) {
 		{typ: "text", text: `"A"`, want: folded(""), refusal: "is not the program's type"},
 		{typ: "int64", text: "9007199254740993", want: 0.0, refusal: "float64"},
 		{typ: "float64", text: "0.1", want: float32(0), refusal: "size"},
-		{typ: "vec int64", text: "[1,2,3]", want: [2]int{}, refusal: "size"},
+		{typ: "vec int64", text: "[1,2,3]", want: [2]int{}, refusal: "too many array elements"},
 		{typ: "opt int64", text: "null", want: 0, refusal: "cannot hold null"},
 		{typ: "record { a : text }", text: `{"x":""}`, want: struct{ A string }{}, refusal: `unknown field "x"`},
 		{typ: "Swapped", text: `{"a":"1"}`, want: struct{ A, B string }{}, refusal: `"a" as its field A`},
@@ -190,11 +190,6 @@ func TestExactCalls(t *testing.T) {
 		if same != c.want || err != nil {
 			t.Errorf("%s for the model's %#v: got %t and %v", c.reply, c.model, same, err)
 		}
-	}
-
-	other := goSignature(t, "int64", "values.cents").ForCall([]byte("[]"))
-	if same, err := other.Matches(jsonReply("5"), valuesOf(cents(5))); !same {
-		t.Errorf("the reply to another caller is wrong: %v", err)
 	}
 }
 

@@ -175,7 +175,8 @@ func fieldsOf(t reflect.Type) (fields []field, takesAll bool) {
 			switch {
 			case f.Tag.Get("json") == "-" || (!f.IsExported() && !f.Anonymous):
 			case !isEmbedded:
-				fields = append(fields, field{StructField: f, jsonName: cmp.Or(tag[0], f.Name), former: rename.Former(f.Tag)})
+				fields = append(fields, field{StructField: f, jsonName: cmp.Or(tag[0], f.Name),
+					former: rename.Former(f.Tag)})
 			case !isStruct:
 				takesAll = true
 			case !slices.Contains(structs, inner):
