@@ -166,7 +166,7 @@ func (a *callAttempt) dropConnections() {
 	a.pool.CloseIdleConnections()
 }
 
-// retireSharedConnection makes net/http stop using its connection of HTTP/2, which is never idle while calls wait on it.
+// retireSharedConnection makes net/http stop using its HTTP/2 connection, which is not idle while calls wait on it.
 // Its only way to do that is a request with Close, whose response is of no interest.
 func retireSharedConnection(pool *http.Transport, to *replica) {
 	ctx, cancel := context.WithTimeout(context.Background(), quietTime)

@@ -24,7 +24,8 @@ const (
 
 // Watch sets answers to an iterator over a query's answers. Unless the query has exactly one result, T is a struct of
 // the results. The pointer lets a generated method infer T, whose package one of its parameters may hide.
-func (c *Client) Watch[T any](ctx context.Context, method string, args []any, results int, answers *iter.Seq2[T, error]) {
+func (c *Client) Watch[T any](ctx context.Context, method string, args []any, results int,
+	answers *iter.Seq2[T, error]) {
 	body, invalid := c.program.Marshal(&args)
 	*answers = func(yield func(T, error) bool) {
 		var zero T

@@ -60,7 +60,7 @@ func libraryFor(dir string) (library, error) {
 
 	target := filepath.Join(root, copyDir)
 	if other := fsutil.FindAbove(target, "go.mod"); other != root {
-		return library{}, fmt.Errorf("the client needs the folder %s, but that belongs to the module in %s", target, other)
+		return library{}, fmt.Errorf("the client needs %s, but that belongs to the module in %s", target, other)
 	}
 	if below, _ := filepath.Rel(target, absolute); filepath.IsLocal(below) {
 		return library{}, fmt.Errorf("%s is for the code that all clients share: name another directory", dir)
