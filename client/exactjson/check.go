@@ -202,7 +202,7 @@ func (c *checker) fields(v reflect.Value, s *shape) error {
 			continue
 		}
 		part, err := v.FieldByIndexErr(f.index)
-		if isBelowNilPointer := err != nil; isBelowNilPointer || part.IsZero() {
+		if isBelowNilPointer := err != nil; isBelowNilPointer || (part.IsZero() && !f.losesPointer) {
 			continue
 		}
 		part = addressable(part)
@@ -255,26 +255,27 @@ func checkFallback(s *shape, f *field, v reflect.Value) error {
 func checkInheritedMarshaler(v reflect.Value, s *shape) error {
 	for _, embedded := range s.embeddedWriters {
 		v = addressable(v)
-		lost := otherFieldWithValue(v, s, embedded)
-		if lost == "" {
+		lost := otherFieldWithValue(v, s, embedded.Index)
+		writer, err := v.FieldByIndexErr(embedded.Index)
+		if lost == "" || err != nil {
 			continue
 		}
 
 		whole, _ := jsonv2.Marshal(pointerTo(v), writing) // it has been written before
-		if part := marshalOrNil(pointerTo(v.Field(embedded))); bytes.Equal(whole, part) {
+		if part := marshalOrNil(pointerTo(writer)); bytes.Equal(whole, part) {
 			return changed(v.Type(), "it has the marshaler of the embedded %s, which leaves the field %s out: give the "+
-				"embedded field a name", v.Type().Field(embedded).Name, lost)
+				"embedded field a name", embedded.Name, lost)
 		}
 	}
 	return nil
 }
 
 // otherFieldWithValue returns the name of a field of the struct v that encoding/json would write, that is not zero, and
-// that has another index than except. It returns "" if there is none.
-func otherFieldWithValue(v reflect.Value, s *shape, except int) string {
+// that is outside the field except. It returns "" if there is none.
+func otherFieldWithValue(v reflect.Value, s *shape, except []int) string {
 	for _, f := range s.fields {
 		part, err := v.FieldByIndexErr(f.index)
-		if f.index[0] != except && err == nil && !part.IsZero() {
+		if !f.isWithin(except) && err == nil && !part.IsZero() {
 			return f.path
 		}
 	}

@@ -251,6 +251,11 @@ func TestRefusals(t *testing.T) {
 		{value: order{Customer: inner{Name: "a"}}, want: "the field Customer.Name is left out"},
 		{value: item{Labels: map[string]string{"owner": "b"}}, want: `key "owner" .* would be read as the field Owner`},
 		{value: booking{Time: at, Guest: "a"}, want: "the embedded Time, which leaves the field Guest out"},
+		{value: struct{ booking }{booking{Guest: "a"}}, want: "leaves the field booking.Guest out"},
+		{value: struct {
+			*inner
+			Name, Hidden string
+		}{inner: &inner{}}, want: "the field inner.Name is left out"},
 		{value: new([]int(nil)), want: "a pointer to nil"},
 
 		{value: lowerCase("A"), want: `its unmarshaler reads "A" as another value`},

@@ -20,6 +20,15 @@ type field struct {
 	isFallback bool
 	// omission says why the field is never written, with the remedy. It is empty for a field that is written.
 	omission string
+	// pointer is the index of the innermost embedded pointer above the field, or nil.
+	pointer []int
+	// losesPointer is set if no field below that pointer is written, so that it arrives as nil.
+	losesPointer bool
+}
+
+// isWithin reports whether f is the field with the given index, or a part of it.
+func (f *field) isWithin(index []int) bool {
+	return len(f.index) >= len(index) && slices.Equal(f.index[:len(index)], index)
 }
 
 // fieldsOf returns the fields of the struct t. It follows makeStructFields of encoding/json/v2.
@@ -32,6 +41,11 @@ func fieldsOf(t reflect.Type) []field {
 				all[i].omission = "the field " + other.path + ` has its name in JSON: rename one, or tag this one json:"-"`
 			}
 		}
+	}
+
+	for i, f := range all {
+		isWrittenBelow := func(other field) bool { return other.omission == "" && other.isWithin(f.pointer) }
+		all[i].losesPointer = f.pointer != nil && !slices.ContainsFunc(all, isWrittenBelow)
 	}
 	return all
 }
@@ -52,11 +66,12 @@ func declaredFields(t reflect.Type, parent field, outer []reflect.Type) (fields 
 		name = name[:strings.IndexAny(name+`"`, "\\'\"`")] // encoding/json reserves these
 		isEmbedded := name == "" && (embedsStruct || slices.Contains(strings.Split(options, ","), "embed"))
 		f := field{
-			name:  cmp.Or(name, declared.Name),
-			path:  strings.TrimPrefix(parent.path+"."+declared.Name, "."),
-			index: append(slices.Clip(parent.index), i),
-			typ:   declared.Type,
-			rank:  2 * len(parent.index),
+			name:    cmp.Or(name, declared.Name),
+			path:    strings.TrimPrefix(parent.path+"."+declared.Name, "."),
+			index:   append(slices.Clip(parent.index), i),
+			typ:     declared.Type,
+			rank:    2 * len(parent.index),
+			pointer: parent.pointer,
 		}
 		if name == "" {
 			f.rank++ // a tag wins at the same depth
@@ -72,7 +87,11 @@ func declaredFields(t reflect.Type, parent field, outer []reflect.Type) (fields 
 			f.name = ","
 			f.omission = "its struct embeds itself: give it a name in a json tag"
 		default:
-			inner := declaredFields(target, f, outer)
+			above := f
+			if declared.Type.Kind() == reflect.Pointer {
+				above.pointer = f.index
+			}
+			inner := declaredFields(target, above, outer)
 			if len(inner) > 0 || !methodsOf(target).writes() {
 				fields = append(fields, inner...)
 				continue

@@ -36,7 +36,7 @@ func doubtOf(t reflect.Type) (d doubt) {
 		return skippedMarshaler
 	case t.PkgPath() == "math/big" && t.Name() == "Float", mayBeNullAndSet(t): // a big.Float is read with 64 bits
 		d = roundedPart
-	case t.Kind() == reflect.Struct && embeddedWith(t, func(m methods) bool { return m != methods{} }) != nil:
+	case t.Kind() == reflect.Struct && len(embeddedWith(t, func(m methods) bool { return m != methods{} })) > 0:
 		d = mixedMethods
 	}
 

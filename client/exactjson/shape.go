@@ -18,8 +18,8 @@ type shape struct {
 	elem, key *shape
 	// fields are those of a struct, also if it has a marshaler.
 	fields []field
-	// embeddedWriters has the indexes of the embedded fields whose marshaler a struct may have inherited.
-	embeddedWriters []int
+	// embeddedWriters has the embedded fields whose marshaler a struct may have inherited, to the loss of other fields.
+	embeddedWriters []reflect.StructField
 	doubt           doubt
 
 	// has describes the type together with its parts.
@@ -120,8 +120,11 @@ func (b *shapeBuilder) shapeOf(t reflect.Type) *shape {
 		for i, f := range s.fields {
 			s.fields[i].shape = b.shapeOf(f.typ)
 		}
-		if s.writes() && t.NumField() > 1 {
-			s.embeddedWriters = embeddedWith(t, methods.writes)
+		for _, embedded := range embeddedWith(t, methods.writes) {
+			isOutside := func(f field) bool { return !f.isWithin(embedded.Index) }
+			if s.writes() && slices.ContainsFunc(s.fields, isOutside) {
+				s.embeddedWriters = append(s.embeddedWriters, embedded)
+			}
 		}
 	}
 	s.has = s.ownTraits()
@@ -230,14 +233,11 @@ func Prepare(types []reflect.Type) {
 	}
 }
 
-// embeddedWith returns the indexes of the embedded fields of the struct t whose methods pass a test.
-func embeddedWith(t reflect.Type, test func(methods) bool) (indexes []int) {
-	for i := range t.NumField() {
-		if f := t.Field(i); f.Anonymous && test(methodsOf(withoutPointer(f.Type))) {
-			indexes = append(indexes, i)
-		}
-	}
-	return indexes
+// embeddedWith returns the embedded fields of the struct t, at any depth, whose methods pass a test.
+func embeddedWith(t reflect.Type, test func(methods) bool) []reflect.StructField {
+	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+		return !f.Anonymous || !test(methodsOf(withoutPointer(f.Type)))
+	})
 }
 
 func isScalar(t reflect.Type) bool { return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String }

@@ -179,7 +179,10 @@ func describe(v reflect.Value) string {
 	}
 	switch v.Kind() {
 	case reflect.Pointer:
-		return "&" + describe(v.Elem())
+		if target := describe(v.Elem()); target != "{Value:nil}" {
+			return "&" + target
+		}
+		return "nil" // as documented for a pointer to a marshaler that writes null
 	case reflect.Interface:
 		// As documented, a number in an interface arrives as a float64.
 		if held := v.Elem(); held.CanInt() {
