@@ -85,7 +85,21 @@ func (s *source) contractSection(p *program) string {
 		sent.Table.Methods[m.name] = describeValues(sent, params)
 		received.Table.Methods[m.name] = describeValues(received, results)
 	}
-	return contract.Encode(&sent.Table, &received.Table)
+
+	errorTypes := s.newDeriver()
+	errorTypes.Writes = true
+	errorTypes.Table.Methods = map[string]*clientjson.Method{}
+	for _, e := range s.errorTypes() {
+		if e.obstacle == "" {
+			errorTypes.Table.Methods[e.key()] = describeValues(errorTypes, []types.Type{e.Type()})
+		}
+	}
+
+	tables := contract.Tables{Sent: &sent.Table, Received: &received.Table, ErrorTypes: &errorTypes.Table}
+	for _, e := range s.sentinels() {
+		tables.Sentinels = append(tables.Sentinels, e.Label)
+	}
+	return tables.Encode()
 }
 
 // describeValues returns the shapes of a method's parameters or results.

@@ -70,6 +70,8 @@ type Shape struct {
 	Fields []Field `json:"fields,omitempty"`
 	// Lossy is set for a struct with a field that Candid has and JSON lacks, because another has the same name.
 	Lossy bool `json:"lossy,omitempty"`
+	// Open is set for a struct that keeps the members that no field has, in a field with the option embed.
+	Open bool `json:"open,omitempty"`
 
 	// Constants are the declared values of a String or an Integer, or the texts that an unmarshaler's source suggests.
 	Constants []string `json:"constants,omitempty"`
@@ -89,6 +91,8 @@ type Field struct {
 	Shape Ref      `json:"shape"`
 	// Quoted is the option "string" of its tag.
 	Quoted bool `json:"quoted,omitempty"`
+	// Always is set for a field of a result that is never omitted.
+	Always bool `json:"always,omitempty"`
 }
 
 // inner returns the shapes directly within s.

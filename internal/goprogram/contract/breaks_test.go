@@ -112,7 +112,8 @@ func TestStoredContractParses(t *testing.T) {
 		{Kind: clientjson.Integer, Range: candid.Int64}}}
 	received := &clientjson.Table{Methods: methods, Shapes: []clientjson.Shape{{Kind: clientjson.Custom}}}
 
-	got := texts(Change{Old: Parse([]byte(storedContract)), Next: Parse([]byte(Encode(sent, received)))}.Breaks("put"))
+	next := Parse([]byte(Tables{Sent: sent, Received: received}.Encode()))
+	got := texts(Change{Old: Parse([]byte(storedContract)), Next: next}.Breaks("put"))
 	want := []string{"changes n in its argument from an integer in a string to an integer",
 		"now writes its result by a marshaler, which may change it from a string"}
 	if !slices.Equal(got, want) {
@@ -131,7 +132,7 @@ func TestShorterArray(t *testing.T) {
 		list.Elem = 1
 		table := &clientjson.Table{Shapes: []clientjson.Shape{list, {Kind: clientjson.Bool}},
 			Methods: map[string]*clientjson.Method{"m": {Params: []clientjson.Ref{0}}}}
-		return Parse([]byte(Encode(table, table)))
+		return Parse([]byte(Tables{Sent: table, Received: table}.Encode()))
 	}
 	slice := echoing(clientjson.Shape{Kind: clientjson.Slice})
 	pair := echoing(clientjson.Shape{Kind: clientjson.Array, Len: 2})

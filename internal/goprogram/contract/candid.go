@@ -24,8 +24,8 @@ func OfInterface(did string) *Contract {
 		sent[name] = c.method(d.Methods[name].Args)
 		received[name] = c.method(withoutError(d.Methods[name].Results))
 	}
-	return Parse([]byte(Encode(&clientjson.Table{Shapes: c.shapes, Methods: sent},
-		&clientjson.Table{Shapes: c.shapes, Methods: received})))
+	return Parse([]byte(Tables{Sent: &clientjson.Table{Shapes: c.shapes, Methods: sent},
+		Received: &clientjson.Table{Shapes: c.shapes, Methods: received}}.Encode()))
 }
 
 // tagsIn returns the names in JSON that the comments of an interface list, for any struct.

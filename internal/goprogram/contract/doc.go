@@ -1,5 +1,5 @@
 // Package contract describes the JSON that the clients of a Go package send and get, and finds the changes between two
-// versions that would break a deployed client.
+// versions that would break a deployed client. It also writes that JSON as schemas, for OpenAPI.
 //
 //	go/types ──derive──▶ a section of the module ──Parse──▶ Contract ─┐
 //	an earlier release's module ──its Candid interface──▶ Contract ───┴──▶ Breaks

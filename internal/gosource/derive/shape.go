@@ -61,6 +61,8 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 		return clientjson.Shape{Kind: clientjson.Number, Name: "json.Number"}
 	case d.Writes && gotypes.HasMarshaler(t):
 		return d.marshaled(t)
+	case d.Writes && gotypes.Hook(t, "AppendText") != nil:
+		return clientjson.Shape{Kind: clientjson.Text, Name: d.TypeName(t)}
 	case !d.Writes && gotypes.Unmarshaler(t) != nil:
 		return d.unmarshaled(t)
 	}

@@ -21,6 +21,10 @@ type JSONField struct {
 	// IsFlattened is set for an embedded struct whose fields take its place. They follow it, unless IsRecursive is set:
 	// it has the type of a struct on its Path.
 	IsFlattened, IsRecursive bool
+	// IsFallback is set for a map or raw value with the option embed, whose entries are members of the struct.
+	IsFallback bool
+	// MayBeOmitted is set if it has the option omitempty or omitzero, or is below an embedded pointer.
+	MayBeOmitted bool
 
 	isTagged bool
 }
@@ -40,7 +44,7 @@ func JSONFields(t types.Type) []*JSONField {
 // isHiddenBy reports whether other has the name of f, and at least its rank: the least nested wins, then a tagged one.
 func (f *JSONField) isHiddenBy(other *JSONField) bool {
 	switch {
-	case other == f || other.Name != f.Name || f.IsFlattened || other.IsFlattened:
+	case other == f || other.Name != f.Name || f.IsFlattened || other.IsFlattened || other.IsFallback:
 		return false
 	case len(other.Path) != len(f.Path):
 		return len(other.Path) < len(f.Path)
@@ -69,7 +73,12 @@ func jsonFields(t types.Type, path []*types.Var, outer []types.Type) (all []*JSO
 		f.Name = cmp.Or(name, v.Name())
 		f.isTagged = name != ""
 		f.IsQuoted = slices.Contains(parts[1:], "string") && IsBasicWith(target, types.IsOrdered|types.IsBoolean)
-		f.IsFlattened = embeds && !f.isTagged
+		f.MayBeOmitted = slices.Contains(parts[1:], "omitempty") || slices.Contains(parts[1:], "omitzero") ||
+			slices.ContainsFunc(path, func(outer *types.Var) bool { return IsPointer(outer.Type()) })
+
+		isEmbedded := !f.isTagged && (embeds || slices.Contains(parts[1:], "embed"))
+		f.IsFlattened = isEmbedded && IsStruct(target)
+		f.IsFallback = isEmbedded && (Is[*types.Map](target) || IsRawJSON(target))
 		f.IsRecursive = f.IsFlattened &&
 			slices.ContainsFunc(outer, func(u types.Type) bool { return types.Identical(target, u) })
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -60,14 +61,14 @@ func (s *Server) listPrograms(examples exampleJSON) http.HandlerFunc {
 			s.failCall(w, wire.Refused(err))
 			return
 		}
-		goNames, err := goMethodNames(r.Context(), rep.Machine())
+		sections, err := goSections(r.Context(), rep.Machine())
 		if err != nil {
 			s.failCall(w, wire.Refused(err))
 			return
 		}
 
 		report := programsReport{Programs: []programReport{}}
-		for _, name := range slices.Sorted(maps.Keys(goNames)) {
+		for _, name := range slices.Sorted(maps.Keys(sections)) {
 			p, err := s.programs.lookup(rep.Machine(), name)
 			if err != nil {
 				continue // it has just been replaced or deleted
@@ -79,7 +80,7 @@ func (s *Server) listPrograms(examples exampleJSON) http.HandlerFunc {
 				program.Error = err.Error()
 			}
 			for i, method := range p.sorted()[:len(bodies)] {
-				entry := methodReport{Name: cmp.Or(goNames[name][method], method), Kind: "update",
+				entry := methodReport{Name: sections[name].goName(method), Kind: "update",
 					Parameters: p.parameters(method)}
 				if isQuery(p.Methods[method]) {
 					entry.Kind = "query"
@@ -135,15 +136,24 @@ func (s *Server) examplesV2(ctx context.Context, rep Replica, name string, p *go
 	return bodies, nil
 }
 
-// goMethodNames returns a map for each Go program, from its methods' exported names to those in its source. The map is
-// empty if the module does not have them.
-func goMethodNames(ctx context.Context, m Machine) (map[string]map[string]string, error) {
+// programSections has what the custom sections of a Go program's module say about its methods.
+type programSections struct {
+	// goNames maps exported names to those in the source. It is empty if the module does not have them.
+	goNames map[string]string
+	// contract is the unparsed contract.Section.
+	contract []byte
+}
+
+func (s programSections) goName(method string) string { return cmp.Or(s.goNames[method], method) }
+
+// goSections returns the sections of each Go program.
+func goSections(ctx context.Context, m Machine) (map[string]programSections, error) {
 	view, err := m.View(ctx, fsm.NewestRound)
 	if err != nil {
 		return nil, err
 	}
 
-	programs := map[string]map[string]string{}
+	programs := map[string]programSections{}
 	for _, c := range view.Canisters() {
 		if c.Program == nil {
 			continue
@@ -151,7 +161,7 @@ func goMethodNames(ctx context.Context, m Machine) (map[string]map[string]string
 		if did, _ := c.Program.Metadata("candid:service"); metadata.IsInterface(string(did)) {
 			var names struct{ Methods map[string]string }
 			_ = json.Unmarshal(c.Program.Sections[metadata.NamesSection], &names)
-			programs[c.Name] = names.Methods
+			programs[c.Name] = programSections{goNames: names.Methods, contract: c.Program.Sections[contract.Section]}
 		}
 	}
 	return programs, view.Release()

@@ -41,6 +41,7 @@ func (s *Server) routeTable() []route {
 			"(exactly once: curl -X POST ~/v2/json/sessions, then the headers shown below)"},
 		{"POST " + callline.Path, s.streamCalls, write, ""},
 		{"GET /v2/json", s.listPrograms(s.examplesV2), read, "their methods\tcurl ~/v2/json"},
+		{"GET /v2/openapi.json", s.describePrograms, read, "(~/v2/openapi.json describes them in OpenAPI 3.1)"},
 		{"POST /v1/json/{canister}/update/{method}", s.updateJSON(s.submitV1), write, ""},
 		{"POST /v1/json/{canister}/query/{method}", s.queryJSON(s.readV1), read, ""},
 		{"GET /v1/json/{canister}/query/{method}", s.queryJSON(s.readV1), read, ""},
