@@ -115,6 +115,11 @@ func TestCallSendsJSON(t *testing.T) {
 			if got := c.Call("Redeem", "a").String(); got != `"A"` {
 				c.Errorf("got %s, want the effect of the unmarshaler", got)
 			}
+
+			err = c.Call("Add", shop.Item{Count: -2}).Err()
+			if typed, found := errors.AsType[*shop.CountError](err); !found || typed.Count != -2 {
+				c.Errorf("errors.AsType finds %#v in %v", typed, err)
+			}
 		})
 	})
 

@@ -2,11 +2,14 @@ package clustertest
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/client"
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
@@ -31,8 +34,8 @@ type Reply struct {
 
 // Err returns the method's own error, or an error that wraps [ErrRefused] or [ErrUnknown].
 //
-// Only the text of a method's error crosses the network. errors.Is matches it with any error of the same text, also
-// behind a prefix that ends in ": ".
+// errors.Is matches a method's error with any error of the same text, also behind a prefix that ends in ": ". errors.As
+// finds a Go package's exported error types, with their exported fields.
 func (r Reply) Err() error { return r.err }
 
 // Scan stores the method's results, apart from its error, in the values that dst points to. It returns r.Err(), and
@@ -74,6 +77,14 @@ func (e methodError) Is(target error) bool {
 		strings.HasSuffix(string(e), ": "+text))
 }
 
+// typedError is a methodError in which the module has found exported error types.
+type typedError struct {
+	methodError
+	values client.ErrorValues
+}
+
+func (e *typedError) As(target any) bool { return e.values.As(target, exactjson.Unmarshal) }
+
 // replyOf interprets the result of a call of m.
 func replyOf(m *method, r *fsm.Result, fatal func(error)) Reply {
 	reply := Reply{method: m, data: r.Reply, err: errorOf(r), fatal: fatal}
@@ -86,6 +97,11 @@ func replyOf(m *method, r *fsm.Result, fatal func(error)) Reply {
 		reply.err = invalidReply{fmt.Errorf("the reply does not match the interface: %w", err)}
 	} else if failed {
 		reply.err = methodError(text)
+		if inJSON, _ := m.JSONReply(r.Reply); inJSON.Values != nil {
+			typed := &typedError{methodError: methodError(text)}
+			_ = json.Unmarshal(inJSON.Values, &typed.values) // the module has written an object
+			reply.err = typed
+		}
 	}
 	return reply
 }

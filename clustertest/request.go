@@ -50,7 +50,8 @@ func (m *method) encode(args []any) ([]byte, error) {
 		return m.EncodeArgs(args)
 	}
 	arg, err := m.EncodeJSON(args)
-	return append(arg, codec.ExactSuffix(0)...), err
+	suffix := codec.ErrorValuesSuffix(fsm.DefaultLimits().SessionReplyBytes) + codec.ExactSuffix(0)
+	return append(arg, suffix...), err
 }
 
 // storedSpelling returns the text by which a saved case knows the call. It is derived from Candid in all releases.

@@ -2,7 +2,7 @@
 package shop
 
 import (
-	"errors"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -28,6 +28,10 @@ func (c *Code) UnmarshalText(text []byte) error {
 
 func (Secret) MarshalText() ([]byte, error) { return []byte("***"), nil }
 
+type CountError struct{ Count int64 }
+
+func (*CountError) Error() string { return "negative count" }
+
 type Shop struct{ Total int64 }
 
 func New() *Shop { return &Shop{} }
@@ -35,7 +39,7 @@ func New() *Shop { return &Shop{} }
 // Add returns the item and the total count.
 func (s *Shop) Add(item Item) (Item, int64, error) {
 	if item.Count < 0 {
-		return Item{}, 0, errors.New("negative count")
+		return Item{}, 0, fmt.Errorf("%w", &CountError{Count: item.Count})
 	}
 	s.Total += item.Count
 	return item, s.Total, nil

@@ -37,12 +37,8 @@ func (l *literals) jsonArguments(fn *types.Func, message []byte, withoutOptions 
 	if hasContext {
 		list = append(list, l.std("context", "Background()"))
 	}
-	_, exact := codec.WantsExact(message)
 	for i, p := range params {
-		expr := l.jsonScalar(p.Type(), sent[i])
-		if exact {
-			expr = cmp.Or(l.binaryString(p.Type(), sent[i]), expr)
-		}
+		expr := cmp.Or(l.binaryString(p.Type(), sent[i]), l.jsonScalar(p.Type(), sent[i]))
 		if expr == "" {
 			expr = l.jsonDecoded(p.Type(), string(sent[i]))
 		}
@@ -74,7 +70,7 @@ func (l *literals) jsonScalar(t types.Type, text []byte) string {
 	return literal
 }
 
-// binaryString returns the literal of a string that is not UTF-8, or "" if the JSON of an exact call has none. A test
+// binaryString returns the literal of a string that is not UTF-8, or "" if the JSON has none. A test
 // can decode a larger value only with encoding/json, which would change such a string.
 func (l *literals) binaryString(t types.Type, text []byte) string {
 	if jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)) {
