@@ -117,7 +117,6 @@ func TestRolesOnAFollower(t *testing.T) {
 		"POST /v1/canisters/counter/start": write,
 		"GET asks.canister.localhost/":     write,
 
-		"GET /v1/json": read, "POST /v1/json/sessions": write,
 		"GET /v2/json": read, "POST /v2/json/sessions": write,
 
 		"GET db.test/?canisterId=ryjl3-tyaaa-aaaaa-aaaba-cai": read,  // plain

@@ -124,7 +124,7 @@ func TestSharedTypes(t *testing.T) {
 		cfg.ModuleCache = cache
 	})
 	c.installModule(client, "app", wasm)
-	c.installModule(client, "old", goModule(t, "nat8", "count"))
+	c.installModule(client, "old", olderGoModule())
 
 	c.run("generated types", func(t *testing.T) {
 		url := "http://" + c.nodes[c.leader()].HTTPAddr() + "/v2/json/app"
@@ -155,7 +155,6 @@ func TestSharedTypes(t *testing.T) {
 				want: `409 refused the module of "old" was built by an earlier release`},
 			{path: "old/query/InvariantFalse", want: "409 refused the module"},
 		} {
-			call.v2 = true
 			call.check(c)
 		}
 	})
@@ -165,7 +164,7 @@ func TestSharedTypes(t *testing.T) {
 			return strings.Repeat(`{"Next":`, levels-1) + "null" + strings.Repeat("}", levels-1)
 		}
 		list := func(n int, last string) string { return "[[" + strings.Repeat(`{"Name":"x"},`, n) + last + "]]" }
-		check := func(path, body, want string) { jsonCall{v2: true, path: path, body: body, want: want}.check(c) }
+		check := func(path, body, want string) { jsonCall{path: path, body: body, want: want}.check(c) }
 
 		check("app/update/Keep", deep(1000), `200 ok {"Next":{"Next":`)
 		check("app/update/Keep", deep(1001), "400 refused bad request: Keep: the arguments are nested deeper than 1000")
@@ -181,8 +180,8 @@ func TestSharedTypes(t *testing.T) {
 	})
 
 	c.run("exactly once", func(t *testing.T) {
-		session := jsonCall{v2: true, path: "sessions", want: "200 ok"}.check(c).session
-		call := jsonCall{v2: true, path: "app/update/Pay", body: "[1]", session: session}
+		session := jsonCall{path: "sessions", want: "200 ok"}.check(c).session
+		call := jsonCall{path: "app/update/Pay", body: "[1]", session: session}
 		change := func(kind fsm.Kind, module []byte) {
 			c.mustChange(client, "app", fsm.Message{Kind: kind, Module: module})
 		}
@@ -204,13 +203,7 @@ func TestSharedTypes(t *testing.T) {
 		listedExamplesWork(t, c)
 
 		// The retry is not refused, although this version takes no JSON.
-		change(fsm.KindReinstall, goModule(t, "nat8", "count"))
-		call.check(c)
-
-		// The result of /v1/json is in Candid.
-		call = jsonCall{path: "app/update/Next", body: "[1]", session: session, sequence: 100, want: "200 ok"}
-		call.check(c)
-		call.v2, call.want = true, "410 ran"
+		change(fsm.KindReinstall, olderGoModule())
 		call.check(c)
 	})
 	c.agree()
@@ -238,7 +231,7 @@ func listedExamplesWork(t *testing.T, c *cluster) {
 
 	for _, m := range report.Programs[0].Methods {
 		words := strings.Split(m.Curl, "'")
-		got := jsonCall{v2: true, path: strings.TrimPrefix(words[3], url+"/"), body: words[1]}.check(c).text
+		got := jsonCall{path: strings.TrimPrefix(words[3], url+"/"), body: words[1]}.check(c).text
 		if strings.Fields(got)[1] == "refused" {
 			t.Errorf("%s: %s", m.Curl, got)
 		}

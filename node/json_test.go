@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,68 +10,69 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// goModule returns a module that looks like a built Go package, which would take seconds to build and compile. The
-// method next counts its calls in the result's only field. param is the type of its parameter.
-func goModule(t *testing.T, param, field string) []byte {
-	t.Helper()
-	escape := func(text string) string {
-		return regexp.MustCompile("..").ReplaceAllString(fmt.Sprintf("%x", text), `\$0`)
-	}
-	encode := func(text string) string {
-		reply, err := candid.Encode(text, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(reply)
-	}
-	count := encode(`(variant { Ok = record { ` + field + ` = 0 : nat8 } })`)
-	failure := encode(`(variant { Err = "busy" })`)
-	did := metadata.InterfaceHeader + `type Odd = text; //lockstep:examples ["'$(exit 1)\\<b>"]
-service : () -> {
-  "next" : ("step" : ` + param + `) -> (variant { Ok : record { ` + field + ` : nat8 }; Err : text });
-  "echo_id" : ("id" : nat64) -> (nat64) query;
-  "echo" : (vec record { "a" : int64; "b" : int64 }, "text" : Odd) -> (vec record { "a" : int64; "b" : int64 }, Odd);
-  "fail" : () -> (variant { Ok : null; Err : text });
+// goModule returns a module that looks like a built Go package, which would take seconds to build and compile. Its
+// methods ignore their arguments. The one named by counter returns the number of its calls, up to 9.
+func goModule(counter string) []byte {
+	did := metadata.InterfaceHeader + metadata.JSONLine + `service : () -> {
   "crash" : () -> ();
-  "invariant_false" : () -> (bool) query;
+  "describe" : (vec record { "a" : int64; "b" : int64 }, "text" : text) -> (text);
+  "fail" : () -> (variant { Ok : null; Err : text });
+  "last_id" : ("id" : nat64) -> (nat64) query;
+  "` + counter + `" : () -> (nat8);
 }`
+	result := func(text string) string { return string(codec.JSONReply{Text: []byte(text)}.Append(nil)) }
+
+	// Each reply has 256 bytes of memory, after those of the count and of the panic's text.
+	var methods strings.Builder
+	for i, m := range []struct{ export, reply string }{
+		{"update describe", result(`"` + strings.Repeat("x", 100) + `"`)},
+		{"update fail", string(codec.JSONReply{Text: []byte("busy"), Failed: true}.Append(nil))},
+		{"update in_candid", "DIDL\x00\x00"},
+		{"query last_id", result("18446744073709551615")},
+		{"query " + metadata.ExamplesExport, result(`[[],[[],"'$(exit 1)\\<b>"],[],[0],[]]`)},
+	} {
+		fmt.Fprintf(&methods, `(data (i32.const %[1]d) "%[2]s")
+  (func (export "canister_%[3]s") (call $append (i32.const %[1]d) (i32.const %[4]d)) (call $reply))`,
+			256*(i+1), watEscape(m.reply), m.export, len(m.reply))
+	}
+
+	count := result("0")
 	return fmt.Appendf(nil, `(module
-  (import "ic0" "msg_arg_data_size" (func $size (result i32)))
-  (import "ic0" "msg_arg_data_copy" (func $copy (param i32 i32 i32)))
   (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
   (import "ic0" "msg_reply" (func $reply))
-  (import "ic0" "msg_reject" (func $reject (param i32 i32)))
   (import "ic0" "trap" (func $trap (param i32 i32)))
   (memory 1)
   (@custom "icp:public candid:service" "%[1]s")
-  (@custom %[2]q "{\"methods\":{\"echo_id\":\"EchoID\"}}")
+  (@custom %[2]q "{\"methods\":{\"last_id\":\"LastID\"}}")
   (data (i32.const 0) "%[3]s")
-  (data (i32.const 100) "%[4]s")
   (data (i32.const 200) "panic: boom")
-  (func $echo (export "canister_update echo") (export "canister_query echo_id")
-    (call $copy (i32.const 300) (i32.const 0) (call $size))
-    (call $append (i32.const 300) (call $size))
-    (call $reply))
-  (func (export "canister_update next")
+  (func (export "canister_update %[4]s")
     (i32.store8 (i32.const %[5]d) (i32.add (i32.load8_u (i32.const %[5]d)) (i32.const 1)))
     (call $append (i32.const 0) (i32.const %[6]d))
     (call $reply))
-  (func (export "canister_update fail") (call $append (i32.const 100) (i32.const %[7]d)) (call $reply))
   (func (export "canister_update crash") (call $trap (i32.const 200) (i32.const 11)))
-  (func (export "canister_query invariant_false") (call $reject (i32.const 207) (i32.const 4))))`,
-		escape(did), metadata.NamesSection, escape(count), escape(failure), len(count)-1, len(count), len(failure))
+  %[7]s)`, watEscape(did), metadata.NamesSection, watEscape(count), counter, len(count)-1, len(count), &methods)
+}
+
+// olderGoModule is like goModule, with the interface of a module that takes no JSON.
+func olderGoModule() []byte {
+	return bytes.Replace(goModule("next"), []byte(watEscape(metadata.JSONLine)), nil, 1)
+}
+
+// watEscape returns text as the content of a string in WAT.
+func watEscape(text string) string {
+	return regexp.MustCompile("..").ReplaceAllString(fmt.Sprintf("%x", text), `\$0`)
 }
 
 // jsonCall is a request in JSON, and the beginning of its response in the form "CODE OUTCOME RESULT-OR-ERROR".
 type jsonCall struct {
-	v2                bool // below /v2/json, and not /v1/json
-	path, body        string
+	path, body        string // a relative path is below /v2/json/
 	session, sequence uint64
 	identity          string
 	want              string
@@ -85,15 +87,15 @@ type jsonResponse struct {
 // check sends the call to a follower, again after an election.
 func (call jsonCall) check(c *cluster) jsonResponse {
 	c.t.Helper()
-	prefix := "/v1/json/"
-	if call.v2 {
-		prefix = "/v2/json/"
+	path := call.path
+	if !strings.HasPrefix(path, "/") {
+		path = "/v2/json/" + path
 	}
 
 	var got, identity string
 	var session uint64
 	c.eventually("an answer to "+call.path, func() bool {
-		url := "http://" + c.nodes[c.follower()].HTTPAddr() + prefix + call.path
+		url := "http://" + c.nodes[c.follower()].HTTPAddr() + path
 		request, err := http.NewRequestWithContext(c.ctx, http.MethodPost, url, strings.NewReader(call.body))
 		if err != nil {
 			c.t.Fatal(err)
@@ -124,24 +126,23 @@ func (call jsonCall) check(c *cluster) jsonResponse {
 
 func TestCallsInJSON(t *testing.T) {
 	c, client := startCounting(t, 3, 0, nil)
-	c.installModule(client, "app", goModule(t, "nat8", "count"))
+	c.installModule(client, "app", goModule("next"))
 	c.mustChange(client, "", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("ArgBytes=20000 SessionReplyBytes=100")})
 
 	c.run("outcomes", func(*testing.T) {
 		for _, call := range []jsonCall{
-			{path: "app/query/EchoID", body: "[18446744073709551615]", want: "200 ok 18446744073709551615"},
-			{path: "app/query/echo_id?consistency=linearizable&arg=7", want: "200 ok 7"},
-			{path: "app/update/Echo", body: `[[{"A": -9007199254740993}], "é"]`,
-				want: `200 ok [[{"a":-9007199254740993,"b":0}],"é"]`},
+			{path: "app/query/LastID", body: "[1]", want: "200 ok 18446744073709551615"},
+			{path: "app/query/last_id?consistency=linearizable&arg=7", want: "200 ok 18446744073709551615"},
 			{path: "app/update/Fail", want: "422 error busy"},
-			{path: "app/query/InvariantFalse", want: "422 error boom"},
 			{path: "app/update/Crash", want: "500 panic panic: boom"},
-			{path: "app/query/Next", body: "[1]", want: "400 refused bad request: Next is an update"},
-			{path: "app/update/Next", body: "[256]", want: "400 refused bad request: Next: argument 1: 256 does not fit"},
-			{path: "app/update/Echo", body: "[[], \"\xff\"]", want: "400 refused bad request: invalid JSON"},
-			{path: "app/update/Echo", body: strings.Repeat("[", 15000), want: "400 refused"},
-			{path: "app/update/Echo", body: strings.Repeat(" ", 20001), want: "413 refused body has"},
-			{path: "app/update/Echo", body: "[[" + strings.Repeat("{},", 2000) + `{}], ""]`, want: "413 refused the arg"},
+			{path: "app/query/Next", want: "400 refused bad request: Next is an update"},
+			{path: "app/update/Describe", body: "[[], ", want: "400 refused bad request: Describe: invalid JSON"},
+			{path: "app/update/Describe", body: strings.Repeat("[", 15000), want: "400 refused"},
+			{path: "app/update/Describe", body: strings.Repeat(" ", 20001), want: "413 refused body has"},
+			// A single argument gets brackets.
+			{path: "app/query/LastID", body: strings.Repeat("1", 20000), want: "413 refused the arg"},
+			{path: "/v1/json/app/update/Next",
+				want: "404 refused there is nothing at /v1/json/app/update/Next: call Go programs below /v2/json"},
 			{path: "app/update/Missing", want: `404 refused the program has no method "Missing"`},
 			{path: "missing/update/Next", want: `404 refused there is no program "missing"`},
 			{path: "counter/update/add", want: `404 refused "counter" is not a Go package`},
@@ -153,7 +154,7 @@ func TestCallsInJSON(t *testing.T) {
 
 	c.run("the listed commands work in a shell", func(t *testing.T) {
 		c.agree()
-		request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, "http://"+c.addresses(0)[0]+"/v1/json", nil)
+		request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, "http://"+c.addresses(0)[0]+"/v2/json", nil)
 		_, list, err := wire.Exchange(c.http, request)
 		var report struct {
 			Programs []struct {
@@ -168,13 +169,16 @@ func TestCallsInJSON(t *testing.T) {
 		}
 
 		var got []string
-		for _, m := range report.Programs[0].Methods[1:3] {
+		for _, m := range report.Programs[0].Methods {
+			if len(m.Parameters) == 0 {
+				continue
+			}
 			words, err := exec.Command("sh", "-c", `curl() { printf '%s|' "$@"; }; `+m.Curl).CombinedOutput()
 			got = append(got, fmt.Sprintf("%s%v %s%v", m.Name, m.Parameters, words, err))
 		}
 		url := request.URL.String()
-		want := `echo[_ text] -d|[[],"'$(exit 1)\\<b>"]|` + url + "/app/update/echo|<nil>\n" +
-			"EchoID[id] -d|[0]|" + url + "/app/query/EchoID|<nil>"
+		want := `describe[_ text] -d|[[],"'$(exit 1)\\<b>"]|` + url + "/app/update/describe|<nil>\n" +
+			"LastID[id] -d|[0]|" + url + "/app/query/LastID|<nil>"
 		if got := strings.Join(got, "\n"); got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
@@ -199,33 +203,37 @@ func TestCallsInJSON(t *testing.T) {
 			t.Helper()
 			jsonCall{path: "app/update/" + method, body: body, session: session, sequence: sequence, want: want}.check(c)
 		}
-		upgrade := func(param, field string) {
+		upgrade := func(module []byte) {
 			ctx := WithAccepted(c.ctx, "lost-heap", "broken-clients")
-			upgrade := fsm.Message{Kind: fsm.KindUpgrade, Module: goModule(t, param, field)}
+			upgrade := fsm.Message{Kind: fsm.KindUpgrade, Module: module}
 			if r, err := c.session(client).Change(ctx, "app", upgrade); err != nil || r.Status != fsm.StatusReplied {
 				t.Fatalf("%+v, %v", r, err)
 			}
 		}
 
-		send(1, "Next", "[]", "400 refused")
-		send(1, "Next", "[1]", "409 refused an invalid call has used this sequence number")
-		long := `[[], "` + strings.Repeat("x", 100) + `"]`
-		send(2, "Echo", long, "200 ok")
-		send(2, "Echo", long, "410 ran the call ran in round")
+		send(1, "Next", "[", "400 refused")
+		send(1, "Next", "", "409 refused an invalid call has used this sequence number")
+		send(2, "Describe", `[[], ""]`, "200 ok")
+		send(2, "Describe", `[[], ""]`, "410 ran the call ran in round")
 		send(3, "Fail", "", "422 error busy")
 		send(3, "Fail", "", "422 error busy")
-		send(4, "Next", "[1]", `200 ok {"count":1}`)
+		send(4, "Next", "", "200 ok 1")
 		send(3, "Fail", "", "410 unknown")
 
 		c.stop(c.leader())
-		send(4, "Next", "[1]", `200 ok {"count":1}`)
-		send(5, "Next", "[1]", `200 ok {"count":2}`)
+		send(4, "Next", "", "200 ok 1")
+		send(5, "Next", "", "200 ok 2")
 
-		// The retry no longer fits the method. It has run, so it must not be refused.
-		upgrade("text", "count")
-		send(5, "Next", "[1]", `200 ok {"count":2}`)
-		upgrade("nat8", "total")
-		send(5, "Next", "[1]", fmt.Sprintf(`410 ran {"%d":2}`, candid.Hash("count")))
-		send(6, "Next", "[1]", `200 ok {"total":1}`)
+		// The program no longer takes the retry. The call has run, so it must not be refused.
+		upgrade(goModule("step"))
+		send(5, "Next", "", "200 ok 2")
+		send(6, "Step", "", "200 ok 1")
+		upgrade(olderGoModule())
+		send(6, "Step", "", "200 ok 1")
+		send(7, "Next", "", `409 refused the module of "app" was built by an earlier release`)
+
+		// A result in Candid cannot be returned in JSON.
+		jsonCall{path: "/v1/canisters/app/update/in_candid", session: session, sequence: 8, want: "200"}.check(c)
+		send(8, "Next", "", "410 ran")
 	})
 }

@@ -4,7 +4,7 @@
 // It records updates, queries and lifecycle changes of the HTTP API, the lines of streams, and the calls and queries of
 // the Internet Computer's interface. It does not record requests for a canister's web site, or streams in UTF-16.
 //
-// A call below /v2/json or /v1/json is recorded with its arguments and result in JSON, as the command has seen them.
+// A call below /v2/json is recorded with its arguments and result in JSON, as the command has seen them.
 // Only a Go error is recorded in Candid, so that the checks recognize it. Each poll of a watch is a query.
 //
 // # Invariants

@@ -15,16 +15,16 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// The beginnings of the path of a call of a Go program in JSON.
-const jsonV1, jsonV2 = "/v1/json/", "/v2/json/"
+// jsonPrefix begins the path of a call of a Go program in JSON.
+const jsonPrefix = "/v2/json/"
 
-// listenJSON is listen for a path below such a prefix.
-func (r *Recorder) listenJSON(request *http.Request, prefix string) listener {
-	parts := strings.Split(strings.TrimPrefix(request.URL.Path, prefix), "/")
+// listenJSON is listen for a path below jsonPrefix.
+func (r *Recorder) listenJSON(request *http.Request) listener {
+	parts := strings.Split(strings.TrimPrefix(request.URL.Path, jsonPrefix), "/")
 	if len(parts) != 3 || !slices.Contains([]string{"update", "query", "watch"}, parts[1]) {
 		return nil
 	}
-	e, ok := invocation(request, prefix)
+	e, ok := invocation(request, jsonPrefix)
 	if !ok {
 		return nil
 	}
@@ -33,12 +33,12 @@ func (r *Recorder) listenJSON(request *http.Request, prefix string) listener {
 	e.Text = parts[0] + "." + gonames.Exported(parts[2])
 	e.Caller = ""
 	c := r.begin(e)
-	return &wholeBody{done: func(_ int, body []byte) { c.end(jsonResult(c.class, prefix, body)) }}
+	return &wholeBody{done: func(_ int, body []byte) { c.end(jsonResult(c.class, body)) }}
 }
 
 // jsonResult returns the Returned event for the response to a call in JSON. Its HTTP status does not say whether the
 // state machine has decided, as it does for bytes: the field status does.
-func jsonResult(class history.Class, prefix string, body []byte) history.Event {
+func jsonResult(class history.Class, body []byte) history.Event {
 	var answer struct {
 		node.Response
 		Outcome string          `json:"outcome"`
@@ -70,9 +70,9 @@ func jsonResult(class history.Class, prefix string, body []byte) history.Event {
 	}
 	e := sender.ReturnedEvent(class, response)
 
-	// The checks compare the digest with that of the replicas' reply, whose bytes only /v2/json reveals.
+	// The checks compare the digest with that of the replicas' reply, whose bytes follow from a result or an error.
 	e.Digest = 0
-	if prefix == jsonV2 && (answer.Outcome == "ok" || answer.Outcome == "error") {
+	if answer.Outcome == "ok" || answer.Outcome == "error" {
 		reply := codec.JSONReply{Text: answer.Result}
 		if answer.Outcome == "error" {
 			reply = codec.JSONReply{Text: []byte(answer.Error), Failed: true, Sentinels: answer.ErrorIs,

@@ -70,10 +70,8 @@ func (r *Recorder) listen(request *http.Request) listener {
 		return nil
 	case path == "/v1/messages":
 		return r.listenStream(request)
-	case strings.HasPrefix(path, jsonV1):
-		return r.listenJSON(request, jsonV1)
-	case strings.HasPrefix(path, jsonV2):
-		return r.listenJSON(request, jsonV2)
+	case strings.HasPrefix(path, jsonPrefix):
+		return r.listenJSON(request)
 	}
 	e, ok := invocation(request, "/v1/canisters/")
 	if !ok {

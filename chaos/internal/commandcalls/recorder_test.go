@@ -95,15 +95,13 @@ func TestRequests(t *testing.T) {
 		{"POST /v1/canisters/kv?mode=guarded-upgrade", "module", 200, replied, "1 update kv:upgrade()|1 ok replied ok"},
 		{"DELETE /v1/canisters/kv", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
 		{"DELETE /v1/canisters/kv?canisterId=aaaaa-aa", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
-		{"POST /v1/json/kv/update/PutID Lockstep-Session=6 Lockstep-Sequence=2", "[1]", 200,
+		{"POST /v2/json/kv/update/PutID Lockstep-Session=6 Lockstep-Sequence=2", "[1]", 200,
 			`{"outcome":"ok","result":{"a":1},"status":"replied","round":4}`, `1 update kv.put_id([1]) 6/2|1 ok replied {"a":1}`},
-		{"GET /v1/json/kv/query/Get?arg=1", "", 500, `{"outcome":"panic","error":"oh","status":"trapped"}`,
+		{"GET /v2/json/kv/query/Get?arg=1", "", 500, `{"outcome":"panic","error":"oh","status":"trapped"}`,
 			"1 query kv.get(1)|1 ok trapped: oh"},
-		{"POST /v1/json/kv/update/put", "", 400, `{"error":"bad","outcome":"refused"}`, "1 update kv.put()|1 refused bad"},
-		{"POST /v1/json/kv/update/put", "", 504, `{"error":"lost","outcome":"unknown"}`, "1 update kv.put()|1 unknown lost"},
-		{"POST /v1/json/sessions", "", 200, `{"outcome":"ok","session":2,"status":"replied"}`, ""},
-		{"POST /v2/json/kv/update/PutID", "[1]", 200, `{"outcome":"ok","result":{"A":1},"status":"replied","round":4}`,
-			`1 update kv.put_id([1])|1 ok replied {"A":1}`},
+		{"POST /v2/json/kv/update/put", "", 400, `{"error":"bad","outcome":"refused"}`, "1 update kv.put()|1 refused bad"},
+		{"POST /v2/json/kv/update/put", "", 504, `{"error":"lost","outcome":"unknown"}`, "1 update kv.put()|1 unknown lost"},
+		{"POST /v2/json/sessions", "", 200, `{"outcome":"ok","session":2,"status":"replied"}`, ""},
 		{"GET /v1/canisters/kv/interface", "", 200, "{}", ""},
 		{"POST http://kv.localhost/v1/canisters/kv/update/put", "", 200, replied, ""},
 	} {
@@ -115,7 +113,7 @@ func TestRequests(t *testing.T) {
 
 // Otherwise a method that only ever returns errors would pass as tested.
 func TestGoErrorInJSONIsRecordedAsAnError(t *testing.T) {
-	e := jsonResult(history.Update, jsonV1, []byte(`{"outcome":"error","error":"busy","status":"replied","round":4}`))
+	e := jsonResult(history.Update, []byte(`{"outcome":"error","error":"busy","status":"replied","round":4}`))
 	if class := callresult.Of(e.Text, []byte(e.Data.Bytes), nil); class != callresult.ErrorReply || e.Ran != 4 {
 		t.Errorf("%+v has the class %d, want an error reply in round 4", e, class)
 	}
@@ -166,7 +164,7 @@ func TestSignedCallEndsWhenItsStatusIsRead(t *testing.T) {
 }
 
 // The checks compare a digest with that of the replicas' reply.
-func TestV2RevealsTheReply(t *testing.T) {
+func TestJSONRevealsTheReply(t *testing.T) {
 	for body, reply := range map[string]codec.JSONReply{
 		`{"outcome":"ok","result":{"a":"\u003c"},"status":"replied"}`: {Text: []byte(`{"a":"\u003c"}`)},
 		`{"outcome":"error","error":"\u003c","status":"replied"}`:     {Text: []byte("<"), Failed: true},
@@ -174,7 +172,7 @@ func TestV2RevealsTheReply(t *testing.T) {
 			Sentinels: []string{"a.B", "a.C"}},
 	} {
 		want := sender.Digest(fsm.StatusReplied, reply.Append(nil), "")
-		if got := jsonResult(history.Update, jsonV2, []byte(body)).Digest; got != want {
+		if got := jsonResult(history.Update, []byte(body)).Digest; got != want {
 			t.Errorf("%s has the digest %v, want %v", body, got, want)
 		}
 	}

@@ -48,7 +48,7 @@ func (c class) repeatable() bool { return c.readOnly || c.once }
 var icRoute = regexp.MustCompile(`^/api/v\d+/(status$|canister/|subnet/)`)
 
 // programRoute matches the paths that name a canister.
-var programRoute = regexp.MustCompile(`^/(v1/canisters|v[12]/json)/`)
+var programRoute = regexp.MustCompile(`^/(v1/canisters|v2/json)/`)
 
 func classify(r *http.Request) class {
 	path, get := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead
@@ -64,7 +64,7 @@ func classify(r *http.Request) class {
 		return class{stream: true}
 	case path == callline.Path: // it is empty: its lines come as requests
 		return class{readOnly: true, probe: true}
-	case path == "/v1/sessions", path == "/v1/json/sessions", path == "/v2/json/sessions":
+	case path == "/v1/sessions", path == "/v2/json/sessions":
 		return class{readOnly: true, call: true} // a second session does no harm
 	case programRoute.MatchString(path):
 		if len(parts) > 4 && parts[3] == "watch" {

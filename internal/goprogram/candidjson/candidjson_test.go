@@ -116,15 +116,6 @@ func TestEncodeWithin(t *testing.T) {
 	}
 }
 
-func TestExampleIsValid(t *testing.T) {
-	types := parseTypes(t, `text, opt List, Decimal, Time, Duration, blob, vec bool, vec record { text; bool }, text`)
-	const want = `["key",{"next":null,"user_id":0},"1","0001-01-01T00:00:00Z","0s","",[],{},""]`
-	got := Example(types, []string{"key"})
-	if _, err := Encode(got, types); got != want || err != nil {
-		t.Errorf("got %s (%v), want %s", got, err, want)
-	}
-}
-
 func TestDecodeCoerces(t *testing.T) {
 	for _, c := range []struct{ message, types, want string }{
 		{`(record { a = 1 : nat; extra = vec { opt "x" }; z = vec { true } })`,
@@ -170,8 +161,8 @@ func TestMemoryIsLinear(t *testing.T) {
 		if size := allocated(func() { message, _ = Encode(c.text, types) }); size > factor*len(c.text) {
 			t.Errorf("%s: encoding %d bytes allocates %d", name, len(c.text), size)
 		}
-		if r, err := Read(message, types); err == nil && r.IndexBytes() > 4096 {
-			t.Errorf("%s: the index has %d bytes", name, r.IndexBytes())
+		if values, err := read(message, types); err == nil && len(values[0].extents) > 512 {
+			t.Errorf("%s: the index has %d entries", name, len(values[0].extents))
 		} else if (err != nil) != (name == "invalid") {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -192,11 +183,5 @@ func BenchmarkDecode(b *testing.B) {
 				}
 			}
 		})
-	}
-}
-
-func TestExampleOfAJSONValue(t *testing.T) {
-	if got, want := Example(parseTypes(t, `record { a : Any }`), nil), `[{"a":1}]`; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -19,8 +19,6 @@ import (
 // position is a place in a text or a message. next is the index of the first extent at or after it.
 type position struct{ at, next int32 }
 
-const positionBytes = 8
-
 // document is valid JSON. extents has the position after each array and object, in the order of their beginnings.
 type document struct {
 	text    string

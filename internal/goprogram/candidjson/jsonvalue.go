@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
@@ -44,12 +43,4 @@ func (p *printer) jsonKey(at position) {
 // isAbsent reports whether a field of the current record is a JSON value that an object leaves out.
 func (p *printer) isAbsent(base int, f layoutField) bool {
 	return f.label != "" && clientjson.IsValue(f.sent) && p.data[p.fields[base+f.index].at] == 0
-}
-
-func (e *exampleWriter) jsonValue(t *candid.Type) {
-	var text string
-	if examples := t.Fields[0].Type.GoExamples(); examples != nil {
-		text = examples[0]
-	}
-	_ = json.Compact(&e.out, clientjson.ValueText([]byte(text))) // that is valid
 }

@@ -5,41 +5,22 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
-// flushBytes is the size at which a printer passes its output on.
-const flushBytes = 16 << 10
-
 // printer writes Candid values as JSON. It keeps the first error, and then prints nothing more.
 type printer struct {
 	*indexed
-	w       io.Writer
 	out     bytes.Buffer
 	layouts map[typePair]*layout
 	fields  []position // a stack, with the beginnings of the fields of the records that are being printed
 	depth   int
-	unnamed bool
 	err     error
 }
 
 func (p *printer) fail(err error) { p.err = cmp.Or(p.err, err) }
-
-func (p *printer) flush() {
-	if p.err == nil {
-		_, p.err = p.w.Write(p.out.Bytes())
-	}
-	p.out.Reset()
-}
-
-func (p *printer) flushIfFull() {
-	if p.out.Len() >= flushBytes {
-		p.flush()
-	}
-}
 
 // separate begins the item with the index i.
 func (p *printer) separate(i int) {
@@ -54,7 +35,6 @@ var null = &candid.Type{Kind: candid.Null}
 // value prints the value at a position as the type t, and returns the position after it. sent is its type in the
 // message.
 func (p *printer) value(at position, sent, t *candid.Type) position {
-	p.flushIfFull()
 	if p.depth > 2*maxDepth { // a type such as D = opt D consumes nothing
 		p.fail(errors.New("a type has no values"))
 	}
@@ -197,15 +177,14 @@ func (p *printer) variant(at position, sent, t *candid.Type) position {
 		return at
 	}
 
-	p.out.WriteString("{" + p.label(t.Fields[i]))
+	p.out.WriteString("{" + label(t.Fields[i]))
 	at = p.value(at, sent.Fields[n].Type, t.Fields[i].Type)
 	p.out.WriteByte('}')
 	return at
 }
 
 // label returns the beginning of an object's member.
-func (p *printer) label(f candid.Field) string {
-	p.unnamed = p.unnamed || f.Name == ""
+func label(f candid.Field) string {
 	return clientjson.Literal(f.String()) + ":"
 }
 
@@ -238,7 +217,7 @@ func (p *printer) layoutOf(sent, t *candid.Type) *layout {
 			field.sent = sent.Fields[field.index].Type
 		}
 		if !clientjson.IsTuple(t) {
-			field.label = p.label(f)
+			field.label = label(f)
 		}
 		l.fields = append(l.fields, field)
 	}

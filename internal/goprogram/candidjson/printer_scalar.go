@@ -9,14 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
-
-// pieceBytes is the part of a long text or blob that is converted at a time. It is a whole number of base64's groups.
-const pieceBytes = 3 << 10
 
 // scalar is value for a type that is no array or object in JSON.
 func (p *printer) scalar(at position, sent, t *candid.Type) position {
@@ -113,25 +109,14 @@ func (p *printer) coerced(data []byte, sent, t *candid.Type) {
 
 func (p *printer) blob(data []byte) {
 	p.out.WriteByte('"')
-	for piece := range slices.Chunk(data, pieceBytes) {
-		p.out.Write(base64.StdEncoding.AppendEncode(p.out.AvailableBuffer(), piece))
-		p.flushIfFull()
-	}
+	p.out.Write(base64.StdEncoding.AppendEncode(p.out.AvailableBuffer(), data))
 	p.out.WriteByte('"')
 }
 
 // text prints valid UTF-8.
 func (p *printer) text(text []byte) {
 	p.out.WriteByte('"')
-	for len(text) > 0 {
-		n := min(len(text), pieceBytes)
-		for n < len(text) && !utf8.RuneStart(text[n]) {
-			n++
-		}
-		p.out.Write(escaped(text[:n]))
-		p.flushIfFull()
-		text = text[n:]
-	}
+	p.out.Write(escaped(text))
 	p.out.WriteByte('"')
 }
 

@@ -1,15 +1,12 @@
 package candidjson
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
@@ -18,44 +15,36 @@ import (
 // Decode converts a Candid message with values of the given types to JSON: a single value as itself, and any other
 // number of values as an array.
 func Decode(message []byte, types []*candid.Type) (string, error) {
-	r, err := Read(message, types)
+	values, err := read(message, types)
 	if err != nil {
 		return "", err
 	}
-	var text strings.Builder
-	_, err = r.Print(&text)
-	return text.String(), err
+	text, err := printValues(values)
+	return string(text), err
 }
 
 // Result is like Decode for a method's reply, without the Ok or Err around it. It returns either the result, which is
 // null if there is none, or the method's error.
 func Result(reply []byte, types []*candid.Type) (result []byte, failure string, _ error) {
-	values, err := Read(reply, types)
+	values, err := read(reply, types)
 	if err != nil {
 		return nil, "", err
 	}
-	if values.Len() == 0 {
+	if len(values) == 0 {
 		return []byte("null"), "", nil
 	}
 
-	name, inner := values.Case()
+	name, inner := caseOf(values)
 	if name == "Ok" || name == "Err" {
-		values = inner
+		values = []value{inner}
 	}
-	var text bytes.Buffer
-	if _, err := values.Print(&text); err != nil {
-		return nil, "", err
+	text, err := printValues(values)
+	if err != nil || name != "Err" {
+		return text, "", err
 	}
-	if name != "Err" {
-		return text.Bytes(), "", nil
-	}
-	_ = json.Unmarshal(text.Bytes(), &failure) // in other languages, an error need not be a string
-	return nil, cmp.Or(failure, text.String()), nil
+	_ = json.Unmarshal(text, &failure) // in other languages, an error need not be a string
+	return nil, cmp.Or(failure, string(text)), nil
 }
-
-// Reply is a valid Candid message that can be written as JSON. The JSON may be far longer than the message, so it is
-// never held in memory.
-type Reply struct{ values []value }
 
 // value is one of a message's values. sent is its type there, and declared the type as which it is printed.
 type value struct {
@@ -71,52 +60,8 @@ type indexed struct {
 	extents []position
 }
 
-// Read validates and indexes a message with values of the given types. The Reply aliases the message.
-func Read(message []byte, types []*candid.Type) (*Reply, error) {
-	r, err := read(message)
-	if err != nil {
-		return nil, err
-	}
-	if len(r.values) < len(types) {
-		return nil, fmt.Errorf("%d values, want %d", len(r.values), len(types))
-	}
-
-	r.values = r.values[:len(types)]
-	for i, t := range types {
-		r.values[i].declared = t.Resolved()
-	}
-	return r, nil
-}
-
-// ReadAsSent is like Read, with the types that the message itself declares. It has only the IDs of fields, so their
-// names are taken from names.
-func ReadAsSent(message []byte, names map[uint32]string) (*Reply, error) {
-	r, err := read(message)
-	if err != nil {
-		return nil, err
-	}
-
-	var pending []*candid.Type
-	for _, v := range r.values {
-		pending = append(pending, v.sent)
-	}
-	for seen := map[*candid.Type]bool{nil: true}; len(pending) > 0; pending = pending[1:] {
-		t := pending[0]
-		if seen[t] {
-			continue
-		}
-		seen[t] = true
-
-		pending = append(pending, t.Elem)
-		for i := range t.Fields {
-			t.Fields[i].Name = names[t.Fields[i].ID]
-			pending = append(pending, t.Fields[i].Type)
-		}
-	}
-	return r, nil
-}
-
-func read(message []byte) (*Reply, error) {
+// read validates and indexes a message with values of the given types. The values alias the message.
+func read(message []byte, types []*candid.Type) ([]value, error) {
 	if len(message) > math.MaxInt32 {
 		return nil, fmt.Errorf("the message has %d bytes, which is too long", len(message))
 	}
@@ -124,63 +69,56 @@ func read(message []byte) (*Reply, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(args) < len(types) {
+		return nil, fmt.Errorf("%d values, want %d", len(args), len(types))
+	}
 
-	r := &Reply{values: make([]value, len(args))}
-	for i, arg := range args {
-		t, data := arg.Encoded()
+	values := make([]value, len(types))
+	for i, declared := range types {
+		sent, data := args[i].Encoded()
 		x := &indexed{data: data}
-		x.skip(position{}, t)
-		r.values[i] = value{indexed: x, sent: t, declared: t}
+		x.skip(position{}, sent)
+		values[i] = value{indexed: x, sent: sent, declared: declared.Resolved()}
 	}
-	return r, nil
+	return values, nil
 }
 
-// IndexBytes returns the memory that r needs besides its message.
-func (r *Reply) IndexBytes() (size int) {
-	for _, v := range r.values {
-		size += cap(v.extents) * positionBytes
-	}
-	return size
-}
-
-// Len returns the number of values.
-func (r *Reply) Len() int { return len(r.values) }
-
-// Case returns the name and the value of a variant's case, if that variant is the only value. Otherwise name is "".
-func (r *Reply) Case() (name string, inner *Reply) {
-	if len(r.values) != 1 || r.values[0].sent.Kind != candid.Variant || r.values[0].declared.Kind != candid.Variant {
-		return "", nil
+// caseOf returns the name and the value of a variant's case, if that variant is the only value. Otherwise name is "".
+func caseOf(values []value) (name string, inner value) {
+	if len(values) != 1 || values[0].sent.Kind != candid.Variant || values[0].declared.Kind != candid.Variant {
+		return "", value{}
 	}
 
-	v := r.values[0]
+	v := values[0]
 	n, p := v.number(v.start)
 	sent := v.sent.Fields[n]
 	i := indexOfField(v.declared, sent.ID)
 	if i < 0 {
-		return "", nil
+		return "", value{}
 	}
 	f := v.declared.Fields[i]
-	return f.Name, &Reply{values: []value{{indexed: v.indexed, start: p, sent: sent.Type, declared: f.Type.Resolved()}}}
+	return f.Name, value{indexed: v.indexed, start: p, sent: sent.Type, declared: f.Type.Resolved()}
 }
 
-// Print writes the JSON that Decode returns. named is false if it has a number in place of a field's name. It fails
-// for the same values each time, so a call with io.Discard tells whether another will succeed.
-func (r *Reply) Print(w io.Writer) (named bool, err error) {
-	p := &printer{w: w, layouts: map[typePair]*layout{}}
-	if len(r.values) != 1 {
+// printValues returns the JSON of a single value, or an array of any other number of values.
+func printValues(values []value) ([]byte, error) {
+	p := &printer{layouts: map[typePair]*layout{}}
+	if len(values) != 1 {
 		p.out.WriteByte('[')
 	}
-	for i, v := range r.values {
+	for i, v := range values {
 		p.separate(i)
 		p.indexed = v.indexed
 		p.value(v.start, v.sent, v.declared)
 	}
-	if len(r.values) != 1 {
+	if len(values) != 1 {
 		p.out.WriteByte(']')
 	}
 
-	p.flush()
-	return !p.unnamed, p.err
+	if p.err != nil {
+		return nil, p.err
+	}
+	return p.out.Bytes(), nil
 }
 
 func indexOfField(t *candid.Type, id uint32) int {

@@ -22,9 +22,9 @@ const ProbePath = "/v1/roots"
 
 var (
 	// CallPath matches the path of a call. Its groups are the program, "update", "query" or "watch", and the method.
-	CallPath = regexp.MustCompile(`^/(?:v[12]/json|v1/canisters)/([^/]+)/(update|query|watch)/([^/]+)$`)
+	CallPath = regexp.MustCompile(`^/(?:v2/json|v1/canisters)/([^/]+)/(update|query|watch)/([^/]+)$`)
 	// SessionPath matches the paths that open a session.
-	SessionPath = regexp.MustCompile(`^/(v[12]/json|v1)/sessions$`)
+	SessionPath = regexp.MustCompile(`^/(v2/json|v1)/sessions$`)
 )
 
 // NeedsReplicas reports whether a path is beyond the handler of OfMachine, which serves calls, sessions and probes.

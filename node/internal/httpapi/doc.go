@@ -7,10 +7,9 @@
 //
 // # JSON
 //
-// The paths below /v2/json and /v1/json call Go programs in JSON (json_calls.go). Below /v2/json, the message's
-// argument is that JSON, and the module converts it (json_v2.go). Below /v1/json, the leader converts it to Candid with
-// the program's interface (json_v1.go). The opt-in is a path because the other routes ignore unknown headers and
-// parameters, and accept any body.
+// The paths below /v2/json call Go programs in JSON (json_calls.go). The message's argument is that JSON, and the
+// module converts it (json_v2.go). The opt-in is a path because the other routes ignore unknown headers and parameters,
+// and accept any body.
 //
 // # Streams
 //

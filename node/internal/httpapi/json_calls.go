@@ -16,25 +16,17 @@ import (
 // still under way cannot run later.
 const invalidCall = "(invalid-json-call)"
 
-// A version of the JSON interface has one function of each type. Both take a call whose argument is the request's body.
-type (
-	submitJSON func(r *http.Request, rep Replica, msg fsm.Message) (jsonAnswer, error)
-	readJSON   func(r *http.Request, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error)
-)
-
-// updateJSON returns the handler of POST /VERSION/json/{canister}/update/{method}.
-func (s *Server) updateJSON(submit submitJSON) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		r.Header.Del(wire.HeaderCaller) // a Go program does not see its caller
-		msg, in := s.accept(w, r, fsm.KindUpdate, "update")
-		if in == nil {
-			return
-		}
-		defer in.release()
-
-		answer, err := submit(r, in.replica, msg)
-		in.answerJSON(answer, err)
+// updateJSON handles POST /v2/json/{canister}/update/{method}.
+func (s *Server) updateJSON(w http.ResponseWriter, r *http.Request) {
+	r.Header.Del(wire.HeaderCaller) // a Go program does not see its caller
+	msg, in := s.accept(w, r, fsm.KindUpdate, "update")
+	if in == nil {
+		return
 	}
+	defer in.release()
+
+	answer, err := s.runUpdate(r.Context(), in.replica, msg, optionsOf(r.URL.Query()))
+	in.answerJSON(answer, err)
 }
 
 // submitCall submits call in place of msg's method and argument. If invalid is not nil, it is why there is no call.
@@ -54,15 +46,13 @@ func submitCall(ctx context.Context, rep Replica, msg fsm.Message, call goCall, 
 	return rep.Submit(ctx, msg)
 }
 
-// queryJSON returns the handler of GET or POST /VERSION/json/{canister}/query/{method}.
-func (s *Server) queryJSON(read readJSON) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		r.Header.Del(wire.HeaderCaller)
-		s.acceptQuery(w, r, func(rep Replica, q fsm.Query, consistency string) {
-			answer, err := read(r, rep, q, consistency)
-			s.endJSON(w, queryName, answer, err)
-		})
-	}
+// queryJSON handles GET or POST /v2/json/{canister}/query/{method}.
+func (s *Server) queryJSON(w http.ResponseWriter, r *http.Request) {
+	r.Header.Del(wire.HeaderCaller)
+	s.acceptQuery(w, r, func(rep Replica, q fsm.Query, consistency string) {
+		answer, err := s.runQuery(r.Context(), rep, q, optionsOf(r.URL.Query()), consistency)
+		s.endJSON(w, queryName, answer, err)
+	})
 }
 
 // readCall runs call in place of q's method and argument.
@@ -82,7 +72,7 @@ func (s *Server) readCall(
 	return a, nil
 }
 
-// openSessionJSON handles POST /VERSION/json/sessions.
+// openSessionJSON handles POST /v2/json/sessions.
 func (s *Server) openSessionJSON(w http.ResponseWriter, r *http.Request) {
 	r.Header.Del(wire.HeaderCaller)
 	msg, in := s.accept(w, r, fsm.KindOpenSession, "session")
@@ -108,7 +98,6 @@ func (in *accepted) answerJSON(answer jsonAnswer, err error) {
 
 // endJSON is end for a call in JSON.
 func (s *Server) endJSON(w http.ResponseWriter, name string, answer jsonAnswer, err error) {
-	defer s.Free(answer.held)
 	if s.count(name, err); err != nil {
 		s.failCall(w, err)
 		return

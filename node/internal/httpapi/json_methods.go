@@ -13,14 +13,13 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// programsReport is the body of /v1/json and /v2/json.
+// programsReport is the body of /v2/json.
 type programsReport struct {
 	Programs []programReport `json:"programs"`
 }
@@ -28,7 +27,7 @@ type programsReport struct {
 type programReport struct {
 	Name    string         `json:"name"`
 	Methods []methodReport `json:"methods"`
-	// Error says why the program has no methods below this path.
+	// Error says why the program has no methods.
 	Error string `json:"error,omitempty"`
 }
 
@@ -49,66 +48,53 @@ type methodForm struct {
 	IsInvariant bool   `json:"is_invariant"`
 }
 
-// exampleJSON returns valid arguments for each method of the named program, in the order of p.sorted.
-type exampleJSON func(ctx context.Context, rep Replica, name string, p *goProgram) ([]string, error)
-
-// listPrograms returns the handler of GET /VERSION/json. It reads the local state, so that the dashboard needs no
-// leader.
-func (s *Server) listPrograms(examples exampleJSON) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		rep, err := s.backend.Serving()
-		if err != nil {
-			s.failCall(w, wire.Refused(err))
-			return
-		}
-		sections, err := goSections(r.Context(), rep.Machine())
-		if err != nil {
-			s.failCall(w, wire.Refused(err))
-			return
-		}
-
-		report := programsReport{Programs: []programReport{}}
-		for _, name := range slices.Sorted(maps.Keys(sections)) {
-			p, err := s.programs.lookup(rep.Machine(), name)
-			if err != nil {
-				continue // it has just been replaced or deleted
-			}
-
-			program := programReport{Name: name, Methods: []methodReport{}}
-			bodies, err := examples(r.Context(), rep, name, p)
-			if err != nil {
-				program.Error = err.Error()
-			}
-			for i, method := range p.sorted()[:len(bodies)] {
-				entry := methodReport{Name: sections[name].goName(method), Kind: "update",
-					Parameters: p.parameters(method)}
-				if isQuery(p.Methods[method]) {
-					entry.Kind = "query"
-				}
-				path := r.URL.Path + "/" + url.PathEscape(name) + "/" + entry.Kind + "/" + url.PathEscape(entry.Name)
-				entry.Curl = s.curlLine(r, path, bodies[i])
-				if r.URL.Query().Get("view") == "dashboard" {
-					entry.Form = &methodForm{Export: method, Example: bodies[i],
-						IsInvariant: slices.Contains(p.invariants, method)}
-				}
-				program.Methods = append(program.Methods, entry)
-			}
-			report.Programs = append(report.Programs, program)
-		}
-		writeJSON(w, http.StatusOK, report)
+// listPrograms handles GET /v2/json. It reads the local state, so that the dashboard needs no leader.
+func (s *Server) listPrograms(w http.ResponseWriter, r *http.Request) {
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
 	}
+	sections, err := goSections(r.Context(), rep.Machine())
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+
+	report := programsReport{Programs: []programReport{}}
+	for _, name := range slices.Sorted(maps.Keys(sections)) {
+		p, err := s.programs.lookup(rep.Machine(), name)
+		if err != nil {
+			continue // it has just been replaced or deleted
+		}
+
+		program := programReport{Name: name, Methods: []methodReport{}}
+		bodies, err := s.examples(r.Context(), rep, name, p)
+		if err != nil {
+			program.Error = err.Error()
+		}
+		for i, method := range p.sorted()[:len(bodies)] {
+			entry := methodReport{Name: sections[name].goName(method), Kind: "update",
+				Parameters: p.parameters(method)}
+			if isQuery(p.Methods[method]) {
+				entry.Kind = "query"
+			}
+			path := r.URL.Path + "/" + url.PathEscape(name) + "/" + entry.Kind + "/" + url.PathEscape(entry.Name)
+			entry.Curl = s.curlLine(r, path, bodies[i])
+			if r.URL.Query().Get("view") == "dashboard" {
+				entry.Form = &methodForm{Export: method, Example: bodies[i],
+					IsInvariant: slices.Contains(p.invariants, method)}
+			}
+			program.Methods = append(program.Methods, entry)
+		}
+		report.Programs = append(report.Programs, program)
+	}
+	writeJSON(w, http.StatusOK, report)
 }
 
-// examplesV1 is the exampleJSON of /v1/json.
-func examplesV1(_ context.Context, _ Replica, _ string, p *goProgram) (bodies []string, _ error) {
-	for _, method := range p.sorted() {
-		bodies = append(bodies, candidjson.Example(p.Methods[method].Args, p.parameters(method)))
-	}
-	return bodies, nil
-}
-
-// examplesV2 is the exampleJSON of /v2/json. It asks the module, since only the program's types know what they accept.
-func (s *Server) examplesV2(ctx context.Context, rep Replica, name string, p *goProgram) ([]string, error) {
+// examples returns valid arguments for each method of the named program, in the order of p.sorted. It asks the module,
+// since only the program's types know what they accept.
+func (s *Server) examples(ctx context.Context, rep Replica, name string, p *goProgram) ([]string, error) {
 	if !metadata.TakesJSON(p.did) {
 		return nil, olderModule(name)
 	}

@@ -14,12 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-const (
-	// maxCachedPrograms bounds a programCache.
-	maxCachedPrograms = 256
-	// maxErrorBytes bounds an error that quotes a part of the request.
-	maxErrorBytes = 400
-)
+// maxCachedPrograms bounds a programCache.
+const maxCachedPrograms = 256
 
 // goProgram is the interface of one version of a Go package. It is immutable.
 type goProgram struct {

@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -27,9 +26,6 @@ const (
 type jsonAnswer struct {
 	code int // the HTTP status, which is 200 only for outcomeOK
 	mark wire.CallMark
-	// stream, unless it is nil, writes the result in place of Result. held is what it has charged to Server.Hold.
-	stream func(io.Writer)
-	held   int
 
 	Outcome string          `json:"outcome,omitempty"`
 	Result  json.RawMessage `json:"result,omitempty"`
@@ -77,9 +73,6 @@ func (j *jsonAnswer) write(w http.ResponseWriter) {
 	buffer := j.appendHead(make([]byte, 0, usualFieldBytes))
 	_, _ = w.Write(buffer)
 	writeSteadily(w, j.Result)
-	if j.stream != nil {
-		j.stream(w)
-	}
 	_, _ = w.Write(j.appendTail(buffer[:0]))
 }
 
@@ -89,7 +82,7 @@ const usualFieldBytes = 192
 // appendHead appends the part of the body before the result.
 func (j *jsonAnswer) appendHead(b []byte) []byte {
 	b = append(append(append(b, `{"outcome":"`...), j.Outcome...), '"')
-	if j.Result != nil || j.stream != nil {
+	if j.Result != nil {
 		b = append(b, `,"result":`...)
 	}
 	return b

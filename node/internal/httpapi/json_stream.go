@@ -218,7 +218,7 @@ func (st *callStream) run(ctx context.Context, c *streamedCall) (jsonAnswer, err
 		return jsonAnswer{}, err
 	}
 	q := fsm.Query{Canister: c.canister, Method: c.method, Arg: c.Args}
-	return st.readCallV2(ctx, c.replica, q, c.options, wire.ConsistencyLinearizable)
+	return st.runQuery(ctx, c.replica, q, c.options, wire.ConsistencyLinearizable)
 }
 
 func (st *callStream) update(ctx context.Context, c *streamedCall) (jsonAnswer, error) {
@@ -239,7 +239,7 @@ func (st *callStream) update(ctx context.Context, c *streamedCall) (jsonAnswer, 
 	if err := st.reserve(ctx, c); err != nil {
 		return jsonAnswer{}, err
 	}
-	answer, err := st.submitCallV2(ctx, c.replica, msg, c.options)
+	answer, err := st.runUpdate(ctx, c.replica, msg, c.options)
 	id := telemetry.MessageID{Session: msg.Session, Sequence: msg.Sequence}
 	tracer.Answered(id, fsm.RoundNumber(answer.Round), err)
 	return answer, err

@@ -19,22 +19,17 @@ import (
 // Below /v2/json, the module converts arguments and results, with encoding/json and the program's own types. The server
 // passes the text on, so nothing that it does depends on the version of the program that will run the call.
 
-// submitV2 is the submitJSON of /v2/json.
-func (s *Server) submitV2(r *http.Request, rep Replica, msg fsm.Message) (jsonAnswer, error) {
-	return s.submitCallV2(r.Context(), rep, msg, optionsOf(r.URL.Query()))
-}
-
-// submitCallV2 runs an update, of a single request or of a stream.
-func (s *Server) submitCallV2(ctx context.Context, rep Replica, msg fsm.Message, o callOptions) (jsonAnswer, error) {
+// runUpdate runs an update, of a single request or of a stream.
+func (s *Server) runUpdate(ctx context.Context, rep Replica, msg fsm.Message, o callOptions) (jsonAnswer, error) {
 	q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg}
-	call, invalid := s.newCallV2(rep.Machine(), q, o)
+	call, invalid := s.checkCall(rep.Machine(), q, o)
 
 	// Only a refusal needs the newest state. A new leader may not have applied an acknowledged upgrade yet.
 	if invalid != nil {
 		if err := rep.WaitLinearizable(ctx); err != nil {
 			return jsonAnswer{}, wire.Refused(err)
 		}
-		call, invalid = s.newCallV2(rep.Machine(), q, o)
+		call, invalid = s.checkCall(rep.Machine(), q, o)
 	}
 
 	a, err := submitCall(ctx, rep, msg, call, invalid)
@@ -44,19 +39,14 @@ func (s *Server) submitCallV2(ctx context.Context, rep Replica, msg fsm.Message,
 	rep.HintWatches(msg.Canister, call.arg)
 	r := goResult{Answer: a, canister: msg.Canister, invalid: invalid}
 	s.blameArgument(ctx, rep, call, &r)
-	return answerV2(r), nil
+	return answerOf(r), nil
 }
 
-// readV2 is the readJSON of /v2/json.
-func (s *Server) readV2(r *http.Request, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
-	return s.readCallV2(r.Context(), rep, q, optionsOf(r.URL.Query()), consistency)
-}
-
-// readCallV2 runs a query, of a single request or of a stream, once the local state has the given consistency.
-func (s *Server) readCallV2(
+// runQuery runs a query, of a single request or of a stream, once the local state has the given consistency.
+func (s *Server) runQuery(
 	ctx context.Context, rep Replica, q fsm.Query, o callOptions, consistency string,
 ) (jsonAnswer, error) {
-	call, err := s.newCallV2(rep.Machine(), q, o)
+	call, err := s.checkCall(rep.Machine(), q, o)
 	if err != nil {
 		return jsonAnswer{}, err
 	}
@@ -66,11 +56,11 @@ func (s *Server) readCallV2(
 	}
 	r := goResult{Answer: a, canister: q.Canister}
 	s.blameArgument(ctx, rep, call, &r)
-	return answerV2(r), nil
+	return answerOf(r), nil
 }
 
-// newCallV2 checks the call that q describes against the local state. The error is a *wire.StatusError.
-func (s *Server) newCallV2(m Machine, q fsm.Query, o callOptions) (goCall, error) {
+// checkCall checks the call that q describes against the local state. The error is a *wire.StatusError.
+func (s *Server) checkCall(m Machine, q fsm.Query, o callOptions) (goCall, error) {
 	p, err := s.programs.lookup(m, q.Canister)
 	if err != nil {
 		return goCall{}, err
@@ -151,7 +141,8 @@ func olderModule(name string) error {
 // notCandid is the text with which the module of an earlier release rejects JSON.
 const notCandid = "invalid argument: not Candid: it does not begin with DIDL"
 
-func answerV2(r goResult) jsonAnswer {
+// answerOf returns the response to a call, with the result or the error in its reply.
+func answerOf(r goResult) jsonAnswer {
 	if r.isRejection() && r.Text == notCandid { // such a module came between the check and the call
 		r.invalid = olderModule(r.canister)
 	}

@@ -29,25 +29,19 @@ func (s *Server) routeTable() []route {
 	const read, backup, write = access.Read, access.Backup, access.Write
 	metrics := promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{})
 	return []route{
-		{"POST /v2/json/{canister}/update/{method}", s.updateJSON(s.submitV2), write,
+		{"POST /v2/json/{canister}/update/{method}", s.updateJSON, write,
 			"call a Go program\t" + `curl -d '["text", 5]' ~/v2/json/NAME/update/METHOD`},
-		{"POST /v2/json/{canister}/query/{method}", s.queryJSON(s.readV2), read,
+		{"POST /v2/json/{canister}/query/{method}", s.queryJSON, read,
 			"(or .../query/METHOD; JSON as in encoding/json, and 200 only if the method succeeded)"},
-		{"GET /v2/json/{canister}/query/{method}", s.queryJSON(s.readV2), read, ""},
+		{"GET /v2/json/{canister}/query/{method}", s.queryJSON, read, ""},
 		{"POST /v2/json/{canister}/watch/{method}", s.watch, read,
 			"(or .../watch/METHOD?seen=TOKEN: waits for another answer than that with the token)"},
 		{"GET /v2/json/{canister}/watch/{method}", s.watch, read, ""},
 		{"POST /v2/json/sessions", s.openSessionJSON, write,
 			"(exactly once: curl -X POST ~/v2/json/sessions, then the headers shown below)"},
 		{"POST " + callline.Path, s.streamCalls, write, ""},
-		{"GET /v2/json", s.listPrograms(s.examplesV2), read, "their methods\tcurl ~/v2/json"},
+		{"GET /v2/json", s.listPrograms, read, "their methods\tcurl ~/v2/json"},
 		{"GET /v2/openapi.json", s.describePrograms, read, "(~/v2/openapi.json describes them in OpenAPI 3.1)"},
-		{"POST /v1/json/{canister}/update/{method}", s.updateJSON(s.submitV1), write, ""},
-		{"POST /v1/json/{canister}/query/{method}", s.queryJSON(s.readV1), read, ""},
-		{"GET /v1/json/{canister}/query/{method}", s.queryJSON(s.readV1), read, ""},
-		{"POST /v1/json/sessions", s.openSessionJSON, write, ""},
-		{"GET /v1/json", s.listPrograms(examplesV1), read,
-			"(/v1/json has the same paths with the JSON of cluster call, also for modules of earlier releases)"},
 		{"POST /v1/canisters/{canister}", s.install, write,
 			"install a canister\tcurl --data-binary @FILE.wasm ~/v1/canisters/NAME\n" +
 				"(Wasm or WAT; the argument of canister_init is ?arg=TEXT or the header Lockstep-Arg)\n" +
@@ -124,6 +118,9 @@ func (s *Server) routes() *http.ServeMux {
 			return pattern == "/"
 		}), ", ")
 		code, problem := http.StatusNotFound, "there is nothing at "+r.URL.Path+":"
+		if strings.HasPrefix(r.URL.Path, "/v1/json") {
+			problem += " call Go programs below /v2/json;"
+		}
 		if allowed != "" {
 			w.Header().Set("Allow", allowed)
 			code = http.StatusMethodNotAllowed

@@ -74,11 +74,9 @@ type Server struct {
 	stop     context.CancelFunc
 	// queries is a semaphore that limits how many queries run at a time.
 	queries chan struct{}
-	// conversions limits the large conversions of /v1/json in the same way.
-	conversions chan struct{}
 	// upgradeChecks lets one upgrade be checked at a time, since a check runs programs.
 	upgradeChecks chan struct{}
-	// held is the total size of the request bodies in memory, and of what their conversions keep.
+	// held is the total size of the request bodies in memory.
 	held atomic.Int64
 	// holds are the states that clients have pinned for reading.
 	holds holds
@@ -136,13 +134,12 @@ func NewHandler(lifetime context.Context, cfg Config, backend Backend, peers htt
 
 func newServer(lifetime context.Context, cfg Config, backend Backend, peers http.RoundTripper) *Server {
 	return &Server{
-		cfg:         cfg,
-		backend:     backend,
-		lifetime:    lifetime,
-		queries:     make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
-		conversions: make(chan struct{}, largeConversions),
-		polls:       pollLimit{files: pollFiles(hostlimit.OpenFiles())},
-		peerClient:  &http.Client{Transport: peers},
+		cfg:        cfg,
+		backend:    backend,
+		lifetime:   lifetime,
+		queries:    make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+		polls:      pollLimit{files: pollFiles(hostlimit.OpenFiles())},
+		peerClient: &http.Client{Transport: peers},
 
 		upgradeChecks: make(chan struct{}, 1),
 	}

@@ -163,7 +163,7 @@ func (s *Server) awaitAnswer(ctx context.Context, rep Replica, p poll) (jsonAnsw
 		return jsonAnswer{}, err
 	}
 	asked := p.Query
-	call, err := s.newCallV2(rep.Machine(), asked, p.options)
+	call, err := s.checkCall(rep.Machine(), asked, p.options)
 	if err != nil {
 		return jsonAnswer{}, err
 	}
@@ -191,7 +191,7 @@ func (s *Server) awaitAnswer(ctx context.Context, rep Replica, p poll) (jsonAnsw
 	// A stopped program may start again. But a deleted program or method ends the watch.
 	isRefusal := a.Status == fsm.StatusRefused
 	if isRefusal {
-		if _, err := s.newCallV2(rep.Machine(), asked, p.options); err != nil {
+		if _, err := s.checkCall(rep.Machine(), asked, p.options); err != nil {
 			return jsonAnswer{}, err
 		}
 	}
@@ -199,7 +199,7 @@ func (s *Server) awaitAnswer(ctx context.Context, rep Replica, p poll) (jsonAnsw
 	r := goResult{canister: asked.Canister,
 		Answer: wire.Answer{Result: a.Result, Index: a.Index, Time: a.Time, Root: a.Root}}
 	s.blameArgument(ctx, rep, call, &r)
-	answer := answerV2(r)
+	answer := answerOf(r)
 	if isRefusal || answer.Outcome != outcomeRefused {
 		answer.Token = a.Token
 	}

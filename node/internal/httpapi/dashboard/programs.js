@@ -31,13 +31,7 @@ function copyButton(code) {
   return button;
 }
 
-// listPrograms returns the Go programs. A module of an earlier release has methods only below /v1/json, and no forms.
-async function listPrograms() {
-  const { programs } = await ask("/v2/json?view=dashboard");
-  if (!programs.some(p => p.error)) return programs;
-  const older = (await ask("/v1/json")).programs;
-  return programs.map(p => p.error && older.find(o => o.name === p.name) || p);
-}
+const listPrograms = async () => (await ask("/v2/json?view=dashboard")).programs;
 
 // showPrograms redraws the sections only after a module has changed, so that a selection stays.
 async function showPrograms(canisters, events) {
@@ -68,11 +62,11 @@ function programSection(program, earlier) {
   title.append(" ", styled("small", "where"));
   if (program.error) return styled("section", "package", title, styled("p", "open", plain(program.error)));
 
-  const invariants = program.methods.filter(m => m.form?.is_invariant);
+  const invariants = program.methods.filter(m => m.form.is_invariant);
   const judged = invariants.length ? styled("ul", "invariants", ...invariants.map(m => invariantItem(program, m)))
     : styled("p", "hint", "No invariant judges its state.");
   const methods = program.methods.filter(m => !invariants.includes(m)).map(m => methodRow(program, m, earlier));
-  return styled("section", "package", title, program.methods.every(m => m.form) ? judged : "", styled("div", "methods", ...methods));
+  return styled("section", "package", title, judged, styled("div", "methods", ...methods));
 }
 
 // newForm registers a method. args are the arguments that its watch has, or null if it has none.
@@ -93,7 +87,6 @@ function methodRow(program, method, earlier) {
   const note = method.parameters.length ? element("small", "with example arguments") : "";
   const curl = styled("details", "", element("summary", "curl"), note, styled("div", "command", command, copyButton(command)));
   const head = styled("div", "head", element("code", `${method.name}(${method.parameters.join(", ")})`), element("small", method.kind));
-  if (!method.form) return styled("div", "method", head, curl);
 
   // What the user has typed outlasts an upgrade.
   const before = earlier.get(JSON.stringify([program.name, method.form.export]));
