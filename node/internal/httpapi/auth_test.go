@@ -16,7 +16,7 @@ func TestRoutesOfEachRole(t *testing.T) {
 	read := []string{
 		"GET /{$}", "GET /help", "GET /metrics", "GET /timeline", "POST /dashboard/answers",
 		"GET /v1/status", "GET /v1/cluster", "GET /v1/members", "GET /v1/limits", "GET /v1/roots", "GET /v1/logs",
-		"GET /v1/canisters/{canister}/interface", "GET /v2/json",
+		"GET /v1/canisters/{canister}/interface", "GET /v2/json", "GET /v2/openapi.json",
 		"GET /v1/canisters/{canister}/query/{method}", "POST /v1/canisters/{canister}/query/{method}",
 		"GET /v2/json/{canister}/query/{method}", "POST /v2/json/{canister}/query/{method}",
 		"GET /v2/json/{canister}/watch/{method}", "POST /v2/json/{canister}/watch/{method}",
