@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -30,6 +31,9 @@ func (o *argOptions) goMethod(c *cobra.Command, d *candid.Description, name, tex
 	indents := !o.plain && !c.Flags().Changed("json") && cli.NewScreen(c.OutOrStdout()).Terminal
 	m.show = func(reply []byte) string {
 		result, failure, _ := m.read(reply) // goFailure reports the error
+		if !o.plain {
+			result = []byte(htmlUnescaper.Replace(string(result)))
+		}
 		if indents {
 			result = indented(result)
 		}
@@ -66,6 +70,9 @@ func goReader(results []*candid.Type) replyReader {
 		}
 	}
 }
+
+// htmlUnescaper undoes the escapes that encoding/json writes for browsers. It passes over an escaped backslash.
+var htmlUnescaper = strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
 
 // shortResult is the number of bytes up to which a terminal shows a result on one line.
 const shortResult = 100
