@@ -1,7 +1,6 @@
 package exactjson
 
 import (
-	"bytes"
 	"encoding"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
@@ -38,6 +37,8 @@ type checker struct {
 	inRoundTrip bool
 	// readBack has the scalars, and the types with the doubt mixedMethods, that were read back.
 	readBack map[any]bool
+	// declaring has the structs that have shown to declare their own methods, and not to inherit them.
+	declaring []*shape
 
 	// needsCorrection is the result: the value needs a corrector.
 	needsCorrection bool
@@ -64,7 +65,7 @@ func (c *checker) value(v reflect.Value, s *shape) error {
 	switch kind := v.Kind(); {
 	case s.writes():
 		c.checkTimes(v, s)
-		return checkInheritedMarshaler(v, s)
+		return c.inheritedMarshaler(v, s)
 	case kind == reflect.String:
 		c.checkString(v.String())
 	case kind == reflect.Interface:
@@ -153,7 +154,7 @@ func (c *checker) keys(v reflect.Value, s *shape) error {
 	if t.Kind() == reflect.Pointer {
 		s = s.elem
 	}
-	if s.methods == (methods{}) {
+	if s.methods == (methods{}) && t.Kind() != reflect.Interface {
 		if t.Kind() == reflect.String && c.wanted&aString != 0 {
 			for key := range v.Seq() {
 				c.checkString(key.String())
@@ -166,6 +167,10 @@ func (c *checker) keys(v reflect.Value, s *shape) error {
 	callsOtherMethod := (s.writesJSON && t != timeType) || (t.Kind() == reflect.String && s.writesText && !s.readsText)
 	names := make([]string, 0, v.Len())
 	for key := range v.Seq() {
+		if t.Kind() == reflect.Interface { // as in data from YAML
+			key = reflect.Indirect(key.Elem())
+			s = shapeOf(key.Type())
+		}
 		name, err := keyName(key, s)
 		if err != nil {
 			return err
@@ -248,43 +253,4 @@ func checkFallback(s *shape, f *field, v reflect.Value) error {
 		}
 	}
 	return nil
-}
-
-// checkInheritedMarshaler returns an error if the struct v writes only one embedded field, and another field has a value.
-// Reflection does not tell an inherited method from a declared one, but their texts do.
-func checkInheritedMarshaler(v reflect.Value, s *shape) error {
-	for _, embedded := range s.embeddedWriters {
-		v = addressable(v)
-		lost := otherFieldWithValue(v, s, embedded.Index)
-		writer, err := v.FieldByIndexErr(embedded.Index)
-		if lost == "" || err != nil {
-			continue
-		}
-
-		whole, _ := jsonv2.Marshal(pointerTo(v), writing) // it has been written before
-		if part := marshalOrNil(pointerTo(writer)); bytes.Equal(whole, part) {
-			return changed(v.Type(), "it has the marshaler of the embedded %s, which leaves the field %s out: give the "+
-				"embedded field a name", embedded.Name, lost)
-		}
-	}
-	return nil
-}
-
-// otherFieldWithValue returns the name of a field of the struct v that encoding/json would write, that is not zero, and
-// that is outside the field except. It returns "" if there is none.
-func otherFieldWithValue(v reflect.Value, s *shape, except []int) string {
-	for _, f := range s.fields {
-		part, err := v.FieldByIndexErr(f.index)
-		if !f.isWithin(except) && err == nil && !part.IsZero() {
-			return f.path
-		}
-	}
-	return ""
-}
-
-// marshalOrNil returns the JSON of a value that the program has not asked for, or nil if its marshaler fails or panics.
-func marshalOrNil(pointer any) []byte {
-	defer func() { _ = recover() }()
-	text, _ := jsonv2.Marshal(pointer, writing)
-	return text
 }

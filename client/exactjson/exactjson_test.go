@@ -71,6 +71,25 @@ type booking struct {
 	Guest string
 }
 
+// nullTime writes the same text as booking, and loses nothing.
+type nullTime struct {
+	time.Time
+	Valid bool
+}
+
+func (n *nullTime) UnmarshalJSON(text []byte) error {
+	n.Valid = string(text) != "null"
+	return n.Time.UnmarshalJSON(text)
+}
+
+type login struct{ Name, Login string }
+
+func (l *login) UnmarshalJSON(text []byte) error {
+	type plain login
+	defer func() { l.Login = strings.ToLower(l.Login) }()
+	return json.Unmarshal(text, (*plain)(l))
+}
+
 type order struct {
 	Name     string
 	Customer inner `json:",embed"`
@@ -204,6 +223,8 @@ func TestForms(t *testing.T) {
 		{value: item{Owner: "a", Labels: map[string]string{"color": "b"}}, want: `{"Owner":"a","color":"b"}`},
 		{value: booking{Time: time.Unix(0, 0).UTC()}, want: `"1970-01-01T00:00:00Z"`},
 		{value: []request{{Name: "a"}, {Name: "a"}}, want: `[{"Name":"a"},{"Name":"a"}]`, differs: true},
+		{value: nullTime{Time: time.Unix(0, 0).UTC(), Valid: true}, want: `"1970-01-01T00:00:00Z"`},
+		{value: []any{map[any]any{1: "a", "\xff": "b"}}, want: `[{"1":"a","\udcff":"b"}]`, differs: true},
 		{value: lowerCase("a"), want: `"a"`},
 		{value: big.NewFloat(0.1), want: `"0.1"`, differs: true},
 		{value: optional[[]int]{value: []int{}, isSet: true}, want: `[]`},
@@ -259,6 +280,8 @@ func TestRefusals(t *testing.T) {
 		{value: new([]int(nil)), want: "a pointer to nil"},
 
 		{value: lowerCase("A"), want: `its unmarshaler reads "A" as another value`},
+		{value: login{Name: "Ann", Login: "Ann"}, want: `its unmarshaler reads "Ann" as another value`},
+		{value: []any{map[any]any{1: "a", "1": "b"}}, want: `two keys are both written as "1"`},
 		{value: third, want: "big.Float: its methods change"},
 		{value: optional[any]{value: 1<<53 + 1, isSet: true}, want: "change 9007199254740993 to 9007199254740992"},
 		{value: optional[[]int]{isSet: true}, want: "its nil value is written as null"},

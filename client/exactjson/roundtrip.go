@@ -170,12 +170,14 @@ func scalarsOf(text []byte) (scalars []string) {
 	return scalars
 }
 
-// firstMissing returns the first of some that the sorted list all lacks, or "".
+// firstMissing returns the first item of some that all has less often, or "". Both lists are sorted.
 func firstMissing(some, all []string) string {
 	for _, s := range some {
-		if _, found := slices.BinarySearch(all, s); !found {
+		i, found := slices.BinarySearch(all, s)
+		if !found {
 			return s
 		}
+		all = all[i+1:]
 	}
 	return ""
 }

@@ -159,9 +159,10 @@ func (s *shape) ownTraits() (has traits) {
 	}
 
 	pointsToNilable := kind == reflect.Pointer && isNilable(s.elem.typ) && !s.elem.writes()
-	hasKeyMethods := kind == reflect.Map && methodsOf(withoutPointer(s.key.typ)) != methods{}
+	hasOddKeys := kind == reflect.Map &&
+		(methodsOf(withoutPointer(s.key.typ)) != methods{} || s.key.typ.Kind() == reflect.Interface)
 	hasOddField := slices.ContainsFunc(s.fields, func(f field) bool { return f.omission != "" || f.isFallback })
-	isOdd := pointsToNilable || hasKeyMethods || hasOddField
+	isOdd := pointsToNilable || hasOddKeys || hasOddField
 	if s.doubt != trusted || s.embeddedWriters != nil || (isOdd && !s.writes()) {
 		has |= aSilentChange
 	}

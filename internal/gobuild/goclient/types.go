@@ -87,6 +87,10 @@ func (c decodeCheck) obstacle(v visit) (obstacle string) {
 		if !u.Empty() && !v.isInner { // an empty one takes whatever encoding/json makes of the value
 			return unknownType
 		}
+	case *types.Signature, *types.Chan, *types.Basic:
+		if !marshals && !unmarshals && !v.isInner && !gotypes.IsBasicWith(u, types.IsOrdered|types.IsBoolean) {
+			return "JSON has no form for " + shortName(v.Type)
+		}
 	case *types.Struct:
 		for _, f := range gotypes.SentFields(u) {
 			parts = append(parts, f.Type())

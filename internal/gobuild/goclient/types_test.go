@@ -35,6 +35,7 @@ func TestUndecodable(t *testing.T) {
 		var goodDrawing Drawing
 		var goodPrice Price
 		var goodTree Tree
+		var badFunc struct{ Retry func() }
 		var badOpt Opt[Money]
 		var badOrder *Order
 		var badKey map[Level]int

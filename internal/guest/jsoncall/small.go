@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
 
-// MarshalSmall returns the JSON of a value, or nil if that fails or has more than limit bytes. The fuel that it takes
-// is in proportion to the limit, so that an optional value cannot use up that of its call.
+// MarshalSmall returns the JSON of a value, or nil if that fails or has more than limit bytes. It stops after the
+// first part that exceeds the limit, so that a large graph does not use up the fuel of its call.
 func (c *Codec) MarshalSmall(pointer any, limit int) []byte {
 	unsorted := jsonv2.Deterministic(false) // sorting would read all keys of a map
 	if jsonv2.MarshalWrite(&budget{limit}, pointer, json.DefaultOptionsV1(), unsorted) != nil {

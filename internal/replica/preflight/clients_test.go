@@ -53,6 +53,7 @@ func TestRenumbering(t *testing.T) {
 		{"Open Paid", "Open Approved Paid", "2 for the constant Paid, and not 1"},
 		{"Open Paid", "Open Paid=10", "10 for the constant Paid, and not 1"},
 		{"Open Paid MaxState", "Open Paid Sent MaxState", ""},
+		{"Minor Major NumSeverities", "Minor Major Fatal NumSeverities", ""},
 		{"MinPrice MaxPrice", "MinPrice MeanPrice MaxPrice", "2 for the constant MaxPrice, and not 1"},
 		{"ByName ByCount", "ByName ByDate ByCount", "2 for the constant ByCount, and not 1"},
 		{"StateSum StateCount", "StateSum StateMean StateCount", "2 for the constant StateCount, and not 1"},

@@ -90,5 +90,6 @@ func isCountOf(typeName, last, first string) bool {
 	if stem, isCount := strings.CutSuffix(last, "Count"); isCount {
 		return strings.HasSuffix(typeName, stem) && !strings.HasPrefix(first, stem)
 	}
-	return hints.IsSentinelName(last) && !strings.HasPrefix(first, "Min")
+	isPair := strings.HasPrefix(first, "Min") && strings.HasPrefix(last, "Max")
+	return hints.IsSentinelName(last) && !isPair
 }

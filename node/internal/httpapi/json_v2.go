@@ -81,14 +81,15 @@ func (s *Server) checkCall(m Machine, q fsm.Query, o callOptions) (goCall, error
 	if o.invalid != nil {
 		return goCall{}, o.invalid
 	}
-	if o.wantsErrorValues { // a retry must get the same error
-		o.suffix = codec.ErrorValuesSuffix(m.Limits().SessionReplyBytes) + o.suffix
+	limits := m.Limits()
+	if o.wantsErrorValues { // they must not change the outcome, not even that of a retry
+		o.suffix = codec.ErrorValuesSuffix(min(limits.SessionReplyBytes, limits.Canister.ReplyBytes)) + o.suffix
 	}
 	if o.suffix != "" {
 		call.arg = slices.Concat(call.arg, []byte(o.suffix))
 	}
 
-	switch limit := m.Limits().ArgBytes; {
+	switch limit := limits.ArgBytes; {
 	case uint64(len(call.arg)) <= limit:
 		return call, nil
 	case isEntry:
