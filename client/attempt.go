@@ -117,7 +117,8 @@ func (rr *replicaRouter) tick(a *callAttempt) {
 		a.abort()
 		return
 	}
-	if silence >= hedgeAfter {
+	upload := time.Duration(len(a.call.body)/slowUpload) * time.Second
+	if silence >= hedgeAfter+upload {
 		rr.testConnection(a)
 	}
 	a.timer.Reset(a.nextTick(silence))

@@ -17,6 +17,9 @@ import (
 // hedgeAfter is how long a request on a reused connection may be without any response.
 const hedgeAfter = 2 * time.Second
 
+// slowUpload is the rate in bytes a second at which a request may still be on its way. A second copy would halve that.
+const slowUpload = 100_000
+
 var errDeadConnections = errors.New("the connections have died")
 
 // hedge is the second request of an attempt. It has a goroutine of its own.

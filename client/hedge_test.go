@@ -297,6 +297,20 @@ func TestSlowCallsGetOneHedgeAtATime(t *testing.T) {
 	})
 }
 
+func TestALargeArgumentHasTimeForItsUpload(t *testing.T) {
+	withNetwork(t, "a", func(n *network) {
+		n.burst(1, "query", time.Second)
+		n.answer = func(ctx context.Context, path string) (int, string) {
+			time.Sleep(6 * time.Second)
+			return usualAnswer(ctx, path)
+		}
+		err := n.client.Query(n.ended, "Upload", []any{new(strings.Repeat("x", 500_000))})
+		if err != nil || n.count("/Upload") != 1 {
+			t.Errorf("got %v after %d requests", err, n.count("/Upload"))
+		}
+	})
+}
+
 // The first request and the hedge of an update get different responses.
 func TestOutcomeOfAHedgedUpdate(t *testing.T) {
 	type step struct {
