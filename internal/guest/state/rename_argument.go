@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
@@ -30,8 +31,12 @@ func (l *loader) checkArgumentNames() {
 			continue
 		}
 		r := rename.ParseInArgument(renamed)
-		l.refuseLosses(loss{kind: other, name: "New." + r.Former, detail: fmt.Sprintf("the stored argument of New "+
-			"still has the old name %s for %s, and no tag says so: keep %s, or pass --arg", r.Former, r.Current,
-			rename.Tag(r.Former))})
+		detail := fmt.Sprintf("the stored argument of New still has the old name %s for %s, and no tag says so: keep %s, "+
+			"or pass --arg", r.Former, r.Current, rename.Tag(r.Former))
+		if strings.EqualFold(r.Former, r.Current) { // no tag may give a field its own name
+			detail = fmt.Sprintf("the stored argument of New no longer reaches %s, which has another name or place in "+
+				"JSON: pass --arg", r.Current)
+		}
+		l.refuseLosses(loss{kind: other, name: "New." + r.Former, detail: detail})
 	}
 }

@@ -43,6 +43,9 @@ type place struct {
 	fields []field
 	// reader is the index of the field that reads it, or -1.
 	reader int
+	// unfilled has the names of the embedded structs, and of the fields of the structs that no member fills. A field that
+	// has moved to one of those is not gone, but its member no longer reaches it.
+	unfilled []string
 }
 
 func (a *adapter) follows(entry string) bool {
@@ -52,7 +55,10 @@ func (a *adapter) follows(entry string) bool {
 	if heir < 0 {
 		heir = slices.IndexFunc(p.fields, func(f field) bool { return f.Name == r.Current })
 	}
-	return heir < 0 || heir == p.reader
+	if heir < 0 {
+		return !slices.Contains(p.unfilled, r.Current)
+	}
+	return heir == p.reader
 }
 
 // value adapts a value of type t. Its path has the names of the members around it, but no indexes and keys.
@@ -89,12 +95,13 @@ func readsItself(t reflect.Type) bool {
 func (a *adapter) object(text []byte, t reflect.Type, path string) []byte {
 	fields, takesAll := fieldsOf(t)
 	members := split(text)
+	unfilled := unfilledNames(t, fields, members)
 
 	var parts [][]byte
 	for _, m := range members {
 		inner := path + "." + m.name
 		reader, former := readerOf(m.name, fields, members)
-		a.note(inner, place{fields: fields, reader: reader}, cmp.Or(former, identifier(m.name)))
+		a.note(inner, place{fields: fields, reader: reader, unfilled: unfilled}, cmp.Or(former, identifier(m.name)))
 
 		switch {
 		case former != "":
@@ -107,6 +114,36 @@ func (a *adapter) object(text []byte, t reflect.Type, path string) []byte {
 		}
 	}
 	return join("{}", parts)
+}
+
+// unfilledNames returns place.unfilled for the struct t.
+func unfilledNames(t reflect.Type, fields []field, members []part) (names []string) {
+	for _, f := range reflect.VisibleFields(t) {
+		if f.Anonymous || slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], "embed") {
+			names = append(names, f.Name)
+		}
+	}
+
+	for i, f := range fields {
+		fills := func(m part) bool {
+			reader, _ := readerOf(m.name, fields, members)
+			return reader == i
+		}
+		if inner := withoutPointer(f.Type); inner.Kind() == reflect.Struct && !slices.ContainsFunc(members, fills) {
+			nested, _ := fieldsOf(inner)
+			for _, n := range nested {
+				names = append(names, n.Name)
+			}
+		}
+	}
+	return names
+}
+
+func withoutPointer(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
 }
 
 // note records the member at a path. tagName is the name by which a tag would take it.
@@ -165,10 +202,7 @@ func fieldsOf(t reflect.Type) (fields []field, takesAll bool) {
 		for j := range structs[i].NumField() {
 			f := structs[i].Field(j)
 			tag := strings.Split(f.Tag.Get("json"), ",")
-			inner := f.Type
-			if inner.Kind() == reflect.Pointer {
-				inner = inner.Elem()
-			}
+			inner := withoutPointer(f.Type)
 
 			isStruct := inner.Kind() == reflect.Struct
 			isEmbedded := slices.Contains(tag[1:], "embed") || (f.Anonymous && isStruct && tag[0] == "")

@@ -65,3 +65,19 @@ func TestFollows(t *testing.T) {
 		}
 	}
 }
+
+// A field that changes between named and embedded keeps its name in Go, and its member gets another place.
+func TestAMovedFieldIsNotGone(t *testing.T) {
+	type Limits struct{ Max int }
+	named, embedded := params[struct{ Limits Limits }](), params[struct{ Limits }]()
+	for arg, versions := range map[string][2][]reflect.Type{
+		`[{"k":[{"Limits":{"Max":5}}]}]`: {named, embedded},
+		`[{"k":[{"Max":5}]}]`:            {embedded, named},
+	} {
+		_, read, _ := Adapt([]byte(arg), versions[0])
+		_, _, follows := Adapt([]byte(arg), versions[1])
+		if !slices.ContainsFunc(read, func(entry string) bool { return !follows(entry) }) {
+			t.Errorf("%s loses its value without a refusal", arg)
+		}
+	}
+}
