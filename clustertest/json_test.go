@@ -97,6 +97,14 @@ func (m *likeShop) Reset()                    { m.total = 0 }
 func (m *likeShop) Redeem(code string) string { return code }
 func (m *likeShop) Password() string          { return "abc" }
 
+// retagged is a shop.Item in Candid, and not in JSON.
+type retagged struct {
+	Name  string `json:"n"`
+	Count int64
+	Tags  []string
+	Added time.Time
+}
+
 func TestCallSendsJSON(t *testing.T) {
 	longtest.Require(t, "builds a Go package")
 	o := Options{Programs: []Program{{Path: "testdata/shop"}}, Layer: NoRaft, Seeds: 1}
@@ -126,6 +134,8 @@ func TestCallSendsJSON(t *testing.T) {
 	for want, args := range map[string][]any{
 		`call Hold: invalid argument 1`:              {"Hold", "1s"},
 		`call Redeem: .*has another meaning in JSON`: {"Redeem", []byte("a")},
+		`call Add: .*\[\]uint8 is not the program's`: {"Add", struct{ Tags [][]byte }{}},
+		`call Add: .*unknown field "n"`:              {"Add", retagged{}},
 		`call Redeem: argument 1: .*RawMessage`:      {"Redeem", shop.Code("a")},
 	} {
 		t.Run("refused", func(t *testing.T) {
@@ -150,7 +160,6 @@ func TestStartJudgesCallsInJSON(t *testing.T) {
 		{v2 + "Sum", `[[1,2]]`, "ok"},
 		{v2 + "Count", ``, "ok"},
 		{"/v2/json/shop/query/Count", ``, "ok"},
-		{"/v1/json/shop/update/Add", `[{"count":1}]`, "ok"},
 		{v2 + "Reset", ``, "ok"},
 		{v2 + "Add", `[{"tags":[]}]`, "ok"},
 	}

@@ -69,7 +69,7 @@ func (r *request) isMismatch(result *fsm.Result) bool {
 		return false
 	}
 	_, err := r.method.EncodeArgs(r.args)
-	return err != nil
+	return err != nil || codec.IsTypeMismatch(result.Text)
 }
 
 func (c *Client) reply(r *request, result fsm.Result) Reply {

@@ -90,7 +90,8 @@ func buildShared(t *testing.T) (wasm []byte, dir string) {
 		}
 	}
 	must(os.CopyFS(dir, os.DirFS("testdata/shared")))
-	must(os.WriteFile(dir+"/go.mod", []byte("module shared\ngo 1.24\n"), 0o666))
+	must(os.CopyFS(dir+"/exactjson", os.DirFS("../client/exactjson")))
+	must(os.WriteFile(dir+"/go.mod", []byte("module shared\ngo 1.27\n"), 0o666))
 	must(os.WriteFile(dir+"/service/types.go", []byte(types.file(sweep.Size(20, 100))), 0o666))
 
 	built, err := gobuild.Build(t.Context(), dir+"/service", gobuild.Options{Cache: testcache.Builds()})

@@ -3,7 +3,6 @@ package workload
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
@@ -70,7 +69,7 @@ func (m *Module) checkJSON(method string, arg []byte) error {
 	}
 	index := slices.Index(metadata.OwnMethods(m.Updates, m.Queries), method)
 	reason := m.checker.Refusal(argcheck.Setup{Arg: m.Arg, Variables: m.Variables}, index, arg)
-	if strings.Contains(reason, ": json: ") {
+	if codec.IsTypeMismatch(reason) {
 		return errors.New(reason)
 	}
 	return nil

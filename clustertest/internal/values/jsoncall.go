@@ -82,14 +82,11 @@ func (s *Signature) EncodeJSON(args []any) ([]byte, error) {
 
 // jsonArgument returns the JSON of an argument of the type t. It refuses one that would silently arrive changed.
 func (s *Signature) jsonArgument(arg any, t *candid.Type) ([]byte, error) {
-	_, isString := arg.(string)
-	_, isBytes := arg.([]byte)
-	takesBytes := clientjson.IsBlob(t) && !s.goTypes().mayMarshal(s.goTypes().hints.Of(t).Type)
-	switch {
-	case arg == nil:
+	if arg == nil {
 		return []byte("null"), nil
-	case isString && takesBytes, isBytes && !takesBytes && !clientjson.IsValue(t): // bytes are a string in base64
-		return nil, fmt.Errorf("%T is not the program's type, and has another meaning in JSON", arg)
+	}
+	if part := s.confusedPart(reflect.TypeOf(arg), t, map[[2]any]bool{}); part != nil {
+		return nil, fmt.Errorf("%v is not the program's type, and has another meaning in JSON", part)
 	}
 
 	text, err := jsonCodec.Results([]reflect.Value{reflect.ValueOf(arg)})
@@ -97,6 +94,43 @@ func (s *Signature) jsonArgument(arg any, t *candid.Type) ([]byte, error) {
 		return nil, fmt.Errorf("%w; a json.RawMessage is sent as it is", err)
 	}
 	return text, nil
+}
+
+// confusedPart returns a part of the test's type that is a string where t has bytes, or the reverse. Bytes are a string in
+// base64, so the program would read other data without an error. It returns nil if there is no such part.
+func (s *Signature) confusedPart(own reflect.Type, t *candid.Type, seen map[[2]any]bool) reflect.Type {
+	t = t.Resolved()
+	if seen[[2]any{own, t}] || clientjson.IsValue(t) || hasMethod(reflect.PointerTo(own), "MarshalJSON", "MarshalText") {
+		return nil
+	}
+	seen[[2]any{own, t}] = true
+
+	takesBytes := clientjson.IsBlob(t) && !s.goTypes().mayMarshal(s.goTypes().hints.Of(t).Type)
+	switch kind := own.Kind(); {
+	case kind == reflect.Pointer:
+		return s.confusedPart(own.Elem(), t, seen)
+	case t.Kind == candid.Opt:
+		return s.confusedPart(own, t.Elem, seen)
+	case kind == reflect.String && takesBytes:
+		return own
+	case kind == reflect.Slice && own.Elem().Kind() == reflect.Uint8 && !clientjson.IsBlob(t):
+		return own
+	case kind == reflect.Map && t.Kind == candid.Vec && isPair(t.Elem.Resolved()):
+		return s.confusedPart(own.Elem(), t.Elem.Resolved().Fields[1].Type, seen)
+	case (kind == reflect.Slice || kind == reflect.Array) && t.Kind == candid.Vec:
+		return s.confusedPart(own.Elem(), t.Elem, seen)
+	case kind == reflect.Struct && t.Kind == candid.Record:
+		indexes, _ := pairFields(own, t) // the program refuses fields that it lacks
+		for i, index := range indexes {
+			if index < 0 {
+				continue
+			}
+			if part := s.confusedPart(own.Field(index).Type, t.Fields[i].Type, seen); part != nil {
+				return part
+			}
+		}
+	}
+	return nil
 }
 
 // readJSON returns the values in a JSON array, with the types of the values in like.

@@ -176,8 +176,8 @@ func (c *comparison) compareParts(path string, old, next *clientjson.Shape) {
 	c.compare(path+"[]", clientjson.Field{Shape: old.Elem}, clientjson.Field{Shape: next.Elem})
 }
 
-// isShorter reports whether reader is an array that cannot hold all of the list written. encoding/json discards the
-// rest.
+// isShorter reports whether reader is an array that cannot hold all of the list written. The clients and modules of
+// 0.11.0 discard the rest.
 func isShorter(reader, written *clientjson.Shape) bool {
 	return reader.Kind == clientjson.Array && (written.Kind == clientjson.Slice || written.Len > reader.Len)
 }

@@ -1,5 +1,5 @@
-// Client calls each method Echo… with generated JSON, and compares the response with json.Unmarshal, a direct call and
-// json.Marshal. Its arguments are the program's URL, the number of calls for each method, and a seed.
+// Client calls each method Echo… with generated JSON, and compares the response with a direct call through
+// package exactjson. Its arguments are the program's URL, the number of calls for each method, and a seed.
 package main
 
 import (
@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"shared/exactjson"
 	"shared/service"
 )
 
@@ -128,10 +129,8 @@ func direct(method reflect.Value, args []json.RawMessage) (outcome, result strin
 	var in []reflect.Value
 	for i, arg := range args {
 		t := method.Type().In(i)
-		strict := json.NewDecoder(bytes.NewReader(arg))
-		strict.DisallowUnknownFields()
 		v := reflect.New(t)
-		if json.Unmarshal(arg, v.Interface()) != nil || strict.Decode(reflect.New(t).Interface()) != nil {
+		if (exactjson.Decoder{DisallowUnknownFields: true}).Unmarshal(arg, v.Interface()) != nil {
 			return "refused", ""
 		}
 		in = append(in, v.Elem())
@@ -139,9 +138,11 @@ func direct(method reflect.Value, args []json.RawMessage) (outcome, result strin
 
 	var out []any
 	for _, v := range method.Call(in) {
-		out = append(out, v.Interface())
+		result := reflect.New(v.Type())
+		result.Elem().Set(v)
+		out = append(out, result.Interface())
 	}
-	text, err := json.Marshal(out)
+	text, err := exactjson.Marshal(&out)
 	if err != nil {
 		return "panic", ""
 	}
