@@ -25,5 +25,13 @@ for example in $(find examples -name '*.go' ! -name '*_test.go' | cut -d/ -f2 | 
 	fi
 done
 
-# Outside Lockstep's module, a generated client needs its own copy of the library.
-go run ./cmd/cluster build "$out/examples/leases/fixed" --client "$out/examples/leases/fixed/client" >/dev/null
+# Outside Lockstep's module, a generated client needs its own copy of the library. The generator would take minutes to
+# build, but its header lets it replace this copy.
+header=$(sed -n 's/^\tcopyHeader = "\(.*\)"$/\1/p' internal/gobuild/goclient/library.go)
+library=internal/lockstep_client
+mkdir -p "$out/examples/leases/$library/exactjson"
+for file in $(cd client && find . -name '*.go' ! -name '*_test.go' ! -name source.go); do
+	printf '%s\n\n//go:build go1.27\n\n' "${header:?}" | cat - "client/$file" >"$out/examples/leases/$library/$file"
+done
+sed -i "s|\"$(go list -m)/client|\"example.com/leases/$library|" \
+	"$out/examples/leases/fixed/client/client.go"

@@ -167,6 +167,9 @@ func checkFullPaths(t *testing.T, file, text string) (named int) {
 		if _, err := os.Stat(folder); err != nil || folder == "dist" {
 			continue // application/json, not a folder of ours; or a file that make builds
 		}
+		if match[1] == "internal/lockstep_client" {
+			continue // it is in the user's module
+		}
 		named++
 		if _, err := os.Stat(match[1]); err != nil {
 			t.Errorf("%s names %s: %v", file, match[1], err)

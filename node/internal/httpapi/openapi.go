@@ -98,8 +98,8 @@ func (d programDescriber) addPaths(paths map[string]object, sections programSect
 				"parameters":  parametersOf(kind),
 				"requestBody": object{"required": true, "content": inJSON(arguments)},
 				"responses": object{
-					"200":     object{"description": "The method has succeeded.", "content": inJSON(success)},
-					"422":     object{"description": "It has returned an error. Its changes stay.", "content": inJSON(failure)},
+					"200":     response("The method has succeeded.", success),
+					"422":     response("The method has returned an error. Its changes stay.", failure),
 					"default": reference("responses", "Failure"),
 				},
 			}}
@@ -157,6 +157,10 @@ func extend(base string, properties object, required ...string) contract.Schema 
 
 func reference(group, name string) object {
 	return object{"$ref": "#/components/" + group + "/" + name}
+}
+
+func response(description string, schema contract.Schema) object {
+	return object{"description": description, "content": inJSON(schema)}
 }
 
 func inJSON(schema contract.Schema) object {
