@@ -91,11 +91,15 @@ func (p Printer) Reply(method string, reply []byte) string {
 	return p.style.Reply(p.MethodName(method), p.respelledReply(method, reply), p.service)
 }
 
-// WholeReply formats a reply as JSON. Unlike Reply it cuts nothing, so replies can be compared.
+// WholeReply formats a reply as its result in JSON, or its error. Unlike Reply it cuts nothing, so replies can be
+// compared.
 func (p Printer) WholeReply(method string, reply []byte) string {
 	if m := p.signature(method); m != nil {
-		if text, err := candidjson.Decode(reply, m.Results); err == nil {
-			return text
+		switch result, failure, err := candidjson.Result(reply, m.Results); {
+		case failure != "":
+			return "error: " + failure
+		case err == nil:
+			return string(result)
 		}
 	}
 	return p.Reply(method, reply)

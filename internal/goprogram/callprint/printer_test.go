@@ -27,4 +27,9 @@ func TestJSONOfCalls(t *testing.T) {
 	if result, failure := p.ResultJSON("put", []byte(variant+"\x01\x02no")); result != nil || failure != "no" {
 		t.Errorf("an error: got %s, %q", result, failure)
 	}
+	for reply, want := range map[string]string{"\x00\x07": "7", "\x01\x017": "error: 7"} {
+		if got := p.WholeReply("put", []byte(variant+reply)); got != want {
+			t.Errorf("a whole reply: got %s, want %s", got, want)
+		}
+	}
 }
