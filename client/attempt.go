@@ -117,8 +117,7 @@ func (rr *replicaRouter) tick(a *callAttempt) {
 		a.abort()
 		return
 	}
-	upload := time.Duration(len(a.call.body)/slowUpload) * time.Second
-	if silence >= hedgeAfter+upload {
+	if silence >= hedgeAfter+a.call.uploadTime() {
 		rr.testConnection(a)
 	}
 	a.timer.Reset(a.nextTick(silence))

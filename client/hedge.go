@@ -20,6 +20,11 @@ const hedgeAfter = 2 * time.Second
 // slowUpload is the rate in bytes a second at which a request may still be on its way. A second copy would halve that.
 const slowUpload = 100_000
 
+// uploadTime returns the whole seconds that the body takes at that rate.
+func (call *callRequest) uploadTime() time.Duration {
+	return time.Duration(len(call.body)/slowUpload) * time.Second
+}
+
 var errDeadConnections = errors.New("the connections have died")
 
 // hedge is the second request of an attempt. It has a goroutine of its own.

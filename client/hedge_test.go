@@ -301,10 +301,10 @@ func TestALargeArgumentHasTimeForItsUpload(t *testing.T) {
 	withNetwork(t, "a", func(n *network) {
 		n.burst(1, "query", time.Second)
 		n.answer = func(ctx context.Context, path string) (int, string) {
-			time.Sleep(6 * time.Second)
+			time.Sleep(15 * time.Second)
 			return usualAnswer(ctx, path)
 		}
-		err := n.client.Query(n.ended, "Upload", []any{new(strings.Repeat("x", 500_000))})
+		err := n.client.Query(n.ended, "Upload", []any{new(strings.Repeat("x", 1_500_000))})
 		if err != nil || n.count("/Upload") != 1 {
 			t.Errorf("got %v after %d requests", err, n.count("/Upload"))
 		}

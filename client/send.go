@@ -77,7 +77,7 @@ func (r *response) isDenial() bool {
 func (c *Client) send(ctx context.Context, call *callRequest) (r *response, unclear bool) {
 	var cause error
 	var deniers []*replica // since the last response that was no denial
-	wait, timeout := call.wait, firstTimeout
+	wait, timeout := call.wait, firstTimeout+call.uploadTime()
 	began := time.Now()
 	to, isScout := c.router.first(transportOf(&c.http)) // a scout is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {

@@ -69,7 +69,7 @@ func (r *request) isMismatch(result *fsm.Result) bool {
 		return false
 	}
 	_, err := r.method.EncodeArgs(r.args)
-	return err != nil || codec.IsTypeMismatch(result.Text)
+	return err != nil || (codec.IsDecoderError(result.Text) && !r.method.HasProgramTypes(r.args))
 }
 
 func (c *Client) reply(r *request, result fsm.Result) Reply {

@@ -69,7 +69,7 @@ func (m *Module) checkJSON(method string, arg []byte) error {
 	}
 	index := slices.Index(metadata.OwnMethods(m.Updates, m.Queries), method)
 	reason := m.checker.Refusal(argcheck.Setup{Arg: m.Arg, Variables: m.Variables}, index, arg)
-	if codec.IsTypeMismatch(reason) {
+	if codec.IsDecoderError(reason) {
 		return errors.New(reason)
 	}
 	return nil

@@ -37,8 +37,6 @@ type checker struct {
 	inRoundTrip bool
 	// readBack has the scalars, and the types with the doubt mixedMethods, that were read back.
 	readBack map[any]bool
-	// declaring has the structs that have shown to declare their own methods, and not to inherit them.
-	declaring []*shape
 
 	// needsCorrection is the result: the value needs a corrector.
 	needsCorrection bool
@@ -65,7 +63,7 @@ func (c *checker) value(v reflect.Value, s *shape) error {
 	switch kind := v.Kind(); {
 	case s.writes():
 		c.checkTimes(v, s)
-		return c.inheritedMarshaler(v, s)
+		return checkInheritedMarshaler(v, s)
 	case kind == reflect.String:
 		c.checkString(v.String())
 	case kind == reflect.Interface:

@@ -75,6 +75,7 @@ type booking struct {
 type nullTime struct {
 	time.Time
 	Valid bool
+	Note  string
 }
 
 func (n *nullTime) UnmarshalJSON(text []byte) error {
@@ -277,6 +278,7 @@ func TestRefusals(t *testing.T) {
 			*inner
 			Name, Hidden string
 		}{inner: &inner{}}, want: "the field inner.Name is left out"},
+		{value: nullTime{Time: at, Valid: true, Note: "a"}, want: "leaves the field Note out"},
 		{value: new([]int(nil)), want: "a pointer to nil"},
 
 		{value: lowerCase("A"), want: `its unmarshaler reads "A" as another value`},

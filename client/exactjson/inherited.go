@@ -7,18 +7,18 @@ import (
 	"slices"
 )
 
-// inheritedMarshaler returns an error if the struct v writes only one embedded field, and another field is lost by that.
+// checkInheritedMarshaler returns an error if the struct v writes only one embedded field, and so loses another.
 // Reflection does not tell an inherited method from a declared one, but their effects do.
-func (c *checker) inheritedMarshaler(v reflect.Value, s *shape) error {
-	if s.embeddedWriters == nil || slices.Contains(c.declaring, s) {
+func checkInheritedMarshaler(v reflect.Value, s *shape) error {
+	if s.embeddedWriters == nil {
 		return nil
 	}
 
 	v = addressable(v)
 	for _, embedded := range s.embeddedWriters {
-		lost := otherFieldWithValue(v, s, embedded.Index)
+		sent := otherFieldsWithValues(v, s, embedded.Index)
 		writer, err := v.FieldByIndexErr(embedded.Index)
-		if lost == "" || err != nil {
+		if sent == nil || err != nil {
 			continue
 		}
 
@@ -28,26 +28,25 @@ func (c *checker) inheritedMarshaler(v reflect.Value, s *shape) error {
 		}
 
 		// A nullable type writes only its embedded value too, and sets its flag when it reads that.
-		if s.reads() && otherFieldWithValue(unmarshalOrZero(whole, s.typ), s, embedded.Index) != "" {
-			c.declaring = append(c.declaring, s)
-			return nil
+		read := otherFieldsWithValues(unmarshalOrZero(whole, s.typ), s, embedded.Index)
+		if i := slices.IndexFunc(sent, func(path string) bool { return !slices.Contains(read, path) }); i >= 0 {
+			return changed(s.typ, "it writes only the embedded %s, which leaves the field %s out: give the embedded "+
+				"field a name", embedded.Name, sent[i])
 		}
-		return changed(s.typ, "it has the marshaler of the embedded %s, which leaves the field %s out: give the "+
-			"embedded field a name", embedded.Name, lost)
 	}
 	return nil
 }
 
-// otherFieldWithValue returns the name of a field of the struct v that encoding/json would write, that is not zero, and
-// that is outside the field except. It returns "" if there is none.
-func otherFieldWithValue(v reflect.Value, s *shape, except []int) string {
+// otherFieldsWithValues returns the fields of the struct v that encoding/json would write, that are not zero, and that
+// are outside the field except.
+func otherFieldsWithValues(v reflect.Value, s *shape, except []int) (paths []string) {
 	for _, f := range s.fields {
 		part, err := v.FieldByIndexErr(f.index)
 		if !f.isWithin(except) && err == nil && !part.IsZero() {
-			return f.path
+			paths = append(paths, f.path)
 		}
 	}
-	return ""
+	return paths
 }
 
 // marshalOrNil returns the JSON of a value that the program has not asked for, or nil if its marshaler fails or panics.

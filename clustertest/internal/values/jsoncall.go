@@ -80,6 +80,16 @@ func (s *Signature) EncodeJSON(args []any) ([]byte, error) {
 	return slices.Concat([]byte("["), bytes.Join(texts, []byte(",")), []byte("]")), nil
 }
 
+// HasProgramTypes reports whether the arguments are known to have the JSON of the program's own types.
+func (s *Signature) HasProgramTypes(args []any) bool {
+	list := make([]reflect.Value, len(args))
+	for i, arg := range args {
+		list[i] = reflect.ValueOf(arg)
+	}
+	lookalike, err := s.checkTypes(list, s.method.Args)
+	return !lookalike && err == nil
+}
+
 // jsonArgument returns the JSON of an argument of the type t. It refuses one that would silently arrive changed.
 func (s *Signature) jsonArgument(arg any, t *candid.Type) ([]byte, error) {
 	if arg == nil {
@@ -113,8 +123,11 @@ func (s *Signature) confusedPart(own reflect.Type, t *candid.Type, seen map[[2]a
 		return s.confusedPart(own, t.Elem, seen)
 	case kind == reflect.String && takesBytes:
 		return own
-	case kind == reflect.Slice && own.Elem().Kind() == reflect.Uint8 && !clientjson.IsBlob(t):
-		return own
+	case kind == reflect.Slice && own.Elem().Kind() == reflect.Uint8:
+		mayBeOwnType := own.Name() != "" && clientjson.IsBlob(t)
+		if !takesBytes && !mayBeOwnType {
+			return own
+		}
 	case kind == reflect.Map && t.Kind == candid.Vec && isPair(t.Elem.Resolved()):
 		return s.confusedPart(own.Elem(), t.Elem.Resolved().Fields[1].Type, seen)
 	case (kind == reflect.Slice || kind == reflect.Array) && t.Kind == candid.Vec:

@@ -93,8 +93,9 @@ const StoredSuffix = "\t\t\r\n"
 // IsStored reports whether arg is in JSON, and has StoredSuffix.
 func IsStored(arg []byte) bool { return IsJSON(arg) && bytes.HasSuffix(arg, []byte(StoredSuffix)) }
 
-// IsTypeMismatch reports whether encoding/json has refused an argument with this text, and not an unmarshaler.
-func IsTypeMismatch(rejection string) bool { return strings.Contains(rejection, ": json: ") }
+// IsDecoderError reports whether the rejection of an argument has an error of encoding/json. An unmarshaler may have
+// returned it.
+func IsDecoderError(rejection string) bool { return strings.Contains(rejection, ": json: ") }
 
 // MarshalTrap begins the text of the trap for a result that json.Marshal refuses.
 const MarshalTrap = "the result cannot be written as JSON, so the method's changes are undone: "

@@ -46,6 +46,8 @@ type place struct {
 	// unfilled has the names of the embedded structs, and of the fields of the structs that no member fills. A field that
 	// has moved to one of those is not gone, but its member no longer reaches it.
 	unfilled []string
+	// isFlattened is set if the member is an object whose own members now belong to the struct itself.
+	isFlattened bool
 }
 
 func (a *adapter) follows(entry string) bool {
@@ -56,7 +58,7 @@ func (a *adapter) follows(entry string) bool {
 		heir = slices.IndexFunc(p.fields, func(f field) bool { return f.Name == r.Current })
 	}
 	if heir < 0 {
-		return !slices.Contains(p.unfilled, r.Current)
+		return !p.isFlattened && !slices.Contains(p.unfilled, r.Current)
 	}
 	return heir == p.reader
 }
@@ -101,7 +103,9 @@ func (a *adapter) object(text []byte, t reflect.Type, path string) []byte {
 	for _, m := range members {
 		inner := path + "." + m.name
 		reader, former := readerOf(m.name, fields, members)
-		a.note(inner, place{fields: fields, reader: reader, unfilled: unfilled}, cmp.Or(former, identifier(m.name)))
+		p := place{fields: fields, reader: reader, unfilled: unfilled}
+		p.isFlattened = reader < 0 && fillsAnotherField(m, fields, members)
+		a.note(inner, p, cmp.Or(former, identifier(m.name)))
 
 		switch {
 		case former != "":
@@ -137,6 +141,15 @@ func unfilledNames(t reflect.Type, fields []field, members []part) (names []stri
 		}
 	}
 	return names
+}
+
+// fillsAnotherField reports whether m is an object with a member for one of the fields that its siblings leave empty.
+func fillsAnotherField(m part, fields []field, siblings []part) bool {
+	return m.value[0] == '{' && slices.ContainsFunc(split(m.value), func(inner part) bool {
+		reader, _ := readerOf(inner.name, fields, siblings)
+		isGiven := slices.ContainsFunc(siblings, func(s part) bool { return strings.EqualFold(s.name, inner.name) })
+		return reader >= 0 && !isGiven
+	})
 }
 
 func withoutPointer(t reflect.Type) reflect.Type {

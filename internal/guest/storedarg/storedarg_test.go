@@ -72,6 +72,7 @@ func TestAMovedFieldIsNotGone(t *testing.T) {
 	named, embedded := params[struct{ Limits Limits }](), params[struct{ Limits }]()
 	for arg, versions := range map[string][2][]reflect.Type{
 		`[{"k":[{"Limits":{"Max":5}}]}]`: {named, embedded},
+		`[{"k":[{"Lim":{"Max":5}}]}]`:    {params[struct{ Lim Limits }](), embedded},
 		`[{"k":[{"Max":5}]}]`:            {embedded, named},
 	} {
 		_, read, _ := Adapt([]byte(arg), versions[0])
