@@ -53,7 +53,7 @@ func (w *Writer) generate(r Ref) string {
 	case Slice:
 		return array(repeat(w.length(), func() string { return w.generate(s.Elem) }))
 	case Array:
-		return array(repeat(min(s.Len, w.room), func() string { return w.generate(s.Elem) }))
+		return array(w.padded(s, repeat(min(s.Len, w.room), func() string { return w.generate(s.Elem) })))
 	case Map:
 		return object(repeat(w.length(), func() string { return member(w.generate(s.Key), w.generate(s.Elem)) }))
 	}

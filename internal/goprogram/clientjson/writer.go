@@ -3,6 +3,7 @@ package clientjson
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -209,7 +210,7 @@ func (w *Writer) compound(s *Shape, v candid.Raw) (text string, fits bool) {
 		for _, item := range elements(v) {
 			texts = append(texts, cmp.Or(w.value(s.Elem, item), null))
 		}
-		return array(texts), true
+		return array(w.padded(s, texts)), true
 	case s.Kind == Map:
 		var members []string
 		for _, entry := range elements(v) {
@@ -221,6 +222,22 @@ func (w *Writer) compound(s *Shape, v candid.Raw) (text string, fits bool) {
 	}
 	return "", false
 }
+
+// padded gives an array all its elements. A list in Candid may be shorter, but a module refuses that in JSON.
+func (w *Writer) padded(s *Shape, texts []string) []string {
+	if s.Kind != Array || len(texts) >= s.Len {
+		return texts
+	}
+
+	zero := null
+	if w.table.Shapes[s.Elem].Kind == Integer {
+		zero = "0"
+	}
+	return append(texts, slices.Repeat([]string{zero}, min(s.Len-len(texts), maxPadding))...)
+}
+
+// maxPadding bounds the length that a module's table can ask for. No call may have more elements.
+const maxPadding = 1 << 20
 
 func (w *Writer) pointer(s *Shape, v candid.Raw) string {
 	inner, isSet, _ := v.Opt() // candid.Args has validated it

@@ -28,6 +28,7 @@ const (
 	aLoop
 	undecodable
 	rawsByInt
+	aTriple
 )
 
 func methodOf(params ...Ref) *Method {
@@ -54,6 +55,7 @@ func methodOf(params ...Ref) *Method {
 		aLoop:       {Kind: Custom, Inputs: []Ref{aLoop}},
 		undecodable: {Kind: Null, Name: "map[Seat]int"},
 		rawsByInt:   {Kind: Map, Key: anInt, Elem: aRaw},
+		aTriple:     {Kind: Array, Elem: anInt, Len: 3},
 	}}
 	return Load([]byte(table.Encode()))["m"]
 }
@@ -74,6 +76,7 @@ func TestTranslate(t *testing.T) {
 		shape            Ref
 		arg, want, doubt string
 	}{
+		{shape: aTriple, arg: `vec { 7 : int8 }`, want: `[7,0,0]`},
 		{shape: aString, arg: `"<\"é"`, want: `"<\"é"`},
 		{shape: aFloat, arg: `0.1 : float32`, want: `0.1`},
 		{shape: anInt, arg: `record { "time.Duration" = -5 : int64 }`, want: `-5`},
