@@ -29,7 +29,7 @@ func notUTF8(t reflect.Type) error {
 	return changed(t, "its marshaling methods cannot keep a string that is not UTF-8: use []byte")
 }
 
-// checker walks a value that encoding/json has written, which therefore has no cycle.
+// checker walks the parts of a value that encoding/json has written, which therefore have no cycle.
 type checker struct {
 	// wanted has the traits that can matter for this text.
 	wanted traits
@@ -97,7 +97,7 @@ func (c *checker) dynamic(held any) error {
 	switch held := held.(type) {
 	case nil, bool, int, int64:
 	case float64:
-		c.needsCorrection = c.needsCorrection || isLargeFloat(held)
+		c.needsCorrection = c.needsCorrection || NeedsExponent(held)
 	case string:
 		c.checkString(held)
 	case []any:
@@ -154,32 +154,30 @@ func (c *checker) keys(v reflect.Value, s *shape) error {
 	}
 	if s.methods == (methods{}) && t.Kind() != reflect.Interface {
 		if t.Kind() == reflect.String && c.wanted&aString != 0 {
-			for key := range v.Seq() {
+			for _, key := range v.MapKeys() {
 				c.checkString(key.String())
 			}
 		}
 		return nil
 	}
 
-	// With the options for writing, encoding/json/v2 calls methods that encoding/json ignores on a key.
-	callsOtherMethod := (s.writesJSON && t != timeType) || (t.Kind() == reflect.String && s.writesText && !s.readsText)
 	names := make([]string, 0, v.Len())
-	for key := range v.Seq() {
+	for _, key := range v.MapKeys() {
 		if t.Kind() == reflect.Interface { // as in data from YAML
 			key = reflect.Indirect(key.Elem())
 			s = shapeOf(key.Type())
 		}
-		name, err := keyName(key, s)
+		name, err := checkedKeyName(pointerTo(reflect.Indirect(key)), s)
 		if err != nil {
 			return err
 		}
-		if s.readsText && !s.writesText && !isReadAs(name, key) {
-			return changed(v.Type(), "UnmarshalText reads the key %.100q as another one: add MarshalText", name)
-		}
+		names = append(names, name)
 		c.checkString(name)
 		c.checkTimes(key, s)
-		c.needsCorrection = c.needsCorrection || callsOtherMethod
-		names = append(names, name)
+
+		// With the options for writing, encoding/json/v2 calls methods that encoding/json ignores on a key.
+		isOneWayString := key.Kind() == reflect.String && s.writesText && !s.readsText
+		c.needsCorrection = c.needsCorrection || isOneWayString || (s.writesJSON && key.Type() != timeType)
 	}
 
 	slices.Sort(names)
@@ -189,6 +187,15 @@ func (c *checker) keys(v reflect.Value, s *shape) error {
 		}
 	}
 	return nil
+}
+
+// checkedKeyName is keyName, or returns an error if the key would arrive as another one.
+func checkedKeyName(pointer any, s *shape) (string, error) {
+	name, err := keyName(pointer, s)
+	if err == nil && s.readsText && !s.writesText && !isReadAs(name, reflect.ValueOf(pointer).Elem()) {
+		return "", changed(s.typ, "UnmarshalText reads the key %.100q as another one: add MarshalText", name)
+	}
+	return name, err
 }
 
 // isReadAs reports whether the UnmarshalText of a map's key makes that key of name, or fails, as the receiver's will.
@@ -213,6 +220,8 @@ func (c *checker) fields(v reflect.Value, s *shape) error {
 		switch {
 		case f.omission != "":
 			err = changed(v.Type(), "the field %s is left out, since %s", f.path, f.omission)
+		case (f.omitEmpty && IsEmpty(part)) || (f.omitZero && IsZero(pointerTo(part))):
+			continue
 		case f.isFallback:
 			err = checkFallback(s, f, reflect.Indirect(part))
 		}
@@ -226,12 +235,37 @@ func (c *checker) fields(v reflect.Value, s *shape) error {
 	return nil
 }
 
+// IsEmpty reports whether the option omitempty omits v.
+func IsEmpty(v reflect.Value) bool {
+	switch v.Kind() {
+	case reflect.String, reflect.Slice, reflect.Array, reflect.Map:
+		return v.Len() == 0
+	}
+	return (isScalar(v.Type()) || isNilable(v.Type())) && v.IsZero()
+}
+
+// IsZero reports whether the option omitzero omits the value that pointer points to.
+func IsZero(pointer any) bool {
+	type zeroer interface{ IsZero() bool }
+	if own, hasMethod := pointer.(zeroer); hasMethod {
+		return own.IsZero()
+	}
+
+	// The method of a pointer or an interface is never called on nil.
+	v := reflect.ValueOf(pointer).Elem()
+	if isNilable(v.Type()) && implements[zeroer](v.Type()) {
+		held := reflect.ValueOf(v.Interface())
+		return !reflect.Indirect(held).IsValid() || held.Interface().(zeroer).IsZero()
+	}
+	return v.IsZero()
+}
+
 // checkFallback returns an error if a member in v, the field f of the struct s, would not arrive in that field.
 func checkFallback(s *shape, f *field, v reflect.Value) error {
 	t := s.typ
 	var names []string
 	if v.Kind() == reflect.Map {
-		for key := range v.Seq() {
+		for _, key := range v.MapKeys() {
 			names = append(names, key.String())
 		}
 	} else {

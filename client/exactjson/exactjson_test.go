@@ -217,6 +217,7 @@ func TestForms(t *testing.T) {
 		// On a key, methods for JSON have no effect, nor has a string's MarshalText without UnmarshalText.
 		{value: map[weekday]int{1: 2}, want: `{"1":2}`},
 		{value: []any{map[weekday]int{1: 2}}, want: `[{"1":2}]`, differs: true},
+		{value: []any{map[any]int{weekday(1): 2, masked("a"): 3}}, want: `[{"1":2,"a":3}]`, differs: true},
 		{value: map[masked]int{"a": 1}, want: `{"a":1}`},
 
 		// These are the nearest correct values to those of TestRefusals.
@@ -280,6 +281,9 @@ func TestRefusals(t *testing.T) {
 		}{inner: &inner{}}, want: "the field inner.Name is left out"},
 		{value: nullTime{Time: at, Valid: true, Note: "a"}, want: "leaves the field Note out"},
 		{value: new([]int(nil)), want: "a pointer to nil"},
+		{value: struct {
+			inner `json:"in"`
+		}{inner{Name: "\xff"}}, want: "an embedded struct with a name in its tag is unexported"},
 
 		{value: lowerCase("A"), want: `its unmarshaler reads "A" as another value`},
 		{value: login{Name: "Ann", Login: "Ann"}, want: `its unmarshaler reads "Ann" as another value`},
@@ -354,5 +358,33 @@ func TestOmittedFieldsHaveNoEffect(t *testing.T) {
 	}{Label: "\ufffd", Due: time.Time{}.In(localMeanTime)} // U+FFFD starts the walk
 	if text, err := Marshal(&value); string(text) != "{\"Label\":\"\ufffd\"}" {
 		t.Errorf("%#v is written as %s (%v)", value, text, err)
+	}
+}
+
+// ring is never written.
+type ring struct {
+	Next *ring
+	Data any
+}
+
+func (ring) IsZero() bool { return true }
+
+func TestOmittedFieldsAreNotWalked(t *testing.T) {
+	var value struct {
+		Ring ring `json:",omitzero"`
+	}
+	value.Ring.Next = &value.Ring
+	if text, err := Marshal(&value); string(text) != "{}" {
+		t.Errorf("got %s (%v), want {}", text, err)
+	}
+}
+
+func TestPartsRememberNoFailure(t *testing.T) {
+	var parts Parts
+	value := lowerCase("A")
+	for range 2 {
+		if parts.Accepts(reflect.ValueOf(&value).Elem(), []byte(`"A"`)) {
+			t.Error("a value that changes is accepted")
+		}
 	}
 }

@@ -18,6 +18,8 @@ type field struct {
 	rank int
 	// isFallback is set for a map or raw value with the option embed, whose entries are members of the struct.
 	isFallback bool
+	// omitEmpty and omitZero are the options of those names.
+	omitEmpty, omitZero bool
 	// omission says why the field is never written, with the remedy. It is empty for a field that is written.
 	omission string
 	// pointer is the index of the innermost embedded pointer above the field, or nil.
@@ -62,9 +64,10 @@ func declaredFields(t reflect.Type, parent field, outer []reflect.Type) (fields 
 			continue
 		}
 
-		name, options, _ := strings.Cut(tag, ",")
+		name, rest, _ := strings.Cut(tag, ",")
+		options := strings.Split(rest, ",")
 		name = name[:strings.IndexAny(name+`"`, "\\'\"`")] // encoding/json reserves these
-		isEmbedded := name == "" && (embedsStruct || slices.Contains(strings.Split(options, ","), "embed"))
+		isEmbedded := name == "" && (embedsStruct || slices.Contains(options, "embed"))
 		f := field{
 			name:    cmp.Or(name, declared.Name),
 			path:    strings.TrimPrefix(parent.path+"."+declared.Name, "."),
@@ -72,6 +75,9 @@ func declaredFields(t reflect.Type, parent field, outer []reflect.Type) (fields 
 			typ:     declared.Type,
 			rank:    2 * len(parent.index),
 			pointer: parent.pointer,
+
+			omitEmpty: slices.Contains(options, "omitempty"),
+			omitZero:  slices.Contains(options, "omitzero"),
 		}
 		if name == "" {
 			f.rank++ // a tag wins at the same depth

@@ -11,6 +11,7 @@ import (
 	"math"
 	"reflect"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 )
@@ -21,9 +22,17 @@ var writing = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.CallMethodsWithLe
 var rawType = reflect.TypeFor[jsontext.Value]()
 
 // Marshal returns the JSON of the value that pointer points to, or an error if Unmarshal would read another value.
-func Marshal(pointer any) ([]byte, error) {
-	v := reflect.ValueOf(pointer).Elem()
+func Marshal(pointer any) ([]byte, error) { return new(Parts).Marshal(pointer) }
 
+// Parts serves an encoder that writes one value part by part. It remembers what it has checked, since the parts of a
+// large value are much alike. The zero value is ready for use.
+type Parts struct {
+	checker checker
+	shapes  []*shape // of the parts so far, which are quicker to search than the cache
+}
+
+// Marshal is the function of that name.
+func (p *Parts) Marshal(pointer any) ([]byte, error) {
 	// The error may be that of a map's key, which the corrections write in another way.
 	text, plainErr := jsonv2.Marshal(pointer, writing)
 	if plainErr != nil {
@@ -33,25 +42,59 @@ func Marshal(pointer any) ([]byte, error) {
 		}
 	}
 
-	s := shapeOf(v.Type())
-	c := checker{wanted: anInterface | aSilentChange}
-	if s.has&(aString|anInterface) != 0 && (plainErr != nil || hasReplacement(text)) {
-		c.wanted |= aString
-	}
-	if s.has&(aTime|anInterface) != 0 && hasZoneOffset(text) {
-		c.wanted |= aTime | aHiddenTime
-	}
-	if err := c.value(v, s); err != nil {
+	if err := p.check(reflect.ValueOf(pointer).Elem(), text, plainErr != nil); err != nil {
 		return nil, err
 	}
-	if c.needsCorrection && plainErr == nil {
+	if p.checker.needsCorrection && plainErr == nil {
 		return marshalCorrected(pointer)
 	}
 	return text, nil
 }
 
+// Accepts reports whether Marshal would return text for v, given that encoding/json does.
+func (p *Parts) Accepts(v reflect.Value, text []byte) bool {
+	return p.check(v, text, false) == nil && !p.checker.needsCorrection
+}
+
+// KeyName returns the name that Marshal writes for a map's key that has marshaling methods, given its address.
+func (p *Parts) KeyName(pointer any) (string, error) {
+	return checkedKeyName(pointer, p.shapeOf(reflect.TypeOf(pointer).Elem()))
+}
+
+// check runs the checker on v, as far as its text gives a reason. A corrected text has no U+FFFD for an invalid byte.
+func (p *Parts) check(v reflect.Value, text []byte, isCorrected bool) error {
+	s, c := p.shapeOf(v.Type()), &p.checker
+	c.needsCorrection = false
+	c.wanted = anInterface | aSilentChange
+	if s.has&(aString|anInterface) != 0 && (isCorrected || hasReplacement(text)) {
+		c.wanted |= aString
+	}
+	if s.has&(aTime|anInterface) != 0 && hasZoneOffset(text) {
+		c.wanted |= aTime | aHiddenTime
+	}
+
+	err := c.value(v, s)
+	if err != nil {
+		c.readBack = nil // it has the value that failed
+	}
+	return err
+}
+
+func (p *Parts) shapeOf(t reflect.Type) *shape {
+	for _, s := range p.shapes {
+		if s.typ == t {
+			return s
+		}
+	}
+	s := shapeOf(t)
+	p.shapes = append(p.shapes, s)
+	return s
+}
+
 // marshalCorrected is Marshal without the checks. It takes several times as long as encoding/json.
-func marshalCorrected(pointer any) ([]byte, error) {
+func marshalCorrected(pointer any) (_ []byte, err error) {
+	defer recoverFromHook(pointer, &err)
+
 	// encoding/json replaces unpaired surrogates in the keys that it sorts. So a marker stands for them until the end. If
 	// the value contains the marker too, there are more than were written.
 	for attempt := 0; ; attempt = attempt*31 + 1 {
@@ -63,6 +106,17 @@ func marshalCorrected(pointer any) ([]byte, error) {
 		if bytes.Count(text, []byte(c.marker)) <= c.marked {
 			return bytes.ReplaceAll(text, []byte(c.marker), []byte(byteEscape)), nil
 		}
+	}
+}
+
+// recoverFromHook is deferred by a conversion with a hook. encoding/json/v2 panics when it would pass the hook an
+// embedded struct that is unexported and has a name in its tag.
+func recoverFromHook(pointer any, err *error) {
+	cause := recover()
+	if text, _ := cause.(string); strings.HasPrefix(text, "reflect.TypeAssert:") {
+		*err = changed(reflect.TypeOf(pointer).Elem(), "an embedded struct with a name in its tag is unexported: export it")
+	} else if cause != nil {
+		panic(cause)
 	}
 }
 
@@ -89,7 +143,7 @@ func (c *corrector) write(e *jsontext.Encoder, pointer any) error {
 
 	switch {
 	case container == '{' && written%2 == 0 && s.methods != methods{}:
-		name, err := keyName(v, s)
+		name, err := keyName(pointer, s)
 		if err != nil {
 			return err
 		}
@@ -115,8 +169,10 @@ func (c *corrector) write(e *jsontext.Encoder, pointer any) error {
 		}
 		return c.writeString(e, v.String())
 
-	case v.Kind() == reflect.Interface && isLargeFloat(v.Interface()):
-		return e.WriteValue(strconv.AppendFloat(nil, v.Elem().Float(), 'e', -1, 64))
+	case v.Kind() == reflect.Interface:
+		if f, isFloat := v.Interface().(float64); isFloat && NeedsExponent(f) {
+			return e.WriteValue(strconv.AppendFloat(nil, f, 'e', -1, 64))
+		}
 	}
 	return errors.ErrUnsupported
 }
@@ -138,20 +194,17 @@ func (c *corrector) writeString(e *jsontext.Encoder, s string) error {
 	return e.WriteToken(jsontext.String(string(valid)))
 }
 
-// isLargeFloat reports whether encoding/json would write v as an integer, and maybe with other digits than it has.
-func isLargeFloat(v any) bool {
-	f, isFloat := v.(float64)
-	return isFloat && 1<<53 < math.Abs(f) && math.Abs(f) < 1e21
-}
+// NeedsExponent reports whether encoding/json would write f as an integer, and maybe with other digits than it has.
+func NeedsExponent(f float64) bool { return 1<<53 < math.Abs(f) && math.Abs(f) < 1e21 }
 
-// keyName returns the name of a map's key. As in encoding/json, methods for JSON have no effect on it.
-func keyName(key reflect.Value, s *shape) (string, error) {
-	key = reflect.Indirect(key)
+// keyName returns the name of a map's key, given its address. As in encoding/json, methods for JSON have no effect.
+func keyName(pointer any, s *shape) (string, error) {
+	key := reflect.ValueOf(pointer).Elem()
 	switch {
 	case key.Kind() == reflect.String && !(s.writesText && s.readsText):
 		return key.String(), nil
 	case s.writesText:
-		return keyText(key, s)
+		return keyText(pointer, s)
 	case key.CanInt():
 		return strconv.FormatInt(key.Int(), 10), nil
 	case key.CanUint():
@@ -162,9 +215,9 @@ func keyName(key reflect.Value, s *shape) (string, error) {
 	return "", fmt.Errorf("%v cannot be a map's key in JSON: give it MarshalText and UnmarshalText", key.Type())
 }
 
-func keyText(key reflect.Value, s *shape) (_ string, err error) {
+func keyText(pointer any, s *shape) (_ string, err error) {
 	var text []byte
-	switch writer := pointerTo(key).(type) {
+	switch writer := pointer.(type) {
 	case encoding.TextAppender:
 		text, err = writer.AppendText(nil)
 	case encoding.TextMarshaler:
@@ -173,13 +226,13 @@ func keyText(key reflect.Value, s *shape) (_ string, err error) {
 
 	var moved []time.Time
 	if s.has&aTime != 0 {
-		moved = movedTimes(key)
+		moved = movedTimes(reflect.ValueOf(pointer).Elem())
 	}
 	switch {
 	case err != nil:
 		return "", err
 	case !utf8.Valid(text):
-		return "", notUTF8(key.Type())
+		return "", notUTF8(s.typ)
 	case len(moved) == 1 && string(text) == moved[0].Format(timeLayout):
 		return moved[0].UTC().Format(timeLayout), nil
 	}

@@ -71,11 +71,14 @@ func mayBeNullAndSet(t reflect.Type) bool {
 // receiver, unless it takes the value as raw JSON.
 func (c *checker) roundTrip(sent reflect.Value, s *shape) (err error) {
 	t := s.typ
+
+	// Trusted methods can only lose invalid bytes or move a time, and then the whole text has a sign of that.
 	isDoubtful := c.isNewDoubt(sent, s)
 	if !isDoubtful && s.has&c.wanted&(aString|aHiddenTime) == 0 {
 		return nil
 	}
 
+	// The sign may be in another part, so look at this part's own text.
 	defer func() { _ = recover() }() // of an unmarshaler, which the receiver may never call
 	text, err := jsonv2.Marshal(pointerTo(sent), writing)
 	mayHaveLost := hasReplacement(text) || (s.has&aTime != 0 && hasZoneOffset(text))
@@ -86,6 +89,7 @@ func (c *checker) roundTrip(sent reflect.Value, s *shape) (err error) {
 		return err
 	}
 
+	// An unmarshaler's own error is no silent change.
 	read := reflect.New(t)
 	if err := Unmarshal(text, read.Interface()); err != nil {
 		if change, isChange := errors.AsType[*changeError](err); isChange {
@@ -104,11 +108,12 @@ func (c *checker) roundTrip(sent reflect.Value, s *shape) (err error) {
 		return changed(t, "its nil value is written as null, which it reads as no value: use an empty value")
 	}
 
+	// Unequal values may differ only in what JSON never had, such as a cache. So their texts decide.
 	if reflect.DeepEqual(pointerTo(sent), read.Interface()) {
 		return nil
 	}
 	again, err := marshalCorrected(read.Interface())
-	if err != nil {
+	if err != nil { // the receiver need never write it
 		return nil
 	}
 	before, after := scalarsOf(text), scalarsOf(again)

@@ -13,6 +13,13 @@ const byteEscape = `\udc`
 
 // hasReplacement reports whether text has U+FFFD, itself or escaped, or bytes for which a reader stores it.
 func hasReplacement(text []byte) bool {
+	// In a module, one loop costs less than the three searches, above all for a short text.
+	for len(text) > 0 && text[0] < utf8.RuneSelf && text[0] != '\\' {
+		text = text[1:]
+	}
+	if len(text) == 0 {
+		return false
+	}
 	return bytes.Contains(text, []byte("\ufffd")) || bytes.Contains(text, []byte(`\ufffd`)) || !utf8.Valid(text)
 }
 

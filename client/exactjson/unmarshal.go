@@ -26,12 +26,13 @@ type Decoder struct {
 }
 
 // Unmarshal is the function of that name, with the options of d.
-func (d Decoder) Unmarshal(text []byte, pointer any) error {
+func (d Decoder) Unmarshal(text []byte, pointer any) (err error) {
 	unknown := jsonv2.RejectUnknownMembers(d.DisallowUnknownFields)
 
 	// With the hook, decoding takes several times as long. So the text must give a reason for it.
 	mayRound := shapeOf(reflect.TypeOf(pointer).Elem()).has&anInterface != 0 && hasLongInteger(text)
 	if d.UseNumber || mayRound || hasInvalidStrings(text) {
+		defer recoverFromHook(pointer, &err)
 		return jsonv2.Unmarshal(text, pointer, reading, unknown, jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(d.read)))
 	}
 	return jsonv2.Unmarshal(text, pointer, reading, unknown)

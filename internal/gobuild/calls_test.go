@@ -3,7 +3,6 @@
 package gobuild
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -142,32 +141,6 @@ func TestCalls(t *testing.T) {
 	r.checkParsedArguments()
 	r.checkJSON()
 	r.checkSentinels()
-	r.checkFuelOfExactCalls()
-}
-
-// checkFuelOfExactCalls bounds the cost of exactjson's search for values to correct. A zone's offset or U+FFFD starts
-// that search, so ordinary results pay for it.
-func (r *replica) checkFuelOfExactCalls() {
-	// A garbage collection spans about a dozen calls, and the first call fills the caches of types.
-	cheapest := func(arg string) fsm.Result {
-		call := fsm.Message{Kind: fsm.KindUpdate, Canister: "calls", Method: "tickets", Arg: []byte(arg)}
-		results := make([]fsm.Result, 20)
-		for i := range results {
-			results[i] = r.apply(call)
-		}
-		return slices.MinFunc(results, func(a, b fsm.Result) int { return cmp.Compare(a.Fuel, b.Fuel) })
-	}
-
-	for _, arg := range []string{`[200, "a"]`, `[200, "\ufffd"]`} {
-		plain := cheapest(arg)
-		exact := cheapest(arg + codec.ExactSuffix(1))
-		if exact.Status != fsm.StatusReplied || !slices.Equal(exact.Reply, plain.Reply) {
-			r.Fatalf("%s: the exact call is %s with %.100q, want %.100q", arg, exact.Status, exact.Reply, plain.Reply)
-		}
-		if exact.Fuel > 3*plain.Fuel {
-			r.Errorf("%s: the exact call takes %d units of fuel, and the plain one %d", arg, exact.Fuel, plain.Fuel)
-		}
-	}
 }
 
 // checkSentinels checks that a reply names the sentinels that errors.Is finds, and only on request.

@@ -20,7 +20,8 @@ type variable struct {
 func (c *Codec) plan(values []reflect.Value) (variables []variable) {
 	for _, v := range values {
 		plan := new(plainjson.Plan)
-		if c.usePlain && !c.isMessage(v.Type()) {
+		mayHoldMessage := c.Messages != nil && v.Kind() == reflect.Interface
+		if c.usePlain && !c.isMessage(v.Type()) && !mayHoldMessage {
 			plan = c.plans.Of(v.Type())
 		}
 		variables = append(variables, variable{value: v, plan: plan})

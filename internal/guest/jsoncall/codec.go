@@ -83,16 +83,12 @@ func (c *Codec) Results(values []reflect.Value) ([]byte, error) {
 
 // encode encodes a copy of v, so that no marshaler sees the variable.
 func (c *Codec) encode(v reflect.Value) ([]byte, error) {
-	result := reflect.ValueOf(v.Interface()) // of an interface, this is the content
-	switch {
-	case !result.IsValid():
-		return []byte("null"), nil
-	case c.isMessage(result.Type()):
-		return c.Messages.Marshal(result)
+	if content := reflect.ValueOf(v.Interface()); content.IsValid() && c.isMessage(content.Type()) {
+		return c.Messages.Marshal(content)
 	}
 
-	pointer := reflect.New(result.Type())
-	pointer.Elem().Set(result)
+	pointer := reflect.New(v.Type())
+	pointer.Elem().Set(v)
 	return exactjson.Marshal(pointer.Interface())
 }
 

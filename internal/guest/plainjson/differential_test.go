@@ -8,6 +8,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,21 +43,31 @@ func newMethod(types ...reflect.Type) *method {
 	return m
 }
 
-// outcome describes the error of f or its panic, and the number of marshalers that it has called.
+// outcome describes the error of f or its panic, and the number of unmarshalers that it has called.
 func outcome(f func() error) (text string) {
 	methodCalls = 0
 	defer func() { text += fmt.Sprintf(", panic %v, %d calls", recover(), methodCalls) }()
 	return fmt.Sprint(f())
 }
 
+// compareWrite ignores the text of an error: both come from exactjson, which may meet a map's faults in any order.
 func (m *method) compareWrite() error {
-	var got, want []byte
-	gotOutcome := outcome(func() (err error) { got, err = m.write(nil); return err })
-	wantOutcome := outcome(func() (err error) { want, err = m.codec.Results(m.variables); return err })
-	if gotOutcome != wantOutcome || !bytes.Equal(got, want) {
-		return fmt.Errorf("wrote %q (%s), want %q (%s)", got, gotOutcome, want, wantOutcome)
+	before := make([]byte, 1000) // a long text makes the writer reuse texts
+	got, gotErr := m.write(before)
+	got = bytes.TrimPrefix(got, before)
+	want, wantErr := m.codec.Results(m.variables)
+	if (gotErr == nil) != (wantErr == nil) || (!bytes.Equal(got, want) && !differInInvalidKeys(got, want)) {
+		return fmt.Errorf("wrote %q (%v), want %q (%v)", got, gotErr, want, wantErr)
 	}
 	return nil
+}
+
+var invalidKey = regexp.MustCompile(`\\udc(\\.|[^"])*":`)
+
+// differInInvalidKeys reports whether two texts have the same tokens, among them a key that is not UTF-8.
+func differInInvalidKeys(a, b []byte) bool {
+	tokens := func(text []byte) []string { return slices.Sorted(slices.Values(token.FindAllString(string(text), -1))) }
+	return invalidKey.Match(a) && slices.Equal(tokens(a), tokens(b))
 }
 
 func (m *method) compareRead(text []byte) error {

@@ -4,21 +4,23 @@
 //	text ──Plan.Read──▶ variable ──Plan.Append──▶ text                  in each call
 //
 // Package exactjson is the definition. This package either has the same result or declines, and the caller then passes
-// the value to exactjson. This package has no errors of its own and runs none of the program's code, so declining has
-// no effect.
+// the value to exactjson. So this package has no errors of its own. Only the order of keys that are not UTF-8 differs.
 //
-// It converts bools, numbers, strings, []byte and time.Time, and structs, slices, arrays and pointers of them. It
-// declines a value as soon as it meets one of these:
+// Both directions convert bools, numbers, strings, []byte and time.Time, and structs, slices, arrays, maps and pointers
+// of them. A struct is unknown if it has an embedded pointer, an unusual tag, or names that collide.
 //
-//   - a map, an interface, a type with a marshaler or unmarshaler, or a field with the option "string";
-//   - a struct with an embedded pointer, an unusual tag, or names that collide;
-//   - invalid UTF-8, an unpaired surrogate, a repeated or unknown field, or very deep nesting;
-//   - a time whose zone has an offset with seconds, or a pointer to nil;
+// Append also looks into interfaces and calls marshalers, and passes only an unknown part to exactjson. That keeps the
+// fuel for a byte of any result low. It declines an error, and very deep nesting.
+//
+// Read runs none of the program's code, so its declining has no effect. It declines a value as soon as it meets one of
+// these:
+//
+//   - an interface, an unknown struct, or a type with a marshaler or unmarshaler;
+//   - invalid UTF-8, an unpaired surrogate, a repeated or unknown field, a repeated key, or very deep nesting;
 //   - anything else that is an error.
 //
-// Read allocates only the value's own strings, slices and pointers, which alias neither the text nor each other. A
-// slice grows as in encoding/json, since its capacity decides whether the program's appends share memory. Append
-// allocates only if the buffer is too small.
+// Read allocates only the value's own strings, slices, maps and pointers, which alias neither the text nor each other.
+// A slice grows as in encoding/json, since its capacity decides whether the program's appends share memory.
 //
 // The tests compare the two packages on generated types and texts.
 package plainjson

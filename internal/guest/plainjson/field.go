@@ -54,11 +54,6 @@ func (ps *Plans) addField(p *Plan, declared reflect.StructField) bool {
 			f.omitEmpty = true
 		case "omitzero":
 			f.omitZero = true
-			if f.plan.kind != timeKind && hasIsZero(declared.Type) {
-				f.plan = new(Plan)
-			}
-		case "string":
-			f.plan = new(Plan)
 		default:
 			return false
 		}
@@ -72,11 +67,6 @@ func (ps *Plans) addField(p *Plan, declared reflect.StructField) bool {
 func isPlainName(name string) bool {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.$@/"
 	return name != "-" && strings.Trim(name, plain) == ""
-}
-
-func hasIsZero(t reflect.Type) bool {
-	zeroer := reflect.TypeFor[interface{ IsZero() bool }]()
-	return t.Implements(zeroer) || reflect.PointerTo(t).Implements(zeroer)
 }
 
 // fieldIndex returns the index of the field with the given name in any case, or -1. Comparing the lengths excludes

@@ -2,6 +2,7 @@ package plainjson_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -19,7 +20,7 @@ func pick[T any](g generator, list ...T) T { return list[g.IntN(len(list))] }
 
 func (g generator) typ(depth int) reflect.Type {
 	switch n := g.IntN(12); {
-	case n == 0:
+	case n < 2:
 		return pick(g, unusualTypes...)
 	case n < 5 || depth == 0:
 		return pick(g, ordinaryTypes...)
@@ -27,6 +28,8 @@ func (g generator) typ(depth int) reflect.Type {
 		return reflect.PointerTo(g.typ(depth - 1))
 	case n == 6:
 		return reflect.ArrayOf(g.IntN(3), g.typ(depth-1))
+	case n == 7:
+		return reflect.MapOf(pick(g, keyTypes...), g.typ(depth-1))
 	case n < 9:
 		return reflect.SliceOf(g.typ(depth - 1))
 	}
@@ -76,13 +79,31 @@ func (g generator) fill(v reflect.Value, depth int) {
 	case v.CanUint():
 		v.SetUint(bits)
 	case v.CanFloat():
-		v.SetFloat(pick(g, math.Float64frombits(bits), math.Pow10(g.IntN(36)-12), g.NormFloat64(),
+		v.SetFloat(pick(g, math.Float64frombits(bits), math.Pow10(g.IntN(36)-12), g.NormFloat64(), float64(int32(bits)>>g.IntN(32)),
 			pick(g, 1e-6, 1e21, math.NaN(), math.Inf(-1), math.Copysign(0, -1))))
+	case v.Type() == reflect.TypeFor[json.Number]():
+		v.SetString(pick(g, otherTokens...))
 	case k == reflect.String:
 		v.SetString(g.text())
 	case k == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		g.fill(v.Elem(), depth-1)
+	case v.Type() == reflect.TypeFor[json.RawMessage]():
+		v.SetBytes(g.mutate([]byte(pick(g, `{"a": [1, "<é>"]}`, `{"a":[1,"b",{},true],"c":null}`, `"text"`, "-1.5e3"))))
+	case k == reflect.Interface:
+		content := reflect.New(pick(g, g.typ(1), pick(g, typesOf(0.0, "", []any{}, map[string]any{})...))).Elem()
+		g.fill(content, depth-1)
+		if content.Type().AssignableTo(v.Type()) {
+			v.Set(content)
+		}
+	case k == reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+		for range g.IntN(4) {
+			key, item := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+			g.fill(key, depth)
+			g.fill(item, depth-1)
+			v.SetMapIndex(key, item)
+		}
 	case k == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), g.IntN(6), 6))
 		fallthrough

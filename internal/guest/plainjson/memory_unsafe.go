@@ -5,17 +5,46 @@ import (
 	"unsafe"
 )
 
+// address is that of a variable.
+type address = unsafe.Pointer
+
 // sliceHeader is the layout of every slice.
 type sliceHeader struct {
 	data     unsafe.Pointer
 	len, cap int
 }
 
-// variable is reflect.NewAt(p.typ, at).Elem(), without the search for the pointer type.
-func (p *Plan) variable(at unsafe.Pointer) reflect.Value {
+// pointer is reflect.NewAt(p.typ, at).Interface(), without the search for the pointer type.
+func (p *Plan) pointer(at unsafe.Pointer) any {
 	pointer := p.nilPointer
 	(*[2]unsafe.Pointer)(unsafe.Pointer(&pointer))[1] = at
-	return reflect.ValueOf(pointer).Elem()
+	return pointer
+}
+
+// variable returns the addressable value at an address.
+func (p *Plan) variable(at unsafe.Pointer) reflect.Value {
+	return reflect.ValueOf(p.pointer(at)).Elem()
+}
+
+// dataOf returns the second word of an interface.
+func dataOf(held any) unsafe.Pointer { return (*[2]unsafe.Pointer)(unsafe.Pointer(&held))[1] }
+
+// borrow returns a zero variable and its address, for a part of a map or an interface, which has none.
+func (p *Plan) borrow() (reflect.Value, unsafe.Pointer) {
+	if len(p.spare) == 0 {
+		pointer := reflect.New(p.typ)
+		return pointer.Elem(), pointer.UnsafePointer()
+	}
+
+	at := p.spare[len(p.spare)-1]
+	p.spare = p.spare[:len(p.spare)-1]
+	return p.variable(at), at
+}
+
+// release takes back the results of borrow.
+func (p *Plan) release(v reflect.Value, at unsafe.Pointer) {
+	v.SetZero()
+	p.spare = append(p.spare, at)
 }
 
 // element returns the address of an element of a slice or array.

@@ -2,6 +2,7 @@ package plainjson
 
 import (
 	"encoding"
+	jsonv1 "encoding/json"
 	"encoding/json/v2"
 	"reflect"
 	"time"
@@ -11,7 +12,7 @@ import (
 type kind uint8
 
 const (
-	declined kind = iota
+	unknownKind kind = iota
 	boolKind
 	intKind
 	uintKind
@@ -23,6 +24,13 @@ const (
 	sliceKind
 	arrayKind
 	structKind
+	mapKind
+
+	// Only the writer knows these.
+	interfaceKind
+	numberKind // json.Number
+	marshalerKind
+	unmarshalerKind // without a marshaler
 )
 
 // maxDepth bounds the recursion. It leaves cycles, and the limit on nesting, to encoding/json.
@@ -32,12 +40,22 @@ const maxDepth = 500
 type Plan struct {
 	kind   kind
 	size   uintptr
-	elem   *Plan   // of a pointer, slice or array
+	elem   *Plan   // of a pointer, slice, array or map
+	bare   *Plan   // of unmarshalerKind: the same type without its methods
+	key    *Plan   // of a map
 	length int     // of an array
 	fields []field // of a struct
+	// hasMethods is set for an interface that has another layout than any.
+	hasMethods bool
+	// isInteger is set for an integer, with or without methods.
+	isInteger bool
 
 	typ        reflect.Type
 	nilPointer any // to typ
+	// spare has zero variables of typ that no call is using.
+	spare []address
+	// plans has the plans of the types in interfaces.
+	plans *Plans
 }
 
 // Plans holds the plans of a program's types. The zero value is ready for use.
@@ -55,9 +73,15 @@ func (ps *Plans) Of(t reflect.Type) *Plan {
 	}
 
 	// The plan is listed before it is complete, since t may contain itself.
-	p := &Plan{kind: kindOf(t), size: t.Size(), typ: t, nilPointer: reflect.Zero(reflect.PointerTo(t)).Interface()}
+	p := &Plan{kind: kindOf(t), size: t.Size(), typ: t, nilPointer: nilPointerTo(t), plans: ps}
 	ps.all = append(ps.all, p)
+	ps.addParts(p)
+	return p
+}
 
+// addParts completes p. Its kind becomes unknownKind if a part calls for that.
+func (ps *Plans) addParts(p *Plan) {
+	t, isKnown := p.typ, true
 	switch p.kind {
 	case pointerKind, sliceKind:
 		p.elem = ps.Of(t.Elem())
@@ -65,36 +89,69 @@ func (ps *Plans) Of(t reflect.Type) *Plan {
 		p.elem = ps.Of(t.Elem())
 		p.length = t.Len()
 	case structKind:
-		if !ps.addFields(p, t, 0) {
-			p.kind = declined
-		}
+		isKnown = ps.addFields(p, t, 0)
+	case mapKind:
+		p.key = ps.Of(t.Key())
+		p.elem = ps.Of(t.Elem())
+		isKnown = p.key.isKey()
+	case interfaceKind:
+		p.hasMethods = t.NumMethod() > 0
+	case unmarshalerKind:
+		p.bare = &Plan{kind: bareKind(t), size: p.size, typ: t, nilPointer: p.nilPointer}
+		ps.addParts(p.bare)
+		isKnown = p.bare.kind != unknownKind
 	}
-	return p
+	p.isInteger = bareKind(t) == intKind || bareKind(t) == uintKind
+
+	// exactjson takes less time for a list than for its items one by one.
+	if !isKnown || (p.elem != nil && p.elem.kind == unknownKind) {
+		p.kind = unknownKind
+	}
+}
+
+// isKey reports whether the writer knows the names of a map's keys of this type.
+func (p *Plan) isKey() bool {
+	if p.kind == marshalerKind || p.kind == unmarshalerKind {
+		return bareKind(p.typ) != floatKind
+	}
+	return p.kind == stringKind || p.kind == intKind || p.kind == uintKind || p.kind == timeKind
 }
 
 func kindOf(t reflect.Type) kind {
-	if t == reflect.TypeFor[time.Time]() {
+	// A method that a later Go adds would be missed, so modules use this package only with a supported version.
+	switch nilPointerTo(t).(type) {
+	case *time.Time:
 		return timeKind
+	case *jsonv1.Number:
+		return numberKind
+	case json.MarshalerTo:
+		return unknownKind
+	case json.Marshaler, encoding.TextMarshaler, encoding.TextAppender:
+		return marshalerKind
+	case json.UnmarshalerFrom:
+		return unknownKind
+	case json.Unmarshaler:
+		return unmarshalerKind
+	case encoding.TextUnmarshaler:
+		if t.Kind() == reflect.String {
+			return unmarshalerKind
+		}
+		return unknownKind
 	}
-	if hasOwnForm(t) {
-		return declined
-	}
+	return bareKind(t)
+}
 
+// bareKind returns the kind that t would have without its methods.
+func bareKind(t reflect.Type) kind {
 	switch t.Kind() {
-	case reflect.Bool:
-		return boolKind
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return intKind
-	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		return uintKind
-	case reflect.Float32, reflect.Float64:
-		return floatKind
-	case reflect.String:
-		return stringKind
 	case reflect.Array:
 		return arrayKind
 	case reflect.Struct:
 		return structKind
+	case reflect.Map:
+		return mapKind
+	case reflect.Interface:
+		return interfaceKind
 	case reflect.Pointer:
 		if t.Name() == "" { // a named pointer type hides the methods of its element
 			return pointerKind
@@ -106,17 +163,18 @@ func kindOf(t reflect.Type) kind {
 		if t.Elem().Kind() != reflect.Uint8 {
 			return sliceKind
 		}
+	case reflect.Bool:
+		return boolKind
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		return intKind
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
+		return uintKind
+	case reflect.Float32, reflect.Float64:
+		return floatKind
+	case reflect.String:
+		return stringKind
 	}
-	return declined
+	return unknownKind
 }
 
-// hasOwnForm reports whether encoding/json converts t other than by its kind. A method that a later Go adds would be
-// missed, so modules use this package only with a supported version.
-func hasOwnForm(t reflect.Type) bool {
-	switch reflect.Zero(reflect.PointerTo(t)).Interface().(type) {
-	case json.Marshaler, json.MarshalerTo, json.Unmarshaler, json.UnmarshalerFrom,
-		encoding.TextMarshaler, encoding.TextAppender, encoding.TextUnmarshaler:
-		return true
-	}
-	return t.PkgPath() == "encoding/json" // such as json.Number
-}
+func nilPointerTo(t reflect.Type) any { return reflect.Zero(reflect.PointerTo(t)).Interface() }

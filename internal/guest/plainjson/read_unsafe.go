@@ -20,7 +20,7 @@ func (p *Plan) Read(text []byte, v reflect.Value) (rest []byte, ok bool) {
 }
 
 func (r *reader) value(p *Plan, at unsafe.Pointer, depth int) bool {
-	if p.kind == declined || depth > maxDepth {
+	if isWriteOnly := p.kind >= interfaceKind; p.kind == unknownKind || isWriteOnly || depth > maxDepth {
 		return false
 	}
 	if r.peek() == 'n' {
@@ -47,6 +47,8 @@ func (r *reader) value(p *Plan, at unsafe.Pointer, depth int) bool {
 		return r.value(p.elem, elem, depth+1)
 	case sliceKind:
 		return r.take('[') && r.slice(p, at, depth+1)
+	case mapKind:
+		return r.take('{') && r.entries(p, at, depth+1)
 	case arrayKind:
 		return r.take('[') && r.array(p, at, depth+1)
 	}
@@ -96,7 +98,7 @@ func (r *reader) time(to *time.Time) bool {
 	return ok && to.UnmarshalText(asBytes(text)) == nil
 }
 
-// slice, array and object begin after the opening bracket.
+// slice, array, entries and object begin after the opening bracket.
 func (r *reader) slice(p *Plan, at unsafe.Pointer, depth int) bool {
 	if r.take(']') {
 		*(*[]struct{})(at) = []struct{}{} // empty slices of all types are alike
@@ -125,6 +127,40 @@ func (r *reader) array(p *Plan, at unsafe.Pointer, depth int) bool {
 		}
 	}
 	return r.take(']')
+}
+
+func (r *reader) entries(p *Plan, at unsafe.Pointer, depth int) bool {
+	m := reflect.MakeMap(p.typ)
+	*(*unsafe.Pointer)(at) = m.UnsafePointer()
+	if r.take('}') {
+		return true
+	}
+
+	key, keyAt := p.key.borrow()
+	item, itemAt := p.elem.borrow()
+	ok := true
+	for n := 0; ok && (n == 0 || r.take(',')); n++ {
+		item.SetZero()
+		if ok = r.key(p.key, keyAt) && r.take(':') && r.value(p.elem, itemAt, depth); ok {
+			m.SetMapIndex(key, item)
+			ok = m.Len() == n+1 // or the key is repeated
+		}
+	}
+
+	p.key.release(key, keyAt)
+	p.elem.release(item, itemAt)
+	return ok && r.take('}')
+}
+
+func (r *reader) key(p *Plan, at unsafe.Pointer) bool {
+	r.peek()
+	switch p.kind {
+	case stringKind:
+		return r.string((*string)(at))
+	case intKind, uintKind:
+		return r.skip('"') && r.integer(p, at) && r.skip('"')
+	}
+	return false
 }
 
 func (r *reader) object(p *Plan, at unsafe.Pointer, depth int) bool {

@@ -129,14 +129,14 @@ func codeUnit(s string) rune {
 	return rune(n)
 }
 
-// appendString appends s in quotes. It returns nil for invalid UTF-8, which versions of Go replace differently.
+// appendString appends s in quotes. A byte that is not UTF-8 becomes an unpaired surrogate.
 func appendString(b []byte, s string) []byte {
 	b = append(b, '"')
 	written := 0
 	for i := skipPlain(s, 0); i < len(s); {
 		char, n := utf8.DecodeRuneInString(s[i:])
 		if char == utf8.RuneError && n == 1 {
-			return nil
+			char = 0xdc00 | rune(s[i])
 		}
 		if n == 1 || char == '\u2028' || char == '\u2029' {
 			b = appendEscape(append(b, s[written:i]...), char)
@@ -152,7 +152,7 @@ func appendString(b []byte, s string) []byte {
 }
 
 func appendEscape(b []byte, char rune) []byte {
-	if i := strings.IndexRune(escapedBytes, char); i >= 0 {
+	if i := strings.IndexByte(escapedBytes, byte(char)); i >= 0 && char < utf8.RuneSelf {
 		return append(b, '\\', escapeLetters[i])
 	}
 	const hex = "0123456789abcdef"

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math/big"
+	"net/netip"
 	"reflect"
 	"time"
 )
@@ -37,8 +38,9 @@ type (
 		base
 		A string
 	}
+	Base   base
 	tagged struct {
-		base `json:"b"`
+		Base `json:"b"`
 	}
 	dated       struct{ time.Time }
 	timePointer *time.Time
@@ -49,9 +51,18 @@ type (
 	textMarshaler   uint8
 	appender        int
 	zeroer          int
+	word            string
+	doubled         int
+	job             struct {
+		Retries doubled `json:",omitempty"`
+		Name    word
+		Due     time.Time
+		Next    *jobs
+	}
+	jobs []job
 )
 
-// methodCalls counts the calls of marshalers and unmarshalers.
+// methodCalls counts the calls of unmarshalers.
 var methodCalls int
 
 func (u *unmarshaler) UnmarshalJSON(text []byte) error {
@@ -63,16 +74,42 @@ func (u *unmarshaler) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-func (*marshaler) MarshalJSON() ([]byte, error)      { methodCalls++; return []byte("7"), nil }
+func (*marshaler) MarshalJSON() ([]byte, error)      { return []byte("7"), nil }
 func (*textUnmarshaler) UnmarshalText([]byte) error  { methodCalls++; return nil }
-func (textMarshaler) MarshalText() ([]byte, error)   { methodCalls++; return []byte("t"), nil }
+func (textMarshaler) MarshalText() ([]byte, error)   { return []byte("t"), nil }
 func (appender) AppendText(b []byte) ([]byte, error) { return append(b, 'a'), nil }
 func (z zeroer) IsZero() bool                        { return z%2 != 0 }
+
+func (w word) MarshalText() ([]byte, error)     { return []byte(w), nil }
+func (w *word) UnmarshalText(text []byte) error { *w = word(text); return nil }
+
+// UnmarshalJSON changes the numbers from 10 on.
+func (d *doubled) UnmarshalJSON(text []byte) error {
+	err := json.Unmarshal(text, (*int)(d))
+	if *d >= 10 {
+		*d *= 2
+	}
+	return err
+}
+
+// UnmarshalJSON sets a default.
+func (j *job) UnmarshalJSON(text []byte) error {
+	type plain job
+	j.Retries = 3
+	return json.Unmarshal(text, (*plain)(j))
+}
+
+func (j *jobs) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, (*[]job)(j)) }
+
+// keyTypes lacks time.Time, since reflect.DeepEqual compares such keys by the addresses of their zones.
+var keyTypes = typesOf("", "", "", id(""), int8(0), uint64(0), false, 0.0, word(""), doubled(0), marshaler(0),
+	textUnmarshaler(""), textMarshaler(0), appender(0), json.Number(""), netip.Addr{})
 
 // unusualTypes have rules of their own in some version of encoding/json.
 var unusualTypes = append(typesOf(shadower{}, tagged{}, struct{ *base }{}, dated{}, timePointer(nil), unmarshaler{},
 	marshaler(0), textUnmarshaler(""), textMarshaler(0), appender(0), zeroer(0), json.Number(""), json.RawMessage{},
-	big.Int{}, map[string]int{}, 1i), reflect.TypeFor[any]())
+	big.Int{}, word(""), doubled(0), job{}, jobs{}, netip.Addr{}, 1i),
+	reflect.TypeFor[any](), reflect.TypeFor[any](), reflect.TypeFor[interface{ IsZero() bool }]())
 
 func typesOf(values ...any) (types []reflect.Type) {
 	for _, v := range values {

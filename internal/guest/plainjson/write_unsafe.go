@@ -1,6 +1,7 @@
 package plainjson
 
 import (
+	"cmp"
 	"encoding/base64"
 	"math"
 	"reflect"
@@ -8,19 +9,39 @@ import (
 	"strconv"
 	"time"
 	"unsafe"
+
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
+
+// writer writes one value. Its methods append to a buffer, and return nil to decline the whole value.
+type writer struct {
+	exact exactjson.Parts
+	// held has the plans of the types that interfaces have held, which are quicker to search than all plans.
+	held []*Plan
+	// members is a stack with the entries of the maps that are being written.
+	members []member
+	// enums has the texts of the small integers with marshaling methods that were written.
+	enums []*enumTexts
+	// isReadBack is set below a value that its unmarshaler will read, which covers its parts.
+	isReadBack bool
+	// text is a buffer for AppendText.
+	text []byte
+}
 
 // Append appends v to b, or returns nil if it declines. v must be an addressable value of the plan's type.
 func (p *Plan) Append(b []byte, v reflect.Value) []byte {
-	return p.appendValue(b, unsafe.Pointer(v.UnsafeAddr()), 0)
+	if p.kind == unknownKind {
+		return nil
+	}
+	var w writer
+	return w.value(b, p, unsafe.Pointer(v.UnsafeAddr()), 0)
 }
 
-func (p *Plan) appendValue(b []byte, at unsafe.Pointer, depth int) []byte {
+func (w *writer) value(b []byte, p *Plan, at unsafe.Pointer, depth int) []byte {
 	if depth > maxDepth {
 		return nil
 	}
-	isNullable := p.kind == bytesKind || p.kind == pointerKind || p.kind == sliceKind
-	if isNullable && *(*unsafe.Pointer)(at) == nil {
+	if p.isNil(at) {
 		return append(b, "null"...)
 	}
 
@@ -45,30 +66,106 @@ func (p *Plan) appendValue(b []byte, at unsafe.Pointer, depth int) []byte {
 		return appendTime(b, (*time.Time)(at))
 	case pointerKind:
 		target := *(*unsafe.Pointer)(at)
-		isNilable := p.elem.kind == pointerKind || p.elem.kind == sliceKind || p.elem.kind == bytesKind
-		if isNilable && *(*unsafe.Pointer)(target) == nil { // it would arrive as a nil pointer
+		if cmp.Or(p.elem.bare, p.elem).isNil(target) { // it would arrive as a nil pointer
 			return nil
 		}
-		return p.elem.appendValue(b, target, depth+1)
+		return w.value(b, p.elem, target, depth+1)
 	case sliceKind:
-		s := (*sliceHeader)(at)
-		return p.appendElements(b, s.data, s.len, depth+1)
+		return w.elements(b, p, *(*sliceHeader)(at), depth+1)
 	case arrayKind:
-		return p.appendElements(b, at, p.length, depth+1)
+		return w.elements(b, p, sliceHeader{data: at, len: p.length}, depth+1)
 	case structKind:
-		return p.appendFields(b, at, depth+1)
+		return w.fields(b, p, at, depth+1)
+	case mapKind:
+		return w.entries(b, p, at, depth+1)
+	case interfaceKind:
+		if p.hasMethods {
+			return w.content(b, p, p.variable(at).Interface(), depth+1)
+		}
+		return w.content(b, p, *(*any)(at), depth+1)
+	case numberKind:
+		return appendNumber(b, *(*string)(at))
+	case marshalerKind, unmarshalerKind:
+		return w.withMethods(b, p, at, depth+1)
 	}
-	return nil
+	return w.unknown(b, p, at)
 }
 
-// appendFloat declines negative zero too, so that encoding/json decides whether omitempty omits it.
-func appendFloat[F float32 | float64](b []byte, f F) []byte {
-	wide, bits := float64(f), int(8*unsafe.Sizeof(f))
-	isNegativeZero := f == 0 && math.Signbit(wide)
-	if math.IsNaN(wide) || math.IsInf(wide, 0) || isNegativeZero {
+// isNil reports whether a value is a nil that is written as null.
+func (p *Plan) isNil(at unsafe.Pointer) bool {
+	const nilable = 1<<bytesKind | 1<<pointerKind | 1<<sliceKind | 1<<mapKind | 1<<interfaceKind
+	return nilable>>p.kind&uint(1) != 0 && *(*unsafe.Pointer)(at) == nil
+}
+
+// unknown leaves a part to exactjson.
+func (w *writer) unknown(b []byte, p *Plan, at unsafe.Pointer) []byte {
+	text, err := w.exact.Marshal(p.pointer(at))
+	if err != nil {
 		return nil
 	}
-	if abs := F(math.Abs(wide)); abs == 0 || 1e-6 <= abs && abs < 1e21 {
+	return append(b, text...)
+}
+
+// content writes the content of an interface of p's type.
+func (w *writer) content(b []byte, p *Plan, held any, depth int) []byte {
+	if f, isFloat := held.(float64); isFloat && exactjson.NeedsExponent(f) {
+		return strconv.AppendFloat(b, f, 'e', -1, 64)
+	}
+
+	p = w.planOf(held, p.plans)
+
+	// The interface points to values of these kinds. Others may be in the interface itself, or have a marshaler that
+	// changes its receiver.
+	switch p.kind {
+	case boolKind, intKind, uintKind, floatKind, stringKind, bytesKind, timeKind, sliceKind, numberKind:
+		return w.value(b, p, dataOf(held), depth)
+	case marshalerKind, unmarshalerKind:
+		if known := w.enumText(b, p, dataOf(held)); known != nil && *known != "" {
+			return append(b, *known...)
+		}
+	}
+
+	v, at := p.borrow()
+	v.Set(reflect.ValueOf(held))
+	b = w.value(b, p, at, depth)
+	p.release(v, at)
+	return b
+}
+
+func (w *writer) planOf(held any, plans *Plans) *Plan {
+	t := reflect.TypeOf(held)
+	for _, p := range w.held {
+		if dataOf(p.typ) == dataOf(t) { // unlike ==, this calls no function
+			return p
+		}
+	}
+
+	p := plans.Of(t)
+	w.held = append(w.held, p)
+	return p
+}
+
+// appendNumber appends a json.Number.
+func appendNumber(b []byte, number string) []byte {
+	r := reader{text: cmp.Or(number, "0")}
+	if r.number() != r.text {
+		return nil
+	}
+	return append(b, r.text...)
+}
+
+func appendFloat[F float32 | float64](b []byte, f F) []byte {
+	wide, bits := float64(f), int(8*unsafe.Sizeof(f))
+	if math.IsNaN(wide) || math.IsInf(wide, 0) {
+		return nil
+	}
+
+	// Both types hold such integers exactly, so these digits are the shortest.
+	abs := F(math.Abs(wide))
+	if isSmallInteger := abs < 1e7 && wide == math.Trunc(wide); isSmallInteger && math.Float64bits(wide) != 1<<63 {
+		return strconv.AppendInt(b, int64(wide), 10)
+	}
+	if abs == 0 || (1e-6 <= abs && abs < 1e21) {
 		return strconv.AppendFloat(b, wide, 'f', -1, bits)
 	}
 
@@ -80,31 +177,34 @@ func appendFloat[F float32 | float64](b []byte, f F) []byte {
 	return b
 }
 
-// appendTime declines an offset with seconds, which RFC 3339 drops: the caller may want to keep the instant.
-// The condition must agree with movedTimes in package exactjson.
 func appendTime(b []byte, t *time.Time) []byte {
-	if _, offset := t.Zone(); offset%60 != 0 {
-		return nil
-	}
+	start := len(b)
 	b, err := t.AppendText(append(b, '"'))
 	if err != nil {
 		return nil
 	}
+
+	if _, offset := t.Zone(); offset%60 != 0 { // RFC 3339 has dropped the seconds
+		b = t.UTC().AppendFormat(b[:start+1], time.RFC3339Nano)
+	}
 	return append(b, '"')
 }
 
-func (p *Plan) appendElements(b []byte, first unsafe.Pointer, n, depth int) []byte {
-	b = append(b, '[')
-	for i := range n {
-		// append would grow a large buffer by only a quarter each time.
-		if cap(b)-len(b) < len(b)/8 {
-			b = slices.Grow(b, len(b))
-		}
+// withRoom doubles a buffer that is almost full. append would grow a large one by only a quarter each time.
+func withRoom(b []byte) []byte {
+	if cap(b)-len(b) < len(b)/8 {
+		return slices.Grow(b, len(b))
+	}
+	return b
+}
 
+func (w *writer) elements(b []byte, p *Plan, list sliceHeader, depth int) []byte {
+	b = append(b, '[')
+	for i := range list.len {
 		if i > 0 {
-			b = append(b, ',')
+			b = append(withRoom(b), ',')
 		}
-		b = p.elem.appendValue(b, p.element(first, i), depth)
+		b = w.value(b, p.elem, p.element(list.data, i), depth)
 		if b == nil {
 			return nil
 		}
@@ -112,20 +212,20 @@ func (p *Plan) appendElements(b []byte, first unsafe.Pointer, n, depth int) []by
 	return append(b, ']')
 }
 
-func (p *Plan) appendFields(b []byte, base unsafe.Pointer, depth int) []byte {
+func (w *writer) fields(b []byte, p *Plan, base unsafe.Pointer, depth int) []byte {
 	b = append(b, '{')
 	start := len(b)
 	for i := range p.fields {
 		f := &p.fields[i]
 		at := unsafe.Add(base, f.offset)
-		if f.omitEmpty && f.plan.isEmpty(at) || f.omitZero && f.plan.isZero(at) {
+		if (f.omitEmpty && f.plan.isEmpty(at)) || (f.omitZero && exactjson.IsZero(f.plan.pointer(at))) {
 			continue
 		}
 
 		if len(b) > start {
 			b = append(b, ',')
 		}
-		b = f.plan.appendValue(append(b, f.label...), at, depth)
+		b = w.value(append(b, f.label...), f.plan, at, depth)
 		if b == nil {
 			return nil
 		}
@@ -133,27 +233,13 @@ func (p *Plan) appendFields(b []byte, base unsafe.Pointer, depth int) []byte {
 	return append(b, '}')
 }
 
-// isEmpty reports whether omitempty omits a value. It returns false for a value that appendValue declines.
+// isEmpty is exactjson.IsEmpty, without reflection for the commonest kinds.
 func (p *Plan) isEmpty(at unsafe.Pointer) bool {
 	switch p.kind {
-	case boolKind, intKind, uintKind, floatKind:
+	case boolKind, intKind, uintKind:
 		return p.load(at) == 0
 	case stringKind:
 		return *(*string)(at) == ""
-	case bytesKind, sliceKind:
-		return (*sliceHeader)(at).len == 0
-	case pointerKind:
-		return *(*unsafe.Pointer)(at) == nil
-	case arrayKind:
-		return p.length == 0
 	}
-	return false
-}
-
-// isZero reports whether omitzero omits a value. It returns false if p is declined.
-func (p *Plan) isZero(at unsafe.Pointer) bool {
-	if p.kind == timeKind {
-		return (*time.Time)(at).IsZero()
-	}
-	return p.kind != declined && p.variable(at).IsZero()
+	return p.isNil(at) || exactjson.IsEmpty(p.variable(at))
 }
