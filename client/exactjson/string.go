@@ -23,8 +23,8 @@ func hasReplacement(text []byte) bool {
 	return bytes.Contains(text, []byte("\ufffd")) || bytes.Contains(text, []byte(`\ufffd`)) || !utf8.Valid(text)
 }
 
-// hasInvalidStrings reports whether encoding/json may store U+FFFD for a part of text.
-func hasInvalidStrings(text []byte) bool {
+// HasInvalidStrings reports whether encoding/json may store U+FFFD for a part of text.
+func HasInvalidStrings(text []byte) bool {
 	hasSurrogate := bytes.Contains(text, []byte(`\ud`)) || bytes.Contains(text, []byte(`\uD`))
 	return !utf8.Valid(text) || (hasSurrogate && !jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)))
 }

@@ -31,7 +31,7 @@ func (d Decoder) Unmarshal(text []byte, pointer any) (err error) {
 
 	// With the hook, decoding takes several times as long. So the text must give a reason for it.
 	mayRound := shapeOf(reflect.TypeOf(pointer).Elem()).has&anInterface != 0 && hasLongInteger(text)
-	if d.UseNumber || mayRound || hasInvalidStrings(text) {
+	if d.UseNumber || mayRound || HasInvalidStrings(text) {
 		defer recoverFromHook(pointer, &err)
 		return jsonv2.Unmarshal(text, pointer, reading, unknown, jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(d.read)))
 	}
@@ -50,11 +50,11 @@ func (d Decoder) read(in *jsontext.Decoder, pointer any) error {
 		// These can keep the text, or come back here for their parts.
 		_, readsStream := pointer.(jsonv2.UnmarshalerFrom)
 		keepsText := s.readsJSON && v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8
-		if !readsStream && !keepsText && hasInvalidStrings(nextValue(in)) {
+		if !readsStream && !keepsText && HasInvalidStrings(nextValue(in)) {
 			return notUTF8(v.Type())
 		}
 
-	case kind == '"' && v.Kind() == reflect.String && hasInvalidStrings(nextValue(in)):
+	case kind == '"' && v.Kind() == reflect.String && HasInvalidStrings(nextValue(in)):
 		if isQuoted, _ := jsonv2.GetOption(in.Options(), jsonv2.StringifyNumbers); isQuoted {
 			return changed(v.Type(), `a string that is not UTF-8 has the option "string": use []byte`)
 		}

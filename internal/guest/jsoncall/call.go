@@ -20,8 +20,7 @@ type variable struct {
 func (c *Codec) plan(values []reflect.Value) (variables []variable) {
 	for _, v := range values {
 		plan := new(plainjson.Plan)
-		mayHoldMessage := c.Messages != nil && v.Kind() == reflect.Interface
-		if c.usePlain && !c.isMessage(v.Type()) && !mayHoldMessage {
+		if c.usePlain && !c.isMessage(v.Type()) {
 			plan = c.plans.Of(v.Type())
 		}
 		variables = append(variables, variable{value: v, plan: plan})
@@ -123,6 +122,15 @@ func (c *Codec) writeAll(b []byte, results []variable) (_ []byte, err error) {
 }
 
 func (c *Codec) write(b []byte, r variable) ([]byte, error) {
+	content := r.value
+	if content.Kind() == reflect.Interface {
+		content = content.Elem()
+	}
+	if c.Messages != nil && content.IsValid() && c.isMessage(content.Type()) {
+		text, err := c.Messages.Marshal(content)
+		return append(b, text...), err
+	}
+
 	if r.value.CanAddr() {
 		if longer := r.plan.Append(b, r.value); longer != nil {
 			return longer, nil

@@ -81,12 +81,8 @@ func (c *Codec) Results(values []reflect.Value) ([]byte, error) {
 	return c.writeAll(nil, unplanned(values))
 }
 
-// encode encodes a copy of v, so that no marshaler sees the variable.
+// encode encodes a copy of v, which may have no address.
 func (c *Codec) encode(v reflect.Value) ([]byte, error) {
-	if content := reflect.ValueOf(v.Interface()); content.IsValid() && c.isMessage(content.Type()) {
-		return c.Messages.Marshal(content)
-	}
-
 	pointer := reflect.New(v.Type())
 	pointer.Elem().Set(v)
 	return exactjson.Marshal(pointer.Interface())

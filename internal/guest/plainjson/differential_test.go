@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net/netip"
 	"reflect"
 	"regexp"
 	"slices"
@@ -210,5 +211,56 @@ func TestOrdinaryValuesAreAccepted(t *testing.T) {
 	})
 	if allocations != 4 {
 		t.Errorf("%v allocations, want those of Last, Data, Tree and Children", allocations)
+	}
+}
+
+// The comparisons would not notice if these were declined.
+func TestUnusualPartsAreWritten(t *testing.T) {
+	for _, value := range []any{
+		map[string]any{"b": []any{1, 2.5, "\xff", json.Number("7")}, "a": map[int]*tree{1: nil}},
+		map[word]netip.Addr{"a": netip.IPv6Loopback(), "b": {}},
+		[]job{{Retries: 1, Next: &jobs{{Retries: 2}}}},
+		[]any{json.RawMessage(" [1] "), marshaler(0), shadower{}, new([]int(nil))},
+	} {
+		v := reflect.New(reflect.TypeOf(value)).Elem()
+		v.Set(reflect.ValueOf(value))
+		if new(plainjson.Plans).Of(v.Type()).Append(nil, v) == nil {
+			t.Errorf("%#v is declined", value)
+		}
+	}
+}
+
+// ownBytes appends to nothing by returning itself.
+type ownBytes []byte
+
+func (o ownBytes) AppendText(b []byte) ([]byte, error) {
+	if len(b) == 0 {
+		return o, nil
+	}
+	return append(b, o...), nil
+}
+
+func TestWritingLeavesTheValueAsItIs(t *testing.T) {
+	own := ownBytes("aaaaaaaa")
+	m := newMethod(reflect.TypeFor[[]any]())
+	m.variables[0].Set(reflect.ValueOf([]any{own, netip.IPv6Loopback()}))
+	if _, err := m.write(nil); err != nil || string(own) != "aaaaaaaa" {
+		t.Errorf("the value has become %q (%v)", own, err)
+	}
+}
+
+// quotedList turns out to be unknown only after the pointer in it has got its plan.
+type quotedList []struct {
+	Next *quotedList
+	N    int `json:",string"`
+}
+
+func TestValuesThatWouldChangeAreRefused(t *testing.T) {
+	for _, value := range []any{new(quotedList), job{Retries: 1, Raw: json.RawMessage(`"\ud83d"`)}} {
+		m := newMethod(reflect.TypeFor[quotedList](), reflect.TypeOf(value))
+		m.variables[1].Set(reflect.ValueOf(value))
+		if err := m.compareWrite(); err != nil {
+			t.Error(err)
+		}
 	}
 }

@@ -1,10 +1,11 @@
 // Package plainjson reads and writes ordinary Go values in JSON, at a fraction of the cost of encoding/json.
 //
-//	reflect.Type ──Plans.Of──▶ Plan: kinds, offsets and field names     once, at installation
+//	reflect.Type ──Plans.Of──▶ Plan: kinds, offsets and field names     once for each type
 //	text ──Plan.Read──▶ variable ──Plan.Append──▶ text                  in each call
 //
 // Package exactjson is the definition. This package either has the same result or declines, and the caller then passes
-// the value to exactjson. So this package has no errors of its own. Only the order of keys that are not UTF-8 differs.
+// the value to exactjson. So this package has no errors of its own. Keys that are not UTF-8 may be in another order,
+// and a value is written although it has a struct that exactjson's hooks cannot enter.
 //
 // Both directions convert bools, numbers, strings, []byte and time.Time, and structs, slices, arrays, maps and pointers
 // of them. A struct is unknown if it has an embedded pointer, an unusual tag, or names that collide.

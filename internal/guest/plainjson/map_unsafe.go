@@ -44,7 +44,7 @@ func (w *writer) entries(b []byte, p *Plan, at unsafe.Pointer, depth int) []byte
 
 	members := w.members[outer:]
 	w.members = w.members[:outer]
-	if b == nil || !sortMembers(b, members) {
+	if b == nil || !w.sortMembers(b, members) {
 		return nil
 	}
 	b[len(b)-1] = '}'
@@ -71,7 +71,7 @@ func (w *writer) key(b []byte, p *Plan, at unsafe.Pointer) (_ []byte, name strin
 
 // sortMembers puts the texts of the members, which end b, in the order of their names. It reports whether the names
 // differ, which a marshaler can prevent.
-func sortMembers(b []byte, members []member) bool {
+func (w *writer) sortMembers(b []byte, members []member) bool {
 	if len(members) == 1 {
 		return true
 	}
@@ -79,8 +79,8 @@ func sortMembers(b []byte, members []member) bool {
 	start := members[0].start
 	slices.SortFunc(members, func(x, y member) int { return strings.Compare(x.name, y.name) })
 
-	var small [256]byte
-	sorted := slices.Grow(small[:0], len(b)-start)
+	sorted := slices.Grow(w.scratch[:0], len(b)-start)
+	w.scratch = sorted
 	for i, m := range members {
 		if i > 0 && m.name == members[i-1].name {
 			return false

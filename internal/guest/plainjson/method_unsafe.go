@@ -6,8 +6,11 @@ import (
 	"encoding/json"
 	"encoding/json/jsontext"
 	"reflect"
+	"slices"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
 
 // enumTexts has the texts of a type's integers, as far as they are known.
@@ -76,9 +79,9 @@ func (w *writer) marshaled(b []byte, p *Plan, at unsafe.Pointer) []byte {
 			longer = appendRaw(b, text)
 		}
 	case encoding.TextAppender:
-		var err error
-		if w.text, err = value.AppendText(w.text[:0]); err == nil {
-			longer = appendText(b, w.text)
+		w.scratch = slices.Grow(w.scratch[:0], 64) // the result is not kept, since it may be the program's own memory
+		if text, err := value.AppendText(w.scratch); err == nil {
+			longer = appendText(b, text)
 		}
 	case encoding.TextMarshaler:
 		if text, err := value.MarshalText(); err == nil {
@@ -93,13 +96,13 @@ func (w *writer) marshaled(b []byte, p *Plan, at unsafe.Pointer) []byte {
 }
 
 // readBack writes a value that has only an unmarshaler. It returns nil unless that reads a value with the same text,
-// which passes every check of exactjson at a fraction of the cost.
+// which shows that the value arrives equal, at a fraction of the cost of exactjson's round trip.
 func (w *writer) readBack(b []byte, p *Plan, at unsafe.Pointer, depth int) []byte {
 	w.isReadBack = true
 	defer func() { w.isReadBack = false }()
 
 	longer := w.value(b, p.bare, at, depth)
-	if longer == nil || bytes.Contains(longer[len(b):], []byte(`\udc`)) { // no unmarshaler gets such bytes
+	if longer == nil || exactjson.HasInvalidStrings(longer[len(b):]) { // no unmarshaler gets such bytes
 		return nil
 	}
 	text := longer[len(b):]

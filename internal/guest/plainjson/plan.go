@@ -5,6 +5,7 @@ import (
 	jsonv1 "encoding/json"
 	"encoding/json/v2"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -47,6 +48,8 @@ type Plan struct {
 	fields []field // of a struct
 	// hasMethods is set for an interface that has another layout than any.
 	hasMethods bool
+	// pointsToNilable is set for a pointer whose target can be a nil that is written as null.
+	pointsToNilable bool
 	// isInteger is set for an integer, with or without methods.
 	isInteger bool
 
@@ -83,7 +86,11 @@ func (ps *Plans) Of(t reflect.Type) *Plan {
 func (ps *Plans) addParts(p *Plan) {
 	t, isKnown := p.typ, true
 	switch p.kind {
-	case pointerKind, sliceKind:
+	case pointerKind:
+		p.elem = ps.Of(t.Elem())
+		nilable := []reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface}
+		p.pointsToNilable = p.elem.kind != marshalerKind && slices.Contains(nilable, t.Elem().Kind())
+	case sliceKind:
 		p.elem = ps.Of(t.Elem())
 	case arrayKind:
 		p.elem = ps.Of(t.Elem())

@@ -57,6 +57,7 @@ type (
 		Retries doubled `json:",omitempty"`
 		Name    word
 		Due     time.Time
+		Raw     json.RawMessage `json:",omitempty"`
 		Next    *jobs
 	}
 	jobs []job

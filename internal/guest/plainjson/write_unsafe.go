@@ -24,8 +24,8 @@ type writer struct {
 	enums []*enumTexts
 	// isReadBack is set below a value that its unmarshaler will read, which covers its parts.
 	isReadBack bool
-	// text is a buffer for AppendText.
-	text []byte
+	// scratch is a buffer for AppendText and for sorting.
+	scratch []byte
 }
 
 // Append appends v to b, or returns nil if it declines. v must be an addressable value of the plan's type.
@@ -66,7 +66,7 @@ func (w *writer) value(b []byte, p *Plan, at unsafe.Pointer, depth int) []byte {
 		return appendTime(b, (*time.Time)(at))
 	case pointerKind:
 		target := *(*unsafe.Pointer)(at)
-		if cmp.Or(p.elem.bare, p.elem).isNil(target) { // it would arrive as a nil pointer
+		if p.pointsToNilable && *(*unsafe.Pointer)(target) == nil { // it would arrive as a nil pointer
 			return nil
 		}
 		return w.value(b, p.elem, target, depth+1)
@@ -119,6 +119,10 @@ func (w *writer) content(b []byte, p *Plan, held any, depth int) []byte {
 	switch p.kind {
 	case boolKind, intKind, uintKind, floatKind, stringKind, bytesKind, timeKind, sliceKind, numberKind:
 		return w.value(b, p, dataOf(held), depth)
+	case pointerKind: // an interface does not keep the type, so the pointer stands for its target
+		if dataOf(held) != nil {
+			return w.value(b, p.elem, dataOf(held), depth)
+		}
 	case marshalerKind, unmarshalerKind:
 		if known := w.enumText(b, p, dataOf(held)); known != nil && *known != "" {
 			return append(b, *known...)
