@@ -76,6 +76,11 @@ func (rr *replicaRouter) begin(a *callAttempt) {
 
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
+	if a.wait > shortPollWait && a.mayHedge && a.to.shortPoll == nil {
+		a.to.shortPoll = a
+		a.wait = shortPollWait
+	}
+
 	delay := a.wait
 	if a.wait > 0 {
 		a.isHeld = true
@@ -91,7 +96,7 @@ func (rr *replicaRouter) begin(a *callAttempt) {
 // nextTick returns the time until an attempt with this much silence may need a hedge, or times out.
 func (a *callAttempt) nextTick(silence time.Duration) time.Duration {
 	if a.mayHedge {
-		return min(a.timeout-silence, max(hedgeAfter-silence, quietTime))
+		return min(a.timeout-silence, max(a.hedgeDelay()-silence, quietTime))
 	}
 	return a.timeout - silence
 }
@@ -117,7 +122,7 @@ func (rr *replicaRouter) tick(a *callAttempt) {
 		a.abort()
 		return
 	}
-	if silence >= hedgeAfter+a.call.uploadTime() {
+	if silence >= a.hedgeDelay() {
 		rr.testConnection(a)
 	}
 	a.timer.Reset(a.nextTick(silence))

@@ -25,6 +25,15 @@ func (call *callRequest) uploadTime() time.Duration {
 	return time.Duration(len(call.body)/slowUpload) * time.Second
 }
 
+// hedgeDelay returns the silence after which the attempt's connection is in doubt. A poll's query has had time to run
+// during the wait.
+func (a *callAttempt) hedgeDelay() time.Duration {
+	if a.wait > 0 {
+		return quietTime
+	}
+	return hedgeAfter + a.call.uploadTime()
+}
+
 var errDeadConnections = errors.New("the connections have died")
 
 // hedge is the second request of an attempt. It has a goroutine of its own.
@@ -47,10 +56,11 @@ const (
 	blockedStream
 )
 
-// testConnection hedges an attempt that has been silent for hedgeAfter, if its connection may be dead.
+// testConnection hedges an attempt that has been silent for its hedgeDelay, if its connection may be dead.
 func (rr *replicaRouter) testConnection(a *callAttempt) {
 	s := a.stream.Load()
-	isSuspect := a.first.isReused.Load() && (s == nil || s.silence() >= hedgeAfter)
+	hasIdled := a.first.isReused.Load() || a.wait > 0
+	isSuspect := hasIdled && (s == nil || s.silence() >= hedgeAfter)
 	if isSuspect && !a.to.isTesting {
 		a.to.isTesting = rr.startHedge(a, connectionTest)
 	}

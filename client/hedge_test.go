@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -257,25 +258,64 @@ func TestImpatientCallersDropDeadConnections(t *testing.T) {
 	}
 }
 
-func TestAWaitingWatchLeavesADeadConnection(t *testing.T) {
-	for hasCalls, limit := range map[bool]time.Duration{true: 3 * time.Second, false: longestPollWait + 3*time.Second} {
-		withNetwork(t, "a", func(n *network) {
-			n.burst(1, "query", time.Second)
-			go func() {
-				for range watchInts(n.t.Context(), n.client) {
-				}
-			}()
-			time.Sleep(100 * time.Millisecond)
-
-			n.era.Add(1)
-			if hasCalls {
-				go n.burst(1, "query", time.Minute)
+// watchCounter starts watches of a counter. seen has the last value of each.
+func (n *network) watchCounter(counter *atomic.Int32, watches int) (seen []atomic.Int32) {
+	n.answer = func(ctx context.Context, path string) (int, string) {
+		address, _ := url.Parse(path)
+		token := address.Query().Get("seen")
+		wait, _ := time.ParseDuration(address.Query().Get("wait"))
+		for end := time.Now().Add(wait); token == fmt.Sprint(counter.Load()); {
+			if time.Until(end) <= 0 || sleepFor(ctx, min(time.Until(end), 50*time.Millisecond)) != nil {
+				return http.StatusOK, `{"outcome":"unchanged"}`
 			}
-			if time.Sleep(limit); n.count("wait=8s") != 2 {
-				t.Errorf("with calls %t: the replica has got %q", hasCalls, n.requests)
-			}
-		})
+		}
+		return http.StatusOK, fmt.Sprintf(`{"outcome":"ok","result":%d,"token":"%[1]d","status":"replied"}`, counter.Load())
 	}
+
+	seen = make([]atomic.Int32, watches)
+	for i := range seen {
+		go func() {
+			for value := range watchInts(n.t.Context(), n.client) {
+				seen[i].Store(int32(value))
+			}
+		}()
+	}
+	return seen
+}
+
+func TestWaitingWatchesLeaveDeadConnections(t *testing.T) {
+	for _, hosts := range []string{"a", "abc"} {
+		for _, watches := range []int{1, 5} {
+			withNetwork(t, hosts, func(n *network) {
+				var counter atomic.Int32
+				seen := n.watchCounter(&counter, watches)
+
+				// The connections die at each phase of a poll, also of the first on a new connection.
+				for pause := 10 * time.Millisecond; pause < 2*shortPollWait; pause += 200 * time.Millisecond {
+					time.Sleep(pause)
+					n.era.Add(1)
+					want := counter.Add(1)
+					time.Sleep(3 * time.Second)
+					for i := range seen {
+						if seen[i].Load() != want {
+							t.Fatalf("hosts %s: watch %d of %d has missed change %d", hosts, i+1, watches, want)
+						}
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestOnlyOneIdleWatchPollsOften(t *testing.T) {
+	const watches, idle = 20, 10 * longestPollWait
+	withNetwork(t, "a", func(n *network) {
+		n.watchCounter(new(atomic.Int32), watches)
+		time.Sleep(idle)
+		if got, most := n.count("seen="), int(watches*(idle/longestPollWait+1)+idle/shortPollWait); got > most {
+			t.Errorf("%d polls, want at most %d", got, most)
+		}
+	})
 }
 
 // An overloaded replica must not get each call twice.

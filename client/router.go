@@ -59,6 +59,8 @@ type replica struct {
 	unansweredSince time.Time // the start of the first attempt that was given up since its last response, or zero
 	droppedAt       time.Time // when the calls' idle connections were closed for its sake
 	isTesting       bool      // a hedge is testing a connection to it
+
+	shortPoll *callAttempt // the attempt under way that has the shortPollWait, or nil
 }
 
 func (r *replica) mayBeAsked() bool {
@@ -170,6 +172,10 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (doubtsConnections boo
 		to.endedAt = time.Now()
 	}
 	a.listed = nil
+	if to.shortPoll == a {
+		to.shortPoll = nil
+	}
+
 	isGivenUp := r.code == 0 && a.first.ctx.Err() != nil
 	if isGivenUp && a.timedOut {
 		r.cause = fmt.Errorf("%s has sent nothing for %v", to.url, a.timeout)

@@ -16,8 +16,10 @@ import (
 // up behind a slow loop.
 
 const (
-	// longestPollWait is also how long a frozen replica goes unnoticed, unless there are calls.
 	longestPollWait = 8 * time.Second
+	// shortPollWait bounds how long dead connections or a frozen replica go unnoticed. One poll at each replica has it,
+	// which suffices to move the others, so its cost does not grow with the number of watches.
+	shortPollWait = 1500 * time.Millisecond
 	// maxFirstPolls bounds the connections of new watches. A replica needs a file for each, even to refuse it.
 	maxFirstPolls = 32
 )
