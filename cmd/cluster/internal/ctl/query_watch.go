@@ -16,6 +16,7 @@ import (
 
 	lockstep "github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 )
 
 // watchQuery is `cluster query --watch`. It uses the code of a generated client, so it fails over as a service does.
@@ -39,9 +40,10 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 	defer timeout.Stop()
 
 	cli.SetStep(c, "waiting for the cluster, up to "+timeoutText(c, o.timeout))
+	body := o.watchBody(ctx, c, args, arguments)
 	hasAnswer := false
 	var unprinted error
-	err = lockstep.WatchJSON(ctx, client, args[1], []byte(arguments), func(answer lockstep.Answer) bool {
+	err = lockstep.WatchJSON(ctx, client, args[1], body, func(answer lockstep.Answer) bool {
 		timeout.Stop()
 		hasAnswer = true
 		cli.SetStep(c, "")
@@ -61,6 +63,37 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 		return &cli.ExitError{Code: cli.ExitBad, Err: fmt.Errorf("%s has ended: %s", what, cli.Escape(err.Error(), ""))}
 	}
 	return fmt.Errorf("%s: %s", what, cli.Escape(err.Error(), ""))
+}
+
+// watchBody returns the arguments in text as a client sends them, with durations in nanoseconds. args are NAME METHOD.
+// After any failure it returns text itself, since the watch then reports the cause.
+func (o *ClientOptions) watchBody(ctx context.Context, c *cobra.Command, args []string, text string) []byte {
+	unchanged := []byte(text)
+	if !strings.Contains(text, `"`) { // it has no duration, so the interface is not needed
+		return unchanged
+	}
+	addresses, _ := o.Addresses(c) // generatedClient has validated them
+	client, err := o.clientOf(c, addresses)
+	if err != nil {
+		return unchanged
+	}
+	defer client.Close()
+
+	var a argOptions
+	d, _ := a.description(ctx, c, client, args[0])
+	if d == nil || !a.goPackage {
+		return unchanged
+	}
+	m := d.Methods[a.exportedName(d, args[1])]
+	if m == nil {
+		return unchanged
+	}
+
+	body, err := candidjson.ForCommand(text, m.Args)
+	if err != nil {
+		return unchanged
+	}
+	return body
 }
 
 // jsonText returns ARG or the text of --file, or "" without either. rest is the command line after the method.
