@@ -117,7 +117,6 @@ func (j *judge) check(e *entry) {
 // checkCall judges a call's reply: by itself, and then by the model if there is one.
 func (j *judge) checkCall(e *entry, m *method) {
 	reply := replyOf(m, &e.result, func(err error) { panic(unjudged{err}) })
-	reply.arg = e.arg
 	status := e.result.Status
 	panicked := status == fsm.StatusTrapped || status == fsm.StatusOutOfFuel
 

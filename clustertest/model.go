@@ -93,12 +93,12 @@ func (m *model) judge(call Call, arg []byte) (want *expectation, err error) {
 		out = out[:n-1]
 	}
 	if call.Reply.err == nil {
-		if same, err := of.ForCall(arg).Matches(call.Reply.data, out); same || err != nil {
+		if same, err := of.Matches(call.Reply.data, out); same || err != nil {
 			return nil, err
 		}
 	}
 	if of.IsJSON(arg) {
-		return &expectation{text: cmp.Or(of.ForCall(arg).FormatJSONResults(out), "ok")}, nil
+		return &expectation{text: cmp.Or(of.FormatJSONResults(out), "ok")}, nil
 	}
 	return &expectation{text: cmp.Or(of.FormatResults(out), "ok"), reply: of.EncodeReply(out)}, nil
 }

@@ -25,7 +25,6 @@ var (
 // Reply is the outcome of a call: the method's results, or an error.
 type Reply struct {
 	method *method
-	arg    []byte // of the call
 	data   []byte
 	err    error
 	// fatal reports a mistake in the test, and does not return.
@@ -52,7 +51,7 @@ func (r Reply) Scan(dst ...any) error {
 		}
 		targets[i] = p.Elem()
 	}
-	if err := r.method.ForCall(r.arg).DecodeResults(r.data, targets); err != nil {
+	if err := r.method.DecodeResults(r.data, targets); err != nil {
 		r.fatal(fmt.Errorf("scan the reply of %s: %w", r.method.sourceTitle(), err))
 	}
 	return nil

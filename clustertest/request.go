@@ -79,9 +79,7 @@ func (c *Client) reply(r *request, result fsm.Result) Reply {
 	c.run.countAnswer(r.method, &result)
 	c.run.service.reached(c.caller.Name)
 
-	reply := replyOf(r.method, &result, func(err error) { c.Fatal(err) })
-	reply.arg = r.message.Arg
-	return reply
+	return replyOf(r.method, &result, func(err error) { c.Fatal(err) })
 }
 
 // retry repeats an attempt until it has a result.

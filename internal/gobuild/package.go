@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
@@ -110,11 +109,6 @@ func (p *Package) OneofCases(t types.Type) []*types.Named { return p.source.oneo
 // HasLibraries reports whether the build has a package that is neither the user's nor in the standard library.
 func (p *Package) HasLibraries() bool {
 	return slices.ContainsFunc(p.source.All, func(l *gosource.Listed) bool { return !l.Standard && !l.IsUsers() })
-}
-
-// HasSynctest reports whether the toolchain has the virtual time of testing/synctest.
-func (p *Package) HasSynctest() bool {
-	return version.Compare(goversion.Minor(p.source.settings.goVersion), "go1.25") >= 0
 }
 
 // HasOldTimers reports whether the version of Go in go.mod selects timers that testing/synctest refuses.

@@ -29,17 +29,6 @@ func (s *Signature) AcceptJSON(types func() *GoTypes) { s.goTypes = types }
 // IsJSON reports whether arg is that of a call in JSON.
 func (s *Signature) IsJSON(arg []byte) bool { return s.takesJSON() && codec.IsJSON(arg) }
 
-// ForCall returns the Signature that reads the reply to a call with arg. The reply itself does not tell whether the call
-// has asked for exact values.
-func (s *Signature) ForCall(arg []byte) *Signature {
-	if _, exact := codec.WantsExact(arg); !exact || !s.takesJSON() {
-		return s
-	}
-	forExact := *s
-	forExact.exact = true
-	return &forExact
-}
-
 func (s *Signature) takesJSON() bool { return s.method != nil && s.goTypes != nil }
 
 // JSONReply parses the reply to a call in JSON. ok is false for any other reply.
@@ -57,7 +46,7 @@ func unsound(err error) error {
 
 // checkTypes returns an error if the values of list cannot stand for the program's in JSON.
 func (s *Signature) checkTypes(list []reflect.Value, types []*candid.Type) (lookalike bool, err error) {
-	e := encoder{names: s.names, whole: true, results: true, anyBytes: s.exact, check: &typeCheck{GoTypes: s.goTypes()}}
+	e := encoder{names: s.names, whole: true, results: true, anyBytes: true, check: &typeCheck{GoTypes: s.goTypes()}}
 	for i := 0; err == nil && i < len(list); i++ {
 		err = e.value(list[i], types[i])
 	}
@@ -187,7 +176,7 @@ func (s *Signature) decodeJSONArgs(arg []byte, dst []reflect.Value) error {
 func (s *Signature) decodeJSONResults(text []byte, dst []reflect.Value, types []*candid.Type) error {
 	list, err := s.readResults(text, dst)
 	for i := 0; err == nil && i < len(list); i++ {
-		err = checkReversible(list[i], s.exact)
+		err = checkReversible(list[i], true)
 	}
 	if err != nil {
 		return unsound(err)
@@ -278,12 +267,12 @@ func (s *Signature) sameValues(text, want []byte, like []reflect.Value) (bool, e
 	if again, _ := jsonCodec.Results(got); s.returnsJSON && sortedJSON(again) != sortedJSON(text) {
 		return false, errors.New("the model's types change the reply")
 	}
-	encoded, err := s.encodeResults(got)
+	encoded, err := s.encodeTyped(got, !s.returnsJSON)
 	if err != nil {
 		return false, err
 	}
-	if s.exact && !s.returnsJSON { // a reply in Candid cannot have strings that are not UTF-8
-		other, err := s.encodeResults(expected)
+	if !s.returnsJSON { // a reply in Candid cannot have strings that are not UTF-8
+		other, err := s.encodeTyped(expected, true)
 		return bytes.Equal(encoded, other), err
 	}
 	return s.Matches(s.EncodeReply(got), expected)

@@ -147,7 +147,7 @@ func TestResultsInJSON(t *testing.T) {
 	}
 }
 
-// cents has a marshaler that only a call with exact values runs on a result.
+// cents has a marshaler with a pointer receiver.
 type cents int64
 
 func (c *cents) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, "%d", *c*100), nil }
@@ -186,7 +186,7 @@ func TestExactCalls(t *testing.T) {
 		{typ: "int64", goType: "values.cents", reply: "500", model: cents(5), want: true},
 		{typ: "int64", goType: "values.cents", reply: "5", model: cents(5)},
 	} {
-		same, err := goSignature(t, c.typ, c.goType).ForCall(exactArg).Matches(jsonReply(c.reply), valuesOf(c.model))
+		same, err := goSignature(t, c.typ, c.goType).Matches(jsonReply(c.reply), valuesOf(c.model))
 		if same != c.want || err != nil {
 			t.Errorf("%s for the model's %#v: got %t and %v", c.reply, c.model, same, err)
 		}

@@ -24,7 +24,6 @@ type Signature struct {
 	returnsJSON bool // the results contain a JSON value
 	// goTypes is nil unless the method takes calls in JSON.
 	goTypes func() *GoTypes
-	exact   bool // see ForCall
 }
 
 // NewSignature returns the Signature of a method. m is nil if the method has no interface.
@@ -78,7 +77,7 @@ func (s *Signature) DecodeArgs(arg []byte, dst []reflect.Value) error {
 		return fmt.Errorf("%d arguments, the program takes %d", len(dst), len(s.method.Args))
 	}
 	if s.IsJSON(arg) {
-		return s.ForCall(arg).decodeJSONArgs(arg, dst)
+		return s.decodeJSONArgs(arg, dst)
 	}
 	raws, err := candid.Args(arg)
 	if err != nil {
@@ -189,8 +188,13 @@ func (s *Signature) encodeResults(results []reflect.Value) ([]byte, error) {
 	if s.method == nil {
 		return encodeRaw(results)
 	}
+	return s.encodeTyped(results, false)
+}
+
+// encodeTyped is encodeResults for a method with an interface. See encoder.anyBytes.
+func (s *Signature) encodeTyped(results []reflect.Value, anyBytes bool) ([]byte, error) {
 	types, _, err := s.resultTypes(len(results))
-	e := encoder{names: s.names, whole: true, oneNaN: true, results: true, anyBytes: s.exact}
+	e := encoder{names: s.names, whole: true, oneNaN: true, results: true, anyBytes: anyBytes}
 	for i := 0; err == nil && i < len(types); i++ {
 		if err = e.value(results[i], types[i]); err != nil {
 			err = fmt.Errorf("result %d: %w", i+1, err)

@@ -88,9 +88,6 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *So
 }
 
 func (s *Source) prepare(ctx context.Context, p *gobuild.Package, tests Tests) (err error) {
-	if !p.HasSynctest() {
-		return errors.New("that needs the virtual time of testing/synctest, and so Go 1.25 or newer")
-	}
 	if s.request, err = newRequest(s.target, s.App); err != nil {
 		return err
 	}

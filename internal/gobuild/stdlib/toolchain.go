@@ -2,14 +2,10 @@ package stdlib
 
 import (
 	"fmt"
-	goversions "go/version"
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
-
-// oldestGo is the first version that the edits were written for. The last is the newest of package goversion.
-const oldestGo = "go1.26"
 
 // Toolchain says how to build a binary with the hooks.
 //
@@ -51,8 +47,8 @@ func toolchainAt(goroot string) *Toolchain {
 // checkVersion returns an error unless the edits were written for a version. The anchors alone do not show that: the
 // added files use more of the runtime than they cover.
 func checkVersion(version string) error {
-	if _, known := goversion.Lookup(version); !known || goversions.Compare(goversion.Minor(version), oldestGo) < 0 {
-		return fmt.Errorf("it knows only %s to %s", oldestGo, goversion.Minor(goversion.Newest().Toolchain))
+	if goversion.Minor(version) != goversion.Minor(goversion.Newest().Toolchain) {
+		return fmt.Errorf("it knows only %s", goversion.Required())
 	}
 	return nil
 }

@@ -40,10 +40,10 @@ func TestEditsKeepLineNumbers(t *testing.T) {
 func TestUnknownLibraryIsNotEdited(t *testing.T) {
 	const last = "var globalRandGenerator"
 	for _, tc := range []struct{ name, version, lastAnchor, want string }{
-		{name: "an older Go", version: "go1.25.3", lastAnchor: last, want: "go1.25.3: it knows only go1.26 to"},
+		{name: "an older Go", version: "go1.26.8", lastAnchor: last, want: "go1.26.8: it knows only Go 1.27"},
 		{name: "a newer Go", version: "go1.99.0", lastAnchor: last, want: "go1.99.0: it knows only"},
 		{name: "a missing anchor", version: "go1.27.3", want: "0 times"},
-		{name: "a repeated anchor", version: "go1.26.8 X:boringcrypto", want: "2 times",
+		{name: "a repeated anchor", version: "go1.27.3 X:boringcrypto", want: "2 times",
 			lastAnchor: edits[len(edits)-1].anchor + last},
 	} {
 		root := fakeRoot(t, func(anchor string) string { return strings.Replace(anchor, last, tc.lastAnchor, 1) })
