@@ -52,6 +52,28 @@ func fieldsOf(t reflect.Type) []field {
 	return all
 }
 
+// Field is a field of a struct, or of one that it embeds, with its name in JSON.
+type Field struct {
+	reflect.StructField
+	JSONName string
+}
+
+// Fields returns the named fields of the struct t, the least nested first. That includes those which another of the
+// same name hides. hasFallback is set if a further field collects the unknown members.
+func Fields(t reflect.Type) (fields []Field, hasFallback bool) {
+	all := declaredFields(t, field{}, nil)
+	slices.SortStableFunc(all, func(a, b field) int { return len(a.index) - len(b.index) })
+	for _, f := range all {
+		switch {
+		case f.isFallback:
+			hasFallback = true
+		case f.omission == "":
+			fields = append(fields, Field{StructField: t.FieldByIndex(f.index), JSONName: f.name})
+		}
+	}
+	return fields, hasFallback
+}
+
 // declaredFields returns the fields of the struct t, which is flattened into the structs in outer as the field parent.
 func declaredFields(t reflect.Type, parent field, outer []reflect.Type) (fields []field) {
 	outer = append(slices.Clip(outer), t)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/rename"
 )
 
@@ -31,6 +32,8 @@ func Adapt(arg []byte, types []reflect.Type) (adapted []byte, read []string, fol
 	}
 	return join("[]", values), a.read, a.follows
 }
+
+type field = exactjson.Field
 
 type adapter struct {
 	read []string
@@ -53,7 +56,7 @@ type place struct {
 func (a *adapter) follows(entry string) bool {
 	r := rename.ParseInArgument(entry)
 	p := a.places[r.Place]
-	heir := slices.IndexFunc(p.fields, func(f field) bool { return slices.Contains(f.former, r.Current) })
+	heir := slices.IndexFunc(p.fields, func(f field) bool { return slices.Contains(rename.Former(f.Tag), r.Current) })
 	if heir < 0 {
 		heir = slices.IndexFunc(p.fields, func(f field) bool { return f.Name == r.Current })
 	}
@@ -95,7 +98,7 @@ func readsItself(t reflect.Type) bool {
 }
 
 func (a *adapter) object(text []byte, t reflect.Type, path string) []byte {
-	fields, takesAll := fieldsOf(t)
+	fields, takesAll := exactjson.Fields(t)
 	members := split(text)
 	unfilled := unfilledNames(t, fields, members)
 
@@ -109,7 +112,7 @@ func (a *adapter) object(text []byte, t reflect.Type, path string) []byte {
 
 		switch {
 		case former != "":
-			label, _ := json.Marshal(fields[reader].jsonName) // a string always marshals
+			label, _ := json.Marshal(fields[reader].JSONName) // a string always marshals
 			parts = append(parts, slices.Concat(label, []byte(":"), a.value(m.value, fields[reader].Type, inner)))
 		case reader >= 0:
 			parts = append(parts, slices.Concat(m.label, a.value(m.value, fields[reader].Type, inner)))
@@ -134,7 +137,7 @@ func unfilledNames(t reflect.Type, fields []field, members []part) (names []stri
 			return reader == i
 		}
 		if inner := withoutPointer(f.Type); inner.Kind() == reflect.Struct && !slices.ContainsFunc(members, fills) {
-			nested, _ := fieldsOf(inner)
+			nested, _ := exactjson.Fields(inner)
 			for _, n := range nested {
 				names = append(names, n.Name)
 			}
@@ -177,18 +180,19 @@ func (a *adapter) note(path string, p place, tagName string) {
 // readerOf returns the index of the field that reads a member, or -1. former is set if it does so by that former name,
 // which counts only if no member has its current one.
 func readerOf(name string, fields []field, members []part) (reader int, former string) {
-	if i := slices.IndexFunc(fields, func(f field) bool { return f.jsonName == name }); i >= 0 {
+	if i := slices.IndexFunc(fields, func(f field) bool { return f.JSONName == name }); i >= 0 {
 		return i, ""
 	}
-	if i := slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.jsonName, name) }); i >= 0 {
+	if i := slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.JSONName, name) }); i >= 0 {
 		return i, ""
 	}
 
 	isName := func(former string) bool { return strings.EqualFold(identifier(former), identifier(name)) }
 	for i, f := range fields {
-		isGiven := slices.ContainsFunc(members, func(m part) bool { return strings.EqualFold(m.name, f.jsonName) })
-		if at := slices.IndexFunc(f.former, isName); at >= 0 && !isGiven {
-			return i, f.former[at]
+		isGiven := slices.ContainsFunc(members, func(m part) bool { return strings.EqualFold(m.name, f.JSONName) })
+		names := rename.Former(f.Tag)
+		if at := slices.IndexFunc(names, isName); at >= 0 && !isGiven {
+			return i, names[at]
 		}
 	}
 	return -1, ""
@@ -198,40 +202,6 @@ func readerOf(name string, fields []field, members []part) (reader int, former s
 func identifier(name string) string {
 	isOther := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	return strings.Join(strings.FieldsFunc(name, isOther), "")
-}
-
-// field is a field that encoding/json reads.
-type field struct {
-	reflect.StructField
-	jsonName string
-	former   []string
-}
-
-// fieldsOf returns the fields of a struct, and then those of its embedded structs. takesAll is set if one of them
-// collects the unknown members.
-func fieldsOf(t reflect.Type) (fields []field, takesAll bool) {
-	structs := []reflect.Type{t}
-	for i := 0; i < len(structs); i++ {
-		for j := range structs[i].NumField() {
-			f := structs[i].Field(j)
-			tag := strings.Split(f.Tag.Get("json"), ",")
-			inner := withoutPointer(f.Type)
-
-			isStruct := inner.Kind() == reflect.Struct
-			isEmbedded := slices.Contains(tag[1:], "embed") || (f.Anonymous && isStruct && tag[0] == "")
-			switch {
-			case f.Tag.Get("json") == "-" || (!f.IsExported() && !f.Anonymous):
-			case !isEmbedded:
-				fields = append(fields, field{StructField: f, jsonName: cmp.Or(tag[0], f.Name),
-					former: rename.Former(f.Tag)})
-			case !isStruct:
-				takesAll = true
-			case !slices.Contains(structs, inner):
-				structs = append(structs, inner)
-			}
-		}
-	}
-	return fields, takesAll
 }
 
 // part is an element of an array, or a member of an object.
