@@ -1,20 +1,23 @@
 package clientjson
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/fnv"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // Repair returns a Candid argument without the values that JSON lacks, since a program may rely on their absence: a
-// number that is not finite, a time outside the years 0 to 9999, an invalid json.RawMessage or json.Number, and the
-// entries of a map whose keys have no text. Equal values get equal replacements. m may be nil.
+// number that is not finite, a time outside the years 0 to 9999, an invalid json.RawMessage or json.Number, the
+// entries of a map whose keys have no text, a hidden field that is not zero, and a pointer to null.
+// Equal values get equal replacements. m may be nil.
 func (m *Method) Repair(message []byte) []byte {
-	if m == nil || !slices.ContainsFunc(repairable, func(k Kind) bool { return m.kinds[k] }) {
+	if m == nil || !m.isRepairable {
 		return message
 	}
 	parts, err := candid.Parts(nil, message)
@@ -29,7 +32,12 @@ func (m *Method) Repair(message []byte) []byte {
 		if p.Start < copied { // it lies in a value that was replaced
 			continue
 		}
-		if encoded := repaired(shapes[i].Kind, p.Type, message[p.Start:p.End]); encoded != nil {
+
+		encoded := repaired(shapes[i].Kind, p.Type, message[p.Start:p.End])
+		if pointsToNull(message, parts[i:], shapes[i:]) {
+			encoded = zeroOf(p.Type)
+		}
+		if encoded != nil {
 			out = append(append(out, message[copied:p.Start]...), encoded...)
 			copied = p.End
 		}
@@ -40,7 +48,65 @@ func (m *Method) Repair(message []byte) []byte {
 	return append(out, message[copied:]...)
 }
 
-var repairable = []Kind{Raw, Number, Float, Time, Null}
+// hidden is the kind that shapesOf gives a field in Shape.Hidden. No Table has it.
+const hidden Kind = "hidden"
+
+// isRepairable reports whether Candid has values of s itself that JSON lacks.
+func (t *Table) isRepairable(s *Shape) bool {
+	if s.Kind == Pointer {
+		return slices.Contains([]Kind{Pointer, Any, Custom}, t.Shapes[s.Elem].Kind)
+	}
+	return s.Hidden != nil || slices.Contains([]Kind{Raw, Number, Float, Time, Null}, s.Kind)
+}
+
+// pointsToNull reports whether the first of the parts is a pointer that is not nil, although its JSON is null.
+func pointsToNull(message []byte, parts []candid.Part, shapes []Shape) bool {
+	p := parts[0]
+	if shapes[0].Kind != Pointer || p.Type.Kind != candid.Opt || message[p.Start] == 0 {
+		return false
+	}
+
+	inner, kind := parts[1], shapes[1].Kind
+	encoded := message[inner.Start:inner.End]
+	switch {
+	case kind == Pointer && inner.Type.Kind == candid.Opt:
+		return encoded[0] == 0 || pointsToNull(message, parts[1:], shapes[1:])
+	case kind == Raw && IsBlob(inner.Type):
+		if valid := repaired(Raw, inner.Type, encoded); valid != nil {
+			encoded = valid
+		}
+	case !IsValue(inner.Type):
+		return false
+	}
+
+	// Without a text, the value is zero. Only that of a type with its own JSON may be other than null.
+	text := contents(encoded)
+	return string(bytes.TrimSpace(text)) == null || (len(text) == 0 && (kind == Raw || kind == Any))
+}
+
+// zeroOf returns the encoding of a Go type's zero value.
+func zeroOf(t *candid.Type) (encoded []byte) {
+	switch t = t.Resolved(); {
+	case t.IsGoTime() && len(t.Fields) == 2:
+		return append(binary.LittleEndian.AppendUint64(nil, uint64(time.Time{}.Unix())), 0, 0, 0, 0)
+	case t.Kind == candid.Record:
+		for _, f := range t.Fields {
+			encoded = append(encoded, zeroOf(f.Type)...)
+		}
+		return encoded
+	case t.Kind == candid.Float32:
+		return make([]byte, 4)
+	case t.Kind == candid.Float64:
+		return make([]byte, 8)
+	}
+	return make([]byte, max(1, t.Kind.Bits()/8))
+}
+
+// isSet reports whether v is present, and not zero.
+func isSet(v candid.Raw) bool {
+	t, encoded := v.Encoded()
+	return t != nil && !bytes.Equal(encoded, zeroOf(t))
+}
 
 // The first and the last second that RFC 3339 has, since 1970.
 const firstSecond, lastSecond = -62167219200, 253402300799
@@ -50,6 +116,8 @@ func repaired(k Kind, t *candid.Type, encoded []byte) []byte {
 	order := binary.LittleEndian
 	isVerbatim := (k == Raw && IsBlob(t)) || (k == Number && t.Kind == candid.Text)
 	switch {
+	case k == hidden:
+		return zeroOf(t)
 	case isVerbatim && !isValidVerbatim(k, contents(encoded)):
 		return codec.AppendText(nil, replacement(k, encoded))
 	case k == Null && t.Kind == candid.Vec && encoded[0] != 0:
@@ -112,9 +180,10 @@ func (m *Method) shapesOf(parts []candid.Part) (shapes []Shape, unchecked []cand
 			unchecked = append(unchecked, p)
 		}
 
-		// Candid bypasses an unmarshaler.
+		// Candid bypasses an unmarshaler, which may set any field.
 		if own := shapes[i].Underlying; own != nil {
 			shapes[i] = m.table.Shapes[*own]
+			shapes[i].Hidden = nil
 		}
 	}
 	return shapes, unchecked
@@ -128,10 +197,19 @@ func (t *Table) child(s *Shape, outer *candid.Type, position int) Shape {
 	case slices.Contains([]Kind{Pointer, Slice, Array}, s.Kind):
 		return t.Shapes[s.Elem]
 	case outer.Kind != candid.Record: // an embedded pointer
-		return Shape{Kind: Struct, Fields: s.Fields}
+		return Shape{Kind: Struct, Fields: s.Fields, Hidden: s.Hidden}
 	}
 
 	embedded := Shape{Kind: Struct}
+	for _, path := range s.Hidden {
+		switch {
+		case len(path) == 0 || path[0] != outer.Fields[position].ID:
+		case len(path) == 1:
+			return Shape{Kind: hidden}
+		default:
+			embedded.Hidden = append(embedded.Hidden, path[1:])
+		}
+	}
 	for _, f := range s.Fields {
 		switch {
 		case f.Path[0] != outer.Fields[position].ID:

@@ -27,6 +27,8 @@ type Method struct {
 	table *Table
 	// kinds has those of all shapes within Params.
 	kinds map[Kind]bool
+	// isRepairable is set if Repair may change an argument.
+	isRepairable bool
 }
 
 // Ref is an index in Table.Shapes. Types may be recursive.
@@ -68,7 +70,9 @@ type Shape struct {
 	Key    Ref     `json:"key,omitempty"`
 	Elem   Ref     `json:"elem,omitempty"`
 	Fields []Field `json:"fields,omitempty"`
-	// Lossy is set for a struct with a field that Candid has and JSON lacks, because another has the same name.
+	// Hidden has the Paths of the fields that Candid has and JSON lacks, such as because another has the same name.
+	Hidden [][]uint32 `json:"hidden,omitempty"`
+	// Lossy is set for a struct with such a field that is not in Hidden, since Candid cannot send its zero, and with Open.
 	Lossy bool `json:"lossy,omitempty"`
 	// Open is set for a struct that keeps the members that no field has, in a field with the option embed.
 	Open bool `json:"open,omitempty"`
@@ -129,7 +133,10 @@ func Load(section []byte) map[string]*Method {
 	for _, m := range t.Methods {
 		m.table = t
 		m.kinds = map[Kind]bool{}
-		t.walk(m.Params, map[Ref]bool{}, func(s *Shape) { m.kinds[s.Kind] = true })
+		t.walk(m.Params, map[Ref]bool{}, func(s *Shape) {
+			m.kinds[s.Kind] = true
+			m.isRepairable = m.isRepairable || t.isRepairable(s)
+		})
 	}
 	return t.Methods
 }
@@ -164,7 +171,8 @@ func (t *Table) walk(refs []Ref, seen map[Ref]bool, visit func(*Shape)) {
 func (t *Table) IsPlain(r Ref) bool {
 	isPlain := true
 	t.walk([]Ref{r}, map[Ref]bool{}, func(s *Shape) {
-		if s.Lossy || !slices.Contains([]Kind{Bool, Integer, String, Pointer, Array, Struct}, s.Kind) {
+		candidHasMore := s.Lossy || s.Hidden != nil || (s.Kind == Pointer && t.Shapes[s.Elem].Kind == Pointer)
+		if candidHasMore || !slices.Contains([]Kind{Bool, Integer, String, Pointer, Array, Struct}, s.Kind) {
 			isPlain = false
 		}
 	})

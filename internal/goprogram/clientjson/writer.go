@@ -197,7 +197,7 @@ func (w *Writer) compound(s *Shape, v candid.Raw) (text string, fits bool) {
 	case s.Kind == Pointer:
 		return w.pointer(s, v), true
 	case s.Kind == Struct && t.Kind == candid.Record:
-		if s.Lossy {
+		if s.Lossy || slices.ContainsFunc(s.Hidden, func(path []uint32) bool { return isSet(follow(v, path)) }) {
 			w.doubt("a value of " + s.Name + ", whose fields do not all have a name in JSON")
 		}
 		return w.object(s, func(f Field) string { return w.value(f.Shape, w.field(v, f)) }), true

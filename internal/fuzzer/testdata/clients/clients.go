@@ -137,6 +137,36 @@ func (s *Service) Named(l Level)   { s.broken = l >= 2 }
 func (s *Service) Refused(l Level) { s.broken = l > 2 }
 func (s *Service) Nan(x float64)   { s.broken = math.IsNaN(x) || math.IsInf(x, 0) }
 
+type Left struct {
+	ID   int
+	At   time.Time
+	Near float32
+}
+
+type Right struct {
+	ID int
+	At []string
+}
+
+// Both has no ID and no At in JSON.
+type Both struct {
+	Left
+	*Right
+}
+
+func (s *Service) Hidden(b Both) {
+	s.broken = b.Left.ID != 0 || !b.Left.At.IsZero() || (b.Right != nil && (b.Right.ID != 0 || len(b.Right.At) > 0))
+}
+
+func (s *Service) Beside(b Both) { s.broken = b.Near > 1 }
+
+func (s *Service) ToNil(p **int) { s.broken = p != nil && *p == nil }
+func (s *Service) ToInt(p **int) { s.broken = p != nil && *p != nil && **p > 1 }
+
+func (s *Service) ToNull(raw *json.RawMessage, free *any) {
+	s.broken = (raw != nil && (len(*raw) == 0 || string(*raw) == "null")) || (free != nil && *free == nil)
+}
+
 // Detour fails at once for a level that JSON lacks, and after three calls for one that it has.
 func (s *Service) Detour(l Level) {
 	if l == 2 {
