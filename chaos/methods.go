@@ -6,6 +6,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // reasoner is a Caller that can explain the outcome of its last call.
@@ -23,8 +24,8 @@ const (
 const maxMethodRows = 60
 
 // MethodTable formats the outcomes and reasons of each method's calls as a blank line and a table. It returns "" if
-// there are no calls.
-func MethodTable(calls []check.CallCount) string {
+// there are no calls. render spells the names and reasons.
+func MethodTable(calls []check.CallCount, render func(wording.Text) string) string {
 	if len(calls) == 0 {
 		return ""
 	}
@@ -33,12 +34,12 @@ func MethodTable(calls []check.CallCount) string {
 	fmt.Fprintln(table, "\nMETHOD\tENDED\tCALLS\tCOMMONEST REASON")
 	last := ""
 	for _, e := range calls[:min(len(calls), maxMethodRows)] {
-		method := e.Title()
-		if method == last {
+		method := render(wording.Titled(e.Title()))
+		if e.Title() == last {
 			method = ""
 		}
 		last = e.Title()
-		reason := e.ShortReason()
+		reason := render(wording.Outcome(e.Ended, e.ShortReason()))
 		if e.Errors > 0 {
 			reason = number(e.Errors) + " with an error: " + reason
 		}

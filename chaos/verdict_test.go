@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // wellRun is the evidence of a correct run with 3 replicas and 10 rounds.
@@ -122,7 +123,7 @@ func TestVerdictWrite(t *testing.T) {
 	v := Judge(e)
 	v.Elapsed = 2 * time.Second
 	var b strings.Builder
-	if err := v.Write(&b); err != nil {
+	if err := v.Write(&b, wording.Text.String); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{

@@ -9,13 +9,15 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Write prints the verdict as text: the traffic, a table of the replicas, and the sentence.
-func (v Verdict) Write(w io.Writer) error {
+// Write prints the verdict as text: the traffic, a table of the replicas, and the sentence. render spells the
+// texts that may name a method.
+func (v Verdict) Write(w io.Writer, render func(wording.Text) string) error {
 	var b strings.Builder
 	v.writeTraffic(&b)
-	b.WriteString(MethodTable(v.Traffic.Methods))
+	b.WriteString(MethodTable(v.Traffic.Methods, render))
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "\nREPLICA\tSTATE\tROUND\tROOT\tCOMPARED\tSKIPPED\tCKPTS\tRESTARTS\tINSTALLS")
 	for _, r := range v.Replicas {
@@ -31,7 +33,8 @@ func (v Verdict) Write(w io.Writer) error {
 		fmt.Fprintf(&b, "\nchecked: %s\n", strings.Join(held, ", "))
 	}
 	v.writeAudits(&b)
-	fmt.Fprintf(&b, "\n%s\n", textfile.Escape(v.Sentence, "")) // it may quote a program
+	sentence := render(wording.Of(&v, v.Sentence))
+	fmt.Fprintf(&b, "\n%s\n", textfile.Escape(sentence, "")) // it may quote a program
 	_, err := io.WriteString(w, b.String())
 	return err
 }

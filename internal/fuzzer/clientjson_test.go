@@ -1,7 +1,9 @@
 package fuzzer
 
 import (
+	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"os"
 	"regexp"
 	"strings"
@@ -36,6 +38,10 @@ func TestClientJSON(t *testing.T) {
 	t.Run("numbers are finite", func(t *testing.T) {
 		wantVerdict(t, resultOf(t, c.target(t, 1500, "nan")), runner.Held, "")
 	})
+	t.Run("hidden fields are zero, and no pointer leads to nil", func(t *testing.T) {
+		wantVerdict(t, resultOf(t, c.target(t, 3000, "hidden", "to_nil", "to_null")), runner.Held, "")
+	})
+	t.Run("--json has the names in the source", c.testNamesInJSON)
 	t.Run("a result that JSON lacks is a warning", c.testResults)
 	t.Run("a method for Go values is called only on request", c.testGoValues)
 	t.Run("a refused value is a warning", c.testRefusedValue)
@@ -55,6 +61,20 @@ func (c clients) target(t *testing.T, steps uint64, methods ...string) testTarge
 	return newTestTarget(t, cfg, runner.Canister{Module: c.Module})
 }
 
+func (c clients) testNamesInJSON(t *testing.T) {
+	r := replayedText(t, c.target(t, 1, "beside"),
+		`user1 calls app.beside (record { left = record { id = 0; at = record { "time.sec" = 0; "time.nsec" = 0 };`+
+			` near = 2 }; right = null })`)
+	text, err := json.Marshal(r.JSON(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	inCandid := regexp.MustCompile(`beside|near|invariant_whole`)
+	if inCandid.Match(text) || !bytes.Contains(text, []byte("calls app.Beside(")) {
+		t.Errorf("got %s", text)
+	}
+}
+
 func (c clients) testViolations(t *testing.T) {
 	// saved is a pattern for the saved sequence. doubt is in the note that JSON cannot send it.
 	for _, test := range []struct{ methods, saved, doubt string }{
@@ -68,6 +88,8 @@ func (c clients) testViolations(t *testing.T) {
 		{methods: "amount", saved: `Amount\("-\d+\.\d+"\)`},
 		{methods: "named", saved: `Named\("high"\)`},
 		{methods: "detour", saved: `(?s)after 3 steps.*Detour\("high"\)`},
+		{methods: "beside", saved: `after 1 step`},
+		{methods: "to_int", saved: `after 1 step`},
 		{methods: "either", saved: `app.either \(vec {`},
 		{methods: "refused exact", saved: `(?s)after 1 step.*app.exact`, doubt: "Exact gets a value of Timeout"},
 	} {

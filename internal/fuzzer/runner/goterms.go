@@ -21,15 +21,21 @@ func (t *Target) Terms() goterms.Terms {
 	return goterms.Of(modules...)
 }
 
-// goLines is like Lines, but has the calls of Go packages as Go would write them. It returns nil if the target has no
-// Go package.
-func (t *Target) goLines(steps []sequence.Step) []string {
+// goPrinters returns the printer of each Go package, by its name.
+func (t *Target) goPrinters() map[string]callprint.Printer {
 	printers := map[string]callprint.Printer{}
 	for _, a := range t.Apps {
 		if a.IsGoPackage() {
 			printers[a.Name] = callprint.New(a.Wasm, a.Interface)
 		}
 	}
+	return printers
+}
+
+// goLines is like Lines, but has the calls of Go packages as Go would write them. It returns nil if the target has no
+// Go package.
+func (t *Target) goLines(steps []sequence.Step) []string {
+	printers := t.goPrinters()
 	if len(printers) == 0 {
 		return nil
 	}
@@ -46,6 +52,14 @@ func (t *Target) goLines(steps []sequence.Step) []string {
 		}
 	}
 	return lines
+}
+
+// shownLines returns goLines, or Lines if there are none.
+func (t *Target) shownLines(steps []sequence.Step) []string {
+	if lines := t.goLines(steps); lines != nil {
+		return lines
+	}
+	return t.Lines(steps)
 }
 
 // OnlyGo reports whether all programs are Go packages.

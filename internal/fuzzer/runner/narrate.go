@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -61,6 +62,12 @@ type narrator struct {
 	result fsm.Result
 	// failed has the last failed check of each property.
 	failed map[string]Event
+	// printers has those of the Go packages.
+	printers map[string]callprint.Printer
+}
+
+func (t *Target) newNarrator() *narrator {
+	return &narrator{failed: map[string]Event{}, printers: t.goPrinters()}
 }
 
 func (n *narrator) print(id fsm.CanisterID, text string) {
@@ -124,7 +131,25 @@ func (n *narrator) emit(text string, arrows ...Arrow) {
 }
 
 func (n *narrator) callText(canister, method string, arg []byte) string {
+	if p, isGo := n.printers[canister]; isGo {
+		return canister + "." + p.Call(method, arg)
+	}
 	return sequence.MethodText(canister, method) + " " + n.r.valueText(canister, arg)
+}
+
+// callLabel is like callText, without the canister.
+func (n *narrator) callLabel(canister, method string, arg []byte) string {
+	if p, isGo := n.printers[canister]; isGo {
+		return p.Call(method, arg)
+	}
+	return method + " " + n.r.valueText(canister, arg)
+}
+
+func (n *narrator) replyText(canister, method string, reply []byte) string {
+	if p, isGo := n.printers[canister]; isGo {
+		return p.Reply(method, reply)
+	}
+	return n.r.valueText(canister, reply)
 }
 
 // effects describes what a step's executions did, as clauses to append to a sentence, such as "calls bank.pay () and
@@ -155,7 +180,7 @@ func (n *narrator) effects(s *sequence.Step, executions []fsm.Execution, replies
 		case o.Status == canister.Rejected:
 			clauses = append(clauses, "rejects: "+display.Shortened(rejects.Brief(o.Text)))
 		case o.Status == canister.Replied && replies && len(o.Reply) > 0 && string(o.Reply) != appproperty.Arg:
-			clauses = append(clauses, "replies "+n.r.valueText(n.r.idName(x.Canister), o.Reply))
+			clauses = append(clauses, "replies "+n.replyText(n.r.idName(x.Canister), s.Method, o.Reply))
 		}
 	}
 	return strings.Join(clauses, " and ")
@@ -169,9 +194,9 @@ func clause(joint, text string) string {
 }
 
 // answer returns the diagram arrow for a canister's result: a reply, or a fault if it did not reply.
-func (n *narrator) answer(from, to string, r *fsm.Result) Arrow {
+func (n *narrator) answer(from, to, method string, r *fsm.Result) Arrow {
 	if r.Status == fsm.StatusReplied {
-		return Arrow{from, to, n.r.valueText(from, r.Reply), "reply"}
+		return Arrow{from, to, n.replyText(from, method, r.Reply), "reply"}
 	}
 	return Arrow{from, to, r.Status.String(), "fault"}
 }
@@ -186,13 +211,13 @@ func (n *narrator) called(s *sequence.Step, result *fsm.StepResult) {
 	effects := n.effects(s, result.Executions, true)
 	// There are no executions to describe for a query or a refused call, so use the result.
 	if len(result.Executions) == 0 {
-		if effects = "replies " + n.r.valueText(s.Canister, r.Reply); r.Status != fsm.StatusReplied {
+		if effects = "replies " + n.replyText(s.Canister, s.Method, r.Reply); r.Status != fsm.StatusReplied {
 			effects = "ends as " + r.Status.String() + ": " + display.Shortened(r.Text)
 		}
 	}
-	arrows := []Arrow{{user, s.Canister, s.Method + " " + n.r.valueText(s.Canister, s.Arg), "call"}}
+	arrows := []Arrow{{user, s.Canister, n.callLabel(s.Canister, s.Method, s.Arg), "call"}}
 	if r.Status != fsm.StatusPending {
-		arrows = append(arrows, n.answer(s.Canister, user, r))
+		arrows = append(arrows, n.answer(s.Canister, user, s.Method, r))
 	}
 	n.emit(user+" calls "+n.callText(s.Canister, s.Method, s.Arg)+cyclesText(s)+clause(", which ", effects),
 		arrows...)
@@ -235,9 +260,10 @@ func (n *narrator) delivered(s *sequence.Step, d delivery) {
 			text = name + " is rejected: " + display.Shortened(rejects.Brief(r.Text))
 		}
 		text, effects = text+clause(" and ", effects), ""
-		arrow = Arrow{caller, d.Canister, d.method + " " + n.r.valueText(d.Canister, d.arg), "call"}
+		arrow = Arrow{caller, d.Canister, n.callLabel(d.Canister, d.method, d.arg), "call"}
 	case sequence.Return:
-		text, arrow = name+" returns "+n.r.valueText(d.Canister, response.Reply), n.answer(d.Canister, caller, response)
+		text = name + " returns " + n.replyText(d.Canister, d.method, response.Reply)
+		arrow = n.answer(d.Canister, caller, d.method, response)
 		if response.Status != fsm.StatusReplied {
 			text = name + " returns a reject: " + display.Shortened(rejects.Brief(response.Text))
 		}
@@ -259,7 +285,7 @@ func (n *narrator) delivered(s *sequence.Step, d delivery) {
 	}
 	for i := range d.result.Completed {
 		if r := &d.result.Completed[i].Result; d.user != "" && r.Fuel > 0 {
-			arrows = append(arrows, n.answer(caller, d.user, r))
+			arrows = append(arrows, n.answer(caller, d.user, "", r))
 		}
 	}
 	n.emit(text+clause("; "+caller+" then ", effects), arrows...)
@@ -322,8 +348,9 @@ func (n *narrator) checked(p *Method, v appproperty.Verdict, reason string) {
 		return
 	}
 	if v == appproperty.Fails {
-		n.failed[p.String()] = Event{Text: display.OneLine(p.String() + " " + reason), Prints: n.prints, Check: true,
-			Arrows: []Arrow{{p.Canister, p.Canister, p.Name, "fault"}}}
+		name := n.printers[p.Canister].MethodName(p.Export)
+		n.failed[p.String()] = Event{Text: display.OneLine(p.Canister + "." + name + " " + reason), Prints: n.prints,
+			Check: true, Arrows: []Arrow{{p.Canister, p.Canister, name, "fault"}}}
 	}
 	n.prints = nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -32,7 +33,7 @@ type replayed struct {
 
 // newNarratedRunner returns a runner that describes its steps, with the canisters' output.
 func (t *Target) newNarratedRunner(engine *canister.Engine) (*Runner, error) {
-	n := &narrator{failed: map[string]Event{}}
+	n := t.newNarrator()
 	r, err := t.NewRunner(fsm.Config{Engine: engine, CanisterLog: n.print})
 	if err != nil {
 		return nil, err
@@ -71,7 +72,8 @@ func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, 
 	r.only, r.selfCalls = only, r.selfCalls || s.SelfCalls
 	r.Ended = func() bool { return ctx.Err() != nil }
 	err = r.Begin()
-	steps, lines := append(slices.Clip(s.Steps), sequence.Step{Action: sequence.Rest}), t.Lines(s.Steps)
+	steps := append(slices.Clip(s.Steps), sequence.Step{Action: sequence.Rest})
+	lines := sync.OnceValue(func() []string { return t.shownLines(s.Steps) })
 	for i := 0; i < len(steps) && err == nil; i++ {
 		// A saved sequence that ends in an upgrade is about that upgrade.
 		r.upgradeAsked = only == nil && i == len(s.Steps)-1 && !s.FailOn.Has(sequence.ProblemState)
@@ -80,7 +82,7 @@ func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, 
 			out.noteRefusal(t, min(i+1, len(s.Steps)), center, result) // the final rest is no step of the file
 		}
 		if err = r.Apply(steps[i]); err == ErrSkipped {
-			n.skipped(lines[i])
+			n.skipped(lines()[i])
 			out.skipped, err = out.skipped+1, nil
 		}
 	}

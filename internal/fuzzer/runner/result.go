@@ -127,6 +127,9 @@ func (r *Result) JSON(report string) any {
 		}
 	}
 
+	shown.Violations = withGoLines(r.Violations)
+	shown.Warnings = withGoLines(r.Warnings)
+
 	texts := append(wording.Export(&r.notes), r.Wording())
 	for _, f := range slices.Concat(r.Violations, r.Warnings) {
 		texts = append(texts, f.SubjectWording(), f.reason.Edited(f.Reason))
@@ -135,6 +138,18 @@ func (r *Result) JSON(report string) any {
 		*Result
 		Report string `json:"report,omitempty"`
 	}{&shown, report}, texts...)
+}
+
+// withGoLines returns copies of the failures whose Lines have the calls of Go packages as Go would write them.
+func withGoLines(failures []*Failure) []*Failure {
+	failures = slices.Clone(failures)
+	for i, f := range failures {
+		if f.goLines != nil {
+			failures[i] = new(*f)
+			failures[i].Lines = f.goLines
+		}
+	}
+	return failures
 }
 
 // Conclude sets the verdict and its reason, in the place of any earlier ones.

@@ -95,7 +95,7 @@ type Hooks struct {
 // has none, and was judged to its end.
 func (t *Target) ReplayWith(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
 	h Hooks) (_ *Failure, held bool, err error) {
-	n := &narrator{failed: map[string]Event{}}
+	n := t.newNarrator()
 	log := func(id fsm.CanisterID, line string) {
 		if !h.TakeLine(line) {
 			n.print(id, line)

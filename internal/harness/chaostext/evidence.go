@@ -11,8 +11,33 @@ import (
 )
 
 // Event returns e.Words.
-func Event(e *history.Event) wording.Text {
-	var text wording.Text
+func Event(e *history.Event) wording.Text { return wording.Within(e.Words(), eventText(e)) }
+
+// EventTexts returns the texts of the events in a verdict's findings, and in c unless that is nil.
+func EventTexts(findings []check.Finding, c *check.Certain) (texts []wording.Text) {
+	var events []history.Event
+	for _, f := range findings {
+		if v := f.Violation; v != nil {
+			events = slices.Concat(events, v.Evidence, v.Before)
+		}
+	}
+	if c != nil {
+		events = append(events, c.Events...)
+		for _, e := range []*history.Event{c.Entry, c.Next, c.Origin} {
+			if e != nil {
+				events = append(events, *e)
+			}
+		}
+	}
+
+	for i := range events {
+		texts = append(texts, eventText(&events[i]))
+	}
+	return texts
+}
+
+// eventText returns e.Text with its parts, or nil if it has none.
+func eventText(e *history.Event) (text wording.Text) {
 	switch {
 	case e.Kind == history.Judged:
 		text = wording.Property(e.Text)
@@ -23,7 +48,7 @@ func Event(e *history.Event) wording.Text {
 	case e.Kind == history.Note:
 		text = wording.Ended(strings.TrimPrefix(e.Text, "warning: "))
 	}
-	return wording.Within(e.Words(), text)
+	return text
 }
 
 // Violation returns the result of String for a violation of the verdict v.

@@ -138,7 +138,8 @@ func (t *chaosOutput) progress(p real.Progress) {
 func (t *chaosOutput) verdict(r chaosRun) {
 	if t.json {
 		t.sayNotJudged()
-		t.object("verdict", r.fields(), wording.Export(&r.Verdict)...)
+		events := chaostext.EventTexts(r.Verdict.Findings, r.Verdict.Certain)
+		t.object("verdict", r.fields(), append(events, wording.Export(&r.Verdict)...)...)
 		return
 	}
 	t.findings(&r)
@@ -207,7 +208,7 @@ func (t *chaosOutput) fullVerdict(r *chaosRun) {
 	if r.Verdict.Judgement == check.Violated {
 		t.explain(r)
 	} else {
-		cli.Printf(t.w, "%s", chaos.MethodTable(r.Verdict.Calls))
+		cli.Printf(t.w, "%s", chaos.MethodTable(r.Verdict.Calls, t.terms.Render))
 	}
 }
 
@@ -468,7 +469,7 @@ func (t *chaosOutput) introduce(app *application.App) {
 		}
 		return
 	}
-	for _, line := range append(testcmd.CanisterLines(app.Canisters), testcmd.FSMLines(app.Modules...)...) {
+	for _, line := range append(testcmd.CanisterLines(app.Canisters, t.terms), testcmd.FSMLines(app.Modules...)...) {
 		t.say(cli.HangRows(t.w, line))
 	}
 }

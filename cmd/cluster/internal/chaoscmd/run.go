@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -20,10 +21,12 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 // runOptions are the flags of `cluster run`.
@@ -140,7 +143,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 		out = newJSONOutput(c, o)
 		sayCompiling = out.say
 	case o.verbose:
-		text := newTextOutput(c.OutOrStdout(), o)
+		text := newTextOutput(c, o)
 		if text.screen.Terminal {
 			config.Every = time.Second / 2
 		}
@@ -154,11 +157,13 @@ func (o *runOptions) run(c *cobra.Command) error {
 	defer forget()
 	config.Stop = stop
 	var precompiler application.Compiler
+	var running *chaos.Cluster
 	appStarted := config.Started
 	config.Started = func(cluster *chaos.Cluster) {
 		if appStarted != nil {
 			appStarted(cluster)
 		}
+		running = cluster
 		out.started(cluster)
 		// Precompile only for a new cluster. An existing one may have other limits, which change the compiled code.
 		if cluster.Fresh() {
@@ -175,6 +180,9 @@ func (o *runOptions) run(c *cobra.Command) error {
 		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !testcmd.BuiltIn(c.Name) })
 		if own || len(o.own.Modules) > 0 {
 			notice = testcmd.WithFSMNotice(testcmd.NotJudged(&o.own, config.Modules, canisters), config.Modules)
+			if !running.Fresh() {
+				addStoredTerms(c, running, canisters)
+			}
 			out.installed(canisters)
 			for _, line := range testcmd.FSMLines(config.Modules...) {
 				out.say(line)
@@ -210,6 +218,30 @@ func (o *runOptions) run(c *cobra.Command) error {
 		return &cli.ExitError{Code: code}
 	}
 	return nil
+}
+
+// addStoredTerms asks a continued cluster for the terms of the Go packages that no --module names.
+func addStoredTerms(c *cobra.Command, cluster *chaos.Cluster, canisters []chaos.Canister) {
+	var addresses, names []string
+	for _, m := range cluster.Members() {
+		addresses = append(addresses, m.HTTP)
+	}
+	for _, k := range canisters {
+		names = append(names, k.Name)
+	}
+
+	client, err := node.NewClient(node.ClientConfig{Addresses: addresses})
+	if err != nil { // the run has a client with the same addresses
+		return
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(c.Context(), 10*time.Second)
+	defer cancel()
+
+	terms := goterms.Terms{}
+	maps.Copy(terms, cli.Terms(c))
+	maps.Copy(terms, cli.LiveTerms(ctx, client, slices.DeleteFunc(names, terms.IsGo)))
+	cli.SetTerms(c, terms)
 }
 
 // failedRun describes a run in which a property was false.

@@ -1,10 +1,7 @@
 package chaoscmd
 
 import (
-	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,7 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
-	"github.com/lockstep-raft/lockstep/node"
 )
 
 // briefOutput is the default output of `cluster run`: what runs, warnings and the verdict. All else goes to the
@@ -36,9 +32,7 @@ type briefOutput struct {
 }
 
 func newBriefOutput(c *cobra.Command, o *runOptions) *briefOutput {
-	b := &briefOutput{c: c, options: o, terms: goterms.Terms{}}
-	maps.Copy(b.terms, cli.Terms(c))
-	return b
+	return &briefOutput{c: c, options: o, terms: cli.Terms(c)}
 }
 
 func (b *briefOutput) started(c *chaos.Cluster) {
@@ -69,33 +63,10 @@ func (b *briefOutput) say(text string) { b.print(cli.Fit(b.c.OutOrStdout(), text
 
 func (b *briefOutput) installed(canisters []chaos.Canister) {
 	b.own = true
-	if !b.cluster.Fresh() {
-		b.addStoredTerms(canisters)
-	}
+	b.terms = cli.Terms(b.c)
 	for _, line := range testcmd.ProgramLines(canisters, b.terms) {
 		b.print(line + "\n")
 	}
-}
-
-// addStoredTerms asks a continued cluster for the terms of the Go packages that no --module names.
-func (b *briefOutput) addStoredTerms(canisters []chaos.Canister) {
-	var addresses, names []string
-	for _, m := range b.cluster.Members() {
-		addresses = append(addresses, m.HTTP)
-	}
-	for _, c := range canisters {
-		names = append(names, c.Name)
-	}
-
-	client, err := node.NewClient(node.ClientConfig{Addresses: addresses})
-	if err != nil { // the run has a client with the same addresses
-		return
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(b.c.Context(), 10*time.Second)
-	defer cancel()
-	maps.Copy(b.terms, cli.LiveTerms(ctx, client, slices.DeleteFunc(names, b.terms.IsGo)))
-	cli.SetTerms(b.c, b.terms)
 }
 
 func (b *briefOutput) ready(chaos.Equipment) { cli.SetStep(b.c, "starting the clients") }

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
+	"github.com/lockstep-raft/lockstep/internal/harness/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -35,6 +36,7 @@ type runOutput interface {
 
 // textOutput prints the output of --verbose.
 type textOutput struct {
+	c       *cobra.Command
 	options *runOptions
 	mu      sync.Mutex // guards what is printed
 	w       io.Writer
@@ -43,8 +45,9 @@ type textOutput struct {
 	step    string // the step of the verdict that is on the screen
 }
 
-func newTextOutput(w io.Writer, o *runOptions) *textOutput {
-	return &textOutput{options: o, w: w, screen: cli.NewScreen(w)}
+func newTextOutput(c *cobra.Command, o *runOptions) *textOutput {
+	w := c.OutOrStdout()
+	return &textOutput{c: c, options: o, w: w, screen: cli.NewScreen(w)}
 }
 
 func (t *textOutput) started(c *chaos.Cluster) {
@@ -83,7 +86,7 @@ func (t *textOutput) say(text string) {
 }
 
 func (t *textOutput) installed(canisters []chaos.Canister) {
-	t.say(strings.Join(testcmd.CanisterLines(canisters), "\n"))
+	t.say(strings.Join(testcmd.CanisterLines(canisters, cli.Terms(t.c)), "\n"))
 }
 
 // length says when the run ends.
@@ -157,7 +160,7 @@ func (t *textOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 	defer t.mu.Unlock()
 	fmt.Fprintln(t.w)
 	var text strings.Builder
-	if err := v.Write(&text); err != nil {
+	if err := v.Write(&text, cli.Terms(t.c).Render); err != nil {
 		return err
 	}
 	if err := cli.Paint(t.w, text.String()+told.Text()); err != nil {
@@ -259,6 +262,6 @@ func (j *jsonOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 		Event string `json:"event"`
 		*chaos.Verdict
 		Story *story.Story `json:"story,omitempty"`
-	}{"verdict", v, told}, wording.Export(v)...))
+	}{"verdict", v, told}, append(chaostext.EventTexts(v.Checks, nil), wording.Export(v)...)...))
 	return j.err
 }

@@ -143,7 +143,7 @@ func (o *drillOptions) openApp(ctx context.Context, c *cobra.Command, app *appli
 	lines := testcmd.ProgramLines(app.Canisters, cli.Terms(c))
 	var sayCompiling func(string)
 	if o.verbose {
-		lines = testcmd.CanisterLines(app.Canisters)
+		lines = testcmd.CanisterLines(app.Canisters, cli.Terms(c))
 		sayCompiling = say
 	}
 	for _, line := range append(lines, testcmd.FSMLines(app.Modules...)...) {

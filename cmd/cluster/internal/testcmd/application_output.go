@@ -18,18 +18,18 @@ import (
 )
 
 // CanisterLines lists canisters with their principals, properties and ignored methods.
-func CanisterLines(canisters []chaos.Canister) (lines []string) {
+func CanisterLines(canisters []chaos.Canister, terms goterms.Terms) (lines []string) {
 	width := 0
 	for _, c := range canisters {
 		width = max(width, len(c.Name))
 	}
 	for _, c := range canisters {
 		line := fmt.Sprintf("canister    %-*s  %s  %s", width, c.Name, c.Principal,
-			strings.Join(slices.Concat(c.Properties.Invariants, c.Properties.AtRest), ", "))
+			terms[c.Name].Join(slices.Concat(c.Properties.Invariants, c.Properties.AtRest)))
 		lines = append(lines, strings.TrimSpace(line))
 		for _, ignored := range c.Properties.Ignored {
-			lines = append(lines,
-				fmt.Sprintf("ignored     %s.%s is not a property: %s", c.Name, ignored.Method, ignored.Why))
+			lines = append(lines, fmt.Sprintf("ignored     %s.%s is not a property: %s", c.Name,
+				terms[c.Name].Method(ignored.Method), ignored.Why))
 		}
 	}
 	for i := range lines {
@@ -49,7 +49,7 @@ func ProgramLines(canisters []chaos.Canister, terms goterms.Terms) (lines []stri
 		}
 	}
 
-	for _, line := range CanisterLines(others) {
+	for _, line := range CanisterLines(others, nil) {
 		label, text, _ := strings.Cut(line, " ")
 		lines = append(lines, BriefLabel(label)+strings.TrimSpace(text))
 	}
