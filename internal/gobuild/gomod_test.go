@@ -1,6 +1,7 @@
 package gobuild
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"os/exec"
@@ -108,11 +109,11 @@ func TestBuildKeepsGoMod(t *testing.T) {
 				goIn(t, dir, "list", "-deps", "./client")
 			}
 
-			if err := os.RemoveAll(dir + "/client"); err != nil {
+			if err := errors.Join(os.RemoveAll(dir+"/client"), os.RemoveAll(dir+"/internal")); err != nil {
 				t.Fatal(err)
 			}
 			if after := filesIn(t, root); !maps.Equal(before, after) {
-				t.Errorf("the files have changed from %q to %q", before, after)
+				t.Errorf("the files have changed from %.500q to %.500q", before, after)
 			}
 		})
 	}

@@ -72,7 +72,7 @@ type Shape struct {
 	Fields []Field `json:"fields,omitempty"`
 	// Hidden has the Paths of the fields that Candid has and JSON lacks, such as because another has the same name.
 	Hidden [][]uint32 `json:"hidden,omitempty"`
-	// Lossy is set for a struct with such a field that is not in Hidden, since Candid cannot send its zero, and with Open.
+	// Lossy is set for a struct with such a field whose zero Candid may not have, and with Open.
 	Lossy bool `json:"lossy,omitempty"`
 	// Open is set for a struct that keeps the members that no field has, in a field with the option embed.
 	Open bool `json:"open,omitempty"`

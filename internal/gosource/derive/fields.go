@@ -17,16 +17,21 @@ func (d *Deriver) object(t types.Type) clientjson.Shape {
 		s.Name = d.TypeName(t)
 	}
 
-	for _, f := range gotypes.JSONFields(t) {
+	fields := gotypes.JSONFields(t)
+	for _, f := range fields {
 		var path []uint32
 		for _, v := range f.Path {
 			path = append(path, candid.Hash(codec.SnakeCase(v.Name())))
 		}
 
 		switch {
-		case f.IsRecursive || (f.IsHidden && !f.IsFallback && sendsZero(f.Type())):
+		case f.IsRecursive || isUnreachable(f, fields):
 			s.Hidden = append(s.Hidden, path)
 			s.Name = d.TypeName(t)
+		case f.IsHidden && !f.IsFallback && !holdsText(f.Type()):
+			s.Hidden = append(s.Hidden, path)
+			s.Name = d.TypeName(t)
+			s.Lossy = s.Lossy || !isZeroExact(f.Type())
 		case f.IsFlattened:
 		case f.IsHidden || f.IsFallback:
 			s.Lossy = true
@@ -40,16 +45,25 @@ func (d *Deriver) object(t types.Type) clientjson.Shape {
 	return s
 }
 
-// sendsZero reports whether Candid certainly has the zero value of t. An UnmarshalText may refuse the empty text.
-func sendsZero(t types.Type) bool {
-	if gotypes.IsNamed(t, "time", "Time") || gotypes.IsPointer(t) || gotypes.Is[*types.Basic](t) {
-		return true
-	}
-	if gotypes.Hook(t, "UnmarshalText") != nil {
+// isUnreachable reports whether f is an embedded pointer that stays nil, since JSON sets no field below it.
+func isUnreachable(f *gotypes.JSONField, all []*gotypes.JSONField) bool {
+	return f.IsFlattened && gotypes.IsPointer(f.Type()) && !slices.ContainsFunc(all, func(other *gotypes.JSONField) bool {
+		isBelow := len(other.Path) > len(f.Path) && slices.Equal(other.Path[:len(f.Path)], f.Path)
+		return isBelow && !other.IsHidden && !other.IsFlattened
+	})
+}
+
+// isZeroExact reports whether Candid certainly has the zero value of t. An empty list or map is not nil there.
+func isZeroExact(t types.Type) bool {
+	return gotypes.IsNamed(t, "time", "Time") || gotypes.IsPointer(t) || gotypes.Is[*types.Basic](t)
+}
+
+// holdsText reports whether a zero t has a part that is sent as text. Its UnmarshalText may refuse the empty one.
+func holdsText(t types.Type) bool {
+	if isZeroExact(t) {
 		return false
 	}
-
 	s, isStruct := t.Underlying().(*types.Struct)
-	lacksZero := func(f *types.Var) bool { return !sendsZero(f.Type()) }
-	return !isStruct || !slices.ContainsFunc(gotypes.SentFields(s), lacksZero)
+	return gotypes.Hook(t, "UnmarshalText") != nil ||
+		(isStruct && slices.ContainsFunc(gotypes.SentFields(s), func(f *types.Var) bool { return holdsText(f.Type()) }))
 }

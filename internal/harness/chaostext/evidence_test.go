@@ -1,6 +1,8 @@
 package chaostext
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
@@ -33,5 +35,16 @@ func TestEvidenceInGoTerms(t *testing.T) {
 		if got := terms.Render(tc.text); got != tc.want {
 			t.Errorf("%s:\n got %s\nwant %s", tc.text, got, tc.want)
 		}
+	}
+}
+
+func TestEventsInJSONHaveGoNames(t *testing.T) {
+	terms := goterms.Terms{"kv": gonames.OfInterface("\n// Go methods: Put InvariantX\n")}
+	judged := history.Event{Kind: history.Judged, Outcome: history.Refused, Text: "kv.invariant_x failed"}
+	findings := []check.Finding{{Violation: &check.Violation{Evidence: []history.Event{judged}}}}
+
+	text, err := json.Marshal(terms.JSON(findings, EventTexts(findings, nil)...))
+	if !strings.Contains(string(text), "kv.InvariantX failed") {
+		t.Errorf("got %s (%v)", text, err)
 	}
 }

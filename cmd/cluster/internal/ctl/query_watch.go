@@ -40,7 +40,12 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 	defer timeout.Stop()
 
 	cli.SetStep(c, "waiting for the cluster, up to "+timeoutText(c, o.timeout))
-	body := o.watchBody(ctx, c, args, arguments)
+	what := cli.Escape(fmt.Sprintf("watch %s of %s", args[1], args[0]), "")
+	body, err := o.watchBody(ctx, c, args, arguments)
+	if err != nil && interrupted.Err() == nil {
+		return fmt.Errorf("%s: no answer within %s: %s", what, timeoutText(c, o.timeout), cli.Escape(err.Error(), ""))
+	}
+
 	hasAnswer := false
 	var unprinted error
 	err = lockstep.WatchJSON(ctx, client, args[1], body, func(answer lockstep.Answer) bool {
@@ -51,7 +56,6 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 		return unprinted == nil
 	})
 
-	what := cli.Escape(fmt.Sprintf("watch %s of %s", args[1], args[0]), "")
 	switch {
 	case unprinted != nil && !errors.Is(unprinted, syscall.EPIPE):
 		return fmt.Errorf("%s: %w", what, unprinted)
@@ -66,34 +70,37 @@ func (o *ClientOptions) watchQuery(c *cobra.Command, a *argOptions, args []strin
 }
 
 // watchBody returns the arguments in text as a client sends them, with durations in nanoseconds. args are NAME METHOD.
-// After any failure it returns text itself, since the watch then reports the cause.
-func (o *ClientOptions) watchBody(ctx context.Context, c *cobra.Command, args []string, text string) []byte {
+// It returns an error only if ctx has ended. After another failure it returns text, and the watch reports the cause.
+func (o *ClientOptions) watchBody(ctx context.Context, c *cobra.Command, args []string, text string) ([]byte, error) {
 	unchanged := []byte(text)
 	if !strings.Contains(text, `"`) { // it has no duration, so the interface is not needed
-		return unchanged
+		return unchanged, nil
 	}
 	addresses, _ := o.Addresses(c) // generatedClient has validated them
 	client, err := o.clientOf(c, addresses)
 	if err != nil {
-		return unchanged
+		return unchanged, nil
 	}
 	defer client.Close()
 
 	var a argOptions
-	d, _ := a.description(ctx, c, client, args[0])
+	d, err := a.description(ctx, c, client, args[0])
+	if err != nil && ctx.Err() != nil {
+		return nil, err
+	}
 	if d == nil || !a.goPackage {
-		return unchanged
+		return unchanged, nil
 	}
 	m := d.Methods[a.exportedName(d, args[1])]
 	if m == nil {
-		return unchanged
+		return unchanged, nil
 	}
 
 	body, err := candidjson.ForCommand(text, m.Args)
 	if err != nil {
-		return unchanged
+		return unchanged, nil
 	}
-	return body
+	return body, nil
 }
 
 // jsonText returns ARG or the text of --file, or "" without either. rest is the command line after the method.

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
+	"github.com/lockstep-raft/lockstep/internal/harness/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
@@ -61,7 +62,12 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 			r.PrintDrill(c.OutOrStdout(), &result)
 			continue
 		}
-		event := r.Terms.JSON(drillEvent{&result, r.Stories[d.Name]}, wording.Export(&result)...)
+
+		texts := wording.Export(&result)
+		if result.Properties != nil {
+			texts = append(chaostext.EventTexts([]check.Finding{*result.Properties}, nil), texts...)
+		}
+		event := r.Terms.JSON(drillEvent{&result, r.Stories[d.Name]}, texts...)
 		if err := cli.PrintJSON(c, event); err != nil {
 			return err
 		}

@@ -155,7 +155,7 @@ type Both struct {
 }
 
 func (s *Service) Hidden(b Both) {
-	s.broken = b.Left.ID != 0 || !b.Left.At.IsZero() || (b.Right != nil && (b.Right.ID != 0 || len(b.Right.At) > 0))
+	s.broken = b.Left.ID != 0 || !b.Left.At.IsZero() || b.Right != nil
 }
 
 func (s *Service) Beside(b Both) { s.broken = b.Near > 1 }
