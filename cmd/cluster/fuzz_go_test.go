@@ -71,8 +71,9 @@ func TestFuzzDecodesCommands(t *testing.T) {
 	if !regexp.MustCompile(story).MatchString(v.Story.Text()) {
 		t.Errorf("the story does not show the commands:\n%s", v.Story.Text())
 	}
-	if !regexp.MustCompile(`history.apply with "\w{8}" from 1 at json\S* \(blob "\\02\{\\"Token`).MatchString(v.Lines[1]) {
-		t.Errorf("saved: %s", v.Lines[1])
+	saved, err := os.ReadFile(v.File)
+	if !regexp.MustCompile(`history.apply with "\w{8}" from 1 at json\S* \(blob "\\02\{\\"Token`).Match(saved) {
+		t.Errorf("saved: %s (%v)", saved, err)
 	}
 
 	succeeded := map[string]bool{}

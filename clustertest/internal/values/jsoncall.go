@@ -99,7 +99,7 @@ func (s *Signature) jsonArgument(arg any, t *candid.Type) ([]byte, error) {
 // base64, so the program would read other data without an error. It returns nil if there is no such part.
 func (s *Signature) confusedPart(own reflect.Type, t *candid.Type, seen map[[2]any]bool) reflect.Type {
 	t = t.Resolved()
-	if seen[[2]any{own, t}] || clientjson.IsValue(t) || hasMethod(reflect.PointerTo(own), "MarshalJSON", "MarshalText") {
+	if seen[[2]any{own, t}] || clientjson.IsValue(t) || hasMarshaler(reflect.PointerTo(own)) {
 		return nil
 	}
 	seen[[2]any{own, t}] = true

@@ -101,7 +101,12 @@ func hasUnmarshaler(t reflect.Type) bool {
 	return hasMethod(reflect.PointerTo(t), "UnmarshalJSON", "UnmarshalJSONFrom", "UnmarshalText")
 }
 
-// checkReversible returns an error if a part of v has a marshaler and no unmarshaler, or the reverse.
+func hasMarshaler(receiver reflect.Type) bool {
+	return hasMethod(receiver, "MarshalJSON", "MarshalJSONTo", "MarshalText", "AppendText")
+}
+
+// checkReversible returns an error if a part of v has a marshaler and no unmarshaler, or the reverse. The reverse is
+// allowed if exact is set, for a result that exactjson has written: that has tested the unmarshaler.
 func checkReversible(v reflect.Value, exact bool) error {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
@@ -115,9 +120,9 @@ func checkReversible(v reflect.Value, exact bool) error {
 	if exact || v.CanAddr() {
 		receiver = reflect.PointerTo(receiver)
 	}
-	marshals := hasMethod(receiver, "MarshalJSON", "MarshalJSONTo", "MarshalText")
+	marshals := hasMarshaler(receiver)
 	switch unmarshals := hasUnmarshaler(v.Type()); {
-	case marshals && unmarshals:
+	case unmarshals && (marshals || exact):
 		return nil
 	case marshals:
 		return fmt.Errorf("%v has a marshaler but no unmarshaler", v.Type())

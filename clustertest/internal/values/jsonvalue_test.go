@@ -87,3 +87,20 @@ func TestAModelUsesTheTypesOfTheProgram(t *testing.T) {
 		}
 	}
 }
+
+type appended string
+
+func (a appended) AppendText(b []byte) ([]byte, error) { return append(b, a...), nil }
+func (a *appended) UnmarshalText(text []byte) error    { *a = appended(text); return nil }
+
+type validated string
+
+func (v *validated) UnmarshalText(text []byte) error { *v = validated(text); return nil }
+
+func TestResultsThatAClientCanReadAreReversible(t *testing.T) {
+	for _, result := range []any{appended("a"), validated("a")} {
+		if err := checkReversible(reflect.ValueOf(result), true); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package pastcalls
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -65,7 +66,7 @@ func (p *program) newCall(number uint64, round *fsm.Round, m *fsm.Message) *Call
 		Session: uint64(m.Session), Sequence: m.Sequence}
 	if m.Kind == fsm.KindUpdate {
 		c.Method = p.MethodName(m.Method)
-		c.Args = p.ArgsJSON(m.Method, m.Arg)
+		c.Args = portable(p.ArgsJSON(m.Method, m.Arg))
 		c.text = calltext.Plain(m.Canister) + "." + p.Call(m.Method, m.Arg)
 	} else {
 		c.text = calltext.Plain(strings.TrimSpace(c.Kind + " " + m.Canister))
@@ -78,6 +79,17 @@ func (p *program) newCall(number uint64, round *fsm.Round, m *fsm.Message) *Call
 		c.ArgBytes = m.Arg
 	}
 	return c
+}
+
+// halfPair matches the first half of a surrogate pair that lacks its second, as in an emoji that JavaScript has cut.
+var halfPair = regexp.MustCompile(`(?i)\\ud[89ab]..([^\\]|\\[^u]|\\u[^d]|\\ud[^c-f])`)
+
+// portable returns text, or nil if jq would stop at it, and so lose all later calls.
+func portable(text json.RawMessage) json.RawMessage {
+	if halfPair.Match(text) {
+		return nil
+	}
+	return text
 }
 
 // addResult completes the description of the message m.
@@ -103,6 +115,7 @@ func (p *program) addResult(c *Call, m *fsm.Message, r *fsm.Result) {
 			c.text += "error: " + calltext.Plain(c.Error)
 			return
 		}
+		c.Result = portable(c.Result)
 		if c.Result == nil {
 			c.ReplyBytes = r.Reply
 		}

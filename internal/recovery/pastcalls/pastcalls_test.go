@@ -118,6 +118,20 @@ func TestListGoCalls(t *testing.T) {
 	}
 }
 
+func TestHalfASurrogatePairIsListedAsBytes(t *testing.T) {
+	install := installBank(t)
+	calls := list(t, "bank.addto", func(c *archivetest.Cluster) {
+		c.Round(install)
+		for _, arg := range []string{`["\ud83d",1]`, `["\ud83d\ude00",1]`} {
+			c.Round(fsm.Message{Kind: fsm.KindUpdate, Canister: "bank", Method: add("", 0).Method, Arg: []byte(arg)})
+		}
+	}, `.*`, `.*`)
+
+	if calls[0].Args != nil || calls[0].ArgBytes == nil || calls[1].Args == nil {
+		t.Errorf("got %#v and %#v", calls[0], calls[1])
+	}
+}
+
 func TestSearch(t *testing.T) {
 	install := installBank(t)
 	runner, all := record(t, func(c *archivetest.Cluster) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -279,8 +280,13 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if o.JSON {
 		shown := struct {
 			node.Response
-			Shown string `json:"shown,omitempty"`
-		}{r, end.show(r.Reply)}
+			Shown  string          `json:"shown,omitempty"`
+			Result json.RawMessage `json:"result,omitempty"`
+		}{Response: r, Shown: end.show(r.Reply)}
+		hasGoResult := end.read != nil && r.Status == fsm.StatusReplied && goFailure(end) == nil
+		if hasGoResult && json.Valid([]byte(shown.Shown)) {
+			shown.Result = json.RawMessage(shown.Shown)
+		}
 		if err := cli.PrintJSON(c, shown); err != nil {
 			return err
 		}
