@@ -24,7 +24,9 @@ func (d *Deriver) object(t types.Type) clientjson.Shape {
 			path = append(path, candid.Hash(codec.SnakeCase(v.Name())))
 		}
 
+		isAbove := func(hidden []uint32) bool { return len(hidden) < len(path) && slices.Equal(hidden, path[:len(hidden)]) }
 		switch {
+		case slices.ContainsFunc(s.Hidden, isAbove): // it is below a pointer that stays nil
 		case f.IsRecursive || isUnreachable(f, fields):
 			s.Hidden = append(s.Hidden, path)
 			s.Name = d.TypeName(t)

@@ -82,7 +82,7 @@ func (p *program) newCall(number uint64, round *fsm.Round, m *fsm.Message) *Call
 }
 
 // halfPair matches the first half of a surrogate pair that lacks its second, as in an emoji that JavaScript has cut.
-var halfPair = regexp.MustCompile(`(?i)\\ud[89ab]..([^\\]|\\[^u]|\\u[^d]|\\ud[^c-f])`)
+var halfPair = regexp.MustCompile(`(?i)[^\\](\\\\)*\\ud[89ab]..([^\\]|\\[^u]|\\u[^d]|\\ud[^c-f])`)
 
 // portable returns text, or nil if jq would stop at it, and so lose all later calls.
 func portable(text json.RawMessage) json.RawMessage {

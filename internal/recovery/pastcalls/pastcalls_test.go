@@ -122,7 +122,7 @@ func TestHalfASurrogatePairIsListedAsBytes(t *testing.T) {
 	install := installBank(t)
 	calls := list(t, "bank.addto", func(c *archivetest.Cluster) {
 		c.Round(install)
-		for _, arg := range []string{`["\ud83d",1]`, `["\ud83d\ude00",1]`} {
+		for _, arg := range []string{`["\ud83d",1]`, `["\ud83d\ude00\\ud83d",1]`} {
 			c.Round(fsm.Message{Kind: fsm.KindUpdate, Canister: "bank", Method: add("", 0).Method, Arg: []byte(arg)})
 		}
 	}, `.*`, `.*`)
