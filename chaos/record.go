@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/busyreplica"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 )
@@ -27,6 +28,7 @@ type record struct {
 	violated chan struct{}
 	once     sync.Once
 	busy     busyreplica.Watch
+	traps    *sender.TrapWatch
 
 	mu     sync.Mutex
 	over   bool     // set by end; later events are dropped
@@ -70,6 +72,9 @@ func (r *record) add(e history.Event) {
 	}
 	e.At = time.Since(r.began)
 	r.recorder.Add(e)
+	if judged, isDefect := r.traps.Observe(&e); isDefect {
+		r.recorder.Add(judged)
+	}
 	r.busy.Observe(&e)
 	switch e.Kind {
 	case history.Started, history.Installed, history.Applied:

@@ -35,6 +35,8 @@ type RunConfig struct {
 	// Generated reports that the user has not named the calls of Messages. The run is then undecided if they all return
 	// errors.
 	Generated bool
+	// Drawn is as in workload.Load.
+	Drawn []string
 	// Duration is how long the clients run; 0 means until Rounds or Stop.
 	Duration time.Duration
 	// Rounds ends the run after this many rounds, but not before the first client call has ended; 0 means no limit. If

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -37,11 +38,14 @@ func (r *run) startOnce(ctx context.Context) error {
 		if r.record != nil { // of an earlier try
 			return r.record.add, nil
 		}
-		load := &workload.Load{Modules: r.Modules, Generated: r.Generated}
+		load := &workload.Load{Modules: r.Modules, Generated: r.Generated, Drawn: r.Drawn}
 		header := history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters(),
 			Parameters: loadinfo.Parameters(load), GoMethods: loadinfo.GoMethods(load)}
 		var err error
 		r.record, err = newRecord(header, r.plan(replicas), r.Report)
+		if err == nil {
+			r.record.traps = sender.NewTrapWatch(load)
+		}
 		if err == nil && r.Report != "" {
 			err = report.SaveInterfaces(r.Report, r.Modules)
 		}

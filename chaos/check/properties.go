@@ -14,7 +14,8 @@ const Properties = "properties"
 const propertiesDoc = `The application's own properties are true. A Boolean query named invariant_* must be true in
 every state; it is sampled during the run and asked at the end. One named at_rest_* must be true at the end, when no
 call is outstanding and timers have had their chance. A trap counts as false. A property without an answer leaves the
-run undecided. Judged by the events "judged"; a run without properties, or with --no-properties, has none.`
+run undecided. An ordinary Go package also has no runtime error, and no result that cannot be sent. Judged by the
+events "judged".`
 
 // maxUndecided bounds how many undecided properties a finding names.
 const maxUndecided = 3

@@ -48,6 +48,7 @@ type cluster struct {
 
 	// The checks. Each has its own state, and reports to the suite through the history or as a check.Replay.
 	steps      *stepcheck.Suite
+	traps      *sender.TrapWatch
 	accounts   *accountAudit // nil for a user's workload
 	properties propertyWatch
 	memory     memoryAudit
@@ -156,6 +157,8 @@ func (c *cluster) openRecorder() error {
 	h.Program, h.Rerun, h.Shrink = c.opts.Program, c.opts.Rerun, c.opts.Shrink
 	if t := c.opts.test; t != nil {
 		h.Test, h.Model = t.Name, t.Model
+	} else { // a Go test judges the traps of its calls itself
+		c.traps = sender.NewTrapWatch(c.opts.Load)
 	}
 
 	c.suite = check.New(check.Config{Header: h, Faults: len(c.plan.Faults), Without: c.seams.Without,
@@ -195,6 +198,9 @@ func (c *cluster) record(e history.Event) {
 	}
 
 	c.rec.Add(e)
+	if judged, isDefect := c.traps.Observe(&e); isDefect {
+		c.rec.Add(judged)
+	}
 	if isIncident(e.Kind) {
 		writeIncident(c.opts.incidents, e)
 	}

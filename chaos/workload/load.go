@@ -16,6 +16,8 @@ type Load struct {
 	Modules []Module
 	// Generated reports that Draw has chosen the methods, not the user.
 	Generated bool `json:",omitempty"`
+	// Drawn has the Message.Title of each method that the user has named, and whose arguments Draw has generated.
+	Drawn []string `json:",omitempty"`
 	// Corpus, if not nil, holds the rehearsed sequences of a fuzzer's corpus, in a form of no lasting meaning. Clients
 	// play them, and take only some messages from Text.
 	Corpus []byte `json:",omitempty"`
@@ -88,6 +90,12 @@ const generatedMessages = 500
 // exported method, as Probe does.
 func Draw(name string, modules []Module, calls []Call, seed uint64) (*Load, error) {
 	l := &Load{Name: name, Modules: modules, Generated: len(calls) == 0}
+	for _, c := range calls {
+		if c.Draw {
+			l.Drawn = append(l.Drawn, c.Title())
+		}
+	}
+
 	next, err := drawer(modules, calls, seed)
 	if err != nil {
 		return nil, err

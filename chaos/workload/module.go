@@ -163,7 +163,7 @@ func (m *Module) IsGoPackage() bool { return m.goPackage }
 
 // Describe sets the module's interface and generates an installation argument from it.
 func (m *Module) Describe(d *candid.Description) {
-	m.Interface, m.Arg = d, madeUp(d.Init, rand.New(rand.NewPCG(0, 0)))
+	m.Interface, m.Arg = d, generatedInit(d)
 	if m.raftFSM { // the parameters of its constructor have defaults
 		m.Arg = slices.Clone(noValues)
 	}
@@ -171,6 +171,13 @@ func (m *Module) Describe(d *candid.Description) {
 	m.commands = nil
 	m.hints = hints.Hints{}
 	m.findProperties()
+}
+
+func generatedInit(d *candid.Description) []byte { return madeUp(d.Init, rand.New(rand.NewPCG(0, 0))) }
+
+// HasGeneratedArg reports whether Arg is the one that Describe has generated.
+func (m *Module) HasGeneratedArg() bool {
+	return m.Interface != nil && bytes.Equal(m.Arg, generatedInit(m.Interface))
 }
 
 func (m *Module) findProperties() {

@@ -111,17 +111,18 @@ func (c clients) testViolations(t *testing.T) {
 
 func (c clients) testResults(t *testing.T) {
 	target := c.target(t, 1000, "ratio", "marshaler")
+	target.options.KeepGoing = true
 	r := resultOf(t, target)
-	wantVerdict(t, r, runner.Held, "")
+	wantVerdict(t, r, runner.Violation, "fails for a JSON client")
 
 	reasons := map[string]string{}
-	for _, w := range r.Warnings {
+	for _, w := range r.Violations {
 		if w.Problem == sequence.ProblemJSONResult {
 			reasons[w.Subject] = w.Reason
 		}
 	}
 	if !strings.Contains(reasons["app.ratio"], "Inf") || !strings.Contains(reasons["app.marshaler"], "not written yet") {
-		t.Errorf("the warnings are %q", reasons)
+		t.Errorf("the violations are %q", reasons)
 	}
 
 	// A sequence with a real client's call keeps its meaning.

@@ -113,6 +113,10 @@ func (j *judge) takeTurn(ctx context.Context, length time.Duration) (err error) 
 		if err == nil {
 			err = j.replayProposals(ctx, job, time.Now().Add(max(time.Until(end), leastReplayTime)))
 		}
+		if err == nil {
+			j.deadline = time.Now().Add(overtime)
+			err = j.repeatWithoutNil()
+		}
 	}
 	return err
 }

@@ -75,6 +75,7 @@ type worker struct {
 	// warning.
 	found    []finding
 	warnings []*runner.Counterexample
+	suspects nilSuspects
 	// failedFiles has the file of each violation that judgeCorpus has found.
 	failedFiles map[*runner.Counterexample]*corpusFile
 
@@ -120,7 +121,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 }
 
 func (w *worker) isNew(f *runner.Counterexample) bool {
-	return w.Config.IsViolation(f.Problem) && !w.hasFound(f.Key)
+	return w.IsViolation(f) && !w.hasFound(f.Key)
 }
 
 func (w *worker) hasFound(k runner.Key) bool {
@@ -128,9 +129,13 @@ func (w *worker) hasFound(k runner.Key) bool {
 }
 
 func (w *worker) noteWarning(f *runner.Counterexample) {
+	if f.FollowsGeneratedNil && !w.IsViolation(f) {
+		w.suspects.add(f)
+	}
+
 	i := slices.IndexFunc(w.warnings, func(old *runner.Counterexample) bool { return old.Key == f.Key })
 	switch {
-	case w.Config.IsViolation(f.Problem):
+	case w.IsViolation(f):
 	case i < 0 && len(w.warnings) < maxWarnings:
 		w.warnings = append(w.warnings, f)
 	case i >= 0 && f.Trace.Size() < w.warnings[i].Trace.Size():
@@ -170,6 +175,9 @@ func (w *worker) run(seeds [][]sequence.Step) error {
 		work, executed := w.Work, w.Executed
 		err = w.runSequence(s.work(w.Work), func() error { return w.translator.explore(s) })
 		w.charge(s, w.Work-work)
+		if err == nil {
+			err = w.repeatWithoutNil()
+		}
 		if err == nil {
 			err = w.twins.follow()
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // readAccept reads the text after a //lockstep:accept.
@@ -18,8 +19,9 @@ func (s *source) readAccept(d *directives, pos token.Pos, text string) {
 	case err != nil:
 		s.refuse(pos, "%v", err)
 		return
-	case s.fsm == nil && !s.ForHost:
-		s.warn(pos, "//lockstep:accept has no effect here: it is for the findings about a raft.FSM")
+	case s.fsm == nil && !s.ForHost && (!directive.Check.IsOrdinary() || directive.Shapes != 0):
+		s.warn(pos, "//lockstep:accept has no effect here: it is for a finding about a raft.FSM")
+		return
 	case directive.Reason == accept.Placeholder:
 		// A pasted block gets one warning.
 		const warning = "//lockstep:accept has no reason yet: replace the word " + accept.Placeholder + " in each line"
@@ -32,6 +34,14 @@ func (s *source) readAccept(d *directives, pos token.Pos, text string) {
 	at := s.Fset.Position(pos)
 	directive.Place = fmt.Sprintf("%s:%d", filepath.Base(at.Filename), at.Line)
 	d.accepted = append(d.accepted, directive)
+}
+
+// acceptLines returns the directives of an ordinary package for metadata.DeclarationsSection.
+func (s *source) acceptLines(p *program) string {
+	if s.fsm != nil { // its own section has them
+		return ""
+	}
+	return metadata.AcceptLines(p.accepted)
 }
 
 // warnOfAcceptsInTests warns of each //lockstep:accept in a test file of the root package, which a module lacks.

@@ -25,7 +25,7 @@ type directives struct {
 	dropped      []string              // the names after drop, as they are written
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive
-	// accepted has the findings about a raft.FSM that are not to be reported.
+	// accepted has the findings that are not to be reported.
 	accepted []accept.Directive
 	// lossy has the types that a generated client may lose.
 	lossy []string

@@ -174,7 +174,7 @@ func (m *Method) answer(out []reflect.Value) {
 		trap(codec.MarshalTrap + errorText(err))
 	}
 	if err != nil {
-		trap("the result cannot be sent: " + err.Error())
+		trap(codec.UnsendableTrap + err.Error())
 	}
 	reply(data)
 }

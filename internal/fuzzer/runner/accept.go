@@ -3,8 +3,6 @@ package runner
 import (
 	"cmp"
 	"fmt"
-	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,28 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// trapFrame matches a frame that package guest adds to the text of a trap: its place and its function.
-var trapFrame = regexp.MustCompile(`, at ([^\s,]+\.go:\d+) in ([^\s,:]+)`)
-
-// closureSuffix matches the numbers in the name of a closure, which the native judge leaves out too.
-var closureSuffix = regexp.MustCompile(`(\.(func|gowrap|deferwrap)?\d+|-range\d+)+$`)
-
-// ownFrames returns the user's innermost function in the text of a trap, and all the user's lines.
-func (a *App) ownFrames(text string) (function string, lines []string) {
-	for _, frame := range trapFrame.FindAllStringSubmatch(text, -1) {
-		pkg, name, _ := strings.Cut(frame[2], ".")
-		isNamed := func(own string) bool { return path.Base(own) == strings.ReplaceAll(pkg, "%2e", ".") }
-		if slices.ContainsFunc(a.ownPackages, isNamed) {
-			function = cmp.Or(function, closureSuffix.ReplaceAllString(name, ""))
-			lines = append(lines, frame[1])
-		}
-	}
-	return function, lines
-}
-
 // trapFinding returns the name of a trap in the method m of a raft.FSM, and its Failure.Cause.
 func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause string) {
-	function, lines := a.ownFrames(text)
+	function, lines := a.ownPackages.OwnFrames(text)
 
 	// The defect of a runtime error is in its line. A call of panic may be in a helper that many checks share.
 	text = strings.TrimPrefix(text, "canister trapped: ")
@@ -84,7 +63,7 @@ func (r *Runner) acceptsTrap(m *Method, arg []byte, text string) bool {
 	return a.Accepted.Accepts(f)
 }
 
-// ClosingLines returns the end of the report of a raft.FSM's failure: its generated entries, and how to accept it.
+// ClosingLines returns the end of the report of a failure: a raft.FSM's generated entries, and how to accept it.
 func (r *Result) ClosingLines(f *Failure) (lines []string) {
 	if note := f.GeneratedNote(); note != "" {
 		lines = append(lines, note)
@@ -96,14 +75,19 @@ func (r *Result) ClosingLines(f *Failure) (lines []string) {
 		return lines
 	}
 
-	lines = append(lines, "If it is no defect, accept it "+r.DirectivePlace()+":")
+	place := r.DirectivePlace()
+	isOrdinary := func(c CanisterResult) bool { return c.Name == f.Canister && c.Go && c.FSM == nil }
+	if slices.ContainsFunc(r.Canisters, isOrdinary) { // its build does not set the tag lockstep
+		place = "anywhere in the package, except in a test"
+	}
+	lines = append(lines, "If it is no defect, accept it "+place+":")
 	for _, line := range f.Accept {
 		lines = append(lines, "  "+line)
 	}
 	return lines
 }
 
-// DirectivePlace says where the user may write //lockstep:accept.
+// DirectivePlace says where the owner of a raft.FSM may write //lockstep:accept.
 func (r *Result) DirectivePlace() string {
 	if r.IsOfTest {
 		return "beside lockstepFSM"

@@ -14,7 +14,8 @@ import (
 
 // Arrange makes one report of the failures of a raft.FSM, whichever engines have found them. Each defect appears once,
 // with its directives. Those of an upgrade come first, those that need a generated entry follow the others, and rows
-// come last. Failures of other programs stay as they are. It may be called again after more were added.
+// come last. The defects of an ordinary package get their directives too.
+// It may be called again after more were added.
 func (r *Result) Arrange() {
 	byRank := func(a, b *Failure) int { return cmp.Compare(a.rank(), b.rank()) }
 	before := slices.Clone(r.Violations)

@@ -69,7 +69,7 @@ func (r *Runner) countedAs(s *sequence.Step, m *Method) *Method {
 	return exported
 }
 
-// marshalFailure returns the warning for a trap that json.Marshal has caused, or nil for any other. A call that a real
+// marshalFailure returns the failure for a trap that json.Marshal has caused, or nil for any other. A call that a real
 // client has made still counts as a trap, since that client has seen one.
 func (r *Runner) marshalFailure(c *fsm.ExploredCanister, at site, e ending) *Counterexample {
 	_, why, found := strings.Cut(e.text, codec.MarshalTrap)

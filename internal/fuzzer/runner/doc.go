@@ -13,7 +13,8 @@
 // summary.go keeps the reason for a verdict as clauses, which are joined only for output.
 // decoded.go tests whether a program has decoded the bytes of its successful calls, or skipped them.
 // raftfsm.go, entries.go, kinds.go and getters.go have the defaults, the counts and the verdict of a raft.FSM.
-// clientjson.go has what calls in JSON need: their translation, and the warning of a result that JSON lacks.
+// defects.go decides which warnings about an ordinary Go package are violations.
+// clientjson.go has what calls in JSON need: their translation, and the failure of a result that JSON lacks.
 // unmarshalers.go finds the values that an unmarshaler refuses.
 // burst.go runs many updates of a Go program in one transaction, and judges nothing.
 // reference.go ties the IDs in a call to the replies that issued them. story.go describes the failure of a Go program for package story.

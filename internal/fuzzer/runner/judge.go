@@ -37,6 +37,11 @@ type Counterexample struct {
 	Fuel uint64
 	// OfGivenEntries is set if the failure needs no generated entry, though shrinking may have changed the given ones.
 	OfGivenEntries bool
+	// FollowsGeneratedNil is set for a nil dereference that is no defect only because an argument had a generated nil
+	// pointer. followsGivenNil is set for one that is a defect, and follows a nil pointer of the user's.
+	FollowsGeneratedNil, followsGivenNil bool
+	// isDefect is set if the failure is a violation although its problem is a warning (defects.go).
+	isDefect bool
 
 	// findings and cause are as in Failure.
 	findings []accept.Finding
@@ -365,14 +370,8 @@ type ending struct {
 
 // observeEnd warns of a trap, or of an execution that has used more than half of its fuel.
 func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
-	if f := r.marshalFailure(c, at, e); f != nil {
-		r.report(f)
-	} else if e.trapped {
-		key := Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)}
-		f := &Counterexample{Key: key, canister: c.Name, subject: wording.Titled(at.text),
-			reason: trapReason("traps: ", e.text), Fuel: e.fuel}
-		r.nameTrap(f, e.method, e.text)
-		r.report(f)
+	if e.trapped {
+		r.observeTrap(c, at, e)
 	}
 	if e.fuel > c.Fuel/2 {
 		f := &Counterexample{Key: Key{sequence.ProblemFuel, r.groupOf(c.Name), at.key}, canister: c.Name,
@@ -380,6 +379,20 @@ func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
 		if e.fuel < c.Fuel {
 			f.reason = wording.Format("uses %d of its %d units of fuel", e.fuel, c.Fuel)
 		}
+		r.report(f)
+	}
+}
+
+func (r *Runner) observeTrap(c *fsm.ExploredCanister, at site, e ending) {
+	f := r.marshalFailure(c, at, e)
+	if f == nil {
+		key := Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)}
+		f = &Counterexample{Key: key, canister: c.Name, subject: wording.Titled(at.text),
+			reason: trapReason("traps: ", e.text), Fuel: e.fuel}
+		r.nameTrap(f, e.method, e.text)
+	}
+
+	if isAccepted := r.judgeTrap(f, e); !isAccepted {
 		r.report(f)
 	}
 }

@@ -57,13 +57,13 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequenc
 		if only != nil {
 			return f.Key == *only
 		}
-		return t.failsReplay(s, f.Problem)
+		return t.failsReplay(s, f)
 	}
 	return t.replayOn(ctx, r, s, only)
 }
 
-func (t *Target) failsReplay(s *sequence.Sequence, p sequence.Problem) bool {
-	return t.Config.IsViolation(p) || s.FailOn.Has(p)
+func (t *Target) failsReplay(s *sequence.Sequence, f *Counterexample) bool {
+	return t.IsViolation(f) || s.FailOn.Has(f.Problem)
 }
 
 // replayOn is replay on a new narrated runner whose Wanted is set.

@@ -80,7 +80,7 @@ type Result struct {
 	KeptGoing bool `json:"-"`
 	// IsOfTest is set if a test's lockstepFSM has created the machine. Directives in test files then count.
 	IsOfTest bool `json:"-"`
-	// Accepted has the directives //lockstep:accept of each raft.FSM.
+	// Accepted has the directives //lockstep:accept of each Go package.
 	Accepted []*accept.Set `json:"-"`
 
 	notes     wording.Book   // the parts of Notes
@@ -187,7 +187,7 @@ type Failure struct {
 	FoundAfter float64 `json:"found_after,omitempty"`
 	// Native is set if the calls came from unit tests or the native search, so that the seed may not repeat them.
 	Native bool `json:"native,omitempty"`
-	// Findings has the names of a raft.FSM's failure, for //lockstep:accept. Generated has the numbers of its steps
+	// Findings has the names of a Go package's failure, for //lockstep:accept. Generated has the numbers of its steps
 	// whose entries neither a test nor the user has given.
 	Findings  []accept.Finding `json:"-"`
 	Generated []int            `json:"generated,omitempty"`
@@ -371,10 +371,7 @@ const maxRefusalBytes = 2000
 // Describe converts a failure to its exported form.
 func (t *Target) Describe(f *Counterexample) *Failure {
 	steps := t.afterSkippedUpgrades(sequence.Renumbered(f.Trace.Steps()))
-	s := &sequence.Sequence{Steps: steps, SelfCalls: t.Config.SelfCalls}
-	if slices.Contains(sequence.Warnings, f.Problem) {
-		s.FailOn = sequence.Set[sequence.Problem]{f.Problem}
-	}
+	s := &sequence.Sequence{Steps: steps, SelfCalls: t.Config.SelfCalls, FailOn: t.savedFailOn(f)}
 	if t.Config.PreferFSM && f.Problem != sequence.ProblemSnapshots {
 		s.FailOn = append(s.FailOn, sequence.ProblemSnapshots)
 	}

@@ -15,8 +15,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/defect"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gotrap"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
@@ -50,10 +52,14 @@ type App struct {
 	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
 	FSM            *metadata.FSM
 	twinsByDefault bool
-	// Accepted has the machine's directives //lockstep:accept. It is nil for any other program.
+	// Accepted has the directives //lockstep:accept of a Go package, and is nil for any other program.
 	Accepted *accept.Set
+	// rules is nil unless the module under test is an ordinary Go package.
+	rules *defect.Rules
+	// mayBeServer is set if that package may be the server around a raft.FSM, whose Raft is then nil (server.go).
+	mayBeServer bool
 	// ownPackages has the import paths of the machine's own packages.
-	ownPackages []string
+	ownPackages gotrap.Packages
 	// serverFields is as in metadata.Twins.
 	serverFields []metadata.ServerField
 	// names has those of its methods and properties in the source.
@@ -120,6 +126,7 @@ func NewTarget(cfg Config) (*Target, error) {
 			return nil, wording.Errorf("two modules are given for canister %s", a.Name)
 		}
 		a.FSM = gostate.FSMOf(a.Wasm)
+		a.rules = defect.RulesOf(a.Wasm)
 		a.twinsByDefault = cfg.judgesByDefault(a.Canister)
 		a.Last = t.newRelease(a.Name, &a.Module)
 		if a.First = a.Last; a.Old != nil && a.Old.Hash != a.Hash {
@@ -129,6 +136,9 @@ func NewTarget(cfg Config) (*Target, error) {
 		}
 		if a.FSM != nil {
 			t.addFSM(a)
+		} else if a.rules != nil {
+			a.Accepted = a.rules.Accepted
+			a.mayBeServer = len(a.twins().OtherFSMs) > 0 && a.Properties.Len() == 0
 		}
 		t.Apps = append(t.Apps, a)
 		signatures = append(signatures,

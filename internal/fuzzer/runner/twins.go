@@ -108,7 +108,7 @@ func (t *Target) ReplayWith(ctx context.Context, engine *canister.Engine, s *seq
 	defer func() { err = errors.Join(err, r.Close()) }()
 	n.r, r.narrator = r, n
 
-	r.Wanted = func(f *Counterexample) bool { return h.Judged.Has(f.Problem) && t.failsReplay(s, f.Problem) }
+	r.Wanted = func(f *Counterexample) bool { return h.Judged.Has(f.Problem) && t.failsReplay(s, f) }
 	out, err := t.replayOn(ctx, r, s, nil)
 	if err != nil {
 		return nil, false, err

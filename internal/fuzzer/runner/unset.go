@@ -37,7 +37,7 @@ func (r *Runner) UnsetField(name string, result *fsm.Result) string {
 
 	// The trap has undone the call, so this is the state before it.
 	a, now := r.App(name), statesource.Named(statesource.FromExplorer(r.Explorer), name)
-	_, lines := a.ownFrames(result.Text)
+	_, lines := a.ownPackages.OwnFrames(result.Text)
 	for _, f := range a.serverFields {
 		if now == nil || !f.Explains(result.Text, lines) {
 			continue

@@ -33,8 +33,8 @@ const ProblemSlowProperty Problem = "slow-property"
 // never a violation.
 const ProblemNativeOnly Problem = "native-only"
 
-// ProblemJSONResult is the warning of a result that json.Marshal refuses. It is never a violation, since other routes
-// serve such results.
+// ProblemJSONResult is a result that json.Marshal refuses. It is a defect of an ordinary Go package, whatever
+// Config.FailOn says.
 const ProblemJSONResult Problem = "json-result"
 
 // ProblemRefusedValue is the warning of a failure that needs a value which the unmarshaler of its type refuses. It is
@@ -45,7 +45,8 @@ const ProblemRefusedValue Problem = "refused-value"
 type problemClass uint8
 
 const (
-	// alwaysViolation and onlyWarning cannot be named in Config.FailOn.
+	// alwaysViolation and onlyWarning cannot be named in Config.FailOn. Package runner makes violations of those
+	// warnings that are defects of an ordinary Go package.
 	alwaysViolation problemClass = iota + 1
 	onlyWarning
 

@@ -24,7 +24,7 @@ const furtherOrders = 32
 // judgedInOrders has the problems that count in all of them. The hooks use fuel and memory. ProblemState compares two
 // answers of a query, and would blame the upgrade for one that only follows map order.
 var judgedInOrders = sequence.Set[sequence.Problem]{sequence.ProblemInvariant, sequence.ProblemAtRest,
-	sequence.ProblemUpgrade, sequence.ProblemTrap, sequence.ProblemCalls}
+	sequence.ProblemUpgrade, sequence.ProblemTrap, sequence.ProblemJSONResult, sequence.ProblemCalls}
 
 // orderTrial replays sequences in further map orders.
 type orderTrial struct {

@@ -46,7 +46,7 @@ func Parse(text string) (Directive, error) {
 	return d, nil
 }
 
-// Set is the directives of a machine, and remembers which have matched. A nil Set accepts nothing.
+// Set is the directives of a program, and remembers which have matched. A nil Set accepts nothing.
 type Set struct {
 	directives []Directive
 

@@ -1,4 +1,4 @@
-// Package accept names the findings about a raft.FSM, and matches them with the owner's //lockstep:accept directives.
+// Package accept names the findings about a Go program, and matches them with the owner's //lockstep:accept directives.
 //
 //	//lockstep:accept clock: leases.Until // only a dashboard shows it
 //	                  ╰─┬─╯  ╰─────┬────╯    ╰──────────┬────────────╯

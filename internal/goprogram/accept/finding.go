@@ -65,6 +65,20 @@ const (
 	RemovedFolder Check = "removed folder"
 )
 
+// These checks are for an ordinary package.
+const (
+	// RuntimeError is a panic of Go's runtime. Its subject is the user's innermost function.
+	RuntimeError Check = "runtime error"
+	// Result is one that cannot be sent. Its subject is the method.
+	Result Check = "result"
+)
+
+// ordinaryChecks are those that an ordinary package can have.
+var ordinaryChecks = []Check{RuntimeError, Result}
+
+// IsOrdinary reports whether an ordinary package can have findings of the check.
+func (c Check) IsOrdinary() bool { return slices.Contains(ordinaryChecks, c) }
+
 // ChangedEntry is a change to a raft.Log that raft still owns. Its subject is the field.
 const ChangedEntry Check = "changed entry"
 
@@ -106,7 +120,7 @@ var comparisons = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetit
 
 var checks = slices.Concat(comparisons,
 	[]Check{Panic, Overtaken, Failure, Property, LiveState, RemovedFolder, ChangedEntry, Race, Divergence},
-	rareChecks, upgradeChecks)
+	rareChecks, upgradeChecks, []Check{RuntimeError, Result})
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
 func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }

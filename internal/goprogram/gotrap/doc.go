@@ -1,3 +1,3 @@
 // Package gotrap separates the traps and logs of a Go package into the program's own text and its stack frames. The
-// results are for display, and are never replicated.
+// results are never replicated.
 package gotrap

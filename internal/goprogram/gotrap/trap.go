@@ -1,6 +1,7 @@
 package gotrap
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -84,4 +85,23 @@ func (p Packages) hasFunction(name string) bool {
 	name = strings.ReplaceAll(name, "%2e", ".")
 	isIn := func(pkg string) bool { return strings.HasPrefix(name, path.Base(pkg)+".") }
 	return isIn("main") || slices.ContainsFunc(p, isIn) // an inlined closure is named after its caller
+}
+
+// trapFrame matches a frame that package guest adds to the text of a trap: its place and its function.
+var trapFrame = regexp.MustCompile(`, at ([^\s,]+\.go:\d+) in ([^\s,:]+)`)
+
+// closureSuffix matches the numbers in the name of a closure, which the native judge leaves out too.
+var closureSuffix = regexp.MustCompile(`(\.(func|gowrap|deferwrap)?\d+|-range\d+)+$`)
+
+// OwnFrames returns the innermost function of the packages in the text of a trap, and all their lines.
+func (p Packages) OwnFrames(text string) (function string, lines []string) {
+	for _, frame := range trapFrame.FindAllStringSubmatch(text, -1) {
+		pkg, name, _ := strings.Cut(frame[2], ".")
+		isNamed := func(own string) bool { return path.Base(own) == strings.ReplaceAll(pkg, "%2e", ".") }
+		if slices.ContainsFunc(p, isNamed) {
+			function = cmp.Or(function, closureSuffix.ReplaceAllString(name, ""))
+			lines = append(lines, frame[1])
+		}
+	}
+	return function, lines
 }

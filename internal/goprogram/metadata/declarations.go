@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // DeclarationsSection is the custom section that tells a reader outside the module which losses an upgrade may have.
 // Each line is "package PATH" for one of the user's packages, "drop NAME", "drop-in PATH NAME" for a name that applies
-// to one package only, or "was FORMER CURRENT" for a renamed field. Readers ignore other lines.
+// to one package only, "was FORMER CURRENT" for a renamed field, or "accept FINDING // PLACE" for a directive of an
+// ordinary package. Readers ignore other lines.
 const DeclarationsSection = program.PrivateSection + program.GoMetadata + ":declarations"
 
 // Declarations returns the contents of DeclarationsSection.
@@ -74,4 +76,24 @@ func ParseRenames(section []byte) (renames []Rename) {
 		}
 	}
 	return renames
+}
+
+// AcceptLines returns the lines of DeclarationsSection for the directives //lockstep:accept.
+func AcceptLines(directives []accept.Directive) string {
+	var b strings.Builder
+	for _, d := range directives {
+		b.WriteString("accept " + d.Finding.String() + " // " + d.Place + "\n")
+	}
+	return b.String()
+}
+
+// ParseAccepted returns the directives in a section, without their reasons. It omits those of unknown checks.
+func ParseAccepted(section []byte) (directives []accept.Directive) {
+	for line := range strings.Lines(string(section)) {
+		text, isAccept := strings.CutPrefix(line, "accept ")
+		if d, err := accept.Parse(text); isAccept && err == nil {
+			directives = append(directives, accept.Directive{Finding: d.Finding, Place: d.Reason})
+		}
+	}
+	return directives
 }

@@ -3,6 +3,8 @@ package metadata
 import (
 	"reflect"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // storedDeclarations is a section as modules of release 0.7.0 hold it. It must not change.
@@ -44,6 +46,18 @@ func TestStoredRenameLinesParse(t *testing.T) {
 		t.Errorf("the renames are %q", got)
 	}
 	if got := RenameLines(want); got != stored {
+		t.Errorf("the lines are %q", got)
+	}
+}
+
+func TestStoredAcceptLinesParse(t *testing.T) {
+	const stored = "accept runtime error: (*Queue).Pop // my queue.go:7\n"
+	want := []accept.Directive{{Finding: accept.In(accept.RuntimeError, "(*Queue).Pop"), Place: "my queue.go:7"}}
+	const later = "accept a later check: Pop // q.go:8\n"
+	if got := ParseAccepted([]byte(storedDeclarations + stored + later)); !reflect.DeepEqual(got, want) {
+		t.Errorf("the directives are %v", got)
+	}
+	if got := AcceptLines(want); got != stored {
 		t.Errorf("the lines are %q", got)
 	}
 }

@@ -100,6 +100,9 @@ func IsDecoderError(rejection string) bool { return strings.Contains(rejection, 
 // MarshalTrap begins the text of the trap for a result that json.Marshal refuses.
 const MarshalTrap = "the result cannot be written as JSON, so the method's changes are undone: "
 
+// UnsendableTrap begins the text of the trap for a result that a reply in Candid cannot carry.
+const UnsendableTrap = "the result cannot be sent: "
+
 const (
 	// jsonTypes defines the type variant { Err : text; JSON : blob }.
 	jsonTypes = "DIDL\x02\x6b\x02\xc5\xfe\xd2\x01\x71\xa8\x94\xa4\x89\x03\x01\x6d\x7b"

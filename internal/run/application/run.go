@@ -177,6 +177,7 @@ func (a *App) runWorkload(c *chaos.RunConfig) (w *workload.Workload, err error) 
 		a.tryArguments()
 		load, err := workload.Draw("calls", a.Modules, a.Calls, c.Seed)
 		if err == nil {
+			c.Drawn = load.Drawn
 			w, c.Modules, err = load.Open("")
 		}
 		return w, err

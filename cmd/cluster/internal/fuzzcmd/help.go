@@ -33,7 +33,7 @@ const fuzzFailOnUsage = "treat these `warnings` as violations:" + `
 "disk-errors": with lockstepFSM(t), the machine goes on
   after a failed write, and its state differs
 "races": a getter of a raft.FSM races; implies --race
-"traps": a method panics or traps
+"traps": a method panics or traps, even on purpose
 "never-succeeded": an update never succeeded, which
   makes the search undecided
 Always on for a raft.FSM, and of use for any Go package

@@ -1,0 +1,119 @@
+package runner
+
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/defect"
+)
+
+// Some warnings about an ordinary Go package are defects, whatever its author has meant. They are violations without
+// Config.FailOn, and a directive //lockstep:accept can accept each.
+
+// IsViolation reports whether f counts as a violation rather than a warning.
+func (t *Target) IsViolation(f *Counterexample) bool {
+	return f.isDefect || t.Config.IsViolation(f.Problem)
+}
+
+// markDefect makes f a defect. It gets another key than the warnings of its problem, so shrinking keeps it one.
+func (f *Counterexample) markDefect(finding accept.Finding, place string) {
+	f.isDefect = true
+	f.detail = finding.String() + " at " + place
+	f.findings = []accept.Finding{finding}
+	f.cause = place
+}
+
+// judgeTrap marks f, which is the trap e, if it shows a defect. It reports whether a directive accepts that defect.
+func (r *Runner) judgeTrap(f *Counterexample, e ending) (isAccepted bool) {
+	// The defects of an older release are not those of the one under test.
+	a := r.App(f.canister)
+	if a == nil || e.method == nil || r.ReleaseOf(r.Named(a.Name)) != a.Last {
+		return false
+	}
+	trap, isDefect := a.rules.Judge(e.method.Export, e.text)
+	if !isDefect || trap.IsAccepted {
+		return trap.IsAccepted
+	}
+
+	if trap.IsNilDereference {
+		if a.mayBeServer {
+			return false
+		}
+		generated, given := r.nilArguments(a, e)
+		if generated {
+			// With these, Result.Arrange drops the warning if its line also fails without such a pointer.
+			f.findings, f.cause = []accept.Finding{trap.Finding}, trap.Place
+			f.FollowsGeneratedNil = true
+			return false
+		}
+		f.followsGivenNil = given
+	}
+	f.markDefect(trap.Finding, trap.Place)
+	return false
+}
+
+// nilArguments reports whether a has received a nil pointer, up to the call that has ended in e. Nothing shows whether
+// the program has stored one, so every earlier update counts.
+func (r *Runner) nilArguments(a *App, e ending) (generated, given bool) {
+	note := func(m *Method, message []byte) {
+		if a.rules.HasNil(m.Export, message) {
+			isGiven := r.isGiven(m, message)
+			generated, given = generated || !isGiven, given || isGiven
+		}
+	}
+
+	generated = !a.Restored && a.First.Module.HasGeneratedArg() && a.rules.HasNil("", a.First.Module.Arg)
+	note(e.method, e.message)
+	for t := r.Trace; t != nil && !generated; t = t.Before {
+		if m := a.Last.ByName[t.Method]; m != nil && t.Action == sequence.Call && t.Canister == a.Name && !t.Inert {
+			message, _ := m.messageOf(&t.Step)
+			note(m, message)
+		}
+	}
+	return generated, given
+}
+
+// maxFilled limits the nil pointers that WithoutNil replaces in one argument. A recursive type always has another.
+const maxFilled = 32
+
+// WithoutNil returns the steps with other values in place of their generated nil pointers, and without the calls for
+// which that fails. fill returns an argument of m whose first nil pointer, which is at p, points to a value.
+func (t *Target) WithoutNil(steps []sequence.Step, fill func(m *Method, arg []byte, p *candid.Part) []byte) (
+	kept []sequence.Step) {
+	for _, s := range steps {
+		a := t.App(s.Canister)
+		if s.Action != sequence.Call || a == nil || a.Last.ByName[s.Method] == nil {
+			kept = append(kept, s)
+			continue
+		}
+
+		m := a.Last.ByName[s.Method]
+		hasNil := func() bool {
+			message, _ := m.messageOf(&s)
+			return a.rules.HasNil(m.Export, message) && !t.isGiven(m, message)
+		}
+		for i := 0; i < maxFilled && hasNil(); i++ {
+			s.Translation = nil
+			if p := defect.FirstNil(s.Arg, m.IsCommand()); p != nil {
+				s.Arg = fill(m, s.Arg, p)
+			}
+		}
+		if !hasNil() {
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+// savedFailOn returns the option with which the saved sequence of f fails in a replay.
+func (t *Target) savedFailOn(f *Counterexample) sequence.Set[sequence.Problem] {
+	// A fix may turn a runtime error into a panic of the program's own, and the replay must then hold. But a replay
+	// takes every nil pointer for a generated one.
+	failsAnyway := f.isDefect && !f.followsGivenNil && !t.Config.FailOn.Has(f.Problem)
+	if failsAnyway || !slices.Contains(sequence.Warnings, f.Problem) {
+		return nil
+	}
+	return sequence.Set[sequence.Problem]{f.Problem}
+}

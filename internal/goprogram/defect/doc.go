@@ -1,0 +1,16 @@
+// Package defect decides which traps of an ordinary Go package fail a test, and names them for //lockstep:accept.
+//
+//	runtime error          a defect, unless it may dereference a nil pointer that Lockstep has generated
+//	unsendable result      a defect
+//	the program's panic    a rollback
+//	a limit, a long wait   not judged here
+//
+// # Invariants
+//
+//   - A decision needs only the module and the text of the trap, so all test commands agree.
+//   - A raft.FSM and a module in another language have no Rules.
+//
+// # Goroutines
+//
+// The package starts none. Rules are safe for concurrent use.
+package defect

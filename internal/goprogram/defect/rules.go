@@ -1,0 +1,106 @@
+package defect
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gotrap"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+)
+
+// Rules judges the module of one ordinary package. A nil Rules finds no defect.
+type Rules struct {
+	// Accepted has the package's directives //lockstep:accept.
+	Accepted *accept.Set
+
+	// own has the user's packages, and linked their libraries too.
+	own, linked gotrap.Packages
+	names       gonames.Names
+	// described is nil if the module's interface is invalid.
+	described *candid.Description
+	commands  command.Methods
+}
+
+// RulesOf returns the Rules of a module, or nil unless it was built from an ordinary package.
+func RulesOf(wasm []byte) *Rules {
+	sections := gostate.CustomSections(wasm)
+	linked, isGo := sections[program.PublicSection+program.GoMetadata]
+	if !isGo || sections[metadata.FSMSection] != nil {
+		return nil
+	}
+
+	declared := sections[metadata.DeclarationsSection]
+	r := &Rules{Accepted: accept.NewSet(metadata.ParseAccepted(declared)), linked: strings.Fields(string(linked)),
+		names: gonames.Parse(sections[metadata.NamesSection])}
+	r.own, _ = metadata.ParseDeclarations(declared)
+	if d, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
+		r.described = d
+		r.commands = command.Load(sections[command.Section], d)
+	}
+	return r
+}
+
+// Trap is a trap that shows a defect.
+type Trap struct {
+	// Finding is its name. Its Line accepts it.
+	accept.Finding
+	// Place is the user's innermost line, or "".
+	Place string
+	// IsAccepted is set if a directive covers it.
+	IsAccepted bool
+	// IsNilDereference is set if a generated nil pointer would excuse it (see Rules.HasNil).
+	IsNilDereference bool
+}
+
+var (
+	// runtimeError matches the texts of the runtime.Error values that a program can cause.
+	runtimeError = regexp.MustCompile(`^panic: (runtime error: |interface conversion: |assignment to entry in nil map|` +
+		`close of (nil|closed) channel|send on closed channel|makechan: size out of range|` +
+		`runtime: allocation size out of range)|` + nilReceiver)
+	nilDereference = regexp.MustCompile(`^panic: runtime error: invalid memory address|` + nilReceiver)
+	// lockMisuse matches the fatal errors of package sync, such as an Unlock without a Lock.
+	lockMisuse = regexp.MustCompile(`(?m)(^|standard error: )fatal error: sync: `)
+)
+
+const (
+	nilReceiver = `^panic: value method \S+ called using nil `
+	// ownNilPanic is the program's own panic(nil).
+	ownNilPanic = "panic: runtime error: panic called with nil argument"
+)
+
+// Judge returns the defect that the text of a trap shows, if any. export is the method's name in the module.
+func (r *Rules) Judge(export, trap string) (_ Trap, isDefect bool) {
+	if r == nil {
+		return Trap{}, false
+	}
+
+	text, frames := r.linked.SplitTrap(trap)
+	method := r.names.Method(export)
+	isPanic := strings.HasPrefix(text, "panic: ")
+	isRuntimeError := runtimeError.MatchString(text) && !strings.HasPrefix(text, ownNilPanic)
+
+	var t Trap
+	switch {
+	case !isPanic && (strings.Contains(text, codec.MarshalTrap) || strings.Contains(text, codec.UnsendableTrap)):
+		t.Finding = accept.In(accept.Result, method)
+	case isRuntimeError || (!isPanic && lockMisuse.MatchString(text)):
+		// SplitTrap finds no frames in a text whose end a history has cut off.
+		function, places := r.own.OwnFrames(text + ", " + strings.Join(frames, ", "))
+		t.Finding = accept.In(accept.RuntimeError, cmp.Or(function, method))
+		t.Place = cmp.Or(places...)
+		t.IsNilDereference = nilDereference.MatchString(text)
+	default:
+		return Trap{}, false
+	}
+
+	t.IsAccepted = r.Accepted.Accepts(t.Finding)
+	return t, true
+}
