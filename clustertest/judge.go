@@ -142,6 +142,7 @@ func (j *judge) compareWithModel(e *entry, m *method, reply Reply) {
 		j.undecided(wording.Errorf("%s: %w", m.call(e.arg), err))
 	case want != nil:
 		j.reject(e, m, checkModel, wording.Format(" disagrees with the model\n%s", m.disagreement(reply, want)))
+		j.failure.knowsTime = j.model.takesCall(m)
 	case !e.isLeaders(m): // periodic calls alone do not show that the test has reached the program
 		j.judged++
 	}

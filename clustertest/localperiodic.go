@@ -14,7 +14,7 @@ type periodicMethod struct {
 }
 
 // periodicCalls yields each periodic method of the installed versions, and the programs' time at which it is due. It
-// yields none without Options.Periodic. The caller must hold m.mu.
+// yields none if the run does not call them. The caller must hold m.mu.
 func (m *localMachine) periodicCalls(yield func(periodicMethod, int64) bool) {
 	if m.periodicBegan == nil {
 		return

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,6 +57,11 @@ func (m *model) find(of *method) (reflect.Value, error) {
 			t)
 	}
 	return reflect.Value{}, fmt.Errorf("%v has no exported method of that name", t)
+}
+
+// takesCall reports whether the model's method for a method that it has judged declares a Call.
+func (m *model) takesCall(of *method) bool {
+	return slices.Contains(slices.Collect(m.methods[of].Type().Ins()), reflect.TypeFor[Call]())
 }
 
 // expectation is the reply that a model expects.

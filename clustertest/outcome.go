@@ -28,6 +28,8 @@ type failure struct {
 	Undecided, Outside bool
 	// at is the call that the judge rejected, or nil.
 	at *entry
+	// knowsTime is set if the model's method that has rejected the call takes a Call.
+	knowsTime bool
 }
 
 // isRepeated reports whether the failure's case is shrunk, saved and run again for a report.

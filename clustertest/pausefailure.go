@@ -3,11 +3,12 @@ package clustertest
 import "fmt"
 
 // A correct test may assume that a login outlasts its run, and a pause breaks that assumption. So unless the test sets
-// Options.StrictPauses, a run with pauses fails only for what the program does by itself: a false property or a panic.
+// Options.StrictPauses, a run with pauses fails only for a false property, a program's panic, or a disagreement with a
+// model's method that is told the time.
 
-// isExpectation reports whether f, which may be nil, comes from the model or a client, and not from the program alone.
+// isExpectation reports whether f, which may be nil, comes from code that may assume that nothing expires.
 func (f *failure) isExpectation() bool {
-	return f != nil && (f.Check == checkModel || f.Check == checkTest && f.at == nil)
+	return f != nil && ((f.Check == checkModel && !f.knowsTime) || (f.Check == checkTest && f.at == nil))
 }
 
 // judgePaused decides about a generated case that has failed after a pause. It returns the case and the outcome that

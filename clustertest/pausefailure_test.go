@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,11 +28,45 @@ func expectNoPause(complain func(*Client)) func(*Client) {
 	}
 }
 
+// timelessModel is like expiringModel, but the method that disagrees is not told the time.
+type timelessModel struct {
+	counterModel
+	first, last time.Time
+}
+
+func (m *timelessModel) Increment(c Call) string {
+	m.first = cmp.Or(m.first, c.Time)
+	m.last = c.Time
+	return m.counterModel.Increment()
+}
+
+func (m *timelessModel) Get() string {
+	if m.last.Sub(m.first) >= time.Minute {
+		return "expired"
+	}
+	return m.counterModel.Get()
+}
+
+func TestModelThatKnowsTheTimeFailsAfterAPause(t *testing.T) {
+	withoutShrinking(t)
+	o := expiring(t)
+	o.StrictPauses = false
+	mustFail(t, o, incrementAndLinger, `increment\(\) disagrees with the model`, "all clients wait for")
+}
+
 func TestExpectationsThatNeedAPauseAreOnlyLogged(t *testing.T) {
 	t.Run("model", func(t *testing.T) {
-		o := expiring(t)
-		o.StrictPauses = false
-		Run(t, o, incrementAndLinger)
+		o := lenient(t, counterPath)
+		o.Model = func() any { return new(timelessModel) }
+		ts := newTestTester(t, o, func(c *Client) {
+			for c.Loop() {
+				c.Call("increment")
+				c.Call("get")
+			}
+		})
+		if err := ts.runAll(); err != nil || ts.excused == 0 {
+			t.Errorf("%d failures are logged, and the test ends with %v", ts.excused, err)
+		}
 	})
 
 	for name, complain := range map[string]func(*Client){

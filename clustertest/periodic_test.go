@@ -85,40 +85,84 @@ func TestStartCallsPeriodicMethods(t *testing.T) {
 	awaitTick()
 }
 
-func TestRunCallsPeriodicMethodsOnRequest(t *testing.T) {
-	for name, periodic := range map[string]bool{"on": true, "off": false} {
-		t.Run(name, func(t *testing.T) {
-			onBothLayers(t, func(t *testing.T, layer Layer) {
-				o := tickerOptions(t)
-				o.Layer, o.Seeds, o.Periodic = layer, 1, periodic
-				Run(t, o, func(c *Client) {
-					c.Fault("for 10ms late") // this turns the generated faults off
-					_, _ = fetch(c, "GET", c.URLs()[0]+"/v1/canisters/ticker/query/get", time.Minute)
-					time.Sleep(500 * time.Millisecond)
+// tickless lacks the periodic method.
+type tickless struct{}
 
-					before := number(c, c.Call("get"))
-					time.Sleep(3 * time.Second)
-					if ticks := number(c, c.Call("get")) - before; (ticks == 3) != periodic || (ticks == 0) == periodic {
-						c.Errorf("%d ticks in 3 s", ticks)
-					}
-				})
+func (tickless) Get() string { return "0" }
+
+func TestRunCallsPeriodicMethods(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change func(*Options)
+		ticks  int
+	}{
+		"by default":      {change: func(*Options) {}, ticks: 3},
+		"without a model": {change: func(o *Options) { o.Model, o.Layer = nil, NoRaft }, ticks: 3},
+		"switched off":    {change: func(o *Options) { o.Without = []string{"periodic"} }},
+		"not in the model": {change: func(o *Options) {
+			o.Layer = NoRaft
+			o.Model = func() any { return tickless{} }
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := tickerOptions(t)
+			o.Seeds = 1
+			tc.change(&o)
+			Run(t, o, func(c *Client) {
+				c.Fault("for 10ms late") // this turns the generated faults off
+				_, _ = fetch(c, "GET", c.URLs()[0]+"/v1/canisters/ticker/query/get", time.Minute)
+				time.Sleep(500 * time.Millisecond)
+
+				before := number(c, c.Call("get"))
+				time.Sleep(3 * time.Second)
+				if ticks := number(c, c.Call("get")) - before; ticks != tc.ticks {
+					c.Errorf("%d ticks in 3 s", ticks)
+				}
 			})
 		})
 	}
 }
 
-func TestAFailureNamesTheUncalledPeriodicMethods(t *testing.T) {
-	for name, periodic := range map[string]bool{"on": true, "off": false} {
-		t.Run(name, func(t *testing.T) {
+func TestModelWithoutAPeriodicMethod(t *testing.T) {
+	for want, change := range map[string]func(*Options){
+		`(?s)no tick.*note: no //lockstep:every method was called, since the model lacks tick$`: func(*Options) {},
+
+		`^Options.Periodic is set, but the model lacks tick`: func(o *Options) { o.Periodic = true },
+		`Periodic is set, and Without has "periodic"`: func(o *Options) {
+			o.Periodic = true
+			o.Without = []string{"periodic"}
+		},
+	} {
+		t.Run("", func(t *testing.T) {
 			o := tickerOptions(t)
 			o.Layer = NoRaft
-			o.Periodic = periodic
-			err := run(t, o, func(c *Client) { c.Errorf("no tick") }, folders{cases: t.TempDir(), reports: t.TempDir()})
-
-			const note = "without Options.Periodic, //lockstep:every does not call tick"
-			if err == nil || strings.HasSuffix(err.Error(), note) == periodic {
-				t.Errorf("got %v", err)
-			}
+			o.Model = func() any { return tickless{} }
+			change(&o)
+			mustFail(t, o, func(c *Client) { c.Errorf("no tick") }, want)
 		})
+	}
+}
+
+func expectNoTick(c *Client) {
+	time.Sleep(1500 * time.Millisecond)
+	if number(c, c.Call("get")) > 0 {
+		c.Error("it has ticked")
+	}
+}
+
+// The files of testdata/format5 never change.
+func TestStoredPeriodicCasesStillFail(t *testing.T) {
+	o := tickerOptions(t)
+	o.Without = []string{"periodic"} // a case keeps its calls
+	mustMatch(t, run(t, o, expectNoTick, folders{cases: "testdata/format5", reports: t.TempDir()}),
+		"it has ticked", "found:  a saved case")
+}
+
+func TestOlderCasesHaveNoPeriodicCalls(t *testing.T) {
+	o := tickerOptions(t)
+	o.Layer = NoRaft
+	ts := newTestTester(t, o, expectNoTick)
+	ts.folders.cases = "testdata/format1"
+	if err := ts.runSaved(); err != nil {
+		t.Error(err)
 	}
 }

@@ -356,14 +356,14 @@ func TestStoredCasesStillFail(t *testing.T) {
 
 func TestUnreadableCase(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"format": 5, "new": 1}`: "has format 5, and this version reads formats up to 4",
+		`{"format": 6, "new": 1}`: "has format 6, and this version reads formats up to 5",
 		`{"format": 1}`:           "is invalid",
 		`{"format": 1, "se`:       "unexpected EOF",
 
 		`{"format": 1, "rate": 1, "duration_ns": 5000000000, "plan": ["x"]}`: "plan:1",
 
-		`{"format": 1, "rate": 1, "duration_ns": 5000000000, "pauses_ns": [1]}`:                "need format 2 and no plan",
-		`{"format": 2, "rate": 1, "duration_ns": 5000000000, "pauses_ns": [1], "plan": ["x"]}`: "and no plan",
+		`{"format": 1, "rate": 1, "duration_ns": 5000000000, "pauses_ns": [1]}`:                "need format 2",
+		`{"format": 2, "rate": 1, "duration_ns": 5000000000, "pauses_ns": [1], "plan": ["x"]}`: "which excludes pauses",
 		`{"format": 2, "rate": 1, "duration_ns": 5000000000, "pauses_ns": [0]}`:                "invalid pause 0s",
 		`{"format": 2, "rate": 1, "duration_ns": 5000000000, "steps": [{"pause_ns": -1}]}`:     "invalid pause -1ns",
 
