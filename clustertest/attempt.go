@@ -99,7 +99,9 @@ func (a *attempt) server() (to *simhttp.Server, _ error) {
 		}
 		to = s.port(t.replica, a.from.number)
 	case t.process != nil:
-		to = t.process.server.Load()
+		if own := t.process.current.Load(); !own.isStopping() {
+			to = own.server
+		}
 	default:
 		host := strings.ToLower(a.request.URL.Hostname())
 		s.update(func() { s.result.UnknownHosts = withHosts(s.result.UnknownHosts, host) })

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 )
 
 // caller is the sender of requests over HTTP: a Client, or one incarnation of a process with all its Clients.
@@ -22,12 +22,22 @@ type caller struct {
 	// life ends with the run, and for a process when crash is called.
 	life  context.Context
 	crash context.CancelFunc
+	// ctx is Client.Context. It ends with life, and for a process when signal is called.
+	ctx    context.Context
+	signal context.CancelFunc
+	// server is that of a process of Client.Serve, or nil.
+	server *simhttp.Server
+	// exited is closed when a process's function and its clean-ups have returned.
+	exited chan struct{}
 
 	hasCrashed atomic.Bool
-	// wasInterrupted is set once the end of the run has failed a call. handlers counts the requests being served, and
-	// keeps its value at that end.
+	// stoppedAt is when the process was told to stop, or nil.
+	stoppedAt atomic.Pointer[time.Time]
+	// wasInterrupted is set once a stop or the end of the run has failed a call.
 	wasInterrupted atomic.Bool
-	handlers       atomic.Int64
+	// requests counts the requests that the caller waits for. handlers counts those being served, and keeps its value
+	// at the end of the run.
+	requests, handlers atomic.Int64
 
 	mu sync.Mutex
 	// instant holds the requests that the caller has made at the latest time at which it has made any.
@@ -63,14 +73,6 @@ func (c *caller) isSilenced() bool {
 	return c.isDead() && (c.hasCrashed.Load() || !c.service.run.returned.Load())
 }
 
-// mayFail reports whether a failure with the given text counts. It does not if the end of the run may have caused it.
-// Only the text shows that for a generated client, which fails by its context alone, or for another caller's client.
-func (c *caller) mayFail(text string) bool {
-	quotesEnd := strings.Contains(text, context.Canceled.Error()) || strings.Contains(text, errRunEnded.Error())
-	isEffectOfEnd := quotesEnd || c.wasInterrupted.Load() || c.handlers.Load() > 0
-	return !c.isSilenced() && !(c.isDead() && isEffectOfEnd)
-}
-
 // die crashes the process. The end of the run reaches life only after the run's own context.
 func (c *caller) die() {
 	if c.service.run.ctx.Err() == nil && !c.hasCrashed.Swap(true) {
@@ -98,6 +100,9 @@ func (c *caller) strike(call string) *outage.Active {
 	c.struckAt = time.Now()
 
 	c.service.run.journal.noteFault(c.label, a.String())
+	if a.Kind == outage.Stop {
+		go c.stopDuring(a.Outage)
+	}
 	if a.Kind.Crashes() { // at the latest, since the reply may be a long wait away
 		go func() {
 			if await(a.Done(), c.life.Done()) {

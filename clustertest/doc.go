@@ -17,7 +17,7 @@
 //	func (m *model) Add(n int) int { m.sum += n; return m.sum }
 //
 // [Client.Serve] and [Client.Go] run a service's front end and workers as processes. They reach the replicas through
-// [Client.HTTPClient], with the generated client that ships, and suffer outages and crashes of their own.
+// [Client.HTTPClient], with the generated client that ships, and suffer outages, stops and crashes of their own.
 //
 // For tests that need real time or sockets, [Start] starts a real cluster in the test's process.
 //

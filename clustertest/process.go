@@ -32,12 +32,15 @@ var processName = regexp.MustCompile(`^[A-Za-z][\w-]{0,62}$`)
 //
 // An outage may crash a process that sends requests. Its Context then ends, its requests never return, and its logs and
 // failures are ignored. Later, main runs again with a new Client. So main must create the state that a crash would
-// lose, and return when the Context ends. Go cannot stop a goroutine: check the Context before acting on something
+// lose, and return when the Context ends. Go cannot stop a goroutine: check [Client.Alive] before acting on something
 // that the test shares.
 //
-// The Context also ends when the test's function returns. A failure in the next ten seconds still counts, unless that
-// end has interrupted a request that the process sends or serves, or the text quotes the error of such a request or of
-// the Context. So make the final assertions in the test's function.
+// An outage may also stop the process, as SIGTERM does. Its Context ends, but its requests pass for three more seconds,
+// and then it crashes.
+//
+// The Context also ends when the test's function returns. A failure after a stop or after that return still counts,
+// unless it quotes the error of the Context, or may follow from a request that was interrupted. So make the final
+// assertions in the test's function.
 //
 // A name begins with a letter, and has only letters, digits, - and _. Go is not available under [Start].
 func (c *Client) Go(name string, main func(*Client)) {
@@ -49,10 +52,17 @@ func (c *Client) Go(name string, main func(*Client)) {
 
 // Serve is like [Client.Go] for a process that serves HTTP, such as a front end. It returns the URL at which any
 // [Client.HTTPClient] reaches the handler that start returns. While the process is down, connections are refused.
+//
+// A stop refuses new connections too, and lets the running handlers finish, as [http.Server.Shutdown] does. Begin
+// further shutdown code with [context.AfterFunc]: clean-ups run only after the crash.
 func (c *Client) Serve(name string, start func(*Client) http.Handler) (url string) {
 	c.startProcess(name, true, start)
 	return "http://" + inprocess.Host(strings.ToLower(name))
 }
+
+// Alive reports whether c's process still exists: it has not crashed, and the run has not ended. Unlike the Context, it
+// lasts through a stop. A fake that the test shares, such as a mail server, must ignore a process that is not alive.
+func (c *Client) Alive() bool { return c.caller.life.Err() == nil }
 
 // process is a named process, across its crashes.
 type process struct {
@@ -61,8 +71,8 @@ type process struct {
 	number  int
 	serves  bool
 	start   func(*Client) http.Handler
-	// server is that of the latest incarnation. It stays nil unless serves is set.
-	server atomic.Pointer[simhttp.Server]
+	// current is the latest incarnation.
+	current atomic.Pointer[caller]
 }
 
 func (c *Client) startProcess(name string, serves bool, start func(*Client) http.Handler) {
@@ -84,6 +94,7 @@ func (c *Client) startProcess(name string, serves bool, start func(*Client) http
 	s.update(func() {
 		if isTaken = s.processes[key] != nil; !isTaken {
 			p.number = firstProcess + len(s.processes)
+			p.begin(1)
 			s.processes[key] = p
 			s.result.Reached[name] = false
 		}
@@ -93,24 +104,25 @@ func (c *Client) startProcess(name string, serves bool, start func(*Client) http
 	}
 
 	c.run.active.Add(1) // for good: a process may time its work, so it prevents pauses
-	go p.supervise(p.begin(1))
+	go p.supervise()
 }
 
 // begin starts an incarnation of the process. It listens at once, so that no request can race with its start.
-func (p *process) begin(incarnation int) *caller {
+func (p *process) begin(incarnation int) {
 	e := p.service.run
 	c := e.newClient(0, p.name+"/"+strconv.Itoa(incarnation))
 	own := &caller{Caller: outage.Caller{Name: p.name, IsProcess: true}, service: p.service, label: p.name,
-		number: p.number}
+		number: p.number, exited: make(chan struct{})}
 	own.life, own.crash = context.WithCancel(e.ctx)
+	own.ctx, own.signal = context.WithCancel(own.life)
 	c.caller = own
 
 	var handler http.Handler
 	started := make(chan struct{})
 	if p.serves {
-		p.server.Store(&simhttp.Server{
+		own.server = &simhttp.Server{
 			Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				// A handler that the end of the run interrupts stays counted, so mayFail does not race with its return.
+				// A handler that the end of the run interrupts stays counted, so mayBeUpset does not race with its return.
 				own.handlers.Add(1)
 				defer func() {
 					if !own.isDead() {
@@ -122,10 +134,12 @@ func (p *process) begin(incarnation int) *caller {
 			Life:     own.life,
 			Gate:     func(done <-chan struct{}) bool { return await(started, done) && own.awaitThaw(done) },
 			Panicked: func(value any) { c.Error(describePanic(value)) },
-		})
+		}
 	}
+	p.current.Store(own)
 
 	go e.drive(c, func(c *Client) {
+		c.Cleanup(func() { close(own.exited) })
 		time.Sleep(time.Duration(p.number)) // goroutines that wake at one instant run in an unpredictable order
 		if handler = p.start(c); handler == nil && p.serves {
 			c.Fatal("the function of Serve has returned no handler")
@@ -134,13 +148,13 @@ func (p *process) begin(incarnation int) *caller {
 		<-own.life.Done()           // the goroutines that start has left are part of the process
 		time.Sleep(time.Nanosecond) // its requests are interrupted before its clean-ups run
 	})
-	return own
 }
 
 // supervise restarts the process after each crash. It does not wait for the old main, which may be in a request.
-func (p *process) supervise(own *caller) {
+func (p *process) supervise() {
 	e := p.service.run
 	for incarnation := 2; ; incarnation++ {
+		own := p.current.Load()
 		<-own.life.Done()
 		if !ctxwait.Sleep(e.ctx, restartDelay) {
 			return
@@ -152,7 +166,7 @@ func (p *process) supervise(own *caller) {
 		}
 
 		e.journal.noteFault(p.name, "starts again")
-		own = p.begin(incarnation)
+		p.begin(incarnation)
 	}
 }
 

@@ -226,7 +226,7 @@ func TestKindsOfGeneratedOutages(t *testing.T) {
 		return kinds
 	}
 
-	want := []string{"refuse", "late", "lose-replies", "cut-after", "crash-after", "cut-crash"}
+	want := []string{"refuse", "late", "lose-replies", "cut-after", "crash-after", "cut-crash", "stop"}
 	if got := struck(Options{}); !slices.Equal(got, want) {
 		t.Errorf("by default: %v", got)
 	}

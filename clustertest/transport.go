@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -67,6 +68,7 @@ func (*transport) AcceptsLockstepProbes() {}
 // AwaitLockstepCaller tells a generated client that it may stream its calls. They then wait outside RoundTrip, so the
 // client calls this after each.
 func (t *transport) AwaitLockstepCaller() {
+	t.from.noteReturn(false)
 	t.from.seeOutcomes()
 	_ = t.from.awaitRunning() // at the end of the run, the call's next attempt gets this error
 }
@@ -102,7 +104,11 @@ func (t *transport) send(r *http.Request) (*http.Response, error) {
 	}
 
 	a := newAttempt(t.from, r.WithContext(ctx))
+	t.from.requests.Add(1)
 	response, err := simhttp.Send(a.request, a)
+	t.from.requests.Add(-1)
+	t.from.noteReturn(err != nil && errors.Is(r.Context().Err(), context.Canceled))
+
 	var body []byte
 	switch {
 	case err != nil:
@@ -142,6 +148,7 @@ type stream struct {
 
 func (s *stream) Read(p []byte) (int, error) {
 	n, err := s.body.Read(p)
+	s.attempt.from.noteReturn(errors.Is(err, context.Canceled))
 	if ended := s.attempt.from.awaitRunning(); ended != nil {
 		return 0, cmp.Or(s.attempt.request.Context().Err(), ended)
 	}

@@ -29,10 +29,12 @@ const (
 	CutCrash Kind = "cut-crash"
 	// Freeze keeps the process from acting on its replies.
 	Freeze Kind = "freeze"
+	// Stop tells the process to stop, as SIGTERM does, and crashes it at its end. Requests still pass.
+	Stop Kind = "stop"
 )
 
 // Kinds lists all kinds.
-var Kinds = []Kind{Refuse, Late, LoseReplies, CutAfter, CrashAfter, CutCrash, Freeze}
+var Kinds = []Kind{Refuse, Late, LoseReplies, CutAfter, CrashAfter, CutCrash, Freeze, Stop}
 
 // Validate returns an error if k is not among Kinds.
 func (k Kind) Validate() error {
@@ -43,24 +45,29 @@ func (k Kind) Validate() error {
 }
 
 // Crashes reports whether the kind ends its process.
-func (k Kind) Crashes() bool { return k == CrashAfter || k == CutCrash }
+func (k Kind) Crashes() bool { return k == CrashAfter || k == CutCrash || k == Stop }
 
 // NeedsProcess reports whether the kind cannot strike an ordinary client.
 func (k Kind) NeedsProcess() bool { return k.Crashes() || k == Freeze }
 
 // Mix returns the kinds that a seed uses, out of the allowed ones. Every other seed has only one or two, in turn. A bug
-// that needs one kind at one call then gets many more attempts.
+// that needs one kind at one call then gets many more attempts. Stop takes no turn, since it displaces no other kind.
 func Mix(seed uint64, allowed []Kind) []Kind {
-	n := uint64(len(allowed))
+	inTurn := withoutStop(allowed)
+	n := uint64(len(inTurn))
 	if seed%2 == 1 || n == 0 {
 		return allowed
 	}
 
-	kinds := []Kind{allowed[seed/2%n]}
+	kinds := []Kind{inTurn[seed/2%n]}
 	if random := rand.New(rand.NewPCG(seed, 0)); random.IntN(2) == 0 {
-		kinds = append(kinds, allowed[random.Uint64N(n)])
+		kinds = append(kinds, inTurn[random.Uint64N(n)])
 	}
 	return slices.Compact(kinds)
+}
+
+func withoutStop(kinds []Kind) []Kind {
+	return slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return k == Stop })
 }
 
 // Outage is a fault of one caller. It begins with the first matching call from At on.
@@ -103,6 +110,7 @@ var descriptions = map[Kind]string{
 	CrashAfter:  "with %[2]s under way, the process will crash",
 	CutCrash:    "nothing passes %[1]s, from %[2]s on, and then the process will crash",
 	Freeze:      "with %[2]s under way, the process stands still %[1]s",
+	Stop:        "after %[2]s, the process will be told to stop, and lives on %[1]s",
 }
 
 // String describes an outage that has struck, without its caller.

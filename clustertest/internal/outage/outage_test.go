@@ -43,7 +43,7 @@ func TestEachKindIsAloneInSomeSeed(t *testing.T) {
 		}
 		alone[kinds[0]] = alone[kinds[0]] || len(kinds) == 1
 	}
-	for _, kind := range Kinds {
+	for _, kind := range withoutStop(Kinds) {
 		if !alone[kind] {
 			t.Errorf("no seed has only %s", kind)
 		}
@@ -91,7 +91,7 @@ func TestGeneratedOutages(t *testing.T) {
 		for _, o := range struck {
 			if o.At < busyUntil[o.Process] {
 				t.Errorf("seed %d: %+v begins during another outage", seed, o)
-			} else if o.Kind != Late {
+			} else if o.Kind != Late && o.Kind != Stop {
 				busyUntil[o.Process] = o.At + o.For - early
 			}
 			if err := o.Validate(); err != nil || (o.Process == "1" && o.Kind.NeedsProcess()) {
@@ -104,6 +104,21 @@ func TestGeneratedOutages(t *testing.T) {
 	// The polls are 200 times as frequent.
 	if polls, acks := calls["worker Poll"], calls["worker Ack"]; acks == 0 || polls > 2*acks {
 		t.Errorf("%d outages began with a poll, and %d with the rare call", polls, acks)
+	}
+}
+
+func TestStopsMoveNoOtherOutage(t *testing.T) {
+	stops := 0
+	for seed := range uint64(12) {
+		all := play(t, seed, Config{Kinds: Kinds})
+		others := slices.DeleteFunc(slices.Clone(all), func(o Outage) bool { return o.Kind == Stop })
+		if want := play(t, seed, Config{Kinds: withoutStop(Kinds)}); !slices.Equal(others, want) {
+			t.Errorf("seed %d has %v with stops, and %v without", seed, all, want)
+		}
+		stops += len(all) - len(others)
+	}
+	if stops == 0 {
+		t.Error("no seed has a stop")
 	}
 }
 

@@ -18,6 +18,8 @@ const (
 	maxClocks = 64
 	// One clock in dueAtOnce is due from the start, so that short tests have outages too.
 	dueAtOnce = 8
+	// stopLength is that of a generated Stop. betweenStops keeps a process up for most of a run.
+	stopLength, betweenStops = 3500 * time.Millisecond, 12 * time.Second
 )
 
 // Caller is the sender of requests.
@@ -43,6 +45,8 @@ type Config struct {
 // Schedule holds the outages of a run. It is safe for concurrent use.
 type Schedule struct {
 	config Config
+	// processKinds and clientKinds are the kinds that generate chooses from.
+	processKinds, clientKinds []Kind
 
 	mu      sync.Mutex
 	waiting []*Active // listed and scripted outages that have not struck
@@ -53,12 +57,16 @@ type Schedule struct {
 type callerState struct {
 	active []*Active // may include some that have ended
 	clocks map[string]*clock
+	// nextStop is the earliest time of a generated Stop.
+	nextStop time.Duration
 }
 
 // clock says when a call is next struck.
 type clock struct {
 	random *rand.Rand
 	due    time.Duration
+	// stopDue is due for the kind Stop. It has a random source of its own, so that stops move no other outage.
+	stopDue time.Duration
 }
 
 // Active is an outage that has struck.
@@ -101,7 +109,8 @@ func (a *Active) hasEnded() bool {
 
 // New returns the schedule of a run.
 func New(c Config) *Schedule {
-	s := &Schedule{config: c, callers: map[string]*callerState{}}
+	s := &Schedule{config: c, callers: map[string]*callerState{}, processKinds: withoutStop(c.Kinds),
+		clientKinds: slices.DeleteFunc(slices.Clone(c.Kinds), Kind.NeedsProcess)}
 	for _, o := range c.Listed {
 		s.waiting = append(s.waiting, newActive(o))
 	}
@@ -156,8 +165,8 @@ func (s *Schedule) Strike(c Caller, call string) *Active {
 	state, now := s.stateOf(c), s.config.Elapsed()
 	left := s.config.Duration - s.config.Recovery - now
 
-	// A late request leaves the caller's others alone, so another outage can begin meanwhile.
-	isBusy := slices.ContainsFunc(state.active, func(a *Active) bool { return a.Kind != Late })
+	// A late request and a stop leave the caller's requests alone, so another outage can begin meanwhile.
+	isBusy := slices.ContainsFunc(state.active, func(a *Active) bool { return a.Kind != Late && a.Kind != Stop })
 	isFree := !isBusy && left >= shortest
 	isDue := func(a *Active) bool {
 		return a.matches(c, call) && !a.hasEnded() && (a.isScripted || (isFree && a.At <= now))
@@ -169,6 +178,9 @@ func (s *Schedule) Strike(c Caller, call string) *Active {
 		s.waiting = slices.Delete(s.waiting, i, i+1)
 	} else if isFree {
 		a = s.generate(c, call, now)
+	}
+	if a == nil && isFree && left >= stopLength {
+		a = s.generateStop(c, call, now)
 	}
 	if a == nil {
 		return nil
@@ -188,9 +200,9 @@ func (s *Schedule) Strike(c Caller, call string) *Active {
 
 // generate returns an outage with a kind and a length if the call's clock is due, and otherwise nil.
 func (s *Schedule) generate(c Caller, call string, now time.Duration) *Active {
-	kinds := s.config.Kinds
-	if !c.IsProcess {
-		kinds = slices.DeleteFunc(slices.Clone(kinds), Kind.NeedsProcess)
+	kinds := s.clientKinds
+	if c.IsProcess {
+		kinds = s.processKinds
 	}
 	if len(kinds) == 0 {
 		return nil
@@ -206,6 +218,22 @@ func (s *Schedule) generate(c Caller, call string, now time.Duration) *Active {
 	return newActive(o)
 }
 
+// generateStop is generate for the kind Stop.
+func (s *Schedule) generateStop(c Caller, call string, now time.Duration) *Active {
+	if !c.IsProcess || !slices.Contains(s.config.Kinds, Stop) {
+		return nil
+	}
+	state, k := s.callers[c.Name], s.clockOf(c, call)
+	if now < max(state.nextStop, k.stopDue) {
+		return nil
+	}
+
+	// The other calls have their turn before this one has another.
+	state.nextStop = now + betweenStops
+	k.stopDue = now + 2*betweenStops
+	return newActive(Outage{Kind: Stop, For: stopLength})
+}
+
 func (s *Schedule) clockOf(c Caller, call string) *clock {
 	clocks := s.callers[c.Name].clocks
 	if clocks[call] == nil && len(clocks) >= maxClocks {
@@ -216,6 +244,7 @@ func (s *Schedule) clockOf(c Caller, call string) *clock {
 		if k.random.IntN(dueAtOnce) != 0 {
 			k.due = s.gap(k.random)
 		}
+		k.stopDue = time.Duration(s.config.Random("stop of " + c.Name + " " + call).Int64N(int64(betweenStops)))
 		clocks[call] = k
 	}
 	return clocks[call]

@@ -1,0 +1,147 @@
+package clustertest
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
+	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+)
+
+// A process's Context ends with a stop, and with the test's function. The process's failures still count then, unless
+// that end has caused them. This file has both ends, and tells those failures apart.
+
+const (
+	// latestSignal bounds the time from the request that begins a stop to the end of the Context.
+	latestSignal = 500 * time.Millisecond
+	// exitTime is how long a run without Raft waits for its processes' functions after drainTime.
+	exitTime = time.Minute
+)
+
+// stopDuring tells the process to stop: while the request that has begun o is under way, or during the work after it.
+func (c *caller) stopDuring(o outage.Outage) {
+	// Shrinking moves an outage in time and to other processes, so the delay depends on neither.
+	random := rand.New(seeded(c.service.run.testCase.Seed, "signal after "+o.Call))
+	longest := 2 * maxLatency
+	if o.For > 2*latestSignal && random.IntN(2) == 0 {
+		longest = latestSignal
+	}
+
+	if ctxwait.Sleep(c.life, between(random, latency, longest)) {
+		c.stop()
+	}
+}
+
+// stop ends the Context of a process, and closes its port.
+func (c *caller) stop() {
+	if c.life.Err() == nil && c.stoppedAt.CompareAndSwap(nil, new(time.Now())) {
+		c.service.run.journal.noteFault(c.label, "IS TOLD TO STOP")
+		c.signal()
+	}
+}
+
+func (c *caller) isStopping() bool { return c.stoppedAt.Load() != nil }
+
+// noteReturn is called when a request or a streamed call returns to the caller. isCanceled is set if its context has
+// ended. A generated client leaves a streamed call without a request's failure, so only the instant shows that.
+func (c *caller) noteReturn(isCanceled bool) {
+	if at := c.stoppedAt.Load(); at != nil && (isCanceled || at.Equal(time.Now())) {
+		c.wasInterrupted.Store(true)
+	}
+}
+
+// quotesEnd reports whether the text of a failure has the error of an ended Context or run. Only the text shows that
+// for a generated client, which fails by its context alone, or for another caller's client.
+func (c *caller) quotesEnd(text string) bool {
+	hasEnded := c.isDead() || c.isStopping()
+	return hasEnded && (strings.Contains(text, context.Canceled.Error()) || strings.Contains(text, errRunEnded.Error()))
+}
+
+// mayBeUpset reports whether a failure may follow from a request that a stop or the end of the run has interrupted.
+func (c *caller) mayBeUpset(text string) bool {
+	if c.isDead() {
+		return c.wasInterrupted.Load() || c.handlers.Load() > 0
+	}
+
+	// A stop is as in production, where a canceled request is no reason to panic.
+	return c.wasInterrupted.Load() && !strings.HasPrefix(text, panicPrefix)
+}
+
+// excuse notes a failure for which mayBeUpset holds.
+func (c *caller) excuse(f *failure) {
+	s := c.service
+	s.run.journal.noteLog(c.label, "ignored, since a request was interrupted: "+f.Text)
+	s.update(func() {
+		if c.isDead() && s.result.Excused == nil {
+			s.result.Excused = f
+		}
+	})
+}
+
+// incarnations returns the latest incarnation of each process.
+func (s *service) incarnations() (all []*caller) {
+	s.update(func() {
+		for _, name := range slices.Sorted(maps.Keys(s.processes)) {
+			all = append(all, s.processes[name].current.Load())
+		}
+	})
+	return all
+}
+
+// stopProcesses tells each process to stop, if possible while it waits for no request. It returns after drainTime.
+func (s *service) stopProcesses() {
+	ctx, cancel := context.WithTimeout(s.run.ctx, drainTime/2)
+	defer cancel()
+
+	var stops sync.WaitGroup
+	for _, c := range s.incarnations() {
+		stops.Go(func() {
+			time.Sleep(time.Duration(c.number)) // goroutines that wake at one instant run in an unpredictable order
+			for c.requests.Load() > 0 && ctx.Err() == nil {
+				time.Sleep(latency)
+			}
+			c.stop()
+		})
+	}
+	stops.Wait()
+	ctxwait.Sleep(s.run.ctx, drainTime)
+}
+
+// awaitExits waits until the functions of the processes have returned, or for exitTime.
+func (s *service) awaitExits() {
+	ctx, cancel := context.WithTimeout(context.Background(), exitTime)
+	defer cancel()
+	for _, c := range s.incarnations() {
+		if !c.hasCrashed.Load() {
+			await(c.exited, ctx.Done())
+		}
+	}
+}
+
+// judgeExcused decides about a run in which a process has failed after the end had interrupted it. It repeats the case
+// with an end that interrupts as little as possible. If the process fails there too, it returns that case and outcome.
+func (ts *tester) judgeExcused(tc *testCase, o outcome) (*testCase, outcome) {
+	if !o.passes() || o.Service == nil || o.Service.Excused == nil {
+		return tc, o
+	}
+
+	// Another failure of the test may be due to the longer run, whose fakes may be closed. One of the program is not.
+	orderly := *tc
+	orderly.OrderlyEnd = true
+	again := ts.runCase(context.Background(), &orderly)
+	if f := again.Failure; o.Service.Excused.same(f) || (f != nil && f.isRepeated() && f.Check != checkTest) {
+		return &orderly, again
+	}
+
+	if !ts.hasExcusedEnd {
+		ts.hasExcusedEnd = true
+		ts.logf("this is ignored, since the end of the test has interrupted a request of the process; make final "+
+			"assertions in the test's function:\n%s", o.Service.Excused.Text)
+	}
+	return tc, o
+}
