@@ -131,6 +131,7 @@ func (p *process) begin(incarnation int) {
 				}()
 				handler.ServeHTTP(w, r)
 			}),
+			IsReal:   true,
 			Life:     own.life,
 			Gate:     func(done <-chan struct{}) bool { return await(started, done) && own.awaitThaw(done) },
 			Panicked: func(value any) { c.Error(describePanic(value)) },

@@ -101,7 +101,7 @@ func responseOf(t *target, r *http.Response, body []byte) response {
 	switch {
 	case isReplicas && answer.Error != "":
 		text = answer.Outcome + ": " + answer.Error
-	case r.ContentLength < 0:
+	case body == nil:
 		text = "(a stream)"
 	}
 	return response{text: strings.TrimSpace(fmt.Sprint(r.StatusCode, " ", shorten(text))),

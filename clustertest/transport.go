@@ -113,7 +113,7 @@ func (t *transport) send(r *http.Request) (*http.Response, error) {
 	switch {
 	case err != nil:
 		release()
-	case response.ContentLength < 0:
+	case simhttp.IsStreamed(response):
 		response.Body = &stream{body: response.Body, attempt: a, release: release}
 	default:
 		release()

@@ -6,8 +6,8 @@
 // A [Path] decides the delay and the faults of each part of an exchange. Both bodies may be streamed, and each of their
 // chunks then crosses the path by itself.
 //
-// net/http over net.Pipe would hide which request a byte belongs to. It also holds mutexes while it reads a body, and a
-// goroutine that waits for a mutex stops virtual time.
+// A path between net/http's transport and server would not know which request a byte belongs to. So a user's handler
+// gets those two behind the path, over a net.Pipe; see [Server.IsReal].
 //
 // # Invariants
 //
@@ -16,9 +16,10 @@
 //     refusal from an unknown outcome by them.
 //   - A handler's context has none of the client's values, except the sender.
 //
-// There are no trailers, interim responses or hijacked connections.
+// There are no interim responses or upgraded connections, and only a real server has trailers.
 //
 // # Goroutines
 //
-// An exchange has one for the handler, one for a streamed request body, and one for a queued request.
+// An exchange has one for the handler, one for a streamed request body, and one for a queued request. A real
+// server adds those of net/http.
 package simhttp

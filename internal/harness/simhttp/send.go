@@ -9,8 +9,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"slices"
 	"sync"
 	"syscall"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // The errors of TCP.
@@ -54,9 +57,13 @@ type exchange struct {
 	hangUp context.CancelFunc
 }
 
-// Send does the work of an http.RoundTripper. The response's ContentLength is -1 exactly if its body is streamed.
+// Send does the work of an http.RoundTripper.
 func Send(r *http.Request, path Path) (*http.Response, error) {
 	x := &exchange{request: r, path: path, closeBody: func() {}}
+	if r.Body != nil {
+		x.closeBody = sync.OnceFunc(func() { _ = r.Body.Close() }) // net/http ignores this error too
+	}
+
 	response, err := x.send()
 	if err != nil {
 		x.closeBody()
@@ -65,11 +72,20 @@ func Send(r *http.Request, path Path) (*http.Response, error) {
 	return response, nil
 }
 
+// IsStreamed reports whether the body of a response of Send crosses the path when it is read. Otherwise it is in memory.
+func IsStreamed(r *http.Response) bool {
+	_, isStreamed := r.Body.(*streamedBody)
+	return isStreamed
+}
+
 // explain returns the cause of a failure: the end of the request's context, or else err.
 func (x *exchange) explain(err error) error { return cmp.Or(context.Cause(x.request.Context()), err) }
 
 func (x *exchange) send() (*http.Response, error) {
 	caller := x.request.Context()
+	if err := checkHeader(x.request.Header); err != nil {
+		return nil, err
+	}
 	if err := x.readBody(); err != nil {
 		return nil, err
 	}
@@ -100,13 +116,25 @@ func (x *exchange) send() (*http.Response, error) {
 	}
 }
 
+// checkHeader returns an error for a header that http.Transport refuses to send.
+func checkHeader(header http.Header) error {
+	for name, values := range header {
+		if !httpguts.ValidHeaderFieldName(name) {
+			return fmt.Errorf("net/http: invalid header field name %q", name)
+		}
+		if slices.ContainsFunc(values, func(v string) bool { return !httpguts.ValidHeaderFieldValue(v) }) {
+			return fmt.Errorf("net/http: invalid header field value for %q", name)
+		}
+	}
+	return nil
+}
+
 // readBody reads the request's body if its length is known.
 func (x *exchange) readBody() (err error) {
 	r := x.request
 	if r.Body == nil || r.Body == http.NoBody {
 		return nil
 	}
-	x.closeBody = sync.OnceFunc(func() { _ = r.Body.Close() }) // net/http ignores this error too
 	if r.ContentLength <= 0 {
 		x.isStreamed = true
 		return nil
@@ -230,18 +258,23 @@ func (x *exchange) response(c *connection) *http.Response {
 		ProtoMajor: 1, ProtoMinor: 1, Header: canonical(c.head), Request: x.request}
 
 	c.out.mu.Lock()
-	isWhole := c.out.end != nil
+	isWhole := c.out.end == io.EOF
 	c.out.mu.Unlock()
-	if !isWhole {
+	if isWhole {
+		data, _ := c.out.take()
+		r.ContentLength = int64(len(data))
+		r.Body = io.NopCloser(bytes.NewReader(data))
+		x.hangUp()
+	} else {
 		r.ContentLength = -1
 		r.Body = &streamedBody{exchange: x, from: c.out}
-		return r
 	}
 
-	data, _ := c.out.take()
-	r.ContentLength = int64(len(data))
-	r.Body = io.NopCloser(bytes.NewReader(data))
-	x.hangUp()
+	if c.relayed != nil {
+		r.ContentLength = c.relayed.ContentLength
+		r.Uncompressed = c.relayed.Uncompressed
+		r.Trailer = c.trailer
+	}
 	return r
 }
 

@@ -26,6 +26,20 @@ type Server struct {
 	Gate func(done <-chan struct{}) bool
 	// Panicked, unless it is nil, is called on the goroutine of a handler that panics. Without it, the process ends.
 	Panicked func(value any)
+	// IsReal puts net/http's transport and server before the handler. A user's handler needs that: it may break any rule
+	// of theirs. Lockstep's own handlers are spared the cost.
+	IsReal bool
+}
+
+// handlePanic is called with the value of a handler's panic.
+func (s *Server) handlePanic(value any) {
+	switch {
+	case value == http.ErrAbortHandler:
+	case s.Panicked != nil:
+		s.Panicked(value)
+	default:
+		panic(value)
+	}
 }
 
 type senderKey struct{}
@@ -57,6 +71,9 @@ type connection struct {
 	isHead       bool   // the request's method is HEAD
 	pending      []byte // written, and not yet in out
 	isStream     bool   // the handler has called Flush
+	// relayed is the response of a real server, or nil. The client may read its head like head, and trailer after the body.
+	relayed *http.Response
+	trailer http.Header
 }
 
 // accept returns a connection that ends with client or with the server's life.
@@ -105,15 +122,18 @@ func canonical(header http.Header) http.Header {
 func (c *connection) serve(r *http.Request) {
 	defer c.close()
 	defer func() {
-		switch p := recover(); {
-		case p == nil, p == http.ErrAbortHandler:
-		case c.server.Panicked != nil:
-			c.server.Panicked(p)
-		default:
-			panic(p)
+		if p := recover(); p != nil {
+			c.server.handlePanic(p)
 		}
 	}()
 	if !c.passGate() {
+		return
+	}
+
+	if c.server.IsReal {
+		if end := c.relay(r); c.ctx.Err() == nil {
+			c.out.finish(end)
+		}
 		return
 	}
 

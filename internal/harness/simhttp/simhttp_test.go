@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
@@ -52,7 +54,7 @@ func (p *testPath) post(ctx context.Context, body io.Reader) (*http.Response, er
 }
 
 // describe returns what a client can see of an exchange.
-func describe(client *http.Client, verb, url string, body io.Reader) string {
+func describe(client *http.Client, verb, url string, body io.Reader, inDetail bool) string {
 	request, _ := http.NewRequest(verb, url, body)
 	request.Host = "host"
 	request.Header["x-lower"] = []string{"sent"}
@@ -62,7 +64,50 @@ func describe(client *http.Client, verb, url string, body io.Reader) string {
 	}
 	defer r.Body.Close()
 	text, err := io.ReadAll(r.Body)
-	return fmt.Sprintf("%s %q %q %d %.200q %v", r.Status, r.Header["Content-Type"], r.Header["X-Reply"], len(text), text, err != nil)
+	seen := fmt.Sprintf("%s %q %q %d %.200q %v", r.Status, r.Header["Content-Type"], r.Header["X-Reply"], len(text), text, err != nil)
+	if inDetail {
+		seen += fmt.Sprint(" ", r.ContentLength, r.Trailer, err)
+	}
+	return seen
+}
+
+// carelessHandlers rely on, or break, rules that only a real server has.
+var carelessHandlers = map[string]http.HandlerFunc{
+	"short": func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "10")
+		fmt.Fprint(w, "abc")
+	},
+	"long": func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "2")
+		fmt.Fprint(w, "abcdef")
+	},
+	"headers": func(w http.ResponseWriter, r *http.Request) {
+		_, _, err := net.SplitHostPort(r.RemoteAddr)
+		fmt.Fprint(w, r.Header, r.TransferEncoding, err)
+	},
+	"read after a flush": func(w http.ResponseWriter, r *http.Request) {
+		w.(http.Flusher).Flush()
+		body, err := io.ReadAll(r.Body)
+		fmt.Fprint(w, len(body), err)
+	},
+	"status 0": func(w http.ResponseWriter, _ *http.Request) {
+		defer func() { fmt.Fprint(w, recover()) }()
+		w.WriteHeader(0)
+	},
+	"trailer": func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Trailer", "Sum")
+		fmt.Fprint(w, "body")
+		w.Header().Set("Sum", "7")
+	},
+}
+
+func TestInvalidHeaderIsNotSent(t *testing.T) {
+	r, _ := http.NewRequest("GET", "http://127.0.0.1:0/", nil)
+	r.Header.Set("Authorization", "token\n")
+	_, want := new(http.Transport).RoundTrip(r) // it dials only after the check
+	if _, err := new(testPath).RoundTrip(r); fmt.Sprint(err) != want.Error() {
+		t.Errorf("got %v, want %v", err, want)
+	}
 }
 
 func TestBehavesLikeNetHTTP(t *testing.T) {
@@ -100,6 +145,8 @@ func TestBehavesLikeNetHTTP(t *testing.T) {
 		"PUT":  func() io.Reader { return io.MultiReader(strings.NewReader("streamed")) },
 	}
 
+	maps.Copy(handlers, carelessHandlers)
+
 	for name, handler := range handlers {
 		server := httptest.NewServer(handler)
 		defer server.Close()
@@ -108,13 +155,20 @@ func TestBehavesLikeNetHTTP(t *testing.T) {
 				continue
 			}
 			const path = "/a%2Fb?c=d#e"
-			want := describe(server.Client(), verb, server.URL+path, body())
-			synctest.Test(t, func(t *testing.T) {
-				client := &http.Client{Transport: pathTo(t.Context(), handler)}
-				if got := describe(client, verb, "http://host"+path, body()); got != want {
-					t.Errorf("%s, %s:\n got %s\nwant %s", name, verb, got, want)
+			for _, isReal := range []bool{true, false} {
+				if !isReal && carelessHandlers[name] != nil {
+					continue
 				}
-			})
+
+				want := describe(server.Client(), verb, server.URL+path, body(), isReal)
+				synctest.Test(t, func(t *testing.T) {
+					to := pathTo(t.Context(), handler)
+					to.to.IsReal = isReal
+					if got := describe(&http.Client{Transport: to}, verb, "http://host"+path, body(), isReal); got != want {
+						t.Errorf("%s, %s, real %t:\n got %s\nwant %s", name, verb, isReal, got, want)
+					}
+				})
+			}
 		}
 	}
 }
