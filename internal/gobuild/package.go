@@ -112,8 +112,11 @@ func (p *Package) HasLibraries() bool {
 }
 
 // HasOldTimers reports whether the version of Go in go.mod selects timers that testing/synctest refuses.
-func (p *Package) HasOldTimers() bool {
-	return version.Compare("go"+p.source.Root.Module.GoVersion, "go1.23") < 0
+func (p *Package) HasOldTimers() bool { return p.IsOlderThan("go1.23") }
+
+// IsOlderThan reports whether go.mod names an earlier version of Go than one such as "go1.27".
+func (p *Package) IsOlderThan(language string) bool {
+	return version.Compare("go"+p.source.Root.Module.GoVersion, language) < 0
 }
 
 // CompileTest builds a test binary, as Compiler.Compile does.

@@ -175,7 +175,7 @@ func (r *testRunner) compile(ctx context.Context, test *NativeTest) error {
 	}
 
 	if _, err := os.Stat(r.binary()); err != nil { // the file's build constraint has excluded it
-		return errors.New("it needs the virtual time of testing/synctest, and so Go 1.25 or newer")
+		return errors.New("it needs Go 1.27 or newer")
 	}
 	return nil
 }
