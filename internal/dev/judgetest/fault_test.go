@@ -31,9 +31,8 @@ var faultCases = []struct {
 	{traits: "marks repairs-in-place", word: "1 of crashes", text: `killed.*killed in that restart`},
 	{traits: "marks minds", word: "1 of crashes", text: `\[crash: InvariantAlive\]`},
 	{traits: "backs-up", word: "1 of snapshots", text: `a restart, 2 times`},
-	{traits: "swallows -disk-errors", word: "1 of disk-errors", text: `fails with ENOSPC, at \S*meter.go`},
+	{traits: "swallows", word: "1 of disk-errors", text: `fails with ENOSPC, at \S*meter.go`},
 
-	{traits: "swallows", word: "held", warnings: 1, text: `--fail-on disk-errors makes this a violation`},
 	{traits: "lazy -skips-restore", word: "held", warnings: 1, text: `(?s)assumed to repeat.*Restore would repair`},
 	{traits: "apart test-removes", word: "held", warnings: 1, text: `removes files.*to remove \w+, at \S*_test.go`},
 	{traits: "apart destroys", word: "held", warnings: 1, text: `A cleanup of lockstepFSM removes files`},

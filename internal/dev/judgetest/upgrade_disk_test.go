@@ -26,12 +26,11 @@ var oldDiskCases = []struct{ traits, word, text string }{
 	{traits: "migrates records", word: "held", text: `since it differs without any entry`},
 	{traits: "test-removes", word: "held", text: `since the old machine left no files`},
 	{traits: "migrates reapplies", word: "held", text: `on its own disk too`},
-	{traits: "refuses -lenient", word: "held",
-		text: `(?s)run the migration tool.*{1 Apply.*call that code in lockstepFSM.*--fail-on upgrade-differences`},
 	{traits: "refuses -accepted", word: "held", text: `no state was compared after an accepted failure`},
 	{traits: "wipes -skips-restore-elsewhere -warns", word: "held", text: `server.go:1. This only warns`},
 	{traits: "wipes -skips-restore-at-times -warns", word: "held", text: `server.go:1. This only warns`},
 
+	{traits: "refuses", word: oneViolation, text: `(?s)run the migration tool.*{1 Apply.*call that code in lockstepFSM`},
 	{traits: "forgets -skips-restore-at-times", word: oneViolation},
 	{traits: "forgets -skips-restore-if-wrapped", word: oneViolation},
 	{traits: "forgets", word: oneViolation, text: `Units: 0 from the old disk, 1 on a new node`},
@@ -78,10 +77,10 @@ func TestStartsOnTheOldDisk(t *testing.T) {
 				o.Steps = 1
 			}
 
-			u := &fsmcheck.Upgrade{Old: old, OldLogs: logs, FailOnDifferences: !strings.Contains(c.traits, "-lenient")}
+			u := &fsmcheck.Upgrade{Old: old, OldLogs: logs, FailOnDifferences: c.word == "held"}
 			result, err := u.Search(t.Context(), newer, logs, o)
 			word, text := Text(Check(t, result, err))
-			mayWarn := !u.FailOnDifferences || strings.Contains(c.traits, "-warns")
+			mayWarn := strings.Contains(c.traits, "-warns")
 			isNoisy := !mayWarn && len(result.Warnings) > 0 || result.Stats.Lost > 0
 			if word != c.word || !regexp.MustCompile(c.text).MatchString(text) || isNoisy {
 				t.Fatalf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)

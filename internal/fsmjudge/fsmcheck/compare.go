@@ -94,7 +94,6 @@ type evidence = map[policy.Fact]func() bool
 func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly evidence) policy.Severity {
 	facts[policy.AfterModule] = c.options.Supplements
 	facts[policy.FailOnPanics] = c.options.FailOnPanics
-	facts[policy.FailOnDiskErrors] = c.options.FailOnDiskErrors
 	facts[policy.PersistMayLock] = c.program.PersistMayLock
 	facts[policy.CallsBarrier] = c.program.CallsBarrier.Counts()
 	facts[policy.CallsRestore] = c.program.CallsRestore.Counts()

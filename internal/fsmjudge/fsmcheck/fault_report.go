@@ -73,7 +73,7 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 }
 
 // warnUnconfirmed enters the finding of a fault that has not recurred. Its moment may be one inside a store, which the
-// user can neither repeat nor fix, so after a kill it only warns. Under --fail-on disk-errors, that warning would be
+// user can neither repeat nor fix, so after a kill it only warns. After a failed write, that warning would be
 // the check's only report, so the search is undecided instead.
 func (j *judge) warnUnconfirmed(f *finding) {
 	switch {
@@ -129,9 +129,7 @@ func (f *finding) faultAdvice() []string {
 	case isViolation(f):
 	case f.excuse != "":
 		advice = append(advice, f.excuse)
-	case f.check.Plan.FailsWrite:
-		advice = append(advice, "--fail-on disk-errors makes this a violation.")
-	case f.failure == nil:
+	case f.failure == nil && !f.check.Plan.FailsWrite:
 		advice = append(advice, "No reply and no restored state showed it, so it may only be a trace of the crash.")
 	}
 	return advice

@@ -26,7 +26,7 @@ type Options struct {
 	// FailOnPanics makes a panic of Apply a violation, and NeedAllKinds makes the search undecided unless each kind of
 	// command has succeeded.
 	FailOnPanics, NeedAllKinds bool
-	// NoCrashes leaves out kills and failing writes. FailOnDiskErrors makes a finding of the latter a violation.
+	// NoCrashes leaves out kills and failing writes. FailOnDiskErrors makes a search undecided without the latter.
 	NoCrashes, FailOnDiskErrors bool
 	// Race replays the logs under the race detector. FailOnRaces, which needs it, makes a getter's race a violation.
 	Race, FailOnRaces bool

@@ -167,7 +167,7 @@ func resultText(subject policy.Subject, given ...policy.Fact) string {
 }
 
 // userConditions are the facts that follow from a user's flags and source.
-var userConditions = []policy.Fact{policy.FailOnPanics, policy.FailOnDiskErrors, policy.FailOnRaces,
+var userConditions = []policy.Fact{policy.FailOnPanics, policy.FailOnRaces,
 	policy.FailOnDifferences, policy.FailOnRollback, policy.CallsBarrier, policy.TakesConfigurations,
 	policy.CallsRestore, policy.Saved}
 

@@ -34,7 +34,7 @@ func (nr narrator) describe(f *finding) *Violation {
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.options.FailOnPanics
 	if p := f.check.Plan; p != nil {
 		v.Log.Fault = &p.Fault
-		v.NeedsFailOn = p.FailsWrite && isViolation(f)
+		v.NeedsFailOn = false
 	}
 	v.Generated = generatedNumbers(f.script, nr.inputs.IsGeneratedAt)
 

@@ -130,7 +130,6 @@ func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severi
 		policy.Advisory:          m.rule.onlyWarns,
 		policy.ChangedEffect:     m.rule == effectDiffers,
 		policy.InRollback:        m.rule.stage == inRollback,
-		policy.OnOldDisk:         m.rule.stage == onOldDisk,
 		policy.DoubtfulStart:     x.start != nil && x.start.isDoubtful,
 		policy.FailOnRollback:    x.search.failOnRollback,
 		policy.FailOnDifferences: failOnDifferences,

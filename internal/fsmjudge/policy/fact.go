@@ -28,7 +28,6 @@ type Fact string
 const (
 	AfterModule         Fact = "the machine has been searched as a module"
 	FailOnPanics        Fact = "--fail-on traps is set"
-	FailOnDiskErrors    Fact = "--fail-on disk-errors is set"
 	FailOnRollback      Fact = "--fail-on rollback is set"
 	FailOnDifferences   Fact = "--fail-on upgrade-differences is set"
 	PersistMayLock      Fact = "Persist may take a lock"
@@ -142,6 +141,5 @@ const (
 	InRollback    Fact = "the old version has got a snapshot of the new one"
 	UnusualEntry  Fact = "it needs an entry that no old server may have proposed"
 	NewCommand    Fact = "that entry is of a kind that only the new version knows"
-	OnOldDisk     Fact = "the new version has started on the folder of the old one"
 	ChangedEffect Fact = "an old entry leaves another value, and the old version writes no snapshots"
 )

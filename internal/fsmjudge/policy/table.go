@@ -133,7 +133,6 @@ var table = map[Subject][]rule{
 	},
 
 	Ceiling: {
-		{when: facts{AfterFailedWrite}, unless: facts{FailOnDiskErrors}, then: Warning}, // the server may stop the node
 		{when: facts{NeedsBarrier}, unless: facts{CallsBarrier, TakesConfigurations}, then: Warning},
 		{when: facts{NeedsRaftRestore}, unless: facts{CallsRestore}, then: Warning},
 		{when: facts{DoubtfulStart}, then: Warning},
@@ -189,7 +188,6 @@ var table = map[Subject][]rule{
 		{when: facts{DoubtfulStart}, then: Warning},
 		{when: facts{UnusualEntry, NewCommand}, then: Warning}, // tests use the next free number as an invalid one
 		{when: facts{UnusualEntry}, unless: facts{FailOnDifferences}, then: Warning},
-		{when: facts{OnOldDisk}, unless: facts{FailOnDifferences}, then: Warning}, // a separate tool may migrate it
 
 		// Only a snapshot could show whether both values mean the same, unless the entries of tests leave equal ones.
 		{when: facts{UnusualEntry, ChangedEffect}, then: Violation},

@@ -19,8 +19,6 @@ func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {
 	}{
 		{found: fsmcheck.Violation{Problem: fsmlog.Crashes}},
 		{found: fsmcheck.Violation{Problem: fsmlog.DiskErrors}},
-		{found: fsmcheck.Violation{Problem: fsmlog.DiskErrors, NeedsFailOn: true},
-			want: fsmcheck.Options{FailOnDiskErrors: true}},
 		{found: fsmcheck.Violation{Problem: fsmlog.Races}, want: fsmcheck.Options{Race: true, RepeatsRace: true}},
 		{found: fsmcheck.Violation{Problem: fsmlog.Races, NeedsFailOn: true},
 			want: fsmcheck.Options{Race: true, RepeatsRace: true, FailOnRaces: true}},

@@ -213,7 +213,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	if v.Problem == fsmlog.Traps && !v.NeedsFailOn {
 		file.Problem = ""
 	}
-	if v.NeedsFailOn && (v.Problem == fsmlog.DiskErrors || v.Problem == fsmlog.Races) {
+	if v.NeedsFailOn && v.Problem == fsmlog.Races {
 		file.FailOn = v.Problem
 	}
 	if v.IsUpgradeDifference {

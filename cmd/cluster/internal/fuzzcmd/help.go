@@ -25,13 +25,12 @@ const fuzzOtherLanguagesExample = "" +
 
 // fuzzFailOnUsage is the help of --fail-on. Its lines fit beside the column of flags.
 const fuzzFailOnUsage = "treat these `warnings` as violations:" + `
-"upgrade-differences": with --upgrade-from, the new
-  raft.FSM fails or differs on the old one's disk, or an
-  old entry has another effect
+"upgrade-differences": with --upgrade-from, an unusual
+  old entry has another effect on the new raft.FSM
 "rollback": with --upgrade-from, the old raft.FSM cannot
   continue from a snapshot of the new one
-"disk-errors": with lockstepFSM(t), the machine goes on
-  after a failed write, and its state differs
+"disk-errors": with lockstepFSM(t), no write was made
+  to fail, which makes the search undecided
 "races": a getter of a raft.FSM races; implies --race
 "traps": a method panics or traps, even on purpose
 "never-succeeded": an update never succeeded, which
