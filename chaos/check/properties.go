@@ -3,6 +3,7 @@ package check
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -14,8 +15,8 @@ const Properties = "properties"
 const propertiesDoc = `The application's own properties are true. A Boolean query named invariant_* must be true in
 every state; it is sampled during the run and asked at the end. One named at_rest_* must be true at the end, when no
 call is outstanding and timers have had their chance. A trap counts as false. A property without an answer leaves the
-run undecided. An ordinary Go package also has no runtime error, and no result that cannot be sent. Judged by the
-events "judged".`
+run undecided. An ordinary Go package also has no runtime error, no result that cannot be sent, and no upgrade to itself
+that changes its state. Judged by the events "judged", and by notes of defects.`
 
 // maxUndecided bounds how many undecided properties a finding names.
 const maxUndecided = 3
@@ -27,6 +28,9 @@ type properties map[uint32]history.Event
 func startProperties(*Suite) checker { return properties{} }
 
 func (p properties) observe(e *history.Event) *Violation {
+	if text, isDefect := strings.CutPrefix(e.Text, history.DefectNote); isDefect && e.Kind == history.Note {
+		return broken(e, "after round %d, %s", e.Round, text)
+	}
 	if e.Kind != history.Judged {
 		return nil
 	}

@@ -269,6 +269,9 @@ type Parameter struct {
 	Value string `json:"value"`
 }
 
+// DefectNote begins the Text of a Note by which a replica reports a defect of the user's application, after Round.
+const DefectNote = "defect: "
+
 // InSupersededPages ends the Text of a Damaged event if the corruption lies only in pages that later layers of the
 // checkpoint have replaced. The checkpoint is corrupt, but a stream of it leaves those pages out.
 const InSupersededPages = ", in superseded pages"

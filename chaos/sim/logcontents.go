@@ -30,7 +30,7 @@ func (ex *explainer) describeEvidence(v *check.Violation) []string {
 				lines = append(lines, ex.describeRound(e.Round, "which was not seen")...)
 			}
 		case history.Judged:
-			lines = append(lines, ex.describeRound(e.Round, "after which the property was asked")...)
+			lines = append(lines, ex.describeRound(e.Round, "after which the check failed")...)
 		}
 	}
 	return lines

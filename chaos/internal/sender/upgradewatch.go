@@ -21,7 +21,7 @@ import (
 // concurrent use.
 type UpgradeWatch struct {
 	Witness witness.Witness
-	// Record receives the warnings.
+	// Record receives the defects and the warnings.
 	Record func(history.Event)
 
 	// warned has the canisters with a loss. The next upgrades would mostly repeat it.
@@ -56,7 +56,7 @@ func (w *UpgradeWatch) Apply(m node.Machine, entry *raft.Log) any {
 	for _, u := range upgrades {
 		// A retry gets the result of an earlier round.
 		if r := &result.Results[u.position]; r.Status == fsm.StatusReplied && r.Round == result.Round {
-			w.judge(canisterIn(before, u.canister), canisterIn(after, u.canister))
+			w.judge(canisterIn(before, u.canister), canisterIn(after, u.canister), result.Round)
 		}
 	}
 	return response
@@ -95,7 +95,7 @@ func canisterIn(v *fsm.StateView, name string) *statesource.Canister {
 	return nil
 }
 
-func (w *UpgradeWatch) judge(before, after *statesource.Canister) {
+func (w *UpgradeWatch) judge(before, after *statesource.Canister, round fsm.RoundNumber) {
 	// Under faults, another client's update may share the upgrade's round. An upgrade alone counts as two
 	// executions, one for each module.
 	alone := before != nil && after != nil && after.Version == before.Version+2
@@ -110,7 +110,12 @@ func (w *UpgradeWatch) judge(before, after *statesource.Canister) {
 	switch {
 	case found.Loss != "":
 		w.warned = append(w.warned, after.Name)
-		w.Record(warning("an upgrade of %s has changed its state: %s", after.Name, found.Loss))
+		text := fmt.Sprintf("an upgrade of %s has changed its state: %s", after.Name, found.Loss)
+		e := warning("%s", text)
+		if found.IsDefect {
+			e.Text, e.Round = history.DefectNote+text+acceptAdvice(found.Name), uint64(round)
+		}
+		w.Record(e)
 	case len(found.NotCompared) > 0:
 		w.Record(warning("the state of %s was not compared in full across upgrades (%s)", after.Name,
 			strings.Join(found.NotCompared, "; ")))

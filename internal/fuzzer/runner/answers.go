@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
@@ -166,7 +167,8 @@ func (r *Runner) askAll(list []answer) (answered []answer, err error) {
 }
 
 // compareAnswers asks the queries of before again, after the upgrade of a, and warns of each answer that has changed.
-func (r *Runner) compareAnswers(a *App, before []answer) error {
+// isDefect makes that a violation.
+func (r *Runner) compareAnswers(a *App, before []answer, isDefect bool) error {
 	for i, old := range before {
 		after, err := r.askAll(before[i : i+1])
 		if err != nil {
@@ -190,9 +192,18 @@ func (r *Runner) compareAnswers(a *App, before []answer) error {
 			continue
 		}
 		r.Stats.Centers[a.upgrades].compared = true
-		r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
+
+		name := accept.In(accept.Upgrade, a.names.Method(old.method.Export))
+		if a.rules != nil && a.Accepted.Accepts(name) {
+			continue
+		}
+		f := &Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
 			subject: wording.Format("the answer of %s", wording.Method(old.method.String())), Fuel: now.Fuel,
-			reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))})
+			reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))}
+		if isDefect {
+			f.markDefect(name, "")
+		}
+		r.report(f)
 	}
 	return nil
 }

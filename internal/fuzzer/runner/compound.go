@@ -219,11 +219,19 @@ func (r *Runner) upgradeAndCompare(a *App) (result fsm.Result, err error) {
 		return result, err
 	}
 
-	r.narrator.silently(func() { err = r.compareAnswers(a, answers) })
+	found, err := r.compareFields(a, memory)
 	if err != nil {
 		return result, err
 	}
-	return result, r.compareFields(a, memory, result.Fuel)
+
+	// A hook may rebuild its value in another form, so only an answer can show its loss. An answer may also follow map
+	// order or a declared loss, and is then only a warning.
+	blamesHook := a.rules != nil && found.InHook != "" && !found.HasDeclared
+	r.narrator.silently(func() { err = r.compareAnswers(a, answers, blamesHook) })
+	if err == nil {
+		r.reportLoss(a, &found, result.Fuel)
+	}
+	return result, err
 }
 
 func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {

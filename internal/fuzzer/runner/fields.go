@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/witness"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -34,14 +35,13 @@ func (r *Runner) memoryOf(a *App) *statesource.Canister {
 	return statesource.Named(statesource.FromExplorer(r.Explorer), a.Name)
 }
 
-// compareFields warns if the upgrade of a has changed the state before, which may be nil.
-func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64) error {
+// compareFields compares the state of a after its upgrade with the one before, which may be nil.
+func (r *Runner) compareFields(a *App, before *statesource.Canister) (found witness.Finding, err error) {
 	if before == nil {
-		return nil
+		return found, nil
 	}
-	found, err := r.witness.Judge(before, r.memoryOf(a))
-	if err != nil {
-		return err
+	if found, err = r.witness.Judge(before, r.memoryOf(a)); err != nil {
+		return found, err
 	}
 	r.witnessWork += found.Work
 
@@ -50,14 +50,26 @@ func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64
 	count.notCompared = cmp.Or(count.notCompared, strings.Join(found.NotCompared, "; "))
 	count.inHook = cmp.Or(count.inHook, found.InHook)
 
-	if found.Loss != "" {
-		r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, changedField + found.Field},
-			subject: a.upgradeSubject(), reason: wording.Verbatim(changedReason + found.Loss), Fuel: fuel})
+	for _, name := range found.Accepted {
+		a.Accepted.Accepts(name) // so that its directive counts as used
 	}
-	return nil
+	return found, nil
 }
 
-// isChangedField reports whether f is the warning of compareFields.
+// reportLoss reports the loss in a result of compareFields, if it has one.
+func (r *Runner) reportLoss(a *App, found *witness.Finding, fuel uint64) {
+	if found.Loss == "" {
+		return
+	}
+	f := &Counterexample{Key: Key{sequence.ProblemState, a.Name, changedField + found.Field},
+		subject: a.upgradeSubject(), reason: wording.Verbatim(changedReason + found.Loss), Fuel: fuel}
+	if found.IsDefect {
+		f.markDefect(found.Name, "")
+	}
+	r.report(f)
+}
+
+// isChangedField reports whether f is a warning of reportLoss.
 func (f *Failure) isChangedField() bool {
 	return f.Problem == sequence.ProblemState && strings.HasPrefix(f.Reason, changedReason)
 }

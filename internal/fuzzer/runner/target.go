@@ -138,6 +138,7 @@ func NewTarget(cfg Config) (*Target, error) {
 			t.addFSM(a)
 		} else if a.rules != nil {
 			a.Accepted = a.rules.Accepted
+			a.names = a.rules.Names
 			a.mayBeServer = len(a.twins().OtherFSMs) > 0 && a.Properties.Len() == 0
 		}
 		t.Apps = append(t.Apps, a)

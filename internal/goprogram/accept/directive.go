@@ -59,6 +59,11 @@ func NewSet(directives []Directive) *Set {
 	return &Set{directives: slices.Clone(directives), used: make([]bool, len(directives))}
 }
 
+// Has reports whether there is a directive for the check.
+func (s *Set) Has(c Check) bool {
+	return s != nil && slices.ContainsFunc(s.directives, func(d Directive) bool { return d.Check == c })
+}
+
 // Accepts reports whether a directive covers f. All that do count as used.
 func (s *Set) Accepts(f Finding) bool {
 	return s.match(func(d Directive) bool { return d.Covers(f) })

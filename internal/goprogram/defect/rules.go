@@ -20,10 +20,11 @@ import (
 type Rules struct {
 	// Accepted has the package's directives //lockstep:accept.
 	Accepted *accept.Set
+	// Names has those of its methods in the source.
+	Names gonames.Names
 
 	// own has the user's packages, and linked their libraries too.
 	own, linked gotrap.Packages
-	names       gonames.Names
 	// described is nil if the module's interface is invalid.
 	described *candid.Description
 	commands  command.Methods
@@ -39,7 +40,7 @@ func RulesOf(wasm []byte) *Rules {
 
 	declared := sections[metadata.DeclarationsSection]
 	r := &Rules{Accepted: accept.NewSet(metadata.ParseAccepted(declared)), linked: strings.Fields(string(linked)),
-		names: gonames.Parse(sections[metadata.NamesSection])}
+		Names: gonames.Parse(sections[metadata.NamesSection])}
 	r.own, _ = metadata.ParseDeclarations(declared)
 	if d, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
 		r.described = d
@@ -83,7 +84,7 @@ func (r *Rules) Judge(export, trap string) (_ Trap, isDefect bool) {
 	}
 
 	text, frames := r.linked.SplitTrap(trap)
-	method := r.names.Method(export)
+	method := r.Names.Method(export)
 	isPanic := strings.HasPrefix(text, "panic: ")
 	isRuntimeError := runtimeError.MatchString(text) && !strings.HasPrefix(text, ownNilPanic)
 

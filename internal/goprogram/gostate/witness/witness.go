@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/defect"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -35,6 +37,8 @@ type Witness struct {
 type program struct {
 	*gostate.Program
 	err error
+	// rules is nil for a raft.FSM.
+	rules *defect.Rules
 }
 
 // Finding is the judgement of one upgrade.
@@ -44,6 +48,13 @@ type Finding struct {
 	// Loss describes the first change that the program has not declared, or is "". Field is its path, without keys and
 	// indices.
 	Loss, Field string
+	// IsDefect is set if Loss is in an ordinary package. Name then accepts it.
+	IsDefect bool
+	Name     accept.Finding
+	// Accepted has the names of the changes that a directive //lockstep:accept covers. They are no Loss.
+	Accepted []accept.Finding
+	// HasDeclared is set if a field has changed that is tagged, dropped or accepted, or is a metric.
+	HasDeclared bool
 	// NotCompared has the reasons why a loss may have gone unnoticed.
 	NotCompared []string
 	// InHook names the first field that has changed inside a hook, or is "".
@@ -68,7 +79,7 @@ func (w *Witness) Judge(before, after *statesource.Canister) (Finding, error) {
 	case err != nil:
 		return Finding{}, err
 	}
-	return w.findingOf(changes), nil
+	return w.findingOf(changes, w.programs[after.Hash].rules), nil
 }
 
 var errUndeclared = errors.New("an earlier release has built it, so its declared losses are not known")
@@ -86,7 +97,13 @@ func (w *Witness) compare(before, after *statesource.Canister) (gostate.Changes,
 
 	// A few changes are listed, since tagged fields may come before those of a hook.
 	steps := leastSteps + stepsPerPage*int64(max(before.Memory.Pages, after.Memory.Pages))
-	return gostate.CompareUpgrade(a, b, gostate.Options{Values: 16, Steps: steps})
+	o := gostate.Options{Values: 16, Steps: steps}
+
+	// The many changes of an accepted field must not keep another out of the list.
+	if rules := w.programs[after.Hash].rules; rules != nil {
+		o.ByField = rules.Accepted.Has(accept.Upgrade)
+	}
+	return gostate.CompareUpgrade(a, b, o)
 }
 
 // programOf reads each module once.
@@ -106,11 +123,11 @@ func (w *Witness) programOf(c *statesource.Canister) (*gostate.Program, error) {
 	if w.programs == nil {
 		w.programs = map[canister.ModuleHash]program{}
 	}
-	w.programs[c.Hash] = program{p, err}
+	w.programs[c.Hash] = program{Program: p, err: err, rules: defect.RulesOf(module)}
 	return p, err
 }
 
-func (w *Witness) findingOf(changes gostate.Changes) Finding {
+func (w *Witness) findingOf(changes gostate.Changes, rules *defect.Rules) Finding {
 	if w.Private && changes.Incomplete != "" { // it has a path
 		changes.Incomplete = "a part of the state is too large or cannot be read"
 	}
@@ -121,11 +138,26 @@ func (w *Witness) findingOf(changes gostate.Changes) Finding {
 		f.InHook = cmp.Or(changes.List[i].Field, "state")
 	}
 
-	lost := slices.DeleteFunc(changes.List, func(c gostate.Change) bool { return c.Declared != "" })
+	var lost []gostate.Change
+	for _, c := range changes.List {
+		name := accept.In(accept.Upgrade, cmp.Or(c.Field, "state"))
+		switch {
+		case c.Declared == gostate.Hooked:
+		case c.Declared != "":
+			f.HasDeclared = true
+		case rules != nil && rules.Accepted.Accepts(name):
+			f.HasDeclared = true
+			f.Accepted = accept.Union(f.Accepted, name)
+		default:
+			lost = append(lost, c)
+		}
+	}
 	if len(lost) == 0 {
 		return f
 	}
+
 	f.Loss, f.Field = lost[0].String(), cmp.Or(lost[0].Field, "state")
+	f.IsDefect, f.Name = rules != nil, accept.In(accept.Upgrade, f.Field)
 	if w.Private {
 		f.Loss = f.Field
 	}
