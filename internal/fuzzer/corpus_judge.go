@@ -179,7 +179,9 @@ func (w *worker) replayFile(ctx context.Context, f *corpusFile) (failure *runner
 // onTwins returns the corpusCheck for a problem that needs twins. The search or the file must fail on the problem.
 func onTwins(problem sequence.Problem) corpusCheck {
 	return func(w *worker, ctx context.Context, f *corpusFile) (*runner.Counterexample, error) {
-		asked := func(p *twin.Program) bool { return f.saved.FailOn.Has(problem) || w.FailsOn(p.Name, problem) }
+		asked := func(p *twin.Program) bool {
+			return f.saved.FailOn.Has(problem) || w.Requires(p.Name, problem) || (w.isJudge() && w.FailsOn(p.Name, problem))
+		}
 		if !f.saved.FailOn.Has(problem) && !slices.ContainsFunc(w.search.programs, asked) {
 			return nil, nil
 		}

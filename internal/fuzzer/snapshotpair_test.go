@@ -12,5 +12,5 @@ func TestTheVerdictNamesALeftOutRestore(t *testing.T) {
 
 	r := searched(t, testConfig{Steps: 50}, app)
 	wantVerdict(t, r, runner.Held, "but no call of app.restore was generated")
-	wantNote(t, r, "--fail-on snapshots")
+	wantNote(t, r, "give the package's directory")
 }

@@ -48,6 +48,8 @@ type Module struct {
 	Warnings []string
 	// Source has the user's files that contain statements, if Options.Cover is set.
 	Source []File
+	// HasPair is set if an ordinary package has its own Snapshot and Restore.
+	HasPair bool
 
 	// explainLargeFSM completes the refusal of a raft.FSM's module for its size. It is nil for any other module.
 	explainLargeFSM func(refusal error) error
@@ -181,7 +183,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		s.warnings = append(s.warnings, misplaced)
 	}
 
-	built := &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source}
+	built := &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source, HasPair: s.fsm == nil && p.pair.snapshot != nil}
 	if s.fsm != nil {
 		built.explainLargeFSM = func(refusal error) error { return s.explainLargeFSM(dir, refusal) }
 	}

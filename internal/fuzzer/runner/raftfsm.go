@@ -35,14 +35,33 @@ func (c *Config) judgesByDefault(k *Canister) bool {
 		gostate.CustomSections(k.Wasm)[metadata.TwinsSection] != nil
 }
 
-// UsesTwins reports whether twins judge at least one canister.
+// searchesPair reports whether k is an ordinary package whose own Snapshot and Restore a search can judge.
+func (c *Config) searchesPair(k *Canister) bool {
+	twins := metadata.ParseTwins(gostate.CustomSections(k.Wasm)[metadata.TwinsSection])
+	return c.Restore == nil && twins != nil && twins.Pair && len(twins.Hidden) == 0 && gostate.FSMOf(k.Wasm) == nil
+}
+
+// UsesTwins reports whether twins judge at least one canister in a search.
 func (c *Config) UsesTwins() bool {
+	return c.RequiresTwins() || slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.searchesPair(&k) })
+}
+
+// RequiresTwins is like UsesTwins, but counts only the checks of Target.Requires.
+func (c *Config) RequiresTwins() bool {
 	return slices.ContainsFunc(c.FailOn, sequence.Problem.NeedsTwins) ||
 		slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.judgesByDefault(&k) })
 }
 
-// FailsOn reports whether the warning p is a violation in the named canister, by Config.FailOn or by default.
+// FailsOn reports whether the warning p is a violation in a search of the named canister.
 func (t *Target) FailsOn(canister string, p sequence.Problem) bool {
+	a := t.App(canister)
+	return t.Requires(canister, p) || (p == sequence.ProblemSnapshots && a != nil && a.searchesPair)
+}
+
+// Requires is like FailsOn, but only for Config.FailOn and the defaults of a raft.FSM. Such a check also judges saved
+// sequences, and cannot pass without having judged something. Trying all snapshots of a long file takes too long for
+// a package whose owner has not asked for that.
+func (t *Target) Requires(canister string, p sequence.Problem) bool {
 	a := t.App(canister)
 	return t.Config.FailOn.Has(p) || p.NeedsTwins() && a != nil && a.twinsByDefault
 }

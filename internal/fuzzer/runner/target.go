@@ -52,6 +52,8 @@ type App struct {
 	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
 	FSM            *metadata.FSM
 	twinsByDefault bool
+	// searchesPair is the result of Config.searchesPair.
+	searchesPair bool
 	// Accepted has the directives //lockstep:accept of a Go package, and is nil for any other program.
 	Accepted *accept.Set
 	// rules is nil unless the module under test is an ordinary Go package.
@@ -128,6 +130,7 @@ func NewTarget(cfg Config) (*Target, error) {
 		a.FSM = gostate.FSMOf(a.Wasm)
 		a.rules = defect.RulesOf(a.Wasm)
 		a.twinsByDefault = cfg.judgesByDefault(a.Canister)
+		a.searchesPair = cfg.searchesPair(a.Canister)
 		a.Last = t.newRelease(a.Name, &a.Module)
 		if a.First = a.Last; a.Old != nil && a.Old.Hash != a.Hash {
 			a.First = t.newRelease(a.Name, a.Old)

@@ -54,7 +54,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 // addUncalledPair notes that the search has left out the Snapshot and Restore of a, although clients can call them.
 func (t *Target) addUncalledPair(r *Result, a *App) {
 	hasPair := len(a.SnapshotPair) > 0 && a.FSM == nil
-	if !hasPair || len(t.Config.Calls) > 0 || t.Config.FailOn.Has(sequence.ProblemSnapshots) {
+	if !hasPair || len(t.Config.Calls) > 0 || t.FailsOn(a.Name, sequence.ProblemSnapshots) {
 		return
 	}
 
@@ -63,8 +63,8 @@ func (t *Target) addUncalledPair(r *Result, a *App) {
 		names = append(names, wording.Method(sequence.MethodText(a.Name, export)))
 	}
 	r.uncalled = append(r.uncalled, names...)
-	r.addNote(wording.Format("To test %s, use --fail-on snapshots, or name the calls with --call and --query.",
-		wording.Join(names, " and ")))
+	r.addNote(wording.Format("To test %s, give the package's directory without --data, or name the calls with --call "+
+		"and --query.", wording.Join(names, " and ")))
 }
 
 // addUncalledForGoValues notes that the search has left out the methods of a that expect Go values in an interface.
@@ -449,7 +449,7 @@ func (t *Target) undecided(r *Result) Summary {
 			"came to rest", wording.Join(unanswered, ", "))
 	case t.unjudgedFSM(r) != nil:
 		return t.unjudgedFSM(r)
-	case r.Replays == nil && properties == 0 && upgrades == 0 && !t.Config.judgesCalls() && !t.Config.UsesTwins():
+	case r.Replays == nil && properties == 0 && upgrades == 0 && !t.Config.judgesCalls() && !t.Config.RequiresTwins():
 		return Say("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):

@@ -162,9 +162,26 @@ func (d *difference) inFields(paths []string) (findings []accept.Finding) {
 	return findings
 }
 
-// addFindings gives v the names of d, if the program is a raft.FSM. place is the line that has read the source, or "".
+// accepts reports whether a directive covers a reply or a failure after a snapshot.
+func (c *Checker) accepts(f accept.Finding) bool {
+	isAccepted := c.app.Accepted.Accepts(f)
+
+	// The owner of an ordinary package has then seen the loss, which must not leave the search undecided instead.
+	if isAccepted && !c.isFSM {
+		c.Counts.retention.kept, c.Counts.retention.observable = true, true
+	}
+	return isAccepted
+}
+
+// addFindings gives v the names of d. place is the line that has read the source, or "".
 func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
+	// In an ordinary package, a field that differs is no violation, and nondeterminism needs a flag.
 	if !c.isFSM {
+		if f, failed := c.ofFailure(d); failed && d.warning == 0 {
+			v.Findings = []accept.Finding{f}
+		} else if d.reply != nil && d.warning == 0 && d.key.Problem == sequence.ProblemSnapshots {
+			v.Findings = []accept.Finding{c.inReply(accept.Restore, &d.run.calls[d.at])}
+		}
 		return
 	}
 	v.Cause = place

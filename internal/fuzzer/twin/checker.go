@@ -275,7 +275,7 @@ func (p *Program) isInGetter(d *difference) bool {
 func (c *Checker) EndsSearch(f *runner.Counterexample) bool { return !c.inGetter[f.Key] }
 
 func (c *Checker) report(d *difference) {
-	if f, failed := c.ofFailure(d); failed && c.app.Accepted.Accepts(f) {
+	if f, failed := c.ofFailure(d); failed && c.accepts(f) {
 		return
 	}
 	if d.endsCheck() && !c.isInGetter(d) {

@@ -145,7 +145,7 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 	case s == different:
 		c.Counts.addUnstable(c.goName(last.export))
 		goOn = last.query
-	case c.app.Accepted.Accepts(c.inReply(accept.Restore, last)):
+	case c.accepts(c.inReply(accept.Restore, last)):
 		goOn = true
 	default:
 		goOn = !c.violateSnapshot(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1,

@@ -67,7 +67,7 @@ func judgesSnapshots(s *sequence.Sequence) bool { return s.FailOn.Has(sequence.P
 // unjudged returns the problems that fail a plain replay of s, but none in a further order.
 func (o *orderTrial) unjudged(s *sequence.Sequence) (problems sequence.Set[sequence.Problem]) {
 	for _, problem := range sequence.Warnings {
-		fails := func(p *Program) bool { return s.FailOn.Has(problem) || o.target.FailsOn(p.Name, problem) }
+		fails := func(p *Program) bool { return s.FailOn.Has(problem) || o.target.Requires(p.Name, problem) }
 		isJudged := judgedInOrders.Has(problem) || problem == sequence.ProblemSnapshots && judgesSnapshots(s)
 		if !isJudged && slices.ContainsFunc(o.programs, fails) {
 			problems = append(problems, problem)

@@ -26,7 +26,7 @@ func Replay(ctx context.Context, t *runner.Target, sequences []*sequence.Sequenc
 	}
 
 	result, err := t.Replay(ctx, sequences)
-	if err != nil || !slices.ContainsFunc(named, sequence.Problem.NeedsTwins) && !t.Config.UsesTwins() {
+	if err != nil || !slices.ContainsFunc(named, sequence.Problem.NeedsTwins) && !t.Config.RequiresTwins() {
 		return result, err
 	}
 
@@ -61,7 +61,7 @@ func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequen
 	for i, s := range sequences {
 		var found []*runner.Failure
 		for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
-			asked := s.FailOn.Has(problem) || p.target.FailsOn(p.Name, problem)
+			asked := s.FailOn.Has(problem) || p.target.Requires(p.Name, problem)
 			if !asked || problem == sequence.ProblemSnapshots && !p.CanRestore() {
 				continue
 			}

@@ -148,7 +148,7 @@ func (t Totals) Add(c *Checker) {
 }
 
 // Amend adds the checks that failOn names, and those that are on by default, to a result that has its verdict. It makes
-// the result undecided if one of them has judged nothing.
+// the result undecided if one that is required has judged nothing.
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
 	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
 	if !named && !target.Config.UsesTwins() || r.Verdict == runner.Violation && len(r.Consequences()) > 0 {
@@ -159,7 +159,10 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	undecided := ""
 	programs := slices.SortedFunc(maps.Keys(t), func(a, b *Program) int { return cmp.Compare(a.Name, b.Name) })
 	for _, p := range programs {
-		fails := func(problem sequence.Problem) bool { return failOn.Has(problem) || target.FailsOn(p.Name, problem) }
+		requires := func(problem sequence.Problem) bool { return failOn.Has(problem) || target.Requires(p.Name, problem) }
+		fails := func(problem sequence.Problem) bool {
+			return requires(problem) || (r.Replays == nil && target.FailsOn(p.Name, problem))
+		}
 		if !fails(sequence.ProblemNondeterminism) && !fails(sequence.ProblemSnapshots) {
 			continue
 		}
@@ -171,12 +174,16 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		if fails(sequence.ProblemNondeterminism) {
 			passed, undecided = append(passed, v.agreed()), cmp.Or(undecided, v.whyNoTwins())
 		}
-		if fails(sequence.ProblemSnapshots) && p.Pair {
-			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, v.whyNoRestores())
+		switch why := v.whyNoRestores(); {
+		case !fails(sequence.ProblemSnapshots):
+		case p.Pair && why != "" && !requires(sequence.ProblemSnapshots) && len(v.retention.lost) == 0:
+			gaps = append(gaps, "the search has judged too little of Snapshot and Restore"+v.of)
+		case p.Pair:
+			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, why)
 			if undecided == "" {
 				gaps = append(gaps, v.retentionGaps()...)
 			}
-		} else if fails(sequence.ProblemSnapshots) {
+		default:
 			gaps = append(gaps, p.missingPair())
 		}
 

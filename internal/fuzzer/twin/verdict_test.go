@@ -71,8 +71,8 @@ func TestVerdictNamesTheWarningsOfTwins(t *testing.T) {
 	totals, result := Totals{}, &runner.Result{Verdict: runner.Held, Warnings: []*runner.Failure{warning}}
 	totals.Add(c)
 	totals.Amend(c.target, result, nondeterminism)
-	wantAll(t, result.Summary, "; but app has a package variable that depends on the clock (mixed.go:",
-		"see the warning")
+	wantAll(t, result.Summary, "; app has a package variable that depends on the clock (mixed.go:",
+		"see the warning", "but the search has judged too little of Snapshot and Restore")
 }
 
 // A terminal gets the headline, which puts updates that never succeeded first.

@@ -74,7 +74,7 @@ const (
 )
 
 // ordinaryChecks are those that an ordinary package can have.
-var ordinaryChecks = []Check{RuntimeError, Result, Upgrade}
+var ordinaryChecks = []Check{RuntimeError, Result, Upgrade, Restore, Failure, Property}
 
 // IsOrdinary reports whether an ordinary package can have findings of the check.
 func (c Check) IsOrdinary() bool { return slices.Contains(ordinaryChecks, c) }

@@ -59,6 +59,8 @@ type App struct {
 	compiler  Compiler
 	twinsKept *usercache.Mirror // like compiler.Kept, for the modules of UseTwinModules
 	temporary []*tempdir.Dir
+	// paired has the built modules for which gobuild.Module.HasPair is set.
+	paired []canister.ModuleHash
 	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
 	sources map[canister.ModuleHash][]gobuild.File
 }

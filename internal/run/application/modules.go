@@ -150,6 +150,9 @@ func (a *App) ReadNamedModule(ctx context.Context, flag, text string) (workload.
 	if file.Source != nil {
 		a.sources[m.Hash] = file.Source
 	}
+	if file.HasPair {
+		a.paired = append(a.paired, m.Hash)
+	}
 	return m, nil
 }
 

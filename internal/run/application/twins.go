@@ -22,7 +22,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 			continue
 		}
 		isFSM := IsFSM(cfg.Canisters[i].Module)
-		if !isFSM && len(cfg.FailOn) == 0 {
+		if !isFSM && len(cfg.FailOn) == 0 && !slices.Contains(a.paired, cfg.Canisters[i].Hash) {
 			continue
 		}
 

@@ -38,7 +38,7 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 			s.Reachable, s.Marks[name] = append(s.Reachable, name), m.Succeeded+m.Served
 		}
 	}
-	if !JudgesProperties(r) && !f.cfg.UsesTwins() {
+	if !JudgesProperties(r) && !f.cfg.RequiresTwins() {
 		s.Notice = testcmd.WhyNotJudged(&f.o.own, f.o.modules)
 	}
 	if notice := r.SupplementNotice(); notice != "" {

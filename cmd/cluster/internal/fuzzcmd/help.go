@@ -39,7 +39,8 @@ Always on for a raft.FSM, and of use for any Go package
 that is to run behind your own Raft:
 "nondeterminism": a call depends on map order, random
   numbers or the clock
-"snapshots": its own Snapshot and Restore lose something
+"snapshots": its own Snapshot and Restore lose something,
+  also in a replay; any search of a package checks that
 Not with lockstepFSM(t):
 "state": an upgrade to the same module changes the
   answer of a query, or a field of a Go package
