@@ -270,10 +270,15 @@ func (s *search) confirmFile(ctx context.Context, f *runner.Counterexample,
 func (s *search) countFiles(result *runner.Result) {
 	var unrunnable, unreached []string
 	for _, f := range s.files {
-		if f.unrunnable != "" {
+		// A search saves a sequence for its coverage alone, and that must not make the next search undecided.
+		switch {
+		case f.unrunnable != "" && !f.generated:
 			unrunnable = append(unrunnable, f.unrunnable)
-		} else if f.unreached {
+		case f.unrunnable != "" || f.unreached:
 			unreached = append(unreached, f.path)
+			if f.rank() == ownRank {
+				result.OwnNotReached++
+			}
 		}
 	}
 	result.CorpusFiles = runner.CorpusFiles{Total: len(s.files), NotRunnable: len(unrunnable),

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -23,7 +24,7 @@ func corpusOf(t *testing.T, texts ...string) string {
 }
 
 func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
-	const filler = "user1 calls app.pong times 30"
+	const filler, notRun = "user1 calls app.pong times 30", "1 of 2 files of the corpus could not be run"
 	app := watModule(t, "app", pong, increment, xIsZero, caller("1", "", "", "(call $inc)"),
 		`(func (export "canister_update boom") unreachable)`)
 	onlyPong := []workload.Call{{Message: workload.Message{Canister: "app", Method: "pong"}, Weight: 1}}
@@ -37,15 +38,26 @@ func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
 		{"option fail-on", "option fail-on traps\nuser1 calls app.boom", runner.Violation, "app.boom traps"},
 		{"option self-calls", "option self-calls\n1 user1 calls app.ping\nreject app.pong of 1",
 			runner.Violation, "false"},
-		{"unknown method", "user1 calls app.gone", runner.Held, "1 of 2 files of the corpus could not be run"},
-		{"no step applies", "timer app", runner.Held, "1 of 2 files of the corpus could not be run"},
-		{"no twins", "option fail-on snapshots\n" + filler, runner.Held, "1 of 2 files of the corpus could not be run"},
+		{"all have run", "user1 calls app.pong", runner.Held, "held"},
+		{"unknown method", "user1 calls app.gone", runner.Undecided, notRun},
+		{"no step applies", "timer app", runner.Undecided, notRun},
+		{"no twins", "option fail-on snapshots\n" + filler, runner.Undecided, notRun},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			cfg := testConfig{Steps: 20, Jobs: 2, Calls: onlyPong, Corpus: corpusOf(t, filler, tc.file)}
-			wantVerdict(t, searched(t, cfg, app), tc.want, tc.text)
+			r := searched(t, cfg, app)
+			r.RequireCorpus()
+			wantVerdict(t, r, tc.want, tc.text)
 		})
 	}
+
+	t.Run("a generated file whose steps are switched off", func(t *testing.T) {
+		text := "lockstep-fuzz 1\n1 timer app\n"
+		corpus := testfiles.Write(t, map[string]string{sequence.GeneratedName([]byte(text)): text})
+		r := searched(t, testConfig{Steps: 20, Calls: onlyPong, Corpus: corpus}, app)
+		r.RequireCorpus()
+		wantVerdict(t, r, runner.Held, "did not finish 1 of 1 files")
+	})
 
 	t.Run("no time left", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -53,7 +65,7 @@ func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
 		target := newTestTarget(t, testConfig{Calls: onlyPong, Corpus: corpusOf(t, filler)}, app)
 		r, err := target.Search(ctx, Listener{})
 		succeeds(t, err)
-		if want := (runner.CorpusFiles{Total: 1, NotReached: 1}); r.CorpusFiles != want {
+		if want := (runner.CorpusFiles{Total: 1, NotReached: 1}); r.CorpusFiles != want || r.OwnNotReached != 1 {
 			t.Errorf("got %+v, want %+v", r.CorpusFiles, want)
 		}
 	})

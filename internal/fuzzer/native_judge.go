@@ -175,8 +175,11 @@ func (j *judge) confirm(job *proposal.Job, f wire.Failure) error {
 	}
 
 	// Waits are known to differ, and the job has a note for them. A refused value has its own warning.
-	if f.Method != "" && j.Refused == refused {
-		j.missed = append(j.missed, job.App.NativeOnly(f.Method, f.Reason, shortest))
+	if f.Method == "" || j.Refused != refused {
+		return nil
+	}
+	if warning := job.App.NativeOnly(f.Method, f.Reason, shortest); warning != nil {
+		j.missed = append(j.missed, warning)
 	}
 	return nil
 }

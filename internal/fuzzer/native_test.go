@@ -43,7 +43,7 @@ func TestNativePhase(t *testing.T) {
 	v := vouchers{m}
 	t.Run("a find is judged in the module", v.testFind)
 	t.Run("a panic is a violation on request", v.testPanic)
-	t.Run("a find that does not replay is a warning", v.testNativeOnly)
+	t.Run("a property that fails only natively is undecided", v.testNativeOnly)
 	t.Run("proposals reach the twins", v.testTwins)
 	t.Run("the ordinary search is unchanged", v.testCorrect)
 	t.Run("a test's own calls do not count", v.testVerbatim)
@@ -88,8 +88,8 @@ func (v vouchers) testPanic(t *testing.T) {
 
 func (v vouchers) testNativeOnly(t *testing.T) {
 	r := resultOf(t, v.target(t, "native"))
-	wantVerdict(t, r, runner.Held, "app.invariant_count failed in the native search only")
-	wantVerdict(t, r, runner.Held, "the tests of app give New arguments that the search did not use")
+	wantVerdict(t, r, runner.Undecided, "app.invariant_count failed in the native search only")
+	wantVerdict(t, r, runner.Undecided, "//lockstep:accept native only: InvariantCount //")
 	wantNote(t, r, "New gets other arguments in TestVouchers")
 	if len(r.Warnings) != 1 || r.Warnings[0].Problem != sequence.ProblemNativeOnly || r.Warnings[0].Steps != 3 {
 		t.Errorf("the warnings are %+v", r.Warnings)

@@ -67,6 +67,8 @@ type Result struct {
 
 	// CorpusFiles is zero unless the search began with files in its corpus folder.
 	CorpusFiles CorpusFiles `json:"corpus_files,omitzero"`
+	// OwnNotReached counts the user's own files among CorpusFiles.NotReached.
+	OwnNotReached int `json:"-"`
 	// UnitTests has an entry for each Go package whose tests the search has looked at. Recordable names those whose
 	// tests it would use.
 	UnitTests  []UnitTests `json:"unit_tests,omitempty"`
@@ -103,10 +105,25 @@ type Result struct {
 // CorpusFiles counts the files of a corpus folder, and those that were not judged as a replay judges them.
 type CorpusFiles struct {
 	Total int `json:"total"`
-	// NotRunnable counts those that do not fit the application, or whose replay is undecided.
+	// NotRunnable counts those that do not fit the application, and the user's own whose replay is undecided.
 	NotRunnable int `json:"not_runnable"`
-	// NotReached counts those that a check did not finish within its limit.
+	// NotReached counts those that a check did not finish within its limit, and generated ones whose replay is
+	// undecided.
 	NotReached int `json:"not_reached"`
+}
+
+// RequireCorpus makes a pass undecided if a file of the corpus was not judged, since that may be the test of a fixed
+// bug. A generated file may be too long for its checks. It must be called after all judges.
+func (r *Result) RequireCorpus() {
+	switch c := r.CorpusFiles; {
+	case r.Verdict != Held:
+	case c.NotRunnable > 0:
+		r.Conclude(Undecided, Say("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total).
+			Then("Give the flags that they need, or move them out of the corpus"))
+	case r.OwnNotReached > 0:
+		r.Conclude(Undecided, Say("the checks did not finish %d of your own files in the corpus", r.OwnNotReached).
+			Then("Search for longer"))
+	}
 }
 
 // Wording returns Summary with its parts.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -189,11 +190,30 @@ func (r *Result) argumentsAdvice(title string) string {
 }
 
 // NativeOnly returns the warning of a sequence that has failed natively, but not in the module of a. reason continues a
-// sentence about the method.
+// sentence about the method. It returns nil if a directive accepts the failure.
 func (a *App) NativeOnly(method, reason string, trace *sequence.Trace) *Counterexample {
-	return &Counterexample{Key: Key{sequence.ProblemNativeOnly, a.Name, method}, Trace: trace,
+	var findings []accept.Finding
+	if slices.Contains(a.Last.properties(), a.Last.ByName[method]) {
+		findings = []accept.Finding{accept.In(accept.NativeOnly, a.names.Method(method))}
+		if a.Accepted.Accepts(findings[0]) {
+			return nil
+		}
+	}
+
+	return &Counterexample{findings: findings, Key: Key{sequence.ProblemNativeOnly, a.Name, method}, Trace: trace,
 		subject: wording.Method(sequence.MethodText(a.Name, method)),
 		reason:  wording.Format("failed natively, but not in the module: %s", strings.TrimPrefix(reason, "failed: "))}
+}
+
+// UnconfirmedProperty returns the reason against a pass if a property has failed only natively, and otherwise nothing.
+func (r *Result) UnconfirmedProperty() Summary {
+	for _, f := range r.Warnings {
+		if f.Problem == sequence.ProblemNativeOnly && len(f.Findings) > 0 {
+			return Say("%s failed in the native search only", f.SubjectWording()).
+				Then("If it is no defect, write %s", f.Findings[0].Line())
+		}
+	}
+	return nil
 }
 
 // AddChecks is like Add, but leaves out the calls of t's methods.

@@ -459,6 +459,8 @@ func (t *Target) undecided(r *Result) Summary {
 		return r.gateAdvice(r.failingUpdates() + " in " + steps)
 	case refusingServer != nil:
 		return Say("%s", refusingServer)
+	case r.UnconfirmedProperty() != nil:
+		return r.UnconfirmedProperty()
 	}
 	return t.unjudgedState(r)
 }

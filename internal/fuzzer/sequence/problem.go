@@ -30,7 +30,7 @@ const ProblemNeverSucceeded Problem = "never-succeeded"
 const ProblemSlowProperty Problem = "slow-property"
 
 // ProblemNativeOnly is the warning of a failure in the native search that its replay in the module has not shown. It is
-// never a violation.
+// never a violation, but that of a property makes the search undecided.
 const ProblemNativeOnly Problem = "native-only"
 
 // ProblemJSONResult is a result that json.Marshal refuses. It is a defect of an ordinary Go package, whatever

@@ -71,10 +71,12 @@ const (
 	RuntimeError Check = "runtime error"
 	// Result is one that cannot be sent. Its subject is the method.
 	Result Check = "result"
+	// NativeOnly is a property that has failed natively, but not in the module.
+	NativeOnly Check = "native only"
 )
 
 // ordinaryChecks are those that an ordinary package can have.
-var ordinaryChecks = []Check{RuntimeError, Result, Upgrade, Restore, Failure, Property}
+var ordinaryChecks = []Check{RuntimeError, Result, Upgrade, Restore, Failure, Property, NativeOnly}
 
 // IsOrdinary reports whether an ordinary package can have findings of the check.
 func (c Check) IsOrdinary() bool { return slices.Contains(ordinaryChecks, c) }
@@ -120,7 +122,7 @@ var comparisons = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetit
 
 var checks = slices.Concat(comparisons,
 	[]Check{Panic, Overtaken, Failure, Property, LiveState, RemovedFolder, ChangedEntry, Race, Divergence},
-	rareChecks, upgradeChecks, []Check{RuntimeError, Result})
+	rareChecks, upgradeChecks, []Check{RuntimeError, Result, NativeOnly})
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
 func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }

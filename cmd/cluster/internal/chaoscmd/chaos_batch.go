@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -147,6 +148,8 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 		return errors.Join(o.reportSearch(ctx, b.search, b, searched), err)
 	case searched.Interrupted:
 		end.interruption = "interrupted during the search after the seeds"
+	case searched.UnconfirmedProperty() != nil:
+		end.shortfall = b.addDoubt(searched)
 	}
 	return o.exit(o.concludeBatch(b, paths, end), err)
 }
@@ -232,7 +235,7 @@ type batchEnd struct {
 	judgement check.Judgement
 	// interruption says why seeds that were asked for have not run, and note how a batch without that fault ended.
 	interruption, note string
-	// shortfall says why the batch misses --fail-on never-succeeded, or is "".
+	// shortfall says why the batch misses --fail-on never-succeeded, or why its search cannot pass, or is "".
 	shortfall string
 	// next is the command that goes on with the seeds that are left, or "".
 	next    string
@@ -271,7 +274,7 @@ func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, end batchEn
 	if b.next() != 0 {
 		end.next = withFlag(b.command, "--seeds "+b.seeds.From(b.next()).String())
 	}
-	end.shortfall = o.shortfall(b)
+	end.shortfall = cmp.Or(o.shortfall(b), end.shortfall)
 	end.judgement = paths.Judge(&b.sum, end.interruption != "" || end.shortfall != "" || b.found.differ > 0)
 	b.out.summary(b, paths.Reachable, &end)
 	if s := b.shard.Summary; s != nil {

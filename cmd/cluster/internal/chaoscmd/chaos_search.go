@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // A seed makes few calls of the user's program, and its faults change only their order and times. So a campaign spends
@@ -122,4 +124,15 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 		}
 	}
 	return r, nil
+}
+
+// addDoubt notes for a merge of shards that a property has failed only natively in the search r. It returns a clause
+// that says so.
+func (b *batch) addDoubt(r *runner.Result) string {
+	reason := r.UnconfirmedProperty().Wording()
+	if s := b.shard.Summary; s != nil {
+		s.Runs[check.Undecided]++
+		s.AddFinding(reason, wording.Format("UNDECIDED: %s", reason), check.Undecided, campaign.Example{Seed: r.Seed})
+	}
+	return "the search is undecided: " + r.Terms.Render(reason)
 }

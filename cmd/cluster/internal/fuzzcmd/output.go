@@ -179,6 +179,7 @@ const serverNote = "note: only the raft.FSM's own methods ran, not your server's
 // end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
 func (f *fuzzOutput) end(r *runner.Result) error {
 	r.Arrange()
+	r.RequireCorpus()
 	fsmcmd.AddReaders(f.c, r, application.PackageDirs(f.o.own.Modules))
 	cli.SetStep(f.c, "")
 	accepted := r.CountAccepted(f.isWholeSearch(r))
