@@ -50,6 +50,8 @@ type Module struct {
 	Source []File
 	// HasPair is set if an ordinary package has its own Snapshot and Restore.
 	HasPair bool
+	// NotForClusters says why the package must not be installed on a cluster, or is nil. A search can still run it.
+	NotForClusters error
 
 	// explainLargeFSM completes the refusal of a raft.FSM's module for its size. It is nil for any other module.
 	explainLargeFSM func(refusal error) error
@@ -184,6 +186,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 
 	built := &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source, HasPair: s.fsm == nil && p.pair.snapshot != nil}
+	if refusal := s.timerRefusal(p); refusal != nil {
+		built.NotForClusters = fmt.Errorf("build %s: %w", dir, refusal)
+	}
 	if s.fsm != nil {
 		built.explainLargeFSM = func(refusal error) error { return s.explainLargeFSM(dir, refusal) }
 	}

@@ -43,7 +43,7 @@ func (s *source) lint(p *program) {
 		for n := range ast.Preorder(code) {
 			switch n := n.(type) {
 			case *ast.Ident:
-				s.lintUse(n)
+				s.lintUse(p, n)
 			case *ast.FuncDecl:
 				if fn := s.Info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
 					s.lintQuery(n, fn.(*types.Func))
@@ -74,7 +74,7 @@ func isUnavailable(fn *types.Func) bool {
 	return false
 }
 
-func (s *source) lintUse(id *ast.Ident) {
+func (s *source) lintUse(p *program, id *ast.Ident) {
 	fn := s.FuncOf(id)
 	if fn == nil || s.Owns(fn.Pkg()) {
 		return
@@ -83,6 +83,7 @@ func (s *source) lintUse(id *ast.Ident) {
 	for _, u := range unavailable {
 		switch cause, _, _ := strings.Cut(u.why, ":"); {
 		case !u.pattern.MatchString(name):
+		case slices.Contains(timerStarters, name) && p.accepts(s.timerFinding(id)):
 		case s.fsm == nil:
 			s.warn(id.Pos(), "%s: %s", name, u.why)
 		case fn.Pkg().Path() != "time": // twins judge timers. The remedies would make replicas behind Raft diverge

@@ -102,7 +102,7 @@ func (s *Set) Split() (used, unused []Directive) {
 	for i, d := range s.directives {
 		if s.used[i] {
 			used = append(used, d)
-		} else if d.Check != Divergence && d.Check != Race { // no search matches the first, and few the second
+		} else if !slices.Contains([]Check{Divergence, Timer, Race}, d.Check) { // few searches or none match these
 			unused = append(unused, d)
 		}
 	}

@@ -73,10 +73,12 @@ const (
 	Result Check = "result"
 	// NativeOnly is a property that has failed natively, but not in the module.
 	NativeOnly Check = "native only"
+	// Timer is one that outlives its call. Its subject is the function that starts it. Only the build finds it.
+	Timer Check = "timer"
 )
 
 // ordinaryChecks are those that an ordinary package can have.
-var ordinaryChecks = []Check{RuntimeError, Result, Upgrade, Restore, Failure, Property, NativeOnly}
+var ordinaryChecks = []Check{RuntimeError, Result, Upgrade, Restore, Failure, Property, NativeOnly, Timer}
 
 // IsOrdinary reports whether an ordinary package can have findings of the check.
 func (c Check) IsOrdinary() bool { return slices.Contains(ordinaryChecks, c) }
@@ -122,7 +124,7 @@ var comparisons = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetit
 
 var checks = slices.Concat(comparisons,
 	[]Check{Panic, Overtaken, Failure, Property, LiveState, RemovedFolder, ChangedEntry, Race, Divergence},
-	rareChecks, upgradeChecks, []Check{RuntimeError, Result, NativeOnly})
+	rareChecks, upgradeChecks, []Check{RuntimeError, Result, NativeOnly, Timer})
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
 func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }

@@ -61,6 +61,8 @@ type App struct {
 	temporary []*tempdir.Dir
 	// paired has the built modules for which gobuild.Module.HasPair is set.
 	paired []canister.ModuleHash
+	// refusals, unless it is nil, collects by name those of packages for which a stored module may run instead.
+	refusals map[string]error
 	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
 	sources map[canister.ModuleHash][]gobuild.File
 }

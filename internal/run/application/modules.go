@@ -34,8 +34,17 @@ func (a *App) readModules(ctx context.Context) (modules []workload.Module, err e
 	return modules, nil
 }
 
-// ReadModule returns the contents of a module file. If path is a directory, it builds the Go package there.
+// ReadModule returns the contents of a module file. If path is a directory, it builds the Go package there, and
+// refuses one that cannot work on a cluster.
 func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, error) {
+	m, err := a.readAnyModule(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	return m, m.NotForClusters
+}
+
+func (a *App) readAnyModule(ctx context.Context, path string) (*gobuild.Module, error) {
 	if path == "-" || !gobuild.IsPackage(path) {
 		file, err := a.Read(path, workload.MaxModuleBytes)
 		return &gobuild.Module{Wasm: file}, err
@@ -139,10 +148,20 @@ func (s *Spec) TestedPackages() map[string]string {
 // ReadNamedModule reads [NAME=]PATH, the value of a flag.
 func (a *App) ReadNamedModule(ctx context.Context, flag, text string) (workload.Module, error) {
 	name, path := SplitModule(text)
-	file, err := a.ReadModule(ctx, path)
+	file, err := a.readAnyModule(ctx, path)
 	if err != nil {
 		return workload.Module{}, fmt.Errorf("%s: %w", flag, err)
 	}
+
+	// A search has no cluster, and an old release cannot be fixed.
+	if file.NotForClusters != nil && a.sources == nil && flag != "--upgrade-from" {
+		refusal := fmt.Errorf("%s: %w", flag, file.NotForClusters)
+		if a.refusals == nil {
+			return workload.Module{}, refusal
+		}
+		a.refusals[name] = refusal
+	}
+
 	m, err := ParseModule(name, file)
 	if err != nil {
 		return m, fmt.Errorf("%s %s cannot be installed as %s: %w", flag, path, name, err)

@@ -1,0 +1,160 @@
+// Package timers starts timers. Each one that outlives its call has the comment "outlives".
+package timers
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+type clock interface {
+	After(time.Duration) <-chan time.Time
+}
+
+type realClock struct{}
+
+func (realClock) After(d time.Duration) <-chan time.Time { return time.After(d) }
+
+type T struct {
+	n      int
+	timer  *time.Timer
+	timers map[string]*time.Timer
+	ticker *time.Ticker
+	jobs   chan chan int
+	clock  clock
+	after  func(time.Duration) <-chan time.Time
+	once   sync.Once
+}
+
+func New() *T {
+	t := &T{clock: realClock{}, after: func(d time.Duration) <-chan time.Time { return time.After(d) }}
+	t.ticker = time.NewTicker(time.Second) // outlives
+	go t.work()
+	go t.sweep()
+	return t
+}
+
+func (t *T) tick() { t.n++ }
+
+// work sleeps only while a call waits for it.
+func (t *T) work() {
+	for reply := range t.jobs {
+		time.Sleep(time.Millisecond)
+		reply <- 1
+	}
+}
+
+func (t *T) sweep() {
+	ticker := time.NewTicker(time.Minute) // outlives
+	defer ticker.Stop()
+	for range ticker.C {
+		t.tick()
+	}
+}
+
+// These are correct.
+
+func (t *T) Sleeps()               { time.Sleep(time.Second) }
+func (t *T) Receives()             { <-time.After(time.Second) }
+func (t *T) UsesItsClock()         { <-t.clock.After(time.Second); <-t.after(time.Second) }
+func (t *T) StopsAtOnce()          { defer time.AfterFunc(time.Hour, t.tick).Stop() }
+func (t *T) IsDueAtOnce()          { time.AfterFunc(0, t.tick) }
+func (t *T) StopsInHelper()        { t.arm(); defer t.disarm() }
+func (t *T) StopsInResult()        { defer t.watchdog()() }
+func (t *T) StopsTheWatch()        { timer := t.newTimer(); defer timer.Stop() }
+func (t *T) arm()                  { t.timer = time.AfterFunc(time.Hour, t.tick) }
+func (t *T) disarm()               { t.timer.Stop() }
+func (t *T) newTimer() *time.Timer { return time.NewTimer(time.Hour) }
+
+func (t *T) watchdog() func() {
+	timer := time.AfterFunc(time.Hour, t.tick)
+	return func() { timer.Stop() }
+}
+
+func (t *T) WaitsForCallback() {
+	done := make(chan struct{})
+	time.AfterFunc(time.Second, func() { close(done) })
+	<-done
+}
+
+func (t *T) HasATimeout() {
+	reply := make(chan int)
+	t.jobs <- reply
+	select {
+	case t.n = <-reply:
+	case <-time.After(time.Second):
+	}
+}
+
+func (t *T) Retries() {
+	timer := time.NewTimer(time.Second)
+	for i := 0; i < 3; i++ {
+		<-timer.C
+		timer.Reset(time.Second)
+	}
+}
+
+func (t *T) WaitsForGoroutines() {
+	var group sync.WaitGroup
+	group.Go(func() { time.Sleep(time.Second) })
+	group.Wait()
+}
+
+func (t *T) CancelsItsHeartbeat() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+		}
+	}()
+}
+
+func (t *T) Notifies() {
+	go func() {
+		select {
+		case t.jobs <- nil:
+		case <-time.After(time.Second):
+		}
+	}()
+}
+
+//lockstep:ignore
+func (t *T) NotOffered() { time.AfterFunc(time.Hour, t.tick) }
+
+//lockstep:accept timer: (*T).Accepted // only its tests need it
+func (t *T) Accepted() { time.AfterFunc(time.Hour, t.tick) }
+
+// These are not.
+
+func (t *T) Expires() {
+	time.AfterFunc(time.Second, func() { t.timer.Stop() }) // outlives
+}
+
+func (t *T) Renews(key string) {
+	if old := t.timers[key]; old != nil {
+		old.Stop()
+	}
+	t.timers[key] = time.AfterFunc(time.Second, t.tick) // outlives
+}
+
+func (t *T) Resets() {
+	t.disarm()
+	t.timer.Reset(time.Second) // outlives
+}
+
+func (t *T) StopsAnother() {
+	guard := time.AfterFunc(time.Hour, t.tick)
+	defer guard.Stop()
+	t.timer = time.AfterFunc(time.Second, t.tick) // outlives
+}
+
+func (t *T) SleepsElsewhere() {
+	t.once.Do(func() {
+		go func() {
+			time.Sleep(time.Minute) // outlives
+			t.tick()
+		}()
+	})
+}
