@@ -106,7 +106,7 @@ var checkTable = map[sequence.Problem]checkRows{
 		correct: wat("1 property held", increment, alwaysTrue)},
 	sequence.ProblemNondeterminism: {steps: 50,
 		broken:  checkRow{methods: []string{"token"}, want: "depends on random numbers"},
-		empty:   checkRow{methods: []string{"reflect"}, want: "no update succeeded"},
+		empty:   checkRow{methods: []string{"list"}, want: "no update succeeded"},
 		correct: checkRow{methods: []string{"put", "sum"}, want: "Twins agreed"}},
 	sequence.ProblemSnapshots: {steps: 50,
 		broken:  checkRow{bug: "keeps nothing", methods: []string{"put"}, want: "changes the reply of Put"},

@@ -42,7 +42,7 @@ func TestClientJSON(t *testing.T) {
 		wantVerdict(t, resultOf(t, c.target(t, 3000, "hidden", "to_nil", "to_null")), runner.Held, "")
 	})
 	t.Run("--json has the names in the source", c.testNamesInJSON)
-	t.Run("a result that JSON lacks is a warning", c.testResults)
+	t.Run("a result that JSON lacks is a violation", c.testResults)
 	t.Run("a method for Go values is called only on request", c.testGoValues)
 	t.Run("a refused value is a warning", c.testRefusedValue)
 	t.Run("a slow unmarshaler does not end the search", c.testSlowUnmarshaler)
@@ -110,23 +110,16 @@ func (c clients) testViolations(t *testing.T) {
 }
 
 func (c clients) testResults(t *testing.T) {
-	target := c.target(t, 1000, "ratio", "marshaler")
-	target.options.KeepGoing = true
-	r := resultOf(t, target)
-	wantVerdict(t, r, runner.Violation, "fails for a JSON client")
-
-	reasons := map[string]string{}
-	for _, w := range r.Violations {
-		if w.Problem == sequence.ProblemJSONResult {
-			reasons[w.Subject] = w.Reason
+	for method, why := range map[string]string{"ratio": "Inf", "marshaler": "not written yet"} {
+		r := resultOf(t, c.target(t, 1000, method))
+		wantVerdict(t, r, runner.Violation, why)
+		if v := r.Violations[0]; v.Problem != sequence.ProblemJSONResult || len(v.Accept) != 1 {
+			t.Errorf("%s: the problem is %s, and the directives are %q", method, v.Problem, v.Accept)
 		}
-	}
-	if !strings.Contains(reasons["app.ratio"], "Inf") || !strings.Contains(reasons["app.marshaler"], "not written yet") {
-		t.Errorf("the violations are %q", reasons)
 	}
 
 	// A sequence with a real client's call keeps its meaning.
-	r = replayedText(t, target, "1 user1 calls app.ratio hex "+hex.EncodeToString([]byte("[771234]")))
+	r := replayedText(t, c.target(t, 1, "ratio"), "1 user1 calls app.ratio hex "+hex.EncodeToString([]byte("[771234]")))
 	wantVerdict(t, r, runner.Violation, "cannot be written as JSON")
 }
 
