@@ -109,6 +109,11 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 			cause = r.cause
 		}
 		if err := sleepFor(ctx, pause); err != nil {
+			// A simulation tells by this whether its stop of the caller has failed the call.
+			if simulated, ok := c.http.Transport.(interface{ NoteLockstepContextError(error) }); ok {
+				simulated.NoteLockstepContextError(err)
+			}
+
 			r.cause = err
 			if cause != nil {
 				r.cause = fmt.Errorf("%w, after: %w", err, cause)

@@ -27,12 +27,10 @@ type caller struct {
 	signal context.CancelFunc
 	// server is that of a process of Client.Serve, or nil.
 	server *simhttp.Server
-	// exited is closed when a process's function and its clean-ups have returned.
-	exited chan struct{}
 
 	hasCrashed atomic.Bool
-	// stoppedAt is when the process was told to stop, or nil.
-	stoppedAt atomic.Pointer[time.Time]
+	// wasToldToStop is set before signal is called.
+	wasToldToStop atomic.Bool
 	// wasInterrupted is set once a stop or the end of the run has failed a call.
 	wasInterrupted atomic.Bool
 	// requests counts the requests that the caller waits for. handlers counts those being served, and keeps its value

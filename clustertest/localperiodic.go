@@ -22,7 +22,11 @@ func (m *localMachine) periodicCalls(yield func(periodicMethod, int64) bool) {
 	for _, p := range m.run.programs.List {
 		for _, method := range m.installed.of(p).methods {
 			key := periodicMethod{program: p, name: method.name}
-			if method.period != 0 && !yield(key, m.periodicBegan[key]+int64(method.period)) {
+			due := m.periodicBegan[key] + int64(method.period)
+			if m.periodicLeft <= 0 {
+				due = max(due, m.periodicResumes)
+			}
+			if method.period != 0 && !yield(key, due) {
 				return
 			}
 		}
@@ -35,8 +39,27 @@ func (m *localMachine) callPeriodic() {
 	for method, due := range m.periodicCalls {
 		if due <= now {
 			m.periodicBegan[method] = now
+			m.periodicLeft--
 			m.answer(&fsm.Message{Kind: fsm.KindUpdate, Canister: method.program.Name, Method: method.name,
 				Arg: []byte(appproperty.Arg)}, 0)
 		}
+	}
+}
+
+// thinPeriodic lets the leader miss most periodic calls of a pause of length d, whose work would cut the pause short.
+// Cases from before format 5 keep their short pauses. The caller must hold m.mu.
+func (m *localMachine) thinPeriodic(d time.Duration) {
+	if m.run.testCase.Periodic {
+		m.periodicLeft = maxPauseWork / 10
+		m.periodicResumes = time.Now().Add(m.skipped + d).UnixNano()
+	}
+}
+
+// resumePeriodic ends thinPeriodic. The calls come before any other round, so that no property sees their absence. The
+// caller must hold m.mu.
+func (m *localMachine) resumePeriodic() {
+	if m.periodicResumes != 0 {
+		m.periodicResumes = 0
+		m.callPeriodic()
 	}
 }

@@ -120,9 +120,10 @@ func (m *localMachine) idle(d time.Duration) {
 	m.mu.Lock()
 	m.busy = busy
 	m.workLeft = maxPauseWork
+	last := min(d, longestDelay)
+	m.thinPeriodic(d - last)
 	m.mu.Unlock()
 
-	last := min(d, longestDelay)
 	select {
 	case <-time.After(d - last):
 	case <-busy:
@@ -133,6 +134,7 @@ func (m *localMachine) idle(d time.Duration) {
 
 	// Without this round, a stale query after the pause would see the time before it, and exceed its longest lag.
 	m.mu.Lock()
+	m.resumePeriodic()
 	m.advance(false)
 	m.mu.Unlock()
 	time.Sleep(last)

@@ -54,5 +54,5 @@ func (ts *tester) unmodeled(methods []*method) string {
 	return strings.Join(slices.Compact(names), ", ")
 }
 
-// callsPeriodic reports whether the leader calls the periodic methods in a case. One from before format 5 does not say.
+// callsPeriodic reports whether the leader calls the periodic methods in a case. Before format 5, the option decided.
 func (ts *tester) callsPeriodic(tc *testCase) bool { return tc.Periodic || ts.options.Periodic }

@@ -166,3 +166,14 @@ func TestOlderCasesHaveNoPeriodicCalls(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestPeriodicCallsDoNotShortenAPause(t *testing.T) {
+	withoutShrinking(t)
+	mustFail(t, withTimeout(t, tickerOptions(t).Programs[0].Path, 24*time.Hour), func(c *Client) {
+		for began := time.Now(); c.Loop(); c.Call("get") {
+			if time.Since(began) > 12*time.Hour {
+				c.Error("the pause was long")
+			}
+		}
+	}, "the pause was long")
+}

@@ -35,8 +35,8 @@ var processName = regexp.MustCompile(`^[A-Za-z][\w-]{0,62}$`)
 // lose, and return when the Context ends. Go cannot stop a goroutine: check [Client.Alive] before acting on something
 // that the test shares.
 //
-// An outage may also stop the process, as SIGTERM does. Its Context ends, but its requests pass for three more seconds,
-// and then it crashes.
+// An outage may also stop the process, as SIGTERM does. Its Context ends, but it lives on for three more seconds,
+// unless another outage crashes it earlier.
 //
 // The Context also ends when the test's function returns. A failure after a stop or after that return still counts,
 // unless it quotes the error of the Context, or may follow from a request that was interrupted. So make the final
@@ -112,7 +112,7 @@ func (p *process) begin(incarnation int) {
 	e := p.service.run
 	c := e.newClient(0, p.name+"/"+strconv.Itoa(incarnation))
 	own := &caller{Caller: outage.Caller{Name: p.name, IsProcess: true}, service: p.service, label: p.name,
-		number: p.number, exited: make(chan struct{})}
+		number: p.number}
 	own.life, own.crash = context.WithCancel(e.ctx)
 	own.ctx, own.signal = context.WithCancel(own.life)
 	c.caller = own
@@ -140,7 +140,6 @@ func (p *process) begin(incarnation int) {
 	p.current.Store(own)
 
 	go e.drive(c, func(c *Client) {
-		c.Cleanup(func() { close(own.exited) })
 		time.Sleep(time.Duration(p.number)) // goroutines that wake at one instant run in an unpredictable order
 		if handler = p.start(c); handler == nil && p.serves {
 			c.Fatal("the function of Serve has returned no handler")

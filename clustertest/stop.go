@@ -2,11 +2,9 @@ package clustertest
 
 import (
 	"context"
-	"maps"
+	"errors"
 	"math/rand/v2"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
@@ -19,7 +17,7 @@ import (
 const (
 	// latestSignal bounds the time from the request that begins a stop to the end of the Context.
 	latestSignal = 500 * time.Millisecond
-	// exitTime is how long a run without Raft waits for its processes' functions after drainTime.
+	// exitTime is how long the processes of a run without Raft go on after the test's function.
 	exitTime = time.Minute
 )
 
@@ -39,18 +37,17 @@ func (c *caller) stopDuring(o outage.Outage) {
 
 // stop ends the Context of a process, and closes its port.
 func (c *caller) stop() {
-	if c.life.Err() == nil && c.stoppedAt.CompareAndSwap(nil, new(time.Now())) {
+	if c.life.Err() == nil && !c.wasToldToStop.Swap(true) {
 		c.service.run.journal.noteFault(c.label, "IS TOLD TO STOP")
 		c.signal()
 	}
 }
 
-func (c *caller) isStopping() bool { return c.stoppedAt.Load() != nil }
+func (c *caller) isStopping() bool { return c.wasToldToStop.Load() }
 
-// noteReturn is called when a request or a streamed call returns to the caller. isCanceled is set if its context has
-// ended. A generated client leaves a streamed call without a request's failure, so only the instant shows that.
-func (c *caller) noteReturn(isCanceled bool) {
-	if at := c.stoppedAt.Load(); at != nil && (isCanceled || at.Equal(time.Now())) {
+// noteFailure is called with the error of a request or a call, which may be nil.
+func (c *caller) noteFailure(err error) {
+	if c.isStopping() && errors.Is(err, context.Canceled) {
 		c.wasInterrupted.Store(true)
 	}
 }
@@ -79,52 +76,29 @@ func (c *caller) excuse(f *failure) {
 	s.update(func() {
 		if c.isDead() && s.result.Excused == nil {
 			s.result.Excused = f
+			s.result.ExcusedProcess = c.Name
 		}
 	})
 }
 
-// incarnations returns the latest incarnation of each process.
-func (s *service) incarnations() (all []*caller) {
-	s.update(func() {
-		for _, name := range slices.Sorted(maps.Keys(s.processes)) {
-			all = append(all, s.processes[name].current.Load())
-		}
-	})
-	return all
-}
-
-// stopProcesses tells each process to stop, if possible while it waits for no request. It returns after drainTime.
-func (s *service) stopProcesses() {
-	ctx, cancel := context.WithTimeout(s.run.ctx, drainTime/2)
-	defer cancel()
-
-	var stops sync.WaitGroup
-	for _, c := range s.incarnations() {
-		stops.Go(func() {
-			time.Sleep(time.Duration(c.number)) // goroutines that wake at one instant run in an unpredictable order
-			for c.requests.Load() > 0 && ctx.Err() == nil {
-				time.Sleep(latency)
-			}
-			c.stop()
-		})
+// stopInOrder tells the named process to stop, if possible while it waits for no request. The others go on serving it.
+// It returns after exitTime.
+func (s *service) stopInOrder(name string) {
+	var p *process
+	s.update(func() { p = s.processes[strings.ToLower(name)] })
+	if p == nil {
+		return
 	}
-	stops.Wait()
-	ctxwait.Sleep(s.run.ctx, drainTime)
-}
 
-// awaitExits waits until the functions of the processes have returned, or for exitTime.
-func (s *service) awaitExits() {
-	ctx, cancel := context.WithTimeout(context.Background(), exitTime)
-	defer cancel()
-	for _, c := range s.incarnations() {
-		if !c.hasCrashed.Load() {
-			await(c.exited, ctx.Done())
-		}
+	for began := time.Now(); p.current.Load().requests.Load() > 0 && time.Since(began) < longestDelay; {
+		time.Sleep(latency)
 	}
+	p.current.Load().stop()
+	ctxwait.Sleep(s.run.ctx, exitTime)
 }
 
 // judgeExcused decides about a run in which a process has failed after the end had interrupted it. It repeats the case
-// with an end that interrupts as little as possible. If the process fails there too, it returns that case and outcome.
+// with a stop of that process between its requests. If the process fails there too, it returns that case and outcome.
 func (ts *tester) judgeExcused(tc *testCase, o outcome) (*testCase, outcome) {
 	if !o.passes() || o.Service == nil || o.Service.Excused == nil {
 		return tc, o
@@ -132,7 +106,7 @@ func (ts *tester) judgeExcused(tc *testCase, o outcome) (*testCase, outcome) {
 
 	// Another failure of the test may be due to the longer run, whose fakes may be closed. One of the program is not.
 	orderly := *tc
-	orderly.OrderlyEnd = true
+	orderly.OrderlyEnd = o.Service.ExcusedProcess
 	again := ts.runCase(context.Background(), &orderly)
 	if f := again.Failure; o.Service.Excused.same(f) || (f != nil && f.isRepeated() && f.Check != checkTest) {
 		return &orderly, again

@@ -139,6 +139,12 @@ func TestFailuresDuringAStop(t *testing.T) {
 	}{
 		"quoted":      {main: func(c *Client) { _ = incrementAnyway(c); <-c.Context().Done(); c.Fatal(c.Context().Err()) }},
 		"interrupted": {main: func(c *Client) { _ = slow(c); c.Error("the call has failed") }},
+		"without a request": {main: func(c *Client) {
+			_ = incrementAnyway(c)
+			<-c.Context().Done()
+			_, _ = connect(c).Holder(c.Context(), "a")
+			c.Error("the call has failed")
+		}},
 		"own": {want: `in the shutdown\n\(the process had been told to stop`, main: func(c *Client) {
 			_ = incrementAnyway(c)
 			<-c.Context().Done()
@@ -198,8 +204,30 @@ func TestFailuresAfterTheEnd(t *testing.T) {
 	t.Run("late", func(t *testing.T) {
 		mustFail(t, counter(NoRaft), func(c *Client) {
 			c.Call("get")
-			c.Go("worker", func(c *Client) { time.Sleep(50 * time.Second); c.Error("much later") })
+			c.Go("worker", func(c *Client) { time.AfterFunc(50*time.Second, func() { c.Error("much later") }) })
 		}, "much later")
+	})
+
+	t.Run("late, after an interrupted request", func(t *testing.T) {
+		mustFail(t, counter(NoRaft), func(c *Client) {
+			endDuringARequest(c, func(c *Client, _ error) {
+				<-c.Context().Done()
+				time.Sleep(15 * time.Second)
+				c.Error("much later")
+			})
+		}, "much later")
+	})
+
+	t.Run("caused by the end of another process", func(t *testing.T) {
+		Run(t, counter(NoRaft), func(c *Client) {
+			url := c.Serve("sink", handlerOf(func(http.ResponseWriter, *http.Request) {}))
+			endDuringARequest(c, func(c *Client, _ error) {
+				<-c.Context().Done()
+				if _, err := c.HTTPClient().Get(url); err != nil {
+					c.Error("the flush has failed")
+				}
+			})
+		})
 	})
 
 	t.Run("caused by the end", func(t *testing.T) {

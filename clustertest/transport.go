@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -68,10 +67,12 @@ func (*transport) AcceptsLockstepProbes() {}
 // AwaitLockstepCaller tells a generated client that it may stream its calls. They then wait outside RoundTrip, so the
 // client calls this after each.
 func (t *transport) AwaitLockstepCaller() {
-	t.from.noteReturn(false)
 	t.from.seeOutcomes()
 	_ = t.from.awaitRunning() // at the end of the run, the call's next attempt gets this error
 }
+
+// NoteLockstepContextError hears from a generated client that a call has failed by its context, maybe without a request.
+func (t *transport) NoteLockstepContextError(err error) { t.from.noteFailure(err) }
 
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if callline.IsStream(r) && targetOf(t.from.service.run, r).replica != 0 {
@@ -107,7 +108,9 @@ func (t *transport) send(r *http.Request) (*http.Response, error) {
 	t.from.requests.Add(1)
 	response, err := simhttp.Send(a.request, a)
 	t.from.requests.Add(-1)
-	t.from.noteReturn(err != nil && errors.Is(r.Context().Err(), context.Canceled))
+	if err != nil {
+		t.from.noteFailure(r.Context().Err())
+	}
 
 	var body []byte
 	switch {
@@ -148,7 +151,7 @@ type stream struct {
 
 func (s *stream) Read(p []byte) (int, error) {
 	n, err := s.body.Read(p)
-	s.attempt.from.noteReturn(errors.Is(err, context.Canceled))
+	s.attempt.from.noteFailure(err)
 	if ended := s.attempt.from.awaitRunning(); ended != nil {
 		return 0, cmp.Or(s.attempt.request.Context().Err(), ended)
 	}

@@ -107,7 +107,8 @@ func TestGeneratedOutages(t *testing.T) {
 	}
 }
 
-func TestStopsMoveNoOtherOutage(t *testing.T) {
+// Only the silence of a stopped process can move them.
+func TestStopsTakeNoTurnOfOtherOutages(t *testing.T) {
 	stops := 0
 	for seed := range uint64(12) {
 		all := play(t, seed, Config{Kinds: Kinds})

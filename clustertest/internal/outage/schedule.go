@@ -65,7 +65,7 @@ type callerState struct {
 type clock struct {
 	random *rand.Rand
 	due    time.Duration
-	// stopDue is due for the kind Stop. It has a random source of its own, so that stops move no other outage.
+	// stopDue is due for the kind Stop. It has a random source of its own, so that stops take no turn of other kinds.
 	stopDue time.Duration
 }
 

@@ -35,7 +35,7 @@ var homes = map[string][]string{
 		"internal/replica/logstore"},
 	"go.yaml.in/yaml/v3": {"cmd/cluster"},
 	"golang.org/x/mod":   {"internal/gobuild/goclient"},
-	"golang.org/x/net":   {"chaos/bench/rounds", "internal/replica/outcall"},
+	"golang.org/x/net":   {"chaos/bench/rounds", "internal/harness/simhttp", "internal/replica/outcall"},
 	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "internal/fsmjudge",
 		"internal/fuzzer"},
 	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},

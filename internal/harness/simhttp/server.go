@@ -62,6 +62,8 @@ type connection struct {
 	ctx     context.Context
 	close   context.CancelFunc
 	in, out *pipe
+	// leaveClient keeps the client's end from ending ctx. It reports false if that is too late.
+	leaveClient func() bool
 
 	// The other fields belong to the handler's goroutine. The client may read code and head once headSent is closed.
 	header, head http.Header
@@ -80,11 +82,11 @@ type connection struct {
 func (s *Server) accept(client context.Context) *connection {
 	c := &connection{server: s, header: http.Header{}, headSent: make(chan struct{})}
 	ctx, cancel := context.WithCancel(WithSender(s.Life, Sender(client)))
-	stop := context.AfterFunc(client, cancel)
+	c.leaveClient = context.AfterFunc(client, cancel)
 
 	c.ctx = ctx
 	c.close = func() {
-		stop()
+		c.leaveClient()
 		cancel()
 	}
 	c.in = newPipe(ctx.Done())
@@ -131,9 +133,7 @@ func (c *connection) serve(r *http.Request) {
 	}
 
 	if c.server.IsReal {
-		if end := c.relay(r); c.ctx.Err() == nil {
-			c.out.finish(end)
-		}
+		c.relay(r)
 		return
 	}
 

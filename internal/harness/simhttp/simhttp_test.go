@@ -282,3 +282,37 @@ func TestReadDeadlineAndEarlyResponse(t *testing.T) {
 		}
 	})
 }
+
+func realPathTo(ctx context.Context, handler http.Handler) *testPath {
+	return &testPath{to: &Server{Handler: handler, Life: ctx, IsReal: true}}
+}
+
+func TestHandlerGoesOnAfterAWholeResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		later := make(chan error, 1)
+		r, err := realPathTo(t.Context(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.WriteHeader(http.StatusNoContent)
+			w.(http.Flusher).Flush()
+			time.Sleep(time.Minute)
+			later <- r.Context().Err()
+		})).post(t.Context(), nil)
+		if err != nil || r.Body.Close() != nil || len(later) > 0 {
+			t.Fatalf("the response has waited for the handler, or failed: %v", err)
+		}
+		if err := <-later; err != nil {
+			t.Errorf("the handler's context has ended: %v", err)
+		}
+	})
+}
+
+// With net/http's own body, the timeout would wait for the reader's mutex, and virtual time would stand still.
+func TestTimeoutDuringAnUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		read := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.ReadAll(r.Body) })
+		body, _ := io.Pipe()
+		r, err := realPathTo(t.Context(), http.TimeoutHandler(read, time.Second, "")).post(t.Context(), body)
+		if err != nil || r.StatusCode != http.StatusServiceUnavailable {
+			t.Errorf("got %v, %v", r, err)
+		}
+	})
+}
