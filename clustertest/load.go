@@ -144,7 +144,7 @@ func readModule(t testing.TB, path string) (*gobuild.Module, error) {
 	for _, warning := range m.Warnings {
 		t.Log(warning)
 	}
-	return m, nil
+	return m, m.NotForClusters
 }
 
 func readFile(path string, limit int64) ([]byte, error) {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
@@ -27,4 +29,16 @@ func TestProgramIsBuiltWithTheFlagsOfTheTest(t *testing.T) {
 	if command := (&tester{t: t}).command(); !strings.HasSuffix(command, " '-tags=fast'") {
 		t.Errorf("the command that repeats the test is %s", command)
 	}
+}
+
+func TestTimerThatNeverFiresIsRefused(t *testing.T) {
+	longtest.Require(t, "builds a Go package")
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module app\ngo 1.27\n", "a.go": `package a
+import "time"
+type Lock struct{ held bool }
+func New() *Lock { return new(Lock) }
+func (l *Lock) Take() { l.held = true; time.AfterFunc(time.Minute, func() { l.held = false }) }`})
+
+	mustFail(t, Options{Programs: []Program{{Path: dir, Name: "lock"}}, Layer: NoRaft},
+		func(c *Client) { c.Call("Take") }, "//lockstep:accept timer")
 }
