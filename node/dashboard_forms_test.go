@@ -87,6 +87,31 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	const agree = "All 3 replicas run and agree."
 	page.await(header, "good: "+agree)
 
+	// Large arguments cost only their own form its answer.
+	page.evaluate(`send("Plus", "[" + "1".repeat(300e3) + "]")`)
+	page.await(`answer("Plus").split(":")[0]`, "not watched")
+	page.await(copies, fmt.Sprint(posts))
+
+	// An answer names its arguments while the form has others, and Enter watches those.
+	page.evaluate(`send("Plus", "[1]")`)
+	page.await(`answer("Plus")`, fmt.Sprint(posts+1))
+	page.evaluate(`part("Plus", "textarea").select(); part("Plus", "textarea").focus()`)
+	page.call("Input.insertText", map[string]any{"text": "[5]"}, nil)
+	page.await(`part("Plus", "output").dataset.args`, "[1]")
+	page.call("Input.dispatchKeyEvent", map[string]any{"type": "keyDown", "key": "Enter"}, nil)
+	page.await(`answer("Plus") + ("args" in part("Plus", "output").dataset)`, fmt.Sprint(posts+5, "false"))
+
+	// The focus outlasts a redraw, as after an upgrade.
+	page.evaluate(`var firstForms = forms; listedModules = ""`)
+	page.await(`forms !== firstForms && document.activeElement === part("Plus", "textarea")`, "true")
+
+	// The header is never green above an invariant that is not confirmed true.
+	page.await(header, "good: "+agree)
+	page.evaluate(`var wasFalselyGreen = false;
+		new MutationObserver(() => wasFalselyGreen ||= document.querySelector("header.good") !== null &&
+			document.querySelector(".invariants output:is(:not(.good), .stale)") !== null,
+		).observe(document.body, {subtree: true, attributes: true})`)
+
 	// A double click runs an update once. Its text stays text, and its integers keep their digits.
 	const hostile = `</output><img src=x onerror="document.title='run'">xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx`
 	page.evaluate(`send("Post", ` + quoteJS("["+quoteJS(hostile)+"]") + `); part("Post", "button").click()`)
@@ -149,10 +174,12 @@ func TestDashboardCallsAProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	page.await(`answer("InvariantEvenPosts")`, `no answer: program "board" is stopped`)
+	page.await(header, "open: board is not running. "+agree)
 
 	// The timeline of cluster up makes a third request.
 	for script, want := range map[string]string{
-		`mostRequests`: "2",
+		`mostRequests`:    "2",
+		`wasFalselyGreen`: "false",
 		`readableJSON(String.raw` + "`\"\\u003c \\\\u003c\"`)":         `"< \\u003c"`,
 		`document.querySelectorAll("#packages :is(img, b, i)").length`: "0",
 		fmt.Sprint(`document.documentElement.scrollWidth <= `, phone):  "true",
@@ -161,4 +188,10 @@ func TestDashboardCallsAProgram(t *testing.T) {
 			t.Errorf("%s is %s, want %s", script, got, want)
 		}
 	}
+
+	// A move to another replica keeps the arguments, and the doubt about an update that is under way.
+	page.evaluate(`fetch = (url, options) => url.includes("/update/") ? new Promise(() => moveTo(` +
+		quoteJS("http://"+c.nodes[2].HTTPAddr()) + `)) : realFetch(url, options); send("Post", '["last"]')`)
+	page.await(`!at("moved").hidden && answer("Post")`, "unknown: the replica stopped answering")
+	page.await(`part("Post", "textarea").value + part("Plus", "textarea").value`, `["last"][2]`)
 }

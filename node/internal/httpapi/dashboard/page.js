@@ -4,6 +4,8 @@ const every = 1000, kept = 120 /* the width of the drawings */, eventsKept = 200
 const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1;
+let clusterVerdict = ["open", "asking the replicas"]; // the style and the text that judge has returned last
+let shownCanisters = [];
 const otherModules = new Set(); // the short hashes of the modules that are known not to be Go packages
 const otherPrograms = new Set(); // the IDs of the programs that have such a module
 const eventLines = new WeakMap(); // the log line of each item in the list of events
@@ -76,6 +78,7 @@ function showReplicas(replicas) {
 function showCanisters(replicas) {
   const leader = replicas.find(r => r.status && r.status.role === "leader") || replicas.find(r => r.status);
   const found = leader ? leader.status.canisters : [];
+  shownCanisters = found;
   const body = at("canisters").tBodies[0];
   body.replaceChildren();
   for (const c of found) row(body, [[c.name], [c.life], [bytes(c.memory_bytes), "number"], [c.queued + c.outstanding, "number"], [c.module.slice(0, 12), "", c.module]]);
@@ -175,7 +178,20 @@ async function moveOn() {
   const siblings = document.body.dataset.siblings.split(" ").filter(Boolean);
   const probes = siblings.map(origin => fetch(origin + "/help", { mode: "no-cors", cache: "no-store", signal: AbortSignal.timeout(2000) }).then(() => origin));
   const origin = await Promise.any(probes).catch(() => null);
-  if (origin) location.replace(origin + "/");
+  if (origin) moveTo(origin);
+}
+
+// moveTo takes the forms along in the window's name, which outlasts the page and, unlike a URL, is in no history.
+function moveTo(origin) {
+  window.name = JSON.stringify(savedForms());
+  location.replace(origin + "/");
+}
+
+// showVerdict redraws the header. Each change of an invariant's answer calls it, so that it is never green above a doubt.
+function showVerdict() {
+  const [style, text] = withPrograms(clusterVerdict);
+  document.querySelector("header").className = style;
+  if (at("verdict").textContent !== text) at("verdict").textContent = text;
 }
 
 async function look() {
@@ -186,7 +202,7 @@ async function look() {
     cluster.replicas.sort((a, b) => a.id.localeCompare(b.id, "en", { numeric: true })); // the same order on every replica
     at("cluster").textContent = cluster.cluster;
     document.title = `${cluster.cluster} · Lockstep`;
-    verdict = withInvariants(judge(cluster.replicas));
+    verdict = judge(cluster.replicas);
     showReplicas(cluster.replicas);
     showCanisters(cluster.replicas);
     showRates(cluster.replicas, Date.parse(cluster.time));
@@ -195,8 +211,12 @@ async function look() {
   } catch (err) {
     verdict = ["bad", `This replica does not answer (${err.message}). What is below is old.`];
   }
-  document.querySelector("header").className = verdict[0];
-  if (at("verdict").textContent !== verdict[1]) at("verdict").textContent = verdict[1];
+
+  // The answers may be from before the cluster's trouble.
+  if (verdict[0] === "good" && clusterVerdict[0] !== "good") markAllStale();
+  clusterVerdict = verdict;
+  showVerdict();
   if (own) await showPrograms(own.canisters ?? [], events);
+  showVerdict();
   setTimeout(look, every);
 }

@@ -3,10 +3,25 @@
 // requests are open: one of look, one of the timeline, and one of serve, which takes turns between updates and the poll
 // that carries all watches.
 const pollPause = 200, staleAfter = 3000 /* above confirmTime */, maxWatches = 200 /* maxLiveQueries */, shownChars = 20000;
+const maxPollBytes = 256 << 10; // maxLiveBytes
 let listedModules = ""; // the canisters whose methods are shown
+let unreadPrograms = []; // the names of the Go packages whose methods are not known
 let forms = new Map(); // by JSON of [program, exported name]
 const updates = []; // the clicks that wait for their turn
 let interrupt = new AbortController(); // ends the current poll or pause
+
+// movedForms has the results of savedForms on the page that has moved here, by the keys of forms.
+const movedForms = new Map();
+try {
+  for (const saved of JSON.parse(window.name)) movedForms.set(saved.key, saved);
+  at("moved").hidden = false;
+} catch {} // the page has not moved
+window.name = "";
+
+// savedForms returns the edited arguments, and the updates that may have run.
+function savedForms() {
+  return [...forms].filter(([, f]) => f.input).map(([key, f]) => ({ key, args: f.input.value, unknownArgs: f.call?.mayHaveRun ? f.call.args : undefined }));
+}
 
 function styled(tag, className, ...children) {
   const e = document.createElement(tag);
@@ -31,17 +46,20 @@ function copyButton(code) {
   return button;
 }
 
+const modulesOf = canisters => JSON.stringify(canisters.map(c => [c.id, c.name, c.module]));
 const listPrograms = async () => (await ask("/v2/json?view=dashboard")).programs;
 
 // showPrograms redraws the sections only after a module has changed, so that a selection stays.
 async function showPrograms(canisters, events) {
-  const modules = JSON.stringify(canisters.map(c => [c.id, c.name, c.module]));
+  const modules = modulesOf(canisters);
   const programs = modules === listedModules ? null : await listPrograms().catch(() => null); // a replica that is not serving has no list
   if (programs) {
     listedModules = modules;
-    const earlier = forms;
+    unreadPrograms = programs.filter(p => p.error).map(p => p.name);
+    const earlier = forms, focused = document.activeElement;
     forms = new Map();
     at("packages").replaceChildren(...programs.map(p => programSection(p, earlier)));
+    if (focused.isConnected) focused.focus({ preventScroll: true }); // the new forms have taken over the old controls
     noteOtherModules(canisters.filter(c => !programs.some(p => p.name === c.name))); // the events need the new forms
     interrupt.abort();
   }
@@ -88,11 +106,13 @@ function methodRow(program, method, earlier) {
   const curl = styled("details", "", element("summary", "curl"), note, styled("div", "command", command, copyButton(command)));
   const head = styled("div", "head", element("code", `${method.name}(${method.parameters.join(", ")})`), element("small", method.kind));
 
-  // What the user has typed outlasts an upgrade.
-  const before = earlier.get(JSON.stringify([program.name, method.form.export]));
+  // What the user has typed outlasts an upgrade and a move. So do the controls, which may have the focus.
+  const key = JSON.stringify([program.name, method.form.export]);
+  const before = earlier.get(key), moved = movedForms.get(key);
+  movedForms.delete(key);
   const isEdited = before?.input && before.input.value !== before.method.form.example;
-  const input = document.createElement("textarea");
-  input.value = isEdited ? before.input.value : method.form.example;
+  const input = before?.input ?? document.createElement("textarea");
+  if (!isEdited) input.value = moved?.args ?? method.form.example;
   input.rows = 1;
   input.spellcheck = false;
   input.ariaLabel = `Arguments of ${method.name}, in JSON`;
@@ -102,34 +122,55 @@ function methodRow(program, method, earlier) {
   form.input = input;
   form.counts = styled("small", "counts");
   head.append(form.counts);
+  input.oninput = () => labelAnswer(form);
+  input.onchange = input.onkeydown = null;
 
-  if (isQuery) watchOnClick(form);
-  else runOnClick(form, before?.method.kind === method.kind ? before : null);
+  const alike = before?.method.kind === method.kind ? before : null;
+  if (isQuery) watchOnClick(form, alike);
+  else runOnClick(form, alike, moved);
   return styled("div", "method", head, styled("div", "call", input, form.button), form.output, curl);
 }
 
-function watchOnClick(form) {
-  form.button = element("button", "Watch");
+// labelAnswer names the arguments of a form's answer while the user has typed others.
+function labelAnswer(form) {
+  const { args } = form.call;
+  if (args === undefined || args === form.input.value) delete form.output.dataset.args;
+  else form.output.dataset.args = plain(args.length > 80 ? args.slice(0, 80) + "…" : args);
+}
+
+function watchOnClick(form, before) {
+  form.button = before?.button ?? element("button", "Watch");
+  form.call = { args: form.args };
   form.button.onclick = form.input.onchange = () => {
-    form.args = form.input.value;
+    form.args = form.call.args = form.input.value;
+    labelAnswer(form);
     forget(form);
     interrupt.abort();
   };
+  form.input.onkeydown = event => {
+    if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
+    event.preventDefault();
+    form.button.click();
+  };
 }
 
-// runOnClick takes over the button and the output of the form before a redraw, since its update may still be running.
-function runOnClick(form, before) {
+// runOnClick takes over the parts of the form before a redraw, since its update may still be running.
+function runOnClick(form, before, moved) {
   const button = form.button = before?.button ?? element("button", "Run");
   form.output = before?.output ?? form.output;
+  form.call = before?.call ?? { args: moved?.unknownArgs, mayHaveRun: moved?.unknownArgs !== undefined };
+  if (moved?.unknownArgs !== undefined) showAnswer(form, "unknown", "the replica stopped answering");
+  labelAnswer(form);
 
   // An update may have ended before the second click of a double click, or the repeat of a held key.
   button.onkeydown = event => { if (event.repeat && event.key === "Enter") event.preventDefault(); };
   button.onclick = event => {
-    if (event.detail > 1) return;
-    const args = form.input.value;
+    if (event.detail > 1 || button.ariaDisabled) return;
+    Object.assign(form.call, { args: form.input.value, mayHaveRun: false });
+    labelAnswer(form);
     show(form, "", "…");
-    button.disabled = true;
-    updates.push(() => runUpdate(form, args).finally(() => button.disabled = false));
+    button.ariaDisabled = "true"; // a disabled button would lose the focus
+    updates.push(() => runUpdate(form, form.call.args).finally(() => button.ariaDisabled = null));
     interrupt.abort();
   };
 }
@@ -142,26 +183,38 @@ function forget(form) {
   show(form, "", "…");
 }
 
-// withInvariants adds the invariants that the page shows as false to the verdict on the replicas. They may be far below it.
-function withInvariants([style, text]) {
-  const broken = [...forms.values()].filter(f => f.method.form.is_invariant && f.output.classList.contains("bad"));
-  if (!broken.length) return [style, text];
+// withPrograms adds the programs to the verdict on the replicas, since they may be far below it. The result is good only
+// while every program runs, and every invariant is confirmed true.
+function withPrograms([style, text]) {
+  const invariants = [...forms.values()].filter(f => f.method.form.is_invariant);
+  const nameOf = f => `${f.program}.${f.method.name}`;
+  const listed = (names, what) => names.length ? `${plain(names[0])} ${names.length === 1 ? "is" : `and ${names.length - 1} more are`} ${what}. ` : "";
 
-  const [{ program, method }] = broken;
-  const subject = broken.length === 1 ? "is" : `and ${broken.length - 1} more are`;
-  return ["bad", `${plain(program)}.${plain(method.name)} ${subject} false. ${text}`];
+  const broken = listed(invariants.filter(f => f.output.matches(".bad")).map(nameOf), "false");
+  const stopped = listed(shownCanisters.filter(c => c.life !== "running").map(c => c.name), "not running");
+  const unjudged = modulesOf(shownCanisters) === listedModules ? unreadPrograms : shownCanisters.map(c => c.name);
+  const unconfirmed = listed([...unjudged, ...invariants.filter(f => !f.output.matches(".good:not(.stale)")).map(nameOf)], "not confirmed");
+
+  if (broken) return ["bad", broken + stopped + text];
+  if (style === "bad" || !(stopped || unconfirmed)) return [style, stopped + text];
+  return ["open", (stopped || unconfirmed) + text];
 }
 
 // A stale answer is grey until a poll confirms it.
 const isStale = form => form.output.classList.contains("stale");
-const setStale = (form, stale) => form.output.classList.toggle("stale", stale);
 const markAllStale = () => watches().forEach(form => setStale(form, true));
+
+function setStale(form, stale) {
+  form.output.classList.toggle("stale", stale);
+  if (form.method.form.is_invariant) showVerdict();
+}
 
 // bytes is the size of the whole text, if the replica has sent only its beginning.
 function show(form, style, text, bytes) {
   const size = bytes ? `${bytes.toLocaleString("en")} bytes` : `${text.length.toLocaleString("en")} characters`;
   form.output.className = style;
   form.output.textContent = plain(bytes || text.length > shownChars ? `${text.slice(0, shownChars)}… (${size})` : text);
+  if (form.method.form.is_invariant) showVerdict();
 }
 
 // readableJSON undoes the escapes of <, > and & that Go adds.
@@ -188,8 +241,10 @@ async function runUpdate(form, args) {
     const headers = { "Lockstep-Session": session, "Lockstep-Sequence": 1, "Lockstep-Identity": opened.headers.get("Lockstep-Identity") ?? "" };
 
     outcome = "unknown";
+    form.call.mayHaveRun = true;
     const path = `/v2/json/${encodeURIComponent(form.program)}/update/${encodeURIComponent(form.method.name)}`;
     const text = await (await post(path, { headers, body: args })).text(), answer = JSON.parse(text);
+    form.call.mayHaveRun = answer.outcome === "unknown";
     // The result is cut from the text, since JSON.parse rounds large integers.
     showAnswer(form, answer.outcome, answer.error ?? text.slice(text.indexOf('"result":') + 9, text.lastIndexOf(',"status":')));
   } catch (err) {
@@ -200,16 +255,26 @@ async function runUpdate(form, args) {
 // poll updates or confirms the watched answers. Invariants come first, if there are too many.
 async function poll(signal) {
   const all = watches().sort((a, b) => b.method.form.is_invariant - a.method.form.is_invariant);
-  const watched = all.slice(0, maxWatches);
-  for (const form of all.slice(maxWatches)) show(form, "open", `not watched: the page watches ${maxWatches} queries`);
+  const queryOf = f => JSON.stringify({ program: f.program, method: f.method.name, args: f.args, seen: f.seen, is_stale: isStale(f) });
+  const watched = [];
+  let room = maxPollBytes - 1;
+  for (const form of all) {
+    const size = new TextEncoder().encode(queryOf(form)).length + 1;
+    if (watched.length < maxWatches && size <= room) {
+      watched.push(form);
+      room -= size;
+    } else {
+      form.seen = "";
+      show(form, "open", `not watched: the page watches ${maxWatches} queries, with ${bytes(maxPollBytes)} of arguments`);
+    }
+  }
   if (!watched.length) return;
 
   // A late response has waited for one slow query, so its other answers are old too.
   let isLate = false;
   const late = setTimeout(() => { isLate = true; markAllStale(); }, staleAfter);
   try {
-    const queryOf = f => ({ program: f.program, method: f.method.name, args: f.args, seen: f.seen, is_stale: isStale(f) });
-    const body = JSON.stringify(watched.map(queryOf));
+    const body = `[${watched.map(queryOf)}]`;
     const response = await fetch("/dashboard/answers", { method: "POST", body, signal: AbortSignal.any([signal, AbortSignal.timeout(30 * every)]) });
     const answers = await response.json();
     if (!response.ok) throw new Error(answers.error);
