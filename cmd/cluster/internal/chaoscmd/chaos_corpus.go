@@ -113,7 +113,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 		sayRefusedValues(b, result)
 	}
 	if err == nil && cfg.UsesTwins() {
-		err = sayTwins(b, result)
+		err = sayTwins(b, result, cfg.RequiresTwins())
 		o.noteSearched(b.out)
 	}
 	if err == nil && (fuzzcmd.JudgesProperties(result) || cfg.UsesTwins()) {

@@ -30,9 +30,9 @@ var errNoSearch = errors.New("--fail-on is for the search of a campaign, which n
 	"a Go package, and no calls, corpus, command or --data of yours. cluster fuzz takes it too")
 
 // sayTwins reports what the twins of a campaign's first search have compared. The seeds do not make up for a check that
-// is undecided, so that ends the campaign.
-func sayTwins(b *batch, r *runner.Result) error {
-	if r.Verdict == runner.Undecided && !r.Interrupted {
+// is undecided, so that ends the campaign if the check is required.
+func sayTwins(b *batch, r *runner.Result, isRequired bool) error {
+	if isRequired && r.Verdict == runner.Undecided && !r.Interrupted {
 		return &cli.ExitError{Code: cli.ExitUndecided,
 			Err: errors.New("the search is undecided: " + r.Terms.Render(r.Wording()))}
 	}
