@@ -38,8 +38,9 @@ func (s *source) timerRefusal(p *program) error {
 	}
 
 	var refusals []string
+	values := s.funcValues()
 	for _, root := range roots {
-		for _, t := range s.timersLeftBy(root) {
+		for _, t := range s.timersLeftBy(root, values) {
 			if name := s.timerFinding(t.call); !p.accepts(name) {
 				refusals = s.add(refusals, t.call.Pos(), fmt.Sprintf("%s starts a timer that outlives the call. To "+
 					"accept that it never fires, write:\n\t%s", s.CalleeName(t.call), name.Line()))
@@ -84,9 +85,37 @@ type timer struct {
 	isLost, inBackground bool
 }
 
+// funcValue is a function of the user's that is used as a value.
+type funcValue struct {
+	signature types.Type
+	body      *ast.BlockStmt
+}
+
+func (s *source) funcValues() (values []funcValue) {
+	for e := range gosource.Nodes[ast.Expr](s.Decls()...) {
+		switch parent := s.Parent(e).(type) {
+		case *ast.SelectorExpr: // the whole selector is the value
+			continue
+		case *ast.CallExpr:
+			if parent.Fun == e {
+				continue
+			}
+		}
+
+		if literal, ok := e.(*ast.FuncLit); ok {
+			values = append(values, funcValue{s.Info.TypeOf(e), literal.Body})
+		} else if fn := s.FuncOf(e); fn != nil && s.FuncDecl(fn) != nil {
+			values = append(values, funcValue{s.Info.TypeOf(e), s.FuncDecl(fn).Body})
+		}
+	}
+	return values
+}
+
 // timerWalk reads the code of one goroutine.
 type timerWalk struct {
 	*source
+	// values has the functions that a variable may hold.
+	values  []funcValue
 	running []timer
 	// stack has the functions that are being read, and deferred the calls that they have deferred.
 	stack    []*ast.BlockStmt
@@ -100,8 +129,8 @@ type timerWalk struct {
 }
 
 // timersLeftBy returns the timers that a call of fn leaves running.
-func (s *source) timersLeftBy(fn *types.Func) []timer {
-	w := &timerWalk{source: s, inlined: new(int)}
+func (s *source) timersLeftBy(fn *types.Func, values []funcValue) []timer {
+	w := &timerWalk{source: s, values: values, inlined: new(int)}
 	if decl := s.FuncDecl(fn); decl != nil {
 		w.inline(decl.Body)
 	}
@@ -195,9 +224,11 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 		w.inline(literal.Body)
 	case slices.Contains(timerStarters, name):
 		w.start(call, name)
-	case fn == nil: // such as close or a context.CancelFunc
-		if _, isVariable := w.Info.Uses[gosource.NameOf(call.Fun)].(*types.Var); isVariable || name == "close" {
-			w.signal()
+	case name == "close":
+		w.signal()
+	case fn == nil:
+		if _, isVariable := w.Info.Uses[gosource.NameOf(call.Fun)].(*types.Var); isVariable {
+			w.callVariable(w.Info.TypeOf(call.Fun).Underlying())
 		}
 	case w.FuncDecl(fn) != nil:
 		w.inline(w.FuncDecl(fn).Body)
@@ -210,6 +241,30 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 			}
 		}
 	}
+}
+
+// callVariable reads the call of a variable, which may hold any function of its type.
+func (w *timerWalk) callVariable(t types.Type) {
+	if mayCancel(t) {
+		w.signal()
+		return
+	}
+	for _, f := range w.values {
+		if types.Identical(f.signature, t) {
+			w.mention(f.body)
+		}
+	}
+}
+
+// mayCancel reports whether a value of the underlying type t may be a context.CancelFunc or a context.CancelCauseFunc.
+func mayCancel(t types.Type) bool {
+	signature, ok := t.(*types.Signature)
+	if !ok { // a type parameter
+		return true
+	}
+	params := signature.Params()
+	takesCause := params.Len() == 1 && types.Identical(params.At(0).Type(), types.Universe.Lookup("error").Type())
+	return signature.Results().Len() == 0 && (params.Len() == 0 || takesCause)
 }
 
 // mention reads a function that may run at any time or never. It may end the timers so far, but its own do not count.
@@ -257,21 +312,16 @@ func (w *timerWalk) holderOf(e ast.Expr) types.Object {
 	return nil
 }
 
-// stop ends the timers of a holder. If it has none, it may be another name for the latest.
+// stop ends the timers that an expression may stand for. If its holder has none, it may be another name for any.
 func (w *timerWalk) stop(of ast.Expr) {
 	holder := w.holderOf(of)
 	isHeld := func(t timer) bool { return holder != nil && t.holder == holder }
-	if slices.ContainsFunc(w.running, isHeld) {
-		w.running = slices.DeleteFunc(w.running, isHeld)
-		return
-	}
+	isAlias := !slices.ContainsFunc(w.running, isHeld)
 
-	for i, t := range slices.Backward(w.running) {
-		if !t.isLost {
-			w.running = slices.Delete(w.running, i, i+1)
-			return
-		}
-	}
+	w.running = slices.DeleteFunc(w.running, func(t timer) bool {
+		mayBeAssigned := t.holder == nil && !t.inBackground // such as the result of a function
+		return !t.isLost && (isHeld(t) || isAlias || mayBeAssigned)
+	})
 }
 
 // wait notes that the goroutine blocks. Time passes while the call itself waits, so its timers can fire.
@@ -289,7 +339,8 @@ func (w *timerWalk) signal() {
 
 // spawn reads the call of a go statement.
 func (w *timerWalk) spawn(call *ast.CallExpr) {
-	other := &timerWalk{source: w.source, stack: slices.Clone(w.stack), inlined: w.inlined, isBackground: true}
+	other := &timerWalk{source: w.source, values: w.values, stack: slices.Clone(w.stack), inlined: w.inlined,
+		isBackground: true}
 	other.read(call)
 	for _, t := range other.running {
 		t.inBackground = other.isBlocked()

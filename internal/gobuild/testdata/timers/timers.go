@@ -24,6 +24,7 @@ type T struct {
 	clock  clock
 	after  func(time.Duration) <-chan time.Time
 	once   sync.Once
+	now    func() time.Time
 }
 
 func New() *T {
@@ -69,6 +70,63 @@ func (t *T) newTimer() *time.Timer { return time.NewTimer(time.Hour) }
 func (t *T) watchdog() func() {
 	timer := time.AfterFunc(time.Hour, t.tick)
 	return func() { timer.Stop() }
+}
+
+func guard(fast bool) *time.Timer {
+	if fast {
+		return time.NewTimer(time.Second)
+	}
+	return time.NewTimer(time.Hour)
+}
+
+func (t *T) StopsEither(fast bool) {
+	timer := guard(fast)
+	defer timer.Stop()
+}
+
+func (t *T) StopsItsOwnOrAnother(own bool) {
+	var timer *time.Timer
+	if own {
+		timer = time.NewTimer(time.Minute)
+	} else {
+		timer = guard(true)
+	}
+	timer.Stop()
+}
+
+func (t *T) StopsInLoop() {
+	first := time.NewTimer(time.Second)
+	for _, timer := range []*time.Timer{first, time.NewTimer(time.Minute), time.NewTimer(time.Hour)} {
+		timer.Stop()
+	}
+}
+
+func (t *T) EndsItsHeartbeat() int {
+	done := make(chan struct{})
+	finish := func() int { close(done); return t.n }
+	go func() {
+		select {
+		case <-time.After(time.Second):
+		case <-done:
+		}
+	}()
+	return finish()
+}
+
+type pulse struct{ done chan struct{} }
+
+func (p *pulse) end() error { close(p.done); return nil }
+
+func (t *T) EndsItByMethodValue() error {
+	p := &pulse{done: make(chan struct{})}
+	end := p.end
+	go func() {
+		select {
+		case <-time.After(time.Second):
+		case <-p.done:
+		}
+	}()
+	return end()
 }
 
 func (t *T) WaitsForCallback() {
@@ -148,6 +206,16 @@ func (t *T) StopsAnother() {
 	guard := time.AfterFunc(time.Hour, t.tick)
 	defer guard.Stop()
 	t.timer = time.AfterFunc(time.Second, t.tick) // outlives
+}
+
+func (t *T) ReadsItsClock() time.Time {
+	t.now = func() time.Time { return time.Now() }
+	go func() {
+		for range time.Tick(time.Minute) { // outlives
+			t.tick()
+		}
+	}()
+	return t.now()
 }
 
 func (t *T) SleepsElsewhere() {
