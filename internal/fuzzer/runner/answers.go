@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
@@ -167,8 +166,8 @@ func (r *Runner) askAll(list []answer) (answered []answer, err error) {
 }
 
 // compareAnswers asks the queries of before again, after the upgrade of a, and warns of each answer that has changed.
-// isDefect makes that a violation.
-func (r *Runner) compareAnswers(a *App, before []answer, isDefect bool) error {
+// That is no defect: an answer may follow map order, a declared loss, or the form in which a hook rebuilds a value.
+func (r *Runner) compareAnswers(a *App, before []answer) error {
 	for i, old := range before {
 		after, err := r.askAll(before[i : i+1])
 		if err != nil {
@@ -192,18 +191,9 @@ func (r *Runner) compareAnswers(a *App, before []answer, isDefect bool) error {
 			continue
 		}
 		r.Stats.Centers[a.upgrades].compared = true
-
-		name := accept.In(accept.Upgrade, a.names.Method(old.method.Export))
-		if a.rules != nil && a.Accepted.Accepts(name) {
-			continue
-		}
-		f := &Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
+		r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
 			subject: wording.Format("the answer of %s", wording.Method(old.method.String())), Fuel: now.Fuel,
-			reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))}
-		if isDefect {
-			f.markDefect(name, "")
-		}
-		r.report(f)
+			reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))})
 	}
 	return nil
 }

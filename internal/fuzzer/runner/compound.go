@@ -201,7 +201,7 @@ func refusesMigration(trap string) bool {
 		strings.Contains(trap, "stable variable") && strings.Contains(trap, "expected but not found")
 }
 
-// upgradeAndCompare upgrades a, and warns if that changes the answer of a query (answers.go) or a field (fields.go).
+// upgradeAndCompare upgrades a, and reports a changed answer of a query (answers.go) or a changed field (fields.go).
 func (r *Runner) upgradeAndCompare(a *App) (result fsm.Result, err error) {
 	if !r.shouldKeepState(a) {
 		return r.stopAndUpgrade(a)
@@ -219,19 +219,11 @@ func (r *Runner) upgradeAndCompare(a *App) (result fsm.Result, err error) {
 		return result, err
 	}
 
-	found, err := r.compareFields(a, memory)
+	r.narrator.silently(func() { err = r.compareAnswers(a, answers) })
 	if err != nil {
 		return result, err
 	}
-
-	// A hook may rebuild its value in another form, so only an answer can show its loss. An answer may also follow map
-	// order or a declared loss, and is then only a warning.
-	blamesHook := a.rules != nil && found.InHook != "" && !found.HasDeclared
-	r.narrator.silently(func() { err = r.compareAnswers(a, answers, blamesHook) })
-	if err == nil {
-		r.reportLoss(a, &found, result.Fuel)
-	}
-	return result, err
+	return result, r.compareFields(a, memory, result.Fuel)
 }
 
 func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/witness"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -35,13 +34,14 @@ func (r *Runner) memoryOf(a *App) *statesource.Canister {
 	return statesource.Named(statesource.FromExplorer(r.Explorer), a.Name)
 }
 
-// compareFields compares the state of a after its upgrade with the one before, which may be nil.
-func (r *Runner) compareFields(a *App, before *statesource.Canister) (found witness.Finding, err error) {
+// compareFields compares the state of a after its upgrade with the one before, which may be nil, and reports a loss.
+func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64) error {
 	if before == nil {
-		return found, nil
+		return nil
 	}
-	if found, err = r.witness.Judge(before, r.memoryOf(a)); err != nil {
-		return found, err
+	found, err := r.witness.Judge(before, r.memoryOf(a))
+	if err != nil {
+		return err
 	}
 	r.witnessWork += found.Work
 
@@ -53,23 +53,20 @@ func (r *Runner) compareFields(a *App, before *statesource.Canister) (found witn
 	for _, name := range found.Accepted {
 		a.Accepted.Accepts(name) // so that its directive counts as used
 	}
-	return found, nil
-}
-
-// reportLoss reports the loss in a result of compareFields, if it has one.
-func (r *Runner) reportLoss(a *App, found *witness.Finding, fuel uint64) {
 	if found.Loss == "" {
-		return
+		return nil
 	}
+
 	f := &Counterexample{Key: Key{sequence.ProblemState, a.Name, changedField + found.Field},
 		subject: a.upgradeSubject(), reason: wording.Verbatim(changedReason + found.Loss), Fuel: fuel}
 	if found.IsDefect {
 		f.markDefect(found.Name, "")
 	}
 	r.report(f)
+	return nil
 }
 
-// isChangedField reports whether f is a warning of reportLoss.
+// isChangedField reports whether f is a warning of compareFields.
 func (f *Failure) isChangedField() bool {
 	return f.Problem == sequence.ProblemState && strings.HasPrefix(f.Reason, changedReason)
 }

@@ -53,8 +53,6 @@ type Finding struct {
 	Name     accept.Finding
 	// Accepted has the names of the changes that a directive //lockstep:accept covers. They are no Loss.
 	Accepted []accept.Finding
-	// HasDeclared is set if a field has changed that is tagged, dropped or accepted, or is a metric.
-	HasDeclared bool
 	// NotCompared has the reasons why a loss may have gone unnoticed.
 	NotCompared []string
 	// InHook names the first field that has changed inside a hook, or is "".
@@ -142,11 +140,8 @@ func (w *Witness) findingOf(changes gostate.Changes, rules *defect.Rules) Findin
 	for _, c := range changes.List {
 		name := accept.In(accept.Upgrade, cmp.Or(c.Field, "state"))
 		switch {
-		case c.Declared == gostate.Hooked:
 		case c.Declared != "":
-			f.HasDeclared = true
 		case rules != nil && rules.Accepted.Accepts(name):
-			f.HasDeclared = true
 			f.Accepted = accept.Union(f.Accepted, name)
 		default:
 			lost = append(lost, c)
