@@ -36,12 +36,17 @@ func (s *source) readAccept(d *directives, pos token.Pos, text string) {
 	d.accepted = append(d.accepted, directive)
 }
 
-// acceptLines returns the directives of an ordinary package for metadata.DeclarationsSection.
-func (s *source) acceptLines(p *program) string {
+// defectLines returns the lines of metadata.DeclarationsSection that excuse the defects of an ordinary package.
+func (s *source) defectLines(p *program) string {
 	if s.fsm != nil { // its own section has them
 		return ""
 	}
-	return metadata.AcceptLines(p.accepted)
+	lines := metadata.AcceptLines(p.accepted)
+	hasProperty := slices.ContainsFunc(p.methods, func(m method) bool { return m.kind == property })
+	if !hasProperty && s.fsmSource().Candidates() != nil {
+		lines += metadata.ServerLine
+	}
+	return lines
 }
 
 // warnOfAcceptsInTests warns of each //lockstep:accept in a test file of the root package, which a module lacks.

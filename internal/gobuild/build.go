@@ -143,7 +143,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
 	wasm = appendSection(wasm, metadata.DeclarationsSection,
 		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn)+
-			metadata.RenameLines(p.upgrades.Renames)+s.acceptLines(p))
+			metadata.RenameLines(p.upgrades.Renames)+s.defectLines(p))
 	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
 	wasm = appendSection(wasm, metadata.SourceSection, identity.Encode())
 	if s.settings.isSupported() {

@@ -33,12 +33,18 @@ type TrapWatch struct {
 
 // watchedProgram is an ordinary Go package.
 type watchedProgram struct {
-	rules *defect.Rules
+	// rules are those of the version under test, and oldRules those of an older one, or nil.
+	rules, oldRules *defect.Rules
 	// since is the first round of the version under test, and isOld is set until that round is known.
 	since uint64
 	isOld bool
 	// nils counts the generated arguments with a nil pointer that it may hold.
 	nils int
+}
+
+// hasNil is Rules.HasNil for any version that a message may reach.
+func (p *watchedProgram) hasNil(export string, message []byte) bool {
+	return p.rules.HasNil(export, message) || (p.isOld && p.oldRules.HasNil(export, message))
 }
 
 type watchedCall struct {
@@ -63,8 +69,9 @@ func NewTrapWatch(load *workload.Load) *TrapWatch {
 		first := &m
 		if m.Upgrade != nil && m.Upgrade.From != nil {
 			first, p.isOld = m.Upgrade.From, true
+			p.oldRules = defect.RulesOf(first.Wasm)
 		}
-		if !m.Installed && first.HasGeneratedArg() && p.rules.HasNil("", first.Arg) {
+		if !m.Installed && first.HasGeneratedArg() && p.hasNil("", first.Arg) {
 			p.nils++
 		}
 		w.programs[m.Name] = p
@@ -112,7 +119,7 @@ func (w *TrapWatch) invoked(e *history.Event) {
 		case isCall && !strings.Contains(method, "."): // else the name of another canister begins like this one
 			isGenerated := w.load.Generated || w.load.Corpus != nil || slices.Contains(w.load.Drawn, e.Text)
 			call := watchedCall{program: p, title: e.Text, method: method, isQuery: e.Class != history.Update,
-				hasNil: isGenerated && !e.Command && p.rules.HasNil(method, []byte(e.Data.Bytes))}
+				hasNil: isGenerated && !e.Command && p.hasNil(method, []byte(e.Data.Bytes))}
 			if call.hasNil && !call.isQuery {
 				p.nils++
 			}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -32,15 +33,12 @@ func (r *Runner) judgeTrap(f *Counterexample, e ending) (isAccepted bool) {
 	if a == nil || e.method == nil || r.ReleaseOf(r.Named(a.Name)) != a.Last {
 		return false
 	}
-	trap, isDefect := a.rules.Judge(e.method.Export, e.text)
+	trap, isDefect := a.Last.rules.Judge(e.method.Export, e.text)
 	if !isDefect || trap.IsAccepted {
 		return trap.IsAccepted
 	}
 
 	if trap.IsNilDereference {
-		if a.mayBeServer {
-			return false
-		}
 		generated, given := r.nilArguments(a, e)
 		if generated {
 			// With these, Result.Arrange drops the warning if its line also fails without such a pointer.
@@ -57,22 +55,52 @@ func (r *Runner) judgeTrap(f *Counterexample, e ending) (isAccepted bool) {
 // nilArguments reports whether a has received a nil pointer, up to the call that has ended in e. Nothing shows whether
 // the program has stored one, so every earlier update counts.
 func (r *Runner) nilArguments(a *App, e ending) (generated, given bool) {
-	note := func(m *Method, message []byte) {
-		if a.rules.HasNil(m.Export, message) {
+	note := func(release *Release, m *Method, message []byte) {
+		if release.rules.HasNil(m.Export, message) {
 			isGiven := r.isGiven(m, message)
 			generated, given = generated || !isGiven, given || isGiven
 		}
 	}
 
-	generated = !a.Restored && a.First.Module.HasGeneratedArg() && a.rules.HasNil("", a.First.Module.Arg)
-	note(e.method, e.message)
-	for t := r.Trace; t != nil && !generated; t = t.Before {
-		if m := a.Last.ByName[t.Method]; m != nil && t.Action == sequence.Call && t.Canister == a.Name && !t.Inert {
-			message, _ := m.messageOf(&t.Step)
-			note(m, message)
+	generated = !a.Restored && a.First.Module.HasGeneratedArg() && a.First.rules.HasNil("", a.First.Module.Arg)
+	note(a.Last, e.method, e.message)
+	if generated {
+		return generated, given
+	}
+
+	for s, release := range r.withReleases(r.Trace.Steps()) {
+		if m := release.calledBy(&s); m != nil && s.Canister == a.Name && !s.Inert && !generated {
+			message, _ := m.messageOf(&s)
+			note(release, m, message)
 		}
 	}
 	return generated, given
+}
+
+// withReleases returns each step of a sequence with the release that its canister runs then, or nil if that is no App.
+func (t *Target) withReleases(steps []sequence.Step) iter.Seq2[sequence.Step, *Release] {
+	return func(yield func(sequence.Step, *Release) bool) {
+		running := map[string]*Release{}
+		for _, a := range t.Apps {
+			running[a.Name] = a.First
+		}
+		for _, s := range steps {
+			if !yield(s, running[s.Canister]) {
+				return
+			}
+			if a := t.App(s.Canister); a != nil && s.Action == sequence.Upgrade {
+				running[a.Name] = a.Last
+			}
+		}
+	}
+}
+
+// calledBy returns the method that s calls, or nil. r may be nil.
+func (r *Release) calledBy(s *sequence.Step) *Method {
+	if r == nil || s.Action != sequence.Call {
+		return nil
+	}
+	return r.ByName[s.Method]
 }
 
 // maxFilled limits the nil pointers that WithoutNil replaces in one argument. A recursive type always has another.
@@ -82,17 +110,16 @@ const maxFilled = 32
 // which that fails. fill returns an argument of m whose first nil pointer, which is at p, points to a value.
 func (t *Target) WithoutNil(steps []sequence.Step, fill func(m *Method, arg []byte, p *candid.Part) []byte) (
 	kept []sequence.Step) {
-	for _, s := range steps {
-		a := t.App(s.Canister)
-		if s.Action != sequence.Call || a == nil || a.Last.ByName[s.Method] == nil {
+	for s, release := range t.withReleases(steps) {
+		m := release.calledBy(&s)
+		if m == nil {
 			kept = append(kept, s)
 			continue
 		}
 
-		m := a.Last.ByName[s.Method]
 		hasNil := func() bool {
 			message, _ := m.messageOf(&s)
-			return a.rules.HasNil(m.Export, message) && !t.isGiven(m, message)
+			return release.rules.HasNil(m.Export, message) && !t.isGiven(m, message)
 		}
 		for i := 0; i < maxFilled && hasNil(); i++ {
 			s.Translation = nil

@@ -11,8 +11,17 @@ import (
 
 // moduleWith returns a module that has only the section for twins.
 func moduleWith(twins metadata.Twins) []byte {
-	section := append([]byte{byte(len(metadata.TwinsSection))}, metadata.TwinsSection+twins.Encode()...)
-	return append(binary.AppendUvarint([]byte("\x00asm\x01\x00\x00\x00\x00"), uint64(len(section))), section...)
+	return moduleOf(map[string]string{metadata.TwinsSection: twins.Encode()})
+}
+
+// moduleOf returns a module that has only these custom sections.
+func moduleOf(sections map[string]string) []byte {
+	wasm := []byte("\x00asm\x01\x00\x00\x00")
+	for name, contents := range sections {
+		section := append([]byte{byte(len(name))}, name+contents...)
+		wasm = append(binary.AppendUvarint(append(wasm, 0), uint64(len(section))), section...)
+	}
+	return wasm
 }
 
 func TestAServerWhoseProposalsFail(t *testing.T) {

@@ -56,10 +56,6 @@ type App struct {
 	searchesPair bool
 	// Accepted has the directives //lockstep:accept of a Go package, and is nil for any other program.
 	Accepted *accept.Set
-	// rules is nil unless the module under test is an ordinary Go package.
-	rules *defect.Rules
-	// mayBeServer is set if that package may be the server around a raft.FSM, whose Raft is then nil (server.go).
-	mayBeServer bool
 	// ownPackages has the import paths of the machine's own packages.
 	ownPackages gotrap.Packages
 	// serverFields is as in metadata.Twins.
@@ -87,6 +83,8 @@ type Release struct {
 	Commands command.Methods
 	// Hints describe the values that a Go package takes.
 	Hints hints.Hints
+	// rules is nil unless the module is an ordinary Go package.
+	rules *defect.Rules
 	// repliesInJSON is set if one of its methods returns a JSON value.
 	repliesInJSON bool
 }
@@ -128,7 +126,6 @@ func NewTarget(cfg Config) (*Target, error) {
 			return nil, wording.Errorf("two modules are given for canister %s", a.Name)
 		}
 		a.FSM = gostate.FSMOf(a.Wasm)
-		a.rules = defect.RulesOf(a.Wasm)
 		a.twinsByDefault = cfg.judgesByDefault(a.Canister)
 		a.searchesPair = cfg.searchesPair(a.Canister)
 		a.Last = t.newRelease(a.Name, &a.Module)
@@ -139,10 +136,9 @@ func NewTarget(cfg Config) (*Target, error) {
 		}
 		if a.FSM != nil {
 			t.addFSM(a)
-		} else if a.rules != nil {
-			a.Accepted = a.rules.Accepted
-			a.names = a.rules.Names
-			a.mayBeServer = len(a.twins().OtherFSMs) > 0 && a.Properties.Len() == 0
+		} else if rules := a.Last.rules; rules != nil {
+			a.Accepted = rules.Accepted
+			a.names = rules.Names
 		}
 		t.Apps = append(t.Apps, a)
 		signatures = append(signatures,
@@ -217,6 +213,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 	if m.IsGoPackage() {
 		sections := gostate.CustomSections(m.Wasm)
 		r.Hints = hints.InSections(sections, m.Interface)
+		r.rules = defect.RulesOf(m.Wasm)
 		r.addJSON(sections[clientjson.Section])
 		for _, f := range r.ByName {
 			f.goPackage = true

@@ -1,7 +1,8 @@
 // Package defect decides which traps of an ordinary Go package fail a test, and names them for //lockstep:accept.
 //
-//	runtime error          a defect, unless it may dereference a nil pointer that Lockstep has generated
+//	runtime error          a defect
 //	unsendable result      a defect
+//	nil dereference        no defect if Lockstep may have generated the pointer, or it may be the Raft of a server
 //	the program's panic    a rollback
 //	a limit, a long wait   not judged here
 //

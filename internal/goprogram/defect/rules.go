@@ -28,6 +28,8 @@ type Rules struct {
 	// described is nil if the module's interface is invalid.
 	described *candid.Description
 	commands  command.Methods
+	// mayBeServer is set if the module has metadata.ServerLine.
+	mayBeServer bool
 }
 
 // RulesOf returns the Rules of a module, or nil unless it was built from an ordinary package.
@@ -42,6 +44,7 @@ func RulesOf(wasm []byte) *Rules {
 	r := &Rules{Accepted: accept.NewSet(metadata.ParseAccepted(declared)), linked: strings.Fields(string(linked)),
 		Names: gonames.Parse(sections[metadata.NamesSection])}
 	r.own, _ = metadata.ParseDeclarations(declared)
+	r.mayBeServer = metadata.MayBeServer(declared)
 	if d, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
 		r.described = d
 		r.commands = command.Load(sections[command.Section], d)
@@ -65,7 +68,7 @@ var (
 	// runtimeError matches the texts of the runtime.Error values that a program can cause.
 	runtimeError = regexp.MustCompile(`^panic: (runtime error: |interface conversion: |assignment to entry in nil map|` +
 		`close of (nil|closed) channel|send on closed channel|makechan: size out of range|` +
-		`runtime: allocation size out of range)|` + nilReceiver)
+		`runtime: allocation size out of range|hash of unhashable type: )|` + nilReceiver)
 	nilDereference = regexp.MustCompile(`^panic: runtime error: invalid memory address|` + nilReceiver)
 	// lockMisuse matches the fatal errors of package sync, such as an Unlock without a Lock.
 	lockMisuse = regexp.MustCompile(`(?m)(^|standard error: )fatal error: sync: `)
@@ -92,6 +95,8 @@ func (r *Rules) Judge(export, trap string) (_ Trap, isDefect bool) {
 	switch {
 	case !isPanic && (strings.Contains(text, codec.MarshalTrap) || strings.Contains(text, codec.UnsendableTrap)):
 		t.Finding = accept.In(accept.Result, method)
+		_, cause, _ := strings.Cut(text, codec.MarshalTrap) // it may be a marshaler's panic
+		t.IsNilDereference = nilDereference.MatchString(cause)
 	case isRuntimeError || (!isPanic && lockMisuse.MatchString(text)):
 		// SplitTrap finds no frames in a text whose end a history has cut off.
 		function, places := r.own.OwnFrames(text + ", " + strings.Join(frames, ", "))
@@ -103,5 +108,8 @@ func (r *Rules) Judge(export, trap string) (_ Trap, isDefect bool) {
 	}
 
 	t.IsAccepted = r.Accepted.Accepts(t.Finding)
+	if mayBeRaft := t.IsNilDereference && r.mayBeServer; mayBeRaft && !t.IsAccepted {
+		return Trap{}, false
+	}
 	return t, true
 }

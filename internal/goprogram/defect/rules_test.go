@@ -64,12 +64,15 @@ func TestJudge(t *testing.T) {
 		{trap: trapped + "panic: assignment to entry in nil map" + inPop, want: ofPop},
 		{trap: trapped + "panic: interface conversion: interface {} is nil, not int" + inPop, want: ofPop},
 		{trap: trapped + "panic: close of closed channel" + inPop, want: ofPop},
+		{trap: trapped + "panic: hash of unhashable type: []int" + inPop, want: ofPop},
 		{trap: printed + index + stack, want: ofPop},
 		{trap: printed + "fatal error: sync: unlock of unlocked mutex" + stack, want: ofPop},
 		{trap: trapped + nilPointer + inPop, want: ofPop, isNil: true},
 		{trap: trapped + "panic: value method q.Job.Due called using nil *Job pointer" + inPop, want: ofPop, isNil: true},
 		{trap: trapped + index + ", at q.go:4 in q.peek" + inPop, want: "runtime error: peek", isAccepted: true},
 		{trap: trapped + codec.MarshalTrap + "NaN", want: "result: Pop"},
+		{trap: trapped + codec.MarshalTrap + nilPointer + inPop, want: "result: Pop", isNil: true},
+		{trap: trapped + codec.MarshalTrap + index + inPop, want: "result: Pop"},
 		{trap: trapped + codec.UnsendableTrap + "it is not UTF-8", want: "result: Pop"},
 	} {
 		got, isDefect := rules.Judge("pop", c.trap)
@@ -86,6 +89,22 @@ func TestJudge(t *testing.T) {
 			t.Error("a module that is no ordinary package has a defect")
 		}
 	}
+}
+
+func TestAServerMayLackItsRaft(t *testing.T) {
+	const (
+		nilPointer = "canister trapped: panic: runtime error: invalid memory address or nil pointer dereference"
+		nilMap     = "canister trapped: panic: assignment to entry in nil map"
+	)
+	sections := map[string]string{metadata.DeclarationsSection: "package a.org/q\n" + metadata.ServerLine}
+	expect := func(trap string, want bool) {
+		t.Helper()
+		if _, got := RulesOf(queueModule(sections)).Judge("pop", trap); got != want {
+			t.Errorf("%q: got %t", trap, got)
+		}
+	}
+	expect(nilPointer, false)
+	expect(nilMap, true)
 }
 
 func TestHasNil(t *testing.T) {

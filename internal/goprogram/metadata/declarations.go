@@ -11,9 +11,18 @@ import (
 
 // DeclarationsSection is the custom section that tells a reader outside the module which losses an upgrade may have.
 // Each line is "package PATH" for one of the user's packages, "drop NAME", "drop-in PATH NAME" for a name that applies
-// to one package only, "was FORMER CURRENT" for a renamed field, or "accept FINDING // PLACE" for a directive of an
-// ordinary package. Readers ignore other lines.
+// to one package only, "was FORMER CURRENT" for a renamed field, "accept FINDING // PLACE" for a directive of an
+// ordinary package, or ServerLine. Readers ignore other lines.
 const DeclarationsSection = program.PrivateSection + program.GoMetadata + ":declarations"
+
+// ServerLine is the line of DeclarationsSection for an ordinary package that has a raft.FSM and no property. Its New
+// may return the server around that machine, whose Raft is nil.
+const ServerLine = "may-be-server\n"
+
+// MayBeServer reports whether a section has ServerLine.
+func MayBeServer(section []byte) bool {
+	return slices.Contains(slices.Collect(strings.Lines(string(section))), ServerLine)
+}
 
 // Declarations returns the contents of DeclarationsSection.
 func Declarations(packages, dropped []string, droppedIn map[string][]string) string {
