@@ -48,6 +48,7 @@ func (c *Client) Update(ctx context.Context, method string, args []any, results 
 
 		// No attempt has run, so a new session is safe. But it may evict that of another caller, who would do the same.
 		if err := sleepFor(ctx, pause/2+time.Duration(randomBits()%uint64(pause))); err != nil {
+			c.noteContextError(err)
 			return fmt.Errorf("%s: %w: %w, after: %w", method, ErrRefused, err, r.cause)
 		}
 		s = nil
@@ -79,6 +80,7 @@ func (c *Client) beginCall(ctx context.Context, args []any) (_ context.Context, 
 		select {
 		case c.callSlots <- struct{}{}:
 		case <-ctx.Done():
+			c.noteContextError(ctx.Err())
 			return nil, nil, nil, fmt.Errorf("%w, with %d other calls under way", ctx.Err(), len(c.callSlots))
 		case <-c.lifetime.Done():
 			return nil, nil, nil, errClientClosed

@@ -109,11 +109,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 			cause = r.cause
 		}
 		if err := sleepFor(ctx, pause); err != nil {
-			// A simulation tells by this whether its stop of the caller has failed the call.
-			if simulated, ok := c.http.Transport.(interface{ NoteLockstepContextError(error) }); ok {
-				simulated.NoteLockstepContextError(err)
-			}
-
+			c.noteContextError(err)
 			r.cause = err
 			if cause != nil {
 				r.cause = fmt.Errorf("%w, after: %w", err, cause)
@@ -127,6 +123,13 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 		if c.watchTimeout > 0 {
 			wait = 0
 		}
+	}
+}
+
+// noteContextError tells a simulation that a call has failed by its context, which its stop of the caller may have ended.
+func (c *Client) noteContextError(err error) {
+	if simulated, ok := c.http.Transport.(interface{ NoteLockstepContextError(error) }); ok {
+		simulated.NoteLockstepContextError(err)
 	}
 }
 

@@ -79,7 +79,8 @@ func loadProgram(t testing.TB, p Program) (*program, error) {
 		}
 	}
 	for _, path := range slices.Concat([]string{p.Path}, p.Upgrades) {
-		v, err := loadVersion(t, loaded.Name, path)
+		isOldRelease := path == p.Path && len(p.Upgrades) > 0
+		v, err := loadVersion(t, loaded.Name, path, isOldRelease)
 		if err != nil {
 			return nil, err
 		}
@@ -96,11 +97,16 @@ func loadProgram(t testing.TB, p Program) (*program, error) {
 	return loaded, nil
 }
 
-func loadVersion(t testing.TB, name, path string) (*version, error) {
+// loadVersion refuses a package that no cluster would take, unless it is an old release: its upgrade may be the fix.
+func loadVersion(t testing.TB, name, path string, isOldRelease bool) (*version, error) {
 	file, err := readModule(t, path)
 	if err != nil {
 		return nil, err
 	}
+	if file.NotForClusters != nil && !isOldRelease {
+		return nil, file.NotForClusters
+	}
+
 	var p *canister.Program
 	m, err := workload.ParseModule(name, file.Wasm)
 	if err == nil {
@@ -144,7 +150,7 @@ func readModule(t testing.TB, path string) (*gobuild.Module, error) {
 	for _, warning := range m.Warnings {
 		t.Log(warning)
 	}
-	return m, m.NotForClusters
+	return m, nil
 }
 
 func readFile(path string, limit int64) ([]byte, error) {

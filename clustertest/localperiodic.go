@@ -47,7 +47,8 @@ func (m *localMachine) callPeriodic() {
 }
 
 // thinPeriodic lets the leader miss most periodic calls of a pause of length d, whose work would cut the pause short.
-// Cases from before format 5 keep their short pauses. The caller must hold m.mu.
+// A cluster without a leader misses them too. Cases from before format 5 keep their short pauses. The caller must hold
+// m.mu.
 func (m *localMachine) thinPeriodic(d time.Duration) {
 	if m.run.testCase.Periodic {
 		m.periodicLeft = maxPauseWork / 10
@@ -55,8 +56,8 @@ func (m *localMachine) thinPeriodic(d time.Duration) {
 	}
 }
 
-// resumePeriodic ends thinPeriodic. The calls come before any other round, so that no property sees their absence. The
-// caller must hold m.mu.
+// resumePeriodic ends thinPeriodic. The calls come before any other round, as after an election. The caller must hold
+// m.mu.
 func (m *localMachine) resumePeriodic() {
 	if m.periodicResumes != 0 {
 		m.periodicResumes = 0

@@ -18,9 +18,10 @@ try {
 } catch {} // the page has not moved
 window.name = "";
 
-// savedForms returns the edited arguments, and the updates that may have run.
+// savedForms returns the arguments, and the updates that may have run. Those of an earlier move may still be unshown.
 function savedForms() {
-  return [...forms].filter(([, f]) => f.input).map(([key, f]) => ({ key, args: f.input.value, unknownArgs: f.call?.mayHaveRun ? f.call.args : undefined }));
+  const save = ([key, f]) => ({ key, args: f.input.value, unknownArgs: f.call.mayHaveRun ? f.call.args : undefined });
+  return [...movedForms.values(), ...[...forms].filter(([, f]) => f.input).map(save)];
 }
 
 function styled(tag, className, ...children) {
