@@ -230,12 +230,15 @@ func TestImport_ToRound(t *testing.T) {
 		s.config.CheckpointEvery, s.config.TrailingLogs = 1000, 1000
 		s.heal()
 		s.mustWrite(3)
-		last, backup := s.want[s.next], s.backup()
+		last := s.want[s.next]
 		from := "import " + s.hosts["n1"].dir
 		try := func(from string, to uint64) output {
 			return s.run(fmt.Sprint(from, " --to ", to, " --data ", s.newPath("trial")))
 		}
+
+		// This precedes the backup, whose checkpoint would make the log unnecessary if n1 leads.
 		s.expect(try(from, last), cli.ExitFault, "is in use")
+		backup := s.backup()
 		s.stop(s.members...)
 		s.expect(try(from, 0), cli.ExitFault, "rounds are numbered from 1")
 		s.expect(try(from, 3), cli.ExitFault, `round 3 is no longer kept: the log continues from round \d+`)
