@@ -69,7 +69,7 @@ func (c *checker) value(v reflect.Value, s *shape) error {
 	case kind == reflect.Interface:
 		return c.dynamic(v.Interface())
 	case kind == reflect.Pointer && !v.IsNil():
-		if isNilable(s.elem.typ) && v.Elem().IsNil() && !s.elem.writes() {
+		if IsNilable(s.elem.typ) && v.Elem().IsNil() && !s.elem.writes() {
 			return changed(s.typ, "a pointer to nil arrives as a nil pointer: point to an empty value")
 		}
 		return c.value(v.Elem(), s.elem)
@@ -241,7 +241,7 @@ func IsEmpty(v reflect.Value) bool {
 	case reflect.String, reflect.Slice, reflect.Array, reflect.Map:
 		return v.Len() == 0
 	}
-	return (isScalar(v.Type()) || isNilable(v.Type())) && v.IsZero()
+	return (isScalar(v.Type()) || IsNilable(v.Type())) && v.IsZero()
 }
 
 // IsZero reports whether the option omitzero omits the value that pointer points to.
@@ -253,7 +253,7 @@ func IsZero(pointer any) bool {
 
 	// The method of a pointer or an interface is never called on nil.
 	v := reflect.ValueOf(pointer).Elem()
-	if isNilable(v.Type()) && implements[zeroer](v.Type()) {
+	if IsNilable(v.Type()) && implements[zeroer](v.Type()) {
 		held := reflect.ValueOf(v.Interface())
 		return !reflect.Indirect(held).IsValid() || held.Interface().(zeroer).IsZero()
 	}

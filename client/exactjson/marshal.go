@@ -22,7 +22,9 @@ var writing = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.CallMethodsWithLe
 var rawType = reflect.TypeFor[jsontext.Value]()
 
 // Marshal returns the JSON of the value that pointer points to, or an error if Unmarshal would read another value.
-func Marshal(pointer any) ([]byte, error) { return new(Parts).Marshal(pointer) }
+func Marshal(pointer any) ([]byte, error) {
+	return new(Parts).marshal(pointer, shapeOf(reflect.TypeOf(pointer).Elem()))
+}
 
 // Parts serves an encoder that writes one value part by part. It remembers what it has checked, since the parts of a
 // large value are much alike. The zero value is ready for use.
@@ -33,6 +35,10 @@ type Parts struct {
 
 // Marshal is the function of that name.
 func (p *Parts) Marshal(pointer any) ([]byte, error) {
+	return p.marshal(pointer, p.shapeOf(reflect.TypeOf(pointer).Elem()))
+}
+
+func (p *Parts) marshal(pointer any, s *shape) ([]byte, error) {
 	// The error may be that of a map's key, which the corrections write in another way.
 	text, plainErr := jsonv2.Marshal(pointer, writing)
 	if plainErr != nil {
@@ -42,7 +48,7 @@ func (p *Parts) Marshal(pointer any) ([]byte, error) {
 		}
 	}
 
-	if err := p.check(reflect.ValueOf(pointer).Elem(), text, plainErr != nil); err != nil {
+	if err := p.check(reflect.ValueOf(pointer).Elem(), s, text, plainErr != nil); err != nil {
 		return nil, err
 	}
 	if p.checker.needsCorrection && plainErr == nil {
@@ -53,7 +59,7 @@ func (p *Parts) Marshal(pointer any) ([]byte, error) {
 
 // Accepts reports whether Marshal would return text for v, given that encoding/json does.
 func (p *Parts) Accepts(v reflect.Value, text []byte) bool {
-	return p.check(v, text, false) == nil && !p.checker.needsCorrection
+	return p.check(v, p.shapeOf(v.Type()), text, false) == nil && !p.checker.needsCorrection
 }
 
 // KeyName returns the name that Marshal writes for a map's key that has marshaling methods, given its address.
@@ -62,8 +68,8 @@ func (p *Parts) KeyName(pointer any) (string, error) {
 }
 
 // check runs the checker on v, as far as its text gives a reason. A corrected text has no U+FFFD for an invalid byte.
-func (p *Parts) check(v reflect.Value, text []byte, isCorrected bool) error {
-	s, c := p.shapeOf(v.Type()), &p.checker
+func (p *Parts) check(v reflect.Value, s *shape, text []byte, isCorrected bool) error {
+	c := &p.checker
 	c.needsCorrection = false
 	c.wanted = anInterface | aSilentChange
 	if s.has&(aString|anInterface) != 0 && (isCorrected || hasReplacement(text)) {

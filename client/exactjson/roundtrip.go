@@ -62,7 +62,7 @@ func mayBeNullAndSet(t reflect.Type) bool {
 	var hasFlag, hasNilable bool
 	for f := range t.Fields() {
 		hasFlag = hasFlag || f.Type.Kind() == reflect.Bool
-		hasNilable = hasNilable || isNilable(f.Type)
+		hasNilable = hasNilable || IsNilable(f.Type)
 	}
 	return hasFlag && hasNilable
 }

@@ -158,7 +158,7 @@ func (s *shape) ownTraits() (has traits) {
 		has = aString
 	}
 
-	pointsToNilable := kind == reflect.Pointer && isNilable(s.elem.typ) && !s.elem.writes()
+	pointsToNilable := kind == reflect.Pointer && IsNilable(s.elem.typ) && !s.elem.writes()
 	hasOddKeys := kind == reflect.Map &&
 		(methodsOf(withoutPointer(s.key.typ)) != methods{} || s.key.typ.Kind() == reflect.Interface)
 	hasOddField := slices.ContainsFunc(s.fields, func(f field) bool { return f.omission != "" || f.isFallback })
@@ -243,7 +243,8 @@ func embeddedWith(t reflect.Type, test func(methods) bool) []reflect.StructField
 
 func isScalar(t reflect.Type) bool { return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String }
 
-func isNilable(t reflect.Type) bool {
+// IsNilable reports whether t has a nil value that is written as null.
+func IsNilable(t reflect.Type) bool {
 	kind := t.Kind()
 	return kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map || kind == reflect.Interface
 }

@@ -20,7 +20,7 @@
 //   - invalid UTF-8, an unpaired surrogate, a repeated or unknown field, a repeated key, or very deep nesting;
 //   - anything else that is an error.
 //
-// Read allocates only the value's own strings, slices, maps and pointers, which alias neither the text nor each other.
+// The strings, slices, maps and pointers that Read makes alias neither the text nor each other.
 // A slice grows as in encoding/json, since its capacity decides whether the program's appends share memory.
 //
 // The tests compare the two packages on generated types and texts.

@@ -5,8 +5,9 @@ import (
 	jsonv1 "encoding/json"
 	"encoding/json/v2"
 	"reflect"
-	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/client/exactjson"
 )
 
 // kind selects the code that converts a type.
@@ -88,8 +89,7 @@ func (ps *Plans) addParts(p *Plan) {
 	switch p.kind {
 	case pointerKind:
 		p.elem = ps.Of(t.Elem())
-		nilable := []reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface}
-		p.pointsToNilable = p.elem.kind != marshalerKind && slices.Contains(nilable, t.Elem().Kind())
+		p.pointsToNilable = p.elem.kind != marshalerKind && exactjson.IsNilable(t.Elem())
 	case sliceKind:
 		p.elem = ps.Of(t.Elem())
 	case arrayKind:
