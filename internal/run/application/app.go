@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -61,8 +62,6 @@ type App struct {
 	temporary []*tempdir.Dir
 	// paired has the built modules for which gobuild.Module.HasPair is set.
 	paired []canister.ModuleHash
-	// refusals, unless it is nil, collects by name those of packages for which a stored module may run instead.
-	refusals map[string]error
 	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
 	sources map[canister.ModuleHash][]gobuild.File
 }
@@ -131,10 +130,12 @@ func (a *App) checkLoad() ([]workload.Module, error) {
 }
 
 // openModules reads Spec.Modules, and what the other flags say about them.
-func (a *App) openModules(ctx context.Context) (err error) {
-	if a.Modules, err = a.readModules(ctx); err != nil {
+func (a *App) openModules(ctx context.Context) error {
+	modules, refusals, err := a.readModules(ctx)
+	if err := cmp.Or(err, errors.Join(refusals...)); err != nil {
 		return err
 	}
+	a.Modules = modules
 	return a.configure()
 }
 

@@ -107,7 +107,7 @@ func (t *fuzzTarget) addRestored() {
 // addModules adds the canisters of Spec.Modules in the order of their names, as other commands install them. Their IDs
 // begin at next.
 func (t *fuzzTarget) addModules(ctx context.Context, next fsm.CanisterID) error {
-	modules, err := t.readModules(ctx)
+	modules, _, err := t.readModules(ctx) // a search has no cluster
 	if err == nil {
 		modules, err = workload.CompleteModules(modules, nil)
 	}
@@ -221,7 +221,7 @@ func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error
 		}
 	}
 
-	old, err := a.ReadNamedModule(ctx, "--upgrade-from", k.Name+"="+path)
+	old, _, err := a.readNamed(ctx, "--upgrade-from", k.Name+"="+path) // its upgrade may be the fix of a refusal
 	if err != nil {
 		if v := a.Olds[k.Name]; v != nil && v.tree != nil && ctx.Err() == nil {
 			return errors.New(v.Explain(ctx, err))

@@ -23,15 +23,17 @@ func namesOf(modules []workload.Module) []string {
 	return (&workload.Load{Modules: modules}).Canisters()
 }
 
-func (a *App) readModules(ctx context.Context) (modules []workload.Module, err error) {
+// readModules reads Spec.Modules. refusals has, for each, why it cannot work on a cluster, or nil.
+func (a *App) readModules(ctx context.Context) (modules []workload.Module, refusals []error, err error) {
 	for _, text := range a.Spec.Modules {
-		m, err := a.ReadNamedModule(ctx, "--module", text)
+		m, refusal, err := a.readNamed(ctx, "--module", text)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		modules = append(modules, m)
+		refusals = append(refusals, refusal)
 	}
-	return modules, nil
+	return modules, refusals, nil
 }
 
 // ReadModule returns the contents of a module file. If path is a directory, it builds the Go package there, and
@@ -145,34 +147,33 @@ func (s *Spec) TestedPackages() map[string]string {
 	return PackageDirs(s.Modules)
 }
 
-// ReadNamedModule reads [NAME=]PATH, the value of a flag.
+// ReadNamedModule reads [NAME=]PATH, the value of a flag, and refuses a package that cannot work on a cluster.
 func (a *App) ReadNamedModule(ctx context.Context, flag, text string) (workload.Module, error) {
+	m, refusal, err := a.readNamed(ctx, flag, text)
+	return m, cmp.Or(err, refusal)
+}
+
+// readNamed is like ReadNamedModule, but leaves the refusal to the caller.
+func (a *App) readNamed(ctx context.Context, flag, text string) (m workload.Module, refusal, err error) {
 	name, path := SplitModule(text)
 	file, err := a.readAnyModule(ctx, path)
 	if err != nil {
-		return workload.Module{}, fmt.Errorf("%s: %w", flag, err)
+		return m, nil, fmt.Errorf("%s: %w", flag, err)
+	}
+	if m, err = ParseModule(name, file); err != nil {
+		return m, nil, fmt.Errorf("%s %s cannot be installed as %s: %w", flag, path, name, err)
 	}
 
-	// A search has no cluster, and an old release cannot be fixed.
-	if file.NotForClusters != nil && a.sources == nil && flag != "--upgrade-from" {
-		refusal := fmt.Errorf("%s: %w", flag, file.NotForClusters)
-		if a.refusals == nil {
-			return workload.Module{}, refusal
-		}
-		a.refusals[name] = refusal
-	}
-
-	m, err := ParseModule(name, file)
-	if err != nil {
-		return m, fmt.Errorf("%s %s cannot be installed as %s: %w", flag, path, name, err)
-	}
 	if file.Source != nil {
 		a.sources[m.Hash] = file.Source
 	}
 	if file.HasPair {
 		a.paired = append(a.paired, m.Hash)
 	}
-	return m, nil
+	if file.NotForClusters != nil {
+		refusal = fmt.Errorf("%s: %w", flag, file.NotForClusters)
+	}
+	return m, refusal, nil
 }
 
 // caller returns the principal of Spec.Caller, or nil if there is none.

@@ -25,9 +25,8 @@ type Resume struct {
 // Each release builds other bytes, so a stored module of the same source takes the place of the new one, and is listed
 // in a.Outdated. Any other module is an *OtherModuleError.
 func (a *App) openResumed(ctx context.Context, r Resume) (err error) {
-	a.refusals = map[string]error{}
-	defer func() { a.refusals = nil }()
-	if a.Modules, err = a.readModules(ctx); err != nil {
+	var refusals []error
+	if a.Modules, refusals, err = a.readModules(ctx); err != nil {
 		return err
 	}
 	others, err := a.otherModules(ctx, r)
@@ -38,8 +37,8 @@ func (a *App) openResumed(ctx context.Context, r Resume) (err error) {
 
 	for i, m := range a.Modules {
 		stored, isOther := others[m.Name]
-		if refusal := a.refusals[m.Name]; refusal != nil && !isOther {
-			return refusal
+		if refusals[i] != nil && !isOther { // a stored module is never refused
+			return refusals[i]
 		}
 		if !isOther {
 			continue
