@@ -85,14 +85,18 @@ type timer struct {
 	isLost, inBackground bool
 }
 
-// funcValue is a function of the user's that is used as a value.
+// funcValue is a function that is used as a value.
 type funcValue struct {
 	signature types.Type
-	body      *ast.BlockStmt
+	// body is nil unless the function is the user's.
+	body *ast.BlockStmt
+	// isWait is set for a library's method Wait.
+	isWait bool
 }
 
 func (s *source) funcValues() (values []funcValue) {
 	for e := range gosource.Nodes[ast.Expr](s.Decls()...) {
+		values = append(values, s.foreignResults(e)...)
 		switch parent := s.Parent(e).(type) {
 		case *ast.SelectorExpr: // the whole selector is the value
 			continue
@@ -102,10 +106,32 @@ func (s *source) funcValues() (values []funcValue) {
 			}
 		}
 
-		if literal, ok := e.(*ast.FuncLit); ok {
-			values = append(values, funcValue{s.Info.TypeOf(e), literal.Body})
-		} else if fn := s.FuncOf(e); fn != nil && s.FuncDecl(fn) != nil {
-			values = append(values, funcValue{s.Info.TypeOf(e), s.FuncDecl(fn).Body})
+		value, fn := funcValue{signature: s.Info.TypeOf(e)}, s.FuncOf(e)
+		switch literal, isLiteral := e.(*ast.FuncLit); {
+		case isLiteral:
+			value.body = literal.Body
+		case fn == nil || value.signature == nil:
+			continue
+		case s.FuncDecl(fn) != nil:
+			value.body = s.FuncDecl(fn).Body
+		default:
+			value.isWait = fn.Name() == "Wait"
+		}
+		values = append(values, value)
+	}
+	return values
+}
+
+// foreignResults returns the functions that e gets from code that is not the user's, such as a context.CancelFunc.
+func (s *source) foreignResults(e ast.Expr) (values []funcValue) {
+	fn := s.Callee(e)
+	if fn == nil || s.FuncDecl(fn) != nil {
+		return nil
+	}
+
+	for result := range fn.Signature().Results().Variables() {
+		if signature, isFunc := result.Type().Underlying().(*types.Signature); isFunc {
+			values = append(values, funcValue{signature: signature})
 		}
 	}
 	return values
@@ -187,7 +213,7 @@ func (w *timerWalk) read(code ast.Node) {
 			}
 		case *ast.SelectorExpr:
 			w.read(n.X)
-			if n.Sel.Name == "Stop" { // also of an interface, and as a method value
+			if w.mayStopTimer(n) { // also as a method value
 				w.stop(n.X)
 			}
 		default:
@@ -227,8 +253,8 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 	case name == "close":
 		w.signal()
 	case fn == nil:
-		if _, isVariable := w.Info.Uses[gosource.NameOf(call.Fun)].(*types.Var); isVariable {
-			w.callVariable(w.Info.TypeOf(call.Fun).Underlying())
+		if v, isVariable := w.Info.Uses[gosource.NameOf(call.Fun)].(*types.Var); isVariable {
+			w.callVariable(v, w.Info.TypeOf(call.Fun).Underlying())
 		}
 	case w.FuncDecl(fn) != nil:
 		w.inline(w.FuncDecl(fn).Body)
@@ -244,24 +270,26 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 }
 
 // callVariable reads the call of a variable, which may hold any function of its type.
-func (w *timerWalk) callVariable(t types.Type) {
-	if mayCancel(t) {
+func (w *timerWalk) callVariable(v *types.Var, t types.Type) {
+	if _, isKnown := t.(*types.Signature); !isKnown || !w.Owns(v.Pkg()) { // a type parameter, or a library's field
 		w.signal()
-		return
 	}
+
 	for _, f := range w.values {
-		if types.Identical(f.signature, t) {
+		switch {
+		case !types.Identical(f.signature, t):
+		case f.body != nil:
 			w.mention(f.body)
+		case f.isWait:
+			w.wait()
+		case mayCancel(t.(*types.Signature)):
+			w.signal()
 		}
 	}
 }
 
-// mayCancel reports whether a value of the underlying type t may be a context.CancelFunc or a context.CancelCauseFunc.
-func mayCancel(t types.Type) bool {
-	signature, ok := t.(*types.Signature)
-	if !ok { // a type parameter
-		return true
-	}
+// mayCancel reports whether a function may be a context.CancelFunc or a context.CancelCauseFunc.
+func mayCancel(signature *types.Signature) bool {
 	params := signature.Params()
 	takesCause := params.Len() == 1 && types.Identical(params.At(0).Type(), types.Universe.Lookup("error").Type())
 	return signature.Results().Len() == 0 && (params.Len() == 0 || takesCause)
@@ -312,7 +340,15 @@ func (w *timerWalk) holderOf(e ast.Expr) types.Object {
 	return nil
 }
 
-// stop ends the timers that an expression may stand for. If its holder has none, it may be another name for any.
+// mayStopTimer reports whether e may be the method Stop of a timer. The user's own methods are read when they are called.
+func (w *timerWalk) mayStopTimer(e *ast.SelectorExpr) bool {
+	fn := w.FuncOf(e)
+	isOwn := fn != nil && w.FuncDecl(fn) != nil
+	return e.Sel.Name == "Stop" && !isOwn
+}
+
+// stop ends the timers that an expression may stand for. If its holder has none, it may be another name for any, but
+// one field for timers is no other.
 func (w *timerWalk) stop(of ast.Expr) {
 	holder := w.holderOf(of)
 	isHeld := func(t timer) bool { return holder != nil && t.holder == holder }
@@ -320,8 +356,15 @@ func (w *timerWalk) stop(of ast.Expr) {
 
 	w.running = slices.DeleteFunc(w.running, func(t timer) bool {
 		mayBeAssigned := t.holder == nil && !t.inBackground // such as the result of a function
-		return !t.isLost && (isHeld(t) || isAlias || mayBeAssigned)
+		isOtherField := isTimerField(holder) && isTimerField(t.holder)
+		return !t.isLost && (isHeld(t) || (isAlias && !isOtherField) || mayBeAssigned)
 	})
+}
+
+// isTimerField reports whether o is a struct's field for one timer or ticker.
+func isTimerField(o types.Object) bool {
+	v, isVariable := o.(*types.Var)
+	return isVariable && v.IsField() && slices.Contains([]string{"*time.Timer", "*time.Ticker"}, v.Type().String())
 }
 
 // wait notes that the goroutine blocks. Time passes while the call itself waits, so its timers can fire.

@@ -9,7 +9,18 @@ import (
 )
 
 func TestOnlyTimersThatOutliveTheirCallAreRefused(t *testing.T) {
-	dir := filepath.Join("testdata", "timers")
+	expectTimers(t, filepath.Join("testdata", "timers", "uncanceled"))
+	refusal := expectTimers(t, filepath.Join("testdata", "timers"))
+
+	for _, want := range []string{"\t//lockstep:accept timer: (*T).sweep // REASON\n", "timer: New //", "//lockstep:every"} {
+		if !strings.Contains(refusal, want) {
+			t.Errorf("the refusal lacks %q:\n%s", want, refusal)
+		}
+	}
+}
+
+// expectTimers checks that a package's refusal names exactly the marked lines of its timers.go, and returns it.
+func expectTimers(t *testing.T, dir string) (refusal string) {
 	s, err := load(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
@@ -18,7 +29,7 @@ func TestOnlyTimersThatOutliveTheirCallAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refusal := fmt.Sprint(s.timerRefusal(p))
+	refusal = fmt.Sprint(s.timerRefusal(p))
 
 	text, err := os.ReadFile(filepath.Join(dir, "timers.go"))
 	if err != nil {
@@ -34,10 +45,5 @@ func TestOnlyTimersThatOutliveTheirCallAreRefused(t *testing.T) {
 			t.Errorf("an accepted timer has a warning:\n%s", warnings)
 		}
 	}
-
-	for _, want := range []string{"\t//lockstep:accept timer: (*T).sweep // REASON\n", "timer: New //", "//lockstep:every"} {
-		if !strings.Contains(refusal, want) {
-			t.Errorf("the refusal lacks %q:\n%s", want, refusal)
-		}
-	}
+	return refusal
 }

@@ -25,6 +25,8 @@ type T struct {
 	after  func(time.Duration) <-chan time.Time
 	once   sync.Once
 	now    func() time.Time
+	guard  *time.Timer
+	pulse  *pulse
 }
 
 func New() *T {
@@ -158,6 +160,13 @@ func (t *T) WaitsForGoroutines() {
 	group.Wait()
 }
 
+func (t *T) WaitsByMethodValue() {
+	var group sync.WaitGroup
+	group.Go(func() { time.Sleep(time.Second) })
+	wait := group.Wait
+	wait()
+}
+
 func (t *T) CancelsItsHeartbeat() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -206,6 +215,14 @@ func (t *T) StopsAnother() {
 	guard := time.AfterFunc(time.Hour, t.tick)
 	defer guard.Stop()
 	t.timer = time.AfterFunc(time.Second, t.tick) // outlives
+}
+
+func (p *pulse) Stop() { p.done = nil }
+
+func (t *T) StopsSomethingElse() {
+	t.timer = time.AfterFunc(time.Second, t.tick) // outlives
+	t.pulse.Stop()
+	t.guard.Stop()
 }
 
 func (t *T) ReadsItsClock() time.Time {
