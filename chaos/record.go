@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
 // record is the history of a run: the events of its replicas and clients, which the checkers verify as they arrive. The
@@ -28,7 +29,6 @@ type record struct {
 	violated chan struct{}
 	once     sync.Once
 	busy     busyreplica.Watch
-	traps    *sender.TrapWatch
 
 	mu     sync.Mutex
 	over   bool     // set by end; later events are dropped
@@ -43,8 +43,9 @@ const recordWindow = 1 << 15
 // endless is an event limit that no run reaches.
 const endless = math.MaxInt
 
-// newRecord starts a history, completing the header from the plan. dir is the report directory, or "" for none.
-func newRecord(header history.Header, p *plan.Plan, dir string) (*record, error) {
+// newRecord starts a history, completing the header from the plan. dir is the report directory, or "" for none. load
+// may be nil.
+func newRecord(header history.Header, p *plan.Plan, load *workload.Load, dir string) (*record, error) {
 	header.Seed, header.Plan, header.Layer = p.Seed, history.DigestOf([]byte(p.String())), "real"
 	r := &record{violated: make(chan struct{}), began: time.Now(), rounds: make([]uint64, header.Replicas),
 		suite: check.New(check.Config{Header: header, Window: recordWindow, Bounds: []check.Bound{}})}
@@ -53,6 +54,8 @@ func newRecord(header history.Header, p *plan.Plan, dir string) (*record, error)
 			r.once.Do(func() { close(r.violated) })
 		}
 	}}
+	config.Judge = sender.NewTrapWatch(load).Judge
+
 	var err error
 	if dir == "" {
 		config.MaxEvents = endless // none is kept
@@ -72,9 +75,6 @@ func (r *record) add(e history.Event) {
 	}
 	e.At = time.Since(r.began)
 	r.recorder.Add(e)
-	if judged, isDefect := r.traps.Observe(&e); isDefect {
-		r.recorder.Add(judged)
-	}
 	r.busy.Observe(&e)
 	switch e.Kind {
 	case history.Started, history.Installed, history.Applied:

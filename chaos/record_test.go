@@ -9,7 +9,7 @@ import (
 
 // A run ends only when every replica has reported its last round, because the checkers see only reports.
 func TestRecordWaitsForEveryReplica(t *testing.T) {
-	r, err := newRecord(history.Header{Replicas: 2}, &plan.Plan{}, "")
+	r, err := newRecord(history.Header{Replicas: 2}, &plan.Plan{}, nil, "")
 	if err != nil {
 		t.Fatal(err)
 	}

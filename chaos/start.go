@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
-	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -42,10 +41,7 @@ func (r *run) startOnce(ctx context.Context) error {
 		header := history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters(),
 			Parameters: loadinfo.Parameters(load), GoMethods: loadinfo.GoMethods(load)}
 		var err error
-		r.record, err = newRecord(header, r.plan(replicas), r.Report)
-		if err == nil {
-			r.record.traps = sender.NewTrapWatch(load)
-		}
+		r.record, err = newRecord(header, r.plan(replicas), load, r.Report)
 		if err == nil && r.Report != "" {
 			err = report.SaveInterfaces(r.Report, r.Modules)
 		}

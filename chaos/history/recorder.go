@@ -28,6 +28,8 @@ type RecorderConfig struct {
 	// Observe is called for each event, serially and in history order. It must not call the Recorder or retain the
 	// pointer.
 	Observe func(*Event)
+	// Judge, unless it is nil, is called like Observe and after it. An event that it returns is recorded next.
+	Judge func(*Event) (_ Event, follows bool)
 	// MaxEvents is the number of events beyond which recording fails; 0 means DefaultMaxEvents.
 	MaxEvents int
 }
@@ -87,14 +89,23 @@ func NewRecorder(c RecorderConfig) (*Recorder, error) {
 // Add records an event. After an invalid event or a write error it drops all further events, and Flush returns the
 // error.
 func (r *Recorder) Add(e Event) {
-	if len(e.Text) > MaxText {
-		e.Text = e.Text[:MaxText]
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
+	r.addAndObserve(e)
+	if r.err != nil || r.cfg.Judge == nil {
+		return
+	}
+	if judged, follows := r.cfg.Judge(&r.event); follows {
+		r.addAndObserve(judged)
+	}
+}
+
+func (r *Recorder) addAndObserve(e Event) {
 	if r.err != nil {
 		return
 	}
+	e.Text = e.Text[:min(len(e.Text), MaxText)]
 	r.event = e
 	if r.err = r.add(&r.event); r.err == nil && r.cfg.Observe != nil {
 		r.cfg.Observe(&r.event)

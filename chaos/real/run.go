@@ -49,7 +49,6 @@ type run struct {
 	data    string       // the path of scratch
 	report  *report.Run
 	suite   *check.Suite
-	traps   *sender.TrapWatch
 	tracker *tracker
 	net     *proxy.Network
 	members []*member
@@ -178,12 +177,13 @@ func (r *run) prepare() error {
 	}
 	r.suite = check.New(check.Config{Header: header, Faults: len(r.plan.Faults), Replays: r.replays()})
 	r.tracker = newTracker(len(r.plan.Replicas), budget.Excused)
-	r.traps = sender.NewTrapWatch(r.Load)
-	r.report, err = report.Create(r.Dir, r.plan.String(), history.RecorderConfig{Header: header, Observe: func(e *history.Event) {
+	observe := func(e *history.Event) {
 		if r.suite.Observe(e) != nil {
 			r.violatedOnce.Do(func() { close(r.violated) })
 		}
-	}})
+	}
+	r.report, err = report.Create(r.Dir, r.plan.String(),
+		history.RecorderConfig{Header: header, Observe: observe, Judge: sender.NewTrapWatch(r.Load).Judge})
 	if err != nil {
 		return err
 	}
@@ -435,9 +435,6 @@ func (r *run) record(e history.Event) {
 	}
 	e.At = time.Since(r.began)
 	r.report.Recorder().Add(e)
-	if judged, isDefect := r.traps.Observe(&e); isDefect {
-		r.report.Recorder().Add(judged)
-	}
 	if e.Command {
 		return // the run's progress is that of its own clients
 	}

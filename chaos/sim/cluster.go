@@ -48,7 +48,6 @@ type cluster struct {
 
 	// The checks. Each has its own state, and reports to the suite through the history or as a check.Replay.
 	steps      *stepcheck.Suite
-	traps      *sender.TrapWatch
 	accounts   *accountAudit // nil for a user's workload
 	properties propertyWatch
 	memory     memoryAudit
@@ -155,10 +154,11 @@ func headerOf(p *plan.Plan, load *workload.Load) history.Header {
 func (c *cluster) openRecorder() error {
 	h := headerOf(c.plan, c.opts.Load)
 	h.Program, h.Rerun, h.Shrink = c.opts.Program, c.opts.Rerun, c.opts.Shrink
+	var traps *sender.TrapWatch
 	if t := c.opts.test; t != nil {
 		h.Test, h.Model = t.Name, t.Model
 	} else { // a Go test judges the traps of its calls itself
-		c.traps = sender.NewTrapWatch(c.opts.Load)
+		traps = sender.NewTrapWatch(c.opts.Load)
 	}
 
 	c.suite = check.New(check.Config{Header: h, Faults: len(c.plan.Faults), Without: c.seams.Without,
@@ -166,7 +166,7 @@ func (c *cluster) openRecorder() error {
 
 	var err error
 	c.rec, err = history.NewRecorder(history.RecorderConfig{Header: h, Out: c.opts.History, Faults: c.opts.Faults,
-		Keep: c.opts.Keep, Unbuffered: true, Observe: c.checkEvent})
+		Keep: c.opts.Keep, Unbuffered: true, Observe: c.checkEvent, Judge: traps.Judge})
 	return err
 }
 
@@ -198,9 +198,6 @@ func (c *cluster) record(e history.Event) {
 	}
 
 	c.rec.Add(e)
-	if judged, isDefect := c.traps.Observe(&e); isDefect {
-		c.rec.Add(judged)
-	}
 	if isIncident(e.Kind) {
 		writeIncident(c.opts.incidents, e)
 	}

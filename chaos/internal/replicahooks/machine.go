@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -60,7 +61,7 @@ func (m *journalMachine) Restore(from io.ReadCloser) error {
 
 // Apply implements raft.FSM.
 func (m *journalMachine) Apply(entry *raft.Log) any {
-	ids, digest := sessionMessages(entry), m.journal.applying(entry)
+	messages, digest := messagesOf(entry), m.journal.applying(entry)
 	var before pagetrie.Hash
 	if m.journal.rounds != nil {
 		before = m.Status().Root
@@ -78,14 +79,18 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 	if e, changed := m.cycles.After(m.Status()); changed {
 		m.journal.emit(e)
 	}
-	for i, id := range ids {
-		if i >= len(result.Results) {
-			break
-		}
-		if r := &result.Results[i]; r.Status == fsm.StatusPending {
+	for i := range min(len(messages), len(result.Results)) {
+		message, r := &messages[i], &result.Results[i]
+		var id messageID
+		id.session, id.sequence = sender.MessageID(message)
+
+		if r.Status == fsm.StatusPending {
 			m.pending[r.Ref] = id
 		} else {
 			m.executed(result, uint32(i), id, r)
+		}
+		if r.Status == fsm.StatusTrapped && id.session == 0 && m.mayBePeriodic(message) {
+			m.journal.emit(sender.PeriodicTrap(message, r))
 		}
 	}
 	for i := range result.Completed {
@@ -121,8 +126,14 @@ func (m *journalMachine) executed(round *fsm.RoundResult, slot uint32, id messag
 	m.journal.emit(e)
 }
 
-// sessionMessages returns the IDs of an entry's messages in order, or nil if the entry is not a round.
-func sessionMessages(entry *raft.Log) []messageID {
+// mayBePeriodic reports whether this replica leads, and may have proposed a message without a session itself.
+func (m *journalMachine) mayBePeriodic(message *fsm.Message) bool {
+	callsPeriodic := m.journal.config != nil && m.journal.config.Periodic && m.journal.leads.Load()
+	return callsPeriodic && message.Kind == fsm.KindUpdate && string(message.Arg) == appproperty.Arg
+}
+
+// messagesOf returns an entry's messages, or nil if the entry is not a round.
+func messagesOf(entry *raft.Log) []fsm.Message {
 	if entry.Type != raft.LogCommand {
 		return nil
 	}
@@ -130,9 +141,5 @@ func sessionMessages(entry *raft.Log) []messageID {
 	if err != nil {
 		return nil // the state machine reports the error
 	}
-	ids := make([]messageID, len(round.Messages))
-	for i := range round.Messages {
-		ids[i].session, ids[i].sequence = sender.MessageID(&round.Messages[i])
-	}
-	return ids
+	return round.Messages
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -19,12 +18,10 @@ import (
 const defectSlot = 2 * upgradeSlots
 
 // TrapWatch finds the defects of ordinary Go packages in the answers to calls (see package defect). Its judgement is an
-// event, since a history lacks the modules, and must give the same verdict when it is judged again. It is safe for
+// event, since a history lacks the modules, and must give the same verdict when it is judged again. It is not safe for
 // concurrent use. A nil TrapWatch finds nothing.
 type TrapWatch struct {
-	load *workload.Load
-
-	mu       sync.Mutex
+	load     *workload.Load
 	programs map[string]*watchedProgram
 	// open has the calls that have not returned, by Event.Op.
 	open  map[uint64]watchedCall
@@ -83,29 +80,48 @@ func NewTrapWatch(load *workload.Load) *TrapWatch {
 	return w
 }
 
-// Observe takes the next event of a history. If that shows the run's first defect, it returns the event that must
-// follow.
-func (w *TrapWatch) Observe(e *history.Event) (_ history.Event, isDefect bool) {
-	if w == nil || (e.Kind != history.Invoked && e.Kind != history.Returned) {
+// Judge implements history.RecorderConfig.Judge. It returns an event for the run's first defect.
+func (w *TrapWatch) Judge(e *history.Event) (_ history.Event, isDefect bool) {
+	if w == nil || w.found {
 		return history.Event{}, false
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
 
-	if e.Kind == history.Invoked {
+	var text string
+	switch e.Kind {
+	case history.Invoked:
 		w.invoked(e)
-		return history.Event{}, false
-	}
-	call, isWatched := w.open[e.Op]
-	delete(w.open, e.Op)
-	if !isWatched || w.found {
-		return history.Event{}, false
+	case history.Returned:
+		if call, isWatched := w.open[e.Op]; isWatched {
+			delete(w.open, e.Op)
+			text = call.returned(e)
+		}
+	case history.Note:
+		text = w.noted(e)
 	}
 
-	text := call.returned(e)
 	w.found = text != ""
 	return history.Event{Kind: history.Judged, At: e.At, Outcome: history.Refused, Slot: defectSlot, Round: e.Round,
 		Text: text}, w.found
+}
+
+// periodicNote begins the Text of a PeriodicTrap.
+const periodicNote = "a periodic call has trapped: "
+
+// PeriodicTrap returns the note by which a leader reports a trap of its own call, which no client sees.
+func PeriodicTrap(m *fsm.Message, r *fsm.Result) history.Event {
+	return history.Event{Kind: history.Note, Round: uint64(r.Round),
+		Text: fmt.Sprintf("%s%s %s %s", periodicNote, m.Canister, m.Method, r.Text)}
+}
+
+// noted describes the defect that a PeriodicTrap shows. It returns "" for none, and for other notes.
+func (w *TrapWatch) noted(e *history.Event) string {
+	rest, isTrap := strings.CutPrefix(e.Text, periodicNote)
+	name, rest, _ := strings.Cut(rest, " ")
+	method, reason, _ := strings.Cut(rest, " ")
+	if p := w.programs[name]; isTrap && p != nil {
+		return watchedCall{program: p, title: name + "." + method, method: method}.trapped(e.Round, reason)
+	}
+	return ""
 }
 
 func (w *TrapWatch) invoked(e *history.Event) {
@@ -144,7 +160,16 @@ func (c watchedCall) returned(e *history.Event) string {
 	if c.hasNil && !c.isQuery && (hasFailed || e.Outcome == history.Refused) {
 		p.nils--
 	}
-	if status != fsm.StatusTrapped.String() || p.isOld || e.Round < p.since {
+	if status != fsm.StatusTrapped.String() {
+		return ""
+	}
+	return c.trapped(e.Round, reason)
+}
+
+// trapped describes the defect that the call's trap in a round shows, or returns "".
+func (c watchedCall) trapped(round uint64, reason string) string {
+	p := c.program
+	if p.isOld || round < p.since {
 		return ""
 	}
 
