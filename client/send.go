@@ -109,7 +109,9 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 			cause = r.cause
 		}
 		if err := sleepFor(ctx, pause); err != nil {
-			c.noteContextError(err)
+			if call.poller == nil { // followAnswers reports the end of a watch
+				c.noteContextError(err)
+			}
 			r.cause = err
 			if cause != nil {
 				r.cause = fmt.Errorf("%w, after: %w", err, cause)

@@ -122,7 +122,7 @@ func (p *process) begin(incarnation int) {
 	if p.serves {
 		own.server = &simhttp.Server{
 			Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				// A handler that the end of the run interrupts stays counted, so mayBeUpset does not race with its return.
+				// A handler that the end of the run interrupts stays counted. Otherwise its return would race with a failure.
 				own.handlers.Add(1)
 				defer func() {
 					if !own.isDead() {

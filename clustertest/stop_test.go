@@ -218,6 +218,33 @@ func TestFailuresAfterTheEnd(t *testing.T) {
 		}, "much later")
 	})
 
+	t.Run("with an open watch", func(t *testing.T) {
+		o := leaseOptions(t)
+		o.Layer, o.Seeds, o.Without = NoRaft, 1, []string{"stop"}
+		Run(t, o, func(c *Client) {
+			c.Go("worker", func(c *Client) {
+				for { // only an error ends it
+					for _, err := range connect(c).WatchHolder(c.Context(), "a") {
+						if err != nil && c.Context().Err() != nil {
+							c.Error("the watch has failed")
+							return
+						}
+					}
+				}
+			})
+			time.Sleep(time.Minute)
+		})
+
+		mustFail(t, o, func(c *Client) {
+			c.Go("worker", func(c *Client) {
+				for range connect(c).WatchHolder(c.Context(), "a") {
+				}
+				c.Error("the final check")
+			})
+			time.Sleep(time.Minute)
+		}, "the final check")
+	})
+
 	t.Run("caused by the end of another process", func(t *testing.T) {
 		Run(t, counter(NoRaft), func(c *Client) {
 			url := c.Serve("sink", handlerOf(func(http.ResponseWriter, *http.Request) {}))

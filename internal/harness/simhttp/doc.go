@@ -11,7 +11,8 @@
 //
 // # Invariants
 //
-//   - Each exchange has a connection of its own, which ends when the client leaves or the Server's life ends.
+//   - Each exchange has a connection of its own, which ends with the Server's life, or when the client leaves before
+//     the response is whole.
 //   - The hooks of net/http/httptrace report a connection exactly if the request may reach the handler. Clients tell a
 //     refusal from an unknown outcome by them.
 //   - A handler's context has none of the client's values, except the sender.

@@ -110,7 +110,8 @@ func (c *connection) listen(conn net.Conn, isStreamed bool, returned chan<- stru
 		Protocols:   new(http.Protocols),
 	}
 	server.Protocols.SetHTTP1(true)
-	_ = server.Serve(&singleListener{conn: serverConn{Conn: conn, owner: c, isStreamed: isStreamed}}) // it ends at the second Accept, and the connection goes on
+	// Serve ends at the second Accept, and the connection goes on.
+	_ = server.Serve(&singleListener{conn: serverConn{Conn: conn, owner: c, isStreamed: isStreamed}})
 }
 
 // singleListener accepts one connection, and then fails.
