@@ -25,8 +25,8 @@ func (r *replica) readLinearized(ctx context.Context, q fsm.Query) (Answer, erro
 
 // awaitRound asks for a round until the given one is applied. It fails if this replica stops leading.
 func (r *replica) awaitRound(ctx context.Context, round fsm.RoundNumber) error {
+	r.batcher.Advance()
 	for {
-		r.batcher.Advance()
 		attempt, cancel := context.WithTimeout(ctx, watch.MaxAge)
 		state, err := r.machine.View(attempt, round)
 		cancel()
@@ -41,6 +41,11 @@ func (r *replica) awaitRound(ctx context.Context, round fsm.RoundNumber) error {
 		}
 		if err := r.waitLinearizable(ctx); err != nil {
 			return err
+		}
+
+		// The proposal may have failed. If it is only slow, a second one would add a needless round.
+		if !r.batcher.HasRoundInFlight() && r.machine.Latest().Round < round {
+			r.batcher.Advance()
 		}
 	}
 }

@@ -263,6 +263,13 @@ func (b *Batcher) Advance() {
 	b.poke()
 }
 
+// HasRoundInFlight reports whether a proposed round has not yet ended.
+func (b *Batcher) HasRoundInFlight() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.inFlight > 0
+}
+
 // Queued returns the number of messages that wait for a round.
 func (b *Batcher) Queued() int {
 	b.mu.Lock()
