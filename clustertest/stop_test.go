@@ -196,6 +196,12 @@ func checkAtTheEnd(c *Client) {
 	})
 }
 
+func leasesWithoutStops(t *testing.T) Options {
+	o := leaseOptions(t)
+	o.Layer, o.Seeds, o.Without = NoRaft, 1, []string{"stop"}
+	return o
+}
+
 func TestFailuresAfterTheEnd(t *testing.T) {
 	t.Run("unrelated to the interrupted request", func(t *testing.T) {
 		onBothLayers(t, func(t *testing.T, layer Layer) { mustFail(t, counter(layer), checkAtTheEnd, "the final check") })
@@ -218,10 +224,8 @@ func TestFailuresAfterTheEnd(t *testing.T) {
 		}, "much later")
 	})
 
-	t.Run("with an open watch", func(t *testing.T) {
-		o := leaseOptions(t)
-		o.Layer, o.Seeds, o.Without = NoRaft, 1, []string{"stop"}
-		Run(t, o, func(c *Client) {
+	t.Run("caused by the end of a watch", func(t *testing.T) {
+		Run(t, leasesWithoutStops(t), func(c *Client) {
 			c.Go("worker", func(c *Client) {
 				for { // only an error ends it
 					for _, err := range connect(c).WatchHolder(c.Context(), "a") {
@@ -234,8 +238,10 @@ func TestFailuresAfterTheEnd(t *testing.T) {
 			})
 			time.Sleep(time.Minute)
 		})
+	})
 
-		mustFail(t, o, func(c *Client) {
+	t.Run("unrelated to the end of a watch", func(t *testing.T) {
+		mustFail(t, leasesWithoutStops(t), func(c *Client) {
 			c.Go("worker", func(c *Client) {
 				for range connect(c).WatchHolder(c.Context(), "a") {
 				}

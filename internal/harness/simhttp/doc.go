@@ -11,8 +11,8 @@
 //
 // # Invariants
 //
-//   - Each exchange has a connection of its own, which ends with the Server's life, or when the client leaves before
-//     the response is whole.
+//   - Each exchange has a connection of its own, which ends with the Server's life, or when the client leaves. A real
+//     server's handler outlasts a client that has its whole response.
 //   - The hooks of net/http/httptrace report a connection exactly if the request may reach the handler. Clients tell a
 //     refusal from an unknown outcome by them.
 //   - A handler's context has none of the client's values, except the sender.
