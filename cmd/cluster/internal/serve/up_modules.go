@@ -102,14 +102,17 @@ func (m *upModules) stored(ctx context.Context, known ctl.LocalCluster) (names [
 	}
 	defer client.Close()
 
-	// Some replicas may still be applying their logs.
+	// A replica that is still applying its log may lack a program, or have one that was deleted.
+	var newest node.StatusReport
 	for _, address := range known.Nodes {
-		status, _ := client.Status(ctx, address)
-		for _, k := range status.Canisters {
-			hasName := func(i application.Installation) bool { return i.Name == k.Name }
-			if !slices.ContainsFunc(m.installed, hasName) && !slices.Contains(names, k.Name) {
-				names = append(names, k.Name)
-			}
+		if status, _ := client.Status(ctx, address); status.Round > newest.Round {
+			newest = status
+		}
+	}
+
+	for _, k := range newest.Canisters {
+		if !slices.ContainsFunc(m.installed, func(i application.Installation) bool { return i.Name == k.Name }) {
+			names = append(names, k.Name)
 		}
 	}
 	return names
