@@ -15,9 +15,10 @@ const maxFrameName = 400
 // backtrace formats a trap's stack, given as function indices, with one function per line, innermost first. The text is
 // only for the log and is not part of the outcome. The module's function names are read when it first traps.
 func (m *Module) backtrace(frames []uint32) string {
-	m.named.Do(func() { m.names = new(m.Program.FunctionNames()) })
+	m.named.Do(func() { m.names = new(m.Program.ShownNames()) })
 	names := *m.names
 	var b strings.Builder
+	var callee string
 	for i := 0; i < len(frames); {
 		index, times := frames[i], 0
 		for ; i < len(frames) && frames[i] == index; i++ {
@@ -26,7 +27,15 @@ func (m *Module) backtrace(frames []uint32) string {
 		if int(index) >= len(names) { // a helper function that Prepare added; it is left out
 			continue
 		}
-		if name := names[index]; name == "" {
+
+		// Go's wrapper of a method value stands for the method if that was inlined, and otherwise adds nothing.
+		name, isWrapper := strings.CutSuffix(names[index], "-fm")
+		if isWrapper && name == callee {
+			continue
+		}
+		callee = name
+
+		if name == "" {
 			fmt.Fprintf(&b, "\nat function %d", index)
 		} else {
 			name = systemapi.CleanText(name[:min(len(name), maxFrameName)], maxFrameName)

@@ -46,6 +46,21 @@ func TestTrapsAreLoggedWithTheirStack(t *testing.T) {
 	}
 }
 
+func TestStackOfAGoPackageHasGoNames(t *testing.T) {
+	const module = `(module (memory 1) (@custom "icp:public lockstep:go" "a.org/q")
+	  (func $a.org_q.__Q_.spin (loop (br 0)))
+	  (func $a.org_q.__Q_.spin_fm (call 0))
+	  (func $a.org_q.__Q_.Pop_fm (call 1))
+	  (func (export "canister_update pop") (call 2)))`
+	r := install(t, plainSetup(), wat(t, module))
+	r.update("pop", "")
+
+	const want = "at q.(*Q).spin\nat q.(*Q).Pop\nat canister_update pop"
+	if _, stack, _ := strings.Cut(strings.Join(r.log, ""), "\n"); stack != want {
+		t.Errorf("log %q, want the stack %q", r.log, want)
+	}
+}
+
 // Enabling the canister log must not change outcomes or state.
 func TestStacksReachNoOutcome(t *testing.T) {
 	logged, silent := install(t, plainSetup(), wat(t, trapper)), install(t, plainSetup(), wat(t, trapper))

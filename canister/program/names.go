@@ -1,5 +1,10 @@
 package program
 
+import (
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
+	"github.com/lockstep-raft/lockstep/internal/text/gosymbol"
+)
+
 // functionNames is the ID of the function names subsection in the custom section "name".
 const functionNames = 1
 
@@ -22,6 +27,15 @@ func (p *Program) FunctionNames() []string {
 		}
 	}
 	return names
+}
+
+// ShownNames is like FunctionNames, but spells those of a built Go package as Go does. They are for logs and reports,
+// and must not reach an outcome.
+func (p *Program) ShownNames() []string {
+	if paths, isGo := p.Metadata(GoMetadata); isGo {
+		return gosymbol.SourceNames(p.FunctionNames(), frozen.Fields(string(paths)))
+	}
+	return p.FunctionNames()
 }
 
 // part reads a section or subsection, and returns its ID and a reader for its contents.

@@ -31,7 +31,7 @@ func (all Coverage) functions(hash canister.ModuleHash) (list []FunctionCoverage
 		return nil
 	}
 	first := c.Module.Probes.FirstEdge
-	for i, name := range c.Module.Program.FunctionNames() {
+	for i, name := range c.Module.Program.ShownNames() {
 		f := FunctionCoverage{Name: functionName(name, i), Edges: first[i+1] - first[i]}
 		for _, taken := range c.Taken[first[i]:first[i+1]] {
 			if taken {

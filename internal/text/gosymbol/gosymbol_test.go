@@ -17,3 +17,23 @@ func TestInPackages(t *testing.T) {
 		}
 	}
 }
+
+func TestSourceNames(t *testing.T) {
+	paths := []string{"example.com/fuzz-me/magic.v2", "queue"}
+	for name, want := range map[string]string{
+		"queue.__Queue_.InvariantLength_fm":           "queue.(*Queue).InvariantLength-fm",
+		"example.com_fuzz_me_magic_2ev2.__Box_.Open":  "magic.v2.(*Box).Open",
+		"queue.__my_list_.each_range1":                "queue.(*my_list).each-range1",
+		"queue.Item.is_due.func1":                     "queue.Item.is_due.func1",
+		"queue.__Set_go.shape.int__.Add":              "queue.(*Set[...]).Add",
+		"queue.Pair_go.shape.int_go.shape.bool_.Swap": "queue.Pair[...].Swap",
+		"slices.Sort_go.shape.__int_go.shape.int_":    "slices.Sort[...]",
+		"internal_runtime_maps.__Map_.Get":            "internal_runtime_maps.(*Map).Get",
+		"canister_query_tune_fm":                      "canister_query_tune_fm",
+		"":                                            "",
+	} {
+		if got := SourceNames([]string{name}, paths)[0]; got != want {
+			t.Errorf("%q: got %q, want %q", name, got, want)
+		}
+	}
+}
