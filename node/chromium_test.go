@@ -2,46 +2,24 @@ package node
 
 import (
 	"context"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/browser"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
-
-// chromium returns the command line of headless Chromium. It skips the test if none is installed.
-func chromium(t *testing.T) (browser string, args []string) {
-	t.Helper()
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if path, err := exec.LookPath(name); err == nil && browser == "" {
-			browser = path
-		}
-	}
-	if browser == "" {
-		t.Skip("no Chromium is installed")
-	}
-	// The rule about names keeps the browser from everything but this machine.
-	args = []string{"--headless", "--disable-gpu", "--disable-quic", "--disable-background-networking",
-		"--disable-component-update", "--disable-sync", "--no-first-run",
-		"--user-data-dir=" + t.TempDir(),
-		"--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE *.localhost , EXCLUDE 127.0.0.1"}
-	if os.Getuid() == 0 {
-		args = append(args, "--no-sandbox") // it does not start as root otherwise
-	}
-	return browser, args
-}
 
 // inBrowser returns the final DOM of a local page.
 func inBrowser(t *testing.T, url string, more ...string) string {
 	t.Helper()
-	browser, args := chromium(t)
+	program, args := browser.Command(t)
 	args = append(args, "--dump-dom")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	command := exec.CommandContext(ctx, browser, append(append(args, more...), url)...)
+	command := exec.CommandContext(ctx, program, append(append(args, more...), url)...)
 	var faults strings.Builder
 	command.Stderr, command.WaitDelay = &faults, 10*time.Second
 	page, err := command.Output()

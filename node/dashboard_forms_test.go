@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/browser"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -52,7 +53,7 @@ const pageProbes = `
 
 func TestDashboardCallsAProgram(t *testing.T) {
 	longtest.Require(t, "builds a Go package, and starts a browser")
-	page := openPage(t)
+	page := browser.Open(t)
 	wasm, cache := buildBoard(t), cmp.Or(testcache.Modules(), compiled)
 	prepared, err := precompile.Module(cache, canister.OptBaseline, wasm)
 	if err != nil {
@@ -72,100 +73,100 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	}
 
 	const phone = 360
-	page.call("Page.enable", nil, nil)
-	page.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": pageProbes}, nil)
-	page.call("Emulation.setDeviceMetricsOverride",
+	page.Call("Page.enable", nil, nil)
+	page.Call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": pageProbes}, nil)
+	page.Call("Emulation.setDeviceMetricsOverride",
 		map[string]any{"width": phone, "height": 800, "deviceScaleFactor": 1, "mobile": false}, nil)
-	page.call("Page.navigate", map[string]any{"url": "http://" + follower.HTTPAddr() + "/"}, nil)
+	page.Call("Page.navigate", map[string]any{"url": "http://" + follower.HTTPAddr() + "/"}, nil)
 
 	// All queries are live, and no update has run.
 	const posts = 1 << 60
 	copies := `new Set(Array.from({length: 16}, (_, i) => answer("Copy" + i))).values().toArray()`
-	page.await(copies, fmt.Sprint(posts))
-	page.await(`answer("InvariantNoNote") + answer("InvariantEvenPosts")`, "truetrue")
+	page.Await(copies, fmt.Sprint(posts))
+	page.Await(`answer("InvariantNoNote") + answer("InvariantEvenPosts")`, "truetrue")
 	const header = `document.querySelector("header").className + ": " + at("verdict").textContent`
 	const agree = "All 3 replicas run and agree."
-	page.await(header, "good: "+agree)
+	page.Await(header, "good: "+agree)
 
 	// Large arguments cost only their own form its answer.
-	page.evaluate(`send("Plus", "[" + "1".repeat(300e3) + "]")`)
-	page.await(`answer("Plus").split(":")[0]`, "not watched")
-	page.await(copies, fmt.Sprint(posts))
+	page.Evaluate(`send("Plus", "[" + "1".repeat(300e3) + "]")`)
+	page.Await(`answer("Plus").split(":")[0]`, "not watched")
+	page.Await(copies, fmt.Sprint(posts))
 
 	// An answer names its arguments while the form has others, and Enter watches those.
-	page.evaluate(`send("Plus", "[1]")`)
-	page.await(`answer("Plus")`, fmt.Sprint(posts+1))
-	page.evaluate(`part("Plus", "textarea").select(); part("Plus", "textarea").focus()`)
-	page.call("Input.insertText", map[string]any{"text": "[5]"}, nil)
-	page.await(`part("Plus", "output").dataset.args`, "[1]")
-	page.call("Input.dispatchKeyEvent", map[string]any{"type": "keyDown", "key": "Enter"}, nil)
-	page.await(`answer("Plus") + ("args" in part("Plus", "output").dataset)`, fmt.Sprint(posts+5, "false"))
+	page.Evaluate(`send("Plus", "[1]")`)
+	page.Await(`answer("Plus")`, fmt.Sprint(posts+1))
+	page.Evaluate(`part("Plus", "textarea").select(); part("Plus", "textarea").focus()`)
+	page.Call("Input.insertText", map[string]any{"text": "[5]"}, nil)
+	page.Await(`part("Plus", "output").dataset.args`, "[1]")
+	page.Call("Input.dispatchKeyEvent", map[string]any{"type": "keyDown", "key": "Enter"}, nil)
+	page.Await(`answer("Plus") + ("args" in part("Plus", "output").dataset)`, fmt.Sprint(posts+5, "false"))
 
 	// The focus outlasts a redraw, as after an upgrade.
-	page.evaluate(`var firstForms = forms; listedModules = ""`)
-	page.await(`forms !== firstForms && document.activeElement === part("Plus", "textarea")`, "true")
+	page.Evaluate(`var firstForms = forms; listedModules = ""`)
+	page.Await(`forms !== firstForms && document.activeElement === part("Plus", "textarea")`, "true")
 
 	// The header is never green above an invariant that is not confirmed true.
-	page.await(header, "good: "+agree)
-	page.evaluate(`var wasFalselyGreen = false;
+	page.Await(header, "good: "+agree)
+	page.Evaluate(`var wasFalselyGreen = false;
 		new MutationObserver(() => wasFalselyGreen ||= document.querySelector("header.good") !== null &&
 			document.querySelector(".invariants output:is(:not(.good), .stale)") !== null,
 		).observe(document.body, {subtree: true, attributes: true})`)
 
 	// A double click runs an update once. Its text stays text, and its integers keep their digits.
 	const hostile = `</output><img src=x onerror="document.title='run'">xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx`
-	page.evaluate(`send("Post", ` + quoteJS("["+quoteJS(hostile)+"]") + `); part("Post", "button").click()`)
-	page.await(`answer("Post")`, fmt.Sprint(posts+1))
-	page.evaluate(`part("Post", "button").dispatchEvent(new MouseEvent("click", {detail: 2}))`)
-	page.await(copies, fmt.Sprint(posts+1))
-	page.await(`answer("InvariantNoNote")`, "false: "+hostile)
-	page.await(`answer("InvariantEvenPosts")`, "false")
-	page.await(header, "bad: board.InvariantEvenPosts and 1 more are false. "+agree)
+	page.Evaluate(`send("Post", ` + browser.Quote("["+browser.Quote(hostile)+"]") + `); part("Post", "button").click()`)
+	page.Await(`answer("Post")`, fmt.Sprint(posts+1))
+	page.Evaluate(`part("Post", "button").dispatchEvent(new MouseEvent("click", {detail: 2}))`)
+	page.Await(copies, fmt.Sprint(posts+1))
+	page.Await(`answer("InvariantNoNote")`, "false: "+hostile)
+	page.Await(`answer("InvariantEvenPosts")`, "false")
+	page.Await(header, "bad: board.InvariantEvenPosts and 1 more are false. "+agree)
 
-	page.evaluate(`send("Refuse", "[]"); send("Post", '["panic"]'); send("Plus", '["x"]')`)
-	page.await(`answer("Refuse")`, "error: <i>no</i>")
-	page.await(`answer("Post").startsWith("panic: <b>panic</b>")`, "true")
-	page.await(`answer("Plus").split(":")[0]`, "refused")
-	page.evaluate(`send("Plus", "[2]")`)
-	page.await(`answer("Plus")`, fmt.Sprint(posts+3))
-	page.await(`part("Post", ".counts").textContent`, "2 calls, 0 errors, 1 panic")
-	page.await(`at("events").textContent.includes("board trapped in Post: panic: <b>panic</b>")`, "true")
-	page.await(`part("Refuse", ".counts").textContent`, "1 call, 1 error, 0 panics")
+	page.Evaluate(`send("Refuse", "[]"); send("Post", '["panic"]'); send("Plus", '["x"]')`)
+	page.Await(`answer("Refuse")`, "error: <i>no</i>")
+	page.Await(`answer("Post").startsWith("panic: <b>panic</b>")`, "true")
+	page.Await(`answer("Plus").split(":")[0]`, "refused")
+	page.Evaluate(`send("Plus", "[2]")`)
+	page.Await(`answer("Plus")`, fmt.Sprint(posts+3))
+	page.Await(`part("Post", ".counts").textContent`, "2 calls, 0 errors, 1 panic")
+	page.Await(`at("events").textContent.includes("board trapped in Post: panic: <b>panic</b>")`, "true")
+	page.Await(`part("Refuse", ".counts").textContent`, "1 call, 1 error, 0 panics")
 
 	// An update makes the verdicts stale until a poll confirms them, although it has not changed them.
 	const isStale = `part("InvariantEvenPosts", "output").matches(".stale")`
-	page.await(isStale, "false")
-	page.evaluate(`var wasStale = false;
+	page.Await(isStale, "false")
+	page.Evaluate(`var wasStale = false;
 		new MutationObserver(() => wasStale ||= ` + isStale + `).observe(at("packages"), {subtree: true, attributes: true});
 		send("Refuse", "[]")`)
-	page.await(`wasStale && !`+isStale, "true")
+	page.Await(`wasStale && !`+isStale, "true")
 
 	// So does a poll that takes long.
-	page.evaluate(`var held = [], countedFetch = fetch;
+	page.Evaluate(`var held = [], countedFetch = fetch;
 		fetch = (url, options) => new Promise(resume => url === "/dashboard/answers" ? held.push(resume) : resume())
 			.then(() => countedFetch(url, options)); null`)
-	page.await(`held.length`, "1")
-	page.evaluate(`var isOverdue = false; setTimeout(() => isOverdue = true, staleAfter)`)
-	page.await(`isOverdue && `+isStale, "true")
+	page.Await(`held.length`, "1")
+	page.Evaluate(`var isOverdue = false; setTimeout(() => isOverdue = true, staleAfter)`)
+	page.Await(`isOverdue && `+isStale, "true")
 
 	// Its response confirms nothing, but that of a prompt one does.
-	page.evaluate(`held[0](); null`)
-	page.await(`held.length`, "2")
-	if page.evaluate(isStale) != "true" {
+	page.Evaluate(`held[0](); null`)
+	page.Await(`held.length`, "2")
+	if page.Evaluate(isStale) != "true" {
 		t.Error("a late response has confirmed a verdict")
 	}
-	page.evaluate(`fetch = countedFetch; held[1](); null`)
-	page.await(isStale, "false")
+	page.Evaluate(`fetch = countedFetch; held[1](); null`)
+	page.Await(isStale, "false")
 
 	// A page that is hidden, or gets no answers, shows no verdict.
 	const setHidden = `Object.defineProperty(document, "hidden", {value: %t, configurable: true});
 		document.dispatchEvent(new Event("visibilitychange")); answer("InvariantEvenPosts")`
-	if got := page.evaluate(fmt.Sprintf(setHidden, true)); got != "…" {
+	if got := page.Evaluate(fmt.Sprintf(setHidden, true)); got != "…" {
 		t.Errorf("a hidden page shows %q", got)
 	}
-	page.await(`openRequests`, "0")
-	page.evaluate(fmt.Sprintf(setHidden, false))
-	page.await(`answer("InvariantEvenPosts")`, "false")
+	page.Await(`openRequests`, "0")
+	page.Evaluate(fmt.Sprintf(setHidden, false))
+	page.Await(`answer("InvariantEvenPosts")`, "false")
 	session, err := client.OpenSession(c.ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -173,8 +174,8 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	if _, err := session.Change(c.ctx, "board", fsm.Message{Kind: fsm.KindStop}); err != nil {
 		t.Fatal(err)
 	}
-	page.await(`answer("InvariantEvenPosts")`, `no answer: program "board" is stopped`)
-	page.await(header, "open: board is not running. "+agree)
+	page.Await(`answer("InvariantEvenPosts")`, `no answer: program "board" is stopped`)
+	page.Await(header, "open: board is not running. "+agree)
 
 	// The timeline of cluster up makes a third request.
 	for script, want := range map[string]string{
@@ -184,14 +185,14 @@ func TestDashboardCallsAProgram(t *testing.T) {
 		`document.querySelectorAll("#packages :is(img, b, i)").length`: "0",
 		fmt.Sprint(`document.documentElement.scrollWidth <= `, phone):  "true",
 	} {
-		if got := page.evaluate(script); got != want {
+		if got := page.Evaluate(script); got != want {
 			t.Errorf("%s is %s, want %s", script, got, want)
 		}
 	}
 
 	// A move to another replica keeps the arguments, and the doubt about an update that is under way.
-	page.evaluate(`fetch = (url, options) => url.includes("/update/") ? new Promise(() => moveTo(` +
-		quoteJS("http://"+c.nodes[2].HTTPAddr()) + `)) : realFetch(url, options); send("Post", '["last"]')`)
-	page.await(`!at("moved").hidden && answer("Post")`, "unknown: the replica stopped answering")
-	page.await(`part("Post", "textarea").value + part("Plus", "textarea").value`, `["last"][2]`)
+	page.Evaluate(`fetch = (url, options) => url.includes("/update/") ? new Promise(() => moveTo(` +
+		browser.Quote("http://"+c.nodes[2].HTTPAddr()) + `)) : realFetch(url, options); send("Post", '["last"]')`)
+	page.Await(`!at("moved").hidden && answer("Post")`, "unknown: the replica stopped answering")
+	page.Await(`part("Post", "textarea").value + part("Plus", "textarea").value`, `["last"][2]`)
 }
