@@ -121,7 +121,11 @@ func (w *roundWork) logOf(id CanisterID) func(string) {
 	}
 	return func(text string) {
 		m.logs.add(id, time, text)
-		m.cfg.CanisterLog(id, text)
+		if m.cfg.RoundLog != nil {
+			m.cfg.RoundLog(id, time, text)
+		} else {
+			m.cfg.CanisterLog(id, text)
+		}
 	}
 }
 

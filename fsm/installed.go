@@ -13,7 +13,7 @@ func (m *Machine) reportModules(before *State) {
 			continue
 		}
 		if old := before.canister(c.ID); (old == nil || old.Module != c.Module) && !c.empty() {
-			m.cfg.OnModule(m.state.Round, c.summary())
+			m.cfg.OnModule(m.state.Round, m.state.Time, c.summary())
 		}
 	}
 }

@@ -30,9 +30,11 @@ type Config struct {
 	StatesKept int
 	// CanisterLog receives canisters' debug output; nil drops it. It is called from several goroutines.
 	CanisterLog func(id CanisterID, text string)
+	// RoundLog, if not nil, replaces a CanisterLog for the output of rounds. It also receives the round's time.
+	RoundLog func(id CanisterID, time int64, text string)
 	// OnModule is called for each canister that gets a new module. It runs on raft's FSM goroutine and must be quick;
 	// nil ignores it.
-	OnModule func(RoundNumber, CanisterStatus)
+	OnModule func(round RoundNumber, time int64, c CanisterStatus)
 	// OnRound is called likewise with each round that has been applied. It must neither change nor keep its arguments.
 	OnRound func(*Round, *RoundResult)
 	// OnHeavy is called after each update, task or query that used at least HeavyFuel, from several goroutines. It must

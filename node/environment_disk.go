@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/tcpnet"
+	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -92,18 +93,14 @@ func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 		Workers:       env.cfg.Workers,
 		OnStop:        stop,
 		ProveRestored: true,
-		OnModule: func(round fsm.RoundNumber, c fsm.CanisterStatus) {
-			env.logger.Info("module installed", "canister", c.Name,
+		OnModule: func(round fsm.RoundNumber, roundTime int64, c fsm.CanisterStatus) {
+			env.logger.InfoContext(telemetry.WithRoundTime(roundTime), "module installed", "canister", c.Name,
 				"principal", canister.PrincipalText(canister.Principal(uint64(c.ID))),
 				"module", fmt.Sprintf("%.12s", c.Module), "round", uint64(round))
 		},
-		OnRound: env.metrics.Calls.CountRound,
-		CanisterLog: func(id fsm.CanisterID, text string) {
-			env.logBuffer.Add(LogLine{
-				Time: time.Now(), Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text,
-			})
-			env.logger.Debug(text, "canister", uint64(id))
-		},
+		OnRound:     env.metrics.Calls.CountRound,
+		CanisterLog: func(id fsm.CanisterID, text string) { env.logOutput(id, 0, text) },
+		RoundLog:    env.logOutput,
 	}))
 	if err != nil {
 		engine.Close()
@@ -115,6 +112,14 @@ func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 		p.Machine = env.cfg.Wrap.Machine(p.Machine)
 	}
 	return nil
+}
+
+// logOutput logs a canister's output. roundTime is 0 outside a round, as in a query.
+func (env *diskEnvironment) logOutput(id fsm.CanisterID, roundTime int64, text string) {
+	env.logBuffer.Add(LogLine{
+		Time: time.Now(), RoundTime: roundTime, Canister: uint64(id), Level: slog.LevelInfo.String(), Text: text,
+	})
+	env.logger.Debug(text, "canister", uint64(id))
 }
 
 func (env *diskEnvironment) openCheckpoints(p *Parts) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -31,6 +32,13 @@ func (s *Server) events(report wire.LogReport, packages map[uint64]gotrap.Packag
 	report.Lines = slices.DeleteFunc(report.Lines, func(l wire.LogLine) bool {
 		return l.Canister == 0 && wording.IsTrackerNote(l.Text)
 	})
+
+	// A replayed round is no news.
+	for i, l := range report.Lines {
+		if l.RoundTime != 0 {
+			report.Lines[i].Time = time.Unix(0, l.RoundTime)
+		}
+	}
 	return eventReport{LogReport: report, Replaced: replaced, Calls: s.cfg.Metrics.Calls.All()}
 }
 

@@ -75,6 +75,13 @@ func (b *LogBuffer) From(number uint64) (report wire.LogReport, changed <-chan s
 	}, b.changed
 }
 
+type roundTimeKey struct{}
+
+// WithRoundTime returns the context for a record that a round logs. It sets the line's RoundTime.
+func WithRoundTime(roundTime int64) context.Context {
+	return context.WithValue(context.Background(), roundTimeKey{}, roundTime)
+}
+
 // teeHandler also copies records of level Info and above to a LogBuffer.
 type teeHandler struct {
 	slog.Handler
@@ -124,7 +131,8 @@ func (n *teeHandler) Handle(ctx context.Context, r slog.Record) error {
 			advice := hostlimit.Advice(text)
 			text, r.Message = text+advice, r.Message+advice
 		}
-		n.buffer.Add(wire.LogLine{Time: r.Time, Level: r.Level.String(), Text: text})
+		roundTime, _ := ctx.Value(roundTimeKey{}).(int64)
+		n.buffer.Add(wire.LogLine{Time: r.Time, RoundTime: roundTime, Level: r.Level.String(), Text: text})
 	}
 	if !n.Handler.Enabled(ctx, r.Level) {
 		return nil

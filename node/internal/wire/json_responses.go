@@ -55,6 +55,8 @@ type LogLine struct {
 	// Number counts the lines of a node's process, from 1.
 	Number uint64    `json:"number"`
 	Time   time.Time `json:"time"`
+	// RoundTime is the time of the round that logged the line, or 0. Unlike Time, it is the same in a replay.
+	RoundTime int64 `json:"-"`
 	// Canister is the ID of the canister that printed the text, or 0 for the node. Name is set if the canister still
 	// exists.
 	Canister uint64 `json:"canister,omitempty"`

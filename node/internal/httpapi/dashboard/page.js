@@ -3,7 +3,7 @@
 const every = 1000, kept = 120 /* the width of the drawings */, eventsKept = 200;
 const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
-let nextLine = 1;
+let nextLine = 1, logStarted; // the next line of the log, and the start of the process that numbers the lines
 let clusterVerdict = ["open", "asking the replicas"]; // the style and the text that judge has returned last
 let shownCanisters = [];
 const otherModules = new Set(); // the short hashes of the modules that are known not to be Go packages
@@ -148,23 +148,41 @@ function noteOtherModules(canisters) {
   for (const item of at("events").children) item.lastChild.textContent = plain(eventText(eventLines.get(item)));
 }
 
-function showEvents(report) {
-  nextLine = report.next;
+// eventTime has the date too, unless that is today.
+function eventTime(date) {
+  return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString("en-GB") : date.toLocaleString("en-GB");
+}
+
+// showEvents lists the lines by their times, the newest first. started identifies the replica's process.
+function showEvents(report, started = logStarted) {
+  const hasMissedLines = started !== logStarted && nextLine > 1; // a new process numbers its lines from 1
+  logStarted = started;
+  nextLine = hasMissedLines ? 1 : report.next;
+  if (hasMissedLines) return;
+
+  // A restart replays rounds, whose lines replace those of the earlier process.
+  const list = at("events"), sourceOf = l => `${l.canister} ${l.time}`;
+  const sources = new Set(report.lines.map(sourceOf)), replaced = new Set(report.replaced);
+  for (const item of [...list.children]) {
+    const l = eventLines.get(item);
+    if (l.started === started ? replaced.has(l.number) : sources.has(sourceOf(l))) item.remove();
+  }
+
   at("teller").textContent = report.node;
-  const list = at("events");
-  for (const l of report.lines) {
+  for (const l of report.lines.filter(l => !replaced.has(l.number))) {
+    const date = new Date(l.time);
     const item = document.createElement("li"), time = document.createElement("time"), who = document.createElement("b");
-    time.textContent = new Date(l.time).toLocaleTimeString("en-GB");
+    time.textContent = eventTime(date);
     who.textContent = l.canister ? l.name || `program ${l.canister}` : "";
     if (l.level !== "INFO") item.className = l.level === "ERROR" ? "bad" : "open";
     item.append(time, " ", who, l.canister ? " " : "", plain(eventText(l)));
-    eventLines.set(item, l);
-    list.prepend(item);
+    eventLines.set(item, { ...l, date, started });
+
+    let older = list.firstElementChild;
+    while (older && eventLines.get(older).date > date) older = older.nextElementSibling;
+    list.insertBefore(item, older);
+    if (list.childElementCount > eventsKept) list.lastElementChild.remove();
   }
-  // Line numbers begin again when the replica restarts, so only the newest item with a number is removed.
-  const replaced = new Set(report.replaced);
-  for (const item of [...list.children]) if (replaced.delete(eventLines.get(item).number)) item.remove();
-  while (list.childElementCount > eventsKept) list.lastElementChild.remove();
 }
 
 async function ask(path) {
@@ -206,8 +224,8 @@ async function look() {
     showReplicas(cluster.replicas);
     showCanisters(cluster.replicas);
     showRates(cluster.replicas, Date.parse(cluster.time));
-    showEvents(events);
     own = cluster.replicas.find(r => r.id === events.node)?.status;
+    showEvents(events, own?.started);
   } catch (err) {
     verdict = ["bad", `This replica does not answer (${err.message}). What is below is old.`];
   }
