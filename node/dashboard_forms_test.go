@@ -51,6 +51,15 @@ const pageProbes = `
 	var answer = name => part(name, "output").textContent;
 	var send = (name, args) => { part(name, "textarea").value = args; part(name, "button").click(); };`
 
+// header is the style and the text of the page's header.
+const header = `document.querySelector("header").className + ": " + at("verdict").textContent`
+
+// watchHeader sets wasFalselyGreen if the header is ever green above an invariant that is not confirmed true.
+const watchHeader = `var wasFalselyGreen = false;
+	new MutationObserver(() => wasFalselyGreen ||= document.querySelector("header.good") !== null &&
+		document.querySelector(".invariants output:is(:not(.good), .stale)") !== null,
+	).observe(document.body, {subtree: true, attributes: true})`
+
 func TestDashboardCallsAProgram(t *testing.T) {
 	longtest.Require(t, "builds a Go package, and starts a browser")
 	page := browser.Open(t)
@@ -84,7 +93,6 @@ func TestDashboardCallsAProgram(t *testing.T) {
 	copies := `new Set(Array.from({length: 16}, (_, i) => answer("Copy" + i))).values().toArray()`
 	page.Await(copies, fmt.Sprint(posts))
 	page.Await(`answer("InvariantNoNote") + answer("InvariantEvenPosts")`, "truetrue")
-	const header = `document.querySelector("header").className + ": " + at("verdict").textContent`
 	const agree = "All 3 replicas run and agree."
 	page.Await(header, "good: "+agree)
 
@@ -108,10 +116,14 @@ func TestDashboardCallsAProgram(t *testing.T) {
 
 	// The header is never green above an invariant that is not confirmed true.
 	page.Await(header, "good: "+agree)
-	page.Evaluate(`var wasFalselyGreen = false;
-		new MutationObserver(() => wasFalselyGreen ||= document.querySelector("header.good") !== null &&
-			document.querySelector(".invariants output:is(:not(.good), .stale)") !== null,
-		).observe(document.body, {subtree: true, attributes: true})`)
+	page.Evaluate(watchHeader)
+
+	// It is drawn once for all invariants.
+	page.Evaluate(`var draws = 0, drawsAtOnce, realShowVerdict = showVerdict;
+		showVerdict = () => { draws++; realShowVerdict(); };
+		markAllStale();
+		queueMicrotask(() => drawsAtOnce = draws)`)
+	page.Await(`drawsAtOnce`, "1")
 
 	// A double click runs an update once. Its text stays text, and its integers keep their digits.
 	const hostile = `</output><img src=x onerror="document.title='run'">xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx`

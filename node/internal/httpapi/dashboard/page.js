@@ -5,6 +5,7 @@ const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1, logStarted; // the next line of the log, and the start of the process that numbers the lines
 let clusterVerdict = ["open", "asking the replicas"]; // the style and the text that judge has returned last
+let isVerdictDue = false; // the header waits for a redraw
 let shownCanisters = [];
 const otherModules = new Set(); // the short hashes of the modules that are known not to be Go packages
 const otherPrograms = new Set(); // the IDs of the programs that have such a module
@@ -205,8 +206,15 @@ function moveTo(origin) {
   location.replace(origin + "/");
 }
 
-// showVerdict redraws the header. Each change of an invariant's answer calls it, so that it is never green above a doubt.
+// showVerdictSoon redraws the header once for all changes of invariants' answers that the running script makes. A
+// microtask runs before the browser paints, so the header is never green above a doubt.
+function showVerdictSoon() {
+  if (!isVerdictDue) queueMicrotask(() => isVerdictDue && showVerdict());
+  isVerdictDue = true;
+}
+
 function showVerdict() {
+  isVerdictDue = false;
   const [style, text] = withPrograms(clusterVerdict);
   document.querySelector("header").className = style;
   if (at("verdict").textContent !== text) at("verdict").textContent = text;

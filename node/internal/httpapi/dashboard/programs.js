@@ -206,16 +206,16 @@ const isStale = form => form.output.classList.contains("stale");
 const markAllStale = () => watches().forEach(form => setStale(form, true));
 
 function setStale(form, stale) {
+  if (form.method.form.is_invariant) showVerdictSoon();
   form.output.classList.toggle("stale", stale);
-  if (form.method.form.is_invariant) showVerdict();
 }
 
 // bytes is the size of the whole text, if the replica has sent only its beginning.
 function show(form, style, text, bytes) {
   const size = bytes ? `${bytes.toLocaleString("en")} bytes` : `${text.length.toLocaleString("en")} characters`;
+  if (form.method.form.is_invariant) showVerdictSoon();
   form.output.className = style;
   form.output.textContent = plain(bytes || text.length > shownChars ? `${text.slice(0, shownChars)}… (${size})` : text);
-  if (form.method.form.is_invariant) showVerdict();
 }
 
 // readableJSON undoes the escapes of <, > and & that Go adds.
