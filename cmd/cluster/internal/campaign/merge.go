@@ -195,6 +195,7 @@ func (s *Summary) unfinished() string {
 	case s.State == OutOfTime:
 		return fmt.Sprintf("used up its budget after %d of %d seeds", s.Total(), planned)
 	case s.Total() == planned+1 && s.Runs[check.Violated] > 0 && s.Seeds != nil: // the search after the seeds failed
+	case s.endedBeforeSeeds():
 	case s.Total() != planned:
 		return fmt.Sprintf("has %d runs, and should have %d", s.Total(), planned)
 	}
@@ -253,13 +254,21 @@ func (r *Result) conclude() {
 	})
 	count := r.first.Shard.Count
 	r.Sentence = fmt.Sprintf("%d of %s, ", count-uint64(len(r.absent)), display.Count(count, "shard"))
-	if r.Seeds != nil {
+	switch {
+	case r.noSeedRan():
+		r.Sentence += "with a violation."
+	case r.Seeds != nil:
 		r.Sentence += b.Sentence([]history.MarkName{})
-	} else {
+	default:
 		r.Sentence += fmt.Sprintf("%s. Searches: %d held, %d with a violation, %d undecided.",
 			display.Count(r.Steps, "step"), r.Runs[check.Agreed], r.Runs[check.Violated], r.Runs[check.Undecided])
 	}
 	r.Sentence = strings.TrimSpace(r.Sentence + " " + r.notices())
+}
+
+// noSeedRan reports whether the first search of each shard has found a violation.
+func (r *Result) noSeedRan() bool {
+	return !slices.ContainsFunc(r.folders, func(f Folder) bool { return !f.endedBeforeSeeds() })
 }
 
 // notices joins the notices of the shards. Those that differ only in the name of their shard appear once.
@@ -269,6 +278,9 @@ func (r *Result) notices() string {
 	shards := map[string][]string{}
 	for _, f := range r.folders {
 		text := strings.ReplaceAll(f.Notice, "In shard "+f.Shard.String()+",", anyShard)
+		if f.endedBeforeSeeds() && !r.noSeedRan() {
+			text = anyShard + " the search found a violation before any seed ran."
+		}
 		if text != "" && shards[text] == nil {
 			texts = append(texts, text)
 		}

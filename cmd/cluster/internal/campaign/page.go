@@ -47,7 +47,7 @@ func (r *Result) WritePage(dir string) error {
 		return err
 	}
 	data := map[string]any{"R": r, "Word": r.word(), "Headline": r.headline(), "Searches": r.searches(),
-		"Style": template.CSS(report.Style()), "First": r.first,
+		"Style": template.CSS(report.Style()), "First": r.first, "NoSeedRan": r.noSeedRan(),
 		"Folders": r.folders[:min(len(r.folders), maxShardRows)], "Unlisted": max(len(r.folders)-maxShardRows, 0),
 		"Absent": r.absent[:min(len(r.absent), maxListed)]}
 	var html bytes.Buffer

@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
@@ -39,6 +40,8 @@ type Cause struct {
 type Example struct {
 	Seed     uint64 `json:"seed"`
 	Sentence string `json:"sentence"`
+	// IsSearch is set for the search of a chaos campaign. Seed is then the search's own, and none of the campaign's.
+	IsSearch bool `json:"is_search,omitempty"`
 	// Again is the command that repeats the run. In a Summary, it still lacks "--replay" and the Sequence, if there
 	// is one.
 	Again string `json:"again"`
@@ -46,6 +49,21 @@ type Example struct {
 	// relative to its folder.
 	Report   string `json:"report,omitempty"`
 	Sequence string `json:"sequence,omitempty"`
+}
+
+// Title names the run.
+func (e Example) Title() string {
+	if e.IsSearch {
+		return "the search"
+	}
+	return fmt.Sprint("seed ", e.Seed)
+}
+
+// endedBeforeSeeds reports whether all runs are searches that found a violation, so that no seed ran.
+func (t *Tally) endedBeforeSeeds() bool {
+	isSeed := func(e Example) bool { return !e.IsSearch }
+	hasSeed := slices.ContainsFunc(t.Causes, func(c *Cause) bool { return slices.ContainsFunc(c.Examples, isSeed) })
+	return len(t.Causes) > 0 && !hasSeed && t.Total() == t.Runs[check.Violated]
 }
 
 // Limits on a Tally. Further causes are counted together, under the name otherCauses.

@@ -89,7 +89,7 @@ func (r *Result) Print(w io.Writer) error {
 	for _, c := range r.Causes {
 		row(c.Judgement.String(), fmt.Sprintf("%s, in %s", r.render(c.Name), r.countRuns(c.Runs)))
 		for _, e := range c.Examples[:min(len(c.Examples), 1)] {
-			row("", fmt.Sprintf("seed %d: %s", e.Seed, r.render(e.Sentence)))
+			row("", e.Title()+": "+r.render(e.Sentence))
 			verbatim("  report", cli.Escape(e.Report, ""))
 			verbatim("  again", e.Again)
 		}

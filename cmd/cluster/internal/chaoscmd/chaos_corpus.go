@@ -225,7 +225,10 @@ func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch,
 	if s := b.shard.Summary; s != nil {
 		s.State, s.Notice, s.Next = campaign.Finished, notice, next
 		s.Runs[check.Violated]++
-		e := campaign.Example{Seed: r.Seed, Again: v.Again}
+		e := campaign.Example{Seed: r.Seed, IsSearch: true, Again: v.Again}
+		if report != "" {
+			e.Report = filepath.Join(searchFolder, filepath.Base(report))
+		}
 		if v.File != "" {
 			e.Again, e.Sequence = search.saver.ReplayCommand(), filepath.Join(searchFolder, filepath.Base(v.File))
 		}
@@ -236,7 +239,13 @@ func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch,
 		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": r.Terms.Render(sentence),
 			"runs": b.sum.Runs, "search": r.JSON(""), "report": report})
 	} else {
-		err = errors.Join(err, cli.Paint(b.out.w, fuzzcmd.ViolationText(b.out.w, r, v)+"\n"+notice+"\n"))
+		text := fuzzcmd.ViolationText(b.out.w, r, v)
+		for _, page := range []string{report, b.shard.Page} {
+			if page != "" {
+				text += "report " + page + "\n"
+			}
+		}
+		err = errors.Join(err, cli.Paint(b.out.w, text+"\n"+notice+"\n"))
 	}
 	return &cli.ExitError{Code: check.Violated.ExitCode(), Err: err}
 }

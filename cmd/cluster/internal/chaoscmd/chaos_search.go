@@ -132,7 +132,8 @@ func (b *batch) addDoubt(r *runner.Result) string {
 	reason := r.UnconfirmedProperty().Wording()
 	if s := b.shard.Summary; s != nil {
 		s.Runs[check.Undecided]++
-		s.AddFinding(reason, wording.Format("UNDECIDED: %s", reason), check.Undecided, campaign.Example{Seed: r.Seed})
+		e := campaign.Example{Seed: r.Seed, IsSearch: true}
+		s.AddFinding(reason, wording.Format("UNDECIDED: %s", reason), check.Undecided, e)
 	}
 	return "the search is undecided: " + r.Terms.Render(reason)
 }
