@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/browser"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
@@ -83,4 +84,31 @@ func TestDashboardInABrowser(t *testing.T) {
 			t.Errorf("%q is not in the page:\n%s", part, page)
 		}
 	}
+}
+
+// A restart replays rounds. Their events stay in their places, with their times, also if the program is gone.
+func TestDashboardKeepsTheTimesOfReplayedEvents(t *testing.T) {
+	c, client := startCounting(t, 1, 0, nil)
+	page := browser.Open(t)
+	c.installModule(client, "faulty", []byte(`(module (memory 1) (func (export "canister_update fail") unreachable))`))
+	if _, err := client.Update(c.ctx, "faulty", "fail", nil); err != nil {
+		t.Fatal(err)
+	}
+	c.mustChange(client, "faulty", fsm.Message{Kind: fsm.KindStop})
+	c.mustChange(client, "faulty", fsm.Message{Kind: fsm.KindDelete})
+
+	page.Call("Page.navigate", map[string]any{"url": "http://" + c.nodes[0].HTTPAddr() + "/"}, nil)
+	const lines = `[...at("events").children].map(item => eventLines.get(item))`
+	const ofRounds = lines + `.filter(l => /^(trapped|module installed)/.test(l.text))`
+	page.Await(ofRounds+`.length`, "3")
+	page.Evaluate(`var earlier = new Set(` + lines + `)`)
+	times := page.Evaluate(ofRounds + `.map(l => l.time)`)
+
+	c.stop(0)
+	c.start(0)
+	page.Await(ofRounds+`.filter(l => !earlier.has(l)).length`, "3")
+	if got := page.Evaluate(ofRounds + `.map(l => l.time)`); got != times {
+		t.Errorf("the events have the times %s, and had %s before the restart", got, times)
+	}
+	page.Await(lines+`.every((l, i, all) => i === 0 || new Date(l.time) <= new Date(all[i - 1].time))`, "true")
 }

@@ -38,6 +38,23 @@ func buildBoard(t *testing.T) []byte {
 	return built.Wasm
 }
 
+// startForBoard starts three replicas that have compiled the module of buildBoard, and returns it.
+func startForBoard(t *testing.T, change func(*Config)) (*cluster, []byte) {
+	wasm, cache := buildBoard(t), cmp.Or(testcache.Modules(), compiled)
+	prepared, err := precompile.Module(cache, canister.OptBaseline, wasm)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { runtime.KeepAlive(prepared) })
+
+	return startCluster(t, 3, func(cfg *Config) {
+		forLargeEntries(cfg)
+		cfg.OptLevel = canister.OptBaseline
+		cfg.ModuleCache = cache
+		change(cfg)
+	}), wasm
+}
+
 // pageProbes runs before the page's script. It counts the open requests, and finds the parts of a method.
 const pageProbes = `
 	var openRequests = 0, mostRequests = 0;
@@ -63,18 +80,9 @@ const watchHeader = `var wasFalselyGreen = false;
 func TestDashboardCallsAProgram(t *testing.T) {
 	longtest.Require(t, "builds a Go package, and starts a browser")
 	page := browser.Open(t)
-	wasm, cache := buildBoard(t), cmp.Or(testcache.Modules(), compiled)
-	prepared, err := precompile.Module(cache, canister.OptBaseline, wasm)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer runtime.KeepAlive(prepared)
-
-	c, client := startCounting(t, 3, 0, func(cfg *Config) {
-		forLargeEntries(cfg)
-		cfg.OptLevel = canister.OptBaseline
-		cfg.ModuleCache = cache
-	})
+	c, wasm := startForBoard(t, func(*Config) {})
+	client := c.client()
+	c.install(client, "counter")
 	c.installModule(client, "board", wasm)
 	follower := c.nodes[0]
 	if follower.Status().Role == "leader" {
