@@ -31,6 +31,15 @@ const atOnce = 50 * time.Millisecond
 
 // Certain returns a description of the point of no return, with the few events that explain it.
 func (m *Moment) Certain() *Certain {
+	// A false property ends the run at once. Later events belong to the shutdown, and have not led to the violation.
+	if m.Violation.Checker == Properties {
+		cut := *m
+		cut.Events = slices.DeleteFunc(slices.Clone(m.Events), func(e history.Event) bool {
+			return e.At > max(m.Violation.At, m.At)
+		})
+		m = &cut
+	}
+
 	c := &Certain{At: m.At, Events: m.deciding(), Start: m.Start}
 	if m.Start {
 		c.Next = m.last(func(e *history.Event) bool { return m.isEvidence(*e) && m.gravity(e) > 0 })

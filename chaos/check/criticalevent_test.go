@@ -79,3 +79,23 @@ func TestMomentAtTheStartNamesAnEvent(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestMomentOfAFalsePropertyEndsWithIt(t *testing.T) {
+	const ms = time.Millisecond
+	var (
+		call      = history.Event{At: 1000 * ms, Kind: history.Invoked, Node: 1, Op: 1, Class: history.Update, Text: "put"}
+		entry     = history.Event{At: 1001 * ms, Kind: history.Appended, Node: 1, Index: 9}
+		judged    = history.Event{At: 1003 * ms, Kind: history.Judged, Outcome: history.Refused}
+		restarted = history.Event{At: 1004 * ms, Kind: history.Started, Node: 2}
+	)
+	m := Moment{At: call.At, Doomed: []history.Event{restarted},
+		Events: []history.Event{call, entry, judged, restarted,
+			{At: 1005 * ms, Kind: history.Appended, Node: 1, Index: 10},
+			{At: 1006 * ms, Kind: history.Applied, Node: 1, Index: 10}},
+		Violation: Violation{Checker: Properties, At: judged.At, Evidence: []history.Event{judged}}}
+
+	want := "from 1.000s: " + call.Words() + "; then, at 1.001s: " + entry.Words()
+	if got := m.Certain().String(); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

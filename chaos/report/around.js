@@ -9,16 +9,17 @@ document.getElementById("near")?.addEventListener("click", () => {
 document.getElementById("faults").append(...(data.faults.length ? data.faults : [null]).map(f => {
   const row = document.createElement("tr");
   if (!f) { row.insertCell().textContent = "None."; return row; }
-  const link = document.createElement("a"), code = document.createElement("code"), number = row.insertCell(), words = row.insertCell(), count = row.insertCell();
+  const link = document.createElement("a"), code = document.createElement("code"), number = row.insertCell(), began = row.insertCell(), words = row.insertCell(), count = row.insertCell();
   const around = Math.max((f.b - f.a) / 2, 0.5);
   link.href = `#t=${Math.max(0, f.a - around).toFixed(3)},${(f.b + around).toFixed(3)}`;
   link.textContent = f.n;
   link.title = "Look at it";
-  code.textContent = f.s;
-  number.className = count.className = "number";
+  code.textContent = planLine(f);
+  began.textContent = f.a.toFixed(3) + " s";
+  number.className = began.className = count.className = "number";
   number.append(link);
   words.append(code);
-  count.textContent = f.hit ? f.hit + "×" : f.open ? "going on" : "no effect";
+  count.textContent = f.hit ? f.hit + "×" : f.open ? "active" : "no effect";
   if (!f.hit && !f.open) row.className = "idle";
   return row;
 }));

@@ -55,7 +55,7 @@ const legend = [
   ["roles", ["leader", colours.leader], ["follower", colours.follower], ["candidate", colours.candidate], ["down", colours.down]],
   ["events", ["start", colours.start, "dot"], ["checkpoint", colours.checkpoint, "small"], ["checkpoint installed", colours.install, "diamond"], ["something refused or cut", colours.note, "dot"], ["wrong", colours.bad, "dot"]],
   ["rounds", ["applied", "var(--stroke)", "line"], ["behind the newest", "#d05a3c", "", 0.35]],
-  ["faults", ["had an effect", colours.fault], ["had none", colours.fault, "", 0.45], ["quiet period", "#3c9d6b", "", 0.25]],
+  ["faults", ["had an effect", colours.fault], ["had none", colours.fault, "", 0.45], ["active at the end", colours.fault, "outline"], ["quiet period", "#3c9d6b", "", 0.25]],
   ["calls", ["answered", colours.ok], ["refused", colours.refused], ["unknown", colours.unknown]],
   ["latency", ["median", "var(--stroke)", "line"], ["99th percentile", "var(--stroke-soft)", "line"]]];
 const showLegend = groups => document.getElementById("legend").append(...groups.map(([name, ...all]) => {

@@ -62,7 +62,9 @@ function packed() {
   });
 }
 
-const effect = f => f.hit ? (f.hit === 1 ? "struck once" : `struck ${f.hit} times`) : f.open ? (live ? "active" : "still going on at the end") : "had no effect";
+const effect = f => f.hit ? (f.hit === 1 ? "struck once" : `struck ${f.hit} times`) : f.open ? (live ? "active" : "still active at the end") : "had no effect";
+// planLine leaves out the plan's "at", which counts from the end of the setup and so fits no other time on the page.
+const planLine = f => f.s.replace(/^at \S+ /, "");
 const mostRows = 14;
 
 function drawFaults(faults, y, h, bottom) {
@@ -76,10 +78,12 @@ function drawFaults(faults, y, h, bottom) {
   for (const [f, row] of faults) {
     if (row >= mostRows) continue;
     const top = y + row * (h + 2), words = f.s.replace(/^at \S+ (for \S+ )?/, ""), faint = !f.hit && !f.open;
-    bar(f.a, f.b, top, h, everywhere(f) ? "var(--everywhere)" : colours.fault, `fault ${f.n}: ${f.s}\n${effect(f)}`, { rx: 2, opacity: faint ? 0.45 : 1 });
+    const isUnknown = f.open && !live; // only a fault's end records its effect
+    const fill = isUnknown ? "var(--paper)" : everywhere(f) ? "var(--everywhere)" : colours.fault;
+    bar(f.a, f.b, top, h, fill, `fault ${f.n}, from ${seconds(f.a)}: ${planLine(f)}\n${effect(f)}`, { rx: 2, opacity: faint ? 0.45 : 1, stroke: isUnknown ? colours.fault : "none" });
     const room = x(Math.min(f.b, view.to)) - x(Math.max(f.a, view.from));
     const fits = text => room > text.length * 6 + 8, label = live && !fits(words) ? words.split(" ")[0] : words;
-    if (h > 10 && fits(label)) el("text", { x: Math.max(x(f.a), left) + 4, y: top + 10, style: `font-size:10px;fill:var(${everywhere(f) || faint ? "--ink" : "--fault-ink"})` }, label);
+    if (h > 10 && fits(label)) el("text", { x: Math.max(x(f.a), left) + 4, y: top + 10, style: `font-size:10px;fill:var(${everywhere(f) || faint || isUnknown ? "--ink" : "--fault-ink"})` }, label);
   }
 }
 
@@ -165,7 +169,7 @@ function drawProblems(row, y, bottom) {
   }
   for (const { px, all } of labels) {
     const atEnd = px > width - right - 180; // the words would be cut off
-    el("text", { x: px + (atEnd ? -5 : 5), y: y + 11, "text-anchor": atEnd ? "end" : "start", class: "problem" }, all[0].k + (all.length > 1 ? ` and ${all.length - 1} more` : ""));
+    el("text", { x: px + (atEnd ? -5 : 5), y: y + 11, "text-anchor": atEnd ? "end" : "start", class: "problem" }, (all[0].k === "certain" ? "no return" : all[0].k) + (all.length > 1 ? ` and ${all.length - 1} more` : ""));
     hits.push({ x0: px - (atEnd ? 150 : 4), x1: px + (atEnd ? 4 : 150), y0: y, y1: y + 14, text: all.map(p => p.s).join("\n"), first: true });
   }
 }

@@ -47,4 +47,17 @@ func TestReportsInABrowser(t *testing.T) {
 			}
 		}
 	}
+
+	// The run ends while a fault is active. The table has the chart's times, and the chart the table's effects.
+	for script, want := range map[string]string{
+		`data.faults.some(f => f.open)`: "true",
+		`[...document.querySelectorAll("#faults tr")].filter((row, i) =>
+			/\bat \d/.test(row.innerText) || !row.innerText.includes(data.faults[i].a.toFixed(3))).length`: "0",
+		`document.querySelectorAll('#chart rect[rx][opacity="1"]:not([fill="var(--paper)"])').length -
+			data.faults.filter(f => f.hit).length`: "0",
+	} {
+		if got := page.Evaluate(script); got != want {
+			t.Errorf("%s is %s, want %s", script, got, want)
+		}
+	}
 }

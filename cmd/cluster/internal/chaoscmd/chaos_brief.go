@@ -205,11 +205,13 @@ func (t *chaosOutput) certainRow(c *check.Certain) string {
 // faultsByKind summarises how many faults of each kind had an effect, most frequent kind first. It returns the summary
 // as phrases, between which the line may be broken.
 func faultsByKind(faults []check.FaultCount) []string {
-	counts, struck := map[string]int{}, 0
+	counts, struck, active := map[string]int{}, 0, 0
 	for _, f := range faults {
 		if f.Struck > 0 {
 			counts[faultKind(f.Text)]++
 			struck++
+		} else if f.Begun && !f.Over { // the effect is known only when a fault ends
+			active++
 		}
 	}
 	kinds := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
@@ -219,6 +221,11 @@ func faultsByKind(faults []check.FaultCount) []string {
 	for _, kind := range kinds {
 		words[len(words)-1] += separator
 		words, separator = append(words, fmt.Sprintf("%d %s", counts[kind], kind)), ","
+	}
+
+	if active > 0 {
+		words[len(words)-1] += ";"
+		words = append(words, fmt.Sprintf("%d still active at the end", active))
 	}
 	return words
 }

@@ -27,6 +27,7 @@ func TestBriefVerdict(t *testing.T) {
 			{Text: "at 2s for 1s kill nodes=1", Struck: 1},
 			{Text: "at 4s for 1s kill nodes=all", Struck: 3},
 			{Text: "at 4s for 1s pause nodes=1"},
+			{Text: "at 4s for 9s pause nodes=2", Begun: true},
 		},
 		Findings: []check.Finding{
 			{Checker: "log-matching", State: check.Held},
@@ -34,7 +35,7 @@ func TestBriefVerdict(t *testing.T) {
 			{Checker: "root-agreement", State: check.Broken, Violation: &check.Violation{Where: []string{"page 7"}}},
 		},
 	}}})
-	const want = `faults   3 of 4 had an effect: 2 kill, 1 corrupt-log
+	const want = `faults   3 of 5 had an effect: 2 kill, 1 corrupt-log; 1 still active at the end
 checks   1 held; violated: root-agreement; undecided: liveness
 
 VIOLATION: the roots differ.
