@@ -10,7 +10,8 @@ let forms = new Map(); // by JSON of [program, exported name]
 const updates = []; // the clicks that wait for their turn
 let interrupt = new AbortController(); // ends the current poll or pause
 
-// movedForms has the results of savedForms on the page that has moved here, by the keys of forms.
+// movedForms has the results of savedForms that no form shows yet, by the keys of forms. They are from the page that has
+// moved here, or from before a restart of the replica.
 const movedForms = new Map();
 try {
   for (const saved of JSON.parse(window.name)) movedForms.set(saved.key, saved);
@@ -18,9 +19,11 @@ try {
 } catch {} // the page has not moved
 window.name = "";
 
-// savedForms returns the arguments, and the updates that may have run. Those of an earlier move may still be unshown.
+const isEdited = form => form.input.value !== form.method.form.example;
+
+// savedForms returns the edited arguments, and the updates that may have run. Those of an earlier move may still be unshown.
 function savedForms() {
-  const save = ([key, f]) => ({ key, args: f.input.value, unknownArgs: f.call.mayHaveRun ? f.call.args : undefined });
+  const save = ([key, f]) => ({ key, args: isEdited(f) ? f.input.value : undefined, unknownArgs: f.call.mayHaveRun ? f.call.args : undefined });
   return [...movedForms.values(), ...[...forms].filter(([, f]) => f.input).map(save)];
 }
 
@@ -57,9 +60,10 @@ async function showPrograms(canisters, events) {
   if (programs) {
     listedModules = modules;
     unreadPrograms = programs.filter(p => p.error).map(p => p.name);
-    const earlier = forms, focused = document.activeElement;
+    const earlier = forms, saved = savedForms(), focused = document.activeElement;
     forms = new Map();
     at("packages").replaceChildren(...programs.map(p => programSection(p, earlier)));
+    for (const s of saved) if (!forms.has(s.key)) movedForms.set(s.key, s); // a replica that replays its log lacks programs
     if (focused.isConnected) focused.focus({ preventScroll: true }); // the new forms have taken over the old controls
     noteOtherModules(canisters.filter(c => !programs.some(p => p.name === c.name))); // the events need the new forms
     interrupt.abort();
@@ -111,9 +115,8 @@ function methodRow(program, method, earlier) {
   const key = JSON.stringify([program.name, method.form.export]);
   const before = earlier.get(key), moved = movedForms.get(key);
   movedForms.delete(key);
-  const isEdited = before?.input && before.input.value !== before.method.form.example;
   const input = before?.input ?? document.createElement("textarea");
-  if (!isEdited) input.value = moved?.args ?? method.form.example;
+  if (!before?.input || !isEdited(before)) input.value = moved?.args ?? method.form.example;
   input.rows = 1;
   input.spellcheck = false;
   input.ariaLabel = `Arguments of ${method.name}, in JSON`;
