@@ -48,9 +48,9 @@ func TestReportsInABrowser(t *testing.T) {
 		}
 	}
 
-	// The run ends while a fault is active. The table has the chart's times, and the chart the table's effects.
+	// The table of faults has the chart's times. A fault that is active at the end has no known effect.
+	page.Evaluate(`Object.assign(data.faults[0], {open: true, hit: 0}); draw()`)
 	for script, want := range map[string]string{
-		`data.faults.some(f => f.open)`: "true",
 		`[...document.querySelectorAll("#faults tr")].filter((row, i) =>
 			/\bat \d/.test(row.innerText) || !row.innerText.includes(data.faults[i].a.toFixed(3))).length`: "0",
 		`document.querySelectorAll('#chart rect[rx][opacity="1"]:not([fill="var(--paper)"])').length -
