@@ -68,7 +68,8 @@ func (s *source) namesTimerStarter() bool {
 // timerFinding returns the name of a timer that n starts.
 func (s *source) timerFinding(n ast.Node) accept.Finding {
 	name := "init"
-	if fn := s.FuncAround(n); fn != nil {
+	if decl := gosource.Around[*ast.FuncDecl](s.Code, n); decl != nil { // also around a function literal
+		fn := s.Info.Defs[decl.Name].(*types.Func)
 		name = strings.Replace(fn.FullName(), fn.Pkg().Path()+".", "", 1)
 	}
 	return accept.In(accept.Timer, name)

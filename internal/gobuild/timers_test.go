@@ -12,7 +12,8 @@ func TestOnlyTimersThatOutliveTheirCallAreRefused(t *testing.T) {
 	expectTimers(t, filepath.Join("testdata", "timers", "uncanceled"))
 	refusal := expectTimers(t, filepath.Join("testdata", "timers"))
 
-	for _, want := range []string{"\t//lockstep:accept timer: (*T).sweep // REASON\n", "timer: New //", "//lockstep:every"} {
+	for _, want := range []string{"\t//lockstep:accept timer: (*T).sweep // REASON\n", "timer: New //",
+		"timer: (*T).SleepsElsewhere //", "//lockstep:every"} {
 		if !strings.Contains(refusal, want) {
 			t.Errorf("the refusal lacks %q:\n%s", want, refusal)
 		}
