@@ -83,7 +83,9 @@ func (c *caller) die() {
 
 // strike returns the outage that begins with a call, or nil. Equal requests of one instant share it: otherwise the
 // order of their goroutines would decide which one it hits.
-func (c *caller) strike(call string) *outage.Active {
+func (c *caller) strike(call string) *outage.Active { return c.strikeBy(c.service.outages.Strike, call) }
+
+func (c *caller) strikeBy(choose func(outage.Caller, string) *outage.Active, call string) *outage.Active {
 	if call == "" || c.life.Err() != nil {
 		return nil
 	}
@@ -92,7 +94,7 @@ func (c *caller) strike(call string) *outage.Active {
 	if c.struckAt.Equal(time.Now()) && c.struck.Call == call {
 		return c.struck
 	}
-	a := c.service.outages.Strike(c.Caller, call)
+	a := choose(c.Caller, call)
 	if a == nil {
 		return nil
 	}

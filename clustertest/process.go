@@ -35,8 +35,8 @@ var processName = regexp.MustCompile(`^[A-Za-z][\w-]{0,62}$`)
 // lose, and return when the Context ends. Go cannot stop a goroutine: check [Client.Alive] before acting on something
 // that the test shares.
 //
-// An outage may also stop the process, as SIGTERM does. Its Context ends, but it lives on for three more seconds,
-// unless another outage crashes it earlier.
+// An outage may also stop a process that sends requests or calls methods, as SIGTERM does. Its Context ends, but it
+// lives on for three more seconds, unless another outage crashes it earlier.
 //
 // The Context also ends when the test's function returns. A failure after a stop or after that return still counts,
 // unless it quotes the error of the Context, or may follow from a request that was interrupted. So make the final

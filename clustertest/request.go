@@ -41,6 +41,10 @@ func (c *Client) prepare(name string, args []any) *request {
 		c.Fatalf("call %s: %v", m.sourceTitle(), err)
 	}
 	c.noteFirstCall(r.storedSpelling)
+
+	if c.caller.IsProcess {
+		c.caller.strikeBy(c.run.service.outages.StrikeStop, m.sourceTitle())
+	}
 	return r
 }
 

@@ -109,6 +109,20 @@ func TestStopsAreGenerated(t *testing.T) {
 	t.Run("found", func(t *testing.T) {
 		mustFail(t, stopOptions(), signOff(false), "never sent", "OUTAGE stop", "IS TOLD TO STOP")
 	})
+	t.Run("found without HTTP", func(t *testing.T) {
+		mustFail(t, stopOptions(), func(c *Client) {
+			var wasStopped atomic.Bool
+			c.Go("worker", func(c *Client) {
+				for ; c.Context().Err() == nil; time.Sleep(200 * time.Millisecond) {
+					c.Call("increment")
+				}
+				wasStopped.Store(c.Alive())
+			})
+			if time.Sleep(defaultDuration); wasStopped.Load() {
+				c.Error("a job is stranded")
+			}
+		}, "stranded", "OUTAGE stop: after increment")
+	})
 	t.Run("fixed", func(t *testing.T) { Run(t, stopOptions(), signOff(true)) })
 	t.Run("without", func(t *testing.T) {
 		o := stopOptions()

@@ -159,7 +159,12 @@ func (s *Schedule) stateOf(c Caller) *callerState {
 }
 
 // Strike returns the outage that begins with a call, or nil.
-func (s *Schedule) Strike(c Caller, call string) *Active {
+func (s *Schedule) Strike(c Caller, call string) *Active { return s.strike(c, call, true) }
+
+// StrikeStop is Strike for a call that does not use the caller's network, and so can begin only a Stop.
+func (s *Schedule) StrikeStop(c Caller, call string) *Active { return s.strike(c, call, false) }
+
+func (s *Schedule) strike(c Caller, call string, usesNetwork bool) *Active {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state, now := s.stateOf(c), s.config.Elapsed()
@@ -169,14 +174,15 @@ func (s *Schedule) Strike(c Caller, call string) *Active {
 	isBusy := slices.ContainsFunc(state.active, func(a *Active) bool { return a.Kind != Late && a.Kind != Stop })
 	isFree := !isBusy && left >= shortest
 	isDue := func(a *Active) bool {
-		return a.matches(c, call) && !a.hasEnded() && (a.isScripted || (isFree && a.At <= now))
+		fits := a.matches(c, call) && (usesNetwork || a.Kind == Stop)
+		return fits && !a.hasEnded() && (a.isScripted || (isFree && a.At <= now))
 	}
 
 	var a *Active
 	if i := slices.IndexFunc(s.waiting, isDue); i >= 0 {
 		a = s.waiting[i]
 		s.waiting = slices.Delete(s.waiting, i, i+1)
-	} else if isFree {
+	} else if isFree && usesNetwork {
 		a = s.generate(c, call, now)
 	}
 	if a == nil && isFree && left >= stopLength {
