@@ -114,6 +114,12 @@ func (j *judge) check(e *entry) {
 	}
 }
 
+// isAccepted reports whether a call's trap is a defect that a //lockstep:accept covers.
+func (j *judge) isAccepted(e *entry, m *method) bool {
+	trap, _ := j.installed.of(e.program).rules().Judge(m.name, e.result.Text)
+	return trap.IsAccepted
+}
+
 // checkCall judges a call's reply: by itself, and then by the model if there is one.
 func (j *judge) checkCall(e *entry, m *method) {
 	reply := replyOf(m, &e.result, func(err error) { panic(unjudged{err}) })
@@ -121,7 +127,7 @@ func (j *judge) checkCall(e *entry, m *method) {
 	panicked := status == fsm.StatusTrapped || status == fsm.StatusOutOfFuel
 
 	switch {
-	case panicked && !m.program.MayPanic:
+	case panicked && !m.program.MayPanic && !j.isAccepted(e, m):
 		j.reject(e, m, checkTest, wording.Format(" %s\n(Program.MayPanic makes this the call's error)",
 			wording.Answer(reply.err.Error())))
 	case errors.As(reply.err, new(invalidReply)):

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/defect"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
@@ -45,6 +46,8 @@ type version struct {
 	printer *callprint.Printer // nil unless Go is set
 	// goTypes is nil unless Go is set. Only a call in JSON needs its result.
 	goTypes func() *values.GoTypes
+	// rules returns nil unless it is an ordinary Go package. Only a trap needs them.
+	rules func() *defect.Rules
 	// constants are the integers in the source of a Go package. A child does not get them.
 	constants []int64
 }
@@ -76,6 +79,7 @@ func (ps *programs) link() {
 	for _, p := range ps.List {
 		for _, v := range p.Versions {
 			v.program = p
+			v.rules = sync.OnceValue(func() *defect.Rules { return defect.RulesOf(v.Module.Wasm) })
 			if v.Go {
 				v.printer = new(callprint.InSource(v.Module.Wasm, v.Module.Interface))
 				v.goTypes = sync.OnceValue(func() *values.GoTypes {

@@ -306,6 +306,14 @@ func TestPanicOfAProgram(t *testing.T) {
 	}
 	o := Options{Programs: store(t, ""), Layer: NoRaft, Seeds: 1}
 	t.Run("fails", func(t *testing.T) { mustFail(t, o, test, `(?s)^Crash\(\) trapped: .*crashed.*MayPanic`) })
+	t.Run("accepted", func(t *testing.T) {
+		Run(t, o, func(c *Client) {
+			if err := c.Call("Peek").Err(); err == nil || !strings.Contains(err.Error(), "index out of range") {
+				c.Errorf("got %v, want the runtime error", err)
+			}
+			c.Call("Pop")
+		})
+	})
 	t.Run("MayPanic", func(t *testing.T) {
 		o.Programs[0].MayPanic = true
 		Run(t, o, test)

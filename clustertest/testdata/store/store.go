@@ -104,4 +104,7 @@ func (s *Store) Lock(owner string) int {
 	return s.token
 }
 
+//lockstep:accept runtime error: (*Store).Peek // callers must look first
+func (s *Store) Peek() int { return s.queue[0] }
+
 func (s *Store) Crash() { panic("crashed") }
