@@ -109,9 +109,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 			cause = r.cause
 		}
 		if err := sleepFor(ctx, pause); err != nil {
-			if call.poller == nil { // followAnswers reports the end of a watch
-				c.noteContextError(err)
-			}
+			c.noteContextError(err)
 			r.cause = err
 			if cause != nil {
 				r.cause = fmt.Errorf("%w, after: %w", err, cause)

@@ -73,22 +73,12 @@ func (c *Client) followAnswers(ctx context.Context, path string, body []byte, yi
 			continue
 		}
 
-		if r.Token == "" && ctx.Err() != nil && c.noteWatchEnd(ctx.Err()) {
-			return
-		}
 		if !yield(r) || r.Token == "" {
 			return
 		}
 		poll = &callRequest{path: path + "&seen=" + url.QueryEscape(r.Token), body: body, poller: poller,
 			wait: c.pollWait(), heard: &contact{}}
 	}
-}
-
-// noteWatchEnd is noteContextError for a watch. It reports whether the simulation wants the watch to end without its
-// error, to see whether a failure of the test depends on that.
-func (c *Client) noteWatchEnd(err error) (isSilent bool) {
-	simulated, ok := c.http.Transport.(interface{ NoteLockstepWatchEnd(error) bool })
-	return ok && simulated.NoteLockstepWatchEnd(err)
 }
 
 // pollWait returns how long a replica may hold a poll.

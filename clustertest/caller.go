@@ -33,8 +33,6 @@ type caller struct {
 	wasToldToStop atomic.Bool
 	// wasInterrupted is set once a stop or the end of the run has failed a call.
 	wasInterrupted atomic.Bool
-	// endedWatches counts the watches that an orderly end has interrupted, and whose client has not yet reported that.
-	endedWatches atomic.Int64
 	// requests counts the requests that the caller waits for. handlers counts those being served, and keeps its value
 	// at the end of the run.
 	requests, handlers atomic.Int64

@@ -52,35 +52,6 @@ func (c *caller) noteFailure(err error) {
 	}
 }
 
-// beginRequest notes a request. ended takes the error of its context if it has failed, and otherwise nil.
-func (c *caller) beginRequest(isPoll bool) (ended func(error)) {
-	// No stop falls between the polls of a watch. So at an orderly end, the watch ends without an error instead.
-	if isPoll && c.service.run.testCase.OrderlyEnd == c.Name && !c.isStopping() {
-		return func(err error) {
-			if c.isStopping() && errors.Is(err, context.Canceled) {
-				c.endedWatches.Add(1)
-			}
-		}
-	}
-
-	c.requests.Add(1)
-	return func(err error) {
-		c.requests.Add(-1)
-		c.noteFailure(err)
-	}
-}
-
-// noteWatchEnd takes the error of a watch's context, and reports whether the watch should end without it. One that
-// begins after the stop gets its error, since a loop may wait for that.
-func (c *caller) noteWatchEnd(err error) (isSilent bool) {
-	if c.endedWatches.Add(-1) >= 0 {
-		return true
-	}
-	c.endedWatches.Add(1)
-	c.noteFailure(err)
-	return false
-}
-
 // quotesEnd reports whether the text of a failure has the error of an ended Context or run. That also covers code which
 // has seen the end without a request of its own.
 func (c *caller) quotesEnd(text string) bool {
@@ -90,13 +61,12 @@ func (c *caller) quotesEnd(text string) bool {
 
 // mayFollowInterruption reports whether a failure may be due to a request that a stop or the run's end has interrupted.
 func (c *caller) mayFollowInterruption(text string) bool {
-	wasInterrupted := c.wasInterrupted.Load() || c.endedWatches.Load() > 0
 	if c.isDead() {
-		return wasInterrupted || c.handlers.Load() > 0
+		return c.wasInterrupted.Load() || c.handlers.Load() > 0
 	}
 
 	// A stop is as in production, where a canceled request is no reason to panic.
-	return wasInterrupted && !strings.HasPrefix(text, panicPrefix)
+	return c.wasInterrupted.Load() && !strings.HasPrefix(text, panicPrefix)
 }
 
 // excuse notes a failure for which mayFollowInterruption holds.

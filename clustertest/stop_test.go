@@ -210,12 +210,6 @@ func checkAtTheEnd(c *Client) {
 	})
 }
 
-func leasesWithoutStops(t *testing.T) Options {
-	o := leaseOptions(t)
-	o.Layer, o.Seeds, o.Without = NoRaft, 1, []string{"stop"}
-	return o
-}
-
 func TestFailuresAfterTheEnd(t *testing.T) {
 	t.Run("unrelated to the interrupted request", func(t *testing.T) {
 		onBothLayers(t, func(t *testing.T, layer Layer) { mustFail(t, counter(layer), checkAtTheEnd, "the final check") })
@@ -239,30 +233,19 @@ func TestFailuresAfterTheEnd(t *testing.T) {
 	})
 
 	t.Run("caused by the end of a watch", func(t *testing.T) {
-		Run(t, leasesWithoutStops(t), func(c *Client) {
+		o := leaseOptions(t)
+		o.Layer, o.Seeds = NoRaft, 1
+		Run(t, o, func(c *Client) {
 			c.Go("worker", func(c *Client) {
-				for { // only an error ends it
-					for _, err := range connect(c).WatchHolder(c.Context(), "a") {
-						if err != nil && c.Context().Err() != nil {
-							c.Error("the watch has failed")
-							return
-						}
+				for holder, err := range connect(c).WatchHolder(c.Context(), "a") {
+					if err != nil || holder != "" {
+						break
 					}
 				}
+				c.Error("the wait has failed")
 			})
 			time.Sleep(time.Minute)
 		})
-	})
-
-	t.Run("unrelated to the end of a watch", func(t *testing.T) {
-		mustFail(t, leasesWithoutStops(t), func(c *Client) {
-			c.Go("worker", func(c *Client) {
-				for range connect(c).WatchHolder(c.Context(), "a") {
-				}
-				c.Error("the final check")
-			})
-			time.Sleep(time.Minute)
-		}, "the final check")
 	})
 
 	t.Run("caused by the end of another process", func(t *testing.T) {

@@ -74,9 +74,6 @@ func (t *transport) AwaitLockstepCaller() {
 // NoteLockstepContextError hears from a generated client that a call has failed by its context, maybe without a request.
 func (t *transport) NoteLockstepContextError(err error) { t.from.noteFailure(err) }
 
-// NoteLockstepWatchEnd hears the same of a watch, and reports whether that should end without an error.
-func (t *transport) NoteLockstepWatchEnd(err error) (isSilent bool) { return t.from.noteWatchEnd(err) }
-
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if callline.IsStream(r) && targetOf(t.from.service.run, r).replica != 0 {
 		return callstream.Split(t.from.life, r, t.send)
@@ -108,12 +105,11 @@ func (t *transport) send(r *http.Request) (*http.Response, error) {
 	}
 
 	a := newAttempt(t.from, r.WithContext(ctx))
-	ended := t.from.beginRequest(a.target.isPoll)
+	t.from.requests.Add(1)
 	response, err := simhttp.Send(a.request, a)
+	t.from.requests.Add(-1)
 	if err != nil {
-		ended(r.Context().Err())
-	} else {
-		ended(nil)
+		t.from.noteFailure(r.Context().Err())
 	}
 
 	var body []byte
