@@ -78,8 +78,10 @@ func loadProgram(t testing.TB, p Program) (*program, error) {
 			return nil, fmt.Errorf("the Interface of program %s: %w", loaded.Name, cmp.Or(errors.Unwrap(err), err))
 		}
 	}
+
+	isOtherPackage := func(path string) bool { return path != p.Path && gobuild.IsPackage(path) }
 	for _, path := range slices.Concat([]string{p.Path}, p.Upgrades) {
-		isOldRelease := path == p.Path && len(p.Upgrades) > 0
+		isOldRelease := path == p.Path && slices.ContainsFunc(p.Upgrades, isOtherPackage)
 		v, err := loadVersion(t, loaded.Name, path, isOldRelease)
 		if err != nil {
 			return nil, err

@@ -39,6 +39,13 @@ type Lock struct{ held bool }
 func New() *Lock { return new(Lock) }
 func (l *Lock) Take() { l.held = true; time.AfterFunc(time.Minute, func() { l.held = false }) }`})
 
-	mustFail(t, Options{Programs: []Program{{Path: dir, Name: "lock"}}, Layer: NoRaft},
-		func(c *Client) { c.Call("Take") }, "//lockstep:accept timer")
+	for _, upgrades := range [][]string{nil, {dir}, {counterPath}} {
+		_, err := loadPrograms(t, []Program{{Path: dir, Name: "lock", Upgrades: upgrades}})
+		mustMatch(t, err, "//lockstep:accept timer")
+	}
+
+	// The upgrade of an old release may be its fix.
+	if _, err := loadPrograms(t, []Program{{Path: dir, Name: "lock", Upgrades: []string{storePath}}}); err != nil {
+		t.Error(err)
+	}
 }

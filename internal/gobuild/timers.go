@@ -214,9 +214,9 @@ func (w *timerWalk) read(code ast.Node) {
 			}
 		case *ast.SelectorExpr:
 			w.read(n.X)
-			if w.mayStopTimer(n) { // also as a method value
-				w.stop(n.X)
-			}
+			w.name(n)
+		case *ast.Ident:
+			w.name(n)
 		default:
 			return true
 		}
@@ -341,15 +341,21 @@ func (w *timerWalk) holderOf(e ast.Expr) types.Object {
 	return nil
 }
 
-// mayStopTimer reports whether e may be the method Stop of a timer. The user's own methods are read when they are called.
-func (w *timerWalk) mayStopTimer(e *ast.SelectorExpr) bool {
-	fn := w.FuncOf(e)
-	isOwn := fn != nil && w.FuncDecl(fn) != nil
-	return e.Sel.Name == "Stop" && !isOwn
+// name reads the name of a function or method. A value may be called by a library, as by sync.Once.
+func (w *timerWalk) name(e ast.Expr) {
+	call, isCall := w.Parent(e).(*ast.CallExpr)
+	isValue := !isCall || call.Fun != e
+
+	selector, isSelector := e.(*ast.SelectorExpr)
+	switch decl := w.FuncDecl(w.FuncOf(e)); {
+	case decl != nil && isValue:
+		w.mention(decl.Body)
+	case decl == nil && isSelector && selector.Sel.Name == "Stop": // also of an interface
+		w.stop(selector.X)
+	}
 }
 
-// stop ends the timers that an expression may stand for. If its holder has none, it may be another name for any, but
-// one field for timers is no other.
+// stop ends the timers that an expression may stand for. If its holder has none, it may be another name for any.
 func (w *timerWalk) stop(of ast.Expr) {
 	holder := w.holderOf(of)
 	isHeld := func(t timer) bool { return holder != nil && t.holder == holder }
@@ -357,15 +363,8 @@ func (w *timerWalk) stop(of ast.Expr) {
 
 	w.running = slices.DeleteFunc(w.running, func(t timer) bool {
 		mayBeAssigned := t.holder == nil && !t.inBackground // such as the result of a function
-		isOtherField := isTimerField(holder) && isTimerField(t.holder)
-		return !t.isLost && (isHeld(t) || (isAlias && !isOtherField) || mayBeAssigned)
+		return !t.isLost && (isHeld(t) || isAlias || mayBeAssigned)
 	})
-}
-
-// isTimerField reports whether o is a struct's field for one timer or ticker.
-func isTimerField(o types.Object) bool {
-	v, isVariable := o.(*types.Var)
-	return isVariable && v.IsField() && slices.Contains([]string{"*time.Timer", "*time.Ticker"}, v.Type().String())
 }
 
 // wait notes that the goroutine blocks. Time passes while the call itself waits, so its timers can fire.

@@ -103,6 +103,17 @@ func (t *T) StopsInLoop() {
 	}
 }
 
+func (t *T) StopsByAnotherField() {
+	t.arm()
+	t.guard = t.timer
+	t.guard.Stop()
+}
+
+func (t *T) StopsOnce() {
+	t.arm()
+	defer t.once.Do(t.disarm)
+}
+
 func (t *T) EndsItsHeartbeat() int {
 	done := make(chan struct{})
 	finish := func() int { close(done); return t.n }
@@ -222,7 +233,6 @@ func (p *pulse) Stop() { p.done = nil }
 func (t *T) StopsSomethingElse() {
 	t.timer = time.AfterFunc(time.Second, t.tick) // outlives
 	t.pulse.Stop()
-	t.guard.Stop()
 }
 
 func (t *T) ReadsItsClock() time.Time {
