@@ -98,23 +98,18 @@ func (r *Runner) decodeStep(s *sequence.Step) {
 }
 
 // Encoded returns a copy of steps in which each call has its exported method, and the bytes that the canister gets.
-func (t *Target) Encoded(steps []sequence.Step) []sequence.Step {
-	steps = slices.Clone(steps)
-	upgraded := map[string]bool{}
-	for i := range steps {
-		s := &steps[i]
-		a := t.App(s.Canister)
-		switch {
-		case s.Action == sequence.Upgrade:
-			upgraded[s.Canister] = true
-		case s.Action != sequence.Call || a == nil:
-		case upgraded[s.Canister]: // unless the upgrade was refused
-			*s = a.First.encoded(a.Last.encoded(*s))
-		default:
-			*s = a.Last.encoded(a.First.encoded(*s))
+func (t *Target) Encoded(steps []sequence.Step) (encoded []sequence.Step) {
+	for s, running := range t.withReleases(steps) {
+		if a := t.App(s.Canister); a != nil && s.Action == sequence.Call {
+			other := a.First // it still runs if the upgrade was refused
+			if running == a.First {
+				other = a.Last
+			}
+			s = other.encoded(running.encoded(s))
 		}
+		encoded = append(encoded, s)
 	}
-	return steps
+	return encoded
 }
 
 // encoded is like Target.Encoded for one call. r may be nil.

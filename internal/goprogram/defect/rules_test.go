@@ -96,7 +96,7 @@ func TestAServerMayLackItsRaft(t *testing.T) {
 		nilPointer = "canister trapped: panic: runtime error: invalid memory address or nil pointer dereference"
 		nilMap     = "canister trapped: panic: assignment to entry in nil map"
 	)
-	sections := map[string]string{metadata.DeclarationsSection: "package a.org/q\n" + metadata.ServerLine}
+	sections := map[string]string{metadata.DeclarationsSection: "package a.org/q\nmay-be-server\n"}
 	expect := func(trap string, want bool) {
 		t.Helper()
 		if _, got := RulesOf(queueModule(sections)).Judge("pop", trap); got != want {
