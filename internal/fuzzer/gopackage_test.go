@@ -62,7 +62,7 @@ func TestGoPackage(t *testing.T) {
 		}
 	}
 	for _, f := range c.Functions {
-		if !strings.HasPrefix(f.Name, "example.com_fuzz_me_magic_2ev2.") || strings.Contains(f.Name, "lockstep") {
+		if !strings.HasPrefix(f.Name, "magic.v2.") || strings.Contains(f.Name, "lockstep") {
 			t.Fatalf("the report lists %s", f.Name)
 		}
 	}

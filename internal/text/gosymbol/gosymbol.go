@@ -29,6 +29,9 @@ var (
 	wrapperSuffix   = regexp.MustCompile(`_(fm|range\d+)\b`)
 )
 
+// maxPrefix bounds the search for a name's import path, which is quadratic. A module may have names of any length.
+const maxPrefix = 512
+
 // SourceNames returns the functions' names as Go prints them: example.com_q.__Q_.Pop is q.(*Q).Pop. The import path
 // of a package that is not in paths stays as the linker wrote it.
 func SourceNames(functions, paths []string) []string {
@@ -47,7 +50,7 @@ func SourceNames(functions, paths []string) []string {
 		names[n] = name
 
 		// The longest prefix wins, since an import path may have dots.
-		for i := range len(name) {
+		for i := range min(len(name), maxPrefix) {
 			if name[i] == '.' && packages[name[:i]] != "" {
 				names[n] = packages[name[:i]] + name[i:]
 			}
