@@ -77,7 +77,7 @@ function drawFaults(faults, y, h, bottom) {
   for (const [f] of faults.length <= 60 ? faults : []) if (!everywhere(f)) bar(f.a, f.b, y, bottom - y, colours.fault, null, { opacity: 0.10 });
   for (const [f, row] of faults) {
     if (row >= mostRows) continue;
-    const top = y + row * (h + 2), words = f.s.replace(/^at \S+ (for \S+ )?/, ""), faint = !f.hit && !f.open;
+    const top = y + row * (h + 2), words = planLine(f).replace(/^for \S+ /, ""), faint = !f.hit && !f.open;
     const isUnknown = f.open && !live; // only a fault's end records its effect
     const fill = isUnknown ? "var(--paper)" : everywhere(f) ? "var(--everywhere)" : colours.fault;
     bar(f.a, f.b, top, h, fill, `fault ${f.n}, from ${seconds(f.a)}: ${planLine(f)}\n${effect(f)}`, { rx: 2, opacity: faint ? 0.45 : 1, stroke: isUnknown ? colours.fault : "none" });

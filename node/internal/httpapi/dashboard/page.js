@@ -161,16 +161,17 @@ function showEvents(report, started = logStarted) {
   nextLine = hasMissedLines ? 1 : report.next;
   if (hasMissedLines) return;
 
-  // A restart replays rounds, whose lines replace those of the earlier process.
+  // A restart replays rounds. The lines of the earlier process stay, since only they name a deleted program.
   const list = at("events"), sourceOf = l => `${l.canister} ${l.time}`;
-  const sources = new Set(report.lines.map(sourceOf)), replaced = new Set(report.replaced);
+  const earlier = new Set(), replaced = new Set(report.replaced);
   for (const item of [...list.children]) {
     const l = eventLines.get(item);
-    if (l.started === started ? replaced.has(l.number) : sources.has(sourceOf(l))) item.remove();
+    if (l.started !== started) earlier.add(sourceOf(l));
+    else if (replaced.has(l.number)) item.remove();
   }
 
   at("teller").textContent = report.node;
-  for (const l of report.lines.filter(l => !replaced.has(l.number))) {
+  for (const l of report.lines.filter(l => !replaced.has(l.number) && !earlier.has(sourceOf(l)))) {
     const date = new Date(l.time);
     const item = document.createElement("li"), time = document.createElement("time"), who = document.createElement("b");
     time.textContent = eventTime(date);

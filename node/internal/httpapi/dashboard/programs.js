@@ -11,7 +11,7 @@ const updates = []; // the clicks that wait for their turn
 let interrupt = new AbortController(); // ends the current poll or pause
 
 // movedForms has the results of savedForms that no form shows yet, by the keys of forms. They are from the page that has
-// moved here, or from before a restart of the replica.
+// moved here, or of a program that is not listed now, as during the replica's restart.
 const movedForms = new Map();
 try {
   for (const saved of JSON.parse(window.name)) movedForms.set(saved.key, saved);
