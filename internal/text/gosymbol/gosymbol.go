@@ -8,18 +8,40 @@ import (
 
 // InPackages reports for each function whether it belongs to a package with one of the import paths.
 func InPackages(functions, paths []string) []bool {
-	prefixes := map[string]bool{}
-	for _, path := range paths {
-		prefixes[prefixOf(path)] = true
-	}
-
+	packages := packagesOf(paths)
 	listed := make([]bool, len(functions))
 	for n, name := range functions {
-		for i := 0; i < len(name) && !listed[n]; i++ {
-			listed[n] = name[i] == '.' && prefixes[name[:i]]
-		}
+		_, _, listed[n] = packages.cut(name)
 	}
 	return listed
+}
+
+// packageNames has the last elements of import paths, by prefixOf.
+type packageNames map[string]string
+
+func packagesOf(paths []string) packageNames {
+	packages := packageNames{}
+	for _, p := range paths {
+		packages[prefixOf(p)] = path.Base(p)
+	}
+	return packages
+}
+
+// maxPrefix bounds the search for a name's import path, which is quadratic. A module may have names of any length.
+const maxPrefix = 512
+
+// cut returns the package of a function, and the rest of its name from the dot on. The longest prefix wins, since an
+// import path may have dots.
+func (packages packageNames) cut(name string) (pkg, rest string, found bool) {
+	for i := min(len(name), maxPrefix) - 1; i >= 0; i-- {
+		if name[i] != '.' {
+			continue
+		}
+		if pkg, found = packages[name[:i]]; found {
+			return pkg, name[i:], true
+		}
+	}
+	return "", name, false
 }
 
 // These match what the linker has made of the punctuation in a name.
@@ -29,17 +51,10 @@ var (
 	wrapperSuffix   = regexp.MustCompile(`_(fm|range\d+)\b`)
 )
 
-// maxPrefix bounds the search for a name's import path, which is quadratic. A module may have names of any length.
-const maxPrefix = 512
-
 // SourceNames returns the functions' names as Go prints them: example.com_q.__Q_.Pop is q.(*Q).Pop. The import path
 // of a package that is not in paths stays as the linker wrote it.
 func SourceNames(functions, paths []string) []string {
-	packages := map[string]string{}
-	for _, p := range paths {
-		packages[prefixOf(p)] = path.Base(p)
-	}
-
+	packages := packagesOf(paths)
 	names := make([]string, len(functions))
 	for n, name := range functions {
 		if strings.Contains(name, ".") { // an export has none
@@ -47,14 +62,8 @@ func SourceNames(functions, paths []string) []string {
 			name = typeArguments.ReplaceAllString(name, "[...]$1")
 			name = wrapperSuffix.ReplaceAllString(name, "-$1")
 		}
-		names[n] = name
-
-		// The longest prefix wins, since an import path may have dots.
-		for i := range min(len(name), maxPrefix) {
-			if name[i] == '.' && packages[name[:i]] != "" {
-				names[n] = packages[name[:i]] + name[i:]
-			}
-		}
+		pkg, rest, _ := packages.cut(name)
+		names[n] = pkg + rest
 	}
 	return names
 }
