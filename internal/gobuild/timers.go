@@ -349,7 +349,9 @@ func (w *timerWalk) name(e ast.Expr) {
 	selector, isSelector := e.(*ast.SelectorExpr)
 	switch decl := w.FuncDecl(w.FuncOf(e)); {
 	case decl != nil && isValue:
+		waits := w.waits // this goroutine does not block by naming a function
 		w.mention(decl.Body)
+		w.waits = waits
 	case decl == nil && isSelector && selector.Sel.Name == "Stop": // also of an interface
 		w.stop(selector.X)
 	}

@@ -235,6 +235,14 @@ func (t *T) StopsSomethingElse() {
 	t.pulse.Stop()
 }
 
+func every[F ~func()](work F) {
+	for range time.Tick(time.Minute) { // outlives
+		work()
+	}
+}
+
+func (t *T) WorksPeriodically() { go every[func()](t.work) }
+
 func (t *T) ReadsItsClock() time.Time {
 	t.now = func() time.Time { return time.Now() }
 	go func() {
