@@ -101,14 +101,19 @@ func TestDashboardKeepsTheTimesOfReplayedEvents(t *testing.T) {
 	const lines = `[...at("events").children].map(item => eventLines.get(item))`
 	const ofRounds = lines + `.filter(l => /^(trapped|module installed)/.test(l.text))`
 	page.Await(ofRounds+`.length`, "3")
-	page.Evaluate(`var earlier = new Set(` + lines + `)`)
 	times := page.Evaluate(ofRounds + `.map(l => l.time)`)
 
 	c.stop(0)
 	c.start(0)
-	page.Await(ofRounds+`.filter(l => !earlier.has(l)).length`, "3")
-	if got := page.Evaluate(ofRounds + `.map(l => l.time)`); got != times {
-		t.Errorf("the events have the times %s, and had %s before the restart", got, times)
+	c.installModule(client, "later", []byte(`(module (memory 1))`))
+
+	// The page that has stayed open has both logs, and a new one only that of the replay.
+	for range 2 {
+		page.Await(lines+`.some(l => /^module installed.*later/.test(l.text))`, "true")
+		if got := page.Evaluate(ofRounds + `.slice(1).map(l => l.time)`); got != times {
+			t.Errorf("the events have the times %s, and had %s before the restart", got, times)
+		}
+		page.Await(lines+`.every((l, i, all) => i === 0 || new Date(l.time) <= new Date(all[i - 1].time))`, "true")
+		page.Evaluate(`at("events").replaceChildren(), nextLine = 1`)
 	}
-	page.Await(lines+`.every((l, i, all) => i === 0 || new Date(l.time) <= new Date(all[i - 1].time))`, "true")
 }

@@ -33,9 +33,9 @@ func (s *Server) events(report wire.LogReport, packages map[uint64]gotrap.Packag
 		return l.Canister == 0 && wording.IsTrackerNote(l.Text)
 	})
 
-	// A replayed round is no news. But one whose time is ahead must not sort above all later events.
+	// A replayed round is no news.
 	for i, l := range report.Lines {
-		if l.RoundTime != 0 && l.RoundTime < l.Time.UnixNano() {
+		if l.RoundTime != 0 {
 			report.Lines[i].Time = time.Unix(0, l.RoundTime)
 		}
 	}

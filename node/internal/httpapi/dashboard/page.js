@@ -4,6 +4,7 @@ const every = 1000, kept = 120 /* the width of the drawings */, eventsKept = 200
 const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1, logStarted; // the next line of the log, and the start of the process that numbers the lines
+let arrivals = []; // the items of the events, in the order in which they came
 let clusterVerdict = ["open", "asking the replicas"]; // the style and the text that judge has returned last
 let isVerdictDue = false; // the header waits for a redraw
 let shownCanisters = [];
@@ -183,8 +184,12 @@ function showEvents(report, started = logStarted) {
     let older = list.firstElementChild;
     while (older && eventLines.get(older).date > date) older = older.nextElementSibling;
     list.insertBefore(item, older);
-    if (list.childElementCount > eventsKept) list.lastElementChild.remove();
+    arrivals.push(item);
   }
+
+  // The time of rounds may be ahead, so the last item need not be the oldest.
+  arrivals = arrivals.filter(item => item.isConnected);
+  for (const item of arrivals.splice(0, arrivals.length - eventsKept)) item.remove();
 }
 
 async function ask(path) {
