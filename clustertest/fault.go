@@ -15,8 +15,8 @@ import (
 // A fault of the cluster is written as in a plan, but without "at TIME": "kill nodes=leader", or "for 2s partition
 // nodes=1". The test then runs only on simulated clusters.
 //
-// An outage, such as "for 2s lose-replies process=worker call=Ack", begins with the next request that matches. It runs
-// on both layers.
+// An outage, such as "for 2s lose-replies process=worker call=Ack", begins with the next request that matches. A stop
+// also begins with a method's call. An outage runs on both layers.
 func (c *Client) Fault(text string) (end func()) {
 	c.exitIfEnded()
 	o, isOutage, err := outage.Parse(text)

@@ -114,22 +114,24 @@ func (j *judge) check(e *entry) {
 	}
 }
 
-// isAccepted reports whether a call's trap is a defect that a //lockstep:accept covers.
-func (j *judge) isAccepted(e *entry, m *method) bool {
-	trap, _ := j.installed.of(e.program).rules().Judge(m.name, e.result.Text)
-	return trap.IsAccepted
-}
-
 // checkCall judges a call's reply: by itself, and then by the model if there is one.
 func (j *judge) checkCall(e *entry, m *method) {
 	reply := replyOf(m, &e.result, func(err error) { panic(unjudged{err}) })
 	status := e.result.Status
 	panicked := status == fsm.StatusTrapped || status == fsm.StatusOutOfFuel
 
+	isAllowed, remedy := m.program.MayPanic, "Program.MayPanic"
+	if panicked && !isAllowed {
+		if trap, isDefect := j.installed.of(e.program).rules().Judge(m.name, e.result.Text); isDefect {
+			isAllowed = trap.IsAccepted
+			remedy += ", or the line " + trap.Line() + ","
+		}
+	}
+
 	switch {
-	case panicked && !m.program.MayPanic && !j.isAccepted(e, m):
-		j.reject(e, m, checkTest, wording.Format(" %s\n(Program.MayPanic makes this the call's error)",
-			wording.Answer(reply.err.Error())))
+	case panicked && !isAllowed:
+		j.reject(e, m, checkTest, wording.Format(" %s\n(%s makes this the call's error)",
+			wording.Answer(reply.err.Error()), wording.Verbatim(remedy)))
 	case errors.As(reply.err, new(invalidReply)):
 		j.reject(e, m, checkTest, wording.Format(": %v", reply.err))
 	case !j.hasModel():
