@@ -383,7 +383,7 @@ func TestPartsRememberNoFailure(t *testing.T) {
 	var parts Parts
 	value := lowerCase("A")
 	for range 2 {
-		if parts.Accepts(reflect.ValueOf(&value).Elem(), []byte(`"A"`)) {
+		if parts.Accepts(&value, reflect.TypeOf(value), []byte(`"A"`)) {
 			t.Error("a value that changes is accepted")
 		}
 	}

@@ -48,7 +48,7 @@ func (p *Parts) marshal(pointer any, s *shape) ([]byte, error) {
 		}
 	}
 
-	if err := p.check(reflect.ValueOf(pointer).Elem(), s, text, plainErr != nil); err != nil {
+	if err := p.check(pointer, s, text, plainErr != nil); err != nil {
 		return nil, err
 	}
 	if p.checker.needsCorrection && plainErr == nil {
@@ -57,9 +57,9 @@ func (p *Parts) marshal(pointer any, s *shape) ([]byte, error) {
 	return text, nil
 }
 
-// Accepts reports whether Marshal would return text for v, given that encoding/json does.
-func (p *Parts) Accepts(v reflect.Value, text []byte) bool {
-	return p.check(v, p.shapeOf(v.Type()), text, false) == nil && !p.checker.needsCorrection
+// Accepts reports whether Marshal would return text for a pointer to a t, given that encoding/json does.
+func (p *Parts) Accepts(pointer any, t reflect.Type, text []byte) bool {
+	return p.check(pointer, p.shapeOf(t), text, false) == nil && !p.checker.needsCorrection
 }
 
 // KeyName returns the name that Marshal writes for a map's key that has marshaling methods, given its address.
@@ -67,8 +67,9 @@ func (p *Parts) KeyName(pointer any) (string, error) {
 	return checkedKeyName(pointer, p.shapeOf(reflect.TypeOf(pointer).Elem()))
 }
 
-// check runs the checker on v, as far as its text gives a reason. A corrected text has no U+FFFD for an invalid byte.
-func (p *Parts) check(v reflect.Value, s *shape, text []byte, isCorrected bool) error {
+// check runs the checker on a value, as far as its text gives a reason. A corrected text has no U+FFFD for an invalid
+// byte.
+func (p *Parts) check(pointer any, s *shape, text []byte, isCorrected bool) error {
 	c := &p.checker
 	c.needsCorrection = false
 	c.wanted = anInterface | aSilentChange
@@ -79,7 +80,11 @@ func (p *Parts) check(v reflect.Value, s *shape, text []byte, isCorrected bool) 
 		c.wanted |= aTime | aHiddenTime
 	}
 
-	err := c.value(v, s)
+	// Most parts end here, and reflection would cost more than their text.
+	if s.has&c.wanted == 0 {
+		return nil
+	}
+	err := c.value(reflect.ValueOf(pointer).Elem(), s)
 	if err != nil {
 		c.readBack = nil // it has the value that failed
 	}

@@ -73,7 +73,8 @@ func (w *writer) enumText(b []byte, p *Plan, at unsafe.Pointer) *string {
 // marshaled calls a marshaler as encoding/json does. It returns nil unless exactjson accepts the text.
 func (w *writer) marshaled(b []byte, p *Plan, at unsafe.Pointer) []byte {
 	var longer []byte
-	switch value := p.pointer(at).(type) { // in encoding/json's order of preference
+	pointer := p.pointer(at)
+	switch value := pointer.(type) { // in encoding/json's order of preference
 	case json.Marshaler:
 		if text, err := value.MarshalJSON(); err == nil {
 			longer = appendRaw(b, text)
@@ -89,7 +90,7 @@ func (w *writer) marshaled(b []byte, p *Plan, at unsafe.Pointer) []byte {
 		}
 	}
 
-	if longer == nil || !w.exact.Accepts(p.variable(at), longer[len(b):]) {
+	if longer == nil || !w.exact.Accepts(pointer, p.typ, longer[len(b):]) {
 		return nil
 	}
 	return longer
