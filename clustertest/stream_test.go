@@ -45,8 +45,14 @@ func TestStreamingWorker(t *testing.T) {
 	withoutShrinking(t)
 	onBothLayers(t, func(t *testing.T, layer Layer) {
 		o := leaseOptions(t)
-		o.Layer, o.Seeds = layer, 6
-		if err := run(t, o, withStream, folders{cases: t.TempDir(), reports: t.TempDir()}); err != nil {
+		o.Layer, o.Seeds = layer, 1
+
+		// A call that runs twice shows only while its lease lasts. Few generated outages end that soon.
+		test := func(c *Client) {
+			time.AfterFunc(defaultDuration/2, func() { c.Fault("for 200ms lose-replies process=worker call=Acquire") })
+			withStream(c)
+		}
+		if err := run(t, o, test, folders{cases: t.TempDir(), reports: t.TempDir()}); err != nil {
 			t.Fatal(err)
 		}
 	})
