@@ -349,12 +349,26 @@ func (w *timerWalk) name(e ast.Expr) {
 	selector, isSelector := e.(*ast.SelectorExpr)
 	switch decl := w.FuncDecl(w.FuncOf(e)); {
 	case decl != nil && isValue:
-		waits := w.waits // this goroutine does not block by naming a function
+		waits := w.waits
 		w.mention(decl.Body)
-		w.waits = waits
+		if !w.mayRunAtOnce(e) {
+			w.waits = waits
+		}
 	case decl == nil && isSelector && selector.Sel.Name == "Stop": // also of an interface
 		w.stop(selector.X)
 	}
+}
+
+// mayRunAtOnce reports whether a function value may block the goroutine where it stands: as an iterator, or as the
+// argument of a library. The user's own functions show when they call theirs.
+func (w *timerWalk) mayRunAtOnce(value ast.Expr) bool {
+	switch parent := w.Parent(value).(type) {
+	case *ast.RangeStmt:
+		return true
+	case *ast.CallExpr:
+		return w.FuncDecl(w.FuncOf(parent.Fun)) == nil && !slices.Contains(timerStarters, w.CalleeName(parent))
+	}
+	return false
 }
 
 // stop ends the timers that an expression may stand for. If its holder has none, it may be another name for any.

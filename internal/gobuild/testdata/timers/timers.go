@@ -1,3 +1,5 @@
+//go:build go1.23
+
 // Package timers starts timers. Each one that outlives its call has the comment "outlives".
 package timers
 
@@ -169,6 +171,23 @@ func (t *T) WaitsForGoroutines() {
 	var group sync.WaitGroup
 	group.Go(func() { time.Sleep(time.Second) })
 	group.Wait()
+}
+
+func (t *T) allJobs(yield func(chan int) bool) {
+	for job := range t.jobs {
+		if !yield(job) {
+			return
+		}
+	}
+}
+
+func (t *T) StartsAnIteratingWorker() {
+	go func() {
+		for reply := range t.allJobs {
+			time.Sleep(time.Millisecond)
+			reply <- 1
+		}
+	}()
 }
 
 func (t *T) WaitsByMethodValue() {
