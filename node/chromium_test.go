@@ -114,6 +114,19 @@ func TestDashboardKeepsTheTimesOfReplayedEvents(t *testing.T) {
 			t.Errorf("the events have the times %s, and had %s before the restart", got, times)
 		}
 		page.Await(lines+`.every((l, i, all) => i === 0 || new Date(l.time) <= new Date(all[i - 1].time))`, "true")
-		page.Evaluate(`at("events").replaceChildren(), nextLine = 1`)
+
+		page.Evaluate(`at("events").replaceChildren()`) // so that only the next page has the awaited line
+		page.Call("Page.navigate", map[string]any{"url": "http://" + c.nodes[0].HTTPAddr() + "/"}, nil)
+	}
+
+	// Neither old replayed lines nor lines whose time is ahead push out a new one.
+	page.Await(lines+`.some(l => /^module installed.*later/.test(l.text))`, "true")
+	const show = `const show = (n, text, offset) => showEvents({next: nextLine, lines: Array(n).fill(
+		{text, level: "INFO", time: new Date(Date.now() + offset).toJSON()})});`
+	page.Evaluate(`{` + show + `show(eventsKept, "ahead", 1e6)}`)
+	page.Await(lines+`.filter(l => l.text === "ahead").every(l => l.since < Date.now())`, "true")
+	page.Evaluate(`{` + show + `show(1, "new", 0); show(eventsKept, "replayed", -1e6)}`)
+	if got := page.Evaluate(`[...new Set(` + lines + `.map(l => l.text))].join()`); !strings.HasSuffix(got, "new") {
+		t.Errorf("the events are %s, want the new one last", got)
 	}
 }

@@ -4,7 +4,6 @@ const every = 1000, kept = 120 /* the width of the drawings */, eventsKept = 200
 const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1, logStarted; // the next line of the log, and the start of the process that numbers the lines
-let arrivals = []; // the items of the events, in the order in which they came
 let clusterVerdict = ["open", "asking the replicas"]; // the style and the text that judge has returned last
 let isVerdictDue = false; // the header waits for a redraw
 let shownCanisters = [];
@@ -179,17 +178,16 @@ function showEvents(report, started = logStarted) {
     who.textContent = l.canister ? l.name || `program ${l.canister}` : "";
     if (l.level !== "INFO") item.className = l.level === "ERROR" ? "bad" : "open";
     item.append(time, " ", who, l.canister ? " " : "", plain(eventText(l)));
-    eventLines.set(item, { ...l, date, started });
+    eventLines.set(item, { ...l, date, started, since: Math.min(date, Date.now()) });
 
     let older = list.firstElementChild;
     while (older && eventLines.get(older).date > date) older = older.nextElementSibling;
     list.insertBefore(item, older);
-    arrivals.push(item);
   }
 
   // The time of rounds may be ahead, so the last item need not be the oldest.
-  arrivals = arrivals.filter(item => item.isConnected);
-  for (const item of arrivals.splice(0, arrivals.length - eventsKept)) item.remove();
+  const newestFirst = [...list.children].sort((a, b) => eventLines.get(b).since - eventLines.get(a).since);
+  for (const item of newestFirst.slice(eventsKept)) item.remove();
 }
 
 async function ask(path) {
