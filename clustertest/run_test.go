@@ -306,6 +306,9 @@ func TestPanicOfAProgram(t *testing.T) {
 	}
 	o := Options{Programs: store(t, ""), Layer: NoRaft, Seeds: 1}
 	t.Run("fails", func(t *testing.T) { mustFail(t, o, test, `(?s)^Crash\(\) trapped: .*crashed.*MayPanic`) })
+	t.Run("defect", func(t *testing.T) {
+		mustFail(t, o, func(c *Client) { c.Call("Last") }, `//lockstep:accept runtime error: \(\*Store\).Last // REASON`)
+	})
 	t.Run("accepted", func(t *testing.T) {
 		Run(t, o, func(c *Client) {
 			if err := c.Call("Peek").Err(); err == nil || !strings.Contains(err.Error(), "index out of range") {

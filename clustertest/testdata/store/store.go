@@ -107,4 +107,6 @@ func (s *Store) Lock(owner string) int {
 //lockstep:accept runtime error: (*Store).Peek // callers must look first
 func (s *Store) Peek() int { return s.queue[0] }
 
+func (s *Store) Last() int { return s.queue[len(s.queue)-1] }
+
 func (s *Store) Crash() { panic("crashed") }
