@@ -366,7 +366,9 @@ func (w *timerWalk) mayRunAtOnce(value ast.Expr) bool {
 	case *ast.RangeStmt:
 		return true
 	case *ast.CallExpr:
-		return w.FuncDecl(w.FuncOf(parent.Fun)) == nil && !slices.Contains(timerStarters, w.CalleeName(parent))
+		fn, name := w.FuncOf(parent.Fun), w.CalleeName(parent)
+		runsElsewhere := name == "(*sync.WaitGroup).Go" || slices.Contains(timerStarters, name)
+		return fn != nil && !w.Owns(fn.Pkg()) && !runsElsewhere
 	}
 	return false
 }

@@ -262,6 +262,13 @@ func every[F ~func()](work F) {
 
 func (t *T) WorksPeriodically() { go every[func()](t.work) }
 
+func (t *T) StartsWorkAndTicks() {
+	go func() {
+		new(sync.WaitGroup).Go(t.work)
+		time.Sleep(time.Minute) // outlives
+	}()
+}
+
 func (t *T) ReadsItsClock() time.Time {
 	t.now = func() time.Time { return time.Now() }
 	go func() {
