@@ -121,11 +121,12 @@ func TestDashboardKeepsTheTimesOfReplayedEvents(t *testing.T) {
 
 	// Neither old replayed lines nor lines whose time is ahead push out a new one.
 	page.Await(lines+`.some(l => /^module installed.*later/.test(l.text))`, "true")
-	const show = `const show = (n, text, offset) => showEvents({next: nextLine, lines: Array(n).fill(
-		{text, level: "INFO", time: new Date(Date.now() + offset).toJSON()})});`
-	page.Evaluate(`{` + show + `show(eventsKept, "ahead", 1e6)}`)
-	page.Await(lines+`.filter(l => l.text === "ahead").every(l => l.since < Date.now())`, "true")
-	page.Evaluate(`{` + show + `show(1, "new", 0); show(eventsKept, "replayed", -1e6)}`)
+	page.Evaluate(`{
+		const time = offset => new Date(Date.now() + offset).toJSON();
+		const some = (n, number, text, offset) => Array(n).fill({number, text, level: "INFO", time: time(offset)});
+		showEvents({next: nextLine, logged: {1001: time(-1), 1003: time(1)}, lines: [
+			...some(eventsKept, 1001, "ahead", 1e6), ...some(1, 1002, "new", 0), ...some(eventsKept, 1003, "replayed", -1e6)]});
+	}`)
 	if got := page.Evaluate(`[...new Set(` + lines + `.map(l => l.text))].join()`); !strings.HasSuffix(got, "new") {
 		t.Errorf("the events are %s, want the new one last", got)
 	}

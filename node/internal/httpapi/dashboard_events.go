@@ -18,6 +18,8 @@ import (
 // eventReport is the body of /v1/logs?view=dashboard. Only the dashboard's script may rely on it.
 type eventReport struct {
 	wire.LogReport
+	// Logged has, by their numbers, when the lines with the time of a round were logged.
+	Logged map[uint64]time.Time `json:"logged,omitempty"`
 	// Replaced has the numbers of the lines that a trap in Lines repeats. Some may have been in an earlier report.
 	Replaced []uint64 `json:"replaced,omitempty"`
 	// Calls come with the events, since the page keeps few requests open.
@@ -34,12 +36,14 @@ func (s *Server) events(report wire.LogReport, packages map[uint64]gotrap.Packag
 	})
 
 	// A replayed round is no news.
+	logged := map[uint64]time.Time{}
 	for i, l := range report.Lines {
 		if l.RoundTime != 0 {
+			logged[l.Number] = l.Time
 			report.Lines[i].Time = time.Unix(0, l.RoundTime)
 		}
 	}
-	return eventReport{LogReport: report, Replaced: replaced, Calls: s.cfg.Metrics.Calls.All()}
+	return eventReport{LogReport: report, Replaced: replaced, Logged: logged, Calls: s.cfg.Metrics.Calls.All()}
 }
 
 // joinPanics makes one event of each Go panic in a report, and returns the numbers of the lines that these repeat.

@@ -178,7 +178,7 @@ function showEvents(report, started = logStarted) {
     who.textContent = l.canister ? l.name || `program ${l.canister}` : "";
     if (l.level !== "INFO") item.className = l.level === "ERROR" ? "bad" : "open";
     item.append(time, " ", who, l.canister ? " " : "", plain(eventText(l)));
-    eventLines.set(item, { ...l, date, started, since: Math.min(date, Date.now()) });
+    eventLines.set(item, { ...l, date, started, since: Math.min(date, new Date(report.logged?.[l.number] ?? date)) });
 
     let older = list.firstElementChild;
     while (older && eventLines.get(older).date > date) older = older.nextElementSibling;
