@@ -22,6 +22,9 @@ import (
 var timerStarters = []string{"time.AfterFunc", "time.After", "time.NewTimer", "time.NewTicker", "time.Tick",
 	"time.Sleep", "(*time.Timer).Reset", "(*time.Ticker).Reset"}
 
+// groupGo is the full name of the method that starts a goroutine.
+const groupGo = "(*sync.WaitGroup).Go"
+
 // maxInlined limits the functions that are read for one call, which is not refused if it has more.
 const maxInlined = 10_000
 
@@ -236,7 +239,7 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 		switch {
 		case !isClosure:
 			w.read(arg)
-		case name == "(*sync.WaitGroup).Go":
+		case name == groupGo:
 			w.spawn(&ast.CallExpr{Fun: closure})
 		case name == "(*sync.Once).Do":
 			w.inline(closure.Body)
@@ -366,8 +369,11 @@ func (w *timerWalk) mayRunAtOnce(value ast.Expr) bool {
 	case *ast.RangeStmt:
 		return true
 	case *ast.CallExpr:
+		if w.Info.Types[parent.Fun].IsType() { // a conversion
+			return w.mayRunAtOnce(parent)
+		}
 		fn, name := w.FuncOf(parent.Fun), w.CalleeName(parent)
-		runsElsewhere := name == "(*sync.WaitGroup).Go" || slices.Contains(timerStarters, name)
+		runsElsewhere := name == groupGo || slices.Contains(timerStarters, name)
 		return fn != nil && !w.Owns(fn.Pkg()) && !runsElsewhere
 	}
 	return false

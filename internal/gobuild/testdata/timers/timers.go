@@ -5,6 +5,7 @@ package timers
 
 import (
 	"context"
+	"iter"
 	"sync"
 	"time"
 )
@@ -183,7 +184,7 @@ func (t *T) allJobs(yield func(chan int) bool) {
 
 func (t *T) StartsAnIteratingWorker() {
 	go func() {
-		for reply := range t.allJobs {
+		for reply := range iter.Seq[chan int](t.allJobs) {
 			time.Sleep(time.Millisecond)
 			reply <- 1
 		}
