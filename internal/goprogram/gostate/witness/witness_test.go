@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/witness"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
@@ -25,17 +26,21 @@ func TestFindings(t *testing.T) {
 		private bool
 		// loss is a pattern for want.Loss.
 		loss string
-		want witness.Finding
+		// defect is the subject of want.Name, or "" for no defect.
+		defect string
+		want   witness.Finding
 	}{
-		{kind: "pointer into the state", loss: `^plain.limit: 0 → 1, and 1 more field$`,
+		{kind: "pointer into the state", loss: `^plain.limit: 0 → 1, and 1 more field$`, defect: "plain.limit",
 			want: witness.Finding{Field: "plain.limit"}},
-		{kind: "sync.Map", loss: `^\+ standard.shared\["w\d+"\] = \d$`, want: witness.Finding{Field: "standard.shared[…]"}},
-		{kind: "sync.Map", private: true, loss: `^standard.shared\[…\]$`, want: witness.Finding{Field: "standard.shared[…]"}},
+		{kind: "sync.Map", loss: `^\+ standard.shared\["w\d+"\] = \d$`, defect: "standard.shared",
+			want: witness.Finding{Field: "standard.shared[…]"}},
+		{kind: "sync.Map", private: true, loss: `^standard.shared\[…\]$`, defect: "standard.shared",
+			want: witness.Finding{Field: "standard.shared[…]"}},
 		{kind: "hook", loss: `^$`, want: witness.Finding{InHook: "hooks.sorted.tasks[…]"}},
-		{kind: "closure", loss: `^plain.limit: 0 → 1$`, want: witness.Finding{Field: "plain.limit",
+		{kind: "closure", loss: `^plain.limit: 0 → 1$`, defect: "plain.limit", want: witness.Finding{Field: "plain.limit",
 			NotCompared: []string{"functions.next: the variables that its function has captured"}}},
 		{kind: "go-memdb", loss: `^\+ libraries.db\["services.id"\]\["w\d+\\x00"\] = \*states.service\{ID: "w\d+", .*1 more`,
-			want: witness.Finding{Field: "libraries.db[…][…]"}},
+			defect: "libraries.db", want: witness.Finding{Field: "libraries.db[…][…]"}},
 	} {
 		p := install(t, engine, module, c.kind)
 		before := p.memory()
@@ -45,6 +50,9 @@ func TestFindings(t *testing.T) {
 		got, err := w.Judge(before, p.memory())
 		check(t, err)
 		c.want.Judged, c.want.Loss, c.want.Work = true, got.Loss, got.Work
+		if c.defect != "" {
+			c.want.IsDefect, c.want.Name = true, accept.In(accept.Upgrade, c.defect)
+		}
 		if !reflect.DeepEqual(got, c.want) || !regexp.MustCompile(c.loss).MatchString(got.Loss) {
 			t.Errorf("%s: got %+v, want %+v with the loss %s", c.kind, got, c.want, c.loss)
 		}
