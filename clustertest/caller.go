@@ -81,7 +81,9 @@ func (c *caller) die() {
 
 // strike returns the outage that begins with a call, or nil. Equal requests of one instant share it: otherwise the
 // order of their goroutines would decide which one it hits.
-func (c *caller) strike(call string) *outage.Active { return c.strikeBy(c.service.outages.Strike, call) }
+func (c *caller) strike(call string) *outage.Active {
+	return c.strikeBy(c.service.outages.Strike, call)
+}
 
 func (c *caller) strikeBy(choose func(outage.Caller, string) *outage.Active, call string) *outage.Active {
 	if call == "" || c.life.Err() != nil {
