@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 
 // slowGround is an environment whose state machine blocks in compilation until gate is closed.
@@ -165,7 +166,8 @@ func TestLimitsOfACanisterCompileBeforeTheRound(t *testing.T) {
 			})
 		},
 		func() (Response, error) {
-			return session.Change(c.ctx, "counter", fsm.Message{Kind: fsm.KindUpgrade, Module: module})
+			ctx := WithAccepted(c.ctx, preflight.LostHeap) // the leader's check would compile an empty module
+			return session.Change(ctx, "counter", fsm.Message{Kind: fsm.KindUpgrade, Module: module})
 		},
 		func() (Response, error) { // the management canister's way to change a limit
 			arg, err := candid.Encode(`(record { canister_id = principal "`+
