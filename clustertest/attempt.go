@@ -72,7 +72,7 @@ func (a *attempt) Connect(ctx context.Context, body []byte) (to *simhttp.Server,
 	// A request that cannot be sent begins no outage, which would then miss it.
 	isRefused := func() bool { return s.outages.Current(c.Caller, outage.Refuse) != nil }
 	if to, err = a.server(); err == nil && !isRefused() {
-		a.begun = c.strike(a.target.call)
+		a.begun = c.strike(a.target.call, outage.OverHTTP)
 	}
 	if err == nil && isRefused() {
 		err = simhttp.ErrRefused
@@ -131,7 +131,7 @@ func (a *attempt) Cross(ctx context.Context, leg simhttp.Leg, data []byte) error
 			c.awaitTurn(a.content)
 			tookTurn = true
 		}
-		begun = c.strike(a.target.call)
+		begun = c.strike(a.target.call, outage.OverHTTP)
 	}
 	if leg == simhttp.RequestChunk {
 		a.noteChunk("sends", data)

@@ -81,11 +81,7 @@ func (c *caller) die() {
 
 // strike returns the outage that begins with a call, or nil. Equal requests of one instant share it: otherwise the
 // order of their goroutines would decide which one it hits.
-func (c *caller) strike(call string) *outage.Active {
-	return c.strikeBy(c.service.outages.Strike, call)
-}
-
-func (c *caller) strikeBy(choose func(outage.Caller, string) *outage.Active, call string) *outage.Active {
+func (c *caller) strike(call string, route outage.Route) *outage.Active {
 	if call == "" || c.life.Err() != nil {
 		return nil
 	}
@@ -94,7 +90,7 @@ func (c *caller) strikeBy(choose func(outage.Caller, string) *outage.Active, cal
 	if c.struckAt.Equal(time.Now()) && c.struck.Call == call {
 		return c.struck
 	}
-	a := choose(c.Caller, call)
+	a := c.service.outages.Strike(c.Caller, call, route)
 	if a == nil {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/node"
@@ -43,7 +44,7 @@ func (c *Client) prepare(name string, args []any) *request {
 	c.noteFirstCall(r.storedSpelling)
 
 	if c.caller.IsProcess {
-		c.caller.strikeBy(c.run.service.outages.StrikeStop, m.sourceTitle())
+		c.caller.strike(m.sourceTitle(), outage.Direct)
 	}
 	return r
 }

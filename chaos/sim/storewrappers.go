@@ -230,7 +230,7 @@ func (w *watchedMachine) Apply(entry *raft.Log) any {
 // apply lets the first replica that applies an entry judge its upgrades. The others have the same states.
 func (w *watchedMachine) apply(entry *raft.Log) any {
 	if w.upgrades != nil && w.inc.m.c.log.at(entry.Index) == nil {
-		return w.upgrades.Apply(w.Machine, entry)
+		return w.upgrades.Apply(w.Machine, entry, sender.MessagesOf(entry))
 	}
 	return w.Machine.Apply(entry)
 }

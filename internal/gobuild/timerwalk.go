@@ -91,7 +91,7 @@ func (w *timerWalk) read(code ast.Node) {
 		case *ast.CallExpr:
 			w.call(n)
 		case *ast.FuncLit:
-			w.mention(n.Body)
+			w.value(n, n.Body)
 		case *ast.SelectStmt:
 			w.choose(n)
 		case *ast.ForStmt, *ast.RangeStmt:
@@ -133,7 +133,7 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 		case name == "(*sync.Once).Do":
 			w.inline(closure.Body)
 		case !slices.Contains(timerStarters, name):
-			w.mention(closure.Body)
+			w.read(arg)
 		}
 	}
 
@@ -164,18 +164,19 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 
 // callVariable reads the call of a variable, which may hold any function of its type.
 func (w *timerWalk) callVariable(v *types.Var, t types.Type) {
-	if _, isKnown := t.(*types.Signature); !isKnown || !w.Owns(v.Pkg()) { // a type parameter, or a library's field
+	signature, isKnown := t.(*types.Signature)
+	if !isKnown || !w.Owns(v.Pkg()) { // a type parameter, or a library's field
 		w.signal()
 	}
 
 	for _, f := range w.values {
 		switch {
-		case !types.Identical(f.signature, t):
+		case isKnown && !types.Identical(f.signature, t):
 		case f.body != nil:
 			w.mention(f.body)
 		case f.isWait:
 			w.wait()
-		case mayCancel(t.(*types.Signature)):
+		case isKnown && mayCancel(signature):
 			w.signal()
 		}
 	}
@@ -241,13 +242,18 @@ func (w *timerWalk) name(e ast.Expr) {
 	selector, isSelector := e.(*ast.SelectorExpr)
 	switch decl := w.FuncDecl(w.FuncOf(e)); {
 	case decl != nil && isValue:
-		waits := w.waits
-		w.mention(decl.Body)
-		if !w.mayRunAtOnce(e) {
-			w.waits = waits
-		}
+		w.value(e, decl.Body)
 	case decl == nil && isSelector && selector.Sel.Name == "Stop": // also of an interface
 		w.stop(selector.X)
+	}
+}
+
+// value reads a literal or a named function that e stands for without calling it.
+func (w *timerWalk) value(e ast.Expr, body *ast.BlockStmt) {
+	waits := w.waits
+	w.mention(body)
+	if !w.mayRunAtOnce(e) {
+		w.waits = waits
 	}
 }
 

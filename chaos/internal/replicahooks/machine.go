@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/defect"
 	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -61,12 +62,12 @@ func (m *journalMachine) Restore(from io.ReadCloser) error {
 
 // Apply implements raft.FSM.
 func (m *journalMachine) Apply(entry *raft.Log) any {
-	messages, digest := messagesOf(entry), m.journal.applying(entry)
+	messages, digest := sender.MessagesOf(entry), m.journal.applying(entry)
 	var before pagetrie.Hash
 	if m.journal.rounds != nil {
 		before = m.Status().Root
 	}
-	response := m.apply(entry)
+	response := m.apply(entry, messages)
 	result, ok := response.(*fsm.RoundResult)
 	if !ok {
 		return response
@@ -89,7 +90,8 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 		} else {
 			m.executed(result, uint32(i), id, r)
 		}
-		if r.Status == fsm.StatusTrapped && id.session == 0 && m.mayBePeriodic(message) {
+		mayBeDefect := r.Status == fsm.StatusTrapped && !defect.IsOwnPanic(r.Text)
+		if mayBeDefect && id.session == 0 && m.mayBePeriodic(message) {
 			m.journal.emit(sender.PeriodicTrap(message, r))
 		}
 	}
@@ -104,9 +106,9 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 }
 
 // apply lets only the leader judge an entry's upgrades. The others have the same states.
-func (m *journalMachine) apply(entry *raft.Log) any {
+func (m *journalMachine) apply(entry *raft.Log, messages []fsm.Message) any {
 	if m.upgrades != nil && m.journal.leads.Load() {
-		return m.upgrades.Apply(m.Machine, entry)
+		return m.upgrades.Apply(m.Machine, entry, messages)
 	}
 	return m.Machine.Apply(entry)
 }
@@ -130,16 +132,4 @@ func (m *journalMachine) executed(round *fsm.RoundResult, slot uint32, id messag
 func (m *journalMachine) mayBePeriodic(message *fsm.Message) bool {
 	callsPeriodic := m.journal.config != nil && m.journal.config.Periodic && m.journal.leads.Load()
 	return callsPeriodic && message.Kind == fsm.KindUpdate && string(message.Arg) == appproperty.Arg
-}
-
-// messagesOf returns an entry's messages, or nil if the entry is not a round.
-func messagesOf(entry *raft.Log) []fsm.Message {
-	if entry.Type != raft.LogCommand {
-		return nil
-	}
-	round, err := fsm.DecodeRound(entry.Data)
-	if err != nil {
-		return nil // the state machine reports the error
-	}
-	return round.Messages
 }

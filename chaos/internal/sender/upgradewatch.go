@@ -28,9 +28,9 @@ type UpgradeWatch struct {
 	warned []string
 }
 
-// Apply applies an entry to m, and judges the upgrades in it. It changes no outcome.
-func (w *UpgradeWatch) Apply(m node.Machine, entry *raft.Log) any {
-	upgrades := upgradesIn(entry)
+// Apply applies an entry to m, and judges the upgrades among its messages (see MessagesOf). It changes no outcome.
+func (w *UpgradeWatch) Apply(m node.Machine, entry *raft.Log, messages []fsm.Message) any {
+	upgrades := upgradesIn(messages)
 	if len(upgrades) == 0 {
 		return m.Apply(entry)
 	}
@@ -68,8 +68,8 @@ type loggedUpgrade struct {
 	canister string
 }
 
-// upgradesIn returns the upgrades in an entry that have no argument of their own, and so should change nothing.
-func upgradesIn(entry *raft.Log) (upgrades []loggedUpgrade) {
+// MessagesOf returns an entry's messages, or nil if the entry is not a round.
+func MessagesOf(entry *raft.Log) []fsm.Message {
 	if entry.Type != raft.LogCommand {
 		return nil
 	}
@@ -77,9 +77,13 @@ func upgradesIn(entry *raft.Log) (upgrades []loggedUpgrade) {
 	if err != nil {
 		return nil // the state machine reports the error
 	}
+	return round.Messages
+}
 
-	for i := range round.Messages {
-		m := &round.Messages[i]
+// upgradesIn returns the upgrades that have no argument of their own, and so should change nothing.
+func upgradesIn(messages []fsm.Message) (upgrades []loggedUpgrade) {
+	for i := range messages {
+		m := &messages[i]
 		if m.Kind == fsm.KindUpgrade && (len(m.Arg) == 0 || string(m.Arg) == appproperty.Arg) {
 			upgrades = append(upgrades, loggedUpgrade{position: i, canister: m.Canister})
 		}

@@ -65,10 +65,10 @@ func play(t *testing.T, seed uint64, c Config) (struck []Outage) {
 		s, worker, user := New(c), Caller{Name: "worker", IsProcess: true}, Caller{Name: "1"}
 		for i := 1; c.Elapsed() < 2*testDuration; i++ {
 			if i%200 == 0 {
-				s.Strike(worker, "Ack")
+				s.Strike(worker, "Ack", OverHTTP)
 			}
-			s.Strike(worker, "Poll")
-			s.Strike(user, "Poll")
+			s.Strike(worker, "Poll", OverHTTP)
+			s.Strike(user, "Poll", OverHTTP)
 			time.Sleep(10 * time.Millisecond)
 
 			if c.Elapsed() >= testDuration && (s.Current(worker, Kinds...) != nil || s.Current(user, Kinds...) != nil) {

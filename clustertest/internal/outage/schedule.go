@@ -158,13 +158,18 @@ func (s *Schedule) stateOf(c Caller) *callerState {
 	return state
 }
 
+// Route is the way that a call takes.
+type Route int
+
+const (
+	// OverHTTP is through the caller's own network.
+	OverHTTP Route = iota
+	// Direct bypasses that network, so the call can begin only a Stop.
+	Direct
+)
+
 // Strike returns the outage that begins with a call, or nil.
-func (s *Schedule) Strike(c Caller, call string) *Active { return s.strike(c, call, true) }
-
-// StrikeStop is Strike for a call that does not use the caller's network, and so can begin only a Stop.
-func (s *Schedule) StrikeStop(c Caller, call string) *Active { return s.strike(c, call, false) }
-
-func (s *Schedule) strike(c Caller, call string, usesNetwork bool) *Active {
+func (s *Schedule) Strike(c Caller, call string, route Route) *Active {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state, now := s.stateOf(c), s.config.Elapsed()
@@ -174,7 +179,7 @@ func (s *Schedule) strike(c Caller, call string, usesNetwork bool) *Active {
 	isBusy := slices.ContainsFunc(state.active, func(a *Active) bool { return a.Kind != Late && a.Kind != Stop })
 	isFree := !isBusy && left >= shortest
 	isDue := func(a *Active) bool {
-		fits := a.matches(c, call) && (usesNetwork || a.Kind == Stop)
+		fits := a.matches(c, call) && (route == OverHTTP || a.Kind == Stop)
 		return fits && !a.hasEnded() && (a.isScripted || (isFree && a.At <= now))
 	}
 
@@ -182,7 +187,7 @@ func (s *Schedule) strike(c Caller, call string, usesNetwork bool) *Active {
 	if i := slices.IndexFunc(s.waiting, isDue); i >= 0 {
 		a = s.waiting[i]
 		s.waiting = slices.Delete(s.waiting, i, i+1)
-	} else if isFree && usesNetwork {
+	} else if isFree && route == OverHTTP {
 		a = s.generate(c, call, now)
 	}
 	if a == nil && isFree && left >= stopLength {

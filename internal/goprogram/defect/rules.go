@@ -80,6 +80,12 @@ const (
 	ownNilPanic = "panic: runtime error: panic called with nil argument"
 )
 
+// IsOwnPanic reports whether the text of a trap is that of the program's own panic, which is no defect.
+func IsOwnPanic(trap string) bool {
+	isRuntimeError := runtimeError.MatchString(trap) && !strings.HasPrefix(trap, ownNilPanic)
+	return strings.HasPrefix(trap, "panic: ") && !isRuntimeError
+}
+
 // Judge returns the defect that the text of a trap shows, if any. export is the method's name in the module.
 func (r *Rules) Judge(export, trap string) (_ Trap, isDefect bool) {
 	if r == nil {
@@ -89,7 +95,7 @@ func (r *Rules) Judge(export, trap string) (_ Trap, isDefect bool) {
 	text, frames := r.linked.SplitTrap(trap)
 	method := r.Names.Method(export)
 	isPanic := strings.HasPrefix(text, "panic: ")
-	isRuntimeError := runtimeError.MatchString(text) && !strings.HasPrefix(text, ownNilPanic)
+	isRuntimeError := isPanic && !IsOwnPanic(text)
 
 	var t Trap
 	switch {

@@ -276,9 +276,10 @@ func (r *Result) notices() string {
 	const anyShard = "In shard I/N,"
 	var texts []string
 	shards := map[string][]string{}
+	someSeedRan := !r.noSeedRan()
 	for _, f := range r.folders {
 		text := strings.ReplaceAll(f.Notice, "In shard "+f.Shard.String()+",", anyShard)
-		if f.endedBeforeSeeds() && !r.noSeedRan() {
+		if f.endedBeforeSeeds() && someSeedRan {
 			text = anyShard + " the search found a violation before any seed ran."
 		}
 		if text != "" && shards[text] == nil {

@@ -191,6 +191,36 @@ func (t *T) StartsAnIteratingWorker() {
 	}()
 }
 
+func (t *T) StartsAPlainIterator() {
+	go func() {
+		for reply := range t.allJobs {
+			time.Sleep(time.Millisecond)
+			reply <- 1
+		}
+	}()
+}
+
+func paced(next func(*T) chan int, t *T) {
+	for {
+		reply := next(t)
+		time.Sleep(time.Millisecond)
+		reply <- 1
+	}
+}
+
+func pacedAny[F ~func() chan int](next F) {
+	for {
+		reply := next()
+		time.Sleep(time.Millisecond)
+		reply <- 1
+	}
+}
+
+func (t *T) StartsPacedWorkers() {
+	go paced(func(t *T) chan int { return <-t.jobs }, t)
+	go pacedAny(func() chan int { return <-t.jobs })
+}
+
 func (t *T) WaitsByMethodValue() {
 	var group sync.WaitGroup
 	group.Go(func() { time.Sleep(time.Second) })
@@ -262,6 +292,14 @@ func every[F ~func()](work F) {
 }
 
 func (t *T) WorksPeriodically() { go every[func()](t.work) }
+
+func hourly(work func(int)) {
+	for range time.Tick(time.Hour) { // outlives
+		work(1)
+	}
+}
+
+func (t *T) DrainsPeriodically() { go hourly(func(n int) { (<-t.jobs) <- n }) }
 
 func (t *T) StartsWorkAndTicks() {
 	go func() {
