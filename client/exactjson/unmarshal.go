@@ -69,7 +69,7 @@ func (d Decoder) read(in *jsontext.Decoder, pointer any) error {
 			v.Set(reflect.ValueOf(json.Number(raw)))
 			return err
 		}
-		if raw := nextValue(in); isRounded(raw) {
+		if raw := nextValue(in); IsRounded(raw) {
 			return changed(reflect.TypeFor[json.Number](), "the float64 in an interface cannot hold %.100s: send a string, "+
 				"or use a concrete type", raw)
 		}
@@ -100,8 +100,8 @@ func hasLongInteger(text []byte) bool {
 	return false
 }
 
-// isRounded reports whether a JSON number is an integer that no float64 equals.
-func isRounded(number []byte) bool {
+// IsRounded reports whether a JSON number is an integer that no float64 equals.
+func IsRounded(number []byte) bool {
 	if len(number) <= exactDigits || bytes.ContainsAny(number, ".eE") {
 		return false
 	}

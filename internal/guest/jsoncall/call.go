@@ -14,6 +14,11 @@ import (
 type variable struct {
 	value reflect.Value
 	plan  *plainjson.Plan
+	read  func(text []byte) (rest []byte, ok bool)
+}
+
+func newVariable(v reflect.Value, plan *plainjson.Plan) variable {
+	return variable{value: v, plan: plan, read: plan.Reader(v)}
 }
 
 // plan prepares plainjson for the addressable values. Unlike Prepare, it draws no random numbers.
@@ -23,7 +28,7 @@ func (c *Codec) plan(values []reflect.Value) (variables []variable) {
 		if c.usePlain && !c.isMessage(v.Type()) {
 			plan = c.plans.Of(v.Type())
 		}
-		variables = append(variables, variable{value: v, plan: plan})
+		variables = append(variables, newVariable(v, plan))
 	}
 	return variables
 }
@@ -79,7 +84,7 @@ func cutDelimiter(text []byte, delimiter byte) (rest []byte, found bool) {
 // read sets p to the value with which text begins, and returns the rest. With an error, it returns the rest only if
 // the value is valid JSON.
 func (c *Codec) read(text []byte, p variable) ([]byte, error) {
-	if rest, ok := p.plan.Read(text, p.value); ok {
+	if rest, ok := p.read(text); ok {
 		return rest, nil
 	}
 

@@ -43,7 +43,7 @@ func (c *Codec) Arguments(arg []byte, types []reflect.Type) ([]reflect.Value, er
 // unplanned returns variables that plainjson declines.
 func unplanned(values []reflect.Value) (variables []variable) {
 	for _, v := range values {
-		variables = append(variables, variable{value: v, plan: new(plainjson.Plan)})
+		variables = append(variables, newVariable(v, new(plainjson.Plan)))
 	}
 	return variables
 }
@@ -65,15 +65,12 @@ func invalidArgument(i int, err error) error { return fmt.Errorf("invalid argume
 
 var errNoArray = errors.New("want a JSON array of the arguments")
 
-// strict reads arguments. An unknown field is most likely a typo, whose value would be lost.
-var strict = exactjson.Decoder{DisallowUnknownFields: true}
-
 // decode reads text into v, which is zero.
 func (c *Codec) decode(text []byte, v reflect.Value) error {
 	if c.isMessage(v.Type()) {
 		return c.Messages.Unmarshal(text, v)
 	}
-	return strict.Unmarshal(text, v.Addr().Interface())
+	return plainjson.Strict.Unmarshal(text, v.Addr().Interface())
 }
 
 // Results encodes one value as itself, several as an array, and none as null.

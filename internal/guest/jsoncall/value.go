@@ -4,11 +4,12 @@ import (
 	"encoding/json"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/plainjson"
 )
 
 // LinkJSONValues lets package codec convert the JSON values in Candid messages.
 func LinkJSONValues() {
 	codec.JSONValues.Valid = json.Valid
 	codec.JSONValues.Marshal = json.Marshal
-	codec.JSONValues.Unmarshal = strict.Unmarshal
+	codec.JSONValues.Unmarshal = plainjson.Strict.Unmarshal
 }

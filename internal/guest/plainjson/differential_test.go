@@ -44,11 +44,11 @@ func newMethod(types ...reflect.Type) *method {
 	return m
 }
 
-// outcome describes the error of f or its panic, and the number of unmarshalers that it has called.
-func outcome(f func() error) (text string) {
+// outcome describes the error of f or its panic, and returns the number of unmarshalers that it has called.
+func outcome(f func() error) (text string, calls int) {
 	methodCalls = 0
-	defer func() { text += fmt.Sprintf(", panic %v, %d calls", recover(), methodCalls) }()
-	return fmt.Sprint(f())
+	defer func() { text, calls = fmt.Sprintf("%s, panic %v", text, recover()), methodCalls }()
+	return fmt.Sprint(f()), 0
 }
 
 // compareWrite ignores the text of an error: both come from exactjson, which may meet a map's faults in any order.
@@ -76,13 +76,18 @@ func (m *method) compareRead(text []byte) error {
 		v.SetZero()
 	}
 	buffer := bytes.Clone(text)
-	gotOutcome := outcome(func() error { return m.read(buffer) })
+	gotOutcome, gotCalls := outcome(func() error { return m.read(buffer) })
 	clear(buffer) // no value may alias it
 
 	var want []reflect.Value
-	wantOutcome := outcome(func() (err error) { want, err = m.codec.Arguments(text, m.types); return err })
+	wantOutcome, wantCalls := outcome(func() (err error) { want, err = m.codec.Arguments(text, m.types); return err })
 	if gotOutcome != wantOutcome {
 		return fmt.Errorf("read %q: %s, want %s", text, gotOutcome, wantOutcome)
+	}
+
+	// A value that is declined halfway is read again.
+	if want != nil && (gotCalls < wantCalls || gotCalls > 2*wantCalls) {
+		return fmt.Errorf("read %q with %d calls of unmarshalers, want %d", text, gotCalls, wantCalls)
 	}
 	for i, w := range want {
 		if v := m.variables[i]; !reflect.DeepEqual(v.Interface(), w.Interface()) || !sameDetails(v, w) {
@@ -203,9 +208,10 @@ func TestOrdinaryValuesAreAccepted(t *testing.T) {
 	v := reflect.ValueOf(&request).Elem()
 	plan, buffer := new(plainjson.Plans).Of(v.Type()), make([]byte, 0, 1000)
 
+	read := plan.Reader(v)
 	allocations := testing.AllocsPerRun(10, func() {
 		v.SetZero()
-		if _, ok := plan.Read(text, v); !ok || plan.Append(buffer, v) == nil {
+		if _, ok := read(text); !ok || plan.Append(buffer, v) == nil {
 			t.Fatal("the value is declined")
 		}
 	})
@@ -226,6 +232,65 @@ func TestUnusualPartsAreWritten(t *testing.T) {
 		v.Set(reflect.ValueOf(value))
 		if new(plainjson.Plans).Of(v.Type()).Append(nil, v) == nil {
 			t.Errorf("%#v is declined", value)
+		}
+	}
+}
+
+func TestUnusualPartsAreRead(t *testing.T) {
+	var record struct {
+		Own      unmarshaler
+		Address  netip.Addr
+		Raw      json.RawMessage
+		Extra    map[string]any
+		Number   json.Number
+		ByWord   map[word]int
+		Shadower shadower
+	}
+	text := `{"Own":[1, 2],"Address":"::1","Raw":{"a":"\u00e9"},"Extra":{"a":[1.5,true,null,"b",{}]},"Number":1e400,` +
+		`"ByWord":{"a":1},"Shadower":{"A":"a"}}`
+	v := reflect.ValueOf(&record).Elem()
+
+	methodCalls = 0
+	rest, ok := new(plainjson.Plans).Of(v.Type()).Reader(v)([]byte(text + ",7"))
+	if !ok || string(rest) != ",7" || methodCalls != 1 {
+		t.Errorf("accepted: %t, with the rest %q and %d calls of the unmarshaler", ok, rest, methodCalls)
+	}
+	if err := newMethod(v.Type()).compareRead([]byte("[" + text + "]")); err != nil {
+		t.Error(err)
+	}
+}
+
+// keeper keeps its receiver and its text.
+type keeper struct {
+	self *keeper
+	text []byte
+}
+
+func (k *keeper) UnmarshalJSON(text []byte) error {
+	*k = keeper{self: k, text: text}
+	return nil
+}
+
+func TestUnmarshalersMayKeepTheirArguments(t *testing.T) {
+	type record struct {
+		Own    keeper
+		ByName map[string]keeper
+	}
+	m := newMethod(reflect.TypeFor[record]())
+	var read []record
+	for _, n := range []int{1, 2} {
+		buffer := fmt.Appendf(nil, `[{"Own":%d,"ByName":{"a":%[1]d}}]`, n)
+		if err := m.read(buffer); err != nil {
+			t.Fatal(err)
+		}
+		read = append(read, m.variables[0].Interface().(record))
+		clear(buffer)
+		m.variables[0].SetZero()
+	}
+
+	for _, k := range []keeper{read[0].Own, read[0].ByName["a"]} {
+		if string(k.text) != "1" || string(k.self.text) != "1" {
+			t.Errorf("the first call's text has become %q, and that of its receiver %q", k.text, k.self.text)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	jsonv1 "encoding/json"
 	"encoding/json/v2"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/client/exactjson"
@@ -27,10 +28,10 @@ const (
 	arrayKind
 	structKind
 	mapKind
-
-	// Only the writer knows these.
 	interfaceKind
 	numberKind // json.Number
+
+	// The kinds with methods come last.
 	marshalerKind
 	unmarshalerKind // without a marshaler
 )
@@ -47,6 +48,10 @@ type Plan struct {
 	key    *Plan   // of a map
 	length int     // of an array
 	fields []field // of a struct
+	// list and object are the plans of []any and map[string]any, which an empty interface is read as.
+	list, object *Plan
+	// isReadByLibrary is set if the reader leaves the values to exactjson.
+	isReadByLibrary bool
 	// hasMethods is set for an interface that has another layout than any.
 	hasMethods bool
 	// pointsToNilable is set for a pointer whose target can be a nil that is written as null.
@@ -103,6 +108,8 @@ func (ps *Plans) addParts(p *Plan) {
 		isKnown = p.key.isKey()
 	case interfaceKind:
 		p.hasMethods = t.NumMethod() > 0
+		p.list = ps.Of(reflect.TypeFor[[]any]())
+		p.object = ps.Of(reflect.TypeFor[map[string]any]())
 	case unmarshalerKind:
 		p.bare = &Plan{kind: bareKind(t), size: p.size, typ: t, nilPointer: p.nilPointer}
 		ps.addParts(p.bare)
@@ -114,6 +121,20 @@ func (ps *Plans) addParts(p *Plan) {
 	if !isKnown || (p.elem != nil && p.elem.kind == unknownKind) {
 		p.kind = unknownKind
 	}
+
+	hasOddKeys := p.kind == mapKind && p.key.kind != stringKind && p.key.kind != intKind && p.key.kind != uintKind
+	p.isReadByLibrary = p.kind == unknownKind || p.hasMethods || hasOddKeys
+}
+
+// reachesCode reports whether a part of a value may have an unmarshaler. seen has the plans that were searched.
+func (p *Plan) reachesCode(seen *[]*Plan) bool {
+	if p == nil || slices.Contains(*seen, p) {
+		return false
+	}
+	*seen = append(*seen, p)
+
+	inField := func(f field) bool { return f.plan.reachesCode(seen) }
+	return p.kind >= marshalerKind || p.isReadByLibrary || p.elem.reachesCode(seen) || slices.ContainsFunc(p.fields, inField)
 }
 
 // isKey reports whether the writer knows the names of a map's keys of this type.

@@ -5,25 +5,49 @@ import (
 	"math"
 	"reflect"
 	"strconv"
+	"strings"
 	"time"
 	"unsafe"
 )
 
-// Read sets v to the value with which text begins, and returns the rest of the text. v must be an addressable zero
-// value of the plan's type. If Read declines, it may have set a part of v.
-func (p *Plan) Read(text []byte, v reflect.Value) (rest []byte, ok bool) {
-	r := reader{text: asString(text)}
-	if !r.value(p, unsafe.Pointer(v.UnsafeAddr()), 0) {
-		return nil, false
+// Reader returns a function that sets v to the value with which a text begins, and returns the rest of that text. v must
+// be an addressable value of the plan's type, and zero before each call. If the function declines, it may have set v.
+func (p *Plan) Reader(v reflect.Value) func(text []byte) (rest []byte, ok bool) {
+	runsCode := p.reachesCode(new([]*Plan))
+	return func(text []byte) (rest []byte, ok bool) {
+		r := reader{text: asString(text)}
+		switch {
+		case p.kind == unknownKind:
+		case runsCode:
+			ok = r.apart(p, v)
+		default:
+			ok = r.value(p, unsafe.Pointer(v.UnsafeAddr()), 0)
+		}
+		return text[r.next:], ok
 	}
-	return text[r.next:], true
+}
+
+// apart reads a value whose unmarshalers may keep their receivers and their texts. So they get a new variable, and a
+// copy of the text.
+func (r *reader) apart(p *Plan, v reflect.Value) bool {
+	defer func() { _ = recover() }() // exactjson would first have checked the syntax of the whole text
+
+	r.text = strings.Clone(r.text)
+	own := reflect.New(p.typ)
+	ok := r.value(p, own.UnsafePointer(), 0)
+	v.Set(own.Elem())
+	return ok
 }
 
 func (r *reader) value(p *Plan, at unsafe.Pointer, depth int) bool {
-	if isWriteOnly := p.kind >= interfaceKind; p.kind == unknownKind || isWriteOnly || depth > maxDepth {
+	switch next := r.peek(); {
+	case depth > maxDepth:
 		return false
-	}
-	if r.peek() == 'n' {
+	case p.kind >= marshalerKind:
+		return r.withMethods(p, at)
+	case p.isReadByLibrary:
+		return r.unknown(p, at)
+	case next == 'n':
 		return r.literal("null") // leaves any variable zero
 	}
 
@@ -34,7 +58,13 @@ func (r *reader) value(p *Plan, at unsafe.Pointer, depth int) bool {
 	case intKind, uintKind:
 		return r.integer(p, at)
 	case floatKind:
-		return r.float(p, at)
+		f, ok := r.float(int(8 * p.size))
+		if p.size == 4 {
+			*(*float32)(at) = float32(f)
+		} else {
+			*(*float64)(at) = f
+		}
+		return ok
 	case stringKind:
 		return r.string((*string)(at))
 	case bytesKind:
@@ -51,6 +81,14 @@ func (r *reader) value(p *Plan, at unsafe.Pointer, depth int) bool {
 		return r.take('{') && r.entries(p, at, depth+1)
 	case arrayKind:
 		return r.take('[') && r.array(p, at, depth+1)
+	case interfaceKind:
+		return r.content(p, at, depth)
+	case numberKind:
+		if r.peek() == '"' {
+			return r.unknown(p, at)
+		}
+		*(*string)(at) = strings.Clone(r.number())
+		return *(*string)(at) != ""
 	}
 	return r.take('{') && r.object(p, at, depth+1)
 }
@@ -71,14 +109,9 @@ func (r *reader) integer(p *Plan, at unsafe.Pointer) bool {
 	return ok && n <= limit
 }
 
-func (r *reader) float(p *Plan, at unsafe.Pointer) bool {
-	f, err := strconv.ParseFloat(r.number(), int(8*p.size))
-	if p.size == 4 {
-		*(*float32)(at) = float32(f)
-	} else {
-		*(*float64)(at) = f
-	}
-	return err == nil
+func (r *reader) float(bits int) (f float64, ok bool) {
+	f, err := strconv.ParseFloat(r.number(), bits)
+	return f, err == nil
 }
 
 func (r *reader) bytes(to *[]byte) bool {
@@ -138,7 +171,7 @@ func (r *reader) entries(p *Plan, at unsafe.Pointer, depth int) bool {
 
 	key, keyAt := p.key.borrow()
 	item, itemAt := p.elem.borrow()
-	ok := true
+	ok, calls := true, r.calls
 	for n := 0; ok && (n == 0 || r.take(',')); n++ {
 		item.SetZero()
 		if ok = r.key(p.key, keyAt) && r.take(':') && r.value(p.elem, itemAt, depth); ok {
@@ -148,19 +181,18 @@ func (r *reader) entries(p *Plan, at unsafe.Pointer, depth int) bool {
 	}
 
 	p.key.release(key, keyAt)
-	p.elem.release(item, itemAt)
+	if r.calls == calls { // or an unmarshaler may have kept the variable
+		p.elem.release(item, itemAt)
+	}
 	return ok && r.take('}')
 }
 
 func (r *reader) key(p *Plan, at unsafe.Pointer) bool {
 	r.peek()
-	switch p.kind {
-	case stringKind:
+	if p.kind == stringKind {
 		return r.string((*string)(at))
-	case intKind, uintKind:
-		return r.skip('"') && r.integer(p, at) && r.skip('"')
 	}
-	return false
+	return r.skip('"') && r.integer(p, at) && r.skip('"')
 }
 
 func (r *reader) object(p *Plan, at unsafe.Pointer, depth int) bool {

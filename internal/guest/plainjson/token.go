@@ -5,10 +5,13 @@ import (
 	"strings"
 )
 
-// reader is a position in a text. The text is the caller's buffer, so no value may keep a part of it.
+// reader is a position in a text. The text is the caller's buffer, so no value may keep a part of it,
+// except in reader.apart.
 type reader struct {
 	text string
 	next int
+	// calls counts the parts that an unmarshaler may have read.
+	calls int
 }
 
 // TrimSpace returns text without the white space at its beginning.
