@@ -61,7 +61,27 @@ func TestRuntimeLimits(t *testing.T) {
 		if r := l.update("add", 1, "^replied"); r.Fuel > 1_200_000_000 {
 			t.Fatalf("with %d MiB and a goroutine, a call took %d units of fuel", units, r.Fuel)
 		}
+
+		// A query marks nothing, whether a cycle is due or under way.
+		if r := l.scribble(16, l.machine.Query); r.Fuel > 20_000_000 {
+			t.Errorf("with %d MiB, a query with 16 MiB of garbage took %d units of fuel", units, r.Fuel)
+		}
 	}
+
+	// Much garbage is still collected.
+	l.start(fsm.KindReinstall, "blocks", false)
+	l.scribble(1500, l.machine.Query)
+}
+
+// scribble runs a query that makes garbage, and must reply.
+func (l large) scribble(mebibytes int, query func(fsm.Query) (fsm.QueryResult, error)) fsm.Result {
+	l.Helper()
+	r, err := query(fsm.Query{Canister: "upgraded", Method: "scribble", Arg: l.encode(fmt.Sprintf("(%d)", mebibytes), nil)})
+	l.check(err)
+	if r.Status != fsm.StatusReplied {
+		l.Fatalf("a query with %d MiB of garbage is %s: %s", mebibytes, r.Status, r.Text)
+	}
+	return r.Result
 }
 
 // TestFullMemory needs about 12 GB of memory. make go-memory runs it.
@@ -93,11 +113,18 @@ func (l large) fill(data string) {
 		return r.Result
 	}
 
+	// Only blocks can be marked within the fuel of a query.
+	garbage := 16
+	if data == "blocks" {
+		garbage = 1500
+	}
+
 	units := 0
 	r := send("add", 1)
 	for ; r.Status == fsm.StatusReplied; r = send("add", 1) {
 		if units++; units%512 == 0 {
 			l.Logf("%d calls, with at most %d million units of fuel", units, most/1e6)
+			l.scribble(garbage, explorer.Read)
 		}
 	}
 	l.Logf("%d calls, with at most %d million units of fuel; then %s: %s", units, most/1e6, r.Status, r.Text)
@@ -105,6 +132,7 @@ func (l large) fill(data string) {
 		l.Errorf("the program failed before its memory was full, at %d units", units)
 	}
 
+	l.scribble(garbage, explorer.Read)
 	for _, method := range slices.Concat(slices.Repeat([]string{"delete"}, 600), slices.Repeat([]string{"add"}, 200)) {
 		if r := send(method, 1); r.Status != fsm.StatusReplied {
 			l.Fatalf("afterwards, %s is %s: %s", method, r.Status, r.Text)

@@ -31,12 +31,16 @@ const (
 
 // pacer is the beginning of the runtime's gcControllerState.
 type pacer struct {
-	_                         [13]uint64
+	_                         [9]uint64
+	gcPercentHeapGoal         uint64 // heapLive at the end of the next cycle, unless the memory limit is lower
+	_                         [3]uint64
 	heapLive                  uint64 // the data that the last cycle marked, and all that was allocated since
 	heapScan                  uint64 // the part of heapLive that may hold pointers
 	_                         [4]uint64
 	heapMarked                uint64
-	_                         [13]uint64
+	_                         [3]uint64
+	bgScanCredit              int64 // the marking that allocations need not do
+	_                         [9]uint64
 	fractionalUtilizationGoal float64
 	_, _, heapFree            uint64
 	totalAlloc, totalFree     uint64
@@ -66,6 +70,26 @@ func limitMemory() {
 func holdBackWorker() {
 	if internals != nil && internals.marking() {
 		internals.pacer().fractionalUtilizationGoal = 0
+	}
+}
+
+// postponeCollector lets a query allocate for a while without marking. Its rollback undoes that work, so each query
+// would repeat it. The memory limit still applies.
+func postponeCollector() {
+	if internals == nil {
+		return
+	}
+	p := internals.pacer()
+
+	// A small heap is marked in less time than the pages for much garbage take to fault in.
+	const leastGarbage, mostGarbage = 32 * mebibyte, 256 * mebibyte
+	garbage := min(max(2*p.heapLive, leastGarbage), mostGarbage)
+	p.gcPercentHeapGoal = max(p.gcPercentHeapGoal, p.heapLive+garbage)
+
+	// A cycle that gets no work raises its pace as the goal nears. So the credit for all of its work lasts for about two
+	// thirds of the way, and the cycle still ends in time.
+	if internals.marking() {
+		p.bgScanCredit += int64(p.heapScan)
 	}
 }
 

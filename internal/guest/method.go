@@ -260,10 +260,14 @@ func Update(i int) {
 }
 
 // Query handles a call of the query with the index i.
-func Query(i int) { runMethod(methods[i].serve) }
+func Query(i int) {
+	postponeCollector()
+	runMethod(methods[i].serve)
+}
 
 // Property handles a call of the property with the index i. It replies true or false, or rejects with the error's text.
 func Property(i int) {
+	postponeCollector()
 	runMethod(func() {
 		m := &methods[i]
 		if JSON != nil && isJSON(argument()) {

@@ -2,6 +2,7 @@
 package large
 
 import (
+	"runtime"
 	"strconv"
 	"strings"
 )
@@ -118,6 +119,20 @@ func (s *Store) Recurse(depth int) int {
 		return 0
 	}
 	return 1 + s.Recurse(depth-1)
+}
+
+// Scribble makes n mebibytes of garbage, one at a time. In an empty store, it panics if much of that stays.
+//
+//lockstep:query
+func (s *Store) Scribble(n int) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range n {
+		s.scratch = make([]byte, 1<<20)
+	}
+	if runtime.ReadMemStats(&after); s.units == 0 && after.Sys-before.Sys > 256<<20 {
+		panic("the garbage has stayed")
+	}
 }
 
 //lockstep:query
