@@ -23,6 +23,8 @@ type comparison struct {
 	upgrade bool
 	twins   *twinRules // nil except for CompareTwins
 	changes Changes
+	// shortcut is on only in Compare.
+	shortcut shortcut
 	// found counts all changes, and listed those in the list: first the undeclared, then the declared.
 	found  uint64
 	listed [2]int
@@ -93,7 +95,14 @@ func Compare(a, b *State, path string, o Options) (Changes, error) {
 	if err != nil {
 		return Changes{}, err
 	}
-	return newComparison(a, b, false).complete(parsed.labels, o)
+
+	quick := newComparison(a, b, false)
+	quick.shortcut = shortcut{isOn: a.program.hash == b.program.hash, futile: map[*goType]int{}}
+	changes, err := quick.complete(parsed.labels, o)
+	if err == errNeedsPairings {
+		return newComparison(a, b, false).complete(parsed.labels, o)
+	}
+	return changes, err
 }
 
 // CompareUpgrade is like Compare for the whole states directly before and after an upgrade. It marks the changes that
@@ -127,6 +136,9 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 	failed := catchFailure(func() {
 		pass(c)
 		c.compareCaptures()
+		if err == nil && c.lacksPairings() {
+			err = errNeedsPairings
+		}
 		if err == nil && (c.upgrade || c.found == 0) && !c.a.ignoresLayout() {
 			c.compareSharing(pass)
 		}
@@ -160,11 +172,7 @@ func (c *comparison) run(labels []string) error {
 
 // compareItems compares the items at one more step. An item that one side lacks has no type.
 func (c *comparison) compareItems(step pathStep, before, after value) {
-	c.visited++
-	if progress := c.a.options.Progress; progress != nil && c.visited%progressInterval == 0 {
-		progress(c.visited)
-	}
-
+	c.countVisit()
 	depth := len(c.path)
 	c.path = append(c.path, step)
 
@@ -179,10 +187,17 @@ func (c *comparison) compareItems(step pathStep, before, after value) {
 		if w := c.a.view(before); isNews(w) {
 			c.report(&w, nil)
 		}
-	default:
+	case !c.isIdentical(before, after):
 		c.compare(c.a.view(before), c.b.view(after))
 	}
 	c.path = c.path[:depth]
+}
+
+func (c *comparison) countVisit() {
+	c.visited++
+	if progress := c.a.options.Progress; progress != nil && c.visited%progressInterval == 0 {
+		progress(c.visited)
+	}
 }
 
 func (c *comparison) compare(before, after view) {

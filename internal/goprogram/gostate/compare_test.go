@@ -110,9 +110,27 @@ func TestEqualPagesAreKeptOnce(t *testing.T) {
 	}
 }
 
+func TestIdenticalEntriesAreSkipped(t *testing.T) {
+	k := startKinds(t)
+	k.call("grow", "10000")
+	before := k.state()
+	k.call("rename", "7")
+
+	for _, after := range []*gostate.State{k.state(), k.state()} {
+		allocations := testing.AllocsPerRun(1, func() {
+			_, err := gostate.Compare(before, after, "many", gostate.Options{})
+			k.check(err)
+		})
+		if allocations > 1000 {
+			t.Errorf("%v allocations for 10000 entries", allocations)
+		}
+		before = after // nothing differs the second time
+	}
+}
+
 func TestCompareReportsProgress(t *testing.T) {
 	k := startKinds(t)
-	k.call("grow", "7000") // each entry has two fields
+	k.call("grow", "21000")
 
 	var got []uint64
 	options := gostate.Options{Progress: func(values uint64) { got = append(got, values) }}

@@ -15,3 +15,12 @@ func (s *State) KeptPages(other *State) (kept, shared int) {
 	}
 	return len(s.kept), shared
 }
+
+// CompareInFull is Compare without the shortcut for identical values.
+func CompareInFull(a, b *State, path string) (Changes, error) {
+	parsed, err := parseComparedPath(path)
+	if err != nil {
+		return Changes{}, err
+	}
+	return newComparison(a, b, false).complete(parsed.labels, Options{})
+}

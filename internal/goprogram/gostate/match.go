@@ -21,8 +21,16 @@ type collectedItem struct {
 	key, elem uint32 // addresses
 }
 
-func (c *collected) key(i int) value  { return value{c.keyType, uint64(c.items[i].key)} }
-func (c *collected) elem(i int) value { return value{c.elemType, uint64(c.items[i].elem)} }
+func (c collected) key(i int) value  { return value{c.keyType, uint64(c.items[i].key)} }
+func (c collected) elem(i int) value { return value{c.elemType, uint64(c.items[i].elem)} }
+
+// part returns the items from first up to end, and from all from first on. Both share their hashes with c.
+func (c collected) part(first, end int) collected {
+	c.items = c.items[first:end]
+	return c
+}
+
+func (c collected) from(first int) collected { return c.part(first, len(c.items)) }
 
 // elementLimits bound the part of an element by which it is recognized.
 var elementLimits = inlineLimits{values: 32, items: 4, bytes: 64}
@@ -44,7 +52,7 @@ func hashOf(text string) uint64 {
 	return h.Sum64()
 }
 
-// collect returns the items of w. Those of a list have no hashes yet.
+// collect returns the items of w. They have no hashes yet.
 func (s *State) collect(w view) (c collected) {
 	for key, elem := range w.each {
 		// In a valid memory, each item has bytes of its own.
@@ -54,28 +62,34 @@ func (s *State) collect(w view) (c collected) {
 		}
 		s.spend(pageSteps)
 
-		item := collectedItem{key: uint32(key.at), elem: uint32(elem.at)}
-		if w.form == tableForm {
-			item.hash = hashOf(s.matchText(key, keyLimits))
-		}
 		c.keyType, c.elemType = key.t, elem.t
-		c.items = append(c.items, item)
+		c.items = append(c.items, collectedItem{key: uint32(key.at), elem: uint32(elem.at)})
 	}
 	return c
 }
 
-func (s *State) hashElements(c collected) {
+// sortByKeys sorts a table's entries by the hashes of their keys.
+func (s *State) sortByKeys(c collected) {
 	for i := range c.items {
+		c.items[i].hash = hashOf(s.matchText(c.key(i), keyLimits))
+	}
+	slices.SortFunc(c.items, func(x, y collectedItem) int { return cmp.Compare(x.hash, y.hash) })
+}
+
+// elementHash returns the hash of a list's element, which it computes on first use.
+func (s *State) elementHash(c collected, i int) uint64 {
+	if c.items[i].hash == 0 {
 		c.items[i].hash = hashOf(s.matchText(c.elem(i), elementLimits))
 	}
+	return c.items[i].hash
 }
 
 // compareTables joins two tables by their keys.
 func (c *comparison) compareTables(before, after view) {
 	a, b := c.a.collect(before), c.b.collect(after)
-	byHash := func(x, y collectedItem) int { return cmp.Compare(x.hash, y.hash) }
-	slices.SortFunc(a.items, byHash)
-	slices.SortFunc(b.items, byHash)
+	c.dropIdentical(&a, &b)
+	c.a.sortByKeys(a)
+	c.b.sortByKeys(b)
 
 	// The changes come in the order of hashes, so the limit leaves an arbitrary but repeatable choice of them.
 	first := len(c.changes.List)
@@ -215,18 +229,15 @@ func (c *comparison) compareLists(before, after view) {
 	}
 
 	// An upgrade moves no element, so lists of one length need no alignment. Those of twins read best without.
-	if !c.upgrade && c.twins == nil || len(a.items) != len(b.items) {
-		c.a.hashElements(a)
-		c.b.hashElements(b)
-	}
+	isAligned := (c.upgrade || c.twins != nil) && len(a.items) == len(b.items)
 
 	// The common end is set aside first, so that a run of any length before it is found.
 	endA, endB := len(a.items), len(b.items)
 	start := 0
-	for start < min(endA, endB) && a.items[start].hash == b.items[start].hash {
+	for start < min(endA, endB) && (isAligned || c.beginAlike(a.from(start), b.from(start))) {
 		start++
 	}
-	for endA > start && endB > start && a.items[endA-1].hash == b.items[endB-1].hash {
+	for endA > start && endB > start && c.beginAlike(a.from(endA-1), b.from(endB-1)) {
 		endA--
 		endB--
 	}
@@ -250,7 +261,7 @@ func (c *comparison) compareLists(before, after view) {
 
 	advance(start, start)
 	for i < endA && j < endB {
-		n, m := c.nearestMatch(a.items[i:endA], b.items[j:endB])
+		n, m := c.nearestMatch(a.part(i, endA), b.part(j, endB))
 		if n == 0 && m == 0 {
 			n, m = 1, 1
 		}
@@ -260,37 +271,45 @@ func (c *comparison) compareLists(before, after view) {
 	advance(len(a.items)-endA, len(b.items)-endB)
 }
 
+// beginAlike reports whether the first elements of two lists read alike.
+func (c *comparison) beginAlike(a, b collected) bool {
+	return c.isIdentical(a.elem(0), b.elem(0)) || c.a.elementHash(a, 0) == c.b.elementHash(b, 0)
+}
+
 // nearestMatch returns the fewest elements to skip in a and b until they begin alike. If it finds no match, it skips as
 // many in both as it has searched.
-func (c *comparison) nearestMatch(a, b []collectedItem) (n, m int) {
-	if a[0].hash == b[0].hash {
+func (c *comparison) nearestMatch(a, b collected) (n, m int) {
+	lenA, lenB := len(a.items), len(b.items)
+	if c.beginAlike(a, b) {
 		return 0, 0
 	}
 	// If the lists go on in step, one element has changed, even if its new value also occurs nearby.
-	if len(a) == len(b) && (len(a) == 1 || a[1].hash == b[1].hash) {
+	if lenA == lenB && (lenA == 1 || c.beginAlike(a.from(1), b.from(1))) {
 		return 1, 1
 	}
 
 	firstInA, firstInB := map[uint64]int{}, map[uint64]int{}
-	for k := range min(max(len(a), len(b)), lookahead) {
+	for k := range min(max(lenA, lenB), lookahead) {
 		c.a.spend(pageSteps)
-		if k < len(a) {
-			if _, seen := firstInA[a[k].hash]; !seen {
-				firstInA[a[k].hash] = k
+		if k < lenA {
+			hash := c.a.elementHash(a, k)
+			if _, seen := firstInA[hash]; !seen {
+				firstInA[hash] = k
 			}
-			if m, found := firstInB[a[k].hash]; found {
+			if m, found := firstInB[hash]; found {
 				return k, m
 			}
 		}
-		if k < len(b) {
-			if _, seen := firstInB[b[k].hash]; !seen {
-				firstInB[b[k].hash] = k
+		if k < lenB {
+			hash := c.b.elementHash(b, k)
+			if _, seen := firstInB[hash]; !seen {
+				firstInB[hash] = k
 			}
-			if n, found := firstInA[b[k].hash]; found {
+			if n, found := firstInA[hash]; found {
 				return n, k
 			}
 		}
 	}
-	both := min(len(a), len(b), lookahead)
+	both := min(lenA, lenB, lookahead)
 	return both, both
 }

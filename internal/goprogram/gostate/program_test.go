@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 
@@ -129,6 +130,12 @@ func (k *kinds) compare(a, b *gostate.State, path string) gostate.Changes {
 	k.Helper()
 	changes, err := gostate.Compare(a, b, path, gostate.Options{})
 	k.check(err)
+
+	full, err := gostate.CompareInFull(a, b, path)
+	k.check(err)
+	if !slices.Equal(changeLines(changes), changeLines(full)) || changes.More != full.More {
+		k.Errorf("the shortcut finds %.500q, and a full comparison %.500q", changeLines(changes), changeLines(full))
+	}
 	return changes
 }
 

@@ -1,0 +1,183 @@
+package gostate
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"reflect"
+	"slices"
+)
+
+// In two moments of one program, most values have the same bytes, and so has all that they reach. To find that out is
+// much cheaper than to build their views. Compare therefore skips such values, unless that could change its result.
+
+// shortcut is the part of a comparison that skips identical values.
+type shortcut struct {
+	isOn bool
+	// hasSkipped is set once a value was skipped. Its objects then have no pairings.
+	hasSkipped bool
+	// objectsLeft is what the running test may still read.
+	objectsLeft int
+	// futile has, for each type, the number of tests that have read too much since the last success.
+	futile map[*goType]int
+}
+
+// maxIdenticalObjects bounds one test, which ends a cycle too. A larger value is compared by its views, and its parts
+// are tested again.
+const maxIdenticalObjects = 128
+
+// After maxFutile tests in a row, a type is given up. The nodes of a linked list would otherwise each use up that bound.
+const maxFutile = 32
+
+// errNeedsPairings ends a comparison that must be repeated without the shortcut.
+var errNeedsPairings = errors.New("the skipped values must be compared too")
+
+// lacksPairings reports whether the result depends on the pairings of skipped values. Those pair each object with
+// itself, so they conflict only with the pairing of an object that has moved.
+func (c *comparison) lacksPairings() bool {
+	hasMoved := func(p pairing) bool { return p.at[0] != p.at[1] }
+	mayConflict := c.found == 0 && slices.ContainsFunc(c.pairings, hasMoved)
+	return c.shortcut.hasSkipped && (mayConflict || len(c.captures) > 0)
+}
+
+// isIdentical reports whether two values have the same bytes, and all that they reach the same addresses and bytes. It
+// errs towards no.
+func (c *comparison) isIdentical(before, after value) (same bool) {
+	short := &c.shortcut
+	if !short.isOn || short.futile[before.t] == maxFutile {
+		return false
+	}
+
+	short.objectsLeft = maxIdenticalObjects
+	_ = catchUnreadable(func() { same = c.sameValues(before, after) })
+	switch {
+	case same:
+		short.hasSkipped = true
+		delete(short.futile, before.t)
+	case short.objectsLeft < 0:
+		short.futile[before.t]++
+	}
+	return same
+}
+
+func (c *comparison) sameValues(before, after value) bool {
+	// Package reflect makes descriptors in the heap, where an address may stand for two types.
+	t := before.t
+	isOneType := t.at == after.t.at && t.at < c.a.staticEnd
+	return isOneType && c.sameBytes(before.at, after.at, t.size) && c.sameTargets(t, before.at, after.at)
+}
+
+// sameBytes reports whether the first state has the n bytes at x that the second has at y.
+func (c *comparison) sameBytes(x, y, n uint64) bool {
+	c.a.check(x, n, 1)
+	c.shortcut.objectsLeft -= 1 + int(n/PageSize)
+	if c.shortcut.objectsLeft < 0 {
+		return false
+	}
+
+	for n > 0 {
+		a, b := c.a.rest(x), c.b.rest(y)
+		length := min(n, uint64(len(a)), uint64(len(b)))
+		if !bytes.Equal(a[:length], b[:length]) {
+			return false
+		}
+		x, y, n = x+length, y+length, n-length
+	}
+	return true
+}
+
+// sameObjects is isIdentical for n values that both states have at one address.
+func (c *comparison) sameObjects(t *goType, at, n uint64) bool {
+	c.a.check(at, n, t.size)
+	return c.sameBytes(at, at, n*t.size) && c.sameItemTargets(t, at, at, n)
+}
+
+func (c *comparison) sameItemTargets(t *goType, x, y, n uint64) bool {
+	for i := uint64(0); t.pointers && i < n; i++ {
+		if !c.sameTargets(t, x+i*t.size, y+i*t.size) {
+			return false
+		}
+	}
+	return true
+}
+
+// sameTargets follows the pointers in the values at x and y, whose own bytes are equal.
+func (c *comparison) sameTargets(t *goType, x, y uint64) bool {
+	s := c.a
+	switch {
+	case !t.pointers:
+		return true
+	case t.kind == reflect.Array:
+		return c.sameItemTargets(s.elem(t), x, y, s.part(t, 2))
+	case t.kind == reflect.Struct:
+		s.spend(uint64(len(t.fields)))
+		for _, f := range t.fields {
+			if !c.sameTargets(s.typeAt(f.typeAt), x+f.offset, y+f.offset) {
+				return false
+			}
+		}
+		return true
+	}
+
+	switch target := s.word(x); {
+	case target == 0:
+		return true
+	case t.kind == reflect.String:
+		return c.sameBytes(target, target, s.word(x+wordSize))
+	case t.kind == reflect.Slice:
+		return c.sameObjects(s.elem(t), target, s.word(x+wordSize))
+	case t.kind == reflect.Pointer:
+		return !hasHiddenPart(t) && c.sameObjects(s.elem(t), target, 1)
+	case t.kind == reflect.Map:
+		return c.sameSmallMaps(t, target)
+	case t.kind == reflect.Interface:
+		return c.sameValues(s.dynamic(value{t, x}), c.b.dynamic(value{t, y}))
+	}
+	return false // the types of a function, a channel and an unsafe.Pointer do not say what they reach
+}
+
+// hasHiddenPart reports whether a pointer of the type t leads to more than that type says.
+func hasHiddenPart(t *goType) bool {
+	switch t.name {
+	case "slog.stringptr", "slog.groupptr", "*time.Timer", "*time.Ticker":
+		return true
+	}
+	return false
+}
+
+// sameSmallMaps is isIdentical for a map that has at most one group.
+func (c *comparison) sameSmallMaps(t *goType, header uint64) bool {
+	s := c.a
+	if !c.sameBytes(header, header, mapDirectoryLength+wordSize) || s.word(header+mapDirectoryLength) != 0 {
+		return false
+	}
+	group := s.word(header + mapDirectory)
+	return group == 0 || c.sameObjects(s.typeAt(s.part(t, 2)), group, 1)
+}
+
+// dropIdentical removes the entries that two tables have at the same place, and that are identical.
+func (c *comparison) dropIdentical(a, b *collected) {
+	if !c.shortcut.isOn {
+		return
+	}
+	byPlace := func(x, y collectedItem) int { return cmp.Compare(x.key, y.key) }
+	slices.SortFunc(a.items, byPlace)
+	slices.SortFunc(b.items, byPlace)
+
+	left, right := a.items[:0], b.items[:0]
+	j := 0
+	for i, item := range a.items {
+		for ; j < len(b.items) && b.items[j].key < item.key; j++ {
+			right = append(right, b.items[j])
+		}
+
+		isAtSamePlace := j < len(b.items) && b.items[j].key == item.key
+		if isAtSamePlace && c.isIdentical(a.key(i), b.key(j)) && c.isIdentical(a.elem(i), b.elem(j)) {
+			c.countVisit()
+			j++
+		} else {
+			left = append(left, item)
+		}
+	}
+	a.items, b.items = left, append(right, b.items[j:]...)
+}
