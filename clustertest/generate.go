@@ -50,11 +50,10 @@ func (ts *tester) generateSimulated(seed uint64) *testCase {
 	return tc.withPlan(p)
 }
 
-// generateOutageKinds returns the kinds of outages for a case. A test gets none until it has shown that it is a
-// service's, so that the cases of other tests stay in the older formats.
+// generateOutageKinds returns the kinds of outages for a case. They strike only if the test is a service's.
 func (ts *tester) generateOutageKinds(tc *testCase) []outage.Kind {
 	allowed := ts.options.outageKinds()
-	if !ts.isService || tc.Calm || tc.Scripted || len(allowed) == 0 {
+	if tc.Calm || tc.Scripted || len(allowed) == 0 {
 		return nil
 	}
 	return outage.Mix(tc.Seed, allowed)

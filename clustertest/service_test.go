@@ -198,7 +198,6 @@ func checkSeedsRepeat(t *testing.T, test func(*Client)) {
 			t.Skip(err)
 		}
 		ts := newTestTester(t, o, failAtEnd)
-		ts.isService = true
 
 		generate, seeds := ts.generateNoRaft, uint64(9)
 		if layer == Simulated {
