@@ -33,6 +33,9 @@ var (
 // buildFlags returns the flags with which the test was built, and the names of those that are not known.
 var buildFlags = sync.OnceValues(func() (gobuild.Flags, []string) { return testbuild.Flags(startDir) })
 
+// builder identifies the code that builds the programs.
+var builder = sync.OnceValue(testbuild.Lockstep)
+
 // loadPrograms builds or reads the programs and their upgrades.
 func loadPrograms(t testing.TB, list []Program) (*programs, error) {
 	isDefault := len(list) == 0
@@ -133,15 +136,12 @@ func readModule(t testing.TB, path string) (*gobuild.Module, error) {
 		t.Logf("the command line of go test is not known, so %s follows %s only from GOFLAGS", path,
 			strings.Join(unknown, ", "))
 	}
-	m, err := gobuild.Build(context.Background(), path, gobuild.Options{Cache: usercache.Default(), Flags: flags})
+	options := gobuild.Options{Cache: usercache.Default(), Flags: flags}
+	m, inputs, err := gobuild.Reuse(context.Background(), path, options, builder())
 	if err != nil {
 		return nil, err
 	}
 
-	inputs, err := gobuild.Inputs(context.Background(), path, flags)
-	if err != nil {
-		return nil, err
-	}
 	for _, input := range inputs {
 		declareInput(input)
 	}

@@ -21,7 +21,7 @@
 //   - Nothing is written to the user's module: the generated files exist only in an overlay. They import only what
 //     go.mod allows as it is, and -mod=mod changes a copy of it (gomod.go).
 //   - The same source and toolchain give the same bytes, in any directory.
-//   - A cached module is the one that a build would give. The analysis runs every time, so its warnings do too.
+//   - A cached module is the one that a build would give. Build repeats the analysis, and Reuse its warnings.
 //   - A timer that outlives its call is for the caller to refuse, since a search can run the module (timerwalk.go).
 //   - What cannot be saved or called is a warning. The module itself refuses an upgrade that would lose data.
 //   - Every refusal and warning names a file and line, and what to do.

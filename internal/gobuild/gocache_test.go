@@ -22,8 +22,8 @@ func TestUnwritableGoCache(t *testing.T) {
 			if _, err := Build(t.Context(), dir, Options{}); err == nil || !strings.Contains(err.Error(), "needs func New") {
 				t.Errorf("Build returned %v, want a refusal", err)
 			}
-			if _, err := Inputs(t.Context(), dir, Flags{}); err != nil {
-				t.Errorf("Inputs returned %v", err)
+			if _, err := EditableInputs(t.Context(), dir); err != nil {
+				t.Errorf("EditableInputs returned %v", err)
 			}
 			if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 				t.Errorf("the temporary directory has %v (%v)", left, err)

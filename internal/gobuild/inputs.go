@@ -20,37 +20,45 @@ import (
 var InputVariables = []string{"GO111MODULE", "GOENV", "GOEXPERIMENT", "GOFIPS140", "GOFLAGS", "GOMODCACHE", "GOPATH",
 	"GOROOT", "GOTOOLCHAIN", "GOWASM", "GOWORK", "HOME", "XDG_CONFIG_HOME"}
 
-// Inputs returns the files and directories, outside the standard library, that the build of the package in dir depends
-// on. Some do not exist, and would change the build if they did.
-func Inputs(ctx context.Context, dir string, f Flags) ([]string, error) {
-	in := inputs{}
-	_, err := in.addBuild(ctx, dir, f)
-	for _, input := range slices.Collect(maps.Keys(in)) {
-		if input.Embed != "" {
-			delete(in, input)
-			in.addEmbedDirs(input.Path, strings.TrimPrefix(input.Embed, "all:"))
-		}
-	}
-
-	var paths []string
-	for input := range in {
-		paths = append(paths, input.Path)
-	}
-	slices.Sort(paths)
-	return paths, err
-}
-
-// EditableInputs is like Inputs, without the files in the module cache, which never change. It returns the embed
-// patterns in place of the directories that they search. The order is unspecified.
+// EditableInputs returns the inputs of the package in dir, without the toolchain and the module cache, which rarely
+// change. The order is unspecified.
 func EditableInputs(ctx context.Context, dir string) ([]filestamp.Input, error) {
 	in := inputs{}
 	modCache, err := in.addBuild(ctx, dir, Flags{})
-	isCached := func(input filestamp.Input) bool { return modCache != "" && isWithin(input.Path, modCache) }
-	return slices.DeleteFunc(slices.Collect(maps.Keys(in)), isCached), err
+	isFixed := func(input filestamp.Input) bool {
+		return in[input] == ofToolchain || (modCache != "" && isWithin(input.Path, modCache))
+	}
+	return slices.DeleteFunc(slices.Collect(maps.Keys(in)), isFixed), err
 }
 
-// inputs is a set of inputs with absolute paths.
-type inputs map[filestamp.Input]bool
+// inputs has the files, directories and embed patterns that a build depends on, with absolute paths. Some do not exist,
+// and would change the build if they did.
+type inputs map[filestamp.Input]origin
+
+type origin int
+
+const (
+	ofProgram origin = iota
+	ofToolchain
+)
+
+// paths returns the program's files and directories. Those that an embed pattern searches stand for it.
+func (in inputs) paths() (paths []string) {
+	plain := inputs{}
+	for input, origin := range in {
+		if input.Embed != "" {
+			plain.addEmbedDirs(input.Path, strings.TrimPrefix(input.Embed, "all:"))
+		} else if origin == ofProgram {
+			plain.add(input.Path)
+		}
+	}
+
+	for input := range plain {
+		paths = append(paths, input.Path)
+	}
+	slices.Sort(paths)
+	return paths
+}
 
 // addBuild adds the inputs of the package in dir, and returns the directory of the module cache, or "".
 func (in inputs) addBuild(ctx context.Context, dir string, f Flags) (modCache string, err error) {
@@ -79,8 +87,14 @@ func (in inputs) addBuild(ctx context.Context, dir string, f Flags) (modCache st
 func (in inputs) add(paths ...string) {
 	for _, path := range paths {
 		if filepath.IsAbs(path) { // the go command prints "" or "off" for a file that is not used
-			in[filestamp.Input{Path: path}] = true
+			in[filestamp.Input{Path: path}] = ofProgram
 		}
+	}
+}
+
+func (in inputs) addToolchain(paths ...string) {
+	for _, path := range paths {
+		in[filestamp.Input{Path: path}] = ofToolchain
 	}
 }
 
@@ -114,6 +128,9 @@ func (in inputs) addPackages(ctx context.Context, dir string) error {
 			return fmt.Errorf("read the output of go list: %w", err)
 		}
 		if p.Standard {
+			for _, name := range p.GoFiles {
+				in.addToolchain(filepath.Join(p.Dir, name))
+			}
 			continue
 		}
 
@@ -122,7 +139,7 @@ func (in inputs) addPackages(ctx context.Context, dir string) error {
 			in.add(filepath.Join(p.Dir, name))
 		}
 		for _, pattern := range p.EmbedPatterns {
-			in[filestamp.Input{Path: p.Dir, Embed: pattern}] = true
+			in[filestamp.Input{Path: p.Dir, Embed: pattern}] = ofProgram
 		}
 		if p.Module.Dir != "" { // a vendored package has none
 			in.addAbove(p.Dir, p.Module.Dir, "go.mod") // a new one would move the package to another module

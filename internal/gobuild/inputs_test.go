@@ -59,10 +59,11 @@ func TestInputs(t *testing.T) {
 	}} {
 		t.Run(c.name, func(t *testing.T) {
 			root := testfiles.Write(t, c.files)
-			got, err := Inputs(t.Context(), filepath.Join(root, "app"), Flags{Args: c.flags, Dir: root})
-			if err != nil {
+			in := inputs{}
+			if _, err := in.addBuild(t.Context(), filepath.Join(root, "app"), Flags{Args: c.flags, Dir: root}); err != nil {
 				t.Fatal(err)
 			}
+			got := in.paths()
 			for _, name := range strings.Fields(c.want) {
 				if !slices.Contains(got, filepath.Join(root, name)) {
 					t.Errorf("%s is not among %q", name, got)

@@ -127,7 +127,7 @@ func TestDependenciesArePatched(t *testing.T) {
 			if !maps.Equal(before, filesIn(t, dir)) {
 				t.Error("the user's module has changed")
 			}
-			if _, err := Inputs(t.Context(), dir, Flags{Args: c.flags}); err != nil {
+			if _, err := (inputs{}).addBuild(t.Context(), dir, Flags{Args: c.flags}); err != nil {
 				t.Error(err)
 			}
 		})

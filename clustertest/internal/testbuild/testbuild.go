@@ -16,9 +16,12 @@ import (
 // Flags returns the flags of the test binary, which was started in dir. unknown names those that it may have been
 // built with although they cannot be found.
 func Flags(dir string) (f gobuild.Flags, unknown []string) {
-	if f, ok := ofGoTest(); ok {
-		return f, nil
+	if pid, flags := goTest(); pid != 0 {
+		if dir := workingDir(pid); dir != "" {
+			return gobuild.Flags{Args: flags, Dir: dir}, nil
+		}
 	}
+
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return gobuild.Flags{Dir: dir}, []string{"-tags", "-ldflags", "-overlay", "-modfile", "-mod"}
@@ -47,22 +50,21 @@ func recorded(settings []debug.BuildSetting) (f gobuild.Flags, unknown []string)
 // temporaryBinary matches the path at which go test links a binary.
 var temporaryBinary = regexp.MustCompile(`/go-build\d+/b\d+/[^/]+$`)
 
-// ofGoTest returns the flags of the go test that has built this binary.
-func ofGoTest() (f gobuild.Flags, ok bool) {
+// goTest returns the process of the go test that has built this binary, and its followed flags. pid is 0 for none.
+func goTest() (pid int, flags []string) {
 	// With -exec, other processes stand between the two. But a binary from elsewhere was not built by a go test that
 	// merely is among its ancestors.
 	self, _ := os.Executable() // without it, only the parent is asked
 	for pid := os.Getppid(); pid > 0; pid = parentOf(pid) {
 		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // an unreadable one is no go test
-		if f.Args, ok = parseGoTest(strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")); ok {
-			f.Dir = workingDir(pid)
-			return f, f.Dir != ""
+		if flags, ok := parseGoTest(strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")); ok {
+			return pid, flags
 		}
 		if !temporaryBinary.MatchString(self) {
 			break
 		}
 	}
-	return f, false
+	return 0, nil
 }
 
 // parentOf returns the parent of a process, or 0.

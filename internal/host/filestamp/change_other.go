@@ -2,6 +2,9 @@
 
 package filestamp
 
-import "io/fs"
+import (
+	"io/fs"
+	"time"
+)
 
-func changeOf(fs.FileInfo) string { return "" }
+func changeOf(info fs.FileInfo) (inode uint64, changed time.Time) { return 0, info.ModTime() }

@@ -1,11 +1,14 @@
 package filestamp
 
 import (
+	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Input is a file or directory that a build reads. It need not exist.
@@ -20,7 +23,7 @@ type Input struct {
 type Watch struct {
 	list func() []Input
 	// marked has the stamps from before the last build, and seen those of the last poll.
-	marked, seen stamps
+	marked, seen Stamps
 	// isStale is set once the last build is known to be out of date, even if the change has been undone since.
 	isStale bool
 }
@@ -28,8 +31,19 @@ type Watch struct {
 // NewWatch returns a Watch of the inputs that list returns. An input stays watched once it has been listed, since an
 // error in the source can hide inputs. The first Poll asks for a build.
 func NewWatch(list func() []Input) *Watch {
-	return &Watch{list: list, marked: stamps{}, isStale: true}
+	return &Watch{list: list, marked: Stamps{}, isStale: true}
 }
+
+// Resume returns a Watch that goes on from the result of Marked. Without any stamps, it is like NewWatch.
+func Resume(list func() []Input, marked Stamps) *Watch {
+	if len(marked) == 0 {
+		return NewWatch(list)
+	}
+	return &Watch{list: list, marked: marked}
+}
+
+// Marked returns the stamps from before the last build.
+func (w *Watch) Marked() Stamps { return maps.Clone(w.marked) }
 
 // Mark notes that a build begins.
 func (w *Watch) Mark() {
@@ -64,20 +78,48 @@ func (w *Watch) Poll() bool {
 	return w.HasChanged() && maps.Equal(w.seen, last)
 }
 
-// stamps has a stamp for each input.
-type stamps map[Input]string
+// Stamps has a stamp for each input.
+type Stamps map[Input]string
 
 // again returns the current stamps of the same inputs.
-func (s stamps) again() stamps {
-	now := stamps{}
-	for input := range s {
-		now[input] = input.stamp()
+func (s Stamps) again() Stamps {
+	now := Stamps{}
+	for input, before := range s {
+		now[input] = input.stamp(before)
 	}
 	return now
 }
 
-// stamp returns a text that changes with each edit of a file, and with each new or removed entry of a directory.
-func (in Input) stamp() string {
+// LongestTick is the coarsest step of a file system's clock, that of FAT.
+const LongestTick = 2 * time.Second
+
+// Changed returns the time at which a file or its attributes have last changed. For a missing one, that is now.
+func Changed(path string) time.Time {
+	info, err := os.Stat(path)
+	if err != nil {
+		return time.Now()
+	}
+	_, changed := changeOf(info)
+	return changed
+}
+
+// fileStamp is stamp for a file. A second edit within one tick of the clock would leave its attributes as they are, so
+// the stamp of a recent file has a hash of its contents. It keeps that hash for as long as the attributes stay.
+func fileStamp(path string, info fs.FileInfo, before string) string {
+	inode, changed := changeOf(info)
+	stamp := fmt.Sprint(info.Size(), info.Mode(), info.ModTime().UnixNano(), inode, changed.UnixNano())
+
+	isRecent := time.Since(changed) < LongestTick
+	if info.Mode().IsRegular() && (isRecent || strings.HasPrefix(before, stamp+" ")) {
+		contents, err := os.ReadFile(path)
+		stamp += fmt.Sprintf(" %x %v", sha256.Sum256(contents), err)
+	}
+	return stamp
+}
+
+// stamp returns a text that changes with each edit of a file, and with each new or removed entry of a directory. before
+// is its last result, or "".
+func (in Input) stamp(before string) string {
 	if in.Embed != "" {
 		return strings.Join(embedded(in.Path, in.Embed), "\x00")
 	}
@@ -87,7 +129,7 @@ func (in Input) stamp() string {
 	case err != nil:
 		return err.Error()
 	case !info.IsDir():
-		return fmt.Sprint(info.Size(), info.Mode(), info.ModTime().UnixNano(), changeOf(info))
+		return fileStamp(in.Path, info, before)
 	}
 
 	// A directory's own time also changes with each temporary file of an editor.

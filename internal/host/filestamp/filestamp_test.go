@@ -106,3 +106,23 @@ func TestNoEditIsMissed(t *testing.T) {
 	w.Extend()
 	wantBuild("a package that was imported before it existed")
 }
+
+// On a file system with a coarse clock, the attributes would miss the second edit.
+func TestRecentFileIsStampedByItsContents(t *testing.T) {
+	path := filepath.Join(testfiles.Write(t, map[string]string{"a.go": "one"}), "a.go")
+	info, err := os.Stat(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := fileStamp(path, info, "")
+	if time.Since(Changed(path)) >= LongestTick {
+		t.Skip("the file is no longer recent")
+	}
+
+	if err := os.WriteFile(path, []byte("two"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if second := fileStamp(path, info, first); second == first {
+		t.Errorf("both edits have the stamp %s", first)
+	}
+}

@@ -1,0 +1,111 @@
+package gobuild
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
+)
+
+// lastBuild is the cached result of a package's latest build.
+type lastBuild struct {
+	Module Module
+	// Refusal is the text of Module.NotForClusters, which gob cannot encode.
+	Refusal string
+	// Inputs is the second result of Reuse. Stamps are from before the build, and cover the toolchain too.
+	Inputs []string
+	Stamps filestamp.Stamps
+}
+
+// Reuse is like Build, but neither lists nor analyzes a package that is unchanged since its last call. builder must
+// identify the code of Lockstep in this process, or be "" if that is unknown.
+//
+// It also returns the files and directories, outside the standard library, that the build depends on. Some do not
+// exist, and would change the build if they did.
+func Reuse(ctx context.Context, dir string, o Options, builder string) (_ *Module, paths []string, err error) {
+	key, tools := reuseKey(ctx, dir, o, builder)
+
+	var listed inputs
+	var listErr error
+	list := func() []filestamp.Input {
+		listed = inputs{}
+		_, listErr = listed.addBuild(ctx, dir, o.Flags)
+		listed.addToolchain(tools...)
+		return slices.Collect(maps.Keys(listed))
+	}
+
+	var last lastBuild
+	if key != "" && gob.NewDecoder(bytes.NewReader(o.Cache.Get(key))).Decode(&last) != nil {
+		last = lastBuild{} // the entry is missing
+	}
+	watch := filestamp.Resume(list, last.Stamps)
+	if !watch.HasChanged() {
+		if last.Refusal != "" {
+			last.Module.NotForClusters = errors.New(last.Refusal)
+		}
+		return &last.Module, last.Inputs, nil
+	}
+
+	watch.Mark()
+	m, err := Build(ctx, dir, o)
+	if err != nil || listErr != nil {
+		return nil, nil, cmp.Or(err, listErr)
+	}
+
+	// The advice for a large raft.FSM needs its source.
+	last = lastBuild{Module: *m, Inputs: listed.paths(), Stamps: watch.Marked()}
+	needsSource := m.explainLargeFSM != nil && len(m.Wasm) > largeModule
+	if key != "" && !needsSource && !watch.HasChanged() {
+		last.store(o.Cache, key)
+	}
+	return m, last.Inputs, nil
+}
+
+func (b lastBuild) store(cache *usercache.Cache, key string) {
+	if refusal := b.Module.NotForClusters; refusal != nil {
+		b.Refusal = refusal.Error()
+		b.Module.NotForClusters = nil
+	}
+
+	var entry bytes.Buffer
+	if gob.NewEncoder(&entry).Encode(b) == nil {
+		cache.Put(key, entry.Bytes())
+	}
+}
+
+// reuseKey returns a hash of all that decides a build besides its files, or "" if it has none. It also returns the
+// paths of the toolchain's programs.
+//
+// It asks the go command, since a launcher in PATH may choose another toolchain without changing itself.
+func reuseKey(ctx context.Context, dir string, o Options, builder string) (key string, tools []string) {
+	var env map[string]string
+	query := slices.Concat([]string{"env", "-json", "GOVERSION", "GOTOOLDIR", "GOMOD"}, InputVariables)
+	here, err := os.Getwd() // warnings have relative paths
+	if builder == "" || o.Cache == nil || err != nil || readGoJSON(ctx, dir, &env, query...) != nil {
+		return "", nil
+	}
+
+	// Such a tool may change what it compiles at any time.
+	if tool, _ := parseFlags(slices.Concat(splitQuoted(env["GOFLAGS"]), o.Flags.Args)).last("toolexec"); tool != "" {
+		return "", nil
+	}
+
+	o.Cache = nil
+	settings := fmt.Appendf(nil, "%q %q %q %q %#v", builder, here, dir, env, o)
+	tools = []string{filepath.Join(env["GOROOT"], "bin", "go")}
+	for name := range strings.FieldsSeq("asm compile link") {
+		tools = append(tools, filepath.Join(env["GOTOOLDIR"], name))
+	}
+	return fmt.Sprintf("%x.last", sha256.Sum256(settings)), tools
+}
