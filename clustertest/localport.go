@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
 	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
@@ -22,11 +21,13 @@ func newLocalPort(m *localMachine) func(replica, client int) *simhttp.Server {
 		judge := &watchcheck.Judge{Report: m.run.service.watchChecked, RoundsNeverFail: true}
 		api := inprocess.OfMachine(localPort{m},
 			inprocess.Config{Life: life, Queried: m.run.service.queried, WatchObserver: judge})
-		api = callstream.JoinFor(life, api)
-		return &simhttp.Server{Life: life, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		serve := func(w http.ResponseWriter, r *http.Request) {
 			r.Host = "localhost"
 			api.ServeHTTP(w, r)
-		})}
+		}
+
+		// The lines of a stream stay single requests. The layer Simulated tests a replica's streams.
+		return &simhttp.Server{Life: life, Handler: http.HandlerFunc(serve), IsInline: inprocess.IsCall}
 	})
 	return func(int, int) *simhttp.Server { return server() }
 }

@@ -20,7 +20,7 @@ func (s localWatches) Query(q fsm.Query) (fsm.QueryResult, error) {
 	if m.stopped {
 		return fsm.QueryResult{}, errStopped
 	}
-	r, err := m.x.Read(q)
+	r, err := m.evaluate(q, m.round)
 	r.Round, r.Index = m.round, m.index
 	m.broken(err)
 	return r, err

@@ -2,7 +2,8 @@ package clustertest
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -69,17 +70,21 @@ func (a *attempt) finish(r *http.Response, body []byte, err error) {
 	}
 }
 
+// lenient has the options for a replica's response, whose result is the program's own JSON.
+var lenient = json.JoinOptions(json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true),
+	jsontext.AllowDuplicateNames(true))
+
 func responseOf(t *target, r *http.Response, body []byte) response {
 	// Only the answers to calls in JSON have the first three fields, and only those to calls with bytes the last two.
 	var answer struct {
 		Outcome, Error string
-		Result         json.RawMessage
+		Result         jsontext.Value
 		Status         fsm.Status
 		Round          fsm.RoundNumber
 		Reply          []byte
 		Text           string
 	}
-	isReplicas := t.replica != 0 && json.Unmarshal(body, &answer) == nil
+	isReplicas := t.replica != 0 && json.Unmarshal(body, &answer, lenient) == nil
 
 	if isReplicas && answer.Outcome == "unchanged" {
 		return response{isUnchanged: true}

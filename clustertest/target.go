@@ -49,16 +49,17 @@ func targetOf(e *execution, r *http.Request) target {
 		return t
 	}
 
-	switch parts := inprocess.CallPath.FindStringSubmatch(path); {
+	switch call, isCall := inprocess.ParseCall(path); {
 	case path == inprocess.ProbePath, path == callline.Path: // the lines of a stream come as requests
 		t.isProbe, t.call = true, ""
-	case inprocess.SessionPath.MatchString(path):
+	case inprocess.OpensSession(path):
 		t.opensSession, t.line = true, "opens a session"
 		t.call = verb + " /sessions"
-	case parts != nil && e.programs.named(parts[1]) != nil:
-		t.method, _ = e.installedVersion(e.programs.named(parts[1])).find(parts[3]) // the replica reports an error
-		t.isRead = parts[2] != "update"
-		t.isPoll = parts[2] == "watch"
+	case isCall && e.programs.named(call.Program) != nil:
+		installed := e.installedVersion(e.programs.named(call.Program))
+		t.method, _ = installed.find(call.Method) // the replica reports an error
+		t.isRead = call.Kind != "update"
+		t.isPoll = call.Kind == "watch"
 	}
 	if t.method == nil {
 		return t

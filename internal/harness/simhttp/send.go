@@ -201,7 +201,11 @@ func (x *exchange) deliver(to *Server) (_ *http.Response, err error) {
 		c.in.data.Write(x.body)
 		c.in.finish(io.EOF)
 	}
-	go c.serve(c.incoming(x.request, length))
+	if r := c.incoming(x.request, length); !x.isStreamed && to.IsInline != nil && to.IsInline(r.URL.Path) {
+		c.serve(r)
+	} else {
+		go c.serve(r)
+	}
 
 	select {
 	case <-c.headSent:

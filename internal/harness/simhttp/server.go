@@ -29,6 +29,9 @@ type Server struct {
 	// IsReal puts net/http's transport and server before the handler. A user's handler needs that: it may break any rule
 	// of theirs. Lockstep's own handlers are spared the cost.
 	IsReal bool
+	// IsInline, unless it is nil, selects the paths whose handler runs on the client's goroutine, which is much cheaper.
+	// Such a handler must not flush, and must return soon after its context has ended.
+	IsInline func(path string) bool
 }
 
 // handlePanic is called with the value of a handler's panic.

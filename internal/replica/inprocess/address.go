@@ -1,7 +1,6 @@
 package inprocess
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -20,18 +19,36 @@ func NameOf(host string) (name string, ok bool) { return strings.CutSuffix(host,
 // ProbePath is the path at which clients ask a replica for a sign of life.
 const ProbePath = "/v1/roots"
 
-var (
-	// CallPath matches the path of a call. Its groups are the program, "update", "query" or "watch", and the method.
-	CallPath = regexp.MustCompile(`^/(?:v2/json|v1/canisters)/([^/]+)/(update|query|watch)/([^/]+)$`)
-	// SessionPath matches the paths that open a session.
-	SessionPath = regexp.MustCompile(`^/(v2/json|v1)/sessions$`)
-)
+// Call is what the path of a call says. Kind is "update", "query" or "watch".
+type Call struct{ Program, Kind, Method string }
+
+// ParseCall reads the path of a call. It reports false for any other path.
+func ParseCall(path string) (c Call, ok bool) {
+	rest, ok := strings.CutPrefix(path, "/v2/json/")
+	if !ok {
+		rest, ok = strings.CutPrefix(path, "/v1/canisters/")
+	}
+	c.Program, rest, _ = strings.Cut(rest, "/")
+	c.Kind, c.Method, _ = strings.Cut(rest, "/")
+
+	hasKind := c.Kind == "update" || c.Kind == "query" || c.Kind == "watch"
+	return c, ok && hasKind && c.Program != "" && c.Method != "" && !strings.Contains(c.Method, "/")
+}
+
+// IsCall reports whether ParseCall accepts a path.
+func IsCall(path string) bool {
+	_, ok := ParseCall(path)
+	return ok
+}
+
+// OpensSession reports whether a path is one that opens a session.
+func OpensSession(path string) bool { return path == "/v2/json/sessions" || path == "/v1/sessions" }
 
 // NeedsReplicas reports whether a path is beyond the handler of OfMachine, which serves calls, sessions and probes.
 func NeedsReplicas(path string) bool {
-	if parts := CallPath.FindStringSubmatch(path); parts != nil {
-		return parts[1] == fsm.ManagementCanister // its calls may carry modules
+	if c, ok := ParseCall(path); ok {
+		return c.Program == fsm.ManagementCanister // its calls may carry modules
 	}
 	isStream := path == "/v1/messages" || path == callline.Path
-	return !SessionPath.MatchString(path) && !isStream && path != ProbePath
+	return !OpensSession(path) && !isStream && path != ProbePath
 }
