@@ -9,11 +9,15 @@ func (s *State) Disown() {
 // KeptPages returns the number of pages that s keeps, and how many of them it shares with other.
 func (s *State) KeptPages(other *State) (kept, shared int) {
 	for number, page := range s.kept {
-		if other.kept[number] == page {
+		if page == nil {
+			continue
+		}
+		kept++
+		if number < len(other.kept) && other.kept[number] != nil && &other.kept[number][0] == &page[0] {
 			shared++
 		}
 	}
-	return len(s.kept), shared
+	return kept, shared
 }
 
 // CompareInFull is Compare without the shortcut for identical values.

@@ -110,9 +110,8 @@ func (c *comparison) sameTargets(t *goType, x, y uint64) bool {
 	case t.kind == reflect.Array:
 		return c.sameItemTargets(s.elem(t), x, y, s.part(t, 2))
 	case t.kind == reflect.Struct:
-		s.spend(uint64(len(t.fields)))
-		for _, f := range t.fields {
-			if !c.sameTargets(s.typeAt(f.typeAt), x+f.offset, y+f.offset) {
+		for _, f := range s.pointerFields(t) {
+			if !c.sameTargets(f.t, x+f.at, y+f.at) {
 				return false
 			}
 		}
@@ -134,6 +133,23 @@ func (c *comparison) sameTargets(t *goType, x, y uint64) bool {
 		return c.sameValues(s.dynamic(value{t, x}), c.b.dynamic(value{t, y}))
 	}
 	return false // the types of a function, a channel and an unsafe.Pointer do not say what they reach
+}
+
+// pointerFields returns the fields of a struct that contain pointers, with their offsets as addresses.
+func (s *State) pointerFields(t *goType) []value {
+	s.spend(uint64(len(t.fields)))
+	if t.withPointers != nil {
+		return t.withPointers
+	}
+
+	var fields []value
+	for _, f := range t.fields {
+		if field := (value{s.typeAt(f.typeAt), f.offset}); field.t.pointers {
+			fields = append(fields, field)
+		}
+	}
+	t.withPointers = fields
+	return fields
 }
 
 // hasHiddenPart reports whether a pointer of the type t leads to more than that type says.

@@ -1,6 +1,7 @@
 package gostate
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 )
@@ -60,6 +61,9 @@ func catchFailure(read func()) (err error) {
 	return nil
 }
 
+// maxPages is the size of a Go program's address space.
+const maxPages = 1 << 32 / PageSize
+
 // cachedPages is the size of a reader's cache: 32 MiB, if all are used.
 const cachedPages = 8192
 
@@ -69,9 +73,11 @@ type reader struct {
 	cache  map[uint64]*cachedPage // by page number modulo cachedPages
 	// kept, unless it is nil, replaces the cache (see Options.KeepPages). peerKept is that of the other state in a
 	// comparison. Both are by page number, and their pages never change.
-	kept, peerKept map[uint64]*[PageSize]byte
+	kept, peerKept [][]byte
+	// spare is a buffer for the next kept page, or nil.
+	spare []byte
 	// last is the page of the previous read, or nil.
-	last       *[PageSize]byte
+	last       []byte
 	lastNumber uint64
 	// steps is the work that the running operation may still do.
 	steps int64
@@ -110,7 +116,7 @@ func (r *reader) rest(at uint64) []byte {
 	}
 
 	r.check(at, 1, 1)
-	if r.kept != nil {
+	if number < uint64(len(r.kept)) {
 		r.last = r.keptPage(number)
 	} else {
 		r.last = r.cachedPage(number)
@@ -120,7 +126,7 @@ func (r *reader) rest(at uint64) []byte {
 }
 
 // cachedPage returns a page from the cache, where it may replace another.
-func (r *reader) cachedPage(number uint64) *[PageSize]byte {
+func (r *reader) cachedPage(number uint64) []byte {
 	page := r.cache[number%cachedPages]
 	if page == nil || page.number != number {
 		r.spend(pageSteps)
@@ -135,25 +141,30 @@ func (r *reader) cachedPage(number uint64) *[PageSize]byte {
 		}
 		page.number = number
 	}
-	return &page.bytes
+	return page.bytes[:]
 }
 
 // keptPage returns a page, which it fetches only once. If the peer has kept an equal page, the two share it.
-func (r *reader) keptPage(number uint64) *[PageSize]byte {
+func (r *reader) keptPage(number uint64) []byte {
 	if page := r.kept[number]; page != nil {
 		return page
 	}
 
 	r.spend(pageSteps)
-	page := new([PageSize]byte)
-	if err := r.memory.ReadPage(number, page[:]); err != nil {
+	if r.spare == nil {
+		r.spare = make([]byte, PageSize)
+	}
+	if err := r.memory.ReadPage(number, r.spare); err != nil {
 		panic(failure{err})
 	}
-	if other := r.peerKept[number]; other != nil && *other == *page {
-		page = other
+
+	if number < uint64(len(r.peerKept)) && bytes.Equal(r.peerKept[number], r.spare) {
+		r.kept[number] = r.peerKept[number]
+	} else {
+		r.kept[number] = r.spare
+		r.spare = nil
 	}
-	r.kept[number] = page
-	return page
+	return r.kept[number]
 }
 
 // chunks passes n bytes at an address to visit, a page at a time.

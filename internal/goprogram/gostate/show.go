@@ -50,7 +50,7 @@ func (s *State) begin(o Options) {
 
 	s.kept, s.peerKept = nil, nil
 	if o.KeepPages {
-		s.kept = map[uint64]*[PageSize]byte{}
+		s.kept = make([][]byte, min(s.memory.Pages, maxPages))
 	}
 }
 

@@ -22,9 +22,10 @@ type goType struct {
 	pkg    string
 	fields []structField
 
-	shape   *shape              // nil until CompareTwins needs it
-	encodes *bool               // nil until encodesItself needs it
-	former  map[string][]string // nil until formerNames needs it
+	withPointers []value             // nil until pointerFields needs it
+	shape        *shape              // nil until CompareTwins needs it
+	encodes      *bool               // nil until encodesItself needs it
+	former       map[string][]string // nil until formerNames needs it
 }
 
 type structField struct {
