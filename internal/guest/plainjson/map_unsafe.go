@@ -15,23 +15,55 @@ type member struct {
 
 // entries writes a map's entries in the map's order, and then sorts their texts.
 func (w *writer) entries(b []byte, p *Plan, at unsafe.Pointer, depth int) []byte {
-	m := p.variable(at)
-	if m.Len() == 0 {
-		return append(b, "{}"...)
-	}
-
 	b = append(b, '{')
 	outer := len(w.members)
+	if p.key.kind == stringKind && p.elem.kind == stringKind {
+		b = w.stringMembers(b, *(*map[string]string)(at))
+	} else {
+		b = w.anyMembers(b, p, p.variable(at), depth)
+	}
+
+	members := w.members[outer:]
+	w.members = w.members[:outer]
+	switch {
+	case b != nil && len(members) == 0:
+		return append(b, '}')
+	case b == nil || !w.sortMembers(b, members):
+		return nil
+	}
+	b[len(b)-1] = '}'
+	return b
+}
+
+// stringMembers is anyMembers for the commonest map, without reflection.
+func (w *writer) stringMembers(b []byte, m map[string]string) []byte {
+	for name, item := range m {
+		if isAlmostFull(b) {
+			b = slices.Grow(b, len(b))
+		}
+		start := len(b)
+		b = append(appendString(append(appendString(b, name), ':'), item), ',')
+		w.members = append(w.members, member{name: name, start: start, end: len(b)})
+	}
+	return b
+}
+
+// anyMembers writes the entries of m, and adds them to w.members.
+func (w *writer) anyMembers(b []byte, p *Plan, m reflect.Value, depth int) []byte {
 	key, keyAt := p.key.borrow()
 	item, itemAt := p.elem.borrow()
+	first, outer := len(b), len(w.members)
 	var entry reflect.MapIter
 	for entry.Reset(m); b != nil && entry.Next(); {
 		key.SetIterKey(&entry)
 		item.SetIterValue(&entry)
+		if written := len(w.members) - outer; isAlmostFull(b) {
+			b = withRoom(b, first, written, m.Len()-written)
+		}
 
 		start := len(b)
 		var name string
-		if b, name = w.key(withRoom(b), p.key, keyAt); b != nil {
+		if b, name = w.key(b, p.key, keyAt); b != nil {
 			b = w.value(append(b, ':'), p.elem, itemAt, depth)
 		}
 		if b != nil {
@@ -39,15 +71,9 @@ func (w *writer) entries(b []byte, p *Plan, at unsafe.Pointer, depth int) []byte
 			w.members = append(w.members, member{name: name, start: start, end: len(b)})
 		}
 	}
+
 	p.key.release(key, keyAt)
 	p.elem.release(item, itemAt)
-
-	members := w.members[outer:]
-	w.members = w.members[:outer]
-	if b == nil || !w.sortMembers(b, members) {
-		return nil
-	}
-	b[len(b)-1] = '}'
 	return b
 }
 
@@ -72,7 +98,12 @@ func (w *writer) key(b []byte, p *Plan, at unsafe.Pointer) (_ []byte, name strin
 // sortMembers puts the texts of the members, which end b, in the order of their names. It reports whether the names
 // differ, which a marshaler can prevent.
 func (w *writer) sortMembers(b []byte, members []member) bool {
-	if len(members) == 1 {
+	// Many maps are so small that they come in order by chance.
+	inOrder := 1
+	for inOrder < len(members) && members[inOrder-1].name < members[inOrder].name {
+		inOrder++
+	}
+	if inOrder == len(members) {
 		return true
 	}
 

@@ -194,19 +194,26 @@ func appendTime(b []byte, t *time.Time) []byte {
 	return append(b, '"')
 }
 
-// withRoom doubles a buffer that is almost full. append would grow a large one by only a quarter each time.
-func withRoom(b []byte) []byte {
-	if cap(b)-len(b) < len(b)/8 {
-		return slices.Grow(b, len(b))
-	}
-	return b
+// isAlmostFull reports whether b should grow before the next item. append would add only a quarter each time.
+func isAlmostFull(b []byte) bool { return cap(b)-len(b) < len(b)/8 }
+
+// withRoom grows b for the items that are left, by the size of those since start. Each new page costs a fault and a
+// rollback, so that is cheaper than to double it several times.
+func withRoom(b []byte, start, written, left int) []byte {
+	expected := uint64(len(b)-start) / uint64(max(written, 1)) * uint64(max(left, 0)) // a marshaler may change a map
+	room := min(expected+expected/4, 16*uint64(len(b))) + uint64(len(b)/2)
+	return slices.Grow(b, int(room))
 }
 
 func (w *writer) elements(b []byte, p *Plan, list sliceHeader, depth int) []byte {
 	b = append(b, '[')
+	start := len(b)
 	for i := range list.len {
+		if isAlmostFull(b) {
+			b = withRoom(b, start, i, list.len-i)
+		}
 		if i > 0 {
-			b = append(withRoom(b), ',')
+			b = append(b, ',')
 		}
 		b = w.value(b, p.elem, p.element(list.data, i), depth)
 		if b == nil {
@@ -229,7 +236,14 @@ func (w *writer) fields(b []byte, p *Plan, base unsafe.Pointer, depth int) []byt
 		if len(b) > start {
 			b = append(b, ',')
 		}
-		b = w.value(append(b, f.label...), f.plan, at, depth)
+		b = append(b, f.label...)
+
+		// Most fields are strings, and a call costs much in WebAssembly.
+		if f.plan.kind == stringKind {
+			b = appendString(b, *(*string)(at))
+		} else {
+			b = w.value(b, f.plan, at, depth)
+		}
 		if b == nil {
 			return nil
 		}

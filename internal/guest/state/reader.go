@@ -60,6 +60,12 @@ func (r *reader) take(n int) []byte {
 
 // below reads a number that must be less than limit.
 func (r *reader) below(limit int) int {
+	// Most numbers have one byte, and a call costs much in WebAssembly.
+	if r.at < len(r.data) && int(r.data[r.at]) < min(limit, 0x80) {
+		r.at++
+		return int(r.data[r.at-1])
+	}
+
 	n, size := binary.Uvarint(r.data[r.at:])
 	check(size > 0 && n < uint64(limit))
 	r.at += size
