@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/clustertest/internal/trace"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -102,8 +102,8 @@ func newCluster(t testing.TB, o Options) (*Cluster, error) {
 	c.URL = e.urls[0]
 
 	// Compiling first keeps a large module from running into timeouts.
-	compiler := application.Compiler{Cache: c.nodes.moduleCache, Modules: ps.all(), Say: func(string) {},
-		Kept: application.RestoreCompiled(c.nodes.moduleCache, ps.all())}
+	compiler := precompile.Compiler{Cache: c.nodes.moduleCache, Modules: ps.all(), Say: func(string) {},
+		Kept: precompile.Restore(c.nodes.moduleCache, ps.all())}
 	compiler.Compile(t.Context(), "")
 	return c, nil
 }

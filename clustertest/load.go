@@ -21,7 +21,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // The working directory and the environment before any test has changed them.
@@ -73,11 +72,11 @@ func loadProgram(t testing.TB, p Program) (*program, error) {
 	if p.Path == "" {
 		return nil, errors.New("a program has no Path")
 	}
-	loaded := &program{Name: cmp.Or(p.Name, application.ModuleName(p.Path)), MayPanic: p.MayPanic}
+	loaded := &program{Name: cmp.Or(p.Name, workload.ModuleName(p.Path)), MayPanic: p.MayPanic}
 	var described *candid.Description
 	if p.Interface != "" {
 		var err error
-		if described, err = application.ReadInterface(readFile, p.Interface); err != nil {
+		if described, err = workload.ReadInterface(readFile, p.Interface); err != nil {
 			return nil, fmt.Errorf("the Interface of program %s: %w", loaded.Name, cmp.Or(errors.Unwrap(err), err))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -234,8 +235,13 @@ func (m *Module) NotInstalled(status fsm.Status, text string) error {
 	return wording.Errorf("install canister %s with %s: %s: %s; %s", m.Name, arg, status, reason, advice)
 }
 
-// ModuleName derives a canister name from a file name: "dir/My Game.wasm" becomes my-game.
+// ModuleName derives a canister name from the path of a module file or Go package: "dir/My Game.wasm" becomes my-game.
 func ModuleName(path string) string {
+	abs, _ := filepath.Abs(path) // without a working directory, no such folder is found
+	if info, err := os.Stat(abs); err == nil && info.IsDir() {
+		path = abs + ".wasm" // so that "." has a name, and a dot in the name is kept
+	}
+
 	name := strings.TrimSuffix(strings.ToLower(filepath.Base(path)), ".gz")
 	name = strings.TrimSuffix(name, filepath.Ext(name)) // .wasm or .wat
 	name = strings.Map(func(r rune) rune {

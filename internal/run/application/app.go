@@ -16,19 +16,17 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// ReadFile reads a file that a flag names. It fails if the file has more than limit bytes.
-type ReadFile func(path string, limit int64) ([]byte, error)
-
 // App is an application. The caller sets the first group of fields, calls one of the methods that open it, and finally
 // calls Close. An App without modules or data stands for the built-in canisters.
 type App struct {
 	Spec Spec
-	Read ReadFile
+	Read workload.ReadFile
 	// Progress receives the steps of opening Spec.Data, and Warn any remarks about it or about a Go package.
 	Progress, Warn func(string)
 	// Slow, if not nil, is called when a build or a compilation begins, and done when it has ended.
@@ -57,7 +55,7 @@ type App struct {
 	text      []byte  // the contents of Spec.Workload
 	noQueries bool    // the workload has no queries
 	corpus    *corpus // nil without Spec.Corpus
-	compiler  Compiler
+	compiler  precompile.Compiler
 	twinsKept *usercache.Mirror // like compiler.Kept, for the modules of UseTwinModules
 	temporary []*tempdir.Dir
 	// paired has the built modules for which gobuild.Module.HasPair is set.
@@ -248,7 +246,7 @@ func (a *App) slow(step string) (done func()) {
 
 // Compiling announces that a cluster is about to compile m, if that can take long. The caller then calls done.
 func (a *App) Compiling(m workload.Module) (done func()) {
-	if len(m.Wasm) < largeModule {
+	if len(m.Wasm) < precompile.LargeModule {
 		return func() {}
 	}
 	return a.slow(fmt.Sprintf("compiling %s (%.1f MB)", m.Name, float64(len(m.Wasm))/1e6))

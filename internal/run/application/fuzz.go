@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -76,7 +77,7 @@ func (t *fuzzTarget) setCache() {
 		}
 	}
 	if dir, err := t.tempDir("lockstep-modules-"); err == nil {
-		t.cfg.Cache, t.compiler.Kept = dir, RestoreCompiled(dir, modules)
+		t.cfg.Cache, t.compiler.Kept = dir, precompile.Restore(dir, modules)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -77,10 +78,10 @@ func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 	if err != nil {
 		return nil, err
 	}
-	kept := RestoreCompiled(t.Cache, missing)
+	kept := precompile.Restore(t.Cache, missing)
 	for _, m := range missing {
 		done := a.Compiling(m)
-		(&Compiler{Cache: t.Cache, Modules: []workload.Module{m}, Say: func(string) {}, Kept: kept}).Compile(ctx, "")
+		(&precompile.Compiler{Cache: t.Cache, Modules: []workload.Module{m}, Say: func(string) {}, Kept: kept}).Compile(ctx, "")
 		done()
 		a.Progress("installing " + m.Name)
 		r, err := session.Change(ctx, m.Name, m.Installation())

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -92,7 +91,7 @@ func (a *App) RefreshClient(ctx context.Context, dir, out string,
 }
 
 func clientOf(dir, out string) gobuild.Client {
-	return gobuild.Client{Dir: out, Program: ModuleName(dir)}
+	return gobuild.Client{Dir: out, Program: workload.ModuleName(dir)}
 }
 
 // ParseModule is workload.ParseModule with advice for a plain WASI program and for a large Go package. The refusal
@@ -112,20 +111,12 @@ func ParseModule(name string, file *gobuild.Module) (workload.Module, error) {
 	return m, file.WithSizeAdvice(err)
 }
 
-// ModuleName derives a canister's name from the path of its module file or Go package.
-func ModuleName(path string) string {
-	if abs, err := filepath.Abs(path); err == nil && gobuild.IsPackage(path) {
-		path = abs + ".wasm" // so that "." has a name, and a dot in the name is kept
-	}
-	return workload.ModuleName(path)
-}
-
 // SplitModule parses [NAME=]PATH.
 func SplitModule(text string) (name, path string) {
 	if name, path, named := strings.Cut(text, "="); named {
 		return name, path
 	}
-	return ModuleName(text), text
+	return workload.ModuleName(text), text
 }
 
 // PackageDirs returns the directories of the Go packages among the values of --module, by their canisters' names.
@@ -203,7 +194,7 @@ func (a *App) describe() error {
 			m.Limits = limits
 		}
 		if file := files[m.Name]; file != "" {
-			d, err := ReadInterface(a.Read, file)
+			d, err := workload.ReadInterface(a.Read, file)
 			if err != nil {
 				return err
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -49,7 +50,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 	}
 
 	if a.compiler.Kept != nil && a.twinsKept == nil {
-		a.twinsKept = RestoreCompiled(a.compiler.Cache, modules)
+		a.twinsKept = precompile.Restore(a.compiler.Cache, modules)
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
@@ -156,7 +157,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 		func() { out.ending("interrupted: waiting for calls in flight; interrupt again to abort") })
 	defer forget()
 	config.Stop = stop
-	var precompiler application.Compiler
+	var precompiler precompile.Compiler
 	var running *chaos.Cluster
 	appStarted := config.Started
 	config.Started = func(cluster *chaos.Cluster) {
@@ -167,8 +168,8 @@ func (o *runOptions) run(c *cobra.Command) error {
 		out.started(cluster)
 		// Precompile only for a new cluster. An existing one may have other limits, which change the compiled code.
 		if cluster.Fresh() {
-			precompiler = application.Compiler{Cache: cluster.ModuleCache(), Modules: config.Modules, Say: sayCompiling,
-				Slow: o.compiling, Stop: stop, Kept: application.RestoreCompiled(cluster.ModuleCache(), config.Modules)}
+			precompiler = precompile.Compiler{Cache: cluster.ModuleCache(), Modules: config.Modules, Say: sayCompiling,
+				Slow: o.compiling, Stop: stop, Kept: precompile.Restore(cluster.ModuleCache(), config.Modules)}
 			precompiler.Compile(ctx, o.optLevel)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // Plans, interfaces and the files that these import mean the same however an editor has saved them.
@@ -38,7 +38,7 @@ func TestPlansAndInterfacesAsPeopleSaveThem(t *testing.T) {
 			return path
 		}
 		write("types.did", "// types\ntype T = nat;\n")
-		d, err := application.ReadInterface(cli.Files(new(cobra.Command)), write("a.did", "// a service\nimport \"types.did\";\nservice : { \"grüß\" : (T) -> () }\n"))
+		d, err := workload.ReadInterface(cli.Files(new(cobra.Command)), write("a.did", "// a service\nimport \"types.did\";\nservice : { \"grüß\" : (T) -> () }\n"))
 		if err != nil || d.Methods["grüß"] == nil {
 			t.Errorf("interface, %s: %v", form, err)
 		}

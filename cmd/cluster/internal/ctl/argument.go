@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
@@ -288,7 +289,7 @@ func showUnknown(reply []byte) string {
 func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *node.Client,
 	name string) (*candid.Description, error) {
 	if o.did != "" {
-		return application.ReadInterface(cli.Files(c), o.did)
+		return workload.ReadInterface(cli.Files(c), o.did)
 	}
 	did, err := o.readInterface(ctx, client, name)
 	if err != nil && (ctx.Err() != nil || o.plain) {

@@ -123,7 +123,7 @@ func (o *buildOptions) build(c *cobra.Command, dir string) error {
 		b.Client, b.Library = written.File, written.Copy
 	}
 	if wasm != nil {
-		b.File = cmp.Or(o.out, application.ModuleName(dir)+".wasm")
+		b.File = cmp.Or(o.out, workload.ModuleName(dir)+".wasm")
 		b.Bytes, b.Module = uint64(len(wasm)), fmt.Sprintf("%x", sha256.Sum256(wasm))
 		if err := os.WriteFile(b.File, wasm, 0o666); err != nil {
 			return err

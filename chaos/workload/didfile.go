@@ -1,4 +1,4 @@
-package application
+package workload
 
 import (
 	"errors"
@@ -9,6 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
+
+// ReadFile reads a file that a flag names. It fails if the file has more than limit bytes.
+type ReadFile = func(path string, limit int64) ([]byte, error)
 
 // ReadInterface reads the file of --did.
 func ReadInterface(read ReadFile, path string) (*candid.Description, error) {
