@@ -70,8 +70,8 @@ func (a *attempt) finish(r *http.Response, body []byte, err error) {
 	}
 }
 
-// lenient has the options for a replica's response, whose result is the program's own JSON.
-var lenient = json.JoinOptions(json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true),
+// answerOptions has the options for a replica's response, whose result is the program's own JSON.
+var answerOptions = json.JoinOptions(json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true),
 	jsontext.AllowDuplicateNames(true))
 
 func responseOf(t *target, r *http.Response, body []byte) response {
@@ -84,7 +84,7 @@ func responseOf(t *target, r *http.Response, body []byte) response {
 		Reply          []byte
 		Text           string
 	}
-	isReplicas := t.replica != 0 && json.Unmarshal(body, &answer, lenient) == nil
+	isReplicas := t.replica != 0 && json.Unmarshal(body, &answer, answerOptions) == nil
 
 	if isReplicas && answer.Outcome == "unchanged" {
 		return response{isUnchanged: true}

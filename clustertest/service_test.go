@@ -361,3 +361,20 @@ func TestLateUpdateOfABusyCallerRuns(t *testing.T) {
 		}
 	}, "no trace of it", "OUTAGE late", "no answer; it ran at")
 }
+
+func TestSeedOfAServiceRunsOnce(t *testing.T) {
+	o := counter(NoRaft)
+	runs := map[uint64]int{}
+	Run(t, o, func(c *Client) {
+		runs[c.run.testCase.Seed]++
+		c.Go("worker", func(c *Client) { c.Call("increment") })
+		for c.Loop() {
+		}
+	})
+
+	for seed, n := range runs {
+		if n != 1 {
+			t.Errorf("seed %d has run %d times", seed, n)
+		}
+	}
+}

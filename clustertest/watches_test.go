@@ -78,7 +78,6 @@ func TestCrashAmongWatchesRepeats(t *testing.T) {
 		})
 		time.Sleep(500 * time.Millisecond)
 	})
-	ts.isService = true
 
 	for range 20 {
 		crash := outage.Outage{Kind: outage.CrashAfter, Process: "ann", Call: "Holder", For: time.Second}
