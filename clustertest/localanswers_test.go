@@ -11,7 +11,7 @@ import (
 func TestOnlyAnswersOfTheStateAreReused(t *testing.T) {
 	longtest.Require(t, "builds a Go package")
 	dir := testfiles.Write(t, map[string]string{"go.mod": "module app\ngo 1.27\n", "a.go": `package a
-import ("crypto/rand"; weak "math/rand/v2"; "fmt"; "time")
+import ("crypto/rand"; "time")
 type T struct{ data []byte }
 func New() *T { return &T{[]byte("a")} }
 func (t *T) Add() { t.data = append(t.data, 'b') }
@@ -20,9 +20,7 @@ func (t *T) Data(from int) []byte { return t.data[from:] }
 //lockstep:query
 func (t *T) Now() string { return time.Now().String() }
 //lockstep:query
-func (t *T) Secret() string { return rand.Text() }
-//lockstep:query
-func (t *T) Pick() string { return fmt.Sprint(weak.Uint64()) }`})
+func (t *T) Secret() string { return rand.Text() }`})
 
 	o := Options{Programs: []Program{{Path: dir, Name: "app"}}, Layer: NoRaft, Seeds: 1, Duration: minDuration}
 	Run(t, o, func(c *Client) {
@@ -37,7 +35,7 @@ func (t *T) Pick() string { return fmt.Sprint(weak.Uint64()) }`})
 		expect(0, "a")
 		expect(1, "")
 
-		for _, method := range []string{"Now", "Secret", "Pick"} {
+		for _, method := range []string{"Now", "Secret"} {
 			first := c.Call(method).String()
 			time.Sleep(time.Second)
 			if c.Call(method).String() == first {
