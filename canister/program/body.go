@@ -1,7 +1,7 @@
 package program
 
-// body rewrites the code of the function with the given index, and returns it with its estimated compile work.
-func (w *rewriter) body(b body, index int) ([]byte, int, *Refusal) {
+// body appends the rewritten code of the function with the given index to out, and returns its estimated compile work.
+func (w *rewriter) body(out []byte, b body, index int) ([]byte, int, *Refusal) {
 	typ := w.funcType(uint32(index))
 	r := &reader{data: w.data, pos: b.start, end: b.end, section: sections[codeSection].name}
 	s := w.survey(r, b, typ)
@@ -13,9 +13,8 @@ func (w *rewriter) body(b body, index int) ([]byte, int, *Refusal) {
 		w.p.weights[index] = s.weight
 	}
 	if !counted && len(s.edits) == 0 {
-		return append(append([]byte(nil), b.locals...), w.data[b.start:b.end]...), s.work.units(), nil
+		return append(append(out, b.locals...), w.data[b.start:b.end]...), s.work.units(), nil
 	}
-	out := make([]byte, 0, b.end-b.start+len(b.locals)+64+16*len(s.edits))
 	out = append(out, b.locals...)
 	if counted {
 		out = w.appendEnter(out, s.weight)

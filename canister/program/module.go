@@ -131,7 +131,9 @@ type body struct {
 
 // module is a decoded module. Byte slices alias the original.
 type module struct {
-	edits []edit // scratch space, reused for each function
+	// edits and frames are scratch space, reused for each function.
+	edits  []edit
+	frames []frame
 
 	data      []byte
 	rules     uint64 // the number of the rule set, from Config.Rules

@@ -240,8 +240,10 @@ func (w *rewriter) codeSection() ([]byte, error) {
 	out = appendU32(out, uint32(len(w.bodies)+len(w.helpers)))
 	w.p.weights = make([]uint32, w.funcCount())
 	work, maxWork := 0, maxModuleWork(w.rules)
+	var scratch []byte
 	for i, b := range w.bodies {
-		code, cost, err := w.body(b, len(w.imports)+i)
+		code, cost, err := w.body(scratch[:0], b, len(w.imports)+i)
+		scratch = code
 		if work += cost; err == nil && work > maxWork {
 			err = &Refusal{Section: sections[codeSection].name, Offset: b.start, Reason: fmt.Sprintf("the functions up to here are more than %d units of work for the compiler together", maxWork)}
 		}

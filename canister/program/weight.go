@@ -128,7 +128,7 @@ func (m *module) survey(r *reader, b body, typ FuncType) survey {
 // walk makes one pass over a function body for survey. If f is not nil, walk uses it to count the SSA values that the
 // compiler creates, instead of estimating them from the number of locals.
 func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
-	w := walker{frames: []frame{{block: blockType{results: len(typ.Results)}}}, table: noTable}
+	w := walker{frames: append(m.frames[:0], frame{block: blockType{results: len(typ.Results)}}), table: noTable}
 	locals := b.localCount + len(typ.Params)
 	s := survey{work: functionWork(locals, typ), edits: m.edits[:0]}
 	count, vector := 0, b.v128
@@ -147,6 +147,7 @@ func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 			if r.left() > 0 {
 				r.fail("%d bytes after the end of the function", r.left())
 			}
+			m.frames = w.frames
 			s.weight = weigh(w.highest+len(typ.Params)+len(typ.Results)+b.localCount, count, vector || hasVector(typ))
 			return s
 		}

@@ -45,15 +45,9 @@ func Reuse(ctx context.Context, dir string, o Options, builder string) (_ *Modul
 		return slices.Collect(maps.Keys(listed))
 	}
 
-	var last lastBuild
-	if key != "" && gob.NewDecoder(bytes.NewReader(o.Cache.Get(key))).Decode(&last) != nil {
-		last = lastBuild{} // the entry is missing
-	}
+	last := loadLastBuild(o.Cache, key)
 	watch := filestamp.Resume(list, last.Stamps)
 	if !watch.HasChanged() {
-		if last.Refusal != "" {
-			last.Module.NotForClusters = errors.New(last.Refusal)
-		}
 		return &last.Module, last.Inputs, nil
 	}
 
@@ -72,7 +66,10 @@ func Reuse(ctx context.Context, dir string, o Options, builder string) (_ *Modul
 	return m, last.Inputs, nil
 }
 
+// store writes b in gob, and then its binary, of which gob would make several copies.
 func (b lastBuild) store(cache *usercache.Cache, key string) {
+	wasm := b.Module.Wasm
+	b.Module.Wasm = nil
 	if refusal := b.Module.NotForClusters; refusal != nil {
 		b.Refusal = refusal.Error()
 		b.Module.NotForClusters = nil
@@ -80,8 +77,22 @@ func (b lastBuild) store(cache *usercache.Cache, key string) {
 
 	var entry bytes.Buffer
 	if gob.NewEncoder(&entry).Encode(b) == nil {
-		cache.Put(key, entry.Bytes())
+		cache.Put(key, append(entry.Bytes(), wasm...))
 	}
+}
+
+// loadLastBuild returns what store has written, or the zero value.
+func loadLastBuild(cache *usercache.Cache, key string) (b lastBuild) {
+	entry := bytes.NewBuffer(cache.Get(key)) // gob does not read ahead in an io.ByteReader
+	if gob.NewDecoder(entry).Decode(&b) != nil {
+		return lastBuild{}
+	}
+
+	b.Module.Wasm = entry.Bytes()
+	if b.Refusal != "" {
+		b.Module.NotForClusters = errors.New(b.Refusal)
+	}
+	return b
 }
 
 // reuseKey returns a hash of all that decides a build besides its files, or "" if it has none. It also returns the

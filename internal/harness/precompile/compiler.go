@@ -3,7 +3,6 @@ package precompile
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"os"
 	"slices"
@@ -100,7 +99,7 @@ func (c *Compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 func Restore(dir string, modules []workload.Module) *usercache.Mirror {
 	var hashes []canister.ModuleHash
 	for _, m := range modules {
-		hashes = append(hashes, sha256.Sum256(m.Wasm))
+		hashes = append(hashes, m.Hash)
 	}
 	return RestoreHashes(dir, hashes)
 }

@@ -2,6 +2,7 @@ package application
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -30,13 +31,13 @@ func RestoreUpgrade(dir string, from *snapshot.Checkpoint, to *workload.Module) 
 // RestoreBuiltin is like precompile.Restore for the modules of the built-in workloads. It leaves out those in WebAssembly
 // text, which compile in milliseconds.
 func RestoreBuiltin(dir string) *usercache.Mirror {
-	var modules []workload.Module
+	var hashes []canister.ModuleHash
 	for _, name := range testdata.Canisters() {
 		if wasm, file, err := testdata.Canister(name); err == nil && filepath.Ext(file) == ".wasm" {
-			modules = append(modules, workload.Module{Wasm: wasm})
+			hashes = append(hashes, sha256.Sum256(wasm))
 		}
 	}
-	return precompile.Restore(dir, modules)
+	return precompile.RestoreHashes(dir, hashes)
 }
 
 // ShareCompiled sets up one cache of compiled modules for all runs: Spec.Cache, or else, if there are modules to
