@@ -5,6 +5,7 @@ import (
 	"go/types"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // funcValue is a function that is used as a value.
@@ -14,6 +15,15 @@ type funcValue struct {
 	body *ast.BlockStmt
 	// isWait is set for a library's method Wait.
 	isWait bool
+}
+
+// mayBe reports whether f may have the type t. In generic code, only the numbers of parameters and results are known.
+func (f funcValue) mayBe(t *types.Signature) bool {
+	own, isFunc := f.signature.(*types.Signature)
+	if isFunc && (gotypes.IsGeneric(own) || gotypes.IsGeneric(t)) {
+		return own.Params().Len() == t.Params().Len() && own.Results().Len() == t.Results().Len()
+	}
+	return types.Identical(f.signature, t)
 }
 
 func (s *source) funcValues() (values []funcValue) {

@@ -69,12 +69,12 @@ func (in inputs) addBuild(ctx context.Context, dir string, f Flags) (modCache st
 		return withSettings(ctx, dir, f, func(ctx context.Context) error {
 			s := settingsOf(ctx)
 			modCache = s.modCache
-			if syntax := s.scanForFSM(dir); syntax.HasTag || syntax.Type != "" {
-				if err := in.addPackages(ctx, dir); err != nil {
-					return err
-				}
-				s.addTag(raftfsm.Tag) // the package may be built with it or without
+			if err := in.addPackages(ctx, dir); err != nil {
+				return err
 			}
+
+			// Only the analysis shows whether the package is built with this tag.
+			s.addTag(raftfsm.Tag)
 			if err := in.addPackages(ctx, dir); err != nil {
 				return err
 			}

@@ -33,6 +33,13 @@ func TestInputs(t *testing.T) {
 			"app/go.mod app/go.work go.work ../go.work vendor",
 		unwanted: "app/a_test.go unused lib/more/b/c ../go.mod",
 	}, {
+		name: "the tag of a raft.FSM in a dependency",
+		files: map[string]string{
+			"go.mod": "module app\ngo 1.27\n", "app/a.go": `package a; import _ "app/lib"`, "lib/lib.go": "package lib",
+			"lib/tagged.go": "//go:build lockstep\npackage lib\nimport _ \"app/helper\"", "helper/h.go": "package helper",
+		},
+		want: "lib/tagged.go helper/h.go",
+	}, {
 		name: "vendor",
 		files: map[string]string{
 			"go.mod": requires, "app/a.go": `package a; import _ "example.com/dep"`,

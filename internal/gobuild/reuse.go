@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
@@ -23,8 +24,8 @@ type lastBuild struct {
 	Module Module
 	// Refusal is the text of Module.NotForClusters, which gob cannot encode.
 	Refusal string
-	// Inputs is the second result of Reuse. Stamps are from before the build, and cover the toolchain too.
-	Inputs []string
+	Inputs  inputs
+	// Stamps are from before the build.
 	Stamps filestamp.Stamps
 }
 
@@ -48,7 +49,7 @@ func Reuse(ctx context.Context, dir string, o Options, builder string) (_ *Modul
 	last := loadLastBuild(o.Cache, key)
 	watch := filestamp.Resume(list, last.Stamps)
 	if !watch.HasChanged() {
-		return &last.Module, last.Inputs, nil
+		return &last.Module, last.Inputs.paths(), nil
 	}
 
 	watch.Mark()
@@ -57,13 +58,16 @@ func Reuse(ctx context.Context, dir string, o Options, builder string) (_ *Modul
 		return nil, nil, cmp.Or(err, listErr)
 	}
 
-	// The advice for a large raft.FSM needs its source.
-	last = lastBuild{Module: *m, Inputs: listed.paths(), Stamps: watch.Marked()}
-	needsSource := m.explainLargeFSM != nil && len(m.Wasm) > largeModule
-	if key != "" && !needsSource && !watch.HasChanged() {
-		last.store(o.Cache, key)
+	if key != "" && m.isStorable() && !watch.HasChanged() {
+		lastBuild{Module: *m, Inputs: listed, Stamps: watch.Marked()}.store(o.Cache, key)
 	}
-	return m, last.Inputs, nil
+	return m, listed.paths(), nil
+}
+
+// isStorable reports whether a stored copy of m would be as good. The advice for a large raft.FSM needs its source.
+func (m *Module) isStorable() bool {
+	needsSource := m.explainLargeFSM != nil && len(m.Wasm) > largeModule
+	return !needsSource && !slices.Contains(m.Warnings, temporaryCacheWarning)
 }
 
 // store writes b in gob, and then its binary, of which gob would make several copies.
@@ -112,8 +116,14 @@ func reuseKey(ctx context.Context, dir string, o Options, builder string) (key s
 		return "", nil
 	}
 
+	// Tests have no stamps, but a declaration in one can cause a warning.
+	declared, _ := raftfsm.Declarations(dir) // the build reports a directory that cannot be read
 	o.Cache = nil
-	settings := fmt.Appendf(nil, "%q %q %q %q %#v", builder, here, dir, env, o)
+	settings := fmt.Appendf(nil, "%q %q %q %q %#v %v", builder, here, dir, env, o, declared)
+	for _, name := range InputVariables { // go env omits those of other platforms
+		settings = fmt.Appendf(settings, " %q", os.Getenv(name))
+	}
+
 	tools = []string{filepath.Join(env["GOROOT"], "bin", "go")}
 	for name := range strings.FieldsSeq("asm compile link") {
 		tools = append(tools, filepath.Join(env["GOTOOLDIR"], name))

@@ -65,6 +65,7 @@ exec '%[2]s' "$@"`, log, realGo))
 		{"an edit of the same length", edit("lib/more.go", "package lib\nvar V = 2\n")},
 		{"an embedded file", edit("lib/data/a", "two")},
 		{"a new embedded file", edit("lib/data/b", "")},
+		{"a declaration in a test", edit("app/fsm_test.go", "package a\nfunc lockstepFSM() {}\n")},
 		{"go.mod", edit("app/go.mod", files["app/go.mod"]+"// edited\n")},
 		{"a new workspace", edit("go.work", "go 1.27\nuse ./app\n")},
 		{"GOFLAGS", func() { t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -tags=other") }},

@@ -10,6 +10,7 @@ import (
 
 func TestOnlyTimersThatOutliveTheirCallAreRefused(t *testing.T) {
 	expectTimers(t, filepath.Join("testdata", "timers", "uncanceled"))
+	expectTimers(t, filepath.Join("testdata", "timers", "indirect"))
 	refusal := expectTimers(t, filepath.Join("testdata", "timers"))
 
 	for _, want := range []string{"\t//lockstep:accept timer: (*T).sweep // REASON\n", "timer: New //",

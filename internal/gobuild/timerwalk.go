@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Nothing runs between messages, so a timer that outlives its call never fires. Whether it does depends on the order of
@@ -127,7 +128,7 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 		closure, isClosure := arg.(*ast.FuncLit)
 		switch {
 		case !isClosure:
-			w.read(arg)
+			w.operand(arg)
 		case name == groupGo:
 			w.spawn(&ast.CallExpr{Fun: closure})
 		case name == "(*sync.Once).Do":
@@ -162,16 +163,20 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 	}
 }
 
-// callVariable reads the call of a variable, which may hold any function of its type.
+// callVariable reads the call of a variable.
 func (w *timerWalk) callVariable(v *types.Var, t types.Type) {
-	signature, isKnown := t.(*types.Signature)
-	if !isKnown || !w.Owns(v.Pkg()) { // a type parameter, or a library's field
+	if !gotypes.Is[*types.Signature](t) || !w.Owns(v.Pkg()) { // a type parameter, or a library's field
 		w.signal()
 	}
+	w.callAny(t)
+}
 
+// callAny reads the call of a value, which may be any function of the type t.
+func (w *timerWalk) callAny(t types.Type) {
+	signature, isKnown := t.(*types.Signature)
 	for _, f := range w.values {
 		switch {
-		case isKnown && !types.Identical(f.signature, t):
+		case isKnown && !f.mayBe(signature):
 		case f.body != nil:
 			w.mention(f.body)
 		case f.isWait:
@@ -179,6 +184,18 @@ func (w *timerWalk) callVariable(v *types.Var, t types.Type) {
 		case isKnown && mayCancel(signature):
 			w.signal()
 		}
+	}
+}
+
+// operand reads an expression that is ranged over or passed. A function from a variable or a call may run at once too.
+func (w *timerWalk) operand(e ast.Expr) {
+	w.read(e)
+
+	_, isLiteral := e.(*ast.FuncLit)
+	t := w.Info.TypeOf(e)
+	isIndirect := t != nil && gotypes.Is[*types.Signature](t) && !isLiteral && w.FuncOf(e) == nil
+	if isIndirect && w.mayRunAtOnce(e) {
+		w.callAny(t.Underlying())
 	}
 }
 
@@ -263,6 +280,8 @@ func (w *timerWalk) mayRunAtOnce(value ast.Expr) bool {
 	switch parent := w.Parent(value).(type) {
 	case *ast.RangeStmt:
 		return true
+	case *ast.ParenExpr, *ast.KeyValueExpr, *ast.CompositeLit, *ast.UnaryExpr: // such as a library's options
+		return w.mayRunAtOnce(parent.(ast.Expr))
 	case *ast.CallExpr:
 		if w.Info.Types[parent.Fun].IsType() { // a conversion
 			return w.mayRunAtOnce(parent)
@@ -347,7 +366,7 @@ func (w *timerWalk) loop(n ast.Node) {
 	waits := w.waits
 	switch n := n.(type) {
 	case *ast.RangeStmt:
-		w.read(n.X)
+		w.operand(n.X)
 		if t := w.Info.TypeOf(n.X); t != nil {
 			if _, isChannel := t.Underlying().(*types.Chan); isChannel {
 				w.wait()

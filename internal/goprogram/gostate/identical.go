@@ -126,7 +126,7 @@ func (c *comparison) sameTargets(t *goType, x, y uint64) bool {
 	case t.kind == reflect.Slice:
 		return c.sameObjects(s.elem(t), target, s.word(x+wordSize))
 	case t.kind == reflect.Pointer:
-		return !hasHiddenPart(t) && c.sameObjects(s.elem(t), target, 1)
+		return !s.hasHiddenPart(t) && c.sameObjects(s.elem(t), target, 1)
 	case t.kind == reflect.Map:
 		return c.sameSmallMaps(t, target)
 	case t.kind == reflect.Interface:
@@ -153,12 +153,8 @@ func (s *State) pointerFields(t *goType) []value {
 }
 
 // hasHiddenPart reports whether a pointer of the type t leads to more than that type says.
-func hasHiddenPart(t *goType) bool {
-	switch t.name {
-	case "slog.stringptr", "slog.groupptr", "*time.Timer", "*time.Ticker":
-		return true
-	}
-	return false
+func (s *State) hasHiddenPart(t *goType) bool {
+	return t.name == "slog.stringptr" || t.name == "slog.groupptr" || isTimer(s.elem(t))
 }
 
 // sameSmallMaps is isIdentical for a map that has at most one group.

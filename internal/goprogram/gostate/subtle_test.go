@@ -76,6 +76,16 @@ func TestSubtleChanges(t *testing.T) {
 	}
 }
 
+// Only the runtime's part of a timer changes, which lies behind its fields.
+func TestStoppedTimer(t *testing.T) {
+	k := startKinds(t)
+	_, before := k.disturbed("set alarm")
+	k.call("disturb", "%q", "stop alarm")
+	if got := summary(k.compare(before, k.state(), "desk")); !strings.Contains(got, "stopped>") {
+		t.Errorf("got %s", got)
+	}
+}
+
 // TestEqualStates builds a desk twice, so that all addresses and the order of maps differ. What cannot be compared must
 // be named, and nothing else.
 func TestEqualStates(t *testing.T) {

@@ -27,6 +27,10 @@ func (t *goType) is(pkg string, fields ...string) bool {
 	return true
 }
 
+func isTimer(t *goType) bool {
+	return t.is("time", "C", "initTimer") || t.is("time", "C", "initTicker")
+}
+
 // isHidden reports whether a type holds nothing that a user wants to see: all of package sync, except Map and Once.
 func isHidden(t *goType) bool {
 	isSync := t.pkg == "sync" || t.pkg == "internal/sync"
@@ -87,7 +91,7 @@ func (s *State) wellKnown(v value) (view, bool) {
 	case isLocation(t):
 		text, _ := s.readLocation(v)
 		return leaf(text), true
-	case t.is("time", "C", "initTimer"), t.is("time", "C", "initTicker"):
+	case isTimer(t):
 		return s.timer(v), true
 	case t.is("math/big", "neg", "abs"):
 		return leaf(s.bigInt(v)), true

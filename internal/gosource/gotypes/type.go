@@ -113,3 +113,17 @@ func elementOf(t types.Type) []types.Type {
 	}
 	return nil
 }
+
+// IsGeneric reports whether t is written with a type parameter.
+func IsGeneric(t types.Type) bool {
+	switch t := types.Unalias(t).(type) {
+	case *types.TypeParam:
+		return true
+	case *types.Named:
+		return slices.ContainsFunc(slices.Collect(t.TypeArgs().Types()), IsGeneric)
+	case *types.Signature:
+		variables := slices.AppendSeq(slices.Collect(t.Params().Variables()), t.Results().Variables())
+		return slices.ContainsFunc(variables, func(v *types.Var) bool { return IsGeneric(v.Type()) })
+	}
+	return slices.ContainsFunc(Parts(t), IsGeneric)
+}

@@ -308,7 +308,9 @@ func (b *below) mayRun(e ast.Expr) bool {
 	}
 
 	own, ok := b.Info.TypeOf(e).(*types.Signature)
-	isAlike := func(x, y types.Type) bool { return types.Identical(x, y) || isGeneric(x) || isGeneric(y) }
+	isAlike := func(x, y types.Type) bool {
+		return types.Identical(x, y) || gotypes.IsGeneric(x) || gotypes.IsGeneric(y)
+	}
 	return ok && slices.ContainsFunc(b.signatures, func(called *types.Signature) bool {
 		return slices.EqualFunc(typesOf(own.Params()), typesOf(called.Params()), isAlike) &&
 			slices.EqualFunc(typesOf(own.Results()), typesOf(called.Results()), isAlike)
@@ -339,24 +341,11 @@ func mayImplement(t *types.Named, i *types.Interface) bool {
 		if found == nil {
 			return false
 		}
-		if !types.Identical(found.Type(), wanted.Type()) && !isGeneric(found.Type()) && !isGeneric(wanted.Type()) {
+		if !types.Identical(found.Type(), wanted.Type()) && !gotypes.IsGeneric(found.Type()) && !gotypes.IsGeneric(wanted.Type()) {
 			return false
 		}
 	}
 	return true
-}
-
-// isGeneric reports whether t is written with a type parameter.
-func isGeneric(t types.Type) bool {
-	switch t := types.Unalias(t).(type) {
-	case *types.TypeParam:
-		return true
-	case *types.Named:
-		return slices.ContainsFunc(slices.Collect(t.TypeArgs().Types()), isGeneric)
-	case *types.Signature:
-		return slices.ContainsFunc(append(typesOf(t.Params()), typesOf(t.Results())...), isGeneric)
-	}
-	return slices.ContainsFunc(gotypes.Parts(t), isGeneric)
 }
 
 func typesOf(variables *types.Tuple) (all []types.Type) {

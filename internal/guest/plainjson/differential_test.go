@@ -295,6 +295,14 @@ func TestUnmarshalersMayKeepTheirArguments(t *testing.T) {
 	}
 }
 
+func TestLargeFirstItemReservesLittle(t *testing.T) {
+	list := append([]string{strings.Repeat("x", 1<<20)}, make([]string, 1000)...)
+	v := reflect.ValueOf(&list).Elem()
+	if text := new(plainjson.Plans).Of(v.Type()).Append(nil, v); cap(text) > 4*len(text) {
+		t.Errorf("%d bytes for a text of %d", cap(text), len(text))
+	}
+}
+
 // ownBytes appends to nothing by returning itself.
 type ownBytes []byte
 

@@ -134,7 +134,8 @@ func (p *Plan) reachesCode(seen *[]*Plan) bool {
 	*seen = append(*seen, p)
 
 	inField := func(f field) bool { return f.plan.reachesCode(seen) }
-	return p.kind >= marshalerKind || p.isReadByLibrary || p.elem.reachesCode(seen) || slices.ContainsFunc(p.fields, inField)
+	mayHaveCode := p.kind >= marshalerKind || p.isReadByLibrary
+	return mayHaveCode || p.elem.reachesCode(seen) || slices.ContainsFunc(p.fields, inField)
 }
 
 // isKey reports whether the writer knows the names of a map's keys of this type.

@@ -201,7 +201,10 @@ func isAlmostFull(b []byte) bool { return cap(b)-len(b) < len(b)/8 }
 // rollback, so that is cheaper than to double it several times.
 func withRoom(b []byte, start, written, left int) []byte {
 	expected := uint64(len(b)-start) / uint64(max(written, 1)) * uint64(max(left, 0)) // a marshaler may change a map
-	room := min(expected+expected/4, 16*uint64(len(b))) + uint64(len(b)/2)
+
+	// A few items say little about the others.
+	trusted := uint64(len(b)) * uint64(min(1+written/8, 16))
+	room := min(expected+expected/4, trusted) + uint64(len(b)/2)
 	return slices.Grow(b, int(room))
 }
 

@@ -21,6 +21,6 @@
 //
 // # Goroutines
 //
-// An exchange has one for the handler, one for a streamed request body, and one for a queued request. A real
-// server adds those of net/http.
+// An exchange has one for a handler that is not inline, one for a streamed request body, and one for a queued request.
+// A real server adds those of net/http.
 package simhttp

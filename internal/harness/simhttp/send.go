@@ -202,7 +202,7 @@ func (x *exchange) deliver(to *Server) (_ *http.Response, err error) {
 		c.in.finish(io.EOF)
 	}
 	if r := c.incoming(x.request, length); !x.isStreamed && to.IsInline != nil && to.IsInline(r.URL.Path) {
-		c.serve(r)
+		c.serveInline(r)
 	} else {
 		go c.serve(r)
 	}

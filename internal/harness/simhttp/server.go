@@ -3,8 +3,10 @@ package simhttp
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
+	"runtime/debug"
 	"time"
 )
 
@@ -145,6 +147,18 @@ func (c *connection) serve(r *http.Request) {
 	if c.send() == nil {
 		c.out.finish(io.EOF)
 	}
+}
+
+// serveInline is serve on the client's goroutine. A panic still ends the process: the client must not recover it.
+func (c *connection) serveInline(r *http.Request) {
+	defer func() {
+		if p := recover(); p != nil {
+			text := fmt.Sprintf("%v\n%s", p, debug.Stack())
+			go func() { panic(text) }()
+			select {}
+		}
+	}()
+	c.serve(r)
 }
 
 // passGate waits while the server stands still, and reports whether the connection is still open.

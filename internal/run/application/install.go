@@ -81,7 +81,8 @@ func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 	kept := precompile.Restore(t.Cache, missing)
 	for _, m := range missing {
 		done := a.Compiling(m)
-		(&precompile.Compiler{Cache: t.Cache, Modules: []workload.Module{m}, Say: func(string) {}, Kept: kept}).Compile(ctx, "")
+		compiler := precompile.Compiler{Cache: t.Cache, Modules: []workload.Module{m}, Say: func(string) {}, Kept: kept}
+		compiler.Compile(ctx, "")
 		done()
 		a.Progress("installing " + m.Name)
 		r, err := session.Change(ctx, m.Name, m.Installation())

@@ -29,6 +29,7 @@ type desk struct {
 	Seen    map[[81]int]bool
 	Setup   sync.Once
 	Tick    *time.Ticker
+	Alarm   *alarm
 	Since   time.Time
 	Err     error
 	Log     *log.Logger
@@ -114,6 +115,8 @@ func clone[T any](p *T) *T {
 	return &copied
 }
 
+type alarm time.Timer
+
 // Tidy replaces the desk with a new one.
 func (s *State) Tidy() {
 	d := &desk{Step: idle, Done: make(chan struct{}), Jobs: make(chan int, 1), Locks: map[string]*sync.Mutex{},
@@ -173,6 +176,10 @@ func (s *State) Disturb(change string) {
 		}
 	case "once":
 		d.Setup.Do(idle)
+	case "set alarm":
+		d.Alarm = (*alarm)(time.AfterFunc(time.Hour, idle))
+	case "stop alarm":
+		(*time.Timer)(d.Alarm).Stop()
 	case "ticker":
 		d.Tick.Stop()
 	case "location":

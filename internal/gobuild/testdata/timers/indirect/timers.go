@@ -1,0 +1,74 @@
+//go:build go1.23
+
+// Package indirect has workers that block in a function value before they sleep. Each value has a type of its own.
+package indirect
+
+import (
+	"iter"
+	"slices"
+	"sync"
+	"time"
+)
+
+type T struct {
+	numbers chan int
+	names   chan string
+	flags   chan bool
+}
+
+func New() *T { return new(T) }
+
+func (t *T) all() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for n := range t.numbers {
+			yield(n)
+		}
+	}
+}
+
+func (t *T) RangesOverAResult() {
+	go func() {
+		for range t.all() {
+			time.Sleep(time.Millisecond)
+		}
+	}()
+}
+
+func (t *T) RangesOverAVariable() {
+	go func() {
+		names := func(yield func(string) bool) { yield(<-t.names) }
+		for range names {
+			time.Sleep(time.Millisecond)
+		}
+	}()
+}
+
+func (t *T) PassesAVariable() {
+	go func() {
+		wait := func(float64) bool { return <-t.flags }
+		slices.ContainsFunc([]float64{1}, wait)
+		time.Sleep(time.Millisecond)
+	}()
+}
+
+func (t *T) PassesOptions() {
+	go func() {
+		(*sync.Pool).Get(&sync.Pool{New: func() any { return <-t.flags }})
+		time.Sleep(time.Millisecond)
+	}()
+}
+
+func pace[V any](next func() V) {
+	for {
+		next()
+		time.Sleep(time.Millisecond)
+	}
+}
+
+func (t *T) PacesAnyType() { go pace(func() bool { return <-t.flags }) }
+
+func (t *T) Ticks() {
+	go func() {
+		time.Sleep(time.Minute) // outlives
+	}()
+}
