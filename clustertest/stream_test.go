@@ -58,23 +58,28 @@ func TestStreamingWorker(t *testing.T) {
 	})
 }
 
-// Each defect is only in the code of streams, so it also shows that a test takes that path on both layers.
+// Each defect is only in the code of streams, so it also shows that a test takes that path: a client's on both layers, and
+// a replica's on simulated clusters.
 func TestDefectsOfStreamsAreFound(t *testing.T) {
 	longtest.Require(t, "builds this test binary again for each defect")
 	for name, tc := range map[string]struct {
-		edit overlay.Edit
-		want string
+		edit   overlay.Edit
+		want   string
+		layers []Layer
 	}{
-		"the client retries without its session": {want: `a new lock: busy`,
+		"the client retries without its session": {want: `a new lock: busy`, layers: []Layer{NoRaft, Simulated},
 			edit: overlay.Edit{File: "client/stream.go", From: "case call.broken != nil:",
 				To: "case call.broken != nil:\nrequest.session = session{}"}},
-		"a replica drops the session": {want: `got Acquire.* but its session has not run it`,
+		"a replica drops the session": {want: `got Acquire.* but its session has not run it`, layers: []Layer{Simulated},
 			edit: overlay.Edit{File: "node/internal/httpapi/json_stream.go",
 				From: "Session: fsm.SessionID(c.Session), Sequence: c.Sequence}", To: "}"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mustMatch(t, runWithDefect(t, "TestStreamingWorker", tc.edit),
-				`(?s)FAIL: TestStreamingWorker/noraft.*`+tc.want+`.*FAIL: TestStreamingWorker/simulated.*`+tc.want)
+			pattern := "(?s)"
+			for _, layer := range tc.layers {
+				pattern += ".*FAIL: TestStreamingWorker/" + string(layer) + ".*" + tc.want
+			}
+			mustMatch(t, runWithDefect(t, "TestStreamingWorker", tc.edit), pattern)
 		})
 	}
 }
