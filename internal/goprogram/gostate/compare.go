@@ -96,13 +96,15 @@ func Compare(a, b *State, path string, o Options) (Changes, error) {
 		return Changes{}, err
 	}
 
-	quick := newComparison(a, b, false)
-	quick.shortcut = shortcut{isOn: a.program.hash == b.program.hash, futile: map[*goType]int{}}
-	changes, err := quick.complete(parsed.labels, o)
-	if err == errNeedsPairings {
-		return newComparison(a, b, false).complete(parsed.labels, o)
+	last := &shortcut{isOn: a.program.hash == b.program.hash}
+	for {
+		c := newComparison(a, b, false)
+		c.shortcut = last.restarted()
+		if changes, err := c.complete(parsed.labels, o); err != errNeedsPairings { // at the latest the second time
+			return changes, err
+		}
+		last = &c.shortcut
 	}
-	return changes, err
 }
 
 // CompareUpgrade is like Compare for the whole states directly before and after an upgrade. It marks the changes that

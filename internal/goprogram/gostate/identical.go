@@ -16,6 +16,8 @@ type shortcut struct {
 	isOn bool
 	// hasSkipped is set once a value was skipped. Its objects then have no pairings.
 	hasSkipped bool
+	// wanted has the memory whose objects need pairings, and so are not skipped.
+	wanted []span
 	// objectsLeft is what the running test may still read.
 	objectsLeft int
 	// futile has, for each type, the number of tests that have read too much since the last success.
@@ -29,15 +31,52 @@ const maxIdenticalObjects = 128
 // After maxFutile tests in a row, a type is given up. The nodes of a linked list would otherwise each use up that bound.
 const maxFutile = 32
 
-// errNeedsPairings ends a comparison that must be repeated without the shortcut.
-var errNeedsPairings = errors.New("the skipped values must be compared too")
+// restarted returns the same shortcut for a new comparison.
+func (s *shortcut) restarted() shortcut {
+	return shortcut{isOn: s.isOn, wanted: s.wanted, futile: map[*goType]int{}}
+}
 
-// lacksPairings reports whether the result depends on the pairings of skipped values. Those pair each object with
-// itself, so they conflict only with the pairing of an object that has moved.
+// span is the memory from start up to end.
+type span struct{ start, end uint64 }
+
+// errNeedsPairings ends a comparison that must be repeated with shortcut.wanted.
+var errNeedsPairings = errors.New("some skipped values must be compared too")
+
+// lacksPairings reports whether the result may depend on the pairings of skipped values, and sets shortcut.wanted to
+// their places. Those pair each object with itself, so they conflict only with the pairing of an object that has moved.
 func (c *comparison) lacksPairings() bool {
-	hasMoved := func(p pairing) bool { return p.at[0] != p.at[1] }
-	mayConflict := c.found == 0 && slices.ContainsFunc(c.pairings, hasMoved)
-	return c.shortcut.hasSkipped && (mayConflict || len(c.captures) > 0)
+	if !c.shortcut.hasSkipped || c.shortcut.wanted != nil {
+		return false
+	}
+
+	var spans []span
+	add := func(at [2]uint32, size uint32) {
+		for _, start := range at {
+			spans = append(spans, span{start: uint64(start), end: uint64(start) + uint64(size)})
+		}
+	}
+	for _, p := range c.pairings {
+		if c.found == 0 && p.at[0] != p.at[1] {
+			add(p.at, p.size)
+		}
+	}
+	for pointer := range c.captures {
+		add(pointer, 1)
+	}
+
+	// With rising ends, a binary search finds an overlap.
+	slices.SortFunc(spans, func(x, y span) int { return cmp.Compare(x.start, y.start) })
+	for i := 1; i < len(spans); i++ {
+		spans[i].end = max(spans[i].end, spans[i-1].end)
+	}
+	c.shortcut.wanted = spans
+	return spans != nil
+}
+
+// isWanted reports whether n bytes at an address overlap s.wanted.
+func (s *shortcut) isWanted(at, n uint64) bool {
+	i, _ := slices.BinarySearchFunc(s.wanted, at+1, func(w span, end uint64) int { return cmp.Compare(w.end, end) })
+	return i < len(s.wanted) && s.wanted[i].start < at+n
 }
 
 // isIdentical reports whether two values have the same bytes, and all that they reach the same addresses and bytes. It
@@ -89,7 +128,7 @@ func (c *comparison) sameBytes(x, y, n uint64) bool {
 // sameObjects is isIdentical for n values that both states have at one address.
 func (c *comparison) sameObjects(t *goType, at, n uint64) bool {
 	c.a.check(at, n, t.size)
-	return c.sameBytes(at, at, n*t.size) && c.sameItemTargets(t, at, at, n)
+	return !c.shortcut.isWanted(at, n*t.size) && c.sameBytes(at, at, n*t.size) && c.sameItemTargets(t, at, at, n)
 }
 
 func (c *comparison) sameItemTargets(t *goType, x, y, n uint64) bool {
@@ -160,7 +199,8 @@ func (s *State) hasHiddenPart(t *goType) bool {
 // sameSmallMaps is isIdentical for a map that has at most one group.
 func (c *comparison) sameSmallMaps(t *goType, header uint64) bool {
 	s := c.a
-	if !c.sameBytes(header, header, mapDirectoryLength+wordSize) || s.word(header+mapDirectoryLength) != 0 {
+	isSmall := s.word(header+mapDirectoryLength) == 0
+	if !isSmall || c.shortcut.isWanted(header, 1) || !c.sameBytes(header, header, mapDirectoryLength+wordSize) {
 		return false
 	}
 	group := s.word(header + mapDirectory)

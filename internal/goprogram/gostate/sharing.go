@@ -144,6 +144,7 @@ func (c *comparison) compareSharing(again func(*comparison)) {
 
 	second := newComparison(c.a, c.b, c.upgrade)
 	second.twins = c.twins
+	second.shortcut = c.shortcut.restarted()
 	second.visited = c.visited
 	second.paths = map[uint32]place{}
 	for _, k := range listed {
