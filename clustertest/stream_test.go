@@ -58,8 +58,8 @@ func TestStreamingWorker(t *testing.T) {
 	})
 }
 
-// Each defect is only in the code of streams, so it also shows that a test takes that path: a client's on both layers, and
-// a replica's on simulated clusters.
+// Each defect is only in the code of streams, so it also shows that a test takes that path: a client's on both
+// layers, and a replica's on simulated clusters.
 func TestDefectsOfStreamsAreFound(t *testing.T) {
 	longtest.Require(t, "builds this test binary again for each defect")
 	for name, tc := range map[string]struct {

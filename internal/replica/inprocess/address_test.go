@@ -19,8 +19,8 @@ func TestParseCall(t *testing.T) {
 	if c, ok := ParseCall("/v2/json/bank/watch/Balance"); !ok || c != (Call{"bank", "watch", "Balance"}) {
 		t.Errorf("got %+v, %t", c, ok)
 	}
-	for _, path := range []string{"bank/query/Get", "/v2/json//query/Get", "/v2/json/bank/query/", "/v2/json/bank/other/Get",
-		"/v1/canisters/bank/query/a/b"} {
+	for _, path := range []string{"bank/query/Get", "/v2/json//query/Get", "/v2/json/bank/query/",
+		"/v2/json/bank/other/Get", "/v1/canisters/bank/query/a/b"} {
 		if IsCall(path) {
 			t.Errorf("%s is a call", path)
 		}

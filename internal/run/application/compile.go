@@ -28,8 +28,8 @@ func RestoreUpgrade(dir string, from *snapshot.Checkpoint, to *workload.Module) 
 	return precompile.RestoreHashes(dir, hashes)
 }
 
-// RestoreBuiltin is like precompile.Restore for the modules of the built-in workloads. It leaves out those in WebAssembly
-// text, which compile in milliseconds.
+// RestoreBuiltin is like precompile.Restore for the modules of the built-in workloads. It leaves out those in
+// WebAssembly text, which compile in milliseconds.
 func RestoreBuiltin(dir string) *usercache.Mirror {
 	var hashes []canister.ModuleHash
 	for _, name := range testdata.Canisters() {
