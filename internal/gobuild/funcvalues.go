@@ -17,13 +17,10 @@ type funcValue struct {
 	isWait bool
 }
 
-// mayBe reports whether f may have the type t. In generic code, only the numbers of parameters and results are known.
+// mayBe reports whether f may have the type t.
 func (f funcValue) mayBe(t *types.Signature) bool {
 	own, isFunc := f.signature.(*types.Signature)
-	if isFunc && (gotypes.IsGeneric(own) || gotypes.IsGeneric(t)) {
-		return own.Params().Len() == t.Params().Len() && own.Results().Len() == t.Results().Len()
-	}
-	return types.Identical(f.signature, t)
+	return isFunc && gotypes.HaveAlikeParts(own, t)
 }
 
 func (s *source) funcValues() (values []funcValue) {

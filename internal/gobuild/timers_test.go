@@ -9,8 +9,9 @@ import (
 )
 
 func TestOnlyTimersThatOutliveTheirCallAreRefused(t *testing.T) {
-	expectTimers(t, filepath.Join("testdata", "timers", "uncanceled"))
-	expectTimers(t, filepath.Join("testdata", "timers", "indirect"))
+	for _, name := range []string{"uncanceled", "indirect", "adapters"} {
+		expectTimers(t, filepath.Join("testdata", "timers", name))
+	}
 	refusal := expectTimers(t, filepath.Join("testdata", "timers"))
 
 	for _, want := range []string{"\t//lockstep:accept timer: (*T).sweep // REASON\n", "timer: New //",

@@ -40,6 +40,9 @@ type timerWalk struct {
 	// stack has the functions that are being read, and deferred the calls that they have deferred.
 	stack    []*ast.BlockStmt
 	deferred []*ast.CallExpr
+	// tried has the functions that the outermost callAny has read, or is nil. Each is read once, since iterators that
+	// range over others would be read in every order.
+	tried map[*ast.BlockStmt]bool
 	// inlined counts the functions that were read, also for other goroutines of the call. waits counts the waits.
 	inlined *int
 	waits   int
@@ -93,6 +96,9 @@ func (w *timerWalk) read(code ast.Node) {
 			w.call(n)
 		case *ast.FuncLit:
 			w.value(n, n.Body)
+		case *ast.KeyValueExpr:
+			w.read(n.Key)
+			w.operand(n.Value)
 		case *ast.SelectStmt:
 			w.choose(n)
 		case *ast.ForStmt, *ast.RangeStmt:
@@ -149,6 +155,8 @@ func (w *timerWalk) call(call *ast.CallExpr) {
 	case fn == nil:
 		if v, isVariable := w.Info.Uses[gosource.NameOf(call.Fun)].(*types.Var); isVariable {
 			w.callVariable(v, w.Info.TypeOf(call.Fun).Underlying())
+		} else if callee := w.Info.Types[call.Fun]; callee.IsValue() { // such as the result of a call
+			w.callAny(callee.Type.Underlying())
 		}
 	case w.FuncDecl(fn) != nil:
 		w.inline(w.FuncDecl(fn).Body)
@@ -173,21 +181,27 @@ func (w *timerWalk) callVariable(v *types.Var, t types.Type) {
 
 // callAny reads the call of a value, which may be any function of the type t.
 func (w *timerWalk) callAny(t types.Type) {
+	if w.tried == nil {
+		w.tried = map[*ast.BlockStmt]bool{}
+		defer func() { w.tried = nil }()
+	}
+
 	signature, isKnown := t.(*types.Signature)
 	for _, f := range w.values {
 		switch {
-		case isKnown && !f.mayBe(signature):
+		case w.tried[f.body], isKnown && !f.mayBe(signature):
 		case f.body != nil:
+			w.tried[f.body] = true
 			w.mention(f.body)
 		case f.isWait:
 			w.wait()
-		case isKnown && mayCancel(signature):
+		case isKnown && types.Identical(f.signature, t) && mayCancel(signature):
 			w.signal()
 		}
 	}
 }
 
-// operand reads an expression that is ranged over or passed. A function from a variable or a call may run at once too.
+// operand reads an expression that is ranged over or passed on. A function from a variable or a call may run at once too.
 func (w *timerWalk) operand(e ast.Expr) {
 	w.read(e)
 
@@ -202,7 +216,7 @@ func (w *timerWalk) operand(e ast.Expr) {
 // mayCancel reports whether a function may be a context.CancelFunc or a context.CancelCauseFunc.
 func mayCancel(signature *types.Signature) bool {
 	params := signature.Params()
-	takesCause := params.Len() == 1 && types.Identical(params.At(0).Type(), types.Universe.Lookup("error").Type())
+	takesCause := params.Len() == 1 && gotypes.IsError(params.At(0).Type())
 	return signature.Results().Len() == 0 && (params.Len() == 0 || takesCause)
 }
 

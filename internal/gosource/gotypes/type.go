@@ -127,3 +127,15 @@ func IsGeneric(t types.Type) bool {
 	}
 	return slices.ContainsFunc(Parts(t), IsGeneric)
 }
+
+// IsAlike reports whether two types are identical, or generic code may make them so.
+func IsAlike(x, y types.Type) bool { return types.Identical(x, y) || IsGeneric(x) || IsGeneric(y) }
+
+// HaveAlikeParts reports whether IsAlike holds for each parameter and result of two functions.
+func HaveAlikeParts(x, y *types.Signature) bool {
+	areAlike := func(x, y *types.Tuple) bool {
+		return slices.EqualFunc(slices.Collect(x.Variables()), slices.Collect(y.Variables()),
+			func(x, y *types.Var) bool { return IsAlike(x.Type(), y.Type()) })
+	}
+	return areAlike(x.Params(), y.Params()) && areAlike(x.Results(), y.Results())
+}

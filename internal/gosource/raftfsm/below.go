@@ -308,12 +308,8 @@ func (b *below) mayRun(e ast.Expr) bool {
 	}
 
 	own, ok := b.Info.TypeOf(e).(*types.Signature)
-	isAlike := func(x, y types.Type) bool {
-		return types.Identical(x, y) || gotypes.IsGeneric(x) || gotypes.IsGeneric(y)
-	}
 	return ok && slices.ContainsFunc(b.signatures, func(called *types.Signature) bool {
-		return slices.EqualFunc(typesOf(own.Params()), typesOf(called.Params()), isAlike) &&
-			slices.EqualFunc(typesOf(own.Results()), typesOf(called.Results()), isAlike)
+		return gotypes.HaveAlikeParts(own, called)
 	})
 }
 
@@ -341,7 +337,7 @@ func mayImplement(t *types.Named, i *types.Interface) bool {
 		if found == nil {
 			return false
 		}
-		if !types.Identical(found.Type(), wanted.Type()) && !gotypes.IsGeneric(found.Type()) && !gotypes.IsGeneric(wanted.Type()) {
+		if !gotypes.IsAlike(found.Type(), wanted.Type()) {
 			return false
 		}
 	}

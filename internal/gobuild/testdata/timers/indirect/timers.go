@@ -58,6 +58,23 @@ func (t *T) PassesOptions() {
 	}()
 }
 
+func (t *T) PassesAVariableInOptions() {
+	go func() {
+		wait := func() any { return <-t.flags }
+		(*sync.Pool).Get(&sync.Pool{New: wait})
+		time.Sleep(time.Millisecond)
+	}()
+}
+
+func (t *T) waiter() func(int8, int8) { return func(int8, int8) { <-t.flags } }
+
+func (t *T) CallsAResult() {
+	go func() {
+		t.waiter()(1, 2)
+		time.Sleep(time.Millisecond)
+	}()
+}
+
 func pace[V any](next func() V) {
 	for {
 		next()
