@@ -40,8 +40,8 @@ type timerWalk struct {
 	// stack has the functions that are being read, and deferred the calls that they have deferred.
 	stack    []*ast.BlockStmt
 	deferred []*ast.CallExpr
-	// tried has the functions that the outermost callAny has read, or is nil. Each is read once, since iterators that
-	// range over others would be read in every order.
+	// tried has the functions that this goroutine's outermost callAny has read, and whether each waits. It is nil
+	// outside that call. Without it, iterators that range over others would be read in every order.
 	tried map[*ast.BlockStmt]bool
 	// inlined counts the functions that were read, also for other goroutines of the call. waits counts the waits.
 	inlined *int
@@ -189,16 +189,30 @@ func (w *timerWalk) callAny(t types.Type) {
 	signature, isKnown := t.(*types.Signature)
 	for _, f := range w.values {
 		switch {
-		case w.tried[f.body], isKnown && !f.mayBe(signature):
+		case isKnown && !f.mayBe(signature):
 		case f.body != nil:
-			w.tried[f.body] = true
-			w.mention(f.body)
+			w.mentionOnce(f.body)
 		case f.isWait:
 			w.wait()
 		case isKnown && types.Identical(f.signature, t) && mayCancel(signature):
 			w.signal()
 		}
 	}
+}
+
+// mentionOnce is mention below callAny. For a function that was read before, it only repeats the wait.
+func (w *timerWalk) mentionOnce(body *ast.BlockStmt) {
+	if waits, wasRead := w.tried[body]; wasRead {
+		if waits {
+			w.wait()
+		}
+		return
+	}
+
+	before := w.waits
+	w.tried[body] = false
+	w.mention(body)
+	w.tried[body] = w.waits > before
 }
 
 // operand reads an expression that is ranged over or passed on. A function from a variable or a call may run at once too.

@@ -75,6 +75,18 @@ func (t *T) CallsAResult() {
 	}()
 }
 
+func (t *T) DefinesBeforeItCalls() {
+	next := func(uint8, uint8, uint8) { <-t.flags }
+	step := func(string, string, string) {
+		f := func() { next(1, 2, 3) }
+		f()
+	}
+	go func() {
+		step("", "", "")
+		time.Sleep(time.Millisecond)
+	}()
+}
+
 func pace[V any](next func() V) {
 	for {
 		next()
