@@ -127,7 +127,7 @@ func (v *laterValues) addResults(fn *types.Func, call *ast.CallExpr) {
 // constructionsOf returns the calls that may return a t. A call in generic code may return any instance.
 func (v *laterValues) constructionsOf(t *types.Named) (calls []construction) {
 	for _, c := range v.constructions {
-		if types.Identical(c.result, t) || (c.result.Obj() == t.Obj() && isGeneric(c.result)) {
+		if types.Identical(c.result, t) || (c.result.Obj() == t.Obj() && gotypes.IsGeneric(c.result)) {
 			calls = append(calls, c)
 		}
 	}
@@ -146,24 +146,18 @@ func givesNamed(calls []construction, t *types.Signature) bool {
 func (v *laterValues) makes(t *types.Signature) bool {
 	return slices.ContainsFunc(v.functions, func(made *types.Signature) bool {
 		sameCounts := made.Params().Len() == t.Params().Len() && made.Results().Len() == t.Results().Len()
-		return types.Identical(made, t) || sameCounts && hasTypeParameter(made)
+		return types.Identical(made, t) || (sameCounts && hasTypeParameter(made))
 	})
 }
 
-// hasTypeParameter reports whether isGeneric holds for the type of a parameter.
+// hasTypeParameter reports whether a parameter has a type such as T, *T or List[T]. Other unnamed types do not count:
+// with an iterator's func(T) bool, every function of one parameter would match the iterator.
 func hasTypeParameter(signature *types.Signature) bool {
 	return slices.ContainsFunc(slices.Collect(signature.Params().Variables()), func(p *types.Var) bool {
-		return isGeneric(p.Type())
+		switch t := gotypes.WithoutPointer(p.Type()).(type) {
+		case *types.TypeParam, *types.Named:
+			return gotypes.IsGeneric(t)
+		}
+		return false
 	})
-}
-
-// isGeneric reports whether t is, points to or is instantiated with a type parameter.
-func isGeneric(t types.Type) bool {
-	switch t := gotypes.WithoutPointer(t).(type) {
-	case *types.TypeParam:
-		return true
-	case *types.Named:
-		return slices.ContainsFunc(slices.Collect(t.TypeArgs().Types()), isGeneric)
-	}
-	return false
 }

@@ -37,10 +37,12 @@ func (w *writer) entries(b []byte, p *Plan, at unsafe.Pointer, depth int) []byte
 
 // stringMembers is anyMembers for the commonest map, without reflection.
 func (w *writer) stringMembers(b []byte, m map[string]string) []byte {
+	first, outer := len(b), len(w.members)
 	for name, item := range m {
-		if isAlmostFull(b) {
-			b = slices.Grow(b, len(b))
+		if written := len(w.members) - outer; isAlmostFull(b) {
+			b = withRoom(b, first, written, len(m)-written)
 		}
+
 		start := len(b)
 		b = append(appendString(append(appendString(b, name), ':'), item), ',')
 		w.members = append(w.members, member{name: name, start: start, end: len(b)})

@@ -14,6 +14,6 @@
 //
 // # Goroutines
 //
-// Split has two for each stream, and one for each line that is unanswered at a time. They end with the stream. A
-// Joiner has one for each stream to a replica, which it closes after 10 s without calls.
+// Split has two for each stream, and one for each unanswered line. A Joiner has one for each stream to a replica, which
+// it closes after 10 s without calls.
 package callstream

@@ -62,7 +62,7 @@ func Split(life context.Context, stream *http.Request, send Sender) (*http.Respo
 
 	outcomes, out := io.Pipe()
 	s := &splitter{empty: empty, send: send, number: strconv.FormatUint(streams.Add(1), 10),
-		outcomes: make(chan []byte), work: make(chan func())}
+		outcomes: make(chan []byte)}
 	s.ctx, s.reset = context.WithCancelCause(stream.Context())
 	stop := context.AfterFunc(life, func() { s.reset(simhttp.ErrReset) })
 	context.AfterFunc(s.ctx, func() {
@@ -95,8 +95,6 @@ type splitter struct {
 	// wait for its mutex, which stops virtual time.
 	outcomes chan []byte
 	running  callline.Running
-	// work passes a call to an idle goroutine, whose stack has already grown.
-	work chan func()
 }
 
 type splitBody struct {
@@ -131,7 +129,6 @@ func (s *splitter) readLines(body io.Reader) {
 		s.reset(simhttp.ErrReset)
 	}
 
-	close(s.work)
 	calls.Wait()
 	if invalid != nil && s.ctx.Err() == nil { // after a break, calls without an outcome may have run
 		line, _ := json.Marshal(map[string]string{"end": invalid.Error()}) // strings can be encoded
@@ -157,19 +154,10 @@ func (s *splitter) take(line []byte, calls *sync.WaitGroup) error {
 		return err
 	}
 
-	run := func() {
+	calls.Go(func() {
 		defer cancel()
 		s.run(call.ID, request.WithContext(ctx))
-	}
-	select {
-	case s.work <- run:
-	default:
-		calls.Go(func() {
-			for next := run; next != nil; next = <-s.work {
-				next()
-			}
-		})
-	}
+	})
 	return nil
 }
 
