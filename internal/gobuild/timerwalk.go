@@ -200,8 +200,11 @@ func (w *timerWalk) callAny(t types.Type) {
 	}
 }
 
-// mentionOnce is mention below callAny. For a function that was read before, it only repeats the wait.
+// mentionOnce mentions a function once for each outermost callAny. Later calls only repeat its wait.
 func (w *timerWalk) mentionOnce(body *ast.BlockStmt) {
+	if w.isBlocked() { // nothing would be read, so the function would seem not to wait
+		return
+	}
 	if waits, wasRead := w.tried[body]; wasRead {
 		if waits {
 			w.wait()

@@ -87,6 +87,19 @@ func (t *T) DefinesBeforeItCalls() {
 	}()
 }
 
+func (t *T) MentionsAfterAWait() {
+	lists := make(chan []int16)
+	isReady := func(int16) bool { <-t.flags; return true }
+	step := func(int16, int16, int16) {
+		_ = func() { _ = slices.ContainsFunc(<-lists, isReady) }
+		isReady(1)
+	}
+	go func() {
+		step(1, 2, 3)
+		time.Sleep(time.Millisecond)
+	}()
+}
+
 func pace[V any](next func() V) {
 	for {
 		next()
