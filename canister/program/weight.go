@@ -135,7 +135,14 @@ func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 	if f != nil {
 		locals = 0
 	}
+	maySkip := f == nil && m.rules != pricedLoads // otherwise simple instructions need a look too
 	for r.err == nil && r.left() > 0 {
+		if maySkip {
+			n := m.skipSimple(r, &w, maxFunctionWork-s.work.units())
+			count += n
+			s.work.linear += n
+		}
+
 		var in instruction
 		m.next(r, &in)
 		if r.err != nil {
