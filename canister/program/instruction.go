@@ -28,6 +28,7 @@ const (
 	opTableGet           = 0x25
 	opTableSet           = 0x26
 	opI32Load            = 0x28
+	opLastStore          = 0x3e
 	opMemorySize         = 0x3f
 	opMemoryGrow         = 0x40
 	opI32Const           = 0x41
@@ -51,6 +52,7 @@ const (
 	opI64ShrU            = 0x88
 	opI32Wrap            = 0xa7
 	opI64ExtendU         = 0xad
+	opLastNumeric        = 0xc4
 	opRefNull            = 0xd0
 	opRefIsNull          = 0xd1
 	opRefFunc            = 0xd2
@@ -108,19 +110,19 @@ func plainArities() (t [256]arity) {
 	for op := range t {
 		t[op] = arity{pops: -1}
 	}
-	set(0x00, 0x01, arity{0, 0}) // unreachable, nop
-	set(0x0f, 0x0f, arity{0, 0}) // return
-	set(0x1a, 0x1a, arity{1, 0}) // drop
-	set(0x1b, 0x1b, arity{3, 1}) // select
-	set(0x45, 0xc4, arity{2, 1}) // comparisons and arithmetic; the unary ones are overridden below
-	set(0x45, 0x45, arity{1, 1}) // i32.eqz
-	set(0x50, 0x50, arity{1, 1}) // i64.eqz
-	set(0x67, 0x69, arity{1, 1}) // i32.clz ...
-	set(0x79, 0x7b, arity{1, 1}) // i64.clz ...
-	set(0x8b, 0x91, arity{1, 1}) // f32.abs ...
-	set(0x99, 0x9f, arity{1, 1}) // f64.abs ...
-	set(0xa7, 0xc4, arity{1, 1}) // conversions, sign extension
-	set(0xd1, 0xd1, arity{1, 1}) // ref.is_null
+	set(0x00, 0x01, arity{0, 0})          // unreachable, nop
+	set(0x0f, 0x0f, arity{0, 0})          // return
+	set(0x1a, 0x1a, arity{1, 0})          // drop
+	set(0x1b, 0x1b, arity{3, 1})          // select
+	set(0x45, opLastNumeric, arity{2, 1}) // comparisons and arithmetic; the unary ones are overridden below
+	set(0x45, 0x45, arity{1, 1})          // i32.eqz
+	set(0x50, 0x50, arity{1, 1})          // i64.eqz
+	set(0x67, 0x69, arity{1, 1})          // i32.clz ...
+	set(0x79, 0x7b, arity{1, 1})          // i64.clz ...
+	set(0x8b, 0x91, arity{1, 1})          // f32.abs ...
+	set(0x99, 0x9f, arity{1, 1})          // f64.abs ...
+	set(0xa7, opLastNumeric, arity{1, 1}) // conversions, sign extension
+	set(0xd1, 0xd1, arity{1, 1})          // ref.is_null
 	return t
 }
 
@@ -134,7 +136,7 @@ func (m *module) next(r *reader, in *instruction) {
 		in.pops, in.push = int(plain[op].pops), int(plain[op].push)
 	case op >= opBlock && op <= opIf:
 		in.block = m.blockType(r)
-	case op >= 0x28 && op <= 0x3e:
+	case op >= opI32Load && op <= opLastStore:
 		in.offset = r.memArg()
 		if in.pops, in.push = 1, 1; op >= 0x36 {
 			in.pops, in.push = 2, 0

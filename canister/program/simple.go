@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// Most instructions are simple: they cost one unit of work, are never rewritten, and change only the height of the
-// operand stack. To decode one takes several branches that the CPU cannot predict, so walk steps over them by a table.
+// Most instructions are simple: they cost one unit of work, do not branch, and are not rewritten, except loads under
+// pricedLoads. To decode one takes several branches that the CPU cannot predict, so walk steps over them by a table.
 
 // simpleOp describes the opcode of a simple instruction.
 type simpleOp struct {
@@ -24,10 +24,9 @@ var simpleOps = describeSimpleOps()
 
 // describeSimpleOps asks the decoder about each simple opcode, with immediates that are zero.
 func describeSimpleOps() (table [256]simpleOp) {
-	const lastStore, lastNumeric = 0x3e, 0xc4
 	m := &module{globals: make([]global, 1)}
-	for _, span := range [][2]byte{{opDrop, opSelect}, {opLocalGet, opGlobalSet}, {opI32Load, lastStore},
-		{opI32Const, opI64Const}, {opI32Eqz, lastNumeric}} {
+	for _, span := range [][2]byte{{opDrop, opSelect}, {opLocalGet, opGlobalSet}, {opI32Load, opLastStore},
+		{opI32Const, opI64Const}, {opI32Eqz, opLastNumeric}} {
 		for op := span[0]; op <= span[1]; op++ {
 			var in instruction
 			m.next(&reader{data: []byte{op, 0, 0}, end: 3}, &in)
@@ -43,7 +42,7 @@ func describeSimpleOps() (table [256]simpleOp) {
 }
 
 // skipSimple applies up to limit simple instructions to w, and returns their number. It stops before any instruction
-// that might be invalid, so that the decoder reports every error.
+// that the decoder might refuse, so that all errors come from there.
 func (m *module) skipSimple(r *reader, w *walker, limit int) (n int) {
 	code := r.data[r.pos:r.end]
 	globals := uint64(min(len(m.globals), 0x80))

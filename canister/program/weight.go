@@ -135,7 +135,9 @@ func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 	if f != nil {
 		locals = 0
 	}
-	maySkip := f == nil && m.rules != pricedLoads // otherwise simple instructions need a look too
+
+	// The precise estimate needs every instruction, and pricedLoads rewrites loads.
+	maySkip := f == nil && m.rules != pricedLoads
 	for r.err == nil && r.left() > 0 {
 		if maySkip {
 			n := m.skipSimple(r, &w, maxFunctionWork-s.work.units())
@@ -196,7 +198,7 @@ func weigh(slots, instructions int, vector bool) uint32 {
 }
 
 // note appends the instruction to s.edits if it must be rewritten, and checks its use of memory and labels. labels is
-// the number of enclosing blocks.
+// the number of enclosing blocks. It does not see the instructions that skipSimple steps over.
 func (s *survey) note(m *module, r *reader, in *instruction, labels int) {
 	usesMemory := in.op == opMemoryGrow || in.op == prefixMisc &&
 		(in.sub == miscMemoryInit || in.sub == miscMemoryCopy || in.sub == miscMemoryFill)

@@ -71,7 +71,7 @@ func (c *work) units() int {
 }
 
 // add adds the work for one instruction of a function with the given number of locals. Call it before the walker steps
-// over the instruction.
+// over the instruction. It does not see the instructions that skipSimple steps over.
 func (c *work) add(m *module, w *walker, in *instruction, locals int) {
 	units := 1
 	switch in.op {
