@@ -202,7 +202,8 @@ func (w *timerWalk) callAny(t types.Type) {
 
 // mentionOnce mentions a function once for each outermost callAny. Later calls only repeat its wait.
 func (w *timerWalk) mentionOnce(body *ast.BlockStmt) {
-	if w.isBlocked() { // nothing would be read, so the function would seem not to wait
+	// In these cases nothing would be read, so the function would seem not to wait.
+	if w.isBlocked() || slices.Contains(w.stack, body) {
 		return
 	}
 	if waits, wasRead := w.tried[body]; wasRead {

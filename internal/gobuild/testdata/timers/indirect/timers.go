@@ -14,6 +14,7 @@ type T struct {
 	numbers chan int
 	names   chan string
 	flags   chan bool
+	next    func(int32)
 }
 
 func New() *T { return new(T) }
@@ -98,6 +99,23 @@ func (t *T) MentionsAfterAWait() {
 		step(1, 2, 3)
 		time.Sleep(time.Millisecond)
 	}()
+}
+
+func (t *T) MentionsItself() {
+	t.next = t.awaitFlag
+	step := func(int64, int64) {
+		_ = func() { t.awaitFlag(1) }
+		t.next(1)
+	}
+	go func() {
+		step(1, 2)
+		time.Sleep(time.Millisecond)
+	}()
+}
+
+func (t *T) awaitFlag(int32) {
+	_ = func() { t.next(1) }
+	<-t.flags
 }
 
 func pace[V any](next func() V) {
