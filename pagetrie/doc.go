@@ -37,9 +37,8 @@
 // The root is SHA-256 over the shape, as defined below. It is computed on demand, and only for nodes that are new since
 // the last time. A changed entry costs two SHA-256 computations per level: one over the at most 8 hashes of its group
 // of slots, and one over the node's at most 4 group hashes. Independent nodes are hashed together, so their cache
-// misses overlap. Package sha256x2 hashes up to sixteen inputs at once. [DiffRemotes] compares two
-// remote maps, with one round trip per level. [RemoteDiff] compares a remote map with a local map. [Map.Prove] makes
-// proofs of presence and absence. Remote data must have both the right digests and the canonical shape.
+// misses overlap. Package sha256x2 hashes up to sixteen inputs at once. [DiffRemotes] compares two remote maps, with
+// one round trip per level. Remote data must have both the right digests and the canonical shape.
 //
 // # Shape
 //
@@ -78,8 +77,7 @@
 // since each part's length follows from the parts before it.
 //
 // So the root covers every key, every value hash and the number of entries, each at a fixed place. Two maps with
-// different entries have different roots, unless SHA-256 or the hash of values collides. The root covers the shape too,
-// so a proof shows absence as well as presence: it shows the node at which the path to the key ends.
+// different entries have different roots, unless SHA-256 or the hash of values collides. The root covers the shape too.
 //
 // # Stored maps
 //

@@ -19,7 +19,7 @@ func FuzzOperations(f *testing.F) {
 		var maps3 [3]Map
 		models := [3]map[uint64]Value{{}, {}, {}}
 		for len(program) >= 4 && len(models[0])+len(models[1])+len(models[2]) < 500 {
-			op, to, from := program[0]%7, program[0]>>3%3, program[0]>>5%3
+			op, to, from := program[0]%5, program[0]>>3%3, program[0]>>5%3
 			number := uint64(binary.LittleEndian.Uint16(program[2:]))
 			key := number << (program[1] % 64)
 			if program[1]&64 != 0 {
@@ -59,35 +59,9 @@ func step(m Map, model map[uint64]Value, other Map, others map[uint64]Value, op 
 			edit.Remove(key + k)
 		}
 		return edit.Map(), model
-	case 4:
-		union := maps.Clone(others)
-		maps.Copy(union, model)
-		return Union(m, other), union
-	case 5:
-		maps.DeleteFunc(model, func(k uint64, _ Value) bool { _, has := others[k]; return has })
-		return Difference(m, other), model
 	}
-	maps.DeleteFunc(model, func(k uint64, _ Value) bool { _, has := others[k]; return !has })
-	return Intersection(m, other), model
-}
 
-// FuzzProof gives arbitrary proofs to Verify: it must not panic, and must not accept.
-func FuzzProof(f *testing.F) {
-	m := keys(3000, func(i uint64) uint64 { return i * 40 })
-	root := m.Root(testHasher{})
-	f.Add(uint64(80), uint64(0), uint8(5), uint32(0), uint8(3), uint8(1), uint8(2))
-	f.Fuzz(func(t *testing.T, key, base uint64, shift uint8, used uint32, kind, hashes, at uint8) {
-		p := m.Prove(key, testHasher{})
-		want, has, err := p.Verify(root, key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := &p.Path[int(at)%len(p.Path)]
-		s.Base, s.Shift, s.Used, s.Kind = base, shift, used, Kind(kind)
-		s.Hashes = s.Hashes[:min(int(hashes), len(s.Hashes))]
-		s.Groups = s.Groups[:min(int(hashes>>4), len(s.Groups))]
-		if got, ok, err := p.Verify(root, key); err == nil && (got != want || ok != has) {
-			t.Fatalf("forged proof shows %v, %v", got, ok)
-		}
-	})
+	union := maps.Clone(others)
+	maps.Copy(union, model)
+	return Union(m, other), union
 }

@@ -149,10 +149,9 @@ func TestForgedMaps(t *testing.T) {
 	for _, f := range forgeries() {
 		for i, local := range locals {
 			remote := func() Remote { return &forger{top: f.top, entries: f.entries} }
-			_, err := RemoteDiff(local, testHasher{}, remote())
-			_, err2 := DiffRemotes(&wire{m: local}, remote())
-			_, err3 := DiffRemotes(remote(), &wire{m: local})
-			for _, err := range []error{err, err2, err3} {
+			_, asSecond := DiffRemotes(&wire{m: local}, remote())
+			_, asFirst := DiffRemotes(remote(), &wire{m: local})
+			for _, err := range []error{asSecond, asFirst} {
 				if fine := f.name == "as it should be"; fine != (err == nil) || !fine && !strings.Contains(err.Error(), f.want) {
 					t.Errorf("%s, against map %d: error %v, want %q", f.name, i, err, f.want)
 				}
@@ -161,18 +160,8 @@ func TestForgedMaps(t *testing.T) {
 	}
 }
 
-// TestForgedPlaces: a remote node that equals a local one, but is at an impossible position, is not accepted as the
-// local one.
+// TestForgedPlaces: a node that equals one of the other map, but is at an impossible position, is refused.
 func TestForgedPlaces(t *testing.T) {
-	local := keys(3, func(i uint64) uint64 { return 32 + i })
-	var d digester
-	d.hasher = testHasher{}
-	ours := &forged{View: d.view(local.root)}
-	top := forgedBranch(0, 5, map[uint]*forged{0: ours, 4: forgedLeaf(128, 1<<32-1)})
-	remote := func() Remote { return &forger{top: top, entries: top.entries()} }
-	if _, err := RemoteDiff(local, testHasher{}, remote()); err == nil || !strings.Contains(err.Error(), "does not belong at slot 0") {
-		t.Errorf("ours at another slot: %v", err)
-	}
 	far := forgedBranch(1<<20, 5, map[uint]*forged{0: forgedLeaf(1<<20, 1<<32-1), 1: forgedLeaf(1<<20+32, 1<<32-1)})
 	near := forgedBranch(0, 5, map[uint]*forged{0: far.kids[0], 1: forgedLeaf(32, 1<<32-1)})
 	_, err := DiffRemotes(&forger{top: far, entries: 64}, &forger{top: near, entries: 64})
@@ -192,17 +181,9 @@ func TestForgedChain(t *testing.T) {
 	for shift := uint8(5); shift <= 60; shift += 5 {
 		n = forgedBranch(0, shift, map[uint]*forged{0: n, 1: n})
 	}
-	for i := range 2 {
-		remote := &forger{top: n, entries: 1 << 50}
-		var err error
-		if i == 0 {
-			_, err = RemoteDiff(Map{}, testHasher{}, remote)
-		} else {
-			_, err = DiffRemotes(&wire{}, remote)
-		}
-		if err == nil || remote.asked > 3 {
-			t.Errorf("%d nodes read, error %v", remote.asked, err)
-		}
+	remote := &forger{top: n, entries: 1 << 50}
+	if _, err := DiffRemotes(&wire{}, remote); err == nil || remote.asked > 3 {
+		t.Errorf("%d nodes read, error %v", remote.asked, err)
 	}
 }
 
@@ -261,7 +242,6 @@ func TestWrongAnswers(t *testing.T) {
 	}
 	empty := &headed{root: Hash{1}}
 	for _, err := range []error{
-		second(RemoteDiff(bucket, testHasher{}, empty)),
 		second(DiffRemotes(&wire{m: bucket}, empty)),
 		second(DiffRemotes(empty, &wire{m: bucket})),
 	} {
@@ -277,7 +257,6 @@ func checkLie(t *testing.T, name, want string, m Map, lie func([]View) []View) {
 	t.Helper()
 	remote := &liar{wire{m: m}, lie}
 	for _, err := range []error{
-		second(RemoteDiff(Map{}, testHasher{}, remote)),
 		second(DiffRemotes(&wire{}, remote)),
 		second(DiffRemotes(remote, &wire{})),
 	} {
@@ -303,82 +282,3 @@ type headed struct{ root Hash }
 
 func (h *headed) Head() (uint64, Hash)        { return 0, h.root }
 func (h *headed) Nodes([]Ref) ([]View, error) { return nil, errors.New("there are no nodes") }
-
-// TestProofHasOneForm: a proof with unnecessary parts is refused.
-func TestProofHasOneForm(t *testing.T) {
-	m := holed(5000)
-	for k := range uint64(29) {
-		m = m.Insert(1<<40+k*100, 5)
-	}
-	root := m.Root(testHasher{})
-	provable := map[string]bool{"as it should be": true, "leaf in another slot": false, "branch of too many": false}
-	junk := map[string]func(*Step){
-		"base":   func(s *Step) { s.Base = 32 },
-		"shift":  func(s *Step) { s.Shift = 5 },
-		"used":   func(s *Step) { s.Used = 1 },
-		"keys":   func(s *Step) { s.Keys = append(s.Keys, 1<<50) },
-		"hashes": func(s *Step) { s.Hashes = append(s.Hashes, Hash{}) },
-		"groups": func(s *Step) { s.Groups = append(s.Groups, Hash{}) },
-	}
-	for _, key := range []uint64{7, 31, 1<<40 + 100, 1<<40 + 101, 1 << 50, 1 << 63} {
-		for name, add := range junk {
-			for i := range m.Prove(key, testHasher{}).Path {
-				p := m.Prove(key, testHasher{})
-				s := &p.Path[i]
-				if s.Kind != Bucket && (name == "base" || name == "used") || s.Kind == Branch && name == "shift" {
-					continue // covered by the digest, or the path
-				}
-				if _, _, err := p.Verify(root, key); err != nil {
-					t.Fatalf("key %#x: %v", key, err)
-				}
-				add(s)
-				if _, _, err := p.Verify(root, key); err == nil {
-					t.Errorf("key %#x, step %d of kind %d: %s too many are accepted", key, i, s.Kind, name)
-				}
-			}
-		}
-	}
-	for _, f := range forgeries() { // a proof shows a node at its place, in a map of that many entries
-		want, asked := provable[f.name]
-		if !asked {
-			continue
-		}
-		p, root := (&forger{top: f.top, entries: f.entries}).prove(40)
-		if _, _, err := p.Verify(root, 40); want != (err == nil) {
-			t.Errorf("proof of a forged map, %s: %v", f.name, err)
-		}
-	}
-}
-
-// prove makes a proof of a forged map.
-func (f *forger) prove(key uint64) (Proof, Hash) {
-	_, root := f.Head()
-	p := Proof{Entries: f.entries}
-	var d digester
-	for n := f.top; ; {
-		s := Step{View: n.View}
-		slot, ok := uint(0), false
-		if n.Kind != Bucket {
-			var groups []Hash
-			next := 0
-			for g := range groupCount {
-				if mask := bitmap(n.Used).group(g); mask != 0 {
-					groups = append(groups, d.foreignGroup(n.Kind, mask, n.Hashes[next:next+mask.count()]))
-					next += mask.count()
-				}
-			}
-			s.Groups = groups
-			if slot, ok = n.route(key); !ok {
-				s.Hashes = nil
-			} else {
-				from := (bitmap(n.Used) & below(slot>>groupBits<<groupBits)).count()
-				s.Hashes = s.Hashes[from : from+groupMask(bitmap(n.Used), slot).count()]
-			}
-		}
-		p.Path = append(p.Path, s)
-		if n.Kind != Branch || !ok {
-			return p, root
-		}
-		n = n.kids[(bitmap(n.Used)&upTo(slot)).count()-1]
-	}
-}

@@ -28,11 +28,6 @@ func TestLaws(t *testing.T) {
 		same(t, "union is associative", Union(a, Union(b, c)), Union(Union(a, b), c))
 		same(t, "union is idempotent", Union(a, a), a)
 		same(t, "union has a unit", Union(a, Map{}), Union(Map{}, a))
-		same(t, "union absorbs", Union(a, Intersection(a, b)), a)
-		same(t, "a map is its two parts", Union(Difference(a, b), Intersection(a, b)), a)
-		same(t, "right-biased union by difference", Union(b, a), Union(Difference(a, b), b))
-		same(t, "difference distributes", Difference(a, Union(b, c)), Difference(Difference(a, b), c))
-		same(t, "intersection is associative", Intersection(a, Intersection(b, c)), Intersection(Intersection(a, b), c))
 
 		patched, undone := a.Edit(), b.Edit()
 		for c := range Diff(a, b) {
@@ -122,11 +117,6 @@ func TestPersistence(t *testing.T) {
 					if _, has := from.model[k]; !has {
 						next.model[k] = v
 					}
-				}
-			case 1:
-				next.m = Difference(from.m, other.m)
-				for k := range other.model {
-					delete(next.model, k)
 				}
 			default:
 				edit := from.m.Edit()

@@ -38,25 +38,3 @@ func TestFromSortedOrder(t *testing.T) {
 		}()
 	}
 }
-
-// TestDifferenceOfLeaves takes one block from another: half of it, so that it is just still a leaf, one more, and nothing.
-func TestDifferenceOfLeaves(t *testing.T) {
-	block := func(from, to uint64) map[uint64]Value {
-		model := map[uint64]Value{}
-		for k := from; k < to; k++ {
-			model[64+k] = Value(k + 1)
-		}
-		return model
-	}
-	for _, c := range []struct{ a, b, want map[uint64]Value }{
-		{block(0, 32), block(0, 16), block(16, 32)},
-		{block(0, 32), block(0, 17), block(17, 32)},
-		{block(0, 16), block(16, 32), block(0, 16)},
-		{block(0, 32), block(0, 32), block(0, 0)},
-	} {
-		a, b := FromSorted(sorted(c.a)), FromSorted(sorted(c.b))
-		a.Root(testHasher{})
-		mustEqual(t, Difference(a, b), c.want)
-		mustEqual(t, a, c.a)
-	}
-}

@@ -278,25 +278,16 @@ func related(r *rand.Rand, p keyPattern, size int) (ma, mb map[uint64]Value, a, 
 	return ma, mb, a, edit.Map()
 }
 
-func TestSetOperations(t *testing.T) {
+func TestUnion(t *testing.T) {
 	forPatterns(t, 20, func(t *testing.T, p keyPattern, r *rand.Rand, size int) {
 		for range 5 {
 			ma, mb, a, b := related(r, p, size)
-			union, both, less := maps.Clone(mb), map[uint64]Value{}, map[uint64]Value{}
-			for k, v := range ma {
-				union[k] = v
-				if _, ok := mb[k]; ok {
-					both[k] = v
-				} else {
-					less[k] = v
-				}
-			}
+			union := maps.Clone(mb)
+			maps.Copy(union, ma)
 			if r.IntN(2) == 0 {
 				a.Root(testHasher{})
 			}
 			mustEqual(t, Union(a, b), union)
-			mustEqual(t, Intersection(a, b), both)
-			mustEqual(t, Difference(a, b), less)
 			mustEqual(t, a, ma)
 			mustEqual(t, b, mb)
 		}

@@ -96,24 +96,6 @@ func (o *opened) checkRun(r run) error {
 	return o.checkRun(run{r.from + half, half, r.shift})
 }
 
-// outline returns the view of a node without its hashes.
-func outline(n node) View {
-	switch x := n.(type) {
-	case *bucket:
-		v := View{Kind: Bucket}
-		for _, e := range x.ents() {
-			v.Keys = append(v.Keys, e.Key)
-		}
-		return v
-	case *leaf:
-		return View{Kind: Leaf, Base: x.base, Used: uint32(x.present)}
-	case *stored:
-		return View{Kind: Branch, Base: x.Base, Shift: x.Shift}
-	}
-	x := n.(*inner)
-	return View{Kind: Branch, Base: x.base, Shift: x.shift, Used: uint32(x.starts)}
-}
-
 // maxNamed limits the number of nodes of a remote map whose digests one comparison may learn. It is enough for 60
 // million scattered entries.
 const maxNamed = 1 << 22

@@ -193,8 +193,6 @@ func checkChanges(t *testing.T, r *rand.Rand, p keyPattern, m Map, k int) {
 		edit.Remove(key)
 		one = one.Remove(key)
 	}
-	checkRehashing(t, "difference", old, Difference(m, less))
-	checkRehashing(t, "difference with a map that has more", old, Difference(m, Union(less, fresh.Map())))
 	checkRehashing(t, "removal", old, edit.Map())
 	checkRehashing(t, "removal one by one", old, one)
 }

@@ -7,11 +7,12 @@ import (
 )
 
 // DiffRemotes returns the keys at which two remote maps differ, in ascending order. In each change, Local describes a
-// and Remote describes b. Nodes are verified as in [RemoteDiff], each against its own side's root. Equal subtrees are
-// skipped.
+// and Remote describes b. Each node's digest is verified against its side's root from [Remote.Head]. Its position is
+// verified too, so no key is reported twice or where a lookup would miss it. An invalid node is an error that names the
+// node. More than 2^22 differing nodes are also an error.
 //
-// Cost: the round trips of [RemoteDiff], on both sides. If the maps differ in height, one level of a common subtree may
-// be fetched too.
+// Cost: on each side, one round trip per level and per MaxRefs differing nodes. Equal subtrees are skipped. If the maps
+// differ in height, one level of a common subtree may be fetched too.
 func DiffRemotes(a, b Remote) ([]RemoteChange, error) {
 	sides := [2]*farSide{newFarSide(a), newFarSide(b)}
 	if sides[0].root == sides[1].root && sides[0].entries == sides[1].entries {

@@ -89,8 +89,6 @@ func TestShape(t *testing.T) {
 				}
 			case "union":
 				m = Union(maps[left], maps[right])
-			case "difference":
-				m = Difference(maps[left], maps[right])
 			case "diff":
 				var out strings.Builder
 				for c := range Diff(maps[left], maps[right]) {

@@ -97,13 +97,6 @@ func TestUnionSkipsShared(t *testing.T) {
 	}
 }
 
-func TestDifferenceSkipsShared(t *testing.T) {
-	a, b := sharedMaps(t)
-	if got := entriesOf(Difference(a, b)); len(got) != 1 || got[0].Key != 5001 {
-		t.Errorf("difference %v", got)
-	}
-}
-
 // TestUnionSharesBuckets: if one side wins everywhere, the result shares all its nodes. If it wins in one bucket, the
 // result shares that bucket.
 func TestUnionSharesBuckets(t *testing.T) {

@@ -307,3 +307,28 @@ func (m Map) Reading() (read, left int) {
 	walk(m.root)
 	return read, left
 }
+
+// pack adds the given nodes to s in canonical shape. They are the children in the slot range r, and the bitmap marks
+// the first slot of each. Each largest aligned range whose entries fit in one bucket is merged into one bucket.
+func (s *slots) pack(starts bitmap, all []node, r run, token uint64) {
+	switch {
+	case len(all) == 0:
+		return
+	case len(all) == 1:
+		s.add(starts.lowest(), all[0])
+		return
+	case (&kids{mixed: all}).light():
+		var room [bucketMax]Entry
+		ents := room[:0]
+		for _, kid := range all {
+			ents = appendEntries(ents, kid)
+		}
+		s.add(starts.lowest(), newBucket(ents, token))
+		return
+	}
+	half := r.width / 2
+	left := starts & below(r.from+half)
+	at := left.count()
+	s.pack(left, all[:at], run{r.from, half, r.shift}, token)
+	s.pack(starts&^left, all[at:], run{r.from + half, half, r.shift}, token)
+}

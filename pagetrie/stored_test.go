@@ -94,9 +94,6 @@ func TestStored(t *testing.T) {
 		same(t, "union of stored", Union(lazy(a), lazy(b)), Union(a, b))
 		one := lazy(a)
 		same(t, "union with itself", Union(one, one), a)
-		same(t, "difference of stored", Difference(lazy(a), lazy(b)), Difference(a, b))
-		same(t, "difference of stored and not", Difference(lazy(a), b), Difference(a, b))
-		same(t, "intersection of stored", Intersection(a, lazy(b)), Intersection(a, b))
 		collect := func(seq func(func(Change) bool)) []Change { return slices.Collect(seq) }
 		if !slices.Equal(collect(Diff(lazy(a), b)), collect(Diff(a, b))) || !slices.Equal(collect(DiffHashed(lazy(a), lazy(b), h)), collect(DiffHashed(a, b, h))) {
 			t.Fatal("differences differ")
@@ -104,8 +101,8 @@ func TestStored(t *testing.T) {
 		if err := lazy(a).CheckHashes(h); err != nil {
 			t.Fatal(err)
 		}
-		changes, err := RemoteDiff(lazy(a), h, &wire{m: lazy(b)})
-		if want, _ := RemoteDiff(a, h, &wire{m: b}); err != nil || !slices.Equal(changes, want) {
+		changes, err := DiffRemotes(&wire{m: lazy(a)}, &wire{m: lazy(b)})
+		if want, _ := DiffRemotes(&wire{m: a}, &wire{m: b}); err != nil || !slices.Equal(changes, want) {
 			t.Fatalf("remote difference: %v", err)
 		}
 		edit, want := lazy(a).Edit(), a.Edit()
@@ -142,11 +139,6 @@ func checkStoredKey(t *testing.T, l, m Map, k uint64) {
 	ck, cv, cok := again().Ceiling(k)
 	if wk, wv, wok := m.Ceiling(k); ck != wk || cv != wv || cok != wok {
 		t.Fatalf("Ceiling(%#x) is %#x", k, ck)
-	}
-	proof := again().Prove(k, testHasher{})
-	hash, present, err := proof.Verify(m.Root(testHasher{}), k)
-	if err != nil || present != ok || ok && hash != (testHasher{}).HashValue(v) {
-		t.Fatalf("proof of %#x: %v", k, err)
 	}
 	within := func(m Map) (all []Entry) {
 		for k, v := range m.Range(k-70, k+5000) {

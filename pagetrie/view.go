@@ -132,19 +132,3 @@ func (d *digester) foreignNode(v *View, g *digests) Hash {
 	}
 	return d.sum(appendBranch(d.buf, v.Base, v.Shift, bitmap(v.Used), &g.groups))
 }
-
-// route returns the slot of a leaf or branch that a lookup of key leads to, if any.
-func (v *View) route(key uint64) (slot uint, ok bool) {
-	used := bitmap(v.Used)
-	if v.Kind == Leaf {
-		return uint(key) & slotMask, (key^v.Base) < fanOut && used.has(uint(key))
-	}
-	if (key^v.Base)>>v.Shift >= fanOut {
-		return 0, false
-	}
-	at := used & upTo(uint(key>>v.Shift)&slotMask)
-	if at == 0 {
-		return 0, false
-	}
-	return at.highest(), true
-}

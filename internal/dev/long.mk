@@ -74,7 +74,7 @@ race-state:: ## snapshot and fsm, under the race detector
 	@$(RACE_TEST) $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
 race-state:: ; @$(RACE_TEST) -short '-skip=^Test($(REPETITIVE_FSM))$$' ./fsm
 
-SEQUENTIAL := Laws|Persistence|ModelSteps|SetOperations|Diff|Rehashing|RootCost|Scattered|Stored|StoredCost|StoredDamage
+SEQUENTIAL := Laws|Persistence|ModelSteps|Union|Diff|Rehashing|RootCost|Scattered|Stored|StoredCost|StoredDamage
 race-concurrent:: ## raftguard and pagetrie, under the race detector
 	@$(RACE_TEST) '-skip=^TestConversionsKeepEverything$$' ./raftguard
 race-concurrent:: ; @$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
