@@ -83,9 +83,9 @@ func TestChaosOnATerminal(t *testing.T) {
 		brief bool
 		want  []string
 	}{
-		{"--seed 3 --time 2s", true, []string{"\nfaults ", "\nchecks ", "\nAGREED", "\nreport ", "\nagain "}},
-		{"--seed 3 --time 2s --verbose", false, []string{"lockstep-plan", "\nAGREED", "\nMETHOD"}},
-		{"--seed 3 --time 2s --json", false, []string{`"event":"plan"`, `"event":"verdict"`}},
+		{"--seed 3 --duration 2s", true, []string{"\nfaults ", "\nchecks ", "\nAGREED", "\nreport ", "\nagain "}},
+		{"--seed 3 --duration 2s --verbose", false, []string{"lockstep-plan", "\nAGREED", "\nMETHOD"}},
+		{"--seed 3 --duration 2s --json", false, []string{`"event":"plan"`, `"event":"verdict"`}},
 	} {
 		user, terminal := openTerminal(t)
 		c := exec.CommandContext(t.Context(), "cluster", strings.Fields("chaos "+tc.flags)...)

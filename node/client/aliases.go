@@ -8,60 +8,24 @@ type (
 	Response = wire.Response
 	// Outcome says whether a failed call may have taken effect.
 	Outcome = wire.Outcome
-	// State is the lifecycle state of a node.
-	State = wire.State
 	// StatusReport is the body of GET /v1/status.
 	StatusReport = wire.StatusReport
-	// BusyReport names the canister methods that delay the next round.
-	BusyReport = wire.BusyReport
-	// CrashLoopReport describes a round in which a replica keeps dying.
-	CrashLoopReport = wire.CrashLoopReport
-	// CanisterReport describes one canister in a StatusReport.
-	CanisterReport = wire.CanisterReport
-	// CheckpointStatus describes a node's checkpoints.
-	CheckpointStatus = wire.CheckpointStatus
-	// DivergenceReport names the round and the roots at which a replica diverged.
-	DivergenceReport = wire.DivergenceReport
-	// FolderReport says up to which log entry a directory is readable.
-	FolderReport = wire.FolderReport
-	// MismatchReport says why the handshake with a peer fails.
-	MismatchReport = wire.MismatchReport
-	// PeerReport holds the ID and the addresses of a member.
-	PeerReport = wire.PeerReport
-	// RaftIndexes are Raft's positions in the log.
-	RaftIndexes = wire.RaftIndexes
-	// TransferReport describes a checkpoint transfer to or from a node.
-	TransferReport = wire.TransferReport
 	// RootsReport is the body of GET /v1/roots.
 	RootsReport = wire.RootsReport
-	// RootReport is the state root after one round.
-	RootReport = wire.RootReport
-	// ClusterReport is the body of GET /v1/cluster.
-	ClusterReport = wire.ClusterReport
-	// ReplicaReport is one replica's status, or the reason why it is unavailable.
-	ReplicaReport = wire.ReplicaReport
 	// AuditReport is the result of a memory audit that found no difference.
 	AuditReport = wire.AuditReport
 	// LogReport is the body of GET /v1/logs.
 	LogReport = wire.LogReport
-	// LogLine is a line that a node logged or a canister printed.
-	LogLine = wire.LogLine
 	// MemberChange asks to add, remove, replace, demote or move a member.
 	MemberChange = wire.MemberChange
 	// MembersReport lists the members and the change in progress.
 	MembersReport = wire.MembersReport
-	// MemberReport describes one member.
-	MemberReport = wire.MemberReport
 	// StateReport summarises a state that a replica has pinned for reading (see HeldState), with a hash of each part.
 	StateReport = wire.StateReport
-	// PartReport describes one part of a pinned state: a canister, or a shard of the session table.
-	PartReport = wire.PartReport
 	// ReadRequest selects what to read from a state that a replica has pinned (see HeldState).
 	ReadRequest = wire.ReadRequest
 	// ReadReply holds the parts that a ReadRequest selected.
 	ReadReply = wire.ReadReply
-	// CanisterState is a canister without its pages.
-	CanisterState = wire.CanisterState
 	// MemoryReport describes one memory of a canister.
 	MemoryReport = wire.MemoryReport
 	// NodeRef identifies a node of a page trie.
@@ -74,15 +38,4 @@ type (
 const (
 	OutcomeRefused = wire.OutcomeRefused // it did not take effect
 	OutcomeUnknown = wire.OutcomeUnknown // it may have taken effect, or may still do so
-)
-
-// The states of a node. Only a running node accepts calls.
-const (
-	StateStarting  = wire.StateStarting  // the data directory is being opened
-	StateRunning   = wire.StateRunning   // the replica is running
-	StateRepairing = wire.StateRepairing // the replica is restarting inside the node
-	StateDiverged  = wire.StateDiverged  // the state differs from the leader's
-	StateFailed    = wire.StateFailed    // the disk or the host failed
-	StateStopped   = wire.StateStopped   // the node was stopped
-	StateRemoved   = wire.StateRemoved   // the node is no longer a member
 )

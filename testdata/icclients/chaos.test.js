@@ -17,7 +17,7 @@ networks:
     test: `icp deploy && node ${resolve('increments.js')} && icp deploy && icp canister call counter get '()' --query`,
   } }));
   const seed = process.env.LOCKSTEP_SEED ?? '3';
-  const printed = await space.run('cluster', 'chaos', '--real', '--seed', seed, '--time', '10s', '--', 'npm', 'test');
+  const printed = await space.run('cluster', 'chaos', '--real', '--seed', seed, '--duration', '10s', '--', 'npm', 'test');
   assert.match(printed, /^\(1_000 : nat\)$/m);
   t.diagnostic(printed.match(/^AGREED: the command exited with code 0 .*/m)[0]);
 });

@@ -190,7 +190,6 @@ is the default of --listen.`,
 	f.DurationVar(&o.time, "duration", 0,
 		"how long a generated plan injects faults (default: random in a simulation, 5s with --real, 30s for each "+
 			"repetition of the plan while a COMMAND runs)")
-	cli.RenamedFlag(c, "time", "duration")
 	f.IntVar(&o.nodes, "nodes", 0, "number of replicas in generated plans (default: 3 with --real, otherwise 3 or 5)")
 	f.StringVar(&o.out, "out", "",
 		"directory for the report (default: a temporary one). --shrink writes no report: it saves the reduced plan "+

@@ -121,7 +121,6 @@ run could not be executed.`,
 			"resumed and modified")
 	f.StringVar(&o.report, "out", "",
 		"write a report with the full history, of several hundred bytes per message, to this new directory")
-	cli.RenamedFlag(c, "report", "out")
 	f.BoolVar(&o.keep, "keep", false, "without --data: do not remove the temporary data directory after the run")
 	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
 	f.BoolVar(&o.verbose, "verbose", false,

@@ -23,7 +23,7 @@ func GivenCommand(c *cobra.Command, except ...string) string {
 
 // GivenFlags returns the flags of GivenCommand, in the order of c.Flags and with a leading space.
 func GivenFlags(c *cobra.Command, except ...string) (text string) {
-	except = append(except, "out", "junit", "json", "time") // --time sets --duration
+	except = append(except, "out", "junit", "json")
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch name := "--" + f.Name; {
