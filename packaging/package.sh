@@ -15,9 +15,6 @@ release=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/host/releasenumber/
 version=${release:?no release number}+git$when.$commit
 arch=$(dpkg --print-architecture)
 
-# The program reads only what its own Go or an older one compiles, so it is built with the newest.
-GOTOOLCHAIN=$(internal/goprogram/goversion/toolchains.sh | tail -n 1)
-export GOTOOLCHAIN
 go build -trimpath -ldflags="-s -w" -o "$root/usr/bin/cluster" ./cmd/cluster
 program=$root/usr/bin/cluster
 "$program" manual "$root/usr/share/man/man1"

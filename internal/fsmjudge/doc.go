@@ -48,5 +48,4 @@
 //
 //   - The user's code runs only in the sandbox.
 //   - Nothing is written to the user's module or toolchain: fsmbuild uses an overlay, and stdlib edits a mirror.
-//   - The packages on the right may use Go 1.26.
 package fsmjudge

@@ -21,7 +21,7 @@ func (s *source) burstFile(p *program, guestPath string) []byte {
 			invariants = append(invariants, i)
 		}
 	}
-	return fmt.Appendf(nil, burstTemplate, languageVersion, guestPath, &updates, invariants, atRest,
+	return fmt.Appendf(nil, burstTemplate, LanguageVersion, guestPath, &updates, invariants, atRest,
 		metadata.BurstExport, metadata.BurstInvariants, metadata.BurstAtRest)
 }
 

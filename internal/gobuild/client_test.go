@@ -12,7 +12,6 @@ import (
 
 // The example's client is also the copy that vet and staticcheck see.
 func TestExampleClientIsCurrent(t *testing.T) {
-	requireOwnGo(t)
 	const dir = "../../examples/leases/fixed"
 	module := testfiles.Write(t, map[string]string{"go.mod": "module github.com/lockstep-raft/lockstep"})
 	written, _, err := Client{Dir: filepath.Join(module, "client"), Program: "fixed"}.Write(t.Context(), dir)

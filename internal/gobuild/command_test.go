@@ -36,7 +36,6 @@ var (
 )
 
 func analyzeStyles(t *testing.T) *styledProgram {
-	requireOwnGo(t)
 	styledOnce.Do(func() {
 		s, err := load(t.Context(), "../goprogram/command/testdata/styles")
 		if err != nil {
@@ -215,7 +214,6 @@ func TestChangedSectionsDoNotPanic(t *testing.T) {
 }
 
 func TestCommandsDoNotDependOnTheRun(t *testing.T) {
-	requireOwnGo(t)
 	s, err := load(t.Context(), "../goprogram/command/testdata/styles")
 	if err != nil {
 		t.Fatal(err)

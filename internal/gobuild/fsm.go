@@ -22,7 +22,7 @@ func (s *source) adapterPath() string { return filepath.Join(s.Root.Dir, metadat
 
 // addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
 func (s *source) addAdapter(args ...string) error {
-	s.adapter = []byte(languageVersion + s.fsm.Adapter(args...))
+	s.adapter = []byte(LanguageVersion + s.fsm.Adapter(args...))
 	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
 	if err == nil {
 		err = s.AddToRoot(file)
@@ -248,7 +248,7 @@ func (s *source) warnOfLargeFSM(size int) {
 // addFSMFiles adds the adapter, and the file of the main package that gives it the log.
 func (s *source) addFSMFiles(files overlay, guestPath string) {
 	files[s.adapterPath()] = s.adapter
-	files[filepath.Join(s.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, languageVersion,
+	files[filepath.Join(s.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, LanguageVersion,
 		s.Root.ImportPath, guestPath, s.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
 }
 

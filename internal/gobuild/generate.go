@@ -20,8 +20,8 @@ const (
 	clientParent = "github.com/lockstep-raft/lockstep/client/"
 	// mainDir is the directory, below the user's package, in which the overlay puts the main package.
 	mainDir = "lockstep_main"
-	// languageVersion lets a generated file use Go 1.27 even if the user's go.mod names an older version.
-	languageVersion = "//go:build go1.27\n\n"
+	// LanguageVersion begins an added file, so that it can use Go 1.27 even if the user's go.mod names an older version.
+	LanguageVersion = "//go:build go1.27\n\n"
 )
 
 // optionalFiles has the guest's files that support a package of the standard library, and that package. They
@@ -55,7 +55,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 	}
 
 	if slices.ContainsFunc(p.methods, func(m method) bool { return returnsAny(m.fn) }) {
-		files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, languageVersion, parent+"guest")
+		files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, LanguageVersion, parent+"guest")
 	}
 
 	// The user's module need not require this one, so it gets a copy of the packages under its own path.
@@ -85,7 +85,7 @@ func (s *source) addCopies(files overlay, from fs.FS, root string) error {
 
 		text, err := fs.ReadFile(from, name)
 		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
-		files[filepath.Join(dir, name)] = []byte(languageVersion + imports.Replace(string(text)))
+		files[filepath.Join(dir, name)] = []byte(LanguageVersion + imports.Replace(string(text)))
 		return err
 	})
 }
@@ -103,7 +103,7 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 		}
 		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
 	}
-	return fmt.Appendf(nil, mainTemplate, languageVersion, s.Root.ImportPath, guestPath, guestPath+"/state",
+	return fmt.Appendf(nil, mainTemplate, LanguageVersion, s.Root.ImportPath, guestPath, guestPath+"/state",
 		s.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(),
 		exports.String()+callers.source.String())
 }

@@ -22,20 +22,20 @@ func (s *source) addJSON(files overlay, p *program) {
 	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
 	dir := filepath.Join(s.Root.Dir, mainDir)
 	used := s.jsonTypesOf(p)
-	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, languageVersion, guest,
+	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, LanguageVersion, guest,
 		guest+"/jsoncall", guest+"/storedarg", used.texts, metadata.ExamplesExport, metadata.InspectExport)
 	if p.hasJSONValues {
-		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, languageVersion,
+		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, LanguageVersion,
 			guest+"/jsoncall")
 	}
 
 	switch {
 	case !used.hasMessages:
 	case s.hasProtojson():
-		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, protoCallsTemplate, languageVersion,
+		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, protoCallsTemplate, LanguageVersion,
 			guest+"/protocall")
 	default:
-		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, noProtojsonTemplate, languageVersion,
+		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, noProtojsonTemplate, LanguageVersion,
 			guest+"/jsoncall")
 	}
 }
@@ -44,7 +44,7 @@ func (s *source) addJSON(files overlay, p *program) {
 // it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that function's map of
 // units, and making a map draws a random number.
 func (s *source) addJSONDraws(files overlay) {
-	files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(languageVersion + jsonDrawsFile)
+	files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + jsonDrawsFile)
 }
 
 const jsonDrawsFile = `package main

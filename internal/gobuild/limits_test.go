@@ -10,7 +10,6 @@ import (
 	"go/token"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,16 +41,10 @@ func TestRuntimeLimits(t *testing.T) {
 	longtest.Require(t, "compiles a Go module")
 	l := large{startProgram(t, "testdata/large", canister.OptBaseline)}
 
-	// Older versions of Go have larger frames.
-	depth := 100_000
-	if regexp.MustCompile(`(?s)\x02Go.go1\.2[45]\.`).Match(l.module.Wasm) {
-		depth = 50_000
-	}
-
 	// The first recursion leaves a large stack.
 	l.start(fsm.KindInstall, "blocks", false)
 	for range 3 {
-		l.update("recurse", depth, "^replied")
+		l.update("recurse", 100_000, "^replied")
 		l.update("recurse", 1_000_000, "^trapped: call stack exhausted")
 	}
 

@@ -27,7 +27,7 @@ func (s *source) libraryFile(p *program, guestPath string) []byte {
 		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: &%s.%s, Ignored: true})\n",
 			guest, variable, v.Name, m.imports.of(v.Var.Pkg().Path()), v.Var.Name())
 	}
-	return fmt.Appendf(nil, "%spackage main\n\n%s\n%s%s\nfunc init() {\n%s}\n", languageVersion, m.imports, &symbols,
+	return fmt.Appendf(nil, "%spackage main\n\n%s\n%s%s\nfunc init() {\n%s}\n", LanguageVersion, m.imports, &symbols,
 		&m.declarations, splitInit(list.String()))
 }
 

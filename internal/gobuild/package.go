@@ -111,9 +111,6 @@ func (p *Package) HasLibraries() bool {
 	return slices.ContainsFunc(p.source.All, func(l *gosource.Listed) bool { return !l.Standard && !l.IsUsers() })
 }
 
-// HasOldTimers reports whether the version of Go in go.mod selects timers that testing/synctest refuses.
-func (p *Package) HasOldTimers() bool { return p.IsOlderThan("go1.23") }
-
 // IsOlderThan reports whether go.mod names an earlier version of Go than one such as "go1.27".
 func (p *Package) IsOlderThan(language string) bool {
 	return version.Compare("go"+p.source.Root.Module.GoVersion, language) < 0

@@ -67,7 +67,7 @@ func (s *source) oneofFile(guestPath string) []byte {
 	}
 	guest := names.of(guestPath)
 	return fmt.Appendf(nil, "%spackage main\n\n%s\nfunc init() { %s.AddOneofCases(%s) }\n",
-		languageVersion, names, guest, &list)
+		LanguageVersion, names, guest, &list)
 }
 
 // imports has the paths that a generated file imports.

@@ -3,9 +3,7 @@
 package gobuild
 
 import (
-	"go/version"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
 
 // TestRuntimeInternals is a short form of the tests of upgrades and limits. Each step fails without a part of
@@ -37,26 +34,7 @@ func TestRuntimeInternals(t *testing.T) {
 	u.apply(u.change(fsm.KindUpgrade), "(?s)trapped: .*time.AfterFunc timer.*drop ledger.Ledger.Schedule($|[^.])")
 }
 
-// requireGo skips a test if the go command in PATH is older than a minor version, such as go1.27.
-func requireGo(t *testing.T, minor string) {
-	t.Helper()
-	out, err := exec.Command("go", "env", "GOVERSION").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if version.Compare(goversion.Minor(strings.TrimSpace(string(out))), minor) < 0 {
-		t.Skip("needs", minor)
-	}
-}
-
-// requireOwnGo is for tests that load a package of Lockstep's own module, which an older Go refuses.
-func requireOwnGo(t *testing.T) {
-	t.Helper()
-	requireGo(t, goversion.Minor(goversion.Newest().Toolchain))
-}
-
 func TestGo127Features(t *testing.T) {
-	requireGo(t, "go1.27")
 	source, err := os.ReadFile("testdata/go127/store.go.txt")
 	if err != nil {
 		t.Fatal(err)

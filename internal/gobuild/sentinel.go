@@ -124,7 +124,7 @@ func (s *source) addSentinels(files overlay, guestPath string) {
 	}
 
 	if len(paths) > 0 {
-		files[filepath.Join(s.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate, languageVersion,
+		files[filepath.Join(s.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate, LanguageVersion,
 			guestPath, &imports, splitInit(calls.String()))
 	}
 }

@@ -22,8 +22,6 @@ type settings struct {
 	experiment string
 	// modCache is GOMODCACHE, or "" if go env fails.
 	modCache string
-	// directRoot, unless it is "", is the GOROOT whose go command runs for the target, in place of that in PATH.
-	directRoot string
 	// goPath, unless it is "", is the go command for all platforms.
 	goPath string
 	// variables are the linker's -X flags.

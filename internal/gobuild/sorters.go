@@ -27,7 +27,7 @@ func (s *source) addSorters(files overlay, p *program, guestPath string) {
 
 	if len(sorters) > 0 {
 		name := filepath.Join(s.Root.Dir, mainDir, "sorters.go")
-		files[name] = fmt.Appendf(nil, addSorterTemplate, languageVersion, guestPath+"/state")
+		files[name] = fmt.Appendf(nil, addSorterTemplate, LanguageVersion, guestPath+"/state")
 	}
 }
 

@@ -3,7 +3,6 @@ package gobuild
 import (
 	"context"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"strings"
 
@@ -20,11 +19,6 @@ func newTargetCommand(ctx context.Context, dir string, args ...string) *exec.Cmd
 	if r, _ := goversion.Lookup(s.goVersion); r.OldCollector != "" {
 		cmd.Env = append(cmd.Env, "GOEXPERIMENT="+strings.TrimSuffix(r.OldCollector+","+s.experiment, ","))
 	}
-
-	if s.directRoot != "" {
-		cmd.Path = filepath.Join(s.directRoot, "bin", "go")
-		cmd.Env = append(cmd.Env, "GOROOT="+s.directRoot)
-	}
 	return cmd
 }
 
@@ -33,16 +27,4 @@ func newHostCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := newGoCommand(ctx, dir, args...)
 	cmd.Env = append(cmd.Env, "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
 	return cmd
-}
-
-// checkLauncher sets s.directRoot if the go command in PATH fails for the target. That of Go 1.24 crashes on an
-// experiment that it does not know, even if it only launches a newer toolchain.
-func (s *settings) checkLauncher(ctx context.Context, dir string) {
-	s.directRoot = ""
-	if newTargetCommand(ctx, dir, "env", "GOVERSION").Run() == nil {
-		return
-	}
-
-	root, _ := newGoCommand(ctx, dir, "env", "GOROOT").Output() // on an error, go list fails too, and explains why
-	s.directRoot = strings.TrimSpace(string(root))
 }

@@ -35,7 +35,6 @@ func (s *settings) withToolchain(ctx context.Context, dir string, work func(cont
 	}
 
 	if isNewer := own != "" && version.Compare(theirs, own) > 0; !isNewer {
-		s.checkLauncher(ctx, dir)
 		err := work(ctx)
 		if !errors.Is(err, errExportData) || s.goVersion == readableToolchain() {
 			return err
@@ -45,7 +44,6 @@ func (s *settings) withToolchain(ctx context.Context, dir string, work func(cont
 	if err := s.switchToolchain(ctx, dir); err != nil {
 		return err
 	}
-	s.checkLauncher(ctx, dir)
 	return work(ctx)
 }
 
@@ -137,5 +135,5 @@ var runtimeFiles = []string{"guest/explain_unsafe.go", "guest/internals_unsafe.g
 func (s *settings) unsupportedFile() []byte {
 	cause, advice := s.unsupportedGo()
 	return fmt.Appendf(nil, "%spackage guest\n\nfunc init() { unsupportedGo.cause, unsupportedGo.advice = %q, %q }\n",
-		languageVersion, cause, advice)
+		LanguageVersion, cause, advice)
 }

@@ -131,18 +131,6 @@ func TestUnsupportedGo(t *testing.T) {
 }
 
 func TestChoiceOfCollector(t *testing.T) {
-	// Like Go 1.24, this go command cannot launch a toolchain with an experiment that it does not know.
-	real, err := exec.LookPath("go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	launcher := fmt.Appendf(nil, "#!/bin/sh\ncase $GOEXPERIMENT in nogreen*) exit 2; esac\nexec '%s' \"$@\"\n", real)
-	if err := os.WriteFile(filepath.Join(dir, "go"), launcher, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-
 	module := testfiles.Write(t, map[string]string{"go.mod": "module app\ngo 1.24\n"})
 	for _, tc := range []struct{ variable, flag, want string }{
 		{want: ""},

@@ -18,14 +18,14 @@ func (s *source) addTwins(files overlay, p *program) {
 
 	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
 	dir := filepath.Join(s.Root.Dir, mainDir)
-	link := fmt.Appendf(nil, twinsTemplate, languageVersion, guest, guest+"/twin")
+	link := fmt.Appendf(nil, twinsTemplate, LanguageVersion, guest, guest+"/twin")
 	files[filepath.Join(dir, "twins.go")] = s.appendKeepReply(link, p)
 	if p.pair.snapshot != nil {
-		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, languageVersion,
+		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, LanguageVersion,
 			guest, guest+"/twin", metadata.SnapshotExport, metadata.RestoreExport)
 	}
 	if s.fsm != nil {
-		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, fsmSnapshotsTemplate, languageVersion,
+		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, fsmSnapshotsTemplate, LanguageVersion,
 			guest, guest+"/twin", metadata.BeginSnapshotExport, metadata.SnapshotExport, metadata.RestoreExport)
 	}
 }

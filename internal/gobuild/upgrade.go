@@ -53,7 +53,7 @@ func (s *source) addTypeLists(files overlay) {
 			fmt.Fprintf(&list, "(*%s)(nil), ", n.Name())
 		}
 		name := filepath.Join(p.Dir, mainDir+"_types.go")
-		files[name] = fmt.Appendf(nil, typeListTemplate, languageVersion, p.Name, &list)
+		files[name] = fmt.Appendf(nil, typeListTemplate, LanguageVersion, p.Name, &list)
 	}
 }
 
@@ -95,7 +95,7 @@ func (s *source) addMigrations(files overlay, migrations []upgrade.Migration) {
 			continue
 		}
 
-		file := fmt.Appendf(nil, migrationListTemplate, languageVersion, p.Name, &calls)
+		file := fmt.Appendf(nil, migrationListTemplate, LanguageVersion, p.Name, &calls)
 		for _, receiver := range gotypes.Objects[*types.TypeName](p.Types) {
 			if cases := generic[receiver]; cases != "" {
 				file = fmt.Appendf(file, genericMigrationTemplate, withTypeParameters(receiver), cases)
@@ -158,7 +158,7 @@ func (s *source) addFunctionLists(files overlay, functions []upgrade.NamedFuncti
 		}
 		if list.Len() > 0 {
 			name := filepath.Join(p.Dir, mainDir+"_functions.go")
-			files[name] = fmt.Appendf(nil, functionListTemplate, languageVersion, p.Name, &imports, splitInit(list.String()))
+			files[name] = fmt.Appendf(nil, functionListTemplate, LanguageVersion, p.Name, &imports, splitInit(list.String()))
 		}
 	}
 }
@@ -187,7 +187,7 @@ func (s *source) addVariableLists(files overlay, variables []upgrade.Variable) {
 		}
 		if list.Len() > 0 {
 			name := filepath.Join(p.Dir, mainDir+"_variables.go")
-			files[name] = fmt.Appendf(nil, variableListTemplate, languageVersion, p.Name, splitInit(list.String()))
+			files[name] = fmt.Appendf(nil, variableListTemplate, LanguageVersion, p.Name, splitInit(list.String()))
 		}
 	}
 }

@@ -115,9 +115,8 @@ func isUsers(file string) bool {
 
 var runnable = []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 
-// maxYields bounds runGoroutines, for goroutines that never block. Before Go 1.26, which added the metric, it always
-// takes blindYields turns. Both err towards stopping early: a goroutine that needs more goes on in a later message.
-const maxYields, blindYields = 10_000, 100
+// maxYields bounds runGoroutines, for goroutines that never block. One that needs more goes on in a later message.
+const maxYields = 10_000
 
 // runGoroutines lets the other goroutines run until all have ended or are blocked. Otherwise they would run during some
 // later message.
@@ -126,8 +125,7 @@ func runGoroutines() {
 		holdBackWorker()
 		runtime.Gosched()
 		metrics.Read(runnable)
-		if v := runnable[0].Value; v.Kind() == metrics.KindUint64 && v.Uint64() == 0 ||
-			v.Kind() != metrics.KindUint64 && i >= blindYields {
+		if runnable[0].Value.Uint64() == 0 {
 			return
 		}
 	}

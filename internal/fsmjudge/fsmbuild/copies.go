@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
@@ -48,9 +49,9 @@ var (
 	buildConstraint   = regexp.MustCompile(`^//go:build (.*)`)
 )
 
-// withOwnLanguage lets a file use the language of the oldest supported toolchain, whatever the user's go.mod says.
+// withOwnLanguage lets a file use Lockstep's version of Go, whatever the user's go.mod says.
 func withOwnLanguage(text string) []byte {
-	const line = "//go:build go1.26"
+	line := strings.TrimSpace(gobuild.LanguageVersion)
 	if buildConstraint.MatchString(text) {
 		return []byte(buildConstraint.ReplaceAllString(text, line+" && ($1)"))
 	}

@@ -101,7 +101,7 @@ func (o *overlay) addCopies() (machine string, _ error) {
 	if err != nil {
 		return "", err
 	}
-	copies[path.Join(native.MachineFolder, hookFolder, "hook.go")] = []byte(native.LanguageVersion + hookFile)
+	copies[path.Join(native.MachineFolder, hookFolder, "hook.go")] = []byte(gobuild.LanguageVersion + hookFile)
 
 	// The user's own copy of raft may be internal, and hidden from the module's root.
 	folder := path.Join(native.MachineFolder, "machine")

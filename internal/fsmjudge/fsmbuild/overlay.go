@@ -93,7 +93,7 @@ func (o *overlay) addFile(dir, text string) {
 	for n := 0; ; n++ {
 		name := filepath.Join(dir, fmt.Sprint("lockstep_glue", n, suffix))
 		if _, err := o.Compiler.ReadFile(name); err != nil && o.files[name] == nil {
-			o.files[name] = []byte(native.LanguageVersion + text)
+			o.files[name] = []byte(gobuild.LanguageVersion + text)
 			return
 		}
 	}

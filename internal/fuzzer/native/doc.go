@@ -13,5 +13,4 @@
 //
 //   - The user's code runs only in the sandbox, apart from a record.Command, which the user has named.
 //   - Nothing is written to the user's module: edited and added files exist only in an overlay.
-//   - The packages on the right, and wire, use the language of Go 1.24 and the standard library of Go 1.25.
 package native

@@ -31,8 +31,6 @@ const (
 	// MachineFolder is the folder in the user's module for the packages that a raft.FSM's test binary gains. The
 	// underscore hides it from the pattern ./... .
 	MachineFolder = "_lockstep"
-	// LanguageVersion begins an added file, so that it can use Go 1.24 even if go.mod names an older version.
-	LanguageVersion = "//go:build go1.24\n\n"
 )
 
 // SupportPath returns the path under which the packages of p's module import a folder below this one.
@@ -107,7 +105,7 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 			}
 			text, err := fs.ReadFile(source, name)
 			copied := imports.Replace(string(text))
-			files[filepath.Join(p.ModuleDir, supportDir, parent, name)] = []byte(LanguageVersion + copied)
+			files[filepath.Join(p.ModuleDir, supportDir, parent, name)] = []byte(gobuild.LanguageVersion + copied)
 			return err
 		})
 	}
@@ -133,7 +131,7 @@ func addJSONHeaders(files map[string][]byte, p *gobuild.Package) error {
 		return candid.Header(types)
 	}
 
-	file := []byte(LanguageVersion + "package wire\n\nfunc init() {\nLinkJSONValues()\n")
+	file := []byte(gobuild.LanguageVersion + "package wire\n\nfunc init() {\nLinkJSONValues()\n")
 	for _, name := range slices.Sorted(maps.Keys(d.Methods)) {
 		if args, results := header(d.Methods[name].Args), header(d.Methods[name].Results); args != nil || results != nil {
 			file = fmt.Appendf(file, "JSONHeaders[%q] = Headers{Args: %q, Results: %q}\n", name, args, results)
@@ -156,5 +154,5 @@ func AddOneofs(files map[string][]byte, p *gobuild.Package, own gobuild.OwnPacka
 	}
 	files[filepath.Join(own.Dir, "lockstep_oneofs_test.go")] = fmt.Appendf(nil,
 		"%spackage %s_test\n\n%simport lockstep_wire %q\n\nfunc init() { lockstep_wire.AddOneofCases(%s) }\n",
-		LanguageVersion, own.Types.Name(), &imports, SupportPath(p, "wire"), &cases)
+		gobuild.LanguageVersion, own.Types.Name(), &imports, SupportPath(p, "wire"), &cases)
 }

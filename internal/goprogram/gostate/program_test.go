@@ -3,10 +3,8 @@
 package gostate_test
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -23,8 +21,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 )
 
-var toolchain = flag.String("go", "", "build the test's program with this toolchain, such as go1.24.0")
-
 // kindsModule builds testdata/kinds.
 var kindsModule = sync.OnceValues(func() (workload.Module, error) {
 	dir, err := os.MkdirTemp("", "lockstep-kinds-")
@@ -34,9 +30,6 @@ var kindsModule = sync.OnceValues(func() (workload.Module, error) {
 	defer os.RemoveAll(dir)
 	err = cmp.Or(os.CopyFS(dir, os.DirFS("testdata/kinds")),
 		os.WriteFile(dir+"/go.mod", []byte("module kinds\ngo 1.24\n"), 0o666))
-	if err == nil && *toolchain != "" {
-		err = os.Setenv("GOTOOLCHAIN", *toolchain)
-	}
 	if err != nil {
 		return workload.Module{}, err
 	}
@@ -44,9 +37,6 @@ var kindsModule = sync.OnceValues(func() (workload.Module, error) {
 	built, err := gobuild.Build(context.Background(), dir, gobuild.Options{Cache: testcache.Builds()})
 	if err != nil {
 		return workload.Module{}, err
-	}
-	if !bytes.Contains(built.Wasm, []byte(*toolchain)) {
-		return workload.Module{}, fmt.Errorf("the module was not built with %s", *toolchain)
 	}
 	return workload.ParseModule("kinds", built.Wasm)
 })

@@ -1,5 +1,5 @@
-// Package goversion has the table of the versions of Go that modules have been built with. The builder, the
-// reader of states, the Makefile and the packaging all follow it, and a test compares the manual with it.
+// Package goversion has the table of the versions of Go that modules have been built with. The builder and the reader
+// of states follow it, and a test compares `go.mod`, the manual and the packaging with it.
 package goversion
 
 // Adding a version of Go:
@@ -14,8 +14,9 @@ package goversion
 //     `internal/gobuild`. `golang.org/x/tools` must know the new syntax, or builds warn that effects are unknown.
 //  4. Run `TestHooks` in `internal/gobuild/stdlib` with it. Each anchor in `edits.go` must occur exactly once in its
 //     source, or the search of a native `raft.FSM` is undecided, and recorded unit tests vary.
-//  5. Raise the `go` line of `go.mod`, and run `go mod tidy` in the modules that require it.
+//  5. Raise `gobuild.LanguageVersion` and the `go` line of `go.mod`, and run `go mod tidy` in the modules that
+//     require it.
 //  6. Run `make check-full`, which now compiles with the new version. A test then names the
 //     pages, the starters and the Dockerfile that still have the old number.
 //
-// Leave package `internal/text/frozen` as it is, and the `go` line of `fsmtest`, which would raise that of its users.
+// Leave package `internal/text/frozen` as it is.

@@ -22,11 +22,11 @@ type Release struct {
 }
 
 // Supported lists the versions whose modules can be read, oldest first and without gaps. Only the last one builds
-// modules. toolchains.sh reads the rows too.
+// modules.
 var Supported = []Release{
 	{Toolchain: "go1.24.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
 	{Toolchain: "go1.25.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
-	{Toolchain: "go1.26.8", TypesEnd: 38, ReadOnly: 39, MapWords: 8, OldCollector: "nogreenteagc"},
+	{Toolchain: "go1.26.8", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
 	{Toolchain: "go1.27.5", TypesEnd: 39, ReadOnly: 42, MapWords: 11, OldCollector: "nogreenteagc"},
 }
 

@@ -3,7 +3,6 @@ package goversion
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -28,16 +27,11 @@ func TestLookup(t *testing.T) {
 	}
 }
 
-func TestScriptPrintsEveryRow(t *testing.T) {
-	var want string
+func TestRowsHaveNoGaps(t *testing.T) {
 	for i, r := range Supported {
-		want += r.Toolchain + "\n"
 		if minor := fmt.Sprint("go1.", 24+i); Minor(r.Toolchain) != minor {
 			t.Errorf("row %d is %s, want a release of %s", i, r.Toolchain, minor)
 		}
-	}
-	if got, err := exec.Command("sh", "toolchains.sh").Output(); err != nil || string(got) != want {
-		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 }
 

@@ -44,9 +44,6 @@ func TestGuestCode(t *testing.T) {
 		}
 	}
 
-	// Users' packages may have an older Go than Lockstep's go.mod allows, and this code is compiled with theirs.
-	replace[filepath.Join(dir, "../../../go.mod")] = writeFile(t, filepath.Join(temp, "go.mod"),
-		[]byte("module github.com/lockstep-raft/lockstep\n\ngo 1.26\n"))
 	overlay, _ := json.Marshal(map[string]any{"Replace": replace}) // strings always marshal
 
 	// The package and its fakes link to functions of the runtime.

@@ -78,7 +78,7 @@ type testRunner struct {
 
 func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
 	test := r.name()
-	style := testStyle{name: test.Func, oldTimers: r.pkg.HasOldTimers()}
+	style := testStyle{name: test.Func}
 
 	for {
 		var err error

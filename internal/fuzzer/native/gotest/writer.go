@@ -65,8 +65,6 @@ var bubbleEpoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 // testStyle has the choices of a test that do not come from its scenario.
 type testStyle struct {
 	name string // of the function
-	// oldTimers is set if the module's version of Go has timers that testing/synctest refuses.
-	oldTimers bool
 	// leavesGoroutines is set if the program keeps goroutines waiting, for which testing/synctest panics.
 	leavesGoroutines bool
 }
@@ -297,9 +295,6 @@ func (w *testWriter) file(body string) []byte {
 	var header string
 	if w.pkg.IsOlderThan(testLanguage) {
 		header = "//go:build " + testLanguage + "\n\n"
-	}
-	if w.inBubble && w.oldTimers {
-		header += "//go:debug asynctimerchan=0\n\n"
 	}
 
 	param := w.param()

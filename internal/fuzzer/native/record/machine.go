@@ -89,7 +89,7 @@ func tapsOf(p *gobuild.Package) (*Taps, error) {
 func (t *Taps) files(setup string, read func(string) ([]byte, error)) (map[string][]byte, error) {
 	folder := filepath.Join(t.ModuleDir, logtapFolder)
 	files := map[string][]byte{
-		filepath.Join(folder, "logtap.go"): []byte(native.LanguageVersion + logtapSource),
+		filepath.Join(folder, "logtap.go"): []byte(gobuild.LanguageVersion + logtapSource),
 		filepath.Join(folder, "setup.go"):  []byte("package logtap\n\nimport \"os\"\n\nfunc init() {" + setup + "}\n"),
 	}
 

@@ -72,16 +72,11 @@ func blockStarts(file *ast.File) (starts []token.Pos) {
 
 // testFile returns the test that runs the search. testing/synctest works only in a test.
 func testFile(p *gobuild.Package) []byte {
-	header := native.LanguageVersion
-	if p.HasOldTimers() {
-		header += "//go:debug asynctimerchan=0\n\n"
-	}
-
 	methods := map[string]string{}
 	for name, fn := range p.Methods {
 		methods[name] = fn.Name()
 	}
-	return fmt.Appendf(nil, testTemplate, header, p.Root.Types.Name(), p.Root.Types.Path(),
+	return fmt.Appendf(nil, testTemplate, gobuild.LanguageVersion, p.Root.Types.Name(), p.Root.Types.Path(),
 		native.SupportPath(p, "search/remix"), p.Options, methods)
 }
 
