@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
 	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
 	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 // newLocalPort returns service.port for the layer NoRaft. All replicas are the one machine, behind a leader's handlers.
@@ -19,7 +20,7 @@ func newLocalPort(m *localMachine) func(replica, client int) *simhttp.Server {
 	server := sync.OnceValue(func() *simhttp.Server {
 		life := m.run.ctx
 		judge := &watchcheck.Judge{Report: m.run.service.watchChecked, RoundsNeverFail: true}
-		api := inprocess.OfMachine(localPort{m},
+		api := node.MachineHandler(localPort{m},
 			inprocess.Config{Life: life, Queried: m.run.service.queried, WatchObserver: judge})
 		serve := func(w http.ResponseWriter, r *http.Request) {
 			r.Host = "localhost"

@@ -6,7 +6,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -123,7 +122,7 @@ func (c *canisterRecord) wantsRecentTime(o *canister.Outcome) bool {
 	if _, isGo := sections[program.PublicSection+program.GoMetadata]; !isGo {
 		return false
 	}
-	declared, found := sections[codec.ClockReadsSection]
+	declared, found := sections[program.ClockReadsSection]
 	if !found {
 		return true
 	}

@@ -16,9 +16,10 @@ import (
 // machineID is the ID of the leader that a state machine without Raft stands for.
 const machineID = "n1"
 
-// machineHandler is inprocess.OfMachine. The types in this file implement only the methods that the handlers use for
-// the paths that inprocess.NeedsReplicas allows.
-func machineHandler(m inprocess.Machine, c inprocess.Config) http.Handler {
+// MachineHandler returns the client port of a leader whose state machine is m, for tests without Raft. It must get only
+// requests for the host localhost, and for which inprocess.NeedsReplicas returns false: the types in this file
+// implement only the methods that those use.
+func MachineHandler(m inprocess.Machine, c inprocess.Config) http.Handler {
 	defaults := Config{ID: machineID}.WithDefaults()
 	logger := slog.New(slog.DiscardHandler)
 	cfg := httpapi.Config{ID: machineID, QueueBytes: defaults.QueueBytes,

@@ -37,7 +37,7 @@ type resources struct {
 	clientAddr string
 	// crashLoop belongs to the newest replica. It is nil in a node from StartOn.
 	crashLoop atomic.Pointer[crashloop.Monitor]
-	// watchObserver is nil unless a test has called inprocess.ObserveWatches.
+	// watchObserver is nil unless a test has called ObserveWatches.
 	watchObserver atomic.Pointer[watch.Observer]
 }
 

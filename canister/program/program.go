@@ -51,6 +51,11 @@ const keepMemorySection = PrivateSection + "enhanced-orthogonal-persistence"
 // lists the import paths of the packages outside the standard library, one on each line.
 const GoMetadata = "lockstep:go"
 
+// ClockReadsSection names the section in which a Go package's module declares how often its own runtime reads the clock
+// in a query. If a query has read it exactly that often, its answer does not depend on the time. Modules of releases up
+// to 0.10 lack the section.
+const ClockReadsSection = PrivateSection + "lockstep:go:clock-reads"
+
 // Metadata returns the named metadata section, such as candid:service. A public section takes precedence over a private
 // one. ok is false if there is neither.
 func (p *Program) Metadata(name string) (contents []byte, ok bool) {

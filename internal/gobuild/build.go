@@ -147,7 +147,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
 	wasm = appendSection(wasm, metadata.SourceSection, identity.Encode())
 	if s.settings.isSupported() {
-		wasm = appendSection(wasm, codec.ClockReadsSection, codec.OwnClockReads)
+		wasm = appendSection(wasm, wasmprogram.ClockReadsSection, codec.OwnClockReads)
 	}
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))

@@ -24,7 +24,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/harness/knobs"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
-	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -132,7 +131,7 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 		t.faults.listen(in)
 		close(over)
 	}()
-	inprocess.ObserveWatches(n, &watchcheck.Judge{Report: func(r watchreport.Report) { t.out.emit(r.Event()) }})
+	n.ObserveWatches(&watchcheck.Judge{Report: func(r watchreport.Report) { t.out.emit(r.Event()) }})
 	finish := t.Follow(n)
 	select {
 	case <-over:

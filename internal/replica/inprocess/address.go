@@ -44,7 +44,7 @@ func IsCall(path string) bool {
 // OpensSession reports whether a path is one that opens a session.
 func OpensSession(path string) bool { return path == "/v2/json/sessions" || path == "/v1/sessions" }
 
-// NeedsReplicas reports whether a path is beyond the handler of OfMachine, which serves calls, sessions and probes.
+// NeedsReplicas reports whether a path is beyond node.MachineHandler, which serves calls, sessions and probes.
 func NeedsReplicas(path string) bool {
 	if c, ok := ParseCall(path); ok {
 		return c.Program == fsm.ManagementCanister // its calls may carry modules

@@ -1,5 +1,5 @@
-// Package inprocess gives simulations the handlers of a replica's client port, without adding to the API of package
-// node. That package sets OfNode and OfMachine when it is initialized, since only it can import the handlers.
+// Package inprocess has what a simulation shares with the handlers of a replica's client port: their configuration,
+// the host names of processes, and the paths of calls.
 //
 // The package starts no goroutines. The tests of clustertest cover the handlers.
 package inprocess

@@ -8,21 +8,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 )
 
-var (
-	// OfNode returns the handler of a *node.Node from node.StartOn.
-	OfNode func(node any, c Config) http.Handler
-	// OfMachine returns the handler of a leader whose state machine is m. It must get only requests for the host
-	// localhost, and for which NeedsReplicas returns false.
-	OfMachine func(m Machine, c Config) http.Handler
-	// ObserveWatches shows o the polls that reach the client port of a *node.Node from node.Start.
-	ObserveWatches func(node any, o watch.Observer)
-)
-
 // Config connects a handler to its simulation.
 type Config struct {
 	// Life ends the handler's streams, and frees what it holds.
 	Life context.Context
-	// Peers carries the requests to other nodes. OfMachine ignores it.
+	// Peers carries the requests to other nodes. node.MachineHandler ignores it.
 	Peers http.RoundTripper
 	// Queried is called with each answered query, before the client gets it. An error refuses the query. ctx is that
 	// of the request, unless the query is stale or in a stream.
