@@ -1,13 +1,9 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
 	"testing"
 	"testing/synctest"
 )
-
-const virtualTime = true
 
 // bubble runs f in a testing/synctest bubble, where time is virtual. It creates its own test, since the caller may have
 // no *testing.T.

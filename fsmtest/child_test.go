@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest_test
 
 import (
@@ -13,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // TestFailing is a user's test that fails in virtual time only. Its name is no regular expression, and its first machine is correct.
@@ -46,9 +45,7 @@ func TestEveryRepetitionHasVirtualTime(t *testing.T) {
 }
 
 func TestPrintedCommandRepeatsTheFailure(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts the test binary again")
-	}
+	longtest.Require(t, "starts the test binary again")
 	out := failing(t, "-test.run=^TestFailing$")
 	words := regexp.MustCompile(`to repeat it: go test -run '([^']*)' (\S+)`).FindStringSubmatch(out)
 	if words == nil {
@@ -60,9 +57,7 @@ func TestPrintedCommandRepeatsTheFailure(t *testing.T) {
 }
 
 func TestPartThatCannotRunIsNoted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
+	longtest.Require(t, "needs clusters")
 	heard := &recorder{TB: t}
 	fsmtest.Run(heard, fsmtest.Options{Command: toyCommand, Seeds: 2, New: func(testing.TB) raft.FSM {
 		if time.Now().Year() == 2000 { // where virtual time begins

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest_test
 
 import (
@@ -13,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // A server for the toy: clients set keys and read them. Reads do not go through the log.
@@ -152,9 +151,7 @@ var clients = []struct {
 }
 
 func TestAClientThatGetsNoAnswerFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
+	longtest.Require(t, "needs clusters")
 	t.Parallel()
 	broken := func(*raft.Raft, raft.FSM, []byte) (any, error) { return nil, fmt.Errorf("no handler") }
 	heard, client := &recorder{TB: t}, &fsmtest.Client{Model: newValues, Operation: serverOperation, Do: broken}
@@ -170,9 +167,7 @@ func TestAClientThatGetsNoAnswerFails(t *testing.T) {
 func TestServer(t *testing.T) { testServer(t) }
 
 func TestClients(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
+	longtest.Require(t, "needs clusters")
 	for _, c := range clients {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -17,7 +15,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // words is a machine that stores the words it receives.
@@ -146,9 +145,7 @@ func requireExact(t *testing.T, inexact error) {
 
 // Faults must have an effect, and clusters must settle afterwards. Otherwise no machine would ever fail in a cluster.
 func TestEveryFaultStrikes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
+	longtest.Require(t, "needs clusters")
 	const seeds = 15 // each kind has two turns
 	v, _ := clustersOnly(t, newWords, seeds)
 	if v.Clusters != seeds*scenariosPerSeed || v.Text != "" {

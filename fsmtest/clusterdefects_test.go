@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest_test
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // These machines fail only where a replica is sent a snapshot while it writes one, or has written one.
@@ -187,9 +186,7 @@ func (m *graceMachine) Restore(from io.ReadCloser) error {
 }
 
 func TestDefectsThatOnlyAClusterShows(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
+	longtest.Require(t, "needs clusters")
 	for name, p := range map[string]struct {
 		machine func(testing.TB) raft.FSM
 		says    string

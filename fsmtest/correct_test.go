@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // correct are machines without a defect, each of another kind. More of them, with databases, are in the module fsmtest/public.
@@ -39,7 +40,7 @@ func TestNoCorrectMachineIsAccused(t *testing.T) {
 			t.Parallel()
 			heard := &recorder{TB: t}
 			o := fsmtest.Options{New: c.machine, Command: c.command, Seeds: 6}
-			if testing.Short() {
+			if !longtest.Enabled() {
 				o.Seeds = 1
 			}
 			fsmtest.Run(heard, o)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestNeedsOnlyRaft: the package has no dependencies beyond those of hashicorp/raft.
+// TestNeedsOnlyRaft: the package links no third-party package beyond those of hashicorp/raft.
 func TestNeedsOnlyRaft(t *testing.T) {
 	list := func(name string) []string {
 		command := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", name)
@@ -18,13 +18,13 @@ func TestNeedsOnlyRaft(t *testing.T) {
 		}
 		return strings.Fields(string(out))
 	}
-	const own = "github.com/lockstep-raft/lockstep/fsmtest"
-	allowed := map[string]bool{own: true}
+	const own = "github.com/lockstep-raft/lockstep/"
+	allowed := map[string]bool{}
 	for _, name := range list("github.com/hashicorp/raft") {
 		allowed[name] = true
 	}
 	for _, name := range list(".") {
-		if !allowed[name] && !strings.HasPrefix(name, own+"/internal/") {
+		if !allowed[name] && !strings.HasPrefix(name, own) {
 			t.Errorf("fsmtest needs %s, and hashicorp/raft does not", name)
 		}
 	}

@@ -31,12 +31,12 @@
 // # In a cluster
 //
 // A machine that passes then runs in simulated clusters with real raft instances, in virtual time. Replicas lose power,
-// are partitioned and receive snapshots. Each must reach the same state as a machine that only applies the log. This
-// part needs Go 1.25, and go test -short skips it.
+// are partitioned and receive snapshots. Each must reach the same state as a machine that only applies the log.
+// go test -short skips this part.
 //
-//	scenario ─► cluster (cluster.go, drive.go) ─► member (member.go): raft behind internal/raftguard
+//	scenario ─► cluster (cluster.go, drive.go) ─► member (member.go): raft behind raftguard
 //	                                                ├─► the machine (driven.go, writing.go)
-//	                                                └─► internal/ground, snapshots.go: network, log, snapshots
+//	                                                └─► chaos/ground, snapshots.go: network, log, snapshots
 //
 // verdict.go compares the replicas, and search.go shrinks a failing scenario.
 //

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -11,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 func (c *cluster) runStep(s step, at int) {

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -10,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
 // recordingFSM is the raft.FSM that one incarnation's raft calls. It forwards the calls to the state machine under

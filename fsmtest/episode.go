@@ -1,11 +1,9 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
 	"time"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // commonEpisode adds a randomly chosen fault episode for member n, from the kinds that expose the most bugs.

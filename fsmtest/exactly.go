@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -13,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/exact"
+	"github.com/lockstep-raft/lockstep/exact"
 )
 
 // To make a seed reproducible, each seed's clusters run in their own process under package exact, which makes the Go

@@ -1,4 +1,4 @@
-//go:build go1.25 && linux && amd64
+//go:build linux && amd64
 
 package fsmtest_test
 
@@ -18,14 +18,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/exact"
 	"github.com/lockstep-raft/lockstep/fsmtest"
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/exact"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 func needExactRuns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
+	longtest.Require(t, "needs clusters")
 	run, err := exact.Start(exec.Command(os.Args[0], "-test.run=^$"), exact.Options{})
 	if errors.Is(err, syscall.EPERM) {
 		if strings.Contains(os.Getenv("LOCKSTEP_FACILITIES"), "ptrace") {

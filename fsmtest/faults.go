@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -8,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // healFunc is a function that ends an active fault, and returns how often the fault had an effect.

@@ -106,9 +106,6 @@ func Run(t testing.TB, o Options) {
 	rn.checkVariation(v)
 	rn.checkCoverage()
 	t.Log(rn.summary(lists, int(last-first+1), time.Since(began).Seconds()))
-	if !virtualTime {
-		t.Log("pauses between commands and simulated clusters were not tested: they need Go 1.25")
-	}
 	if !rn.failed && testing.Short() {
 		t.Log("skipped with -short: simulated clusters")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // auditMachine keeps a rare command outside its snapshot. That has several findings, and to shorten them all takes over 10 s.
@@ -55,9 +56,7 @@ func FuzzFailing(f *testing.F) {
 }
 
 func TestFuzzerFindsADefectOfASlowMachine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	longtest.Require(t, "takes seconds")
 	t.Parallel()
 	program, err := os.Executable()
 	if err != nil {

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest_test
 
 import (
@@ -21,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // The tests in this file check that a pass says what was not checked.
@@ -54,9 +53,7 @@ func hooked(hook func()) func(testing.TB) raft.FSM {
 }
 
 func TestPausesThatRunOutOfTimeAreNoted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for the time limit")
-	}
+	longtest.Require(t, "waits for the time limit")
 	t.Parallel()
 	never := make(chan bool) // made outside the bubble, so waiting for it stops virtual time, as a socket does
 	heard := heardOf(t, fsmtest.Options{Command: toyCommand, New: hooked(func() {
@@ -71,8 +68,8 @@ func TestPausesThatRunOutOfTimeAreNoted(t *testing.T) {
 func TestPanicThatDoesNotRecurIsNoted(t *testing.T) {
 	for _, part := range []string{"lists", "cluster"} {
 		t.Run(part, func(t *testing.T) {
-			if part == "cluster" && testing.Short() {
-				t.Skip("needs clusters")
+			if part == "cluster" {
+				longtest.Require(t, "needs clusters")
 			}
 			t.Parallel()
 			var applied atomic.Int64
@@ -110,9 +107,7 @@ func TestPanicBeforeRestoreIntoAUsedMachineFails(t *testing.T) {
 }
 
 func TestClusterThatDoesNotSettleIsCounted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs clusters")
-	}
+	longtest.Require(t, "needs clusters")
 	t.Parallel()
 	start := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 	heard := heardOf(t, fsmtest.Options{Command: toyCommand, New: hooked(func() {

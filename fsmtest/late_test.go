@@ -1,11 +1,8 @@
-//go:build go1.25
-
 package fsmtest_test
 
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -51,7 +48,6 @@ func (childless) Name() string { return "childless" }
 // A goroutine that writes after Apply races with the checks, and each outcome of the race must get the same report.
 // The test runs in virtual time, so that it decides who wins.
 func TestLateWriteIsFound(t *testing.T) {
-	t.Setenv("GODEBUG", os.Getenv("GODEBUG")+",asynctimerchan=0") // synctest needs it; go.mod's version turns it on
 	later, r := func(m *lateMachine) { m.setLater("yes") }, rand.New(rand.NewPCG(1, 0))
 	for _, c := range []struct {
 		name         string

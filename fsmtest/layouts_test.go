@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest_test
 
 import (
@@ -12,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 var ownWords []string
@@ -77,9 +76,7 @@ func TestLayout(t *testing.T) {
 }
 
 func TestSecondProcessFindsTheSameMachine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts the test binary again")
-	}
+	longtest.Require(t, "starts the test binary again")
 	out := failing(t, "-test.run", "^TestLayout$", "-test.v", "-word", "it's", "--word=b")
 	if !strings.Contains(out, "--- PASS: TestLayout ") || !strings.Contains(out, `-fsmtest.seed=1 -args -word 'it'\''s' --word=b`) {
 		t.Errorf("want a pass, and the test's own flags in the printed command:\n%s", out)

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -14,10 +12,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/raftguard"
+	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 // member is one replica of a cluster. It holds the state that survives a power loss.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest"
+	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
 // seldomMachine stores the first key of a map of two. Go begins with the same key seven times in eight, so most pairs of machines agree.
@@ -26,9 +27,7 @@ func (m *seldomMachine) Apply(*raft.Log) any {
 // Rare nondeterminism can show up in any comparison. The report must not blame Restore, Log.Data or a goroutine, and
 // its seed must fail again.
 func TestRareChanceIsToldAsChance(t *testing.T) {
-	if testing.Short() {
-		t.Skip("repeats its runs many times")
-	}
+	longtest.Require(t, "repeats its runs many times")
 	seed := flag.Lookup("fsmtest.seed").Value
 	defer seed.Set(seed.String())
 	if err := seed.Set("1"); err != nil {

@@ -89,9 +89,6 @@ func TestEachPlantedDefectIsFound(t *testing.T) {
 			}
 			heard := &recorder{TB: t}
 			fsmtest.Run(heard, fsmtest.Options{New: p.machine, Command: p.command, Seeds: 12}) // as many as without a limit in time
-			if p.says == "time that passes between commands" && strings.Contains(heard.log, "they need Go 1.25") {
-				t.Skip("needs virtual time")
-			}
 			reported, other := heard.failures, heard.notes
 			if p.note {
 				reported, other = heard.notes, heard.failures

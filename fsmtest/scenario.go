@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -8,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // scenario is the sequence of steps run on one cluster.

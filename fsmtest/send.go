@@ -32,8 +32,8 @@ func (job childJob) environment(variables []string, dir string) []string {
 	variables = append(variables, childVariable+"="+string(task),
 		// Keep temporary files in dir, which the parent removes: the child exits without running the test's cleanups.
 		"TMPDIR="+dir, "TMP="+dir, "GOTMPDIR="+dir,
-		// the timers of a go directive before 1.23 do not work in virtual time
-		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",asynctimerchan=0,randseednop=0", ","))
+		// The child seeds the global generator of math/rand.
+		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",randseednop=0", ","))
 	if job.Part == clusterPart {
 		variables = append(variables, "GOMAXPROCS=1") // reduces the number of possible interleavings
 	}

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -10,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // snapshotStore holds one member's snapshots across restarts. A power failure loses any snapshot whose sink is still

@@ -99,7 +99,7 @@ func (rn *runner) inVirtualTime(job childJob) verdict {
 	return v
 }
 
-func (rn *runner) hasVirtualTime() bool { return virtualTime && strings.HasPrefix(rn.t.Name(), "Test") }
+func (rn *runner) hasVirtualTime() bool { return strings.HasPrefix(rn.t.Name(), "Test") }
 
 // relay reports the finding in a child process's verdict to the test. If the child ended early without one, relay logs
 // a note, since silence would suggest that the machine has passed. part names the child's test in that note.

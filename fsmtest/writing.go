@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
@@ -12,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
 // This file keeps snapshots from stalling virtual time. Virtual time cannot advance while a goroutine waits for a

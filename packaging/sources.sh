@@ -12,7 +12,7 @@ mkdir -p "$out"
 
 # A clone may hold untracked keys and tokens.
 list() { if [ -e .git ]; then git ls-files -z "$@"; else find "$@" -type f -print0; fi; }
-list go.mod go.sum LICENSE $folders fsmtest | grep -zv -e /testdata/ -e '_test\.go$' -e '\.md$' |
+list go.mod go.sum LICENSE $folders | grep -zv -e /testdata/ -e '_test\.go$' -e '\.md$' |
 	xargs -0 cp --parents --no-preserve=mode -t "$out"
 
 # The package testdata holds the built-in canisters and workloads. The rest of its folder is fixtures.

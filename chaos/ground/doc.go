@@ -25,11 +25,4 @@
 //
 // There is one goroutine for each AppendEntries pipeline and each Swizzle, and one for each message that is delivered
 // late or that waits at the Gate of a paused replica.
-//
-// # Copies
-//
-// Package fsmtest is a module of its own, and cannot import this one. It has a copy below fsmtest/internal, which go
-// generate makes. TestCopiesAreCurrent fails when the two differ.
 package ground
-
-//go:generate go run -C ../.. ./internal/dev/copytofsmtest

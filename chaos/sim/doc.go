@@ -136,5 +136,5 @@ package sim
 //  3. If it can destroy acknowledged data, count that in `chaos/plan/budget.go`. Otherwise the checks report the loss
 //     as a violation.
 //  4. Add its row to `docs/reference/plans.md`. Use it in `fsmtest`'s scenarios, or give the reason against in
-//     `leftOut` (`fsmtest/cluster_test.go`). Run `go generate ./chaos/ground`.
+//     `leftOut` (`fsmtest/cluster_test.go`).
 //  5. Write it into a plan, and see that it has an effect: `cluster chaos --plan FILE`, with and without `--real`.

@@ -109,7 +109,7 @@ orders: ## count the bugs that other schedules find
 
 # fsmtest must report no failure for correct machines, in 1 000 seeds each. About 20 minutes of CPU time.
 seeds: ## fsmtest accuses no correct machine in 1 000 seeds
-	cd fsmtest && $(GO) test -v -timeout 2h -run TestNoCorrectMachineIsAccused . -fsmtest.seeds=1000
+	$(GO) test -v -timeout 2h -run TestNoCorrectMachineIsAccused ./fsmtest -fsmtest.seeds=1000
 	cd fsmtest/public && $(GO) test -v -timeout 2h -run TestDatabasesAndContainers . -fsmtest.seeds=1000
 
 # Measures exactly on published flaky tests, which it downloads into dist/flaky. Needs unshare and ip; takes about 40 minutes.
@@ -135,15 +135,15 @@ starters: ## build and call the project of cluster init in five languages
 	cmd/cluster/internal/initcmd/compilers.sh
 	LOCKSTEP_STARTERS=all $(GO) test -vet=off -count=1 -run TestStarters ./cmd/cluster
 
-# Vets fsmtest, with its copy of raftguard, and links its tests for every system that its users have. The binaries stay, so Go links only
+# Vets fsmtest, and links its tests, with raftguard, for every system that its users have. The binaries stay, so Go links only
 # what has changed. This computer's own platform shares its packages with the tests. The others never run, so they are not optimised.
 PLATFORMS := $(foreach system,linux darwin windows,$(system)-amd64 $(system)-arm64)
 UNOPTIMISED := '-gcflags=all=-N -l -B -c=1 -dwarf=false'
 platforms: ## vet and link fsmtest for Linux, macOS and Windows
-	@cd fsmtest && for p in $(PLATFORMS); do ( \
+	@for p in $(PLATFORMS); do ( \
 		export GOOS=$${p%-*} GOARCH=$${p#*-}; \
 		[ $$p = $(shell $(GO) env GOHOSTOS)-$(shell $(GO) env GOHOSTARCH) ] || { export CGO_ENABLED=0; set -- $(UNOPTIMISED); }; \
-		$(GO) vet "$$@" ./... && $(GO) test "$$@" -vet=off '-ldflags=-s -w' -c -o ../dist/platforms/$$p.test . && echo "ok  	fsmtest for $$p" \
+		$(GO) vet "$$@" ./fsmtest && $(GO) test "$$@" -vet=off '-ldflags=-s -w' -c -o dist/platforms/$$p.test ./fsmtest && echo "ok  	fsmtest for $$p" \
 	) || exit 1; done
 
 # Tests state machines on other people's databases, and those of public programs. It downloads and compiles them first.

@@ -13,7 +13,6 @@ race: ## the tests under the race detector
 # Long jobs share binaries, which two of them must not link at once.
 link: ## link the test binaries that are out of date
 	@$(LOCKED) $(GOTEST_KEPT) -c $(call packages,$(ALL)) >/dev/null
-	@cd fsmtest && $(LOCKED) $(GOTEST_KEPT) -c ./... >/dev/null
 
 # The tests that depend on the host run again with the system calls of a container, and of an old kernel without ptrace.
 HOST_TESTS := ./exact ./cmd/exactly ./memstore ./memstore/bench ./internal/host/powerloss ./internal/host/sandbox \
@@ -36,10 +35,11 @@ long-chaos: ## the long tests of chaos
 	@$(call long,$(call packages,./chaos/...))
 
 long-rest: ## the long tests of the other packages
-	@$(call long,$(filter-out ./cmd/cluster $(call packages,./chaos/... $(RACE)),$(call packages,$(ALL))))
+	@$(call long,$(filter-out ./cmd/cluster ./fsmtest $(call packages,./chaos/... $(RACE)),$(call packages,$(ALL))))
 
+# fsmtest.Run itself skips its clusters with -short, so nearly every test has a long form.
 long-fsmtest: ## all tests of fsmtest
-	@cd fsmtest && $(JOBTEST) ./...
+	@$(JOBTEST) ./fsmtest
 
 long-stores: ## the reader of SQLite against modernc's driver
 	@cd $(STORES) && $(JOBTEST) $(STORE_TAGS),modernc -run '^TestModernc' .

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-const fsmtestModule = "github.com/lockstep-raft/lockstep/fsmtest"
+const lockstepModule = "github.com/lockstep-raft/lockstep"
 
 // program is one version of a public program.
 type program struct {
@@ -34,7 +34,7 @@ func TestPrograms(t *testing.T) {
 	}
 }
 
-// prepare copies the module, adds the test and fsmtest to the copy, and returns the folder of the package.
+// prepare copies the module, adds the test and Lockstep to the copy, and returns the folder of the package.
 func (p program) prepare(t *testing.T) string {
 	root := t.TempDir()
 	var downloaded struct{ Dir string }
@@ -53,9 +53,9 @@ func (p program) prepare(t *testing.T) string {
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(folder, "fsm_test.go"), test, 0o644))
 
-	fsmtest, err := filepath.Abs("../..")
+	checkout, err := filepath.Abs("../../..")
 	must(t, err)
-	goMod(t, root, "edit", "-require="+fsmtestModule+"@v0.0.0", "-replace="+fsmtestModule+"="+fsmtest)
+	goMod(t, root, "edit", "-require="+lockstepModule+"@v0.0.0", "-replace="+lockstepModule+"="+checkout)
 	for _, module := range p.pinned {
 		path, _, _ := strings.Cut(module, "@")
 		goMod(t, root, "edit", "-replace="+path+"="+module)

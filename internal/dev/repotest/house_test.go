@@ -38,8 +38,8 @@ func tracked(t *testing.T) map[string]bool {
 	return files
 }
 
-// goFiles lists the module's Go files that git tracks, by slash path from the root, and those of the module fsmtest. Other nested modules and
-// guest programs are not part of it.
+// goFiles lists the module's Go files that git tracks, by slash path from the root. Nested modules and guest
+// programs are not part of it.
 func goFiles(t *testing.T) []string {
 	t.Helper()
 	known := tracked(t)
@@ -51,7 +51,7 @@ func goFiles(t *testing.T) []string {
 		name = filepath.ToSlash(name)
 		if entry.IsDir() {
 			_, nested := os.Stat(filepath.Join(name, "go.mod"))
-			if name != "." && name != "fsmtest" && (nested == nil || strings.HasPrefix(path.Base(name), ".") ||
+			if name != "." && (nested == nil || strings.HasPrefix(path.Base(name), ".") ||
 				name != "testdata" && strings.Contains("/"+name+"/", "/testdata/")) {
 				return fs.SkipDir
 			}
@@ -108,7 +108,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 }
 
 // withoutDocFile are the folders whose packages have their comment in another file, or need none.
-var withoutDocFile = []string{"cmd", "examples", "testdata", "fsmtest/public", "chaos/history/synth", "chaos/tempdir",
+var withoutDocFile = []string{"cmd", "examples", "testdata", "chaos/history/synth", "chaos/tempdir",
 	"chaos/internal/child", "chaos/internal/exactrun", "chaos/internal/rootcompare", "chaos/internal/sender",
 	"internal/harness/packagebench/store", "pagetrie/bench", "pagetrie/internal"}
 

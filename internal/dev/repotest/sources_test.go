@@ -2,7 +2,6 @@ package repotest
 
 import (
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,16 +15,14 @@ func TestPackagedSourcesAreComplete(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 
-	for _, module := range []string{".", "fsmtest"} {
-		got := sourceFiles(t, filepath.Join(copied, module))
-		for _, file := range sourceFiles(t, module) {
-			isLibrary := !strings.Contains(file, "/lockstep/cmd/") && !strings.Contains(file, "/lockstep/examples/")
+	got := sourceFiles(t, copied)
+	for _, file := range sourceFiles(t, ".") {
+		isLibrary := !strings.Contains(file, "/lockstep/cmd/") && !strings.Contains(file, "/lockstep/examples/")
 
-			// A pattern that embeds a package's sources also matches its tests, which no build reads.
-			isNeeded := isLibrary && !strings.HasSuffix(file, "_test.go")
-			if isNeeded && !slices.Contains(got, file) {
-				t.Errorf("the copy lacks %s: does git track it?", file)
-			}
+		// A pattern that embeds a package's sources also matches its tests, which no build reads.
+		isNeeded := isLibrary && !strings.HasSuffix(file, "_test.go")
+		if isNeeded && !slices.Contains(got, file) {
+			t.Errorf("the copy lacks %s: does git track it?", file)
 		}
 	}
 }

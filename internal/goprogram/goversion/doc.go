@@ -18,4 +18,4 @@ package goversion
 //  6. Run `make check-full`, which now compiles with the new version. A test then names the
 //     pages, the starters and the Dockerfile that still have the old number.
 //
-// Leave package `internal/text/frozen` as it is, and the `go` line of `fsmtest`, which would raise that of its users.
+// Leave package `internal/text/frozen` as it is.
