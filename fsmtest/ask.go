@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // linearizabilityCheck is the linearizability check of the clients' responses. It only holds the texts for reporting a
@@ -125,7 +125,7 @@ func (inc *incarnation) executeRecovering(operation []byte) (r reply) {
 	if err != nil {
 		return reply{err: err}
 	}
-	return reply{answer: image.Of(answer, inc.member.cluster.runner.modulePath)}
+	return reply{answer: inc.member.cluster.runner.rule.Reply(answer)}
 }
 
 func (inc *incarnation) do(operation []byte) (any, error) {

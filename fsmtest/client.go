@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // Client describes a server's requests and their expected responses. In simulated clusters, several clients send
@@ -43,10 +41,11 @@ func (c *Client) validate(t testing.TB) {
 	if c.Model == nil {
 		t.Fatal("fsmtest: Options.Client needs Model, which creates the reference implementation")
 	}
-	switch m := c.Model(); {
-	case m == nil:
+	m := c.Model()
+	if m == nil {
 		t.Fatal("fsmtest: Client.Model returned nil instead of a model")
-	case !image.HoldsState(reflect.TypeOf(m)):
+	}
+	if kind := reflect.TypeOf(m); !ruleFor(kind).HoldsState(kind) {
 		t.Fatalf("fsmtest: the state of a %T cannot be seen. Keep it in the fields of a struct", m)
 	}
 }

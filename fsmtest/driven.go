@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // recordingFSM is the raft.FSM that one incarnation's raft calls. It forwards the calls to the state machine under
@@ -151,7 +151,7 @@ func (inc *incarnation) recordEntries(entries ...*raft.Log) {
 }
 
 func (inc *incarnation) recordAnswer(e *raft.Log, answer any) {
-	seen := image.Of(answer, inc.member.cluster.runner.modulePath)
+	seen := inc.member.cluster.runner.rule.Reply(answer)
 	inc.mu.Lock()
 	defer inc.mu.Unlock()
 	inc.answers[e.Index] = seen

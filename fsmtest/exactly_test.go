@@ -66,7 +66,7 @@ func TestFailingInClusters(t *testing.T) {
 		t.Skip("other tests run it")
 	}
 	t.Setenv("FSMTEST_HOME", t.TempDir()+strings.Repeat("/.", rand.IntN(200)))
-	t.Chdir("internal")
+	t.Chdir("public")
 	t.Run("store", func(t *testing.T) {
 		fsmtest.Run(t, fsmtest.Options{New: plain[counterMachine], Command: toyCommand, Seeds: 1})
 		fsmtest.Run(t, lucky(func() any { return len(os.Getenv("FSMTEST_HOME")) + os.Getpid() }))

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -135,33 +134,15 @@ func TestFuzzFailsIfNothingIsCompared(t *testing.T) {
 	wantText(t, string(out), "--- FAIL: FuzzIdle", "nothing was compared")
 }
 
-// lockedTable is an SQL driver for a database that lists one table and fails to read it.
-type lockedTable struct {
-	driver.Connector
-	driver.Conn
-	listed bool
-}
+// otherDriver is an SQL driver for another database than SQLite. The module fsmtest/public has an SQLite table that
+// cannot be read.
+type otherDriver struct{}
 
-func (*lockedTable) Connect(context.Context) (driver.Conn, error) { return new(lockedTable), nil }
-func (*lockedTable) Close() error                                 { return nil }
-func (*lockedTable) Columns() []string                            { return []string{"name", "sql"} }
+func (otherDriver) Connect(context.Context) (driver.Conn, error) { return nil, errors.ErrUnsupported }
+func (otherDriver) Open(string) (driver.Conn, error)             { return nil, errors.ErrUnsupported }
+func (otherDriver) Driver() driver.Driver                        { return otherDriver{} }
 
-func (*lockedTable) QueryContext(_ context.Context, query string, _ []driver.NamedValue) (driver.Rows, error) {
-	if !strings.Contains(query, "sqlite_master") {
-		return nil, errors.New("no such module")
-	}
-	return new(lockedTable), nil
-}
-
-func (d *lockedTable) Next(row []driver.Value) error {
-	if d.listed {
-		return io.EOF
-	}
-	d.listed, row[0], row[1] = true, "counts", "CREATE VIRTUAL TABLE counts"
-	return nil
-}
-
-func TestTableThatCannotBeRead(t *testing.T) {
+func TestDatabaseThatCannotBeRead(t *testing.T) {
 	type withDatabase struct {
 		raft.FSM
 		db *sql.DB
@@ -170,12 +151,14 @@ func TestTableThatCannotBeRead(t *testing.T) {
 		t.Run(defect, func(t *testing.T) {
 			t.Parallel()
 			heard := heardOf(t, fsmtest.Options{New: func(t testing.TB) raft.FSM {
-				db := sql.OpenDB(new(lockedTable))
+				db := sql.OpenDB(otherDriver{})
 				t.Cleanup(func() { _ = db.Close() })
 				return &withDatabase{hidden(defect)(t), db}
 			}})
 			wantFailure(t, heard, says...)
-			wantText(t, strings.Join(heard.notes, "\n"), `table "counts"`, "no such module")
+			if defect == "" {
+				wantText(t, heard.log, "seen only through snapshots and answers", "sql.DB")
+			}
 		})
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // answerRoot is the first element of the paths into Apply's result.
@@ -103,17 +103,18 @@ func elementsOf(d image.Difference) (inside []image.Difference) {
 		return nil
 	}
 	for i, p := range filled.Parts {
-		inside = append(inside, d.Below(keyOf(p, i), filled.Form, p.Image, nil))
+		inside = append(inside, image.Difference{Path: d.Path + keyOf(filled, i), Before: p.Image})
 	}
 	return inside
 }
 
-// keyOf returns the path segment for p, which is part number i of its parent: p's name, or "[i]" for a list element.
-func keyOf(p image.Part, i int) string {
-	if p.Name == "" {
+// keyOf returns the path segment for part number i of m: "[i]" in a list, and otherwise its name. That is "" for the
+// rows of a go-memdb table, which lie next to its indexes.
+func keyOf(m *image.Image, i int) string {
+	if m.Form == image.List {
 		return "[" + strconv.Itoa(i) + "]"
 	}
-	return p.Name
+	return m.Parts[i].Name
 }
 
 // hasPath reports whether a pattern matches any path in an image.
@@ -122,7 +123,8 @@ func hasPath(m *image.Image, pattern []string) bool {
 		return m != nil
 	}
 	for i, p := range m.Parts {
-		if prefixMatches([]string{strings.TrimPrefix(keyOf(p, i), ".")}, pattern[:1]) && hasPath(p.Image, pattern[1:]) {
+		step := segments(keyOf(m, i))
+		if prefixMatches(step, pattern) && hasPath(p.Image, pattern[min(len(step), len(pattern)):]) {
 			return true
 		}
 	}

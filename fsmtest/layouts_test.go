@@ -57,7 +57,7 @@ func TestLayout(t *testing.T) {
 		}
 	})
 	t.Run("folder", func(t *testing.T) {
-		t.Chdir("internal")
+		t.Chdir("public")
 		bad(t)
 	})
 	t.Run("variable", func(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // request is one operation as its client saw it.
@@ -81,7 +81,7 @@ func (s *linearizer) search(sum uint64, model Model) bool {
 			model = s.replay()
 		}
 		before := s.runner.stateOf(model)
-		answer := image.Of(model.Do(bytes.Clone(c.operation)), s.runner.modulePath)
+		answer := s.runner.rule.Reply(model.Do(bytes.Clone(c.operation)))
 		after := s.runner.stateOf(model)
 		switch {
 		case c.answer != nil && len(s.runner.visibleInAnswers(image.Differences(answer, c.answer))) > 0:
@@ -115,4 +115,5 @@ func (s *linearizer) replay() Model {
 	return model
 }
 
-func (rn *runner) stateOf(m Model) uint64 { return image.Of(m, rn.modulePath).Sum }
+// stateOf returns a hash of a model. Models with equal hashes must answer alike, so the layout of containers counts.
+func (rn *runner) stateOf(m Model) uint64 { return rn.rule.SumWithLayout(m) }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // register is a model: "r" reads it, "x" writes an x.
@@ -29,7 +29,7 @@ func fits(calls []*request, m register) bool {
 			continue
 		}
 		next := m
-		if answer := image.Of(next.Do(c.operation), ""); c.answer != nil && answer.Sum != c.answer.Sum {
+		if answer := new(image.Rule).Reply(next.Do(c.operation)); c.answer != nil && answer.Sum != c.answer.Sum {
 			continue
 		}
 		if fits(slices.Delete(slices.Clone(calls), i, i+1), next) {
@@ -53,9 +53,9 @@ func history(r *rand.Rand) []*request {
 		case c == nil:
 			calls[i] = &request{operation: []byte{"rrab"[r.IntN(4)]}, began: at, ended: never}
 		case r.IntN(5) > 0: // or there is no answer
-			c.ended, c.answer = at, image.Of(m.Do(c.operation), "")
+			c.ended, c.answer = at, new(image.Rule).Reply(m.Do(c.operation))
 			if c.operation[0] == 'r' && r.IntN(4) == 0 {
-				c.answer = image.Of(int("\x00ab"[r.IntN(3)]), "")
+				c.answer = new(image.Rule).Reply(int("\x00ab"[r.IntN(3)]))
 			}
 		}
 	}
@@ -94,7 +94,7 @@ func TestAnExhaustedSearchIsUndecided(t *testing.T) {
 	for i := range 16 {
 		calls = append(calls, &request{operation: []byte{'a' + byte(i)}, began: i, ended: never})
 	}
-	calls = append(calls, &request{operation: []byte("r"), began: 20, ended: 21, answer: image.Of(int('z'), "")})
+	calls = append(calls, &request{operation: []byte("r"), began: 20, ended: 21, answer: new(image.Rule).Reply(int('z'))})
 	wrong, decided := rn.checkLinearizable(calls)
 	if got := tallyCalls(calls, decided); wrong != nil || got.Undecided != 1 || got.Answers != 0 {
 		t.Errorf("misfit %+v, tally %+v: want an undecided cluster", wrong, got)

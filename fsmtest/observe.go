@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // callers returns the source locations of up to four of the state machine's own frames in a panic's stack trace.
@@ -35,10 +35,13 @@ func (r *replica) captureState() *image.Image {
 	if r.outcome.failure != nil {
 		return nil
 	}
+
+	var state any = r.fsm
 	if r.runner.State != nil {
-		return image.Of(r.runner.State(r.fsm), r.runner.modulePath)
+		state = r.runner.State(r.fsm)
 	}
-	return image.Of(r.fsm, r.runner.modulePath)
+	m, _ := r.runner.rule.Read(state)
+	return m
 }
 
 // failureOfPanic describes the panic p of a method, at the entry at. The function that recovers p must call it.

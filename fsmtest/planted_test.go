@@ -30,7 +30,7 @@ var planted = []struct {
 	{name: "address in an error", machine: plain[addressMachine], says: "address in memory"},
 	{name: "counter outside the snapshot", machine: plain[counterMachine], says: "Snapshot does not write this field"},
 	{name: "table outside the snapshot", machine: plain[tableMachine], says: "before,  "},
-	{name: "key of a search tree lost", machine: plain[prunedTreeMachine], says: "root.key", command: numberCommand},
+	{name: "key of a search tree lost", machine: plain[prunedTreeMachine], says: "root[0]:  {key: 7, count: 1} before,  absent after", command: numberCommand},
 	{name: "index computed anew", machine: plain[reindexMachine], says: "Restore does not rebuild it"},
 	{name: "numbers become floats", machine: plain[floatsMachine], says: "(float64)"},
 	{name: "nil map after Restore", machine: plain[nilMapMachine], says: "nil map"},

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // replica drives one machine as raft does, and records its responses.
@@ -109,7 +109,7 @@ func (r *replica) apply(l *raft.Log, at int) {
 }
 
 func (r *replica) recordAnswer(at int, answer any) {
-	r.outcome.answers[at] = image.Of(answer, r.runner.modulePath)
+	r.outcome.answers[at] = r.runner.rule.Reply(answer)
 }
 
 // afterBatch runs after a batch was applied. It records a failure if the machine modified the entries' data. Depending

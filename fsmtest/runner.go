@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // runner holds the state of one call to Run.
@@ -20,7 +20,7 @@ type runner struct {
 	Options
 	t                    testing.TB
 	kind                 reflect.Type     // the state machine's type
-	modulePath           string           // the state machine's module path; see modulePathOf
+	rule                 image.Rule       // reads the machine and its answers
 	machineCount         int              // number of machines created
 	noise                map[*check]noise // for each check, the paths whose differences are not reported
 	reported             map[*check]bool  // checks that have reported a failure
@@ -62,11 +62,17 @@ func newRunner(t testing.TB, o Options) *runner {
 		t.Fatal("fsmtest: New returned nil instead of a machine")
 	}
 	rn.kind = reflect.TypeOf(machine)
-	rn.modulePath = modulePathOf(rn.kind)
+	rn.rule = *ruleFor(rn.kind)
 	rn.coverage.matched, rn.usesFiles = map[string]bool{}, len(h.dirs) > 0
 	rn.coverage.unread = map[string]string{}
 	rn.refusesEmptySnapshot = refusesSnapshot(machine)
 	return rn
+}
+
+// ruleFor returns the rule that reads a machine of type t. The test reads no source, so no directive can mark the
+// user's loggers.
+func ruleFor(t reflect.Type) *image.Rule {
+	return &image.Rule{Modules: []string{modulePathOf(t)}, SkipOwnLoggers: true, StrictTrees: true}
 }
 
 // modulePathOf guesses the module path of a type from the first three elements of its import path: host, owner and
@@ -188,11 +194,21 @@ func (rn *runner) sample(s script) raft.FSM {
 		rn.empty = r.captureState()
 		before := image.PlainFiles(h.dirs)
 		if r.feed(s.entries, 0, min(len(s.entries), unseenEntries)); rn.State == nil {
-			rn.survey = image.SurveyOf(r.fsm, rn.modulePath)
+			rn.survey = rn.surveyOf(r.fsm)
 			rn.survey.Files = !maps.Equal(before, image.PlainFiles(h.dirs))
 		}
 	}
 	return r.fsm
+}
+
+// surveyOf returns the kinds of storage in a machine's memory.
+func (rn *runner) surveyOf(machine raft.FSM) image.Survey {
+	_, s := rn.rule.Read(machine)
+	if s.Provisional { // image.Differences leaves out those rows
+		s.Store = true
+		s.Skipped = append(s.Skipped, "leveldb.DB")
+	}
+	return s
 }
 
 // machine returns an empty machine.
@@ -298,7 +314,7 @@ func refuseTooLarge(t testing.TB) {
 	switch p := recover(); p.(type) {
 	case nil:
 	case image.TooLarge:
-		t.Fatalf("fsmtest: the machine holds more than %d values, too many to compare. Let Options.State return its state, or a hash of it.", image.MaxParts)
+		t.Fatalf("fsmtest: the machine holds more than %d values or a very long chain of pointers, too much to compare. Let Options.State return its state, or a hash of it.", image.MaxParts)
 	default:
 		panic(p)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 func TestAThousandCommandsFollowARestore(t *testing.T) {
@@ -34,7 +34,8 @@ func TestCyclesWithoutPointers(t *testing.T) {
 		list[1] = list
 		root := map[string]any{"list": list}
 		root["child"] = map[string]any{"..": root}
-		return image.Of(root, "")
+		m, _ := new(image.Rule).Read(root)
+		return m
 	}
 	if same, other := image.Differences(folder(1), folder(1)), image.Differences(folder(1), folder(2)); len(same) != 0 || len(other) != 1 {
 		t.Errorf("equal values differ at %v, others at %v", same, other)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // summary returns the log message that says what was tested and what was skipped. lists is the number of command lists
@@ -57,7 +57,7 @@ func (s *coverage) findUnread(images ...*image.Image) {
 		}
 		visited[m] = true
 		for _, p := range m.Parts {
-			if p.Unread {
+			if p.IsUnreadTable() {
 				s.unread[strings.TrimPrefix(p.Name, ".")] = p.Text
 			} else if len(p.Parts) > 0 {
 				images = append(images, p.Image)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // Limits for finding "unseen" state: state that the memory walk cannot reach, in files, most storage engines, closures
@@ -60,7 +60,8 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 
 // mayMissState reports whether the machine can have state that the comparison of memory misses.
 func (rn *runner) mayMissState() bool {
-	return rn.State == nil && (!rn.survey.OnlyDatabase() || len(rn.coverage.unread) > 0)
+	onlyDatabase := rn.survey.Database && !rn.survey.Files && !rn.survey.Store
+	return rn.State == nil && (!onlyDatabase || len(rn.coverage.unread) > 0)
 }
 
 // unseenFinding returns the finding that the final snapshots of two outcomes differ.

@@ -15,13 +15,14 @@ import (
 type recorder struct {
 	testing.TB
 	failures []string
+	log      string
 }
 
-func (r *recorder) Helper()             {}
-func (r *recorder) Log(...any)          {}
-func (r *recorder) Logf(string, ...any) {}
-func (r *recorder) Failed() bool        { return len(r.failures) > 0 }
-func (r *recorder) Error(args ...any)   { r.failures = append(r.failures, fmt.Sprint(args...)) }
+func (r *recorder) Helper()                         {}
+func (r *recorder) Log(args ...any)                 { r.log += fmt.Sprintln(args...) }
+func (r *recorder) Logf(format string, args ...any) { r.Log(fmt.Sprintf(format, args...)) }
+func (r *recorder) Failed() bool                    { return len(r.failures) > 0 }
+func (r *recorder) Error(args ...any)               { r.failures = append(r.failures, fmt.Sprint(args...)) }
 func (r *recorder) says(text string) bool {
 	return strings.Contains(strings.Join(r.failures, "\n"), text)
 }
@@ -55,6 +56,25 @@ func TestDatabasesAreLookedInto(t *testing.T) {
 			})
 			if !heard.says("after Restore, the machine differs") {
 				t.Errorf("a lost record was not seen: %s", heard.failures)
+			}
+		})
+	}
+}
+
+func TestIgnoreNamesRowsOfDatabases(t *testing.T) {
+	for name, pattern := range map[string]string{
+		"go-memdb, radix tree": "FSM.db.records[*]",
+		"bbolt":                `FSM.db["records"][*]`,
+		"SQLite in memory":     "FSM.db.records[*]",
+	} {
+		t.Run(name, func(t *testing.T) {
+			heard := &recorder{TB: t}
+			fsmtest.Run(heard, fsmtest.Options{
+				New:     func(t testing.TB) raft.FSM { return forgetful{machines[name](t)} },
+				Command: command, Seeds: 2, Ignore: []string{pattern},
+			})
+			if heard.says("FSM.db") || strings.Contains(heard.log, "has matched nothing") {
+				t.Errorf("failures: %s\nlog: %s", heard.failures, heard.log)
 			}
 		})
 	}

@@ -4,10 +4,14 @@ import (
 	"database/sql"
 	"encoding/json"
 	"io"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
 	_ "modernc.org/sqlite"
+
+	"github.com/lockstep-raft/lockstep/fsmtest"
 )
 
 // sqliteMachine has its state in an SQLite database in memory, which its one connection holds.
@@ -72,4 +76,36 @@ func (m *sqliteMachine) Restore(from io.ReadCloser) error {
 		}
 	}
 	return nil
+}
+
+// withUnreadableTable returns an SQLite machine that also has a virtual table whose module is missing.
+func withUnreadableTable(t testing.TB) raft.FSM {
+	m := newSQLite(t)
+	_, err := m.(*sqliteMachine).db.Exec(`PRAGMA writable_schema = ON;
+		INSERT INTO sqlite_master VALUES ('table', 'counts', 'counts', 0, 'CREATE VIRTUAL TABLE counts USING missing(n)');
+		PRAGMA writable_schema = RESET`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestTableThatCannotBeRead(t *testing.T) {
+	for name, loads := range map[string]bool{"correct": true, "Restore loses a file": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			heard := &recorder{TB: t}
+			fsmtest.Run(heard, fsmtest.Options{Command: command, Seeds: 2, Commands: 200,
+				New: func(t testing.TB) raft.FSM {
+					return &journalled{withUnreadableTable(t), filepath.Join(t.TempDir(), "journal"), true, loads}
+				}})
+
+			if heard.Failed() == loads || (!loads && !heard.says("after Restore")) {
+				t.Errorf("failures: %q", heard.failures)
+			}
+			if !strings.Contains(heard.log, `table "counts"`) || !strings.Contains(heard.log, "no such module") {
+				t.Errorf("no note names the table and the error:\n%s", heard.log)
+			}
+		})
+	}
 }

@@ -92,8 +92,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 		folder, _, _ := strings.Cut(name, "/")
 		home := folder == "memstore" || folder == "canister"
 		// These look into users' state and runtime.
-		walk := isInAny(name, []string{"fsmtest", "internal/guest", "internal/fsmjudge/image",
-			"internal/fsmjudge/machine/sources"})
+		walk := isInAny(name, []string{"internal/guest", "internal/fsmjudge/image", "internal/fsmjudge/machine/sources"})
 		kernel := folder == "exact" || strings.HasPrefix(name, "internal/host/sandbox/") // make raw system calls
 		base := strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")
 		for _, imported := range imports(t, name) {
@@ -101,7 +100,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 				t.Errorf("%s uses cgo: only memstore/*_cgo.go and canister/*_cgo.go may", name)
 			}
 			if imported == "unsafe" && !(home && strings.HasSuffix(base, "_cgo") || (home || walk || kernel) && strings.HasSuffix(base, "_unsafe")) {
-				t.Errorf("%s imports unsafe: only memstore, canister, exact, sandbox, fsmtest, image, sources and guest may, in *_unsafe.go, and in *_cgo.go", name)
+				t.Errorf("%s imports unsafe: only memstore, canister, exact, sandbox, image, sources and guest may, in *_unsafe.go, and in *_cgo.go", name)
 			}
 		}
 	}

@@ -67,6 +67,12 @@ func (n *normalizer) findCycle(m *Image, isOnPath map[*Image]bool) {
 // tree returns the whole tree that the node m belongs to: its elements in order.
 func (n *normalizer) tree(m *Image) *Image {
 	root := n.rootOf(m)
+	if n.StrictTrees && root != m {
+		return n.build(n.rewritten, m, func() *Image {
+			return join(List, []Part{{Image: n.element(m)}, {Image: n.tree(root)}})
+		})
+	}
+
 	return n.build(n.rewritten, root, func() *Image {
 		nodes, depths := n.inOrder(root)
 		parts := make([]Part, len(nodes))
@@ -77,7 +83,7 @@ func (n *normalizer) tree(m *Image) *Image {
 		if slices.ContainsFunc(nodes, n.hasOrphan) {
 			parts = append(parts, Part{Image: NewLeaf(Leaf, "a node that does not point to its parent", false)})
 		}
-		if len(nodes) > 1 && areAllAlike(nodes) {
+		if len(nodes) > 1 && (areAllAlike(nodes) || (n.StrictTrees && hasRepeatsApart(nodes))) {
 			parts = append(parts, Part{Image: n.text(fmt.Sprint("nodes at the depths ", depths), false)})
 		} else if len(nodes) > 1 {
 			n.note("the shape of a binary tree")
@@ -140,6 +146,27 @@ func areAllAlike(nodes []*Image) bool {
 		}
 	}
 	return !slices.ContainsFunc(first.how.marked, func(f field) bool { return isNumber(f.Type) })
+}
+
+// hasRepeatsApart reports whether equal nodes have another node between them, as the operators of an expression and the
+// inner nodes of a trie do. A search tree keeps equal keys together. That errs towards a failure for a tree that
+// holds a sequence.
+func hasRepeatsApart(nodes []*Image) bool {
+	last := map[uint64]int{}
+	for at, m := range nodes {
+		var sum uint64
+		for i, f := range m.how.fields {
+			if f.role == dataRole {
+				sum = Mix(sum, m.Parts[i].Sum)
+			}
+		}
+
+		if before, ok := last[sum]; ok && before < at-1 {
+			return true
+		}
+		last[sum] = at
+	}
+	return false
 }
 
 // balancing is a number in the nodes of a binary tree.

@@ -26,8 +26,11 @@ func Distinct(a, b *Image) []Difference {
 	return d.list
 }
 
-// distinction is a running call of Distinct.
+// distinction is a running call of Distinct, Each or Differences.
 type distinction struct {
+	// byPath is set for Differences.
+	byPath bool
+
 	list []Difference
 	// found counts all differences, and counts those of each group.
 	found  int
@@ -63,13 +66,17 @@ func (d *distinction) compare(at Difference) {
 	if haveOneSum(a, b) || lacksOptional(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
 		return
 	}
-	if !haveOneForm(a, b) || reordered(a, b) && !a.is(unordered) {
+	if d.byPath && (at.Provisional || len(d.list) == maxByPath) {
+		return
+	}
+	isWhole := !haveOneForm(a, b) || (reordered(a, b) && !a.is(unordered))
+	if isWhole || (d.byPath && (isEmptied(a, b) || isEmptied(b, a))) {
 		d.report(at)
 		return
 	}
 
 	here := visit{before: a, after: b, stored: at.Stored, inCollection: at.inCollection}
-	if differs, ok := d.entered[here]; ok {
+	if differs, ok := d.entered[here]; ok && !(differs && d.byPath) {
 		if differs {
 			d.found++
 		}
@@ -77,7 +84,7 @@ func (d *distinction) compare(at Difference) {
 	}
 	if outer, isNested := d.kinds[a.owner]; isNested {
 		at.Kind, at.KindKeyed = outer.Kind, outer.KindKeyed
-	} else if a.owner != "" {
+	} else if a.owner != "" && !d.byPath {
 		d.kinds[a.owner] = at
 		defer delete(d.kinds, a.owner)
 	}
@@ -154,6 +161,11 @@ func isSameNumber(a, b *Image) bool {
 
 func (d *distinction) report(at Difference) {
 	d.found++
+	if d.byPath {
+		at.Path = strings.Join(d.steps, "")
+		d.list = append(d.list, at)
+		return
+	}
 	if d.each != nil {
 		at.Path = d.path()
 		place := *cmp.Or(d.element, &Place{Steps: slices.Clone(d.steps)})

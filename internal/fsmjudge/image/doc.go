@@ -3,7 +3,8 @@
 //	a machine or a reply ──walk.go──▶ fields ──normalize.go──▶ no layout ──cycles.go──▶ Image
 //	Image ──Encode, Decode──▶ another process ──Distinct──▶ paths, with the value on each side
 //
-// Its Rule follows package gostate, which compares twins under WebAssembly.
+// Its Rule follows package gostate, which compares twins under WebAssembly. Package fsmtest reads machines in the
+// test's own process, and lists paths with Differences. So the package must build without cgo, on macOS and Windows too.
 //
 // A known store is read by its rows, and Rule reads it through the machine's open transactions. The module storetest
 // tests each reader against its library.

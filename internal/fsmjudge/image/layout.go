@@ -221,7 +221,8 @@ var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore
 // The name is the only sign of an unknown logger, whose buffers and counters differ between correct machines. The
 // rules err towards a pass, since state in such a type is not compared. So the summary lists what they have skipped.
 //
-// Only a directive makes a type of the user's local, and libraries count as under WebAssembly.
+// Only a directive or Rule.SkipOwnLoggers makes a type of the user's local, and libraries count as under
+// WebAssembly.
 func (r *rules) isProcessLocal(t reflect.Type) bool {
 	path := t.PkgPath()
 	if path == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
@@ -235,6 +236,8 @@ func (r *rules) isProcessLocal(t reflect.Type) bool {
 	case isStore(path):
 		return path != "database/sql" || !strings.HasPrefix(t.Name(), "Null")
 	case isOfC(t), l.Store != library.GoMemDB && r.storeOfTransaction(t) != "":
+		return true
+	case r.isOwn(path) && r.SkipOwnLoggers && strings.HasSuffix(t.Name(), "Logger"):
 		return true
 	case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
 		return false

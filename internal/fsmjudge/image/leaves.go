@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"strconv"
+	"strings"
 )
 
 // Most fields of a large machine are zero, so they share these.
@@ -41,6 +42,12 @@ func errorImage(v reflect.Value) *Image {
 
 // IsError reports whether m is the image of an error.
 func (m *Image) IsError() bool { return m.Form == Leaf && m.is(errorValue) }
+
+// IsUnreadTable reports whether m stands for a table of SQLite whose query has failed. Its Text has the error.
+func (m *Image) IsUnreadTable() bool { return m.Unread && strings.HasPrefix(m.Text, queryFailure) }
+
+// queryFailure begins the Text of such a table.
+const queryFailure = "error "
 
 func numberImage(text string) *Image {
 	if text == "0" {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Rule is the rule by which cluster fuzz compares machines. It is the rule for twins under WebAssembly, except that
-// connections, files, timers and the like are local. Its methods may be called concurrently.
+// Rule is the rule by which cluster fuzz and fsmtest compare machines. It is the rule for twins under WebAssembly,
+// except that connections, files, timers and the like are local. Its methods may be called concurrently.
 type Rule struct {
 	// Modules has the paths of the user's modules.
 	Modules []string
@@ -22,6 +22,12 @@ type Rule struct {
 	Local []string
 	// Scratch names fields in the same way. Each has a batch or a transaction whose writes the next command discards.
 	Scratch []string
+
+	// SkipOwnLoggers makes a type of the user's local if its name ends in "Logger", as it is in a library.
+	SkipOwnLoggers bool
+	// StrictTrees compares two more facts about a binary tree: its shape if it looks like an expression, and the
+	// element at which a pointer enters it.
+	StrictTrees bool
 }
 
 // Read returns the image of a machine, or of the package variable that value points to. The root is read even if
@@ -48,6 +54,22 @@ func (r *Rule) Reply(value any) *Image {
 		return w.walkAny(value)
 	})
 }
+
+// SumWithLayout returns a hash of a value that includes the shapes of its trees and the order within its heaps. Those
+// can decide later results, such as which of two equal priorities comes first.
+func (r *Rule) SumWithLayout(value any) (sum uint64) {
+	r.rules().read(nil, func(w *walker) *Image {
+		sum = w.walkRoot(reflect.ValueOf(value)).Sum
+		for _, element := range slices.Concat(w.heaps...) {
+			sum = Mix(sum, element.Sum)
+		}
+		return nilImage // nothing to normalize
+	})
+	return sum
+}
+
+// HoldsState reports whether an image of a value of type t can have contents.
+func (r *Rule) HoldsState(t reflect.Type) bool { return !r.rules().isStateless(t) }
 
 // rules is a rule with the layouts of the types that it has met.
 type rules struct {

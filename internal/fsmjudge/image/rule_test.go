@@ -107,6 +107,15 @@ func (*machine) Apply()    {}
 func (*machine) Snapshot() {}
 func (*machine) Restore()  {}
 
+func TestSkipOwnLoggers(t *testing.T) {
+	r := ownRule()
+	r.SkipOwnLoggers = true
+	m, s := r.Read(&struct{ log auditLogger }{auditLogger{1}})
+	if len(m.Parts) > 0 || !slices.Equal(s.Local, []string{"image.auditLogger"}) {
+		t.Errorf("got %v, and the local types %q", m, s.Local)
+	}
+}
+
 func TestFieldsAndLoneValues(t *testing.T) {
 	for _, c := range []struct {
 		changed     *machine

@@ -387,6 +387,45 @@ func TestLinksThatAreData(t *testing.T) {
 	}
 }
 
+func TestStrictTrees(t *testing.T) {
+	minus := func(left, right *word) *word { return &word{"-", left, right} }
+	a, b, c := &word{text: "a"}, &word{text: "b"}, &word{text: "c"}
+	leaf := func(root string) any { return twoColored(root, "a", true)[0].left }
+	tree := twoColored("b", "a", true)[0]
+
+	r := ownRule()
+	r.StrictTrees = true
+	for _, c := range []struct {
+		name   string
+		pair   [2]any
+		differ bool
+	}{
+		{name: "search tree", pair: chains(9, 9, 9)},
+		{name: "red-black", pair: [2]any{twoColored("b", "a", true), twoColored("a", "b", true)}},
+		{name: "expression", pair: [2]any{minus(minus(a, b), c), minus(a, minus(b, c))}, differ: true},
+		{name: "above a pointer", pair: [2]any{leaf("b"), leaf("c")}, differ: true},
+		{name: "target of a pointer", pair: [2]any{tree, tree.left}, differ: true},
+	} {
+		if found := distinct(t, r, c.pair[0], c.pair[1]); (len(found) > 0) != c.differ {
+			t.Errorf("%s: found %q", c.name, kindsOf(found))
+		}
+	}
+}
+
+func TestSumWithLayout(t *testing.T) {
+	r := ownRule()
+	for name, pair := range map[string][2]any{
+		"tree":        chains(9, 9, 9),
+		"heap":        {jobs{{index: 1}, {}}, jobs{{}, {index: 1}}},
+		"struct heap": {&numberQueue{[]int{1, 2}}, &numberQueue{[]int{2, 1}}},
+	} {
+		first, again, other := r.SumWithLayout(pair[0]), r.SumWithLayout(pair[0]), r.SumWithLayout(pair[1])
+		if first != again || first == other {
+			t.Errorf("%s: got %x, again %x, and %x for another layout", name, first, again, other)
+		}
+	}
+}
+
 func TestEntryOfAHashTableIsGatheredOnce(t *testing.T) {
 	type entry struct {
 		key           string

@@ -119,7 +119,7 @@ func (w *walker) sqliteRows(db querier, table string, withRowID bool) *Image {
 		rows, err := w.rows(db, "SELECT "+columns+" FROM "+quoteName(table))
 		if err != nil {
 			w.survey.recordUnread(reflect.TypeFor[sql.DB]())
-			return newUnread("error " + err.Error())
+			return newUnread(queryFailure + err.Error())
 		}
 		return rows
 	}

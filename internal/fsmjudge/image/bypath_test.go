@@ -1,0 +1,89 @@
+package image
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func pathsOf(r *Rule, a, b any) (paths []string) {
+	before, _ := r.Read(a)
+	after, _ := r.Read(b)
+	for _, d := range Differences(before, after) {
+		paths = append(paths, d.Path)
+	}
+	return paths
+}
+
+func TestDifferencesListsEveryPath(t *testing.T) {
+	type index struct{ cache, data *thing }
+	shared := func(name string) index {
+		row := &thing{name: name}
+		return index{cache: row, data: row}
+	}
+	chain := func(last string) *thing {
+		first := &thing{name: last}
+		for range shownSteps {
+			first = &thing{next: first}
+		}
+		return first
+	}
+
+	for _, c := range []struct {
+		name string
+		a, b any
+		want []string
+	}{
+		{name: "equal", a: shared("a"), b: shared("a")},
+		{name: "shared object", a: shared("a"), b: shared("b"), want: []string{".cache.name", ".data.name"}},
+		{name: "emptied", a: map[string]int{"a": 0, "b": 1}, b: map[string]int{}, want: []string{""}},
+		{name: "filled", a: []int{}, b: []int{1, 2}, want: []string{""}},
+		{name: "long path", a: chain("a"), b: chain("b"), want: []string{strings.Repeat(".next", shownSteps) + ".name"}},
+		{name: "many of a kind", a: make([]int, 6), b: slices.Repeat([]int{1}, 6),
+			want: []string{"[0]", "[1]", "[2]", "[3]", "[4]", "[5]"}},
+	} {
+		if got := pathsOf(ownRule(), c.a, c.b); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// The number of paths doubles with each level.
+func TestDifferencesIsBounded(t *testing.T) {
+	diamonds := func(leaf any) any {
+		for range 60 {
+			leaf = &[2]any{leaf, leaf}
+		}
+		return leaf
+	}
+	if got := len(pathsOf(ownRule(), diamonds(1), diamonds(2))); got != maxByPath {
+		t.Errorf("got %d paths", got)
+	}
+}
+
+func TestDifferencesLeavesOutExcusedRows(t *testing.T) {
+	one, two := numberImage("1"), numberImage("2")
+	rows := func(value *Image) *Image { return join(Table, []Part{{"[0]", value}}) }
+
+	for name, pair := range map[string][2]*Image{
+		"expired":     {emptyTable, rows(one.with(optional))},
+		"provisional": {rows(one).with(provisional), rows(two).with(provisional)},
+	} {
+		a, b := Join([]Part{{".db", pair[0]}}), Join([]Part{{".db", pair[1]}})
+		if found := Differences(a, b); len(found) > 0 {
+			t.Errorf("%s: found %q", name, kindsOf(found))
+		}
+	}
+}
+
+// A caller may accept the other field, and the level would then be the only finding.
+func TestLevelIsExcusedBesideAnotherDifference(t *testing.T) {
+	type list struct {
+		head            *tower
+		level, searches int
+	}
+	low, high := &list{skipList(1, 1, "b"), 1, 5}, &list{skipList(2, 2, "b"), 2, 0}
+	if got := pathsOf(ownRule(), low, high); !slices.Equal(got, []string{".searches"}) {
+		t.Errorf("found %q", got)
+	}
+}
