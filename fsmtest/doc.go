@@ -23,20 +23,21 @@
 //	           └─ in batches, with bytes reused, … ────┘
 //
 // Memory is compared by reflection, through unexported fields, pointers, containers and cycles. This finds fields that
-// the snapshot omits, which a comparison of snapshots would miss. Functions, channels, locks, loggers, files and
-// connections are skipped. State in such places is compared through the snapshots that a machine writes after Restore
-// (unseen.go), and those of machines that apply the commands at different times (unseen_clock.go).
+// the snapshot omits, which a comparison of snapshots would miss. The comparer is that of cluster fuzz
+// (internal/fsmjudge/image). Functions, channels, locks, loggers, files and connections are skipped. State in such
+// places is compared through the snapshots that a machine writes after Restore (unseen.go), and those of machines that
+// apply the commands at different times (unseen_clock.go).
 // With [Options.Open], machines also restart on their own disk (restart.go).
 //
 // # In a cluster
 //
 // A machine that passes then runs in simulated clusters with real raft instances, in virtual time. Replicas lose power,
-// are partitioned and receive snapshots. Each must reach the same state as a machine that only applies the log. This
-// part needs Go 1.25, and go test -short skips it.
+// are partitioned and receive snapshots. Each must reach the same state as a machine that only applies the log.
+// go test -short skips this part.
 //
-//	scenario ─► cluster (cluster.go, drive.go) ─► member (member.go): raft behind internal/raftguard
+//	scenario ─► cluster (cluster.go, drive.go) ─► member (member.go): raft behind raftguard
 //	                                                ├─► the machine (driven.go, writing.go)
-//	                                                └─► internal/ground, snapshots.go: network, log, snapshots
+//	                                                └─► chaos/ground, snapshots.go: network, log, snapshots
 //
 // verdict.go compares the replicas, and search.go shrinks a failing scenario.
 //

@@ -30,7 +30,7 @@ var planted = []struct {
 	{name: "address in an error", machine: plain[addressMachine], says: "address in memory"},
 	{name: "counter outside the snapshot", machine: plain[counterMachine], says: "Snapshot does not write this field"},
 	{name: "table outside the snapshot", machine: plain[tableMachine], says: "before,  "},
-	{name: "key of a search tree lost", machine: plain[prunedTreeMachine], says: "root.key", command: numberCommand},
+	{name: "key of a search tree lost", machine: plain[prunedTreeMachine], says: "root[0]:  {key: 7, count: 1} before,  absent after", command: numberCommand},
 	{name: "index computed anew", machine: plain[reindexMachine], says: "Restore does not rebuild it"},
 	{name: "numbers become floats", machine: plain[floatsMachine], says: "(float64)"},
 	{name: "nil map after Restore", machine: plain[nilMapMachine], says: "nil map"},
@@ -89,9 +89,6 @@ func TestEachPlantedDefectIsFound(t *testing.T) {
 			}
 			heard := &recorder{TB: t}
 			fsmtest.Run(heard, fsmtest.Options{New: p.machine, Command: p.command, Seeds: 12}) // as many as without a limit in time
-			if p.says == "time that passes between commands" && strings.Contains(heard.log, "they need Go 1.25") {
-				t.Skip("needs virtual time")
-			}
 			reported, other := heard.failures, heard.notes
 			if p.note {
 				reported, other = heard.notes, heard.failures

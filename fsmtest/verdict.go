@@ -1,12 +1,10 @@
-//go:build go1.25
-
 package fsmtest
 
 import (
 	"cmp"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
 // clusterCheck is the check that compares a cluster's replicas with a machine that applies the same log entry by entry.

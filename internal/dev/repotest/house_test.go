@@ -38,8 +38,8 @@ func tracked(t *testing.T) map[string]bool {
 	return files
 }
 
-// goFiles lists the module's Go files that git tracks, by slash path from the root, and those of the module fsmtest. Other nested modules and
-// guest programs are not part of it.
+// goFiles lists the module's Go files that git tracks, by slash path from the root. Nested modules and guest
+// programs are not part of it.
 func goFiles(t *testing.T) []string {
 	t.Helper()
 	known := tracked(t)
@@ -51,7 +51,7 @@ func goFiles(t *testing.T) []string {
 		name = filepath.ToSlash(name)
 		if entry.IsDir() {
 			_, nested := os.Stat(filepath.Join(name, "go.mod"))
-			if name != "." && name != "fsmtest" && (nested == nil || strings.HasPrefix(path.Base(name), ".") ||
+			if name != "." && (nested == nil || strings.HasPrefix(path.Base(name), ".") ||
 				name != "testdata" && strings.Contains("/"+name+"/", "/testdata/")) {
 				return fs.SkipDir
 			}
@@ -92,8 +92,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 		folder, _, _ := strings.Cut(name, "/")
 		home := folder == "memstore" || folder == "canister"
 		// These look into users' state and runtime.
-		walk := isInAny(name, []string{"fsmtest", "internal/guest", "internal/fsmjudge/image",
-			"internal/fsmjudge/machine/sources"})
+		walk := isInAny(name, []string{"internal/guest", "internal/fsmjudge/image", "internal/fsmjudge/machine/sources"})
 		kernel := folder == "exact" || strings.HasPrefix(name, "internal/host/sandbox/") // make raw system calls
 		base := strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")
 		for _, imported := range imports(t, name) {
@@ -101,14 +100,14 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 				t.Errorf("%s uses cgo: only memstore/*_cgo.go and canister/*_cgo.go may", name)
 			}
 			if imported == "unsafe" && !(home && strings.HasSuffix(base, "_cgo") || (home || walk || kernel) && strings.HasSuffix(base, "_unsafe")) {
-				t.Errorf("%s imports unsafe: only memstore, canister, exact, sandbox, fsmtest, image, sources and guest may, in *_unsafe.go, and in *_cgo.go", name)
+				t.Errorf("%s imports unsafe: only memstore, canister, exact, sandbox, image, sources and guest may, in *_unsafe.go, and in *_cgo.go", name)
 			}
 		}
 	}
 }
 
 // withoutDocFile are the folders whose packages have their comment in another file, or need none.
-var withoutDocFile = []string{"cmd", "examples", "testdata", "fsmtest/public", "chaos/history/synth", "chaos/tempdir",
+var withoutDocFile = []string{"cmd", "examples", "testdata", "chaos/history/synth", "chaos/tempdir",
 	"chaos/internal/child", "chaos/internal/exactrun", "chaos/internal/rootcompare", "chaos/internal/sender",
 	"internal/harness/packagebench/store", "pagetrie/bench", "pagetrie/internal"}
 
