@@ -55,11 +55,10 @@ func TestStream(t *testing.T) {
 			}
 		}
 		checkLines(t, addr)
-		for body, want := range map[string]string{"{\x00}\x00\n\x00": "UTF-16",
-			strings.Repeat("x", 3*wire.MaxLineBytes) + "\n" + addLine: "a request of its own"} {
-			if outcomes, end := postLines(t, addr, body); len(outcomes) > 0 || !strings.Contains(end, want) {
-				t.Errorf("%d outcomes and the end %q, want none and %q", len(outcomes), end, want)
-			}
+		tooLong := strings.Repeat("x", 3*wire.MaxLineBytes) + "\n" + addLine
+		const want = "a request of its own"
+		if outcomes, end := postLines(t, addr, tooLong); len(outcomes) > 0 || !strings.Contains(end, want) {
+			t.Errorf("%d outcomes and the end %q, want none and %q", len(outcomes), end, want)
 		}
 		if held := c.nodes[i].server.BytesHeld(); held != 0 {
 			t.Errorf("%d bytes of the budget were not given back", held)
@@ -88,7 +87,7 @@ func checkLines(t *testing.T, addr string) {
 	}
 	var body string
 	for i, c := range cases {
-		body += c[0] + []string{"\n", "\r\n", "\r", "\n\n"}[i%4]
+		body += c[0] + []string{"\n", "\r\n", "\n\n"}[i%3]
 	}
 	outcomes, _ := postLines(t, addr, body+echo+`"id":700}`)
 	for i, c := range cases {

@@ -3,12 +3,13 @@ package workload
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -19,85 +20,23 @@ type jsonFields struct {
 	faults  []error
 }
 
-// parseJSONFields parses exactly one JSON object and rejects duplicate names.
+// parseJSONFields parses exactly one JSON object. It rejects duplicate names and unpaired surrogates.
 func parseJSONFields(text []byte) (*jsonFields, error) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	open, err := decoder.Token()
-	if err != nil {
-		return nil, notJSON(err)
-	}
-	if open != json.Delim('{') {
+	f := new(jsonFields)
+	err := jsonv2.Unmarshal(text, &f.members)
+
+	syntax, isSyntax := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case isSyntax && errors.Is(err, jsontext.ErrDuplicateName):
+		return nil, fmt.Errorf("field %q appears twice", clip(syntax.JSONPointer.LastToken()))
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, errors.New("not JSON: the line ends in the middle of an object")
+	case isSyntax:
+		return nil, fmt.Errorf("not JSON: %w", syntax.Err)
+	case err != nil || f.members == nil:
 		return nil, errors.New(`not a JSON object; a line looks like {"canister":"kv","method":"put","text":"a=1"}`)
 	}
-	f := &jsonFields{members: map[string]json.RawMessage{}}
-	for decoder.More() {
-		if err := f.readMember(decoder); err != nil {
-			return nil, err
-		}
-	}
-	if _, err := decoder.Token(); err != nil {
-		return nil, notJSON(err)
-	}
-	if _, err := decoder.Token(); err != io.EOF {
-		return nil, errors.New("more text after the JSON object; each line is one object")
-	}
 	return f, nil
-}
-
-// halfCharacter returns the first JSON escape of an unpaired UTF-16 surrogate in value, or "". Go's decoder would
-// silently replace it. Preconditions: value is valid JSON.
-func halfCharacter(value []byte) string {
-	high := ""
-	for i := 0; i < len(value); i++ {
-		unit := rune(0)
-		text := ""
-		if value[i] == '\\' {
-			if value[i+1] == 'u' {
-				text = string(value[i : i+6])
-				n, _ := strconv.ParseUint(text[2:], 16, 16) // it is valid
-				unit, i = rune(n), i+4
-			}
-			i++
-		}
-		isLow := unit >= 0xdc00 && unit < 0xe000
-		switch {
-		case high != "" && !isLow:
-			return high
-		case high == "" && isLow:
-			return text
-		}
-		if high = ""; unit >= 0xd800 && unit < 0xdc00 {
-			high = text
-		}
-	}
-	return high
-}
-
-func (f *jsonFields) readMember(decoder *json.Decoder) error {
-	name, err := decoder.Token()
-	if err != nil {
-		return notJSON(err)
-	}
-	var value json.RawMessage
-	if err := decoder.Decode(&value); err != nil {
-		return notJSON(err)
-	}
-	if _, twice := f.members[name.(string)]; twice {
-		return fmt.Errorf("field %q appears twice", clip(name.(string)))
-	}
-	if half := halfCharacter(value); half != "" {
-		return fmt.Errorf("field %q has %s, which is half of a character: characters beyond \\uffff are two such escapes", name, half)
-	}
-	f.members[name.(string)] = value
-	return nil
-}
-
-func notJSON(err error) error {
-	// Decoder.Token reports the end as a syntax error, which only its text tells apart.
-	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || err.Error() == "unexpected end of JSON input" {
-		return errors.New("not JSON: the line ends in the middle of an object")
-	}
-	return fmt.Errorf("not JSON: %w", err)
 }
 
 func (f *jsonFields) fault(format string, args ...any) {

@@ -31,7 +31,7 @@ func Parse(r io.Reader, name string) (*Workload, error) {
 		return nil, fmt.Errorf("%s: the file has more than %d bytes", name, MaxBytes)
 	}
 	p := parser{workload: &Workload{name: name}, canisters: map[string]bool{}}
-	if text, err = textfile.Unwrap(text); err != nil {
+	if text, err = io.ReadAll(textfile.NewReader(bytes.NewReader(text))); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	for line := range bytes.Lines(text) {

@@ -71,10 +71,11 @@ counter increment "" false
 func TestFaultyLines(t *testing.T) {
 	const ok = `{"canister":"kv","method":"put","text":"a=1"`
 	tests := []struct{ line, want string }{
-		{`put a=1`, `test:1: not JSON: invalid character 'p' looking for beginning of value`},
+		{`put a=1`, `test:1: not JSON: invalid character 'p' at start of value`},
+		{`null`, `test:1: not a JSON object; a line looks like {"canister":"kv","method":"put","text":"a=1"}`},
 		{`42`, `test:1: not a JSON object; a line looks like {"canister":"kv","method":"put","text":"a=1"}`},
 		{`{"canister":"kv"`, `test:1: not JSON: the line ends in the middle of an object`},
-		{ok + `} {}`, `test:1: more text after the JSON object; each line is one object`},
+		{ok + `} {}`, `test:1: not JSON: invalid character '{' after top-level value`},
 		{ok + `,"text":"b"}`, `test:1: field "text" appears twice`},
 		{`{"canister":"kv","text":"a"}`, `test:1: field "method" is missing`},
 		{`{"canister":"","method":"x"}`, `test:1: field "canister" is empty`},

@@ -39,6 +39,7 @@ var homes = map[string][]string{
 	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "internal/fsmjudge",
 		"internal/fuzzer"},
 	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
+	"golang.org/x/text":          {"internal/text/textfile"},
 	"golang.org/x/tools":         {"internal/dev", "internal/gosource"},
 	"google.golang.org/protobuf": {"chaos/bench/rounds", "internal/goprogram/command", "internal/guest/protocall"},
 

@@ -73,7 +73,6 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"byte-order mark":  "\ufeff" + text,
 		"UTF-16":           string(wide),
 		"CRLF":             strings.ReplaceAll(text, "\n", "\r\n"),
-		"CR":               strings.ReplaceAll(text, "\n", "\r"),
 		"no final newline": strings.TrimSuffix(text, "\n"),
 		"blanks":           "\n" + strings.ReplaceAll(text, "\n", " \t\n\n  "),
 		"other spaces":     strings.ReplaceAll(text, " term ", "\tterm\u00a0 "),

@@ -92,7 +92,6 @@ func savedAs(text string) map[string]string {
 	}
 	return map[string]string{
 		"CRLF":                 windows,
-		"CR":                   strings.ReplaceAll(text, "\n", "\r"),
 		"byte-order mark":      "\ufeff" + windows,
 		"UTF-16 little endian": string(wide(binary.LittleEndian)),
 		"UTF-16 big endian":    string(wide(binary.BigEndian)),

@@ -9,8 +9,8 @@ import (
 // position.
 func TestDecode(t *testing.T) {
 	for file, want := range map[string]string{
-		"a\nü": "a\nü", "\ufeffa\nü": "a\nü", "a\rü": "a\nü", "a\r\nü": "a\r\nü", "": "", "\ufeff": "",
-		"\xff\xfea\x00\n\x00\xfc\x00": "a\nü", "\xfe\xff\x00a\x00\n\x00\xfc": "a\nü", "a\x00b\x00": "ab", "\x00a\x00b": "ab",
+		"a\nü": "a\nü", "\ufeffa\nü": "a\nü", "a\r\nü": "a\r\nü", "": "", "\ufeff": "",
+		"\xff\xfea\x00\n\x00\xfc\x00": "a\nü", "\xfe\xff\x00a\x00\n\x00\xfc": "a\nü",
 		"\xff\xfe\x3d\xd8\x00\xde": "😀",
 	} {
 		if got, err := Decode([]byte(file)); err != nil || string(got) != want {
@@ -18,7 +18,9 @@ func TestDecode(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{
-		"a\nb\xfc": "line 2 is not UTF-8 text: the byte 0xfc", "\xff\xfea": "odd number of bytes", "\xff\xfe\x3d\xd8": "half of a pair",
+		"a\nb\xfc":       "line 2 is not UTF-8 text",
+		"\ufeffa\nb\xfc": "line 2 is not UTF-8 text",
+		strings.Repeat("ü\r\n", 5000) + "\xfc\n": "line 5001 is not UTF-8 text",
 	} {
 		if got, err := Decode([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %q, %v, want %s", file, got, err, want)

@@ -16,11 +16,8 @@ func TestReader(t *testing.T) {
 		"\xfe\xff\xd8\x34\x00\n":        "\ufffd\n",
 		"\xfe\xff\x00a\x00":             "a\ufffd",
 	} {
-		r, err := NewReader(iotest.OneByteReader(strings.NewReader(file)))
-		if err == nil {
-			err = iotest.TestReader(r, []byte(want))
-		}
-		if err != nil {
+		r := NewReader(iotest.OneByteReader(strings.NewReader(file)))
+		if err := iotest.TestReader(r, []byte(want)); err != nil {
 			t.Errorf("%q: %v", file, err)
 		}
 	}

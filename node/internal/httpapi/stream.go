@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"bytes"
+	"bufio"
 	"io"
 	"net/http"
 	"sync/atomic"
@@ -49,16 +49,11 @@ func (s *Server) messages(w http.ResponseWriter, r *http.Request) {
 }
 
 func (st *stream) takeAll(client io.Reader) error {
-	text, err := textfile.NewReader(client)
-	if err != nil {
-		return err
-	}
+	// The decoder alone would read only 4 KiB at a time.
+	text := textfile.NewReader(bufio.NewReaderSize(client, wire.StreamBuffer))
 	lines := wire.ScanLines(text, wire.MaxLineBytes)
 	// Stop at a read error: Scan would still return the last line, which may be cut off.
 	for number := uint64(1); lines.Scan() && lines.Err() == nil; number++ {
-		if bytes.IndexByte(lines.Bytes(), 0) >= 0 {
-			return wire.ErrWideLines
-		}
 		rep, err := st.leading()
 		if err != nil {
 			return err

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -83,25 +82,23 @@ func JSONLine(line any) []byte {
 	return append(text, '\n')
 }
 
-// ScanLines returns a scanner for lines of up to limit bytes that end with LF, CRLF or CR. It skips empty lines and
+// ScanLines returns a scanner for lines of up to limit bytes that end with LF or CRLF. It skips empty lines and
 // leading white space.
 func ScanLines(r io.Reader, limit int) *bufio.Scanner {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, StreamBuffer), limit)
 	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		rest := bytes.TrimLeft(data, " \t\r\n")
-		line, _, lf := bytes.Cut(rest, []byte("\n"))
-		line, _, cr := bytes.Cut(line, []byte("\r"))
-		if len(line) == 0 || !lf && !cr && !atEOF {
-			line = nil
+		skipped := len(data) - len(rest)
+
+		line, _, isEnded := bytes.Cut(rest, []byte("\n"))
+		if len(line) == 0 || (!isEnded && !atEOF) {
+			return skipped, nil, nil
 		}
-		return len(data) - len(rest) + len(line), line, nil
+		return skipped + len(line), bytes.TrimSuffix(line, []byte("\r")), nil
 	})
 	return lines
 }
-
-var ErrWideLines = errors.New("the lines hold zero bytes, as text in UTF-16 does: send them in UTF-8, " +
-	"or begin with a byte-order mark")
 
 // Decode parses and validates one JSON line into m. Fields that the line omits keep their current values in m.
 func (m *MessageLine) Decode(line []byte) error {

@@ -24,7 +24,6 @@ func TestPlansAndInterfacesAsPeopleSaveThem(t *testing.T) {
 	}
 	for form, save := range map[string]func(string) string{
 		"byte-order mark":    func(text string) string { return "\ufeff" + text },
-		"carriage returns":   strings.NewReplacer("\n", "\r").Replace,
 		"Windows":            strings.NewReplacer("\n", "\r\n").Replace,
 		"UTF-16":             wide(binary.LittleEndian),
 		"UTF-16, big endian": wide(binary.BigEndian),
