@@ -13,7 +13,7 @@ import (
 // overlap. The fastest have no faults, whose delays would limit them, so that they reach large states.
 func (ts *tester) generateNoRaft(seed uint64) *testCase {
 	rates := []float64{10, 20, 5, 50}
-	tc := &testCase{Format: caseFormat, Seed: seed, Duration: ts.options.Duration, Rate: rates[seed%uint64(len(rates))]}
+	tc := &testCase{Seed: seed, Duration: ts.options.Duration, Rate: rates[seed%uint64(len(rates))]}
 	tc.Periodic = ts.isPeriodic
 	if seed%40 == 10 {
 		tc.Rate, tc.Calm = 200, true
@@ -33,7 +33,7 @@ func (ts *tester) generateNoRaft(seed uint64) *testCase {
 // generateSimulated returns the case of a seed on a simulated cluster.
 func (ts *tester) generateSimulated(seed uint64) *testCase {
 	rates := []float64{10, 20, 40}
-	tc := testCase{Format: caseFormat, Seed: seed, Duration: ts.options.Duration, Rate: rates[seed%uint64(len(rates))],
+	tc := testCase{Seed: seed, Duration: ts.options.Duration, Rate: rates[seed%uint64(len(rates))],
 		Scripted: ts.needs.has(needScript), Periodic: ts.isPeriodic}
 	tc.Rate = ts.options.paced(tc.Rate)
 	tc.OutageKinds = ts.generateOutageKinds(&tc)

@@ -70,12 +70,13 @@ func TestFailureAfterAPauseIsShrunkSavedAndReplayed(t *testing.T) {
 
 	running.Delete(t)
 	mustMatch(t, run(t, o, incrementAndLinger, f), append(printed, `found: +a saved case`)...)
-	if got := savedFormat(t, f.cases); got != pauseFormat {
-		t.Errorf("saved in format %d, want %d", got, pauseFormat)
+	if got := neededFormat(t, f.cases); got != pauseFormat {
+		t.Errorf("the case needs format %d, want %d", got, pauseFormat)
 	}
 }
 
-func savedFormat(t *testing.T, dir string) int {
+// neededFormat returns the oldest format that could express the only case in dir, which must have the newest.
+func neededFormat(t *testing.T, dir string) int {
 	paths, _ := savedCases(dir)
 	if len(paths) != 1 {
 		t.Fatalf("saved cases: %v, want one", paths)
@@ -84,10 +85,13 @@ func savedFormat(t *testing.T, dir string) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return tc.Format
+	if tc.Format != newestFormat {
+		t.Errorf("saved in format %d, want %d", tc.Format, newestFormat)
+	}
+	return tc.neededFormat()
 }
 
-func TestFailureThatNeedsNoPauseIsSavedInFormat1(t *testing.T) {
+func TestFailureThatNeedsNoPauseIsSavedWithoutOne(t *testing.T) {
 	*seedFlag = 3
 	defer func() { *seedFlag = 0 }()
 	f, o := folders{cases: t.TempDir(), reports: t.TempDir()}, withTimeout(t, counterPath, time.Minute)
@@ -97,8 +101,8 @@ func TestFailureThatNeedsNoPauseIsSavedInFormat1(t *testing.T) {
 		}
 		c.Error("always")
 	}, f), `shrunk from \d+ steps and \d+ pauses? to 0 steps in`)
-	if got := savedFormat(t, f.cases); got != caseFormat {
-		t.Errorf("saved in format %d, want %d", got, caseFormat)
+	if got := neededFormat(t, f.cases); got != caseFormat {
+		t.Errorf("the case needs format %d, want %d", got, caseFormat)
 	}
 }
 

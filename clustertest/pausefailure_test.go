@@ -126,8 +126,8 @@ var firstClientExpectsNoPause = expectNoPause(func(c *Client) {
 func TestPropertiesAreJudgedAfterALoggedFailure(t *testing.T) {
 	f := folders{cases: t.TempDir(), reports: t.TempDir()}
 	mustMatch(t, run(t, lenient(t, "testdata/idle.wat"), firstClientExpectsNoPause, f), `^idle.invariant_busy`)
-	if got := savedFormat(t, f.cases); got != propertiesFormat {
-		t.Errorf("saved in format %d, want %d", got, propertiesFormat)
+	if got := neededFormat(t, f.cases); got != propertiesFormat {
+		t.Errorf("the case needs format %d, want %d", got, propertiesFormat)
 	}
 }
 

@@ -55,7 +55,7 @@ func TestOutagesShrinkAndAreSaved(t *testing.T) {
 	if len(saved) != 1 {
 		t.Fatalf("the saved cases are %v", saved)
 	}
-	if tc, err := readCase(saved[0]); err != nil || tc.Format != outageFormat || len(tc.Outages) != 1 {
+	if tc, err := readCase(saved[0]); err != nil || tc.neededFormat() != outageFormat || len(tc.Outages) != 1 {
 		t.Errorf("the saved case is %+v: %v", tc, err)
 	}
 	t.Run("again", func(t *testing.T) {

@@ -38,6 +38,8 @@ func (env *diskEnvironment) Open(stop func(error)) (*Parts, error) {
 	for _, step := range []func(*Parts) error{
 		func(p *Parts) error { return env.openMachine(p, stop) },
 		env.openCheckpoints, env.openLog, env.openCommitHint, env.openCrashLoop, env.checkMembers, env.openNetwork,
+		// This comes last, so that a folder which a step refuses keeps its format.
+		func(*Parts) error { return env.dir.RaiseFormat() },
 	} {
 		if err := step(p); err != nil {
 			return nil, errors.Join(err, p.close(nil))
@@ -131,7 +133,6 @@ func (env *diskEnvironment) openCheckpoints(p *Parts) error {
 		MaxBytes:     uint64(env.cfg.CheckpointBytes),
 		Hashing:      fsm.Hashing(),
 		VerifyOnOpen: snapshot.VerifyOnUse,
-		Admit:        env.dir.AdmitCheckpoint,
 		OnDamage: func(id string, err error) {
 			env.logger.Error("checkpoint is corrupt and was quarantined", "checkpoint", id, "err", err)
 			select {
@@ -152,7 +153,7 @@ func (env *diskEnvironment) openLog(p *Parts) error {
 	if err != nil {
 		return err
 	}
-	p.Logs, p.Stable, p.Close = env.dir.WrapLog(raftguard.CheckedLog(disk)), raftguard.StrictStable(disk), disk.Close
+	p.Logs, p.Stable, p.Close = raftguard.CheckedLog(disk), raftguard.StrictStable(disk), disk.Close
 	check, err := datadir.NewFileCheck(env.dir.Path, env.dir.File(datadir.RaftFile),
 		env.dir.File(datadir.CheckpointsDir))
 	if err != nil {

@@ -3,10 +3,12 @@ package node
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -145,6 +147,48 @@ func TestAStartWithAnotherVersionIsRefused(t *testing.T) {
 				t.Errorf("%d files and folders, there were %d", len(after), len(before))
 			}
 		})
+	}
+}
+
+// An old folder gets the newest format before its replica runs, and keeps its own if the start is refused.
+func TestAStartRaisesTheFormat(t *testing.T) {
+	c, _ := startCounting(t, 1, 1, func(*Config) {})
+	c.stop(0)
+	path := filepath.Join(c.cfgs[0].DataDir, datadir.MetaFile)
+	edit(t, path, func(b []byte) { b[bytes.IndexByte(b, ':')+1] = '5' })
+	format := func() int {
+		var meta datadir.Meta
+		text, err := os.ReadFile(path)
+		if err := errors.Join(err, json.Unmarshal(text, &meta)); err != nil {
+			t.Fatal(err)
+		}
+		return meta.Format
+	}
+
+	for name, change := range map[string]func(*Config){
+		"another cluster": func(cfg *Config) { cfg.ClusterID = "other" },
+		"other members": func(cfg *Config) {
+			cfg.Peers = append(slices.Clone(cfg.Peers), Peer{ID: "n2", Raft: "127.0.0.1:1", HTTP: "127.0.0.1:2"})
+		},
+	} {
+		cfg := c.cfgs[0]
+		change(&cfg)
+		n, err := Start(cfg)
+		if err == nil {
+			_ = n.Stop()
+		}
+		if _, isRefused := errors.AsType[*datadir.DataDirError](err); !isRefused || format() != 5 {
+			t.Fatalf("%s: format %d, %v", name, format(), err)
+		}
+	}
+
+	n, err := Start(c.cfgs[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Stop()
+	if got := format(); got != datadir.Format {
+		t.Errorf("a running replica has format %d", got)
 	}
 }
 

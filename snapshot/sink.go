@@ -232,12 +232,6 @@ func (s *Store) publish(k *Sink) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if s.config.Admit != nil {
-		if err := s.config.Admit(k.temp); err != nil {
-			return err
-		}
-	}
-
 	if err := s.markLocked(k); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}

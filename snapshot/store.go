@@ -96,9 +96,6 @@ type Config struct {
 	// BatchFiles bounds the page files that are synced together, and the files of interrupted transfers that are kept
 	// before they are compacted. Zero: 128 and 32.
 	BatchFiles int
-	// Admit, if not nil, is called with the folder of a complete checkpoint before it is published. An error refuses
-	// it. It must not call the Store.
-	Admit func(folder string) error
 	// OnMerge, if not nil, is called after each merge in the background. It must not call the Store.
 	OnMerge func(MergeReport, error)
 	// OnDamage, if not nil, is called after a checkpoint was quarantined, with the reason. It must not call the Store.

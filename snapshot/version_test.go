@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"encoding/binary"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,26 +63,5 @@ func TestAnotherVersionIsNoDamage(t *testing.T) {
 		if _, err := os.Stat(folder); (err == nil) != test.other {
 			t.Errorf("%s: the folder: %v", test.name, err)
 		}
-	}
-}
-
-// A checkpoint that is not admitted is not published, and leaves nothing behind.
-func TestAdmit(t *testing.T) {
-	refused := errors.New("no")
-	dir := t.TempDir()
-	s := openTestStore(t, Config{Dir: dir, Admit: func(folder string) error {
-		if _, err := os.Stat(filepath.Join(folder, tableName)); err != nil {
-			t.Error(err)
-		}
-		return refused
-	}})
-	m := newModel()
-	m.memory("a", 16).set(3, 1)
-	k := createSink(t, s, 1)
-	if err := errors.Join(k.WriteState(m.state()), k.Close()); !errors.Is(err, refused) {
-		t.Errorf("error %v", err)
-	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("%v is left, error %v", left, err)
 	}
 }

@@ -35,9 +35,9 @@ func TestEnvironmentIsSearched(t *testing.T) {
 			r := searched(t, testConfig{Steps: 50_000, Outcalls: priceService}, appModule(t, "app", tc.app+"/buggy"))
 			wantVerdict(t, r, runner.Violation, "is false")
 			v := r.Violations[0]
-			if text := string(v.Text); !strings.HasPrefix(text, "lockstep-fuzz 2\n") ||
+			if text := string(v.Text); !strings.HasPrefix(text, "lockstep-fuzz 3\n") ||
 				!strings.Contains(strings.Join(v.Lines, "\n"), tc.line) || !strings.Contains(text, tc.event) {
-				t.Errorf("want version 2 with %q and %q:\n%s", tc.line, tc.event, text)
+				t.Errorf("want version 3 with %q and %q:\n%s", tc.line, tc.event, text)
 			}
 		})
 	}
@@ -64,14 +64,6 @@ func TestStoredVersion2Replays(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantVerdict(t, r, runner.Violation, name+".invariant_")
-	}
-}
-
-func TestOldStepsAreSavedAsVersion1(t *testing.T) {
-	r := searched(t, testConfig{}, watModule(t, "app", increment, xIsZero))
-	if wantVerdict(t, r, runner.Violation, "is false"); !strings.HasPrefix(string(r.Violations[0].Text),
-		"lockstep-fuzz 1\n") {
-		t.Errorf("saved as\n%s", r.Violations[0].Text)
 	}
 }
 

@@ -1,6 +1,6 @@
 // Package logfile stores the log of a raft.FSM that runs natively: a saved violation, or a file of a corpus.
 //
-//	lockstep-log 1
+//	lockstep-log 4
 //	# Restore into an instance that lags leaves values different from the original
 //	problem snapshots
 //	clock 2026-03-01T12:00:00Z
@@ -13,15 +13,14 @@
 // extensions and data, in any order. Bytes are a Go string literal, or 0x and hexadecimal digits. Unknown words are
 // errors, so a later version can add lines, such as one that groups entries into a batch.
 //
-// In version 2, a command may also have the word generated: neither a test nor the user has given it. Only a file with
-// such a command has that version.
+// In version 2, a command may also have the word generated: neither a test nor the user has given it.
 //
-// Version 3 adds the problems crashes, disk-errors and races, and two lines. Only a file that needs it has it.
+// Version 3 adds the problems crashes, disk-errors and races, and two lines.
 //
 //	fail-on disk-errors
 //	fault error in apply at write 2
 //
-// Version 4 adds the word page-end to a fault. Only a file with that word has it.
+// Version 4 adds the word page-end to a fault. Format always writes this version.
 //
 //	fault error in apply at write 2 page-end 1
 //

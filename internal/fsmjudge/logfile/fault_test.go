@@ -29,7 +29,8 @@ func TestStoredFaultsParse(t *testing.T) {
 	} {
 		text, _ := os.ReadFile("testdata/" + name)
 		f, err := Parse(name, text)
-		if err != nil || *f.Fault != want.fault || f.FailOn != want.failOn || !bytes.Equal(f.Format("", nil), text) {
+		if err != nil || *f.Fault != want.fault || f.FailOn != want.failOn ||
+			!bytes.Equal(f.Format("", nil), inNewestVersion(text)) {
 			t.Errorf("%s: got %+v, %v", name, f, err)
 		}
 	}

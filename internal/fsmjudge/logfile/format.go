@@ -13,12 +13,13 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// A file has the lowest version that can hold it, so that older programs read all that they can.
+// The versions of a file. Format writes the newest.
 const (
 	plainVersion  = "1"
 	markedVersion = "2" // adds the mark of a generated command
 	faultVersion  = "3" // adds faults, and the problems that came with them
 	cutVersion    = "4" // adds the page end of a fault
+	newestVersion = cutVersion
 	firstLine     = sequence.LogFormatName + " " + plainVersion
 )
 
@@ -36,26 +37,10 @@ func (f *File) HasGenerated() bool { return slices.ContainsFunc(f.Entries, isMar
 
 func isMarked(e fsmlog.Entry) bool { return e.IsGenerated && !e.IsConfiguration }
 
-// headVersion returns the lowest version that can hold the lines before the entries.
-func (f *File) headVersion() string {
-	switch {
-	case f.Fault != nil && f.Fault.PageEnd > 0:
-		return cutVersion
-	case f.Fault != nil, f.FailOn != "", faultProblems.Has(f.Problem):
-		return faultVersion
-	}
-	return plainVersion
-}
-
 // Format returns the text of f, with a comment at its head. describe is as in fsmprogram.Program, and may be nil.
 func (f *File) Format(comment string, describe func(data []byte) string) []byte {
-	version := f.headVersion()
-	if version == plainVersion && f.HasGenerated() {
-		version = markedVersion
-	}
-
 	var b bytes.Buffer
-	fmt.Fprintln(&b, sequence.LogFormatName, version)
+	fmt.Fprintln(&b, sequence.LogFormatName, newestVersion)
 	writeComment(&b, comment)
 
 	if f.Problem != "" {

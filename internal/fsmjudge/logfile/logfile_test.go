@@ -38,6 +38,12 @@ func storedText(t testing.TB) string {
 	return string(text)
 }
 
+// inNewestVersion returns a stored file with the first line that Format writes.
+func inNewestVersion(text []byte) []byte {
+	_, lines, _ := bytes.Cut(text, []byte("\n"))
+	return append([]byte("lockstep-log 4\n"), lines...)
+}
+
 func TestStoredLogsOfVersionsParse(t *testing.T) {
 	for _, problem := range []fsmlog.Problem{fsmlog.Upgrades, fsmlog.Rollbacks} {
 		f, err := ReadFile("testdata/version1-" + string(problem) + ".txt")
@@ -51,13 +57,15 @@ func TestStoredLogsParse(t *testing.T) {
 	if got, err := ReadFile(storedPath); err != nil || !reflect.DeepEqual(got, stored) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if got := stored.Format("Restore leaves values different from the original", nil); string(got) != storedText(t) {
+	want := inNewestVersion([]byte(storedText(t)))
+	if got := stored.Format("Restore leaves values different from the original", nil); !bytes.Equal(got, want) {
 		t.Errorf("the format has changed:\n%s", got)
 	}
 
 	text, _ := os.ReadFile("testdata/version2.txt")
 	f, err := Parse("f", text)
-	if err != nil || f.Entries[0].IsGenerated || !f.Entries[1].IsGenerated || !bytes.Equal(f.Format("", nil), text) {
+	if err != nil || f.Entries[0].IsGenerated || !f.Entries[1].IsGenerated ||
+		!bytes.Equal(f.Format("", nil), inNewestVersion(text)) {
 		t.Errorf("version 2: got %+v, %v", f, err)
 	}
 }

@@ -119,7 +119,7 @@ func (p *parser) line(keyword string) (err error) {
 		p.version = p.word()
 		if !slices.Contains([]string{plainVersion, markedVersion, faultVersion, cutVersion}, p.version) {
 			err = fmt.Errorf("the file has version %q, and this program reads versions %s to %s: use a newer Lockstep",
-				display.Shortened(p.version), plainVersion, cutVersion)
+				display.Shortened(p.version), plainVersion, newestVersion)
 		}
 	case "problem":
 		p.file.Problem = fsmlog.Problem(p.keyword())
@@ -143,13 +143,24 @@ func (p *parser) line(keyword string) (err error) {
 			display.Shortened(keyword))
 	}
 
-	if needed := p.file.headVersion(); err == nil && p.version < needed { // each version is one digit
+	if needed := p.neededVersion(); err == nil && p.version < needed { // each version is one digit
 		err = fmt.Errorf("this line needs a file of version %s", needed)
 	}
 	if err == nil && !p.atEnd() {
 		err = fmt.Errorf("unexpected %q at the end of the line", display.Shortened(p.rest))
 	}
 	return err
+}
+
+// neededVersion returns the lowest version that can hold the lines so far, apart from the entries.
+func (p *parser) neededVersion() string {
+	switch f := &p.file; {
+	case f.Fault != nil && f.Fault.PageEnd > 0:
+		return cutVersion
+	case f.Fault != nil, f.FailOn != "", faultProblems.Has(f.Problem):
+		return faultVersion
+	}
+	return plainVersion
 }
 
 func (p *parser) places() (*fsmlog.Places, error) {

@@ -1,7 +1,7 @@
 // Package sequence defines the steps that the fuzzer applies to an application, and their text. It runs nothing.
 //
 //	                     Codec.Parse (parse.go)
-//	lockstep-fuzz 1      ─────────────────────▶   Sequence: steps and options
+//	lockstep-fuzz 3      ─────────────────────▶   Sequence: steps and options
 //	1 user1 calls …      ◀─────────────────────   Trace: steps, with shared prefixes (step.go)
 //	                     Codec.Format (text.go)
 //
@@ -13,7 +13,7 @@
 //
 //   - A step names canisters and calls, not positions, so it keeps its meaning when other steps are removed.
 //   - Parsing a formatted sequence returns the same steps, with the same bytes in each argument.
-//   - Format writes the oldest version of the format that can express the steps. Parse reads every version.
+//   - Format writes the newest version of the format. Parse reads every version.
 //
 // # Goroutines
 //

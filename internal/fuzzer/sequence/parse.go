@@ -133,12 +133,25 @@ func (p *parser) line() (err error) {
 	if err := p.step(&s); err != nil {
 		return err
 	}
-	if need := p.codec.versionOf([]Step{s}); need > p.version {
+	if need := p.neededVersion(&s); need > p.version {
 		return fmt.Errorf("this step needs the first line \"%s %d\"", FormatName, need)
 	}
 	p.note(&s)
 	p.labels[s.Label], p.sequence.Steps = true, append(p.sequence.Steps, s)
 	return p.end()
+}
+
+// neededVersion returns the oldest version of the format that can express s. Version 2 added cycles, the choice of an
+// outcall's answer, and users' calls to canisters that the application has created. Version 3 added references to
+// replies.
+func (p *parser) neededVersion(s *Step) int {
+	switch {
+	case len(s.References) > 0:
+		return 3
+	case s.Cycles > 0, s.Answer > 0, s.Action == Call && p.codec.canister(s.Canister) == nil:
+		return 2
+	}
+	return 1
 }
 
 func (p *parser) option() (err error) {

@@ -106,8 +106,8 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		for name, file := range savedAs(text) {
 			s, err := c.Parse(name, []byte(file))
 			check(t, err)
-			if got := string(c.Format(s, nil)); got != text {
-				t.Errorf("%s: got\n%s\nwant\n%s", name, got, text)
+			if got, want := string(c.Format(s, nil)), inNewestVersion(text); got != want {
+				t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 			}
 		}
 	}

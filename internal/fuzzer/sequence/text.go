@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -48,30 +47,10 @@ type Sequence struct {
 	OfTest bool
 }
 
-// versionOf returns the oldest version of the format that can express steps. Version 2 added cycles, the choice of an
-// outcall's answer, and users' calls to canisters that the application has created. Version 3 added references to
-// replies, and the options of twins.
-func (c *Codec) versionOf(steps []Step) int {
-	version := 1
-	for i := range steps {
-		switch s := &steps[i]; {
-		case len(s.References) > 0:
-			return 3
-		case s.Cycles > 0 || s.Answer > 0 || s.Action == Call && c.canister(s.Canister) == nil:
-			version = 2
-		}
-	}
-	return version
-}
-
 // Format returns the text of a sequence, with comments at its head.
 func (c *Codec) Format(s *Sequence, comments []string) []byte {
 	var b bytes.Buffer
-	version := c.versionOf(s.Steps)
-	if slices.ContainsFunc(s.FailOn, Problem.NeedsTwins) {
-		version = 3
-	}
-	fmt.Fprintf(&b, "%s %d\n", FormatName, version)
+	fmt.Fprintf(&b, "%s %d\n", FormatName, formatVersion)
 	for _, line := range comments {
 		fmt.Fprintln(&b, strings.TrimRight("# "+display.OneLine(line), " "))
 	}

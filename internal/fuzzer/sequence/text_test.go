@@ -1,7 +1,6 @@
 package sequence
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -53,7 +52,7 @@ func equalSteps(a, b []Step) bool {
 	return slices.EqualFunc(a, b, func(a, b Step) bool { return a.Equal(&b) })
 }
 
-// formatted has a file for each version, as Format writes it. Together they have every kind of line.
+// formatted has a file for each version, as a release has written it. Together they have every kind of line.
 var formatted = []string{`lockstep-fuzz 1
 option self-calls
 option fail-on fuel,traps
@@ -84,13 +83,19 @@ option fail-on nondeterminism
 2 user1 calls app.put with "job-1" from 1 at 0.Ok.id with -7 from 1 at json.0.2 (1)
 `}
 
+// inNewestVersion returns a file with the first line that Format writes.
+func inNewestVersion(text string) string {
+	_, lines, _ := strings.Cut(text, "\n")
+	return "lockstep-fuzz 3\n" + lines
+}
+
 func TestTextSurvivesParsing(t *testing.T) {
 	c := testCodec(t)
 	for _, text := range formatted {
 		s, err := c.Parse("f", []byte(text))
 		check(t, err)
-		if got := string(c.Format(s, nil)); got != text {
-			t.Errorf("got\n%s\nwant\n%s", got, text)
+		if got, want := string(c.Format(s, nil)), inNewestVersion(text); got != want {
+			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	}
 }
@@ -176,7 +181,7 @@ func (g generator) delivery(s *Step) {
 
 func TestStepsSurviveFormatting(t *testing.T) {
 	c := testCodec(t)
-	actions, headers := map[Action]bool{}, map[string]bool{}
+	actions := map[Action]bool{}
 	for seed := range uint64(300) {
 		g := generator{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, version: 1 + int(seed)%formatVersion}
 		want := Sequence{SelfCalls: g.IntN(2) == 0, FailOn: pick(g, nil, Set[Problem]{ProblemFuel, ProblemTrap})}
@@ -191,35 +196,10 @@ func TestStepsSurviveFormatting(t *testing.T) {
 			!slices.Equal(got.FailOn, want.FailOn) {
 			t.Fatalf("seed %d: this is not read as it was written: %v\n%s", seed, err, text)
 		}
-		header, _, _ := strings.Cut(string(text), "\n")
-		headers[header] = true
 	}
 
-	if len(actions) != int(Rest) || len(headers) != formatVersion {
-		t.Errorf("only these were generated: %v, %v", actions, headers)
-	}
-}
-
-// Older releases must be able to read a sequence that uses nothing new.
-func TestFormatWritesTheOldestVersion(t *testing.T) {
-	c := testCodec(t)
-	for line, want := range map[string]int{
-		"outsider calls app.ping times 2":                      1,
-		"run aaaaa-aa.http_request of 1 answer 1":              1,
-		"stop " + principalOf(50):                              1,
-		"option fail-on all,state":                             1,
-		"outsider calls app.ping cycles 1":                     2,
-		"run aaaaa-aa.http_request of 1 answer 2":              2,
-		"user1 calls " + principalOf(50) + ".ping":             2,
-		"user1 calls app.ping with 12345678 from 1 at 0":       3,
-		"option fail-on nondeterminism":                        3,
-		"option fail-on snapshots\noutsider calls app.ping ()": 3,
-	} {
-		s, err := c.Parse("f", []byte("lockstep-fuzz 3\n1 user1 calls app.ping\n"+line+"\nrest"))
-		check(t, err)
-		if text := string(c.Format(s, nil)); !strings.HasPrefix(text, fmt.Sprintf("lockstep-fuzz %d\n", want)) {
-			t.Errorf("want version %d:\n%s", want, text)
-		}
+	if len(actions) != int(Rest) {
+		t.Errorf("only these were generated: %v", actions)
 	}
 }
 

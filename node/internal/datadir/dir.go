@@ -305,7 +305,10 @@ func (d *Dir) Roster() []byte { return d.metadata().Roster }
 // KeepRoster durably stores the cluster's encoded membership in node.json. It is used once the membership has changed
 // since bootstrap.
 func (d *Dir) KeepRoster(text []byte) error {
-	return d.update(func(i *Meta) { i.Roster, i.Format = text, max(i.Format, Format) })
+	return d.update(func(i *Meta) {
+		i.Roster = text
+		i.Format = Format
+	})
 }
 
 // String implements raftguard.Marker. It returns the path of the marker file, for messages to operators.

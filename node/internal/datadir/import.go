@@ -155,10 +155,6 @@ func (f *ImportConfig) fill(dir, checkpoint string) error {
 		return fmt.Errorf("import checkpoint: %w", err)
 	}
 	at := raft.SnapshotMeta{Index: c.Index, Term: importedTerm, ConfigurationIndex: 1}
-	format := restoredFormat
-	if table, err := fsm.DecodeTable(c.Table); err == nil && table.Version >= extendedTable {
-		format = extendedFormat
-	}
 	if err := c.Close(); err != nil {
 		return err
 	}
@@ -178,7 +174,7 @@ func (f *ImportConfig) fill(dir, checkpoint string) error {
 		return err
 	}
 	text, err := json.Marshal(Meta{
-		Format: format, Cluster: f.ClusterID, Node: f.ID, Members: slices.Sorted(slices.Values(f.Members)),
+		Format: Format, Cluster: f.ClusterID, Node: f.ID, Members: slices.Sorted(slices.Values(f.Members)),
 		Joining: joiningNew, Imported: Imported{Origin: f.origin(c), Index: c.Index},
 	})
 	if err != nil {

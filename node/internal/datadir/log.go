@@ -17,7 +17,7 @@ import (
 // raftguard.IsLoss.
 func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
 	if isMissing(d.File(RaftFile)) {
-		if err := d.mayCreateLog(kind); err != nil {
+		if err := d.mayCreateLog(); err != nil {
 			return nil, err
 		}
 	}
@@ -34,8 +34,8 @@ func (d *Dir) OpenLog(kind logstore.Kind) (logstore.Store, error) {
 // mayCreateLog is called before a missing log file is created. It returns an error if the log must have been deleted:
 // the replica has checkpoints and is not joining. Package raftguard cannot detect this, because in a restored cluster
 // the directory then looks as if it had just been imported. If the log may be created, mayCreateLog raises the
-// directory's format as kind requires.
-func (d *Dir) mayCreateLog(kind logstore.Kind) error {
+// directory's format.
+func (d *Dir) mayCreateLog() error {
 	joining, err := d.Joining()
 	if err != nil {
 		return err
@@ -43,10 +43,7 @@ func (d *Dir) mayCreateLog(kind logstore.Kind) error {
 	if !joining && !d.metadata().Unopened && d.hasCheckpoint() {
 		return &raftguard.StableError{Key: "CurrentTerm", Err: fmt.Errorf("it is gone, with %s", RaftFile)}
 	}
-	if kind == logstore.WAL {
-		return d.raiseFormat(Format)
-	}
-	return nil
+	return d.RaiseFormat()
 }
 
 func (d *Dir) hasCheckpoint() bool {

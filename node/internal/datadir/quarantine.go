@@ -54,10 +54,8 @@ func (d *Dir) quarantineLog(where string, kind logstore.Kind, reason error) erro
 	if _, isOutdated := errors.AsType[*raftguard.OutdatedLogError](reason); term == 0 || isOutdated {
 		return d.moveTo(where, RaftFile)
 	}
-	if kind == logstore.WAL {
-		if err := d.raiseFormat(Format); err != nil {
-			return err
-		}
+	if err := d.RaiseFormat(); err != nil {
+		return err
 	}
 	if err := createLogWithTerm(next, kind, term); err != nil {
 		return err

@@ -20,44 +20,20 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// The format versions of a data directory. A directory keeps its version until it stores something that needs a higher
-// one, so that older programs can open it for as long as possible.
+// The format versions of a data directory. DESIGN.md lists what each has added.
 const (
-	// bootstrapFormat allows the log to hold a bootstrap entry (fsm.Charter).
-	bootstrapFormat = 4
-	// Format is the version of new directories. It allows a log in the format of package wal, and membership changes.
-	Format = 5
-	// restoredFormat allows a provisional identity, and the bootstrap entry of a restore.
-	restoredFormat = 6
-	// extendedFormat allows the rounds and state tables of rule set 4.
-	extendedFormat = 7
-)
-
-// The format versions of the data directory, of a round and of the state table that release 0.1.0 (commit 5eaa3a7)
-// reads.
-const (
-	releasedFormat = 3
-	releasedRound  = 2
-	releasedTable  = 3
-)
-
-// restoreRound is the format version of the round that starts a restored cluster. Before the directory stores such a
-// round, its own format is raised to restoredFormat.
-const restoreRound = 4
-
-// The format versions of a round and of a checkpoint's state table that come with rule set 4. Before the directory
-// stores either, its own format is raised to extendedFormat.
-const (
-	extendedRound = 5
-	extendedTable = 5
+	// oldestFormat is that of release 0.1.0.
+	oldestFormat = 3
+	// Format is the version of every directory in which this program has stored data.
+	Format = 7
 )
 
 // checkFormat refuses a data folder of a format that this program does not read.
 func checkFormat(dir string, format int) error {
-	if format >= releasedFormat && format <= extendedFormat {
+	if format >= oldestFormat && format <= Format {
 		return nil
 	}
-	known := fmt.Sprintf("formats %d to %d", releasedFormat, extendedFormat)
+	known := fmt.Sprintf("formats %d to %d", oldestFormat, Format)
 	return &otherFormat{
 		&DataDirError{dir, fmt.Sprintf("has format %d, this program reads %s: nothing was changed; "+
 			"use the release that wrote it, or a newer one", format, known)},
@@ -189,54 +165,12 @@ func checkLogVersions(path string) error {
 	return seen.verdict()
 }
 
-// raiseFormat raises the format in node.json. Call it before storing data that needs the format.
-func (d *Dir) raiseFormat(format int) error {
-	if d.metadata().Format >= format {
-		return nil
+// RaiseFormat sets the format in node.json to Format. Call it before storing a log, a round or a checkpoint, so that an
+// older program refuses the directory instead of taking that data for corrupt. Open does not call it, because a
+// directory that a later check refuses must keep its format.
+func (d *Dir) RaiseFormat() error {
+	if err := d.update(func(i *Meta) { i.Format = Format }); err != nil {
+		return fmt.Errorf("raise the format of the data folder: %w", err)
 	}
-	return d.update(func(i *Meta) { i.Format = max(i.Format, format) })
+	return nil
 }
-
-// AdmitCheckpoint raises the format if a checkpoint needs it. Call it before the checkpoint is published.
-func (d *Dir) AdmitCheckpoint(folder string) error {
-	version, err := fsm.TableVersion(folder)
-	if err != nil || version <= releasedTable {
-		return err
-	}
-	if version >= extendedTable {
-		return d.raiseFormat(extendedFormat)
-	}
-	return d.raiseFormat(bootstrapFormat)
-}
-
-// raisingLog is a log store that raises the data directory's format version before it stores a round that needs a newer
-// one. Older programs then refuse the directory instead of failing on that round.
-type raisingLog struct {
-	raft.LogStore
-	dir *Dir
-}
-
-// StoreLog implements raft.LogStore.
-func (r *raisingLog) StoreLog(entry *raft.Log) error { return r.StoreLogs([]*raft.Log{entry}) }
-
-// StoreLogs implements raft.LogStore.
-func (r *raisingLog) StoreLogs(entries []*raft.Log) error {
-	for _, e := range entries {
-		format := bootstrapFormat
-		switch version, _ := fsm.RoundVersion(e.Data); {
-		case version <= releasedRound:
-			continue
-		case version >= extendedRound:
-			format = extendedFormat
-		case version >= restoreRound:
-			format = restoredFormat
-		}
-		if err := r.dir.raiseFormat(format); err != nil {
-			return fmt.Errorf("raise the format of the data folder: %w", err)
-		}
-	}
-	return r.LogStore.StoreLogs(entries)
-}
-
-// WrapLog returns a log that raises the format of the directory before it stores a round that needs it.
-func (d *Dir) WrapLog(log raft.LogStore) raft.LogStore { return &raisingLog{log, d} }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 )
 
 func TestCorpusKeepsEachLogOnce(t *testing.T) {
@@ -73,7 +74,8 @@ func TestGeneratedEntriesDoNotPassForRecorded(t *testing.T) {
 	if hasRecorded(files[0].Log) || plainLogs(files) != nil {
 		t.Errorf("%+v counts as recorded", files[0])
 	}
-	if f := new(Outcome).failure(&fsmcheck.Violation{Log: log}); !strings.HasPrefix(string(f.Text), "lockstep-log 1") {
-		t.Errorf("an older release cannot replay this violation:\n%s", f.Text)
+	f := new(Outcome).failure(&fsmcheck.Violation{Log: log})
+	if saved, err := logfile.Parse("f", f.Text); err != nil || saved.HasGenerated() {
+		t.Errorf("a violation is saved with generated commands, or unreadable: %v\n%s", err, f.Text)
 	}
 }
