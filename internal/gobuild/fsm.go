@@ -71,12 +71,6 @@ func (s *source) findFSMProgram() *program {
 		}
 	}
 
-	// These come last, so that they take no other method's name.
-	s.addDoubtfulGetters(p, s.fsm.Type, "")
-	if base := s.fsm.Base; base != nil {
-		s.addDoubtfulGetters(p, base, baseReceiver)
-	}
-
 	s.finishProgram(p)
 	s.omitUnreachedPatches(p)
 	s.warnOfAcceptsInTests()
@@ -102,19 +96,6 @@ func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
 	}
 }
 
-// addDoubtfulGetters adds the remaining methods of t that look like getters. receiver is as in method.
-func (s *source) addDoubtfulGetters(p *program, t *types.Named, receiver string) {
-	for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
-		if !p.isUnmarked(m) || !s.fsm.LooksLikeGetter(m.fn, p.isLocal) {
-			continue
-		}
-		m = method{fn: m.fn, name: m.name, kind: query, receiver: receiver, isGuessed: true, isDoubtful: true}
-		if s.obstacleOf(m) == "" {
-			s.addMethod(p, m)
-		}
-	}
-}
-
 // isUnmarked reports whether m is no property, and no directive says whether it is a query.
 func (p *program) isUnmarked(m method) bool {
 	return m.kind == update && !slices.Contains(p.localGetters, m.fn.Origin())
@@ -125,7 +106,7 @@ func (p *program) takesForGetter(machine *raftfsm.Machine, m method) bool {
 	return p.isUnmarked(m) && machine.IsGetter(m.fn, p.isLocal)
 }
 
-// Getters returns the names of the methods that would be the machine's queries in a module, but no doubtful ones.
+// Getters returns the names of the methods that would be the machine's queries in a module.
 //
 // A native call is not undone. So if the effects of the code are unknown, only those under //lockstep:query count.
 func (in *Inspection) Getters() (names []string) {

@@ -141,8 +141,9 @@ func NewTarget(cfg Config) (*Target, error) {
 			a.names = rules.Names
 		}
 		t.Apps = append(t.Apps, a)
-		signatures = append(signatures,
-			sequence.Signatures{Name: a.Name, Principal: a.principal(), First: a.First.Module, Last: a.Last.Module})
+		signatures = append(signatures, sequence.Signatures{
+			Name: a.Name, Principal: a.principal(), First: a.First.Module, Last: a.Last.Module, IsFSM: a.FSM != nil,
+		})
 	}
 	t.Codec = sequence.NewCodec(signatures, t.Users)
 	t.created.firstCenter, t.Centers = t.Centers, t.Centers+createdCenters

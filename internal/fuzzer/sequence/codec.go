@@ -26,11 +26,14 @@ type Signatures struct {
 	Principal string
 	// First is the canister's module in the initial state, and Last its module after an upgrade.
 	First, Last *workload.Module
+	// IsFSM is set if the modules were built from a raft.FSM.
+	IsFSM bool
 }
 
 type codecCanister struct {
 	name        string
 	first, last *methodSet
+	isFSM       bool
 }
 
 // methodSet describes the methods of one version of a module.
@@ -46,7 +49,9 @@ type principalText struct{ name, text string }
 func NewCodec(canisters []Signatures, users []User) *Codec {
 	c := &Codec{users: users}
 	for _, k := range canisters {
-		c.canisters = append(c.canisters, codecCanister{k.Name, methodsOf(k.First), methodsOf(k.Last)})
+		c.canisters = append(c.canisters, codecCanister{
+			name: k.Name, first: methodsOf(k.First), last: methodsOf(k.Last), isFSM: k.IsFSM,
+		})
 		c.names = append(c.names, principalText{k.Name, k.Principal})
 	}
 
@@ -68,7 +73,7 @@ func NewFSMCodec() *Codec {
 	}}
 
 	c := NewCodec(nil, NewUsers(nil))
-	c.anyCanister = &codecCanister{first: methods, last: methods}
+	c.anyCanister = &codecCanister{first: methods, last: methods, isFSM: true}
 	return c
 }
 

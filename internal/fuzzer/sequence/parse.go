@@ -290,7 +290,10 @@ func (p *parser) argumentTypes(s *Step) ([]*candid.Type, error) {
 		}
 		return nil, nil
 	}
-	if types, exported := methods.types[s.Method]; exported || p.codec.anyCanister != nil {
+
+	// The build chooses the queries of a raft.FSM, so a saved sequence may call one that it no longer offers. That step
+	// does not apply, and the others must still run.
+	if types, exported := methods.types[s.Method]; exported || p.codec.canister(s.Canister).isFSM {
 		return types, nil
 	}
 	return nil, fmt.Errorf("module %s does not export the method %q", s.Canister, display.Shortened(s.Method))

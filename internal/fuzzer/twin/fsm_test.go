@@ -1,7 +1,6 @@
 package twin
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -152,20 +151,32 @@ func TestKnownLossIsNotBlamedOnAnOverlap(t *testing.T) {
 	}
 }
 
-func TestGetterThatWrites(t *testing.T) {
-	calls := entries("+a") + "; visits; visits"
+// Releases up to 0.11.0 offer a getter that writes as a query, so saved sequences may call it.
+func TestSavedCallOfAGetterThatWrites(t *testing.T) {
 	c := machineChecker(t, "")
-	if m := c.app.Last.ByName["visits"]; m == nil || !m.Query || slices.Contains(c.app.Last.Methods, m) {
-		t.Fatalf("got %v, want a query that gets no generated calls", m)
+	if m := c.app.Last.ByName["visits"]; m != nil {
+		t.Fatalf("got %v, want no such query", m)
 	}
+
+	s, err := c.target.Parse("saved.txt", []byte(`lockstep-fuzz 1
+		1 user1 calls app.visits ()
+		2 user1 calls app.apply (blob "+a")`))
+	must(t, err)
+	result, err := c.target.Replay(t.Context(), []*sequence.Sequence{s})
+	must(t, err)
+	if got := result.Replays[0]; got.Steps != 2 || got.Skipped != 1 || got.Failed {
+		t.Errorf("got %+v, want that only the getter's step does not apply", got)
+	}
+
+	// The other steps still show a bug.
+	calls := "visits; " + entries("+a") + "; visits"
 	for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
 		if text := replayMachine(t, c, calls, problem); text != "" {
 			t.Errorf("a correct machine fails:\n%s", text)
 		}
 	}
-
-	// The user's own call is judged like that of any query.
-	wantAll(t, replayMachine(t, machineChecker(t, "counts"), calls, sequence.ProblemSnapshots), "the reply of Visits")
+	buggy := machineChecker(t, "empty")
+	wantAll(t, replayMachine(t, buggy, calls, sequence.ProblemSnapshots), "leaves counts different")
 }
 
 func TestGetterThatWritesIsNotCoverable(t *testing.T) {

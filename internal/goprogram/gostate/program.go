@@ -111,7 +111,8 @@ func FSMOf(module []byte) *metadata.FSM {
 }
 
 // DoubtfulGetters returns the getters of a raft.FSM that clients can call, but that generated calls leave out. They
-// write or use local data, so their replies may differ between correct replicas.
+// write or use local data, so their replies may differ between correct replicas. Only stored modules of 0.11.0 or
+// earlier have any.
 func DoubtfulGetters(module []byte) []string {
 	sections := CustomSections(module)
 	machine := metadata.ParseFSM(sections[metadata.FSMSection])

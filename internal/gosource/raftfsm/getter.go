@@ -19,7 +19,7 @@ import (
 // SnapshotState need not be equal on two replicas. But an unknown write does not count: most libraries' containers
 // would cause one, and a query's changes are discarded anyway.
 func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) bool {
-	if !m.returnsReplicated(method, readRule{isLocal: isLocal, readsMetric: readsMetric, parts: gotypes.Parts}) {
+	if !m.returnsReplicated(method, isLocal) {
 		return false
 	}
 	s := m.source
@@ -28,16 +28,8 @@ func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) 
 	})
 }
 
-// readRule says which data belongs to one replica.
-type readRule struct {
-	isLocal     func(types.Object) bool
-	readsMetric func(*types.Func) bool
-	// parts returns the types within a result's type that are searched for local fields.
-	parts func(types.Type) []types.Type
-}
-
 // returnsReplicated reports whether a method is a getter, apart from its writes.
-func (m *Machine) returnsReplicated(method *types.Func, rule readRule) bool {
+func (m *Machine) returnsReplicated(method *types.Func, isLocal func(types.Object) bool) bool {
 	s := m.source
 	results, _ := gotypes.Results(method)
 	isForDisplay := slices.Contains([]string{"String", "GoString", "Error"}, method.Name()) // it may print addresses
@@ -46,12 +38,12 @@ func (m *Machine) returnsReplicated(method *types.Func, rule readRule) bool {
 	}
 
 	for _, o := range s.Uses(s.reachWith(s.Reach(m.Constructor), method)...) {
-		if m.describesReplica(o, rule) || rule.isLocal(o) {
+		if m.describesReplica(o) || isLocal(o) {
 			return false
 		}
 	}
-	for _, t := range ordered.Closure(rule.parts, results...) {
-		if slices.ContainsFunc(gotypes.Fields(t), func(f *types.Var) bool { return rule.isLocal(f) }) {
+	for _, t := range ordered.Closure(gotypes.Parts, results...) {
+		if slices.ContainsFunc(gotypes.Fields(t), func(f *types.Var) bool { return isLocal(f) }) {
 			return false
 		}
 	}
@@ -59,13 +51,13 @@ func (m *Machine) returnsReplicated(method *types.Func, rule readRule) bool {
 }
 
 // describesReplica reports whether o is local without a directive: a channel, or a function of raft or for metrics.
-func (m *Machine) describesReplica(o types.Object, rule readRule) bool {
+func (m *Machine) describesReplica(o types.Object) bool {
 	switch o := o.(type) {
 	case *types.Var:
 		return gotypes.Is[*types.Chan](o.Type()) && o.IsField()
 	case *types.Func:
 		isImported := o.Pkg() != nil && o.Pkg() != m.source.Root.Types
-		return isImported && (o.Pkg() == m.log.Obj().Pkg() || rule.readsMetric(o))
+		return isImported && (o.Pkg() == m.log.Obj().Pkg() || readsMetric(o))
 	}
 	return false
 }

@@ -166,7 +166,7 @@ func TestGetters(t *testing.T) {
 	}
 }
 
-// Release 0.7.0 offers the methods Get…, and no other.
+// Each of these methods writes, or uses local data.
 func TestMethodsThatOnlyLookLikeGetters(t *testing.T) {
 	m, _ := findIn(t, `type key struct{ local int }
 		type T struct{ names []string; reads, local int; stats *expvar.Map }
@@ -186,9 +186,6 @@ func TestMethodsThatOnlyLookLikeGetters(t *testing.T) {
 		func (t *T) Local() int { return count(&t.local) }`)
 	isLocal := func(o types.Object) bool { return o.Name() == "local" }
 	for method := range m.Type.Methods() {
-		if got := m.LooksLikeGetter(method, isLocal); got != strings.HasPrefix(method.Name(), "Get") {
-			t.Errorf("LooksLikeGetter(%s) = %t", method.Name(), got)
-		}
 		if m.IsGetter(method, isLocal) {
 			t.Errorf("tests would call %s", method.Name())
 		}

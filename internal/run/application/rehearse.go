@@ -139,6 +139,9 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 	s.Times, s.Full = 1, 0
 
 	method := app.Last.ByName[s.Method]
+	if method == nil { // such as a query that a raft.FSM no longer has
+		return playback.Step{}, runner.ErrSkipped
+	}
 	call := playback.Step{Canister: s.Canister, Method: s.Method, Caller: s.Caller, Arg: s.Arg, Query: method.Query,
 		At: clockOf(r)}
 	form, _ := app.Last.Commands[s.Method].Decode(s.Arg)

@@ -4,12 +4,14 @@ package application
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/playback"
 )
 
@@ -22,7 +24,12 @@ func rehearseTest(t *testing.T, comment string) playback.Step {
 	    (loop $again
 	      (br_if $again (i32.lt_u (local.tee $i (i32.add (local.get $i) (i32.const 1))) (i32.const 100000))))
 	    (call $reply)))`
-	calls := []byte("lockstep-fuzz 1\n# " + comment + "\n1 owner calls app.spin ()\n")
+	return rehearseSaved(t, module, "lockstep-fuzz 1\n# "+comment+"\n1 owner calls app.spin ()\n")[0]
+}
+
+// rehearseSaved returns the rehearsed calls of a saved test.
+func rehearseSaved(t *testing.T, module, text string) playback.Sequence {
+	calls := []byte(text)
 	corpus, file := t.TempDir(), filepath.Join(t.TempDir(), "app.wat")
 	err := errors.Join(os.WriteFile(file, []byte(module), 0o600),
 		os.WriteFile(filepath.Join(corpus, sequence.TestName(calls)), calls, 0o600))
@@ -39,7 +46,22 @@ func rehearseTest(t *testing.T, comment string) playback.Step {
 	if err := a.OpenCorpus(t.Context(), corpus); err != nil {
 		t.Fatal(err)
 	}
-	return a.corpus.script[0][0]
+	return a.corpus.script[0]
+}
+
+// A saved sequence may call a getter that the build of a raft.FSM no longer offers.
+func TestRehearsalSkipsAMissingGetter(t *testing.T) {
+	module := fmt.Sprintf(`(module (@custom %q %q)
+	  (import "ic0" "msg_reply" (func $reply))
+	  (memory 1)
+	  (func (export "canister_update apply") (call $reply)))`, metadata.FSMSection, new(metadata.FSM).Encode())
+
+	played := rehearseSaved(t, module, `lockstep-fuzz 1
+		owner calls app.cached ()
+		owner calls app.apply (blob "a")`)
+	if len(played) != 1 || played[0].Method != "apply" {
+		t.Errorf("got %+v, want only the call of apply", played)
+	}
 }
 
 // The player needs the cost of a slow call before it first plays it.
