@@ -129,8 +129,6 @@ func (r apiReplica) Checkpoint(ctx context.Context, isOptional bool) (io.ReadClo
 
 func (r apiReplica) HoldLog(request wire.Hold) error { return r.checkpointer.hold.renew(request) }
 
-func (r apiReplica) NoteDownload(request wire.Hold) { r.checkpointer.hold.noteDownload(request) }
-
 func (r apiReplica) Rounds(after uint64, each func(wire.LogRound) error) error {
 	log := r.guards.Log()
 	var before raft.Log

@@ -30,12 +30,10 @@ const (
 // logHold keeps the log entries that the writers of archives have not fetched yet. It is in memory only: a writer
 // repeats its request every second.
 type logHold struct {
-	// mu guards holders and downloads.
+	// mu guards holders.
 	mu sync.Mutex
 	// holders has the last request of each writer, by its ID.
 	holders map[uint64]holder
-	// downloads has the recent downloads of clients that may be writers without an ID, by their log index.
-	downloads map[uint64]holder
 
 	// The checkpointer's goroutine owns the fields below. marks are the positions of recent checkpoints, oldest first.
 	// The log after the first is kept.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"math"
 	"net/http"
 	"slices"
 	"testing"
@@ -13,14 +12,8 @@ import (
 )
 
 func TestOutdatedWritersAreReportedAndHeld(t *testing.T) {
-	const rules, unheld = fsm.Rules9 + 1, math.MaxUint64
+	const rules = fsm.Rules9 + 1
 	hold := func(h *logHold, rules fsm.Rules) { _ = h.renew(wire.Hold{Writer: 7, After: 5, Rules: rules}) }
-	download := func(h *logHold, indexes ...uint64) {
-		for _, after := range indexes {
-			h.noteDownload(wire.Hold{After: after})
-			time.Sleep(time.Second)
-		}
-	}
 
 	for name, tc := range map[string]struct {
 		requests func(*logHold)
@@ -29,33 +22,14 @@ func TestOutdatedWritersAreReportedAndHeld(t *testing.T) {
 	}{
 		"a current writer": {requests: func(h *logHold) { hold(h, rules) }, held: 5},
 		"a newer writer":   {requests: func(h *logHold) { hold(h, rules+1) }, held: 5},
-		"a writer of 0.11": {requests: func(h *logHold) {
-			for range 5 {
-				hold(h, 0)
-				download(h, 5)
-			}
-		}, outdated: []WriterReport{{Rules: 9, After: 5}}, held: 5},
-		"a writer of 0.10": {requests: func(h *logHold) { download(h, 4, 5, 5, 5) },
-			outdated: []WriterReport{{Rules: 8, After: 5}}, held: 5},
-		"a stuck client among many": {requests: func(h *logHold) {
-			for i := range uint64(3 * maxHolders) {
-				download(h, 100+i, 5)
-			}
-		}, outdated: []WriterReport{{Rules: 8, After: 5}}, held: 5},
-		"a client that advances": {requests: func(h *logHold) { download(h, 5, 6, 6, 7, 8) }, held: unheld},
-		"occasional downloads": {requests: func(h *logHold) {
-			for range 5 {
-				time.Sleep(time.Minute)
-				download(h, 5)
-			}
-		}, held: unheld},
+		"a writer of 0.11": {requests: func(h *logHold) { hold(h, 0) },
+			outdated: []WriterReport{{Rules: 9, After: 5}}, held: 5},
 		"an upgraded writer": {requests: func(h *logHold) {
 			hold(h, 0)
-			download(h, 5, 5, 5)
 			hold(h, rules)
 		}, held: 5},
 		"a stopped writer": {requests: func(h *logHold) {
-			download(h, 5, 5, 5)
+			hold(h, 0)
 			time.Sleep(time.Minute)
 		}, held: 5},
 	} {
@@ -72,8 +46,8 @@ func TestOutdatedWritersAreReportedAndHeld(t *testing.T) {
 func TestStatusNamesAStuckWriter(t *testing.T) {
 	c, client := startCounting(t, 1, 3, func(*Config) {})
 	address := c.addresses()[0]
-	download := func(agent string) {
-		request, _ := http.NewRequest(http.MethodGet, "http://"+address+wire.LogPath+"?after=1", nil)
+	holdWithoutRules := func(agent string) {
+		request, _ := http.NewRequest(http.MethodPost, "http://"+address+wire.HoldPath+"?writer=8&after=1", nil)
 		request.Header.Set("User-Agent", agent)
 		request.Close = true
 		response, err := http.DefaultClient.Do(request)
@@ -81,17 +55,12 @@ func TestStatusNamesAStuckWriter(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer response.Body.Close()
-		for err == nil {
-			_, err = wire.ReadLogRound(response.Body)
+		if response.StatusCode != http.StatusOK {
+			t.Fatal(response.Status)
 		}
 	}
 
-	for range stuckDownloads {
-		download("curl/8")
-		if err := client.Rounds(c.ctx, address, 1, func(uint64, []byte) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
-	}
+	holdWithoutRules("curl/8")
 	if err := client.HoldLog(c.ctx, address, 7, 2); err != nil {
 		t.Fatal(err)
 	}
@@ -99,10 +68,8 @@ func TestStatusNamesAStuckWriter(t *testing.T) {
 		t.Errorf("current clients are reported as %v", got)
 	}
 
-	for range stuckDownloads {
-		download("Go-http-client/1.1")
-	}
-	want := []WriterReport{{Host: "127.0.0.1", Rules: 8, After: 1}}
+	holdWithoutRules("Go-http-client/1.1")
+	want := []WriterReport{{Host: "127.0.0.1", Rules: 9, After: 1}}
 	if got := c.nodes[0].Status().OutdatedWriters; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -47,7 +47,6 @@ func TestUpgrades(t *testing.T) {
 	}
 	params := scriptParams(t, "upgrade")
 	params.Cmds["oneroot"] = scriptOneRoot
-	params.Cmds["post"] = scriptPost
 	setup, goEnv := params.Setup, goEnvironment(t)
 	params.Setup = func(env *testscript.Env) error {
 		env.Vars = append(env.Vars, goEnv...)

@@ -19,7 +19,7 @@ import (
 var ErrCompacted = wire.ErrCompacted
 
 func logPath(after uint64) string {
-	return fmt.Sprintf("%s?after=%d&rules=%d", wire.LogPath, after, fsm.NewestRules)
+	return fmt.Sprintf("%s?after=%d", wire.LogPath, after)
 }
 
 // CountRounds returns how many rounds the log of the node at addr has after the given log index, committed or not.

@@ -67,6 +67,9 @@ func TestMismatch(t *testing.T) {
 		"other members": {func(a, b *Hello) { b.Members = []string{"n1", "n2", "n3"} },
 			"configured with the members n1, n2, node n2 with n1, n2, n3"},
 		"a member nobody knows":   {func(a, b *Hello) { b.From, b.Members = "n9", []string{"n1", "n9"} }, "node n9 with n1, n9"},
+		"the first is too old":    {func(a, b *Hello) { a.Rules = 8 }, "node n1 runs a release before 0.11.0"},
+		"the second is too old":   {func(a, b *Hello) { b.Rules = 8 }, "node n2 runs a release before 0.11.0"},
+		"a newer rule set":        {func(a, b *Hello) { b.Rules++ }, ""},
 		"another engine":          {func(a, b *Hello) { b.Engine = "wasmtime-2" }, "node n1 runs wasmtime-1, node n2 runs wasmtime-2"},
 		"another identity":        {func(a, b *Hello) { a.settle(cluster); b.settle(other) }, `two clusters of the name "demo", with the identities ` + cluster.String()},
 		"one is new":              {func(a, b *Hello) { a.settle(cluster) }, ""},
@@ -74,7 +77,8 @@ func TestMismatch(t *testing.T) {
 		"rounds from before":      {func(a, b *Hello) { a.settle(cluster); b.Holding = HoldsRounds }, "which began apart"},
 		"rounds before the other": {func(a, b *Hello) { a.settle(given); b.Holding = HoldsRounds }, ""},
 	} {
-		one := Hello{Cluster: "demo", From: "n1", Engine: "wasmtime-1", Members: []string{"n1", "n2"}}
+		one := Hello{Cluster: "demo", Rules: OldestRules, From: "n1", Engine: "wasmtime-1",
+			Members: []string{"n1", "n2"}}
 		two := one
 		two.From = "n2"
 		tc.change(&one, &two)
@@ -90,10 +94,10 @@ func (h *Hello) settle(i Identity) { h.Identity, h.Settled, h.Holding = i, true,
 // A replica that knows its cluster identity ignores candidates and leaders that may belong to another cluster. It still
 // connects to them, and reports no mismatch.
 func TestReplicaThatIsBehindIsNotHeard(t *testing.T) {
-	own := Hello{Cluster: "demo", From: "n1", Members: []string{"n1", "n2"}}
+	own := Hello{Cluster: "demo", Rules: OldestRules, From: "n1", Members: []string{"n1", "n2"}}
 	own.settle(Identity{7}.Of(false))
 	known := NewAcquaintances(own, func(m Mismatch) { t.Errorf("a mismatch: %+v", m) })
-	other := Hello{Cluster: "demo", From: "n2", Members: own.Members, Holding: HoldsMembers}
+	other := Hello{Cluster: "demo", Rules: OldestRules, From: "n2", Members: own.Members, Holding: HoldsMembers}
 	if reason := known.Judge(&other); reason != "" {
 		t.Error(reason)
 	}
@@ -110,8 +114,9 @@ func TestReplicaThatIsBehindIsNotHeard(t *testing.T) {
 // A mismatch is logged once, and cleared when the peer is fixed.
 func TestMismatchIsToldOnce(t *testing.T) {
 	told := 0
-	known := NewAcquaintances(Hello{Cluster: "demo", From: "n1", Members: []string{"n1", "n2"}}, func(Mismatch) { told++ })
-	wrong := &Hello{Cluster: "dmeo", From: "n2", Members: []string{"n1", "n2"}}
+	known := NewAcquaintances(Hello{Cluster: "demo", Rules: OldestRules, From: "n1",
+		Members: []string{"n1", "n2"}}, func(Mismatch) { told++ })
+	wrong := &Hello{Cluster: "dmeo", Rules: OldestRules, From: "n2", Members: []string{"n1", "n2"}}
 	for range 3 {
 		known.Judge(wrong)
 	}
@@ -124,7 +129,7 @@ func TestMismatchIsToldOnce(t *testing.T) {
 		t.Errorf("%q, %+v", reason, known.Mismatches())
 	}
 	for i := range 3 * maxMismatches {
-		known.Judge(&Hello{Cluster: "x", From: strings.Repeat("s", i+1), Members: []string{"s"}})
+		known.Judge(&Hello{Cluster: "x", Rules: OldestRules, From: strings.Repeat("s", i+1), Members: []string{"s"}})
 	}
 	if n := len(known.Mismatches()); n != maxMismatches {
 		t.Errorf("strangers leave %d mismatches", n)

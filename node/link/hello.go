@@ -28,6 +28,9 @@ const (
 // maxMembers limits the member names in a Hello.
 const maxMembers = 64
 
+// OldestRules is the rule set that a peer's program must know: that of release 0.11.0.
+const OldestRules = 9
+
 // Hello is a replica's description of itself in a handshake:
 //
 //	size  field
@@ -131,6 +134,10 @@ func (h *Hello) mismatch(other *Hello) string {
 		return fmt.Sprintf("node %s belongs to cluster %q, node %s to cluster %q: start both with the same "+
 			"--cluster-id, or correct the addresses",
 			h.From, h.Cluster, other.From, other.Cluster)
+	case h.Rules < OldestRules:
+		return h.tooOld()
+	case other.Rules < OldestRules:
+		return other.tooOld()
 	case !slices.Equal(h.Members, other.Members) && !(h.Settled && other.Settled && h.Identity == other.Identity):
 		return fmt.Sprintf(
 			"node %s is configured with the members %s, node %s with %s: start both with the same --peer names",
@@ -151,6 +158,12 @@ func (h *Hello) mismatch(other *Hello) string {
 			"neither changes the other's data", h.From, other.From, h.Cluster)
 	}
 	return ""
+}
+
+// tooOld returns the reason to refuse a replica whose program lacks OldestRules.
+func (h *Hello) tooOld() string {
+	return fmt.Sprintf("node %s runs a release before 0.11.0, and lacks rule set %d: stop all replicas and start them "+
+		"with the same program, or upgrade them to 0.11.0 first", h.From, OldestRules)
 }
 
 // OtherOrigin reports whether h is a freshly restored replica (see Provisional), and other has data that does not come

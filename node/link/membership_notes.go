@@ -18,9 +18,6 @@ import (
 // maxNoteBytes bounds a note.
 const maxNoteBytes = 64 << 10
 
-// ErrNoNotes indicates that a peer runs a version that predates membership changes.
-var ErrNoNotes = errors.New("its program is too old for changes of members")
-
 // Note is a message that replicas exchange outside Raft: one line of text, without the newline, and its sender.
 type Note struct {
 	From *Hello
@@ -59,22 +56,15 @@ func (s *Layer) swap(id raft.ServerAddress, text []byte, timeout time.Duration) 
 	return Note{hello, text}, err
 }
 
-// answeredNote converts the handshake response on a connection for notes to an error. It returns nil if the peer
-// accepted, ErrNoNotes if the peer's version does not support notes, and otherwise a *RefusedError.
-func answeredNote(id string, said handshakeResponse) error {
+// answeredNote is like answered for a connection for notes. Of all mismatches, only a peer's age prevents those.
+func answeredNote(known *Acquaintances, id string, said handshakeResponse) error {
 	switch {
-	case said.refusal == "":
-		return nil
-	case said.hello != nil && said.hello.From == id && said.refusal == unknownPurpose(id, purposeNote):
-		return ErrNoNotes
+	case said.refusal != "":
+		return &RefusedError{Peer: id, Reason: said.refusal}
+	case said.hello.Rules < OldestRules:
+		return answered(known, id, said)
 	}
-	return &RefusedError{Peer: id, Reason: said.refusal}
-}
-
-// unknownPurpose returns the refusal for an unsupported purpose. Newer versions recognize older ones by this exact
-// text.
-func unknownPurpose(self string, p purpose) string {
-	return fmt.Sprintf("node %q knows no connections for purpose %d: is it of another version?", self, p)
+	return nil
 }
 
 // serveNote answers a note. Errors are ignored: the sender reports the failed exchange.

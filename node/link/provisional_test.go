@@ -23,6 +23,7 @@ func TestProvisionalIdentity(t *testing.T) {
 		"rehearsal":                 {settled, Hello{Identity: second, Settled: true}, never},
 	} {
 		c.own.From, c.dialer.From = "a", "b"
+		c.own.Rules, c.dialer.Rules = OldestRules, OldestRules
 		known, got := NewAcquaintances(c.own, func(Mismatch) {}), admitted
 		if known.Judge(&c.dialer) != "" {
 			got = never

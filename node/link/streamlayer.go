@@ -32,7 +32,7 @@ type Config struct {
 	// connection. Zero means no limit.
 	MessageBytes int64
 	// Acquaintances is called for each handshake to get this node's Hello and its record of peers. It may block; a nil
-	// result aborts the handshake. If the field is nil, the Hello has only the cluster, node and member names.
+	// result aborts the handshake. If the field is nil, the Hello has only the names and OldestRules.
 	Acquaintances func() *Acquaintances
 	// Keys, if not nil, enables TLS on every connection. Package node loads them from its Config.CertsDir.
 	Keys *access.Keys
@@ -46,12 +46,13 @@ type Dialer interface {
 }
 
 // names returns the default Acquaintances, for a Config that has none. Their Hello has only the cluster, node and
-// member names.
+// member names, and OldestRules.
 func (c *Config) names() *Acquaintances {
 	members := append(slices.Collect(maps.Keys(c.Peers)), c.Self)
 	slices.Sort(members)
 	return NewAcquaintances(
-		Hello{Cluster: c.Cluster, From: c.Self, Members: slices.Compact(members)}, func(Mismatch) {})
+		Hello{Cluster: c.Cluster, From: c.Self, Rules: OldestRules, Members: slices.Compact(members)},
+		func(Mismatch) {})
 }
 
 // Layer carries the TCP connections between replicas, for hashicorp/raft and for checkpoint transfers. Raft's server
@@ -140,14 +141,14 @@ func (s *Layer) judge(known *Acquaintances, g *handshakeRequest) string {
 			known.note(g.From, reason)
 		}
 		return reason
-	case g.purpose == purposeNote && g.Cluster == known.Own().Cluster:
+	case g.purpose == purposeNote && g.Cluster == known.Own().Cluster && g.Rules >= OldestRules:
 		return ""
 	case g.purpose == purposeAsk, g.purpose == purposeNote:
 		return known.Judge(&g.Hello)
 	case g.purpose == purposeRaft, g.purpose == purposeCheckpoint, g.purpose == purposeOutcalls:
 		return known.Admit(&g.Hello)
 	}
-	return unknownPurpose(s.cfg.Self, g.purpose)
+	return fmt.Sprintf("node %q knows no connections for purpose %d: is it of another version?", s.cfg.Self, g.purpose)
 }
 
 // Dial implements raft.StreamLayer.
@@ -222,7 +223,7 @@ func (s *Layer) dialAndHandshake(
 	own := known.Own()
 	said, err := clientHandshake(tracked, handshakeRequest{purpose: use, to: string(id), Hello: *own}, timeout)
 	if err == nil && use == purposeNote {
-		err = answeredNote(string(id), said)
+		err = answeredNote(known, string(id), said)
 	} else if err == nil {
 		err = answered(known, string(id), said)
 	}

@@ -74,6 +74,57 @@ func TestOlderVersionIsTold(t *testing.T) {
 	}
 }
 
+// A peer without rule set 9 gets no connection of any kind, whichever side dials. The current replica records why.
+func TestReleaseBefore011IsRefused(t *testing.T) {
+	const want = "runs a release before 0.11.0, and lacks rule set 9: stop all replicas"
+	current := Hello{Cluster: "test", From: "n1", Rules: 10, Members: []string{"n1", "n2"}}
+	old := Hello{Cluster: "test", From: "n2", Rules: 8, Members: current.Members}
+
+	for _, use := range []purpose{purposeRaft, purposeCheckpoint, purposeAsk, purposeNote, purposeOutcalls} {
+		// The old replica has no such check, so the test speaks for it.
+		server, addr := listen(t, "test", "n1", nil)
+		known := introduce(server, current)
+		serveAll(server)
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		said, err := clientHandshake(conn, handshakeRequest{purpose: use, to: "n1", Hello: old}, 30*time.Second)
+		if err != nil || !strings.Contains(said.refusal, want) || len(known.Mismatches()) != 1 {
+			t.Errorf("purpose %d, accepted: %+v, %v, %v", use, said, err, known.Mismatches())
+		}
+
+		client, _ := listen(t, "test", "n1", map[string]string{"n2": welcomeOnce(t, &old)})
+		known = introduce(client, current)
+		_, err = client.dial("n2", use, 30*time.Second)
+		if err == nil || !strings.Contains(err.Error(), want) || len(known.Mismatches()) != 1 {
+			t.Errorf("purpose %d, dialled: %v, %v", use, err, known.Mismatches())
+		}
+	}
+}
+
+// welcomeOnce returns the address of a peer that accepts one handshake, whatever it says.
+func welcomeOnce(t *testing.T, own *Hello) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+
+	go func() {
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		if _, err := readHandshakeRequest(conn); err == nil {
+			_, _ = conn.Write(handshakeResponse{hello: own}.encode()) // the dialler reports a failure
+		}
+	}()
+	return l.Addr().String()
+}
+
 // introduce sets what a layer says about its node in handshakes.
 func introduce(layer *Layer, own Hello) *Acquaintances {
 	known := NewAcquaintances(own, func(Mismatch) {})
@@ -84,7 +135,7 @@ func introduce(layer *Layer, own Hello) *Acquaintances {
 // A replica ends all its connections when it learns its cluster's identity. A question that this cuts off must not pass for an absent peer.
 func TestAskAgainAfterAHangUp(t *testing.T) {
 	server, addr := listen(t, "test", "n2", nil)
-	introduce(server, Hello{Cluster: "test", From: "n2", Members: []string{"n1", "n2"}})
+	introduce(server, Hello{Cluster: "test", Rules: OldestRules, From: "n2", Members: []string{"n1", "n2"}})
 	go func() {
 		if conn, err := server.Accept(); err == nil {
 			_ = conn.Close()
@@ -99,7 +150,7 @@ func TestAskAgainAfterAHangUp(t *testing.T) {
 
 // A probe returns the peer's handshake even if the two nodes do not match. Both record the mismatch.
 func TestAsk(t *testing.T) {
-	own := Hello{Cluster: "test", From: "n2", Members: []string{"n1", "n2", "n3"}}
+	own := Hello{Cluster: "test", Rules: OldestRules, From: "n2", Members: []string{"n1", "n2", "n3"}}
 	server, addr := listen(t, "test", "n2", nil)
 	there := introduce(server, own)
 	serveAll(server)

@@ -2,16 +2,9 @@ package follow
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"sync"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/node"
 )
-
-// refusalPause is the time for which a replica without the route for holds is not asked again.
-const refusalPause = time.Minute
 
 // holdRequest says which part of their logs the replicas must keep.
 type holdRequest struct {
@@ -36,7 +29,6 @@ func (f *follower) holdLog() {
 // poll takes long. Failures are ignored: at worst there is a gap, which the poll reports.
 func (f *follower) renewHolds(ctx context.Context) {
 	var request holdRequest
-	refused := map[string]time.Time{}
 	for {
 		select {
 		case request = <-f.holds:
@@ -45,21 +37,7 @@ func (f *follower) renewHolds(ctx context.Context) {
 			return
 		}
 
-		errs := make([]error, len(request.addresses))
-		var asking sync.WaitGroup
-		for i, address := range request.addresses {
-			if time.Since(refused[address]) >= refusalPause {
-				asking.Go(func() { errs[i] = f.sendHold(ctx, address, request.after) })
-			}
-		}
-		asking.Wait()
-
-		for i, err := range errs {
-			failed, _ := errors.AsType[*node.CallError](err)
-			if failed != nil && failed.Code == http.StatusNotFound {
-				refused[request.addresses[i]] = time.Now()
-			}
-		}
+		f.sendHolds(ctx, request)
 	}
 }
 
@@ -69,9 +47,13 @@ func (f *follower) holdLogNow(ctx context.Context) {
 	if folder == "" {
 		return
 	}
+	f.sendHolds(ctx, holdRequest{addresses: f.knownAddresses(), after: last.Index})
+}
+
+func (f *follower) sendHolds(ctx context.Context, request holdRequest) {
 	var asking sync.WaitGroup
-	for _, address := range f.knownAddresses() {
-		asking.Go(func() { _ = f.sendHold(ctx, address, last.Index) })
+	for _, address := range request.addresses {
+		asking.Go(func() { _ = f.sendHold(ctx, address, request.after) })
 	}
 	asking.Wait()
 }

@@ -76,8 +76,6 @@ type Replica interface {
 	Checkpoint(_ context.Context, isOptional bool) (stream io.ReadCloser, size int64, err error)
 	// HoldLog keeps the log after an index for an archive's writer, for some minutes and within limits.
 	HoldLog(wire.Hold) error
-	// NoteDownload records a download of the log by a client that does not say which rule sets it can read.
-	NoteDownload(wire.Hold)
 	// Rounds calls the callback for every round in the log after the given index, committed or not. It stops at the
 	// first error.
 	Rounds(after uint64, each func(wire.LogRound) error) error

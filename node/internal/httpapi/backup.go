@@ -80,7 +80,7 @@ func (s *Server) backupLog(w http.ResponseWriter, r *http.Request) {
 	if rep == nil {
 		return
 	}
-	request, err := parseHold(r)
+	after, err := queryNumber(r, "after", numbers{high: 1 << 63})
 	if err != nil {
 		s.fail(w, http.StatusBadRequest, wire.Refused(err))
 		return
@@ -89,7 +89,7 @@ func (s *Server) backupLog(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	count, head, connection := 0, r.Method == http.MethodHead, http.NewResponseController(w)
 	var sendErr error
-	err = rep.Rounds(request.After, func(round wire.LogRound) error {
+	err = rep.Rounds(after, func(round wire.LogRound) error {
 		if count++; head {
 			return r.Context().Err()
 		}
@@ -97,11 +97,6 @@ func (s *Server) backupLog(w http.ResponseWriter, r *http.Request) {
 		sendErr = wire.WriteLogRound(w, round)
 		return sendErr
 	})
-
-	// A writer of 0.10 asks for no hold, so only its downloads reveal it.
-	if request.Rules == 0 && !head && count > 0 {
-		rep.NoteDownload(request)
-	}
 
 	isUnanswered := head || count == 0
 	switch {
@@ -141,7 +136,7 @@ func (s *Server) holdLog(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, struct{}{})
 }
 
-// parseHold reads the parameters of a request for the log.
+// parseHold reads the parameters of a request for a hold.
 func parseHold(r *http.Request) (wire.Hold, error) {
 	writer, writerErr := queryNumber(r, "writer", numbers{high: 1 << 63})
 	after, afterErr := queryNumber(r, "after", numbers{high: 1 << 63})

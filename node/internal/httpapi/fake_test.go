@@ -162,8 +162,6 @@ func (f fakeReplica) HoldLog(request wire.Hold) error {
 	return f.err
 }
 
-func (fakeReplica) NoteDownload(wire.Hold) {}
-
 func (f fakeReplica) Checkpoint(_ context.Context, isOptional bool) (io.ReadCloser, int64, error) {
 	if isOptional {
 		f.record("optional")

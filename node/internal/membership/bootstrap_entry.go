@@ -45,16 +45,8 @@ func (m *Manager) BootstrapEntry(ctx context.Context) (fsm.Message, bool) {
 	if next.restore {
 		return c.RestoreMessage().WithSecret(m.newSecret()), true
 	}
-	if m.Hello().Provisional() {
-		m.cfg.Logger.Warn("a member runs an older program: until it is upgraded, session numbers that the old " +
-			"cluster issued after the backup may be issued again")
-	}
 	return c.Message().WithSecret(m.newSecret()), true
 }
-
-// restoreRules is the oldest rule set whose support shows that a peer can read messages of kind fsm.KindRestore. It was
-// the newest rule set in the first build that could read them.
-const restoreRules = fsm.Rules3
 
 // bootstrapEntry describes the next bootstrap entry.
 type bootstrapEntry struct {
@@ -65,23 +57,17 @@ type bootstrapEntry struct {
 // nextEntry returns whether the leader must propose a bootstrap entry, and its contents. One is needed if:
 //   - the cluster has no identity, or only a provisional one;
 //   - all members support a newer rule set; or
-//   - a restored state still has the old cluster's identity, and all members can read the entry that replaces it.
+//   - a restored state still has the old cluster's identity.
 //
 // A new or restored cluster does not wait for absent members. A state machine without rule sets needs no entry.
 func (m *Manager) nextEntry() bootstrapEntry {
-	s, members, provisional := m.cfg.Machine.Status(), m.view.book.Roster().Names(), m.Hello().Provisional()
+	s, members := m.cfg.Machine.Status(), m.view.book.Roster().Names()
 	unheard := s.Rules
 	if s.Round == 0 {
 		unheard = fsm.NewestRules
 	}
-	next := bootstrapEntry{rules: max(s.Rules, m.identity.commonRules(members, unheard))}
-	if provisional {
-		next.restore = m.identity.commonRules(members, fsm.NewestRules) >= restoreRules
-	} else {
-		next.restore = m.inherited(s) && next.rules >= restoreRules
-	}
-	next.needed = s.Rules != 0 &&
-		(s.Cluster == (fsm.ClusterIdentity{}) || next.rules > s.Rules || provisional || next.restore)
+	next := bootstrapEntry{rules: max(s.Rules, m.identity.commonRules(members, unheard)), restore: m.inherited(s)}
+	next.needed = s.Rules != 0 && (s.Cluster == (fsm.ClusterIdentity{}) || next.rules > s.Rules || next.restore)
 	return next
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 func TestBootstrapperDecides(t *testing.T) {
-	own := link.Hello{Cluster: "c", From: "n1", Members: []string{"n1", "n2", "n3"}}
+	own := link.Hello{Cluster: "c", Rules: link.OldestRules, From: "n1", Members: []string{"n1", "n2", "n3"}}
 	hello := func(change func(*link.Hello)) handshakeResult {
 		h := own
 		change(&h)
@@ -70,27 +70,32 @@ func TestBootstrapperDecides(t *testing.T) {
 // that still counts.
 func TestBootstrapperRemembersAnotherList(t *testing.T) {
 	three := []string{"n1", "n2", "n3"}
-	known := link.NewAcquaintances(link.Hello{Cluster: "c", From: "n1", Members: three}, func(link.Mismatch) {})
+	known := link.NewAcquaintances(link.Hello{Cluster: "c", Rules: link.OldestRules, From: "n1",
+		Members: three}, func(link.Mismatch) {})
 	f := &bootstrapper{members: three, self: "n1", known: known}
-	onlyN2 := map[string]handshakeResult{"n2": {hello: &link.Hello{Cluster: "c", From: "n2", Members: three}}}
+	onlyN2 := map[string]handshakeResult{"n2": {hello: &link.Hello{Cluster: "c", Rules: link.OldestRules, From: "n2",
+		Members: three}}}
 
-	known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: []string{"n1", "n2", "n3", "n4", "n5"}})
+	known.Judge(&link.Hello{Cluster: "c", Rules: link.OldestRules, From: "n3",
+		Members: []string{"n1", "n2", "n3", "n4", "n5"}})
 	if step, why := f.decide(onlyN2); step != stepWait ||
 		!strings.Contains(why, "node n3 is configured with the members n1, n2, n3, n4, n5") {
 		t.Errorf("n3 is silent after another list: step %d, %q", step, why)
 	}
 	// n2 has never heard n3, and has begun. It gets no majority if n3 has begun too.
 	begun := map[string]handshakeResult{"n2": {
-		hello: &link.Hello{Cluster: "c", From: "n2", Members: three, Holding: link.HoldsMembers},
+		hello: &link.Hello{Cluster: "c", Rules: link.OldestRules, From: "n2",
+			Members: three, Holding: link.HoldsMembers},
 	}}
 	for holding, want := range map[link.Holding]bootstrapStep{link.HoldsNothing: stepBootstrap,
 		link.HoldsMembers: stepWait, link.HoldsRounds: stepWait} {
-		known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: []string{"n3", "n4"}, Holding: holding})
+		known.Judge(&link.Hello{Cluster: "c", Rules: link.OldestRules, From: "n3",
+			Members: []string{"n3", "n4"}, Holding: holding})
 		if step, why := f.decide(begun); step != want {
 			t.Errorf("n2 has begun, and n3 holds %d: step %d, %q", holding, step, why)
 		}
 	}
-	known.Judge(&link.Hello{Cluster: "c", From: "n3", Members: three})
+	known.Judge(&link.Hello{Cluster: "c", Rules: link.OldestRules, From: "n3", Members: three})
 	if step, why := f.decide(onlyN2); step != stepBootstrap {
 		t.Errorf("n3 is silent after the same list: step %d, %q", step, why)
 	}

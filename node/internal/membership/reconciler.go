@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
-	"github.com/lockstep-raft/lockstep/node/link"
 )
 
 // reconciler carries out membership changes on the leader, in the steps that package raftconfig selects. It holds no
@@ -162,12 +160,6 @@ func (rc *reconciler) begin(r raftconfig.Request) error {
 	survey := rc.m.view.survey(rc.ctx)
 	if rc.ctx.Err() != nil {
 		return wire.Refused(wire.ErrStopping)
-	}
-	for _, id := range survey.Names() {
-		leaves := r.Action == raftconfig.Remove && r.ID == id
-		if errors.Is(survey.Silent[id], link.ErrNoNotes) && !leaves {
-			return conflict(fmt.Errorf("upgrade %s first: %w", id, link.ErrNoNotes))
-		}
 	}
 	survey.Goal = rc.m.raft.CommitIndex()
 	m, err := survey.Begin(r)

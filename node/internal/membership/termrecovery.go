@@ -5,7 +5,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
@@ -35,10 +34,8 @@ func (n *surveyNetwork) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	if !n.view.started.Load() {
 		return errors.New("replica is starting")
 	}
-	if _, err := n.view.swap(string(id)); !errors.Is(err, link.ErrNoNotes) {
-		return err
-	}
-	return nil
+	_, err = n.view.swap(string(id))
+	return err
 }
 
 // strictMarker is a raftguard.Marker that can put a replica back into the joining state, in which it grants no votes

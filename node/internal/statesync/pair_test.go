@@ -101,7 +101,8 @@ type syncEnd struct {
 
 // acquainted returns the handshake of one of three nodes that have no cluster identity yet.
 func acquainted(id string) func() *link.Acquaintances {
-	known := link.NewAcquaintances(link.Hello{Cluster: "test", From: id, Members: []string{"n1", "n2", "n3"}},
+	known := link.NewAcquaintances(link.Hello{Cluster: "test", Rules: link.OldestRules, From: id,
+		Members: []string{"n1", "n2", "n3"}},
 		func(link.Mismatch) {})
 	return func() *link.Acquaintances { return known }
 }

@@ -50,7 +50,8 @@ func follow(term uint64) Step {
 
 // converged returns the step of a replica of the cluster id whose handshake and marker have the given identities.
 func converged(id, presented, stored link.Identity) Step {
-	own := link.Hello{Cluster: "sim", From: "n1", Holding: link.HoldsRounds, Identity: presented, Settled: true,
+	own := link.Hello{Cluster: "sim", Rules: link.OldestRules, From: "n1", Holding: link.HoldsRounds,
+		Identity: presented, Settled: true,
 		Members: []string{"n1", "n2", "n3"}}
 	return Converged{Peers: link.NewAcquaintances(own, func(link.Mismatch) {}), Cluster: id, Stored: stored}
 }

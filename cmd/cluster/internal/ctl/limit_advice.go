@@ -17,10 +17,6 @@ func (o *ClientOptions) limitAdvice(end outcome, text string) wording.Text {
 	if !found {
 		return nil
 	}
-	if end.kind == fsm.KindLimits && hint.Limit == "ArgBytes" && hint.Value < fsm.MinLimitsBytes {
-		return wording.Words("\nUp to release 0.2.0, ArgBytes also bounds this command: upgrade all members, then " +
-			"repeat it")
-	}
 
 	// The hooks of an upgrade share the limit, and the text has only what was left for the last one. Ten times that may
 	// be less than the limit.

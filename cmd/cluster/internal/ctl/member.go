@@ -45,7 +45,7 @@ func newMemberListCommand() *cobra.Command {
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 				report, err := client.Members(ctx)
 				if err != nil {
-					return memberFailed("list members", err)
+					return callFailed("list members", err)
 				}
 				return printMembers(c, report, o.JSON)
 			})
@@ -145,17 +145,9 @@ func beginChange(ctx context.Context, client *node.Client, change node.MemberCha
 		}
 	}
 	if err != nil {
-		return report, memberFailed(change.Action+" "+change.ID, err)
+		return report, callFailed(change.Action+" "+change.ID, err)
 	}
 	return report, nil
-}
-
-func memberFailed(what string, err error) error {
-	if failed, ok := errors.AsType[*node.CallError](err); ok && failed.Code == 404 {
-		err = fmt.Errorf("upgrade all replicas first: the one at %s, or its leader, "+
-			"runs a program without cluster member", failed.Address)
-	}
-	return callFailed(what, err)
 }
 
 // findMember returns the member with the given ID, or the zero value.

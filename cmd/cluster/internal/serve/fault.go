@@ -113,9 +113,6 @@ func (o *faultOptions) run(c *cobra.Command, request faultRequest) error {
 		return err
 	}
 	cli.SetStep(c, "")
-	if len(request.End) > 0 && len(reply.Healed) == 0 {
-		return errors.New("the cluster runs an older release, which cannot end single faults: use cluster fault heal")
-	}
 	if reply.Injected != nil {
 		for _, warning := range reply.Injected.Warnings {
 			cli.Println(c.ErrOrStderr(), "warning:", warning)

@@ -26,8 +26,7 @@ type faultRequest struct {
 	Inject bool
 	Fault  string
 	For    time.Duration
-	// Heal ends all faults, and End those with the given numbers. Only one of them is set, so that the server of an
-	// older release, which ignores End, does not end all faults.
+	// Heal ends all faults, and End those with the given numbers. Only one of them is set.
 	Heal bool
 	End  []int
 }
