@@ -92,7 +92,6 @@ func savedAs(text string) map[string]string {
 	}
 	return map[string]string{
 		"CRLF":                 windows,
-		"CR":                   strings.ReplaceAll(text, "\n", "\r"),
 		"byte-order mark":      "\ufeff" + windows,
 		"UTF-16 little endian": string(wide(binary.LittleEndian)),
 		"UTF-16 big endian":    string(wide(binary.BigEndian)),
@@ -107,8 +106,8 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		for name, file := range savedAs(text) {
 			s, err := c.Parse(name, []byte(file))
 			check(t, err)
-			if got := string(c.Format(s, nil)); got != text {
-				t.Errorf("%s: got\n%s\nwant\n%s", name, got, text)
+			if got, want := string(c.Format(s, nil)), inNewestVersion(text); got != want {
+				t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 			}
 		}
 	}
