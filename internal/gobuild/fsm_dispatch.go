@@ -44,7 +44,7 @@ func (s *source) branchBlocks(branches []raftfsm.Branch, covered []File) (blocks
 // coverableByFSM returns the part of covered that the constructor and the calls reach. A search cannot run the
 // server around a machine, and does not count the snapshots of twins.
 func (s *source) coverableByFSM(p *program, covered []File) (part []File) {
-	called := readers(slices.DeleteFunc(slices.Clone(p.methods), func(m method) bool { return m.isDoubtful }))
+	called := readers(p.methods)
 	spans := map[string][]Block{}
 	for _, decl := range s.fsmSource().Reach(append(called, s.fsm.Constructor, s.fsm.Apply, s.fsm.ApplyBatch)...) {
 		name, start := s.coveredPlace(decl.Pos())

@@ -38,8 +38,6 @@ type method struct {
 	receiver string
 	// isGuessed is set for the getter of a raft.FSM, which the user has not asked for.
 	isGuessed bool
-	// isDoubtful is set if it only looks like a getter. Clients can call it, but generated calls leave it out.
-	isDoubtful bool
 }
 
 // value returns the method value, as an expression of the variable state.

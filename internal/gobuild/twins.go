@@ -152,11 +152,11 @@ func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
 }
 
 // appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
-// For a raft.FSM, it keeps them from skipping indexes, and from the doubtful getters.
+// For a raft.FSM, it keeps them from skipping indexes.
 func (s *source) appendPair(wasm []byte, p *program) []byte {
 	names := p.withheld(p.pair.has)
 	if s.fsm != nil {
-		names = p.withheld(func(m method) bool { return m.fn == skipToIndex || m.isDoubtful })
+		names = p.withheld(func(m method) bool { return m.fn == skipToIndex })
 	}
 	if names != nil {
 		return appendSection(wasm, wasmprogram.PrivateSection+metadata.PairMetadata, strings.Join(names, "\n"))

@@ -36,9 +36,7 @@ func (s *source) upgradeSource() *upgrade.Source {
 func (s *source) checkState(p *program) *upgrade.Analysis {
 	input := upgrade.Program{New: p.constructor, State: p.state, Ignored: p.ignored, Directives: p.forUpgrades}
 	for _, m := range p.methods {
-		if !m.isDoubtful { // its writes are discarded, and must not fail an upgrade
-			input.Methods = append(input.Methods, m.fn)
-		}
+		input.Methods = append(input.Methods, m.fn)
 	}
 	return upgrade.CheckState(s.upgradeSource(), input)
 }
