@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/figure"
 )
 
 // Config configures the benchmark.

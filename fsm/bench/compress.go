@@ -9,8 +9,8 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/lockstep-raft/lockstep/figure"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/figure"
 )
 
 // compression measures the benefit and cost of compressing pages for transfer. It uses the Wasm memory of a key-value

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
-	"github.com/lockstep-raft/lockstep/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/figure"
 )
 
 const (

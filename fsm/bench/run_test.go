@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/figure"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
+	"github.com/lockstep-raft/lockstep/internal/text/figure"
 )
 
 // TestOnly: only the named parts are measured. An unknown name is refused with the list of valid ones.

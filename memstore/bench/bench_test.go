@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/figure"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/text/figure"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/figure"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/figure"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
