@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 )
 
 // periodicMethod identifies a method across upgrades, which keep its deadline.

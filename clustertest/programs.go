@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
-	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/defect"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/internal/invariant"
+	"github.com/lockstep-raft/lockstep/fsm/invariant"
 )
 
 // Guard makes an upgrade a transaction. The replicas evaluate the invariants on the upgraded state, before any other

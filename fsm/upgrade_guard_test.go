@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/internal/invariant"
+	"github.com/lockstep-raft/lockstep/fsm/invariant"
 )
 
 // The bodies of invariants. Each first counts its run, and fails if it sees the count of another.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/invariant"
+	"github.com/lockstep-raft/lockstep/fsm/invariant"
 )
 
 // The model predicts every result of a state machine, whose time often advances by a single nanosecond. It refuses each

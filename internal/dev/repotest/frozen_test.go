@@ -12,7 +12,7 @@ import (
 
 // outcomePackages compute outcomes, whose texts are replicated state.
 var outcomePackages = []string{"fsm", "canister", "canister/candid", "canister/program", "canister/systemapi",
-	"internal/ic/canisterkeys", "internal/ic/rejects", "internal/invariant"}
+	"internal/ic/canisterkeys", "internal/ic/rejects", "fsm/invariant"}
 
 var (
 	// tableFunction matches what depends on the Unicode version of the standard library.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 )
 
 // IsGuarded reports whether msg is an upgrade with an fsm.Guard.

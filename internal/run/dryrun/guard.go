@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/fsm/invariant"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/invariant"
 	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 )
 

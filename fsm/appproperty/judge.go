@@ -3,7 +3,7 @@ package appproperty
 import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/invariant"
+	"github.com/lockstep-raft/lockstep/fsm/invariant"
 )
 
 // Verdict is the meaning of one answer to a property query.
