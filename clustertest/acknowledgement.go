@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
 // checkAcknowledgement fails the run unless the log has an update whose result the attempt has got, with that result.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 )
 
 // trapsAsMissing has a method with the given export, which traps like a function that the build has replaced.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // A pause is a long time in which no client begins a step. The clients' time and the programs' time pass together, so

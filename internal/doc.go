@@ -6,12 +6,7 @@ package internal
 
 import "embed"
 
-// Guest has the folder guest, with its subpackages and their tests.
-//
-//go:embed guest/*.go guest/*/*.go
-var Guest embed.FS
-
 // Machine has the packages with which a test binary serves a native raft.FSM and reads its state, with their tests.
 //
-//go:embed fsmjudge/machine fsmjudge/image/*.go library/*.go
+//go:embed fsmjudge/machine fsmjudge/image/*.go
 var Machine embed.FS

@@ -27,7 +27,7 @@ done
 
 # Outside Lockstep's module, a generated client needs its own copy of the library. The generator would take minutes to
 # build, but its header lets it replace this copy.
-header=$(sed -n 's/^\tcopyHeader = "\(.*\)"$/\1/p' internal/gobuild/goclient/library.go)
+header=$(sed -n 's/^\tcopyHeader = "\(.*\)"$/\1/p' goprogram/internal/goclient/library.go)
 library=internal/lockstep_client
 mkdir -p "$out/examples/leases/$library/exactjson"
 for file in $(cd client && find . -name '*.go' ! -name '*_test.go' ! -name source.go); do

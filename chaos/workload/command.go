@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
 // One in invalidShare calls of a method that takes commands has arbitrary bytes, a damaged command or an unknown kind.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
 // hintedDepth is the nesting from which hints are no longer used, so that recursive types end.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
 func TestGeneratedCallsUseTheSource(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	leases "github.com/lockstep-raft/lockstep/examples/leases/buggy"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 const goMarker = `(@custom "icp:public lockstep:go" "app")`

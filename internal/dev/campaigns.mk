@@ -31,7 +31,7 @@ check-sweeps: sweeps ## sweeps
 
 # Runs the tests of which check-full runs a slice (internal/dev/sweep) in full, and the bulky tests under the race detector.
 sweeps: link ## the tests of which check-full runs only a slice, in full
-	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/goprogram/gostate/... ./node \
+	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./goprogram/module/gostate/... ./node \
 		./canister ./chaos/workload ./memstore ./testdata/conformance/spec
 	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state long-cluster $(CONTAINED_JOBS)
 
@@ -57,7 +57,7 @@ soak: ## a million messages for each of five guests, then all drills
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
 go-memory: ## fill the memory of a Go program, and delete again
-	$(GO) test -v -count=1 -timeout 2h -run TestFullMemory ./internal/gobuild -fill blocks,texts,records
+	$(GO) test -v -count=1 -timeout 2h -run TestFullMemory ./goprogram/gobuild -fill blocks,texts,records
 
 # Searches the applications of testdata/apps: each buggy one with five seeds, and each fixed one for two minutes.
 fuzz-campaign: ## search the applications with known bugs, and their fixes

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // history is an immutable list of the moves of a walk, newest first. A move is a successful call with the deliveries

@@ -3,7 +3,7 @@ package fuzzer
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // link says that a slot may need a value of an earlier move: the ID that create returned, or the seller that an offer

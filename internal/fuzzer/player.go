@@ -1,9 +1,9 @@
 package fuzzer
 
 import (
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // player applies the moves of a walk to the worker's machine, and undoes them. It chooses no calls.

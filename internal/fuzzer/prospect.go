@@ -3,8 +3,8 @@ package fuzzer
 import (
 	"math"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Most methods can succeed only in some states, and a try elsewhere is wasted. So is another success in a state where

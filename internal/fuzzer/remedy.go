@@ -3,7 +3,7 @@ package fuzzer
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // maxRemedies limits the remedies that one attempt applies.

@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // A bug often needs an ordinary sequence with one thing changed in its middle: a new price before a refund, or a second

@@ -11,10 +11,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

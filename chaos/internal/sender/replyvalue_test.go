@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 )
 
 // The reply's type table is longer than the usual prefix of a long value.

@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/witness"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/witness"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

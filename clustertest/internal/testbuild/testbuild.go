@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
 // Flags returns the flags of the test binary, which was started in dir. unknown names those that it may have been

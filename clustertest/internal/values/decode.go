@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
 // decoder reads the values of one Candid message into Go values.

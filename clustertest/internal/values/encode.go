@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
 // encoder writes Go values as binary Candid. Equal values get equal bytes.

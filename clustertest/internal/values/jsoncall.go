@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/guest/jsoncall"
-	"github.com/lockstep-raft/lockstep/internal/guest/protocall"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/jsoncall"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/protocall"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
 // A call in JSON (see codec.IsJSON) is converted by the module's own code, but with the test's types. Where those may

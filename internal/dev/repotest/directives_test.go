@@ -65,7 +65,7 @@ func acceptedDirectives(t *testing.T) (words []string) {
 // findReadDirective returns the declaration of readDirective, from a directive.go in or below package gobuild.
 func findReadDirective(t *testing.T) *ast.FuncDecl {
 	t.Helper()
-	const folder = "internal/gobuild/"
+	const folder = "goprogram/gobuild/"
 	for _, name := range goFiles(t) {
 		if !strings.HasPrefix(name, folder) || filepath.Base(name) != "directive.go" {
 			continue

@@ -21,7 +21,7 @@ var homes = map[string][]string{
 	"github.com/gofrs/flock":                      {"internal/host/fsutil"},
 	"github.com/google/renameio/v2":               {"internal/host/fsutil"},
 	"github.com/hashicorp/go-hclog":               {"chaos", "node/internal/telemetry"},
-	"github.com/hashicorp/go-msgpack/v2":          {"internal/fsmjudge/raftfolder", "internal/goprogram/command"},
+	"github.com/hashicorp/go-msgpack/v2":          {"internal/fsmjudge/raftfolder", "goprogram/module/command"},
 	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "internal/harness",
 		"internal/fsmjudge", "internal/dev/archivetest", "internal/dev/raftfiles", "internal/recovery",
 		"internal/replica/logstore", "internal/run/diagnose", "node", "raftguard", "snapshot"},
@@ -34,14 +34,14 @@ var homes = map[string][]string{
 	"go.etcd.io/bbolt": {"examples/counters", "internal/fsmjudge/raftfolder",
 		"internal/replica/logstore"},
 	"go.yaml.in/yaml/v3": {"cmd/cluster"},
-	"golang.org/x/mod":   {"internal/gobuild/goclient"},
+	"golang.org/x/mod":   {"goprogram/internal/goclient"},
 	"golang.org/x/net":   {"chaos/bench/rounds", "internal/harness/simhttp", "internal/replica/outcall"},
 	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "internal/fsmjudge",
 		"internal/fuzzer"},
 	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
 	"golang.org/x/text":          {"internal/text/textfile"},
-	"golang.org/x/tools":         {"internal/dev", "internal/gosource"},
-	"google.golang.org/protobuf": {"chaos/bench/rounds", "internal/goprogram/command", "internal/guest/protocall"},
+	"golang.org/x/tools":         {"internal/dev", "goprogram/gosource"},
+	"google.golang.org/protobuf": {"chaos/bench/rounds", "goprogram/module/command", "goprogram/guest/protocall"},
 
 	// The imports of raft-wal's main package and of its fs redirect package log, and open a socket, in every process.
 	"github.com/hashicorp/raft-wal/metadb":  {"internal/fsmjudge/raftfolder"},
@@ -54,7 +54,7 @@ var denied = []struct {
 	folders, imports []string
 	reason           string
 }{
-	{folders: []string{"node", "internal/goprogram"}, imports: []string{"go/types"},
+	{folders: []string{"node", "goprogram/module"}, imports: []string{"go/types"},
 		reason: "a replica reads a module without Go's type checker"},
 	{folders: []string{"canister", "fsm"}, imports: []string{"internal/text/display", "internal/text/wording"},
 		reason: "the texts of outcomes are replicated, so they must not follow the wording for people"},

@@ -61,8 +61,8 @@ type folders struct {
 // These patterns match the code that compiles a module, and the code that analyzes a Go package and builds its module.
 var (
 	engineSources  = []string{"go.mod", "canister/*.go", "canister/*.[ch]"}
-	builderSources = []string{"internal/gobuild/*.go", "internal/gosource/*.go", "internal/gosource/*/*.go",
-		"internal/library/*.go"}
+	builderSources = []string{"goprogram/gobuild/*.go", "goprogram/gosource/*.go", "goprogram/gosource/*/*.go",
+		"goprogram/internal/*/*.go", "goprogram/library/*.go"}
 )
 
 var current = sync.OnceValue(func() folders {

@@ -36,9 +36,9 @@ func TestFoldersFollowTheirSources(t *testing.T) {
 		{edited: "go.mod", newModules: true, newBuilder: true},
 		{edited: "canister/engine.go", newModules: true, newBuilder: true},
 		{edited: "canister/call.c", newModules: true, newBuilder: true},
-		{edited: "internal/gobuild/build.go", newBuilder: true},
-		{edited: "internal/gosource/code.go", newBuilder: true},
-		{edited: "internal/gosource/upgrade/digest.go", newBuilder: true},
+		{edited: "goprogram/gobuild/build.go", newBuilder: true},
+		{edited: "goprogram/gosource/code.go", newBuilder: true},
+		{edited: "goprogram/internal/upgrade/digest.go", newBuilder: true},
 	} {
 		f := openWith(t, parent, c.edited)
 		if (f.modules != first.modules) != c.newModules || (f.builder != first.builder) != c.newBuilder {
@@ -56,7 +56,7 @@ func TestNewBuilderKeepsOnlyMachineCode(t *testing.T) {
 	old.Put(compiled, []byte("code"))
 	old.Put("module.built", []byte("module"))
 
-	if next := user("internal/gobuild/build.go"); string(next.Get(compiled)) != "code" || next.Get("module.built") != nil {
+	if next := user("goprogram/gobuild/build.go"); string(next.Get(compiled)) != "code" || next.Get("module.built") != nil {
 		t.Errorf("a new builder has the code %q and the module %q", next.Get(compiled), next.Get("module.built"))
 	}
 	if next := user("canister/engine.go"); next.Get(compiled) != nil {
@@ -79,7 +79,7 @@ func TestOldEntriesExpire(t *testing.T) {
 	if exists(unusedEngine.modules) || !exists(old) {
 		t.Errorf("the unused folder exists: %v; the same builder's code: %v", exists(unusedEngine.modules), exists(old))
 	}
-	openWith(t, parent, "internal/gobuild/build.go")
+	openWith(t, parent, "goprogram/gobuild/build.go")
 	if exists(old) || !exists(recent) {
 		t.Errorf("with a new builder, the old code exists: %v; the recent code: %v", exists(old), exists(recent))
 	}

@@ -1,9 +1,9 @@
 package check
 
 import (
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // hazards only warn, since the harm depends on the server. Their headlines follow the name of a method.

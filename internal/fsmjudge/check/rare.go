@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // emptySnapshots go on from a snapshot before the first command: on another machine, on the same, and after a restart.

@@ -6,34 +6,43 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 	"github.com/lockstep-raft/lockstep/internal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // machineFiles returns copies of package machine and of our packages that it imports, by their slash paths below the
 // root of a module. The copies import the given raft.
 func machineFiles(modulePath, raft string) (map[string][]byte, error) {
-	const ownParent = "github.com/lockstep-raft/lockstep/internal/"
-	roots := []string{"fsmjudge/machine", "fsmjudge/image", "library"}
+	const module = "github.com/lockstep-raft/lockstep/"
+	roots := []struct {
+		source fs.FS
+		// parent is the folder of the package that embeds source, and folder is below it.
+		parent, folder string
+	}{
+		{source: internal.Machine, parent: "internal/", folder: "fsmjudge/machine"},
+		{source: internal.Machine, parent: "internal/", folder: "fsmjudge/image"},
+		{source: goprogram.Copied, parent: "goprogram/", folder: "library"},
+	}
 
 	renames := []string{`"` + library.HashicorpRaft + `"`, `raft "` + raft + `"`}
 	for _, root := range roots {
-		copied := path.Join(modulePath, native.MachineFolder, path.Base(root))
-		renames = append(renames, `"`+ownParent+root, `"`+copied)
+		copied := path.Join(modulePath, native.MachineFolder, path.Base(root.folder))
+		renames = append(renames, `"`+module+root.parent+root.folder, `"`+copied)
 	}
 	imports := strings.NewReplacer(renames...)
 
 	files := map[string][]byte{}
 	for _, root := range roots {
-		err := fs.WalkDir(internal.Machine, root, func(name string, _ fs.DirEntry, err error) error {
+		err := fs.WalkDir(root.source, root.folder, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 				return err
 			}
-			text, err := fs.ReadFile(internal.Machine, name)
+			text, err := fs.ReadFile(root.source, name)
 			copied := importDeclaration.ReplaceAllStringFunc(string(text), imports.Replace)
-			files[path.Join(native.MachineFolder, path.Base(root), name[len(root):])] = withOwnLanguage(copied)
+			files[path.Join(native.MachineFolder, path.Base(root.folder), name[len(root.folder):])] = withOwnLanguage(copied)
 			return err
 		})
 		if err != nil {

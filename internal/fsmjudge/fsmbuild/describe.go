@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
 // describe is fsmprogram.Program.Describe. Unless the forms are complete, they may hide a payload, so JSON is then shown

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
 // discardingMethods drop the writes of a batch or a transaction, in all known stores.

@@ -8,7 +8,7 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
 // A block's fingerprint covers its statements, the values that they name, the statement or condition before it, and

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/sourcetest"
 )
 
 const fingerprinted = `package p

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
 // flow follows values through the variables, fields, parameters and results of a tree. It ignores the order of

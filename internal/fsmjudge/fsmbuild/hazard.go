@@ -3,9 +3,9 @@ package fsmbuild
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
-	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
 // findHazards looks for code that only fails together with the server. It needs the results of findServerFacts.

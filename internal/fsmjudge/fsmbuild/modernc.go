@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
 const moderncLibrary = "modernc.org/sqlite/lib"

@@ -6,10 +6,10 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
-	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
 // owner is the set of the machines that a Raft or a raft.Config may serve.

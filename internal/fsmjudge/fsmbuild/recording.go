@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // RecordOptions control a run of the tests.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // A refused command may leave writes in a batch that the machine reuses. They are no state if the next command discards

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/sourcetest"
 )
 
 // isScratchIn reports whether the field b is scratch, with a type, the body of Apply, and more declarations.

@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/sources"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // tree has all packages of the user's modules except raft, without tests, and with the files of all platforms. A server

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/walk"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // inOrderOfReports puts rows before a violation, which may end the search. Those in its own place follow it, since it

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/faultpool"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // A write is cut only at the end of a page. Records of 40 bytes need a hundred entries to get there, and few logs have

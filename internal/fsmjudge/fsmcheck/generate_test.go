@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmgen"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // toyGenerator returns the generator for the toy's commands, such as "add KEY".

@@ -4,10 +4,10 @@ import (
 	"path"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // observations sums up the baselines of the jobs that have ended.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // Options control a search.

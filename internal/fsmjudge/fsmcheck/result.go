@@ -3,9 +3,9 @@ package fsmcheck
 import (
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // Result is the outcome of a search or a replay. It is a violation if it has Violations, otherwise undecided if it has

@@ -3,8 +3,8 @@ package fsmcheck
 import (
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // aliasesOf returns the other areas under which a directive may accept a difference in a store.

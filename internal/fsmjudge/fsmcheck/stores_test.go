@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 func TestPendingWritesLeaveTheSearchUndecided(t *testing.T) {

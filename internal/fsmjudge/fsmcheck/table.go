@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // table has the differences that only memory has shown. A cache and a lost index look alike there, so the owner decides.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 var gateLog = logOf("enter a", "leave a", "reserve b", "enter c", "grant c")

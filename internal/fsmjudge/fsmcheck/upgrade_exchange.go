@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // exchange is one upgrade. The entries before the script's cut are the old log, and the others follow the upgrade.

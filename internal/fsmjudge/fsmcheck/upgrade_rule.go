@@ -1,6 +1,6 @@
 package fsmcheck
 
-import "github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+import "github.com/lockstep-raft/lockstep/goprogram/module/accept"
 
 // upgradeRule is one way in which two versions can disagree.
 type upgradeRule struct {

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // compareStates judges the machines at the upgrade.

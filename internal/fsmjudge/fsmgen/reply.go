@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 var textHeader = string(candid.Header([]*candid.Type{{Kind: candid.Text}}))

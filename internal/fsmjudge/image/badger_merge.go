@@ -3,7 +3,7 @@ package image
 import (
 	"reflect"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // A merge operator of Badger stores each operand as a version of its key, and a goroutine replaces the versions with

@@ -4,7 +4,7 @@ import (
 	"os"
 	"reflect"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // readsAsBolt reports whether the struct t is the DB of a fork of Bolt that the table of libraries lacks. Its free

@@ -1,6 +1,6 @@
 package image
 
-import "github.com/lockstep-raft/lockstep/internal/library"
+import "github.com/lockstep-raft/lockstep/goprogram/library"
 
 // Where a B-tree splits its nodes follows from the order of insertion. An ordinary tree may have the same type of node,
 // so a tree is read by its items only if it keeps the rules of a B-tree in every node. An ordinary tree that happens to

@@ -3,7 +3,7 @@ package image
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // gather appends the entries in the buckets m of a hash table, without their links and hashes.

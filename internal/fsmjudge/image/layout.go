@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // layout describes how to walk values of a type. It is computed once per type.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // isMapperInternal reports whether f is a cache or a setting of an SQL mapper: its struct t leads to a database, and f

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // markOf returns the entry of Rule.Local that names t or the type that it points to, or "".

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // Machines may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a

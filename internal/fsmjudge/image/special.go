@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // stringerTypes lists the standard library types that are fully described by their String method.

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // sqliteImage captures the schema and rows of an SQLite database. It sends nothing to another driver, and waits for no

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // If a statement meets the lock of another connection in a shared cache, the drivers on modernc.org/sqlite/lib wait for

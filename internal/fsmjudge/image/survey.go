@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // Survey records which kinds of storage a walk through a state machine's memory has found. The verdict uses it to

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/library"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
 // A machine may keep a transaction or a batch open between entries. Its writes belong to the state, but when they are

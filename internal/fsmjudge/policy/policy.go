@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
 // Severity says what becomes of an observation. Greater values are worse.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 

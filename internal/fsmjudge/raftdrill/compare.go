@@ -7,10 +7,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // comparison sets a replay from one snapshot against a later snapshot.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // maxExamples limits the places of a field that are shown, and whose writers are looked for.

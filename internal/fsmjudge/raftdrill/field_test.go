@@ -3,8 +3,8 @@ package raftdrill
 import (
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 func TestNoLineCoversAllTables(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
 // Result is the outcome of a drill. It has passed if it has neither violations nor reasons to be undecided.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // noteLosses names the fields that a replay has in memory, and lacks once it is saved and restored. They may be

@@ -3,10 +3,10 @@ package raftdrill
 import (
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // varyZone finds the places in which the replay depends on the local time zone, such as a time that is stored as text.

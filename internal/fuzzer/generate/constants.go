@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // Constants are the values in a canister's module.

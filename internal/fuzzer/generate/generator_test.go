@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // newTestGenerator returns a Generator that uses all sources alike. earlier is the only message so far, or nil.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // digitRun matches the parts of a text that vary among values of one format, such as the groups of a UUID.

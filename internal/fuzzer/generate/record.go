@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // Two calls hardly ever agree by chance in a key of several texts, such as a site, a hall and a bay. So a struct with

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // Earlier picks a value of class c from an earlier argument or reply or from v.learned, and returns it in Candid's

@@ -14,9 +14,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
 // supportFiles has the source of the packages that are compiled into the user's test binary.
@@ -26,7 +26,7 @@ var supportFiles embed.FS
 
 const (
 	// The user's module cannot import the packages below ownParent, so it gets copies of them in supportDir.
-	ownParent  = "github.com/lockstep-raft/lockstep/internal/"
+	ownParent  = "github.com/lockstep-raft/lockstep/"
 	supportDir = "lockstep_support"
 	// MachineFolder is the folder in the user's module for the packages that a raft.FSM's test binary gains. The
 	// underscore hides it from the pattern ./... .
@@ -96,7 +96,7 @@ func Insert(file *token.File, text []byte, insertions []Insertion) (out []byte) 
 // addSupport adds the copies of supportFiles and of package codec with its import.
 func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	copies := `"` + p.ModulePath + "/" + supportDir + "/"
-	imports := strings.NewReplacer(`"`+ownParent+"fuzzer/", copies, `"`+ownParent, copies)
+	imports := strings.NewReplacer(`"`+ownParent+"internal/fuzzer/", copies, `"`+ownParent+"goprogram/", copies)
 
 	copyTree := func(source fs.FS, root, parent string) error {
 		return fs.WalkDir(source, root, func(name string, e fs.DirEntry, err error) error {
@@ -112,10 +112,10 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	if err := copyTree(supportFiles, ".", "native"); err != nil {
 		return err
 	}
-	if err := copyTree(internal.Guest, "guest/codec", ""); err != nil {
+	if err := copyTree(goprogram.Copied, "guest/codec", ""); err != nil {
 		return err
 	}
-	return copyTree(internal.Guest, "guest/rename", "")
+	return copyTree(goprogram.Copied, "guest/rename", "")
 }
 
 // addJSONHeaders adds a file to package wire, which tells it where the messages of p have JSON values.

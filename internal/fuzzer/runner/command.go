@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )

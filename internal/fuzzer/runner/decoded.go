@@ -8,9 +8,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Many state machines skip an entry that they cannot decode, and return no error. So a successful call with bytes that

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/defect"
 )
 
 // Some warnings about an ordinary Go package are defects, whatever its author has meant. They are violations without

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
 func TestFailureReplies(t *testing.T) {

@@ -3,7 +3,7 @@ package runner
 import (
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 func TestEitherGuessAtKindsSuffices(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
 // StatementCoverage is the coverage of Go source, counted as by `go test -cover`.

@@ -3,7 +3,7 @@ package runner
 import (
 	"cmp"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 )
 
 // report is like judge.report, but a trap in the place of a missing function is no failure of the program. It makes the

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
 // lineStarts returns the offset of each line, and then that of the end.

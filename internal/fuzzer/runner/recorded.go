@@ -3,7 +3,7 @@ package runner
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // ChoosesEntries reports whether a is a raft.FSM whose entries Config.Calls leaves to the search.

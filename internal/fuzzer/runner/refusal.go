@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/errorreply"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Candid has no standard for errors. Besides the variant Err, updates refuse a call with false, null, a case such as

@@ -7,9 +7,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/witness"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/witness"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // ErrSkipped reports that a step does not apply to the current state. Nothing has changed.

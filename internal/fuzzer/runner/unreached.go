@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

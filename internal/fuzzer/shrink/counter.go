@@ -5,10 +5,10 @@ import (
 	"math/big"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink/relink"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // counted is the relink.Sequence of a shrinker's steps.

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink/relink"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // The limits on the effort spent shrinking a violation, and shrinking the example of a warning. They are in units of

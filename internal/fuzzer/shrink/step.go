@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // simplifySteps removes faults, lowers counts and times, and uses fewer callers.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 // dropTranslations tries the calls without their translations, where a JSON client can send the same values. Candid

@@ -9,10 +9,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/module/omitted"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/omitted"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // simplifyValues makes arguments smaller. A value is first changed wherever it occurs, since steps often depend on

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // maxSuspects limits the sites that blame varies one by one.

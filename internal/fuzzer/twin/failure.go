@@ -8,10 +8,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // The limits on shrinking, as package runner counts work.

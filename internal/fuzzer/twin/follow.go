@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 var machineModule = moduleOf("testdata/machine")

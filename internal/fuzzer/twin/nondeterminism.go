@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // Nondeterminism runs a sequence of a search on twins. It returns the differences that it has not returned before.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // This test also shows that the builder finds each function that it redirects, in the version of Go that runs it.

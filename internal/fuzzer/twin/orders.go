@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // A saved sequence does not record the order of maps, and each build has another. So a failure that needs one order is

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // rangeOver returns the steps that log the keys of a map with the given number of entries.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // A probe finds out whether snapshots carry a value in which two states differ. It restores a snapshot of each into a

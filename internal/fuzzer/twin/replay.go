@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // Replay is like Target.Replay. It also runs a sequence on twins if the sequence or the target asks for that.

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // firstTestYear is the one in which the clock of testing/synctest begins.

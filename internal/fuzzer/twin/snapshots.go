@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // This file chooses where to save and what to call afterwards. restore.go and follow.go judge one such choice.

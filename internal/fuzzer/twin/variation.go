@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
 // variation is one way in which a twin differs from the original.

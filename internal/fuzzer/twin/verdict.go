@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
 // This file has the rules for twins and restored sides whose host is in another time zone.

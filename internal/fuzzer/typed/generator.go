@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/module/omitted"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/omitted"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Generator generates calls, and learns from their results.

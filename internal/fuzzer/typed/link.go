@@ -3,7 +3,7 @@ package typed
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // link returns the rate of the calls in which p had a value of the place from.

@@ -1,6 +1,6 @@
 package typed
 
-import "github.com/lockstep-raft/lockstep/internal/goprogram/value"
+import "github.com/lockstep-raft/lockstep/goprogram/module/value"
 
 // linkReach is the number of calls whose values an argument can have.
 const linkReach = 64

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // place is a position in the arguments or the reply of a method. The elements of a list share one.

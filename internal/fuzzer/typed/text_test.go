@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Each call is reported as a failure, so the generator learns nothing from results.

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
 // gobModule returns a module whose method apply takes struct{ Op, Name string } in gob, with the Op "create".

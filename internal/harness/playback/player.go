@@ -11,7 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 )
 
 // Clock is the clock of a simulated cluster's rounds. Its methods must not block.

@@ -3,8 +3,8 @@ package playback
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
 func TestNoAdaptedValueBypassesAnUnmarshaler(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // A scalar is a number, text, blob, principal or time in a message, whatever its encoding. text is decimal for a

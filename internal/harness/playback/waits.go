@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
 // A correct program may work only for some decades, and a test that is played again and again would take it beyond

@@ -5,8 +5,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/callprint"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 )
 
 // program formats the calls of one module. Its zero value shows arguments without their types' names.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
 // checkArgument refuses an upgrade of a Go package whose argument changes a value that the saved state overrides.

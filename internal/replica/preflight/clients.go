@@ -6,10 +6,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 const (

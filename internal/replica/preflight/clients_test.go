@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 func wantWarnings(t *testing.T, old, next *program.Program, want ...string) {

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
 // renumberedConstants returns a text for each type whose constants clients send or get as numbers, if the new version

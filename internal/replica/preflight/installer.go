@@ -9,10 +9,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 )
 
 // Most fields differ from the result of New, because methods have changed them. A setting is a field for which New

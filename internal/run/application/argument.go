@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
 )
 
 // argument encodes argument text in the same way as `cluster call`. If described is set, the module has a Candid

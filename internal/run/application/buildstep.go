@@ -3,7 +3,7 @@ package application
 import (
 	"context"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
 // firstBuildNote ends the name of a step that runs the Go compiler with a cold build cache. The standard library takes

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 func TestRunsNameDoubtfulGetters(t *testing.T) {

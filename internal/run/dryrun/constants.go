@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
 // constant is an integer by its name, such as Shipped or Read|Write. It means the same to two versions that number it

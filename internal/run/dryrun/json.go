@@ -11,9 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/contract"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
 	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/guest/state"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
 )
 
 // output collects what a Go package prints about its upgrade.

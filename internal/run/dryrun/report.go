@@ -3,7 +3,7 @@ package dryrun
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gotrap"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gotrap"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )

@@ -11,10 +11,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
+	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

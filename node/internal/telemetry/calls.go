@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 )
 
 // maxCountedMethods bounds Calls, which keeps the methods of deleted programs too.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
 // The fuel that saving and loading take. They are fitted to the states of TestEstimateOfFuel.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
 func TestWarnings(t *testing.T) {

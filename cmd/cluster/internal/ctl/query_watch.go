@@ -16,7 +16,7 @@ import (
 
 	lockstep "github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
 )
 
 // watchQuery is `cluster query --watch`. It uses the code of a generated client, so it fails over as a service does.

@@ -3,7 +3,7 @@ package ctl
 import (
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
 // refusalBreaks puts a migration's source on lines of its own, where the user can copy it. Each line is indented, so

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd/htmlreport"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
 func TestDiffCountsSessions(t *testing.T) {

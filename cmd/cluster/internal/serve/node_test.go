@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 func TestPeriodicIsOffAtRest(t *testing.T) {

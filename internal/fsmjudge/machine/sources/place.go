@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 var withoutPointer = strings.NewReplacer("(*", "", ")", "")

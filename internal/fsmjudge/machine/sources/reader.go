@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/goprogram/library"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // reader describes the frames from a read of a source to the user's line.

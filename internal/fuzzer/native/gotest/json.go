@@ -13,8 +13,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/client/exactjson"
-	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
 // A test decodes the arguments of a call in JSON as the module does, since only the program's types know their meaning.

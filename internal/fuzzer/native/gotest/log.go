@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
 // maxLoggedArguments bounds the source text of the arguments that a log line repeats, in bytes.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
 // A program issues other random IDs in a native test than in the failure. So the test keeps each one that a later call

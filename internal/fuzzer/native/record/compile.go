@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // testSource holds the test files of one package, from which the parts that cannot run are removed.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/logtap"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // vendored is an old module, whose machine is also tested from another package.

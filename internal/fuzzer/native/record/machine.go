@@ -11,12 +11,12 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/tap"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 //go:embed logtap/logtap.go

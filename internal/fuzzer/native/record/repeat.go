@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/tap"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 )
 
 // repeatTime bounds the time for which the tests of a package run a second time.

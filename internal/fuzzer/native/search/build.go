@@ -7,9 +7,9 @@ import (
 	"go/token"
 	"path/filepath"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/search/probe"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // Binary is the absolute path of a compiled search.

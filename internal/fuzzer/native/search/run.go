@@ -9,9 +9,9 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gobuild/stdlib"
 )
 
 // Result is what one process has reported.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"reflect"
 
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
 // Headers are the Candid headers of a method's messages. Each is "" unless it has a JSON value (see codec.JSONField).

@@ -4,8 +4,8 @@ import (
 	"context"
 	"reflect"
 
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // Program describes the user's package. A generated test fills it in.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	host "github.com/lockstep-raft/lockstep/internal/fuzzer/native/search"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // garage rents bays until a full hour within a day. Its bug: Extend revives a ticket whose bay was rented again.

@@ -1,0 +1,180 @@
+package gobuild
+
+import (
+	"go/ast"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/infer"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/upgrade"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// directives are the comments of the form //lockstep:WORD in the user's packages.
+type directives struct {
+	queries      map[types.Object]bool // methods
+	ignored      map[types.Object]bool // methods and package variables
+	local        []metadata.Field      // the fields that may differ between replicas
+	localTypes   []*types.TypeName     // the types whose values may, as a whole
+	localGetters []*types.Func         // the methods of a raft.FSM that are not to be taken for getters
+	forUpgrades  *upgrade.Directives   // drop, version and migrate
+	dropped      []string              // the names after drop, as they are written
+	// directed has the types of commands that the user has named, by method.
+	directed map[types.Object][]infer.Directive
+	// accepted has the findings that are not to be reported.
+	accepted []accept.Directive
+	// lossy has the types that a generated client may lose.
+	lossy []string
+	every []everyDirective
+}
+
+// directivePattern also accepts a space after the slashes, and any letter case: ignoring a mistyped directive would
+// change the program without a word.
+var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
+
+// spacedPattern matches a comment that would be a directive without the space after its colon. It may be prose, so it
+// gets only a warning.
+var spacedPattern = regexp.MustCompile(`(?i)^//\s*lockstep:\s+(` + strings.Join(directiveNames, "|") + `)(\s|$)`)
+
+// everyInProse matches such a comment whose "every" is followed by no number.
+var everyInProse = regexp.MustCompile(`(?i)^//\s*lockstep:\s+every(\s+\D|\s*$)`)
+
+// directiveNames lists the cases of readDirective, for messages.
+var directiveNames = []string{"query", "every", "command", "ignore", "local", "accept", "drop", "migrate", "version"}
+
+func (s *source) readDirectives() directives {
+	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
+		forUpgrades: upgrade.NewDirectives(s.upgradeSource()), directed: map[types.Object][]infer.Directive{}}
+	for _, p := range s.Users {
+		for _, file := range p.Files {
+			refusals, warnings := s.refusals, s.warnings
+			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)
+			for _, group := range file.Comments {
+				for _, c := range group.List {
+					s.readDirective(&d, c, documented[group], fields[group])
+				}
+			}
+
+			// A newer version's directives may name what this one lacks. Its own build checks them.
+			if s.ForHost && s.settings.borrowed.has(s.Fset.File(file.FileStart).Name()) {
+				s.refusals, s.warnings = refusals, warnings
+			}
+		}
+	}
+	return d
+}
+
+// documented maps the comments of a file's methods and package variables to those objects.
+func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object {
+	objects := map[*ast.CommentGroup][]types.Object{}
+	for _, decl := range file.Decls {
+		if fn, ok := decl.(*ast.FuncDecl); ok && (fn.Recv != nil || fn.Name.Name == raftfsm.Function) {
+			objects[fn.Doc] = append(objects[fn.Doc], s.Info.Defs[fn.Name])
+		}
+	}
+	for group, names := range documentedValues(file) {
+		for _, name := range names {
+			objects[group] = append(objects[group], s.Info.Defs[name])
+		}
+	}
+	return objects
+}
+
+// documentedValues maps the comments of a file's package variables and constants to their names.
+func documentedValues(file *ast.File) map[*ast.CommentGroup][]*ast.Ident {
+	names := map[*ast.CommentGroup][]*ast.Ident{}
+	for _, decl := range file.Decls {
+		decl, ok := decl.(*ast.GenDecl)
+		if !ok {
+			continue
+		}
+		for _, spec := range decl.Specs {
+			if spec, isValue := spec.(*ast.ValueSpec); isValue {
+				for _, group := range []*ast.CommentGroup{decl.Doc, spec.Doc, spec.Comment} {
+					names[group] = append(names[group], spec.Names...)
+				}
+			}
+		}
+	}
+	return names
+}
+
+// readDirective reads the comment c, which documents the given objects or fields of a struct.
+func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object, structFields []metadata.Field) {
+	if spaced := spacedPattern.FindStringSubmatch(c.Text); spaced != nil && !everyInProse.MatchString(c.Text) {
+		s.warn(c.Pos(), "this comment has no effect: for //lockstep:%s, remove the space after the colon",
+			strings.ToLower(spaced[1]))
+	}
+	match := directivePattern.FindStringSubmatch(c.Text)
+	if match == nil {
+		return
+	}
+
+	switch word, fields := strings.ToLower(match[1]), withoutRemark(strings.Fields(match[2])); word {
+	case "query":
+		if len(objects) != 1 || !isMethod(objects[0]) {
+			s.refuse(c.Pos(), "//lockstep:query must stand directly above a method")
+			return
+		}
+		d.queries[objects[0]] = true
+	case "every":
+		s.readEvery(d, c.Pos(), objects, fields)
+	case "command":
+		if len(objects) != 1 || !isMethod(objects[0]) {
+			s.refuse(c.Pos(), "//lockstep:command must stand directly above a method")
+		} else if directive, ok := s.readCommand(objects[0].Pkg(), c.Pos(), fields); ok {
+			d.directed[objects[0]] = append(d.directed[objects[0]], directive)
+		}
+	case "ignore":
+		if len(objects) == 0 {
+			s.refuse(c.Pos(), "//lockstep:ignore must stand directly above a method or a package variable")
+		}
+		for _, o := range objects {
+			d.ignored[o] = true
+		}
+	case "local":
+		if len(structFields) == 0 {
+			s.readLocalNames(d, c.Pos(), fields)
+		}
+		d.local = append(d.local, structFields...)
+	case "accept":
+		if len(fields) > 1 && fields[0] == "lossy:" {
+			d.lossy = append(d.lossy, fields[1:]...)
+		} else {
+			s.readAccept(d, c.Pos(), match[2])
+		}
+	case "version":
+		d.forUpgrades.ReadVersion(c.Pos(), fields)
+	case "migrate":
+		if len(objects) != 1 || !isMethod(objects[0]) {
+			s.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state, or of a struct in it")
+			return
+		}
+		d.ignored[objects[0]] = true // no client may call it
+		d.forUpgrades.ReadMigration(c.Pos(), objects[0].(*types.Func), fields)
+	case "drop":
+		d.forUpgrades.ReadDrop(c.Pos(), fields)
+		d.dropped = append(d.dropped, fields...)
+	default:
+		last := len(directiveNames) - 1
+		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want %s or %s", match[1],
+			strings.Join(directiveNames[:last], ", "), directiveNames[last])
+	}
+}
+
+func isMethod(o types.Object) bool {
+	_, ok := o.(*types.Func)
+	return ok
+}
+
+// withoutRemark returns the words of a directive up to a further comment on its line.
+func withoutRemark(fields []string) []string {
+	if i := slices.IndexFunc(fields, func(word string) bool { return strings.HasPrefix(word, "//") }); i >= 0 {
+		return fields[:i]
+	}
+	return fields
+}

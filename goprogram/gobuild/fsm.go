@@ -1,0 +1,288 @@
+package gobuild
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// This file makes a program of a raft.FSM.
+
+func (s *source) adapterPath() string { return filepath.Join(s.Root.Dir, metadata.AdapterFile) }
+
+// addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
+func (s *source) addAdapter(args ...string) error {
+	s.adapter = []byte(LanguageVersion + s.fsm.Adapter(args...))
+	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
+	if err == nil {
+		err = s.AddToRoot(file)
+	}
+	if err != nil {
+		return fmt.Errorf("the raft.FSM %s cannot be created as %s (%w): declare func %s() *%[1]s", s.fsm.Name(),
+			s.fsm.Creation(), err, raftfsm.Function)
+	}
+	return nil
+}
+
+func (s *source) adapterMethod(name string) *types.Func {
+	return gotypes.Method(s.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), name)
+}
+
+// newFSMProgram returns the program of a machine, with only the method that applies an entry.
+func (s *source) newFSMProgram(constructor *types.Func) *program {
+	p := &program{directives: s.readDirectives(), state: types.NewPointer(s.fsm.Type), constructor: constructor}
+
+	apply := s.adapterMethod("Apply")
+	for _, fn := range []*types.Func{s.fsm.Apply, s.fsm.ApplyBatch, s.fsm.Constructor} {
+		if fn != nil {
+			p.directed[apply] = append(p.directed[apply], p.directed[fn.Origin()]...)
+		}
+	}
+	p.methods = []method{{fn: apply, name: metadata.ApplyExport, kind: update, receiver: "adapter(state)"}}
+	return p
+}
+
+// findFSMProgram is findProgram for a machine.
+func (s *source) findFSMProgram() *program {
+	p := s.newFSMProgram(s.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func))
+	p.methods = append(p.methods,
+		method{fn: skipToIndex, name: metadata.SkipExport, kind: update, receiver: "guest.RaftLog"})
+
+	s.addFSMMethods(p, s.fsm.Type, "")
+	if base := s.fsm.Base; base != nil {
+		s.addFSMMethods(p, base, baseReceiver)
+
+		// A field that is local in one of the two types is local in the other.
+		other := map[string]string{base.Obj().Name(): s.fsm.Name(), s.fsm.Name(): base.Obj().Name()}
+		for i, f := range p.local {
+			if f.Package == s.Root.ImportPath {
+				p.local[i].SameAs = other[f.Type]
+			}
+		}
+	}
+
+	s.finishProgram(p)
+	s.omitUnreachedPatches(p)
+	s.warnOfAcceptsInTests()
+	return p
+}
+
+// skipToIndex stands for that method of guest.RaftLog.
+var skipToIndex = types.NewFunc(token.NoPos, nil, "SkipToIndex", types.NewSignatureType(nil, nil, nil,
+	types.NewTuple(types.NewParam(token.NoPos, nil, "index", types.Typ[types.Uint64])),
+	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Universe.Lookup("error").Type())), false))
+
+// addFSMMethods adds the properties, queries and getters of t. receiver is as in method.
+func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
+	for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
+		m.receiver = receiver
+		if p.takesForGetter(s.fsm, m) {
+			m.kind = query
+			m.isGuessed = true
+		}
+		if m.kind != update {
+			s.addMethod(p, m)
+		}
+	}
+}
+
+// isUnmarked reports whether m is no property, and no directive says whether it is a query.
+func (p *program) isUnmarked(m method) bool {
+	return m.kind == update && !slices.Contains(p.localGetters, m.fn.Origin())
+}
+
+// takesForGetter reports whether m is a getter of the machine, although no directive says so.
+func (p *program) takesForGetter(machine *raftfsm.Machine, m method) bool {
+	return p.isUnmarked(m) && machine.IsGetter(m.fn, p.isLocal)
+}
+
+// Getters returns the names of the methods that would be the machine's queries in a module.
+//
+// A native call is not undone. So if the effects of the code are unknown, only those under //lockstep:query count.
+func (in *Inspection) Getters() (names []string) {
+	if in.Result == nil {
+		return nil
+	}
+	p := &program{directives: in.source.readDirectives()}
+
+	// A method of the machine hides one of its Base with the same name.
+	seen := map[string]bool{}
+	for _, t := range in.Result.Types() {
+		for _, m := range in.source.exportedMethods(p, types.NewPointer(t)) {
+			isGetter := m.kind == query || p.takesForGetter(in.Result, m) && in.Source.Failure == nil
+			if name := m.fn.Name(); isGetter && !seen[name] {
+				names = append(names, name)
+			}
+			seen[m.fn.Name()] = true
+		}
+	}
+	return names
+}
+
+// Risks returns the clauses of raftfsm.Risks for the machine of a test. A module has its own in metadata.FSM.Untested.
+func (in *Inspection) Risks() []string {
+	if !in.Source.IsTest(in.Function.Pos()) {
+		return nil
+	}
+	return in.source.risks(&program{directives: in.source.readDirectives()}, in.Appliers...)
+}
+
+// risks returns the clauses of raftfsm.Risks, without the methods and fields that directives excuse.
+func (s *source) risks(p *program, machines ...*raftfsm.Machine) []string {
+	var risks raftfsm.Risks
+	for _, machine := range machines {
+		var methods []*types.Func
+		for _, t := range machine.Types() {
+			for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
+				if m.kind != property && !slices.Contains(p.localGetters, m.fn.Origin()) {
+					methods = append(methods, m.fn)
+				}
+			}
+		}
+		risks.Add(machine, methods, p.isLocal)
+	}
+	return risks.Clauses()
+}
+
+// isLocal reports whether a field, a package variable or a function may give each replica another value.
+func (p *program) isLocal(o types.Object) bool {
+	switch o := o.(type) {
+	case *types.Func:
+		return isUnavailable(o)
+	case *types.Var:
+		isMarked := func(f metadata.Field) bool { return o.IsField() && isField(o, f) }
+		isOfType := func(n *types.TypeName) bool {
+			return slices.Contains(gotypes.Fields(n.Type()), o) ||
+				o.IsField() && types.Identical(gotypes.WithoutPointer(o.Type()), n.Type())
+		}
+		return p.ignored[o] || slices.ContainsFunc(p.local, isMarked) || slices.ContainsFunc(p.localTypes, isOfType)
+	}
+	return false
+}
+
+// isField reports whether f identifies v. For a struct that is not at the top level, it compares only the names.
+func isField(v *types.Var, f metadata.Field) bool {
+	if f.Name != v.Name() || f.Package != v.Pkg().Path() {
+		return false
+	}
+	owner := v.Pkg().Scope().Lookup(f.Type)
+	if owner == nil {
+		return true
+	}
+	declared, _, _ := types.LookupFieldOrMethod(owner.Type(), true, v.Pkg(), f.Name)
+	return declared == v.Origin()
+}
+
+// readers returns the queries and the properties among all.
+func readers(all []method) (methods []*types.Func) {
+	for _, m := range all {
+		if m.kind != update {
+			methods = append(methods, m.fn)
+		}
+	}
+	return methods
+}
+
+// reachOfFSM returns the declarations that the machine may run, in the order of the source.
+func (s *source) reachOfFSM(p *program) []ast.Node {
+	code := s.fsmSource().Reach(append(s.fsm.Code(), readers(p.methods)...)...)
+	slices.SortFunc(code, func(a, b ast.Node) int { return cmp.Compare(a.Pos(), b.Pos()) })
+	return code
+}
+
+// omitUnreachedPatches removes the warnings about patched packages, unless the machine calls into such a library. A
+// test that reaches a patch is undecided all the same.
+func (s *source) omitUnreachedPatches(p *program) {
+	called := map[string]bool{}
+	for _, o := range s.Uses(s.reachOfFSM(p)...) {
+		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && !s.Owns(fn.Pkg()) {
+			called[fn.Pkg().Path()] = true
+		}
+	}
+
+	s.warnings = slices.DeleteFunc(s.warnings, func(warning string) bool {
+		path, _, _ := strings.Cut(warning, " ")
+		return slices.Contains(s.settings.patches.warnings, warning) && !called[path]
+	})
+}
+
+// largeModule is the default limit of a module's size.
+const largeModule = 64 << 20
+
+func (s *source) warnOfLargeFSM(size int) {
+	if size > largeModule {
+		s.warn(s.fsm.Type.Obj().Pos(), "the module of %s has %d MiB, since it links all that its package imports: give "+
+			"the files of the server around it //go:build !wasip1", s.fsm.Name(), size>>20)
+	}
+}
+
+// addFSMFiles adds the adapter, and the file of the main package that gives it the log.
+func (s *source) addFSMFiles(files overlay, guestPath string) {
+	files[s.adapterPath()] = s.adapter
+	files[filepath.Join(s.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, LanguageVersion,
+		s.Root.ImportPath, guestPath, s.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
+}
+
+const fsmTemplate = `%spackage main
+
+import (
+	user %q
+	%q
+)
+
+func init() {
+	guest.ConstructorName = %q
+	guest.RaftLog.Begin(%d)
+}
+
+var nextEntry = guest.RaftLog.Next
+
+func adapter(state any) user.%[6]s {
+	return user.%[6]s{State: typed(construct, state), Next: nextEntry}
+}
+`
+
+func (s *source) describeFSM(p *program) *metadata.FSM {
+	f := &metadata.FSM{Type: s.fsm.Name(), Creation: s.fsm.Creation(), Untested: s.fsm.Untested()}
+	f.Package = s.Root.Name
+	f.Accepted = p.accepted
+	if s.fsm.Constructor != nil {
+		f.Constructor = s.fsm.Constructor.Name()
+	}
+	for _, m := range p.methods {
+		if m.isGuessed {
+			f.Getters = append(f.Getters, m.name)
+		}
+	}
+
+	var excused []string
+	for o := range p.ignored {
+		if !isMethod(o) {
+			excused = append(excused, o.Name())
+		}
+	}
+	slices.Sort(excused)
+	if excused != nil {
+		f.Untested = append(f.Untested, "package variables were not compared ("+strings.Join(excused, ", ")+")")
+	}
+
+	isDisplaced := func(m method) bool { return m.kind == property && !p.discards(m.fn.Origin()) }
+	if other, _ := s.ordinaryProgram(); other != nil && slices.ContainsFunc(other.methods, isDisplaced) {
+		f.Untested = append(f.Untested, "the properties of "+other.stateType().Name()+" were not judged")
+	}
+
+	if failure := recovered(func() { f.Untested = append(f.Untested, s.risks(p, s.fsm)...) }); failure != nil {
+		s.warn(s.fsm.Type.Obj().Pos(), "the analysis of the replicated fields has failed (%v)", failure)
+	}
+	return f
+}

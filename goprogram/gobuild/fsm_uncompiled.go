@@ -1,0 +1,115 @@
+package gobuild
+
+import (
+	"context"
+	"go/ast"
+	buildcontext "go/build"
+	"go/parser"
+	"go/types"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
+)
+
+// uncompiled is a machine's package with types that come from source alone. It has no patches, so it may have errors.
+// Of libraries, it reads only the declarations.
+type uncompiled struct {
+	*source
+	errors  []types.Error // in the user's packages
+	listed  map[string]*gosource.Listed
+	checked map[string]*types.Package
+}
+
+// withUncompiled calls use with the package in dir, for the host or else for the target. It is only a shortcut, so it
+// does nothing if the package cannot be read: the build explains that.
+func withUncompiled(ctx context.Context, dir string, forHost bool, use func(*uncompiled)) {
+	// The analyses were written for code that compiles, and may panic where a type is missing.
+	defer func() { _ = recover() }()
+
+	s := *settingsOf(ctx)
+	s.args, s.patches, s.forHost = slices.Clone(s.args), patches{}, forHost
+	s.addTag(raftfsm.Tag)
+	all, err := list(context.WithValue(ctx, settingsKey{}, &s), dir, "-e", "-export=false")
+	if err != nil || len(all) == 0 || !all[len(all)-1].IsUsers() {
+		return
+	}
+
+	u := &uncompiled{source: &source{Code: gosource.NewCode(all), settings: &s}, listed: map[string]*gosource.Listed{},
+		checked: map[string]*types.Package{"unsafe": types.Unsafe}}
+	u.effects = effects.New(u.Code)
+	u.Importer = u
+	u.OnError = func(err error) { u.errors = append(u.errors, err.(types.Error)) }
+	if u.checkOwn(ctx) && u.Root != nil && u.Root.Listed == all[len(all)-1] {
+		use(u)
+	}
+}
+
+// checkOwn checks the user's packages, and reports whether all were found and parsed.
+func (u *uncompiled) checkOwn(ctx context.Context) bool {
+	for _, l := range u.All {
+		if l.Dir == "" {
+			return false
+		}
+		u.listed[l.ImportPath] = l
+	}
+
+	for _, l := range u.All { // dependencies come first
+		names := slices.Concat(l.GoFiles, l.CgoFiles)
+		if !l.IsUsers() || len(names) == 0 {
+			continue
+		}
+		files, ok := u.parse(l.Dir, names, parser.ParseComments)
+		if !ok || ctx.Err() != nil || u.AddPackage(l, files...) != nil {
+			return false
+		}
+		u.checked[l.ImportPath] = u.Root.Types
+	}
+	return true
+}
+
+// Import implements types.Importer.
+func (u *uncompiled) Import(path string) (*types.Package, error) {
+	if u.checked[path] != nil {
+		return u.checked[path], nil
+	}
+	l := u.listed[path]
+	if l == nil { // "C", or a package that the standard library has vendored, which is not in its API
+		return nil, os.ErrNotExist
+	}
+
+	// A package without files for the target is patched with the declarations for the host.
+	names := slices.Concat(l.GoFiles, l.CgoFiles)
+	if len(names) == 0 {
+		host, _ := buildcontext.ImportDir(l.Dir, 0) // it has the files that could be read
+		names = slices.Concat(host.GoFiles, host.CgoFiles)
+		if len(host.CgoFiles) > 0 {
+			u.settings.patches.cgo = append(u.settings.patches.cgo, path)
+		}
+	}
+
+	// An error leaves an invalid type, which matters only if the machine uses it.
+	u.checked[path] = types.NewPackage(path, l.Name) // it ends an import cycle
+	files, _ := u.parse(l.Dir, names, 0)
+	config := types.Config{Importer: u, Sizes: gosource.Sizes, IgnoreFuncBodies: true, Error: func(error) {}}
+	u.checked[path], _ = config.Check(path, u.Fset, files, nil)
+	return u.checked[path], nil
+}
+
+// parse returns the files that have no syntax error, and whether those are all.
+func (u *uncompiled) parse(dir string, names []string, mode parser.Mode) (files []*ast.File, all bool) {
+	for _, name := range names {
+		path := filepath.Join(dir, name)
+		text, err := u.settings.readFile(path)
+		if err != nil {
+			continue
+		}
+		if file, err := parser.ParseFile(u.Fset, path, text, mode|parser.SkipObjectResolution); err == nil {
+			files = append(files, file)
+		}
+	}
+	return files, len(files) == len(names)
+}

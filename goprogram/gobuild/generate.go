@@ -1,0 +1,243 @@
+package gobuild
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/client"
+	"github.com/lockstep-raft/lockstep/goprogram"
+)
+
+const (
+	// guestParent begins the import paths of the packages in goprogram.Copied.
+	guestParent = "github.com/lockstep-raft/lockstep/goprogram/"
+	// clientParent begins the import path of package exactjson.
+	clientParent = "github.com/lockstep-raft/lockstep/client/"
+	// mainDir is the directory, below the user's package, in which the overlay puts the main package.
+	mainDir = "lockstep_main"
+	// LanguageVersion begins an added file, so that it can use Go 1.27 even if the user's go.mod names an older version.
+	LanguageVersion = "//go:build go1.27\n\n"
+)
+
+// optionalFiles has the guest's files that support a package of the standard library, and that package. They
+// would enlarge the module of a program that does not import it.
+var optionalFiles = map[string]string{"guest/state/regexp.go": "regexp", "guest/state/slog_unsafe.go": "log/slog"}
+
+// overlay maps the absolute paths of files to the contents that the compiler sees in their place.
+type overlay map[string][]byte
+
+// generate returns the main package of a program whose interface is d, and the packages that it imports.
+func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
+	dir, parent := filepath.Join(s.Root.Dir, mainDir), s.Root.ImportPath+"/"+mainDir+"/"
+	files := overlay{filepath.Join(dir, "main.go"): s.mainFile(p, d, parent+"guest")}
+	files[filepath.Join(dir, "burst.go")] = s.burstFile(p, parent+"guest")
+	if p.upgrades.HasInterfaces || len(p.upgrades.Migrations) > 0 {
+		s.addTypeLists(files)
+	}
+	s.addMigrations(files, p.upgrades.Migrations)
+	s.addFunctionLists(files, p.upgrades.NamedFunctions)
+	if s.fsm != nil {
+		s.addFSMFiles(files, parent+"guest")
+	}
+	s.addVariableLists(files, p.upgrades.Variables)
+	s.addSorters(files, p, parent+"guest")
+	s.addSentinels(files, parent+"guest")
+	if len(p.upgrades.Libraries)+len(p.upgrades.Imported) > 0 {
+		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")
+	}
+	if len(s.oneofs) > 0 {
+		files[filepath.Join(dir, "oneofs.go")] = s.oneofFile(parent + "guest")
+	}
+
+	if slices.ContainsFunc(p.methods, func(m method) bool { return returnsAny(m.fn) }) {
+		files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, LanguageVersion, parent+"guest")
+	}
+
+	// The user's module need not require this one, so it gets a copy of the packages under its own path.
+	if err := s.addCopies(files, client.Source, "exactjson"); err != nil {
+		return nil, err
+	}
+	return files, s.addCopies(files, goprogram.Copied, "guest")
+}
+
+// addCopies adds the packages in the folder root of from, below the main package.
+func (s *source) addCopies(files overlay, from fs.FS, root string) error {
+	dir, parent := filepath.Join(s.Root.Dir, mainDir), s.Root.ImportPath+"/"+mainDir+"/"
+	imports := strings.NewReplacer(`"`+guestParent, `"`+parent, `"`+clientParent, `"`+parent)
+
+	return fs.WalkDir(from, root, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
+			return err
+		}
+		if path := optionalFiles[name]; path != "" && !s.IsStandard(path) {
+			return nil
+		}
+
+		if slices.Contains(runtimeFiles, name) && !s.settings.isSupported() {
+			files[filepath.Join(dir, "guest/unsupported.go")] = s.settings.unsupportedFile()
+			return nil
+		}
+
+		text, err := fs.ReadFile(from, name)
+		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
+		files[filepath.Join(dir, name)] = []byte(LanguageVersion + imports.Replace(string(text)))
+		return err
+	})
+}
+
+// mainFile returns the file with the module's exports. It names none of the user's types, which may be unexported.
+func (s *source) mainFile(p *program, d *candid.Description, guestPath string) []byte {
+	var methods, exports strings.Builder
+	var callers callers
+	for i, m := range p.methods {
+		fmt.Fprintf(&methods, "\t\t\t{%s, Header: %q},\n", callers.fields(p, m),
+			candid.Header(d.Methods[m.name].Results))
+		export := "canister_query_"
+		if m.kind == update {
+			export = "canister_update_"
+		}
+		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
+	}
+	return fmt.Appendf(nil, mainTemplate, LanguageVersion, s.Root.ImportPath, guestPath, guestPath+"/state",
+		s.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(),
+		exports.String()+callers.source.String())
+}
+
+// guestSettings returns the statements that describe the program to package guest.
+func (s *source) guestSettings(p *program) string {
+	var b strings.Builder
+	set := func(name string, value any) { b.WriteString(assignment("guest."+name, value)) }
+	config := &p.upgrades.Config
+
+	set("Modules", s.modulePaths())
+	set("PackageName", s.Root.Name)
+	set("Hazards", p.upgrades.Hazards)
+	set("StateConfig.Packages", s.ownPaths())
+	set("StateConfig.Dropped", config.Dropped)
+	set("StateConfig.DroppedIn", config.DroppedIn)
+	set("StateConfig.Aliases", config.Aliases)
+	set("StateConfig.PackageNames", config.PackageNames)
+	set("StateConfig.Durations", config.Durations)
+	set("StateConfig.Meaning", config.Meaning)
+	set("StateConfig.Unsorted", config.Unsorted)
+	set("StateConfig.Renamed", config.Renamed)
+	set("StateConfig.HookRenames", config.HookRenames)
+	set("StateConfig.Version", config.Version)
+	set("StateConfig.VersionSource", config.VersionSource)
+	set("StateConfig.VersionSharedWith", config.VersionSharedWith)
+	set("StateConfig.Build", config.Build)
+	set("StateConfig.Initializer", config.Initializer)
+	set("StateConfig.Functions", config.Functions)
+	set("StateConfig.Instances", config.Instances)
+	set("StateConfig.Methods", config.Methods)
+	set("StateConfig.Metrics", config.Metrics)
+	set("StateConfig.Unread", config.Unread)
+	set("StateConfig.FormerHazards", config.FormerHazards)
+	set("StateConfig.ArgReaders", config.ArgReaders)
+	set("StateConfig.Random", config.Random)
+	return splitInit(b.String())
+}
+
+func (s *source) ownPaths() (paths []string) {
+	for _, p := range s.Users {
+		paths = append(paths, p.ImportPath)
+	}
+	return paths
+}
+
+// typedSignature returns the signature of a function that takes New and the state as an any, and from New infers
+// the type of the state as S.
+func typedSignature(p *program) string {
+	signature := p.constructor.Signature()
+	typeParams, params, results := "S", make([]string, signature.Params().Len()), "S"
+	for i := range params {
+		params[i] = fmt.Sprint("P", i)
+		typeParams += ", " + params[i]
+	}
+	if signature.Variadic() {
+		params[len(params)-1] = "..." + params[len(params)-1]
+	}
+	if signature.Results().Len() == 2 {
+		results = "(S, error)"
+	}
+	return fmt.Sprintf("[%s any](_ func(%s) %s, state any) S", typeParams, strings.Join(params, ", "), results)
+}
+
+func (s *source) modulePaths() (paths []string) {
+	for _, l := range s.All {
+		if l.Module != nil && !slices.Contains(paths, l.Module.Path) {
+			paths = append(paths, l.Module.Path)
+		}
+	}
+	return paths
+}
+
+// jsonTemplate is a file of its own, since package json would enlarge the module of every search.
+const jsonTemplate = `%spackage main
+
+import (
+	"encoding/json"
+	%q
+)
+
+func init() { guest.MarshalJSON = json.Marshal }
+`
+
+const mainTemplate = `%spackage main
+
+import (
+	user %q
+	%q
+	%q
+)
+
+func main() {}
+
+func init() {
+%s}
+
+func addTypes(types ...any) { guest.StateConfig.Types = append(guest.StateConfig.Types, types...) }
+
+func addMigration(from int, method any, oldTypes map[string]any) {
+	guest.StateConfig.Migrations = append(guest.StateConfig.Migrations,
+		state.Migration{From: from, Method: method, OldTypes: oldTypes})
+}
+
+func addFunction(name, hash string, function any) {
+	guest.StateConfig.NamedFunctions = append(guest.StateConfig.NamedFunctions,
+		state.NamedFunction{Name: name, Hash: hash, Value: function})
+}
+
+func watch(name, pointer, definition, ignored any) {
+	guest.Watch(state.Variable{Name: name.(string), Pointer: pointer,
+		Definition: definition.(string), Ignored: ignored.(bool)})
+}
+
+func typed%s { return state.(S) }
+
+var construct = user.%s
+
+var program = guest.Program{
+	New: construct,
+	Options: %t,
+	Bind: func(untyped any) []guest.Method {
+		state := typed(construct, untyped)
+		return []guest.Method{
+%s		}
+	},
+}
+
+//go:wasmexport canister_init
+func install() { program.Init() }
+
+//go:wasmexport canister_pre_upgrade
+func preUpgrade() { guest.PreUpgrade() }
+
+//go:wasmexport canister_post_upgrade
+func postUpgrade() { program.PostUpgrade() }
+%s`

@@ -1,0 +1,148 @@
+package gobuild
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"go/version"
+	"maps"
+	"path"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/borrow"
+)
+
+// Borrowing says whether the lockstepFSM of a newer version takes the place of a package's test files.
+type Borrowing int
+
+// The function may come with its own helpers, or use those with the same names in the package's tests.
+const (
+	NoBorrowing Borrowing = iota
+	WithNewerHelpers
+	WithOlderHelpers
+)
+
+// ErrNothingToBorrow means that the newer version has no lockstepFSM, or that there is no older helper to use.
+var ErrNothingToBorrow = errors.New("there is no " + raftfsm.Function + " to borrow")
+
+// borrowed describes the files that an overlay has taken from a newer version.
+type borrowed struct {
+	// older is the package without them.
+	older        *listing
+	files        overlay
+	olderHelpers []string
+}
+
+// withBorrowed returns a context in which the package in dir has the borrowed files, as if they were in the user's
+// overlay.
+func withBorrowed(ctx context.Context, dir string, newer *listing, o InspectOptions) (context.Context, error) {
+	if len(newer.settings.declarations(newer.root.Dir)) == 0 {
+		return nil, ErrNothingToBorrow
+	}
+	older, err := listVersion(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	b, err := borrowFunction(newer, older, o.Borrow)
+	if err != nil {
+		return nil, err
+	}
+
+	s := *settingsOf(ctx)
+	replaced := maps.Collect(maps.All(s.replaced))
+	for _, path := range TestFiles(older.root.Dir) {
+		replaced[path] = ""
+	}
+	list := filepath.Join(o.Scratch, borrowedOverlay)
+	if err := b.files.write(list, replaced); err != nil {
+		return nil, err
+	}
+	s.borrowed = b
+	s.args = append(slices.Clone(s.args), "-overlay="+list)
+	return context.WithValue(ctx, settingsKey{}, &s), s.readOverlay(list, dir)
+}
+
+// borrowedOverlay is the name of that overlay's file.
+const borrowedOverlay = "borrowed.overlay"
+
+func borrowFunction(newer, older *listing, how Borrowing) (*borrowed, error) {
+	r := borrow.Request{Function: raftfsm.Function, OlderHelpers: how == WithOlderHelpers,
+		Newer: newer.version(older.root), Older: older.version(older.root)}
+
+	language := version.Lang("go" + newer.root.Module.GoVersion)
+	isRaised := version.Compare(language, "go"+older.root.Module.GoVersion) > 0
+	if isRaised && version.Compare(language, older.settings.goVersion) <= 0 {
+		r.Language = language
+	}
+
+	// A file that only the tag selects is no production code.
+	untagged := newer.settings.buildContext(runtime.GOOS, runtime.GOARCH)
+	untagged.BuildTags = slices.DeleteFunc(untagged.BuildTags, func(tag string) bool { return tag == raftfsm.Tag })
+	for i, f := range r.Newer.Files {
+		if matches, err := untagged.MatchFile(newer.root.Dir, f.Name); err == nil && !matches {
+			r.Newer.Files[i].IsHelper = true
+		}
+	}
+
+	cut := borrow.Cut(r)
+	if len(cut.Files) == 0 || r.OlderHelpers && cut.OlderHelpers == nil {
+		return nil, ErrNothingToBorrow
+	}
+	b := &borrowed{older: older, files: overlay{}, olderHelpers: cut.OlderHelpers}
+	for name, text := range cut.Files {
+		b.files[filepath.Join(older.root.Dir, name)] = text
+	}
+
+	// The package's own function has failed, and its name is needed.
+	own := []byte("func " + raftfsm.Function + "(")
+	for _, f := range r.Older.Files {
+		if !f.IsHelper && bytes.Contains(f.Text, own) {
+			b.files[filepath.Join(older.root.Dir, f.Name)] = bytes.ReplaceAll(f.Text, own, []byte("func _("))
+		}
+	}
+	return b, nil
+}
+
+// version returns the files of l.root and of its tests, for a build in older.
+func (l *listing) version(older *gosource.Listed) borrow.Version {
+	names := map[string]string{}
+	v := borrow.Version{Package: l.root.Name, Import: func(importPath string) (string, string) {
+		return cmp.Or(names[importPath], path.Base(importPath)), l.olderPath(importPath, older)
+	}}
+
+	for _, p := range l.all {
+		names[p.ImportPath] = p.Name
+		if p.Dir != l.root.Dir {
+			continue
+		}
+		for _, name := range slices.Concat(p.GoFiles, p.CgoFiles) {
+			text, _ := l.settings.readFile(filepath.Join(p.Dir, name)) // the compiler reports what is then missing
+			v.Files = append(v.Files, borrow.File{Name: name, Text: text, IsHelper: strings.HasSuffix(name, "_test.go")})
+		}
+	}
+	return v
+}
+
+// has reports whether the overlay has a file. b may be nil.
+func (b *borrowed) has(path string) bool { return b != nil && b.files[path] != nil }
+
+// checkBorrowed returns an error if the borrowed function creates a machine of the newer version. That would be
+// compared with itself, and always pass.
+func (in *Inspection) checkBorrowed(newer *listing) error {
+	b := in.source.settings.borrowed
+	for _, m := range in.Appliers {
+		dir := in.Source.PackageAt(m.Apply.Pos()).Dir
+		if in.Source.IsTest(m.Apply.Pos()) || newer.has(dir) && !b.older.has(dir) {
+			return in.source.refusal(fmt.Sprintf("it creates a %s, whose Apply is not the old version's", m.DynamicName()))
+		}
+	}
+	in.OlderHelpers = b.olderHelpers
+	return nil
+}

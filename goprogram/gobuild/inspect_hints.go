@@ -1,0 +1,25 @@
+package gobuild
+
+import (
+	"go/types"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/infer"
+	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
+)
+
+// Hints returns the source's constants, patterns and samples. The hints for the fields of a command are in its form.
+func (in *Inspection) Hints() *hints.Hints {
+	sections := map[string]string{
+		hints.Metadata:    in.source.hints(&program{}),
+		constantsMetadata: in.source.constantsSection(),
+	}
+	h := hints.Load(func(name string) []byte { return []byte(sections[name]) }, new(candid.Description))
+
+	var roots []*types.Func
+	for _, m := range in.Appliers {
+		roots = append(roots, m.Apply, m.ApplyBatch)
+	}
+	h.Samples = infer.Samples(in.Source.Code, in.Source.Reach(roots...))
+	return &h
+}

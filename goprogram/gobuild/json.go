@@ -1,0 +1,207 @@
+package gobuild
+
+import (
+	"encoding/json"
+	"fmt"
+	"go/types"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// addJSON adds the files that let the module take calls in JSON.
+func (s *source) addJSON(files overlay, p *program) {
+	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(s.Root.Dir, mainDir)
+	used := s.jsonTypesOf(p)
+	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, LanguageVersion, guest,
+		guest+"/jsoncall", guest+"/storedarg", used.texts, metadata.ExamplesExport, metadata.InspectExport)
+	if p.hasJSONValues {
+		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, LanguageVersion,
+			guest+"/jsoncall")
+	}
+
+	switch {
+	case !used.hasMessages:
+	case s.hasProtojson():
+		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, protoCallsTemplate, LanguageVersion,
+			guest+"/protocall")
+	default:
+		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, noProtojsonTemplate, LanguageVersion,
+			guest+"/jsoncall")
+	}
+}
+
+// addJSONDraws gives a module without JSON the random numbers and map orders of the replicas' module, whose failures
+// it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that function's map of
+// units, and making a map draws a random number.
+func (s *source) addJSONDraws(files overlay) {
+	files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + jsonDrawsFile)
+}
+
+const jsonDrawsFile = `package main
+
+import "time"
+
+func init() { time.ParseDuration("0") }
+`
+
+const jsonCallsTemplate = `%spackage main
+
+import (
+	%q
+	%q
+	%q
+)
+
+var jsonCodec = jsoncall.Codec{Texts: %#v}
+
+func init() {
+	guest.JSON = &jsonCodec
+	guest.AdaptStored = storedarg.Adapt
+}
+
+//go:wasmexport canister_query_%s
+func examples() { guest.Examples() }
+
+//go:wasmexport canister_query_%s
+func inspect() { guest.Inspect() }
+`
+
+const jsonValuesTemplate = `%spackage main
+
+import %q
+
+func init() { jsoncall.LinkJSONValues() }
+`
+
+const protoCallsTemplate = `%spackage main
+
+import %q
+
+func init() { jsonCodec.Messages = protocall.Messages{} }
+`
+
+const noProtojsonTemplate = `%spackage main
+
+import %q
+
+func init() { jsonCodec.Messages = jsoncall.NoProtojson{} }
+`
+
+// hasProtojson reports whether the build can import protojson. A vendor directory has it only if the user's code does.
+func (s *source) hasProtojson() bool {
+	i := slices.IndexFunc(s.All, func(l *gosource.Listed) bool {
+		return l.ImportPath == "google.golang.org/protobuf/proto"
+	})
+	if i < 0 || !s.CanImport(s.All[i].ImportPath) {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(s.All[i].Dir, "../encoding/protojson"))
+	return err == nil
+}
+
+// jsonTypes describes the types in the signatures of a program's New and methods.
+type jsonTypes struct {
+	*source
+	seen        map[*types.Named]bool
+	hasMessages bool
+	texts       []string // that their unmarshalers are likely to accept
+}
+
+func (s *source) jsonTypesOf(p *program) *jsonTypes {
+	j := &jsonTypes{source: s, seen: map[*types.Named]bool{}}
+	for _, v := range p.constructorParams() {
+		j.visit(v.Type())
+	}
+	for _, m := range p.methods {
+		results, _ := gotypes.Results(m.fn)
+		for _, t := range results {
+			j.visit(t)
+		}
+		for _, v := range gotypes.Params(m.fn) {
+			j.visit(v.Type())
+		}
+
+		// An interface may hold any message.
+		if returnsAny(m.fn) && s.hasProtojson() {
+			j.hasMessages = true
+		}
+	}
+
+	if j.texts != nil {
+		for _, format := range formats {
+			j.texts = ordered.Add(j.texts, format.examples[0])
+		}
+	}
+	return j
+}
+
+func (j *jsonTypes) visit(t types.Type) {
+	if named, ok := types.Unalias(t).(*types.Named); ok {
+		if j.seen[named] || gotypes.IsNamed(named, "time", "Time") {
+			return
+		}
+		j.seen[named] = true
+		for _, name := range []string{"UnmarshalJSON", "UnmarshalText"} {
+			if method := gotypes.Method(t, name); method != nil {
+				j.texts = ordered.Add(j.texts, j.parserExamples(method)...)
+			}
+		}
+	}
+
+	switch u := t.Underlying().(type) {
+	case interface{ Elem() types.Type }:
+		j.visit(u.Elem())
+	case *types.Struct:
+		if gotypes.IsMessage(t) {
+			j.hasMessages = true
+			return
+		}
+		for f := range u.Fields() {
+			if f.Exported() || f.Embedded() {
+				j.visit(f.Type())
+			}
+		}
+	}
+}
+
+// tagsComment returns the end of the definition of t, in the form that candid.Type.GoField reads. It lists the names in
+// json tags that one field has, and that differ from its name by more than case and underscores.
+func tagsComment(t types.Type) string {
+	s, isStruct := t.Underlying().(*types.Struct)
+	if !isStruct {
+		return ""
+	}
+
+	fields, uses := map[string]string{}, map[string]int{}
+	for i := range s.NumFields() {
+		f, tag := s.Field(i), reflect.StructTag(s.Tag(i))
+		name, _, _ := strings.Cut(tag.Get("json"), ",")
+		if name == "" || !codec.Sent(f.Exported() || f.Embedded(), tag) {
+			continue
+		}
+
+		uses[name]++
+		isImplied := strings.EqualFold(strings.ReplaceAll(name, "_", ""), strings.ReplaceAll(f.Name(), "_", ""))
+		if isImplied || uses[name] > 1 {
+			delete(fields, name)
+		} else {
+			fields[name] = codec.SnakeCase(f.Name())
+		}
+	}
+	if len(fields) == 0 {
+		return ""
+	}
+
+	text, _ := json.Marshal(fields) // strings always marshal
+	return " //lockstep:tags " + string(text)
+}

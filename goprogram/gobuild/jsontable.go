@@ -1,0 +1,116 @@
+package gobuild
+
+import (
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/derive"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
+)
+
+func (s *source) newDeriver() *derive.Deriver {
+	return &derive.Deriver{Source: derive.Source{Code: s.Code, Texts: s.parserTexts}}
+}
+
+// jsonTable describes the methods for which a call in JSON can differ from one in Candid. It returns nil if there are
+// none, and for a raft.FSM, whose clients are those of its own Raft.
+func (s *source) jsonTable(p *program) *clientjson.Table {
+	if s.fsm != nil {
+		return nil
+	}
+
+	d := s.newDeriver()
+	d.Table.Methods = map[string]*clientjson.Method{}
+	for _, m := range p.methods {
+		params := gotypes.Params(m.fn)
+		takesProtojson := slices.ContainsFunc(params, func(v *types.Var) bool { return gotypes.HoldsMessage(v.Type()) })
+		if m.kind == property || takesProtojson {
+			continue
+		}
+
+		results, _ := gotypes.Results(m.fn)
+		differs := slices.ContainsFunc(results, derive.MayFailToMarshal)
+		described := new(clientjson.Method)
+		for _, v := range params {
+			shape := d.Shape(v.Type())
+			described.Params = append(described.Params, shape)
+
+			// A decoder takes nil as it takes no bytes.
+			isDecoded := p.commands[m.name] != nil && d.Table.Shapes[shape].Kind == clientjson.Bytes
+			differs = differs || !isDecoded && !d.Table.IsPlain(shape)
+		}
+		if differs {
+			d.Table.Methods[m.name] = described
+		}
+	}
+
+	if len(d.Table.Methods) == 0 {
+		return nil
+	}
+	return &d.Table
+}
+
+// newNeedsJSON reports whether a parameter of New is other than a bool, integer or string without an unmarshaler. The
+// constructor of a raft.FSM takes only constants, which the build reads too.
+func (s *source) newNeedsJSON(p *program) bool {
+	d := s.newDeriver()
+	return s.fsm == nil && slices.ContainsFunc(p.constructorParams(), func(v *types.Var) bool {
+		if gotypes.HoldsMessage(v.Type()) {
+			return true
+		}
+		shape := d.Shape(v.Type())
+		kind := d.Table.Shapes[shape].Kind
+		return kind != clientjson.Bool && kind != clientjson.Integer && kind != clientjson.String
+	})
+}
+
+// contractSection returns the contents of contract.Section.
+func (s *source) contractSection(p *program) string {
+	sent, received := s.newDeriver(), s.newDeriver()
+	received.Writes = true
+	sent.Table.Methods = map[string]*clientjson.Method{}
+	received.Table.Methods = map[string]*clientjson.Method{}
+	for _, m := range p.methods {
+		if m.kind == property {
+			continue
+		}
+
+		var params []types.Type
+		for _, v := range gotypes.Params(m.fn) {
+			params = append(params, v.Type())
+		}
+		results, _ := gotypes.Results(m.fn)
+		sent.Table.Methods[m.name] = describeValues(sent, params)
+		received.Table.Methods[m.name] = describeValues(received, results)
+	}
+
+	errorTypes := s.newDeriver()
+	errorTypes.Writes = true
+	errorTypes.Table.Methods = map[string]*clientjson.Method{}
+	for _, e := range s.errorTypes() {
+		if e.obstacle == "" {
+			errorTypes.Table.Methods[e.key()] = describeValues(errorTypes, []types.Type{e.Type()})
+		}
+	}
+
+	tables := contract.Tables{Sent: &sent.Table, Received: &received.Table, ErrorTypes: &errorTypes.Table}
+	for _, e := range s.sentinels() {
+		tables.Sentinels = append(tables.Sentinels, e.Label)
+	}
+	return tables.Encode()
+}
+
+// describeValues returns the shapes of a method's parameters or results.
+func describeValues(d *derive.Deriver, values []types.Type) *clientjson.Method {
+	described := new(clientjson.Method)
+	for _, t := range values {
+		if gotypes.HoldsMessage(t) { // protojson converts it
+			described.Params = append(described.Params, d.Unknown())
+		} else {
+			described.Params = append(described.Params, d.Shape(t))
+		}
+	}
+	return described
+}

@@ -1,0 +1,161 @@
+package gobuild
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// documentedFields maps the comments above and behind the fields of a file's structs to those fields. pkg is the import
+// path of the file's package.
+func documentedFields(pkg string, file *ast.File) map[*ast.CommentGroup][]metadata.Field {
+	fields, typeNames := map[*ast.CommentGroup][]metadata.Field{}, map[ast.Expr]string{}
+	for n := range ast.Preorder(file) {
+		switch n := n.(type) {
+		case *ast.TypeSpec:
+			if !n.Assign.IsValid() {
+				typeNames[n.Type] = n.Name.Name
+			}
+
+		case *ast.StructType:
+			var all []string
+			for _, f := range n.Fields.List {
+				all = append(all, fieldNames(f)...)
+			}
+			for _, f := range n.Fields.List {
+				for _, name := range fieldNames(f) {
+					field := metadata.Field{Package: pkg, Type: typeNames[n], Name: name, Struct: all}
+					fields[f.Doc] = append(fields[f.Doc], field)
+					fields[f.Comment] = append(fields[f.Comment], field)
+				}
+			}
+		}
+	}
+	return fields
+}
+
+// fieldNames returns the names that f declares. An embedded field has that of its type.
+func fieldNames(f *ast.Field) (names []string) {
+	for _, id := range f.Names {
+		names = append(names, id.Name)
+	}
+	if names != nil {
+		return names
+	}
+	name, _, _ := strings.Cut(types.ExprString(f.Type), "[")
+	return []string{name[strings.LastIndexAny(name, "*.")+1:]}
+}
+
+// readLocalNames reads a //lockstep:local that names what it marks, and so leaves other files unchanged.
+func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
+	if len(names) == 0 {
+		s.refuse(pos, "//lockstep:local must stand directly above or behind a field of a struct, or name it as TYPE.FIELD")
+	}
+
+	for _, name := range names {
+		name = strings.TrimSuffix(name, ",")
+		found := s.markLocalName(d, s.PackageAt(pos), name)
+		if !found {
+			s.refuse(pos, "//lockstep:local: there is no %s: want TYPE.FIELD, where the struct TYPE declares FIELD, "+
+				"the struct TYPE, TYPE.METHOD or VARIABLE. For another package, begin with its name", name)
+		}
+	}
+}
+
+// markLocalName marks what a name in a directive of the package own stands for, and reports whether that exists.
+func (s *source) markLocalName(d *directives, own *gosource.Checked, name string) bool {
+	found := s.markLocal(d, own.Types, name)
+
+	// An external test need not name the package that it tests.
+	if tested := s.testedBy(own); !found && tested != nil {
+		found = s.markLocal(d, tested.Types, name)
+	}
+	if qualifier, rest, _ := strings.Cut(name, "."); !found {
+		for _, pkg := range s.packagesNamed(qualifier) {
+			found = s.markLocal(d, pkg, rest) || found
+		}
+	}
+	return found
+}
+
+// testedBy returns the package of which p is the external test, or nil.
+func (s *source) testedBy(p *gosource.Checked) *gosource.Checked {
+	return ordered.Find(s.Users, func(other *gosource.Checked) bool {
+		return other.Dir == p.Dir && other.ImportPath+"_test" == p.ImportPath
+	})
+}
+
+// markLocal marks a type, a field, a method or a variable of pkg, and reports whether it exists.
+func (s *source) markLocal(d *directives, pkg *types.Package, name string) bool {
+	name, member, hasMember := strings.Cut(name, ".")
+	switch o := pkg.Scope().Lookup(name).(type) {
+	case *types.Var:
+		if member == "" {
+			d.ignored[o] = true
+			return true
+		}
+	case *types.TypeName:
+		if !hasMember {
+			return s.markLocalType(d, o.Type())
+		}
+		if method, _, _ := types.LookupFieldOrMethod(o.Type(), true, pkg, member); isMethod(method) {
+			d.localGetters = append(d.localGetters, method.(*types.Func).Origin())
+			return true
+		}
+		fields := fieldNamed(o.Type(), member)
+		d.local = append(d.local, fields...)
+		return fields != nil
+	}
+	return false
+}
+
+// markLocalType marks all values of a defined type, and reports whether it can. A module excuses only fields, so there
+// it marks those of a struct.
+func (s *source) markLocalType(d *directives, t types.Type) bool {
+	named, isDefined := types.Unalias(t).(*types.Named)
+	switch {
+	case !isDefined || named.Obj().Pkg() == nil:
+		return false
+	case s.ForHost:
+		d.localTypes = append(d.localTypes, named.Obj())
+		return true
+	}
+
+	for _, f := range gotypes.Fields(t) {
+		d.local = append(d.local, fieldNamed(t, f.Name())...)
+	}
+	return gotypes.IsStruct(t)
+}
+
+// packagesNamed returns the packages of the build that have a name.
+func (s *source) packagesNamed(name string) (packages []*types.Package) {
+	for _, l := range s.All {
+		if l.Name != name {
+			continue
+		}
+		if pkg, err := s.Importer.Import(l.ImportPath); err == nil {
+			packages = append(packages, pkg)
+		}
+	}
+	return packages
+}
+
+// fieldNamed returns the field of a defined struct that has a name, if any.
+func fieldNamed(t types.Type, name string) []metadata.Field {
+	named, isDefined := types.Unalias(t).(*types.Named)
+	var all []string
+	for _, f := range gotypes.Fields(t) {
+		all = append(all, f.Name())
+	}
+	if !isDefined || !slices.Contains(all, name) {
+		return nil
+	}
+	return []metadata.Field{{Package: named.Obj().Pkg().Path(), Type: named.Obj().Name(), Name: name, Struct: all}}
+}

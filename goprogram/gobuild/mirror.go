@@ -1,0 +1,101 @@
+package gobuild
+
+import (
+	"fmt"
+	"go/types"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+)
+
+// libraryFile returns the file of the main package that lists the watched variables of libraries.
+func (s *source) libraryFile(p *program, guestPath string) []byte {
+	m := &mirrors{source: s}
+	guest := m.imports.of(guestPath)
+	variable := m.imports.of(guestPath+"/state") + ".Variable"
+
+	// Each symbol is declared with the smallest size, so that the linker keeps the library's definition.
+	var symbols, list strings.Builder
+	for i, v := range p.upgrades.Libraries {
+		fmt.Fprintf(&symbols, "//go:linkname library%d %s\nvar library%[1]d byte\n\n", i, v.Symbol())
+		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: (*%s)(%s.Pointer(&library%d)), "+
+			"Definition: %q, Library: true})\n",
+			guest, variable, v.Name, m.of(v.Var.Type()), m.imports.of("unsafe"), i, v.Definition)
+	}
+	for _, v := range p.upgrades.Imported {
+		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: &%s.%s, Ignored: true})\n",
+			guest, variable, v.Name, m.imports.of(v.Var.Pkg().Path()), v.Var.Name())
+	}
+	return fmt.Appendf(nil, "%spackage main\n\n%s\n%s%s\nfunc init() {\n%s}\n", LanguageVersion, m.imports, &symbols,
+		&m.declarations, splitInit(list.String()))
+}
+
+// mirrors declares types with the layouts of libraries' types, which the main package cannot name.
+type mirrors struct {
+	*source
+	imports      imports
+	named        []types.Type
+	declarations strings.Builder
+}
+
+// of returns the mirror of t, as Go source.
+func (m *mirrors) of(t types.Type) string {
+	named, ok := types.Unalias(t).(*types.Named)
+	if !ok || named.Obj().Pkg() == nil {
+		return m.structureOf(t.Underlying())
+	}
+
+	// Package state knows some types of the standard library, and the state may share their values.
+	path, name := named.Obj().Pkg().Path(), named.Obj().Name()
+	switch {
+	case m.IsStandard(path) && named.Obj().Exported() && named.TypeArgs() == nil && m.CanImport(path):
+		return m.imports.of(path) + "." + name
+	case gotypes.IsNamed(t, "sync/atomic", "Pointer"):
+		return "*" + m.of(named.TypeArgs().At(0))
+	}
+
+	i := slices.IndexFunc(m.named, func(other types.Type) bool { return types.Identical(t, other) })
+	if i < 0 {
+		i = len(m.named)
+		m.named = append(m.named, t)
+		structure := m.structureOf(t.Underlying())
+		fmt.Fprintf(&m.declarations, "type mirror%d %s\n", i, structure)
+	}
+	return fmt.Sprint("mirror", i)
+}
+
+func (m *mirrors) structureOf(t types.Type) string {
+	switch t := t.(type) {
+	case *types.Basic:
+		if t.Kind() == types.UnsafePointer {
+			return m.imports.of("unsafe") + ".Pointer"
+		}
+		return t.Name()
+	case *types.Pointer:
+		return "*" + m.of(t.Elem())
+	case *types.Slice:
+		return "[]" + m.of(t.Elem())
+	case *types.Array:
+		return fmt.Sprintf("[%d]%s", t.Len(), m.of(t.Elem()))
+	case *types.Chan:
+		return "chan (" + m.of(t.Elem()) + ")"
+	case *types.Map:
+		if gotypes.IsNamed(t.Key(), "reflect", "Type") { // a cache of what reflection reports, which fills again
+			return "struct{ _ *byte }"
+		}
+		return "map[" + m.of(t.Key()) + "]" + m.of(t.Elem())
+	case *types.Interface:
+		if t.NumMethods() == 0 {
+			return "any"
+		}
+		return "interface{ m() }"
+	case *types.Struct:
+		var fields strings.Builder
+		for i := range t.NumFields() {
+			fmt.Fprintf(&fields, " f%d %s;", i, m.of(t.Field(i).Type()))
+		}
+		return "struct{" + fields.String() + " }"
+	}
+	return "func()"
+}

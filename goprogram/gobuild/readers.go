@@ -1,0 +1,102 @@
+package gobuild
+
+import (
+	"context"
+	"fmt"
+	"go/ast"
+	"path/filepath"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/reads"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Reader is a line of the user's that reads a field. Its control codes are escaped.
+type Reader struct {
+	// Place is FILE:LINE. The path of a file in another package begins at its module.
+	Place    string `json:"place"`
+	Function string `json:"function,omitempty"`
+	Text     string `json:"text"`
+}
+
+// Readers has up to maxReaders lines for each field, in the order of reads.Finder.Of. The list is empty for a field
+// without any, and nil for an unknown field.
+type Readers map[string][]Reader
+
+const maxReaders = 3
+
+// ModuleReaders returns the readers of fields in the source of a raft.FSM's module.
+func ModuleReaders(ctx context.Context, dir string, fields []string) (Readers, error) {
+	return findReaders(ctx, dir, fields, func(ctx context.Context) (*source, error) {
+		return loadProgram(ctx, dir, true)
+	})
+}
+
+// HostReaders is like ModuleReaders for the source that Inspect reads. It needs only o.Scratch and o.Toolchain.
+func HostReaders(ctx context.Context, dir string, fields []string, o InspectOptions) (Readers, error) {
+	return findReaders(ctx, dir, fields, func(ctx context.Context) (*source, error) {
+		ctx, err := withHostSettings(ctx, dir, o)
+		if err != nil {
+			return nil, err
+		}
+		settingsOf(ctx).addTag(raftfsm.Tag)
+		return load(ctx, dir)
+	})
+}
+
+// findReaders turns a panic into an error, since a verdict can do without the result.
+func findReaders(ctx context.Context, dir string, fields []string,
+	open func(context.Context) (*source, error)) (found Readers, err error) {
+	find := func(ctx context.Context) error {
+		s, err := open(ctx)
+		if err == nil {
+			found = s.readersOf(fields)
+		}
+		return err
+	}
+	if failure := recovered(func() { err = withSettings(ctx, dir, Flags{}, find) }); failure != nil {
+		return nil, fmt.Errorf("the analysis has failed (%v)", failure)
+	}
+	return found, err
+}
+
+func (s *source) readersOf(fields []string) Readers {
+	// The last package may be an external test.
+	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
+	finder := reads.NewFinder(s.Code)
+
+	found := Readers{}
+	for _, name := range fields {
+		selectors, isKnown := finder.Of(name)
+		if isKnown {
+			found[name] = []Reader{}
+		}
+		for _, e := range selectors {
+			if len(found[name]) < maxReaders {
+				found[name] = ordered.Add(found[name], s.readerAt(e.Sel))
+			}
+		}
+	}
+	return found
+}
+
+func (s *source) readerAt(id *ast.Ident) Reader {
+	at := s.position(id.Pos())
+	file := filepath.Base(at.Filename)
+	if p := s.PackageAt(id.Pos()); p != s.Root {
+		file = strings.TrimPrefix(p.ImportPath+"/", p.Module.Path+"/") + file
+	}
+	r := Reader{Place: display.OneLine(fmt.Sprintf("%s:%d", file, at.Line))}
+	if fn := gosource.Around[*ast.FuncDecl](s.Code, id); fn != nil {
+		r.Function = fn.Name.Name
+	}
+
+	text, _ := s.settings.readFile(at.Filename) // the place is useful without it
+	if lines := strings.Split(string(text), "\n"); at.Line <= len(lines) {
+		r.Text = display.OneLine(display.Shortened(strings.Join(strings.Fields(lines[at.Line-1]), " ")))
+	}
+	return r
+}

@@ -1,0 +1,140 @@
+package gobuild
+
+import (
+	"fmt"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/goclient"
+)
+
+var errorInterface = types.Universe.Lookup("error").Type().Underlying().(*types.Interface)
+
+// sentinels returns the user's exported errors that the main package can name. A raft.FSM has none: its clients are
+// those of its own Raft.
+func (s *source) sentinels() (all []goclient.Sentinel) {
+	if s.fsm != nil {
+		return nil
+	}
+
+	uses := map[string]int{}
+	for _, p := range slices.Backward(s.Users) { // the root is the last
+		if !s.CanImport(p.ImportPath) {
+			continue
+		}
+		for _, o := range gotypes.Objects[types.Object](p.Types) {
+			_, isType := o.(*types.TypeName)
+			if isType || !o.Exported() || !types.Implements(o.Type(), errorInterface) {
+				continue
+			}
+
+			label := p.Name + "." + o.Name()
+			uses[label]++
+			if uses[label] > 1 {
+				label = p.ImportPath + "." + o.Name()
+			}
+			all = append(all, goclient.Sentinel{Object: o, Label: label})
+		}
+	}
+
+	for i := range all {
+		e := &all[i]
+		e.ExactNames = []string{e.Pkg().Path() + "#" + e.Name()}
+		if short := e.Pkg().Name() + "." + e.Name(); uses[short] == 1 {
+			e.ExactNames = append(e.ExactNames, short)
+		}
+	}
+	return all
+}
+
+// errorType is an exported type, or a pointer to one, that is an error.
+type errorType struct {
+	*types.TypeName
+	// star is "*" for a pointer.
+	star string
+	// obstacle says why its values cannot reach a client. It is empty if they can.
+	obstacle string
+}
+
+// errorTypes returns the user's exported error types that the main package can name.
+func (s *source) errorTypes() (all []errorType) {
+	for _, p := range s.Users {
+		if s.fsm != nil || !s.CanImport(p.ImportPath) {
+			continue
+		}
+		for _, name := range gotypes.Objects[*types.TypeName](p.Types) {
+			t, isNamed := types.Unalias(name.Type()).(*types.Named)
+			if !isNamed || !name.Exported() || t.TypeParams().Len() > 0 || types.IsInterface(t) {
+				continue
+			}
+
+			obstacle := goclient.ErrorTypeObstacle(t)
+			if types.Implements(types.NewPointer(t), errorInterface) {
+				all = append(all, errorType{TypeName: name, star: "*", obstacle: obstacle})
+			}
+			if types.Implements(t, errorInterface) {
+				all = append(all, errorType{TypeName: name, obstacle: obstacle})
+			}
+		}
+	}
+	return all
+}
+
+// key returns the name of the type in a response. An alias has that of its target, since a client uses reflection.
+func (e errorType) key() string {
+	target := types.Unalias(e.Type()).(*types.Named).Obj()
+	return e.star + target.Pkg().Path() + "#" + target.Name()
+}
+
+// warnOfErrorTypes names the error types that a client's errors.As does not find.
+func (s *source) warnOfErrorTypes() {
+	for _, e := range s.errorTypes() {
+		if e.obstacle != "" && e.star != "" {
+			s.warn(e.Pos(), `errors.As does not find %s behind the client: %s. Tag such a field json:"-"`, e.Name(), e.obstacle)
+		}
+	}
+}
+
+// addSentinels adds the file that lists the sentinels and the error types. A module without calls in JSON gets it too:
+// the references make the linker keep code whose maps draw random numbers, and both modules must draw the same ones.
+func (s *source) addSentinels(files overlay, guestPath string) {
+	var paths []string
+	var imports, calls strings.Builder
+	qualified := func(o types.Object) string {
+		path := o.Pkg().Path()
+		if !slices.Contains(paths, path) {
+			fmt.Fprintf(&imports, "\tp%d %q\n", len(paths), path)
+			paths = append(paths, path)
+		}
+		return fmt.Sprintf("p%d.%s", slices.Index(paths, path), o.Name())
+	}
+
+	for _, e := range s.sentinels() {
+		fmt.Fprintf(&calls, "\tguest.AddSentinel(%s, %q, %#v...)\n", qualified(e), e.Label, e.ExactNames)
+	}
+	var keys []string
+	for _, e := range s.errorTypes() {
+		if e.obstacle == "" && !slices.Contains(keys, e.key()) {
+			keys = append(keys, e.key())
+			fmt.Fprintf(&calls, "\tguest.AddErrorType[%s%s](%q)\n", e.star, qualified(e), e.key())
+		}
+	}
+
+	if len(paths) > 0 {
+		files[filepath.Join(s.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate, LanguageVersion,
+			guestPath, &imports, splitInit(calls.String()))
+	}
+}
+
+const sentinelsTemplate = `%spackage main
+
+import (
+	%q
+%s)
+
+func init() {
+%s}
+`

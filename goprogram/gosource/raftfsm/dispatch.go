@@ -1,0 +1,301 @@
+package raftfsm
+
+import (
+	"cmp"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+)
+
+// Branch is the code that applies one kind of command.
+type Branch struct {
+	// Name is the constant or type that selects it.
+	Name string
+	// Body is not empty.
+	Body []ast.Stmt
+
+	// subject is set for the clause of a switch.
+	subject subject
+}
+
+// maxCallDepth is the number of calls that are followed from Apply.
+const maxCallDepth = 5
+
+// Branches returns the branches among which apply chooses by the kind of an entry, or nil if it finds no such choice.
+// That dispatch is a switch, a chain of ifs, a table of handlers or a method of an interface. If the entry passes
+// several, it is the one with the most branches, together with the other switches on the same value.
+func (s *Source) Branches(apply *types.Func) []Branch {
+	if apply == nil {
+		return nil
+	}
+	d := s.newDispatchFinder()
+	d.machine = gotypes.Receiver(apply)
+	return d.withOtherSwitches(d.largestIn(apply))
+}
+
+// WidestChoice is like Branches, but returns one choice alone, which may also be among stores. Kinds are a guess, so a
+// search that has succeeded in enough of these branches passes too.
+func (s *Source) WidestChoice(apply *types.Func) []Branch {
+	return s.newDispatchFinder().largestIn(apply)
+}
+
+func (s *Source) newDispatchFinder() *dispatchFinder {
+	return &dispatchFinder{Source: s, fromEntry: map[types.Object]bool{}, seen: map[*ast.FuncDecl]bool{},
+		expanded: map[ast.Stmt]bool{}, arguments: map[*types.Var]ast.Expr{}}
+}
+
+func (d *dispatchFinder) largestIn(apply *types.Func) []Branch {
+	decl := d.FuncDecl(apply)
+	if decl == nil {
+		return nil
+	}
+	d.seen[decl] = true
+	d.markVariables(decl.Type.Params)
+	return d.largest(decl.Body.List, 0)
+}
+
+// dispatchFinder follows an entry through the code.
+type dispatchFinder struct {
+	*Source
+	// fromEntry has the local variables whose values may depend on the entry.
+	fromEntry map[types.Object]bool
+	seen      map[*ast.FuncDecl]bool
+	// expanded has the first statements of the branches that withVersions has entered. A batch leads back to them.
+	expanded map[ast.Stmt]bool
+	// arguments has the values of the parameters of the functions in seen.
+	arguments map[*types.Var]ast.Expr
+	// passed has the branches of all choices so far.
+	passed []Branch
+	// machine is the receiver of Apply. If it is nil, stores count as kinds.
+	machine *types.Named
+}
+
+// largest returns the largest dispatch in code and its callees that is not within a branch of another.
+func (d *dispatchFinder) largest(code []ast.Stmt, depth int) (best []Branch) {
+	consider := func(branches []Branch) {
+		// Of two equal ones, the first only decodes or validates.
+		if len(branches) >= max(2, len(best)) {
+			best = branches
+		}
+	}
+
+	block := &ast.BlockStmt{List: code}
+	d.propagate(block)
+	inBranch := map[ast.Node]bool{}
+	ast.Inspect(block, func(n ast.Node) bool {
+		if inBranch[n] {
+			return false
+		}
+
+		branches := slices.DeleteFunc(d.branchesOf(n), func(b Branch) bool { return len(b.Body) == 0 })
+		if d.onlyMapToConstants(branches) {
+			branches = nil
+		}
+		d.passed = append(d.passed, branches...)
+
+		if len(branches) >= 2 {
+			consider(d.withVersions(branches, depth))
+			for _, b := range branches {
+				for _, statement := range b.Body {
+					inBranch[statement] = true
+				}
+			}
+		} else if call, ok := n.(*ast.CallExpr); ok && depth < maxCallDepth {
+			for _, callee := range d.enter(call) {
+				consider(d.largest(callee.Body.List, depth+1))
+			}
+		}
+		return true
+	})
+	return best
+}
+
+// withVersions replaces each of two branches by a larger dispatch within it. Such a pair mostly chooses between
+// versions of a format, or between one command and a batch.
+func (d *dispatchFinder) withVersions(branches []Branch, depth int) (all []Branch) {
+	if len(branches) > 2 || d.expanded[branches[0].Body[0]] {
+		return branches
+	}
+	d.expanded[branches[0].Body[0]] = true
+
+	for _, b := range branches {
+		if inner := d.largest(b.Body, depth); len(inner) > 2 {
+			all = append(all, inner...)
+		} else {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// onlyMapToConstants reports whether the branches only translate a value, as a String method does.
+func (d *dispatchFinder) onlyMapToConstants(branches []Branch) bool {
+	return !slices.ContainsFunc(branches, func(b Branch) bool {
+		r, ok := b.Body[0].(*ast.ReturnStmt)
+		return !ok || len(r.Results) == 0 || !d.isConstant(r.Results[0])
+	})
+}
+
+// branchesOf returns the branches of n, if it chooses by the entry.
+func (d *dispatchFinder) branchesOf(n ast.Node) []Branch {
+	switch n := n.(type) {
+	case *ast.SwitchStmt:
+		if n.Tag == nil {
+			return d.chainInSwitch(n)
+		}
+		if d.isKind(n.Tag) {
+			return clauseBranches(n.Body, d.subjectOf(n.Tag))
+		}
+	case *ast.TypeSwitchStmt:
+		for assertion := range gosource.Nodes[*ast.TypeAssertExpr](n.Assign) {
+			if d.isKind(assertion.X) {
+				return clauseBranches(n.Body, d.subjectOf(assertion.X))
+			}
+		}
+	case *ast.BlockStmt:
+		return d.chainOfIfs(n.List)
+	case *ast.CaseClause:
+		return d.chainOfIfs(n.Body)
+	case *ast.IndexExpr:
+		if d.isKind(n.Index) {
+			return d.handlers(d.Info.TypeOf(n.X))
+		}
+	case *ast.SelectorExpr:
+		if method := d.FuncOf(n); method != nil && gotypes.IsAbstract(method) && d.isKind(n.X) && !d.callsStore(n) {
+			return d.implementationBranches(method)
+		}
+	}
+	return nil
+}
+
+// isKind reports whether e may be the kind of a command. Log.Type is Raft's, and the same for all commands.
+func (d *dispatchFinder) isKind(e ast.Expr) bool {
+	if t, ok := types.Unalias(d.Info.TypeOf(e)).(*types.Named); ok && t.Obj().Name() == "LogType" {
+		if t.Obj().Pkg().Scope().Lookup("LogCommand") != nil {
+			return false
+		}
+	}
+	return !d.hasErrorType(e) && d.dependsOnEntry(e)
+}
+
+// clauseBranches leaves out the default clause, which is for unknown kinds.
+func clauseBranches(body *ast.BlockStmt, tested subject) (branches []Branch) {
+	for _, statement := range body.List {
+		clause := statement.(*ast.CaseClause)
+		var names []string
+		for _, e := range clause.List {
+			names = append(names, kindName(e))
+		}
+		if name := strings.Join(names, " or "); name != "" && name != "nil" {
+			branches = append(branches, Branch{Name: name, Body: clause.Body, subject: tested})
+		}
+	}
+	return branches
+}
+
+// kindName returns a constant, type or field without its qualifier.
+func kindName(e ast.Expr) string {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	case *ast.StarExpr:
+		return kindName(e.X)
+	case *ast.CallExpr:
+		if len(e.Args) == 0 {
+			return kindName(e.Fun)
+		}
+		return kindName(e.Args[0]) // a conversion
+	}
+	return types.ExprString(e)
+}
+
+// chain has the conditional branches of one block, grouped by the expression that they test.
+type chain struct {
+	bySubject map[string][]Branch
+	longest   []Branch
+}
+
+func (c *chain) add(subject ast.Expr, b Branch) {
+	key := types.ExprString(subject)
+	c.bySubject[key] = append(c.bySubject[key], b)
+	if len(c.bySubject[key]) > len(c.longest) {
+		c.longest = c.bySubject[key]
+	}
+}
+
+func (d *dispatchFinder) chainOfIfs(code []ast.Stmt) []Branch {
+	c := chain{bySubject: map[string][]Branch{}}
+	for _, statement := range code {
+		for test, ok := statement.(*ast.IfStmt); ok; test, ok = test.Else.(*ast.IfStmt) {
+			subject, kind := d.testedKind(test.Cond)
+			if init, ok := test.Init.(*ast.AssignStmt); ok && subject == nil {
+				subject, kind = d.testedKind(init.Rhs[0])
+			}
+			if subject != nil && d.isKind(subject) && !d.onlyFails(test.Body.List) {
+				c.add(subject, Branch{Name: kindName(kind), Body: test.Body.List})
+			}
+		}
+	}
+	return c.longest
+}
+
+func (d *dispatchFinder) chainInSwitch(n *ast.SwitchStmt) []Branch {
+	var ifs []ast.Stmt
+	for _, statement := range n.Body.List {
+		if clause := statement.(*ast.CaseClause); clause.List != nil {
+			ifs = append(ifs, &ast.IfStmt{Cond: clause.List[0], Body: &ast.BlockStmt{List: clause.Body}})
+		}
+	}
+	return d.chainOfIfs(ifs)
+}
+
+// testedKind splits a test such as c.Op == "set", c.Set != nil, c.(*Set) or HasPrefix(text, "set"). It returns nil for
+// any other expression.
+func (d *dispatchFinder) testedKind(test ast.Expr) (subject, kind ast.Expr) {
+	switch e := ast.Unparen(test).(type) {
+	case *ast.TypeAssertExpr:
+		return e.X, e.Type
+	case *ast.CallExpr:
+		if len(e.Args) == 2 && d.isConstant(e.Args[1]) {
+			return e.Args[0], e.Args[1]
+		}
+		if getter, ok := e.Fun.(*ast.SelectorExpr); ok && len(e.Args) == 0 && !d.hasErrorType(e) {
+			return getter.X, getter
+		}
+	case *ast.BinaryExpr:
+		switch {
+		case e.Op == token.LAND || e.Op == token.LOR:
+			x, kindX := d.testedKind(e.X)
+			y, kindY := d.testedKind(e.Y)
+			return cmp.Or(x, y), cmp.Or(kindX, kindY)
+		case e.Op == token.EQL && d.isConstant(e.Y) && !d.callsBuiltin(e.X, "len"):
+			return e.X, e.Y
+		case e.Op == token.EQL && d.isConstant(e.X):
+			return e.Y, e.X
+		case e.Op == token.NEQ && d.Info.Types[e.Y].IsNil():
+			if field, ok := e.X.(*ast.SelectorExpr); ok {
+				return field.X, field
+			}
+			return d.testedKind(e.X)
+		}
+	}
+	return nil, nil
+}
+
+// isConstant reports whether e is a constant, or the conversion of one, such as []byte("set").
+func (s *Source) isConstant(e ast.Expr) bool {
+	if call, ok := e.(*ast.CallExpr); ok && s.Info.Types[call.Fun].IsType() {
+		e = call.Args[0]
+	}
+	return s.Info.Types[e].Value != nil
+}
+
+func (s *Source) callsBuiltin(n ast.Node, names ...string) bool {
+	call, ok := n.(*ast.CallExpr)
+	return ok && s.Info.Types[call.Fun].IsBuiltin() && slices.Contains(names, kindName(call.Fun))
+}

@@ -1,0 +1,74 @@
+package raftfsm
+
+import (
+	"go/types"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
+)
+
+// IsGetter reports whether a method of the machine or its Base only returns replicated state. isLocal reports whether a
+// field, a package variable or a library's function belongs to one replica.
+//
+// In doubt about what it reads, a method is none: twins compare the fields themselves, and a reply that differs is a
+// violation. So is one that is named like a command even if it writes nothing, since a reply such as that of
+// SnapshotState need not be equal on two replicas. But an unknown write does not count: most libraries' containers
+// would cause one, and a query's changes are discarded anyway.
+func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) bool {
+	if !m.returnsReplicated(method, isLocal) {
+		return false
+	}
+	s := m.source
+	return !slices.ContainsFunc(s.Whole().Sites(effects.Changes, s.FuncDecl(method)), func(site effects.Site) bool {
+		return site.Answer >= effects.Likely && site.IsThroughReceiver()
+	})
+}
+
+// returnsReplicated reports whether a method is a getter, apart from its writes.
+func (m *Machine) returnsReplicated(method *types.Func, isLocal func(types.Object) bool) bool {
+	s := m.source
+	results, _ := gotypes.Results(method)
+	isForDisplay := slices.Contains([]string{"String", "GoString", "Error"}, method.Name()) // it may print addresses
+	if len(results) == 0 || isForDisplay || s.FuncDecl(method) == nil || effects.IsCommandName(method.Name()) {
+		return false
+	}
+
+	for _, o := range s.Uses(s.reachWith(s.Reach(m.Constructor), method)...) {
+		if m.describesReplica(o) || isLocal(o) {
+			return false
+		}
+	}
+	for _, t := range ordered.Closure(gotypes.Parts, results...) {
+		if slices.ContainsFunc(gotypes.Fields(t), func(f *types.Var) bool { return isLocal(f) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// describesReplica reports whether o is local without a directive: a channel, or a function of raft or for metrics.
+func (m *Machine) describesReplica(o types.Object) bool {
+	switch o := o.(type) {
+	case *types.Var:
+		return gotypes.Is[*types.Chan](o.Type()) && o.IsField()
+	case *types.Func:
+		isImported := o.Pkg() != nil && o.Pkg() != m.source.Root.Types
+		return isImported && (o.Pkg() == m.log.Obj().Pkg() || readsMetric(o))
+	}
+	return false
+}
+
+// readsMetric reports whether the result of fn may describe one process. A program's own package for metrics has only
+// its name to show that, so this errs towards a method that is no getter.
+func readsMetric(fn *types.Func) bool {
+	path, results := fn.Pkg().Path(), fn.Signature().Results()
+	if results.Len() == 0 {
+		return false
+	}
+	isNumberOrText := gotypes.Is[*types.Basic](results.At(0).Type())
+	return path == "runtime" || strings.HasSuffix(path, "metrics") || library.Of(path).Is(library.Metrics) && isNumberOrText
+}

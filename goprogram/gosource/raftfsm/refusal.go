@@ -1,0 +1,95 @@
+package raftfsm
+
+import (
+	"cmp"
+	"fmt"
+	"go/token"
+	"go/types"
+
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+)
+
+// Refusal says why a machine cannot be a module, and what to do.
+type Refusal struct {
+	Pos token.Pos
+	// Reason is a sentence without its full stop. Advice may be "".
+	Reason, Advice string
+}
+
+// String returns the message.
+func (r *Refusal) String() string {
+	if r.Advice == "" {
+		return r.Reason
+	}
+	return r.Reason + ". " + r.Advice
+}
+
+// NativeSignature is that of Function in a test file.
+const NativeSignature = "func " + Function + "(t testing.TB) raft.FSM"
+
+// OnDisk returns the reason for a machine of the named type that keeps its state on disk, as evidence shows.
+func OnDisk(name, evidence string) string {
+	return fmt.Sprintf("%s is a raft.FSM that keeps its state on disk (%s), and WebAssembly has no files", name, evidence)
+}
+
+// NeedsCgo is like OnDisk, for a machine that needs cgo.
+func NeedsCgo(name, evidence string) string {
+	return fmt.Sprintf("%s is a raft.FSM that needs cgo (%s), and WebAssembly has none", name, evidence)
+}
+
+// askForFunction returns the refusal of a machine that only the user can create, for the given reason.
+func (m *Machine) askForFunction(pos token.Pos, reason string) *Refusal {
+	return &Refusal{Pos: pos, Reason: m.Name() + " is a raft.FSM, but " + reason,
+		Advice: fmt.Sprintf("Create it in a new file lockstep.go, which other builds leave out:\n\n%s\nIf it needs files "+
+			"or a network, declare %s in a test file instead. See %s", m.moduleOutline(), NativeSignature, manual)}
+}
+
+// refuseConstructor returns the refusal of a machine whose constructor fn cannot be called.
+func (m *Machine) refuseConstructor(fn *types.Func) *Refusal {
+	called := m.source.outsideCall(fn)
+	if called == nil {
+		return m.askForFunction(fn.Pos(), fn.Name()+" "+m.whyUncallable(fn))
+	}
+	return &Refusal{Pos: fn.Pos(),
+		Reason: fmt.Sprintf("%s is a raft.FSM, but %s calls %s", m.Name(), fn.Name(), qualified(called)),
+		Advice: fmt.Sprintf("If it works without files and sockets, create it in func %s() *%s, in a file with "+
+			"//go:build %s.\n%s", Function, m.Name(), Tag, m.NativeAdvice())}
+}
+
+const manual = "docs/raft-fsm.md"
+
+// moduleOutline returns the file with a Function for a module, indented.
+func (m *Machine) moduleOutline() string {
+	name := m.Name()
+	if m.Type.TypeParams() != nil {
+		name += "[…]"
+	}
+	result, value := "*"+name, "&"+name+"{…}"
+
+	if all := m.constructors(); len(all) > 0 {
+		fn := all[0]
+		var args []string
+		for _, param := range required(fn) {
+			args = append(args, cmp.Or(m.argument(param.Type(), m.source.Qualifier),
+				"/* "+m.source.TypeName(param.Type())+" */"))
+		}
+
+		call := fn.Name() + "(" + strings.Join(args, ", ") + ")"
+		_, fails := gotypes.Results(fn)
+		lacksArgument := strings.Contains(call, "/* ") || m.whyUncallable(fn) == ""
+		switch {
+		case !lacksArgument || m.Type.TypeParams() != nil:
+		case m.createsBase(fn) && !fails:
+			value = "(" + result + ")(" + call + ")"
+		case m.createsBase(fn):
+		case fails:
+			result, value = "("+m.source.TypeName(resultOf(fn))+", error)", call
+		default:
+			result, value = m.source.TypeName(resultOf(fn)), call
+		}
+	}
+	return fmt.Sprintf("    //go:build %s\n\n    package %s\n\n    func %s() %s {\n        return %s\n    }\n",
+		Tag, m.source.Root.Types.Name(), Function, result, value)
+}

@@ -1,0 +1,162 @@
+package raftfsm
+
+import (
+	"cmp"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
+	"github.com/lockstep-raft/lockstep/goprogram/library"
+)
+
+// Variables returns the user's package variables in which the machine may keep state. A use that is not known to be a
+// read counts, since the judge sees which of them change. If the analysis of effects fails, every use does.
+func (c *Creation) Variables() (variables []*types.Var) {
+	s, code := c.source, c.changingCode()
+
+	// Only the effects tell a table from state, but they are costly, and most machines mention neither.
+	for _, o := range s.Uses(code...) {
+		v, isVariable := o.(*types.Var)
+		if isVariable && s.Declaration(v) != nil && mayHoldState(v.Type()) && !gosource.IsProtobuf(s.FileAt(v.Pos())) {
+			variables = ordered.Add(variables, v)
+		}
+	}
+	slices.SortFunc(variables, func(a, b *types.Var) int { return cmp.Compare(a.Pos(), b.Pos()) })
+	if variables == nil {
+		return nil
+	}
+
+	scope := slices.Concat(c.code, code)
+	for _, n := range code {
+		if decl := gosource.Around[*ast.FuncDecl](s.Code, n); decl != nil { // a literal needs the function around it
+			scope = append(scope, decl)
+		}
+	}
+
+	graph := s.Within(scope)
+	lazy, changes := s.lazyCode(graph, code), map[*types.Var]bool{}
+	for _, site := range graph.Sites(effects.Writes|effects.Keeps, s.afterInitialization(code)...) {
+		changes[site.Variable] = changes[site.Variable] || !anyHas(lazy, site.Pos)
+	}
+	return slices.DeleteFunc(variables, func(v *types.Var) bool { return !changes[v] && s.Failure == nil })
+}
+
+// changingCode returns the code that entries and snapshots may run. A call of a function value may run any function of
+// its type that the creation or an initializer mentions, as in a table of handlers.
+func (c *Creation) changingCode() []ast.Node {
+	var roots []*types.Func
+	for _, m := range c.Machines() {
+		roots = append(roots, m.snapshotCode()...)
+		roots = append(roots, m.Apply, m.ApplyBatch, gotypes.Method(m.Type, "StoreConfiguration"))
+	}
+	roots = slices.DeleteFunc(roots, func(fn *types.Func) bool { return fn == nil })
+
+	// Reach has the init functions that fill tables, which are sources of handlers but never run again.
+	s := c.source
+	setup := slices.Concat(c.code, s.reachWith(c.code, roots...))
+	r := &reach{Source: s, seen: map[types.Object]bool{}}
+	for _, o := range s.Uses(setup...) {
+		if _, isType := o.(*types.TypeName); isType {
+			r.add(o)
+		}
+	}
+	for _, fn := range roots {
+		r.add(fn)
+	}
+
+	values := s.functionValues(slices.Concat(setup, s.Initializers()))
+	for read := 0; read < len(r.code); read++ {
+		r.complete()
+		for call := range gosource.Nodes[*ast.CallExpr](r.code[read]) {
+			if called := s.Info.Types[call.Fun]; s.Callee(call) == nil && called.IsValue() {
+				values = slices.DeleteFunc(values, func(e ast.Expr) bool {
+					mayRun := types.Identical(s.Info.TypeOf(e).Underlying(), called.Type.Underlying())
+					if mayRun {
+						r.code = append(r.code, e)
+					}
+					return mayRun
+				})
+			}
+		}
+	}
+	return r.code
+}
+
+// functionValues returns the function literals in code, and the functions that it mentions without calling them.
+func (s *Source) functionValues(code []ast.Node) (values []ast.Expr) {
+	for e := range gosource.Nodes[ast.Expr](code...) {
+		_, isLiteral := e.(*ast.FuncLit)
+		if !isLiteral && (s.FuncOf(e) == nil || s.Info.Types[e].Type == nil) {
+			continue
+		}
+		if call, ok := s.Parent(e).(*ast.CallExpr); !ok || call.Fun != e {
+			values = append(values, e)
+		}
+	}
+	return values
+}
+
+// afterInitialization returns code without the statements that give the package variables their first values.
+func (s *Source) afterInitialization(code []ast.Node) (later []ast.Node) {
+	for _, n := range code {
+		if _, isVariable := n.(*ast.ValueSpec); !isVariable {
+			later = append(later, n)
+			continue
+		}
+		for literal := range gosource.Nodes[*ast.FuncLit](n) {
+			later = append(later, literal)
+		}
+	}
+	return later
+}
+
+// mayHoldState reports whether t is neither an error, a function, a channel, a lock, a logger nor a metric.
+func mayHoldState(t types.Type) bool {
+	if named, ok := gotypes.WithoutPointer(t).(*types.Named); ok && named.Obj().Pkg() != nil {
+		path, name := named.Obj().Pkg().Path(), named.Obj().Name()
+		if path == "sync" && name != "Map" || library.Of(path).IsLocal(name) {
+			return false
+		}
+	}
+	return !gotypes.IsError(t) && !gotypes.Is[*types.Signature](t) && !gotypes.Is[*types.Chan](t)
+}
+
+// lazyCode returns the part of code that builds constant tables on their first use: the calls of a sync.Once in a
+// package variable, and the functions that only they use. A table that is built in any other way is watched.
+func (s *Source) lazyCode(graph *effects.Graph, code []ast.Node) (lazy []ast.Node) {
+	for call := range gosource.Nodes[*ast.CallExpr](code...) {
+		if s.CalleeName(call) == "(*sync.Once).Do" && s.usesNoLocal(call) &&
+			graph.Of(effects.Clock|effects.Randomness, call) < effects.Likely {
+			lazy = append(lazy, call)
+		}
+	}
+
+	isOutside := func(use *ast.Ident) bool { return !anyHas(lazy, use.Pos()) && anyHas(code, use.Pos()) }
+	for i := 0; i < len(lazy); i++ {
+		for _, decl := range s.FunctionsNamedIn(lazy[i]) {
+			if !slices.ContainsFunc(s.References(s.Info.Defs[decl.(*ast.FuncDecl).Name]), isOutside) {
+				lazy = ordered.Add(lazy, decl)
+			}
+		}
+	}
+	return lazy
+}
+
+// usesNoLocal reports whether n uses no variable of the function around it, and so sees neither machine nor entry.
+func (s *Source) usesNoLocal(n ast.Node) bool {
+	for _, o := range s.Uses(n) {
+		if v, ok := o.(*types.Var); ok && !v.IsField() && !gotypes.IsPackageVariable(v) && !gosource.Has(n, v.Pos()) {
+			return false
+		}
+	}
+	return true
+}
+
+func anyHas(code []ast.Node, pos token.Pos) bool {
+	return slices.ContainsFunc(code, func(n ast.Node) bool { return gosource.Has(n, pos) })
+}

@@ -1,0 +1,151 @@
+package infer
+
+import (
+	"go/ast"
+	"go/types"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
+)
+
+// The cases of a decoded interface, such as a oneof, have all their fields in a form. A walk still follows them, since
+// they may hold further encodings.
+
+// caseOf returns the place of the value of the type t in the interface at p. Like the element of a list, it has kinds
+// of its own.
+func (p *place) caseOf(t types.Type) *place {
+	t = pointee(t)
+	c := p.child("("+t.String()+")", t)
+	c.element = c
+	return c
+}
+
+// inputInterface returns the place of v, or nil unless that is an interface in the input.
+func inputInterface(v value) *place {
+	if in, ok := contents(v).(input); ok && types.IsInterface(in.at.typ) {
+		return in.at
+	}
+	return nil
+}
+
+// hasCases reports whether a form has the cases of the interface at p. It has none for a parameter of the method, or
+// in a format that does not name them.
+func (p *place) hasCases() bool {
+	root := p.decodedRoot()
+	return root != nil && (root.decoding.format == command.Gob || root.decoding.format == command.Protobuf)
+}
+
+// isNested reports whether the interface at p is within a case of the same interface.
+func (p *place) isNested() bool {
+	for above := p.parent; above != nil; above = above.parent {
+		if types.Identical(above.typ, p.typ) {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *walk) assertion(e *ast.TypeAssertExpr) value {
+	v := w.eval(e.X)
+	if at := inputInterface(v); at != nil && at.isJSONAny() && isJSONType(w.typeOf(e.Type)) {
+		w.unchecked[at] = w.unchecked[at] || !w.hasOK(e)
+		w.followed[e] = true
+	}
+	return w.asserted(v, w.typeOf(e.Type))
+}
+
+// asserted returns the result of an assertion that v has the type t.
+func (w *walk) asserted(v value, t types.Type) value {
+	at := inputInterface(v)
+	switch {
+	case at == nil, at.isJSONAny() && isAny(t):
+		return v
+	case at.isJSONAny() && isJSONType(t):
+		return input{at: w.view(at, t)}
+	}
+
+	w.use(at)
+	switch {
+	case !at.hasCases():
+		return nil
+	case types.IsInterface(t):
+		return v
+	}
+	return input{at: at.caseOf(t)}
+}
+
+func (w *walk) typeSwitch(s *ast.TypeSwitchStmt) {
+	w.statement(s.Init)
+	var guard ast.Expr
+	switch assign := s.Assign.(type) {
+	case *ast.AssignStmt:
+		guard = assign.Rhs[0]
+	case *ast.ExprStmt:
+		guard = assign.X
+	}
+
+	// The walk visits all clauses, and follows the value only into those that may have its type.
+	v := w.eval(ast.Unparen(guard).(*ast.TypeAssertExpr).X)
+	w.escape(v)
+	for _, clause := range s.Body.List {
+		if at := inputInterface(v); at != nil && at.isJSONAny() {
+			for _, listed := range clause.(*ast.CaseClause).List {
+				w.asserted(v, w.typeOf(listed))
+			}
+		}
+		if o := w.Info.Implicits[clause]; o != nil {
+			variable := &cell{typ: w.frame.concrete(o.Type())}
+			if mayHaveType(v, variable.typ) {
+				variable.value = w.asserted(v, variable.typ)
+			}
+			w.frame.variables[o] = variable
+		}
+		w.visitParts(clause)
+	}
+}
+
+func mayHaveType(v value, t types.Type) bool {
+	own := dynamicType(v)
+	return own != nil && (types.IsInterface(own) || types.IsInterface(t) || types.Identical(pointee(own), pointee(t)))
+}
+
+// dispatchToCases walks through a method of each registered type that the interface at p may hold.
+func (w *walk) dispatchToCases(p *place, abstract *types.Func, args tuple) (results []tuple) {
+	// The paths through a tree of expressions, say, would take all the steps of the walk.
+	if !p.hasCases() || p.isNested() {
+		return nil
+	}
+
+	for _, r := range w.registered {
+		if types.Implements(r.typ, p.typ.Underlying().(*types.Interface)) {
+			if result, found := w.callMethod(abstract, input{at: p.caseOf(r.typ)}, args); found {
+				results = append(results, asTuple(result))
+			}
+		}
+	}
+	return results
+}
+
+// oneofField returns the field of a case of a oneof in message, which has the type t, or nil. A generated getter with
+// the field's name returns it.
+func (w *walk) oneofField(message value, t types.Type, name string) value {
+	hasField := func(wrapper *types.Named) bool { return fieldNamed(wrapper, name) != nil }
+	for _, f := range gotypes.Fields(pointee(t)) {
+		if !isOneof(f.Type()) {
+			continue
+		}
+		if wrapper := ordered.Find(w.OneofCases(f.Type()), hasField); wrapper != nil {
+			return w.field(w.asserted(w.field(message, f), wrapper), fieldNamed(wrapper, name))
+		}
+	}
+	return nil
+}
+
+// caseShape is like element for the case at p. Only a case with further encodings is divided into kinds.
+func (b builder) caseShape(p *place, shape func(builder, *place) *command.Shape) *command.Shape {
+	if !p.shaped {
+		return shape(b, p)
+	}
+	return b.element(p, shape)
+}

@@ -1,0 +1,294 @@
+package infer
+
+import (
+	"cmp"
+	"go/ast"
+	"go/types"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
+)
+
+// The packages whose Unmarshal and NewDecoder read a format. Most libraries for JSON copy the standard one's functions.
+//
+// These are patterns, and no rows of package library, since servers use forks and copies that no table can list. They
+// err towards a format: a package that is only named like a decoder gives forms that the program refuses.
+var (
+	jsonPackage     = regexp.MustCompile(`(^|[/-])json([/-]|$)|jsoniter|/sonic$`)
+	protobufPackage = regexp.MustCompile(`/protobuf/proto$`)
+)
+
+func formatOf(path string) command.Format {
+	switch {
+	case path == "encoding/gob":
+		return command.Gob
+	case protobufPackage.MatchString(path):
+		return command.Protobuf
+	case jsonPackage.MatchString(path):
+		return command.JSON
+	case codecPackage.MatchString(path) || vmihailencoPackage.MatchString(path):
+		return command.MessagePack
+	}
+	return ""
+}
+
+var (
+	// readers are the functions that return a reader of their argument.
+	readers = []string{"bytes.NewReader", "bytes.NewBuffer", "bytes.NewBufferString", "strings.NewReader",
+		"bufio.NewReader", "io.LimitReader"}
+	// identities return their argument, at least for the values that a form has.
+	identities = []string{"bytes.Clone", "slices.Clone", "strings.Clone", "bytes.TrimSpace", "strings.TrimSpace",
+		"strings.ToLower", "strings.ToUpper"}
+	// decodingName matches the functions of other formats, so that the user learns why there is no form. A function
+	// that is only named so gives that remark wrongly.
+	decodingName = regexp.MustCompile(`^(Must)?(Unmarshal|Decode|Deserialize)(Bytes|From\w+)?$|^NewDecoder(Bytes)?$`)
+	// convertingName matches the functions that decompress bytes, or read them from a text. Their result is
+	// followed only to name them if it reaches a decoder. Another name loses that remark.
+	convertingName = regexp.MustCompile(`^(Decode|Decompress|NewReader)`)
+	// textPackage matches the packages whose Decode only converts bytes.
+	textPackage = regexp.MustCompile(`^(unicode/|encoding/(base\d+|hex|pem)$)`)
+)
+
+// callLibrary handles the calls that decode or wrap bytes. It reports whether the call e of f is one.
+func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result value, known bool) {
+	fn := f.declared
+	if fn == nil || fn.Pkg() == nil {
+		return nil, false
+	}
+	if result, known = w.callGenerated(f, args); known || w.FuncDecl(fn) != nil {
+		return result, known
+	}
+	if s, ok := f.receiver.(*stream); ok {
+		return w.callStream(s, fn.Name(), args, e), true
+	}
+	if len(args) == 0 {
+		return nil, false
+	}
+
+	name, format := fn.FullName(), formatOf(fn.Pkg().Path())
+	w.noteParser(name, args)
+	source := streamOf(args[0])
+	switch {
+	case name == "encoding/gob.Register" || name == "encoding/gob.RegisterName":
+		w.register(args, e)
+		return nil, true
+	case slices.Contains(identities, name):
+		return args[0], true
+	case format == command.JSON && strings.HasPrefix(fn.Name(), "Marshal") && untypedJSON(args[0]) != nil:
+		return tuple{input{at: w.reencode(untypedJSON(args[0]))}, nil}, true
+	case source == nil:
+		return w.callWithConverted(format, args)
+	case slices.Contains(readers, name):
+		return source, true
+	case libraryOf(fn.Pkg()) != noLibrary:
+		return w.callMsgpack(fn, args, e)
+	case format != "" && fn.Name() == "NewDecoder":
+		return &stream{input: source.input, format: format}, true
+	case format != "" && strings.HasPrefix(fn.Name(), "Unmarshal") && len(args) >= 2:
+		w.decode(&stream{input: source.input, format: format}, args[1], w.argumentType(e, 1))
+		return nil, true
+	case fn.Pkg().Path() == "encoding/binary":
+		return w.callBinary(fn, source.input)
+	case decodingName.MatchString(fn.Name()) && !textPackage.MatchString(fn.Pkg().Path()) && !w.unreached:
+		w.addForeign(fn.Pkg().Name() + "." + fn.Name())
+	case convertingName.MatchString(fn.Name()):
+		w.escape(args)
+		return converted{fn.Pkg().Name() + "." + fn.Name()}, true
+	}
+	return nil, false
+}
+
+// callWithConverted is callLibrary for a call without bytes of the input. It follows converted bytes to a decoder.
+func (w *walk) callWithConverted(format command.Format, args tuple) (result value, known bool) {
+	c, ok := args[0].(converted)
+	if !ok {
+		return nil, false
+	}
+
+	if format != "" {
+		w.addForeign(c.by)
+	}
+	w.escape(args)
+	return c, true
+}
+
+// addForeign notes that a function decodes bytes of the input in a way that no form can describe.
+func (w *walk) addForeign(name string) {
+	if !w.unreached {
+		w.foreign = cmp.Or(w.foreign, name)
+	}
+}
+
+// argumentType returns the type of argument i of a call, or nil if one call supplies all arguments.
+func (w *walk) argumentType(e *ast.CallExpr, i int) types.Type {
+	if i >= len(e.Args) {
+		return nil
+	}
+	return w.typeOf(e.Args[i])
+}
+
+// streamOf returns a reader of v, or nil unless v has bytes of the input.
+func streamOf(v value) *stream {
+	switch v := v.(type) {
+	case *stream:
+		return v
+	case input:
+		if isBytes(pointee(v.at.typ)) {
+			return &stream{input: v}
+		}
+	}
+	return nil
+}
+
+// callGenerated handles the methods that generators write for a protobuf message: its getters, and Unmarshal.
+func (w *walk) callGenerated(f *function, args tuple) (result value, known bool) {
+	receiver := f.declared.Signature().Recv()
+	if receiver == nil || !f.bound || !HasProtobufTags(pointee(receiver.Type())) {
+		return nil, false
+	}
+
+	name := f.declared.Name()
+	if field := fieldNamed(receiver.Type(), strings.TrimPrefix(name, "Get")); field != nil && len(args) == 0 {
+		return w.field(f.receiver, field), true
+	}
+	if field, isGetter := strings.CutPrefix(name, "Get"); isGetter && len(args) == 0 {
+		if v := w.oneofField(f.receiver, receiver.Type(), field); v != nil {
+			return v, true
+		}
+	}
+	if isDecoder := (name == "Unmarshal" || name == "UnmarshalVT") && len(args) == 1; isDecoder {
+		if source := streamOf(args[0]); source != nil {
+			w.decode(&stream{input: source.input, format: command.Protobuf}, f.receiver, receiver.Type())
+			return nil, true
+		}
+	}
+	return nil, false
+}
+
+// HasProtobufTags reports whether t is a struct that a generator of protobuf messages has written.
+func HasProtobufTags(t types.Type) bool {
+	s, ok := t.Underlying().(*types.Struct)
+	for i := 0; ok && i < s.NumFields(); i++ {
+		if tag := reflect.StructTag(s.Tag(i)); tag.Get("protobuf")+tag.Get("protobuf_oneof") != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// callStream handles a method of a reader or a decoder.
+func (w *walk) callStream(s *stream, method string, args tuple, e *ast.CallExpr) value {
+	switch {
+	case (method == "Decode" || method == "MustDecode") && s.format != "" && len(args) == 1:
+		w.decode(s, args[0], w.argumentType(e, 0))
+		s.index++
+	case s.format == command.MessagePack:
+		return w.callMsgpackDecoder(s, method, e)
+	case method == "ReadByte":
+		kind := w.number(s.input, header{width: 1})
+		s.offset++
+		return tuple{kind, nil}
+	case method == "Bytes" || method == "String":
+		return s.input
+	case s.format == "" && method != "Len": // a decoder's other methods are options
+		w.parsed = true
+		w.escape(append(tuple{s}, args...))
+	}
+	return nil
+}
+
+// callBinary handles a function of encoding/binary, such as BigEndian.Uint16.
+func (w *walk) callBinary(fn *types.Func, in input) (result value, known bool) {
+	w.parsed = true
+	bits, err := strconv.Atoi(strings.TrimPrefix(fn.Name(), "Uint"))
+	if err != nil || fn.Signature().Recv() == nil {
+		return nil, false
+	}
+	return w.number(in, header{width: bits / 8, bigEndian: typeName(fn.Signature().Recv().Type()) == "bigEndian"}), true
+}
+
+// decode handles the decoding of a stream's next value. target points to the variable, and has the type static, which
+// may be nil.
+func (w *walk) decode(s *stream, target value, static types.Type) {
+	if w.unreached {
+		w.escape(s)
+		return
+	}
+
+	// An interface or a pointer that holds a pointer is filled through that.
+	variable, _ := target.(*cell)
+	for range 2 {
+		if inner, ok := contents(target).(*cell); ok && variable != nil {
+			variable, target = inner, inner
+		}
+	}
+	if variable == nil && static != nil && gotypes.IsPointer(static) {
+		variable = &cell{typ: static, escaped: true}
+	}
+	if variable == nil || !isDecodable(pointee(variable.typ), s.format) {
+		w.untyped = ordered.Add(w.untyped, s.at)
+		w.escape(s)
+		return
+	}
+
+	t := pointee(variable.typ)
+	if own := s.dialect.ownDecoder(t); own != nil && wellKnown(t) == "" && !isRawMsgpack(t) {
+		w.addForeign(typeName(t) + "." + own.Name())
+		w.escape(s)
+		return
+	}
+
+	at := s.at.decodedAs(t, decoding{format: s.format, dialect: s.dialect, offset: s.offset, index: s.index})
+	w.addDecoded(at)
+	if variable.escaped {
+		w.use(at)
+	}
+	w.escape(variable.value)
+	variable.value = input{at: at}
+}
+
+func isDecodable(t types.Type, format command.Format) bool {
+	if _, isParameter := t.(*types.TypeParam); isParameter {
+		return false
+	}
+	if format == command.Protobuf {
+		return gotypes.IsStruct(t)
+	}
+
+	// JSON decodes into an interface with methods only if that holds a pointer, which the walk did not see.
+	methods, isInterface := t.Underlying().(*types.Interface)
+	return !isInterface || format == command.Gob || format == command.JSON && methods.NumMethods() == 0
+}
+
+// register handles gob.Register and gob.RegisterName.
+func (w *walk) register(args tuple, e *ast.CallExpr) {
+	t := w.argumentType(e, len(args)-1)
+	if t != nil && types.IsInterface(t) { // a helper's parameter
+		if t = dynamicType(args[len(args)-1]); t != nil {
+			if _, isPointer := args[len(args)-1].(*cell); isPointer {
+				t = types.NewPointer(t)
+			}
+		}
+	}
+	if t == nil {
+		return
+	}
+
+	// Register names a defined type after its package's path, and any other as package reflect prints it.
+	name := gotypes.QualifiedName(t)
+	if given, ok := args[0].(constant); ok && len(args) == 2 {
+		name = given.text()
+	} else if name == "" {
+		name = types.TypeString(t, (*types.Package).Name)
+	}
+
+	if !slices.ContainsFunc(w.registered, func(r registration) bool { return r.name == name }) {
+		w.registered = append(w.registered, registration{name, t})
+	}
+}

@@ -1,0 +1,361 @@
+package infer
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+)
+
+// block walks statements. Like statement, it reports whether the code after them is never reached.
+func (w *walk) block(list []ast.Stmt) (ends bool) { return slices.ContainsFunc(list, w.statement) }
+
+func (w *walk) statement(s ast.Stmt) (ends bool) {
+	switch s := s.(type) {
+	case *ast.BlockStmt:
+		return w.block(s.List)
+	case *ast.LabeledStmt:
+		return w.statement(s.Stmt)
+	case *ast.IfStmt:
+		return w.ifStatement(s)
+	case *ast.SwitchStmt:
+		return w.switchStatement(s)
+	case *ast.TypeSwitchStmt:
+		w.typeSwitch(s)
+	case *ast.ReturnStmt:
+		w.returnStatement(s)
+		return true
+	case *ast.BranchStmt:
+		return w.branch(s)
+	case *ast.AssignStmt:
+		w.assignment(s)
+	case *ast.DeclStmt:
+		w.declaration(s.Decl.(*ast.GenDecl))
+	case *ast.ExprStmt:
+		w.eval(s.X)
+	case *ast.DeferStmt:
+		w.frame.deferred = append(w.frame.deferred, s.Call)
+	case *ast.GoStmt:
+		w.eval(s.Call)
+	case *ast.RangeStmt:
+		w.rangeStatement(s)
+	case *ast.IncDecStmt:
+		w.store(s.X, nil)
+	case nil:
+	default: // for, select, send
+		w.visitParts(s)
+	}
+	return false
+}
+
+// visitParts walks all statements and reads all expressions directly within n.
+func (w *walk) visitParts(n ast.Node) {
+	ast.Inspect(n, func(part ast.Node) bool {
+		switch part := part.(type) {
+		case *ast.BlockStmt, *ast.CaseClause, *ast.CommClause: // the end of one branch does not end the others
+			return true
+		case ast.Stmt:
+			if part != n {
+				w.statement(part)
+			}
+		case ast.Expr:
+			if part != n {
+				w.read(part)
+			}
+		}
+		return part == n
+	})
+}
+
+func (w *walk) branch(s *ast.BranchStmt) (ends bool) {
+	switch s.Tok {
+	case token.BREAK:
+		w.frame.breaks++
+	case token.GOTO:
+		w.incomplete = true
+		return false
+	case token.FALLTHROUGH:
+		return false
+	}
+	return true
+}
+
+func (w *walk) ifStatement(s *ast.IfStmt) (ends bool) {
+	w.statement(s.Init)
+	switch w.condition(s.Cond) {
+	case isTrue:
+		return w.statement(s.Body)
+	case isFalse:
+		return w.statement(s.Else)
+	}
+
+	bodyEnds := w.statement(s.Body)
+	return w.statement(s.Else) && bodyEnds
+}
+
+func (w *walk) switchStatement(s *ast.SwitchStmt) (ends bool) {
+	w.statement(s.Init)
+	clauses := s.Body.List
+	possible, exhaustive := w.possibleClauses(s)
+
+	breaks := w.frame.breaks
+	ends = exhaustive
+	for i, clause := range clauses {
+		if !possible[i] {
+			continue
+		}
+		body := clause.(*ast.CaseClause).Body
+		if clauseEnds := w.block(body); fallsThrough(body) && i+1 < len(clauses) {
+			possible[i+1] = true
+		} else {
+			ends = ends && clauseEnds
+		}
+	}
+	return ends && w.frame.breaks == breaks
+}
+
+// possibleClauses reports for each clause whether it may be chosen, and whether one must be.
+func (w *walk) possibleClauses(s *ast.SwitchStmt) (possible []bool, exhaustive bool) {
+	tag := w.eval(s.Tag)
+	w.escape(tag)
+	possible = make([]bool, len(s.Body.List))
+	fallback := -1
+
+	for i, clause := range s.Body.List {
+		operands := clause.(*ast.CaseClause).List
+		if operands == nil {
+			fallback = i
+		}
+
+		matches := isFalse
+		for _, e := range operands {
+			if s.Tag == nil {
+				matches = matches.or(w.condition(e))
+			} else {
+				matches = matches.or(w.compare(tag, w.eval(e), true))
+			}
+		}
+		if possible[i] = matches != isFalse; matches == isTrue {
+			return possible, true
+		}
+	}
+
+	if fallback >= 0 {
+		possible[fallback] = true
+	}
+	return possible, fallback >= 0
+}
+
+func fallsThrough(body []ast.Stmt) bool {
+	if len(body) == 0 {
+		return false
+	}
+	last, ok := body[len(body)-1].(*ast.BranchStmt)
+	return ok && last.Tok == token.FALLTHROUGH
+}
+
+func (w *walk) rangeStatement(s *ast.RangeStmt) {
+	item := w.element(w.eval(s.X))
+	if t := w.Info.TypeOf(s.X); w.initializing && s.Tok == token.DEFINE && isTable(t) {
+		if entries := w.tables[tableKey(t)]; entries != nil {
+			w.rangeOverTable(s, slices.Clone(entries))
+			return
+		}
+	}
+
+	if s.Tok == token.DEFINE {
+		w.define(s.Value, item)
+	} else if s.Value != nil {
+		w.store(s.Value, item)
+	}
+	w.statement(s.Body)
+}
+
+// rangeOverTable walks through a loop once for each entry. A constructor often binds registered handlers to the new
+// state in this way, and puts the closures into a second table.
+func (w *walk) rangeOverTable(s *ast.RangeStmt, entries []entry) {
+	outer := w.frame
+	for _, e := range entries {
+		// Each closure captures the variables of its own iteration.
+		w.frame = newFrame(outer)
+		w.define(s.Key, e.key)
+		w.define(s.Value, e.value)
+		w.statement(s.Body)
+		outer.returned = append(outer.returned, w.frame.returned...)
+	}
+	w.frame = outer
+}
+
+func (w *walk) returnStatement(s *ast.ReturnStmt) {
+	results := make(tuple, len(s.Results))
+
+	// Variables are read last, as compilers do: "return c, json.Unmarshal(data, &c)" returns the decoded value.
+	for _, variables := range []bool{false, true} {
+		for i, e := range s.Results {
+			if _, isVariable := e.(*ast.Ident); isVariable == variables {
+				results[i] = w.eval(e)
+			}
+		}
+	}
+
+	switch {
+	case len(results) == 0:
+		for _, c := range w.frame.results {
+			results = append(results, c.value)
+		}
+	case len(results) == 1:
+		results = asTuple(results[0])
+	}
+	w.frame.returned = append(w.frame.returned, results)
+}
+
+// evalAll returns n values for a list of expressions, or for a single one that has several results.
+func (w *walk) evalAll(list []ast.Expr, n int) tuple {
+	values := make(tuple, max(n, len(list)))
+	for i, e := range list {
+		values[i] = w.eval(e)
+	}
+	if len(list) == 1 {
+		if several, ok := values[0].(tuple); ok {
+			values[0] = nil
+			copy(values, several)
+		}
+	}
+	return values
+}
+
+func (w *walk) declaration(decl *ast.GenDecl) {
+	if decl.Tok != token.VAR {
+		return
+	}
+	for _, spec := range decl.Specs {
+		spec := spec.(*ast.ValueSpec)
+		values := w.evalAll(spec.Values, len(spec.Names))
+		for i, name := range spec.Names {
+			w.define(name, values[i])
+		}
+	}
+}
+
+func (w *walk) assignment(s *ast.AssignStmt) {
+	values := w.evalAll(s.Rhs, len(s.Lhs))
+	mask, isMask := values[0].(constant)
+	isMask = isMask && (s.Tok == token.AND_ASSIGN || s.Tok == token.AND_NOT_ASSIGN)
+
+	for i, target := range s.Lhs {
+		switch {
+		case s.Tok == token.DEFINE:
+			w.define(target, values[i])
+		case s.Tok == token.ASSIGN:
+			w.store(target, values[i])
+		case isMask: // clearing flags leaves a kind as it is
+			noteFlags(w.eval(target), mask, s.Tok == token.AND_ASSIGN)
+		default:
+			w.escape(values[i])
+			w.store(target, nil)
+		}
+	}
+}
+
+// define handles the left side of a declaration, which may also name an existing variable.
+func (w *walk) define(target ast.Expr, v value) {
+	name, ok := target.(*ast.Ident)
+	switch {
+	case !ok || name.Name == "_":
+	case w.Info.Defs[name] == nil:
+		w.store(name, v)
+	default:
+		o := w.Info.Defs[name]
+		w.frame.variables[o] = &cell{typ: w.frame.concrete(o.Type()), value: v}
+	}
+}
+
+// store handles an assignment. A walk cannot tell whether it happens, or which earlier statements of a loop follow it,
+// so both the old and the new value escape.
+func (w *walk) store(target ast.Expr, v value) {
+	if index, ok := ast.Unparen(target).(*ast.IndexExpr); ok && isTable(w.Info.TypeOf(index.X)) {
+		if key, ok := w.eval(index.Index).(constant); ok {
+			w.addEntry(w.Info.TypeOf(index.X), entry{key, v})
+			return
+		}
+	}
+	w.escape(v)
+
+	var variable *cell
+	switch target := ast.Unparen(target).(type) {
+	case *ast.Ident:
+		variable = w.frame.lookup(w.Info.Uses[target])
+	case *ast.StarExpr:
+		pointer := w.eval(target.X)
+		variable, _ = pointer.(*cell)
+		w.escape(pointer)
+	default:
+		w.read(target)
+		if isKnown(v) {
+			variable = w.unknownPart(target)
+		}
+	}
+	if variable == nil {
+		return
+	}
+
+	if _, isConstant := v.(constant); isConstant {
+		v = nil
+	}
+	w.escape(variable.value)
+	variable.value = v
+}
+
+// isTable reports whether t is a map or a list whose elements can handle a command.
+func isTable(t types.Type) bool {
+	if t == nil {
+		return false
+	}
+	elem := elemOf(t)
+	if m, ok := t.Underlying().(*types.Map); ok {
+		elem = m.Elem()
+	}
+	if elem == nil {
+		return false
+	}
+
+	isCallable := func(t types.Type) bool {
+		methods, isInterface := t.Underlying().(*types.Interface)
+		return gotypes.Is[*types.Signature](t) || isInterface && methods.NumMethods() > 0
+	}
+	return isCallable(elem) || slices.ContainsFunc(gotypes.Fields(pointee(elem)), func(f *types.Var) bool {
+		return !f.Embedded() && isCallable(f.Type()) && !isOneof(f.Type())
+	})
+}
+
+func tableKey(t types.Type) string { return t.Underlying().String() }
+
+func (w *walk) addEntry(table types.Type, e entry) {
+	// An unknown handler in the place of a known one mostly wraps it.
+	key := tableKey(table)
+	sameKey := func(old entry) bool { return old.key.equals(e.key) }
+	if e.value == nil && slices.ContainsFunc(w.tables[key], sameKey) {
+		return
+	}
+	w.tables[key] = append(slices.DeleteFunc(w.tables[key], sameKey), e)
+
+	// The handlers of a table within the method may have captured an input.
+	if !w.initializing {
+		defer func(was bool) { w.unreached = was }(w.unreached)
+		w.unreached = true
+		w.escape(e.value)
+	}
+}
+
+// lookUp returns the element of a table that a binding selects, or nil.
+func (w *walk) lookUp(table types.Type, key value) (found value) {
+	w.escape(key)
+	for _, e := range w.tables[tableKey(table)] {
+		if w.compare(key, e.key, true) == isTrue {
+			found = e.value
+		}
+	}
+	return found
+}

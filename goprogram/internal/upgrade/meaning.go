@@ -1,0 +1,42 @@
+package upgrade
+
+import (
+	"go/ast"
+	"go/types"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
+)
+
+// meaning returns the constants and comparisons that an upgrade compares between versions.
+func (a *Analysis) meaning(d *digester) state.Meaning {
+	return state.Meaning{Enums: a.numberedTypes(), Comparisons: d.comparisons()}
+}
+
+// comparisonMethods are the usual names of methods that order values. The edit of one with another name is missed.
+var comparisonMethods = []string{"Less", "less", "LessThan", "Compare", "compare", "Cmp"}
+
+// comparisons returns the user's methods that compare, and the functions by which a field is sorted or searched.
+func (d *digester) comparisons() (all []state.Comparison) {
+	for _, name := range comparisonMethods {
+		for _, method := range d.MethodsNamed(name) {
+			receiver := gotypes.Receiver(method).Obj().Name()
+			all = append(all, state.Comparison{Type: d.savedName(method.Pkg(), receiver), Name: receiver + "." + name,
+				Hash: d.hashOf(method)})
+		}
+	}
+
+	for _, s := range d.sortings() {
+		all = append(all, state.Comparison{Name: state.SorterName(s.field.Name()), Hash: s.hash})
+	}
+	return append(all, d.searchComparisons()...)
+}
+
+// selectedField returns the field f of an expression such as s.f or s.f[key], or nil.
+func (s *Source) selectedField(e ast.Expr) *types.Var {
+	if v, ok := s.Info.Uses[gosource.NameOf(e)].(*types.Var); ok && v.IsField() {
+		return v
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package upgrade
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+)
+
+// A library may initialize a variable differently in each instance: from the order of a map, the time or randomness.
+// Even the order of a map can matter, as when it assigns IDs. But no value matters to a program that never reads it.
+
+// readNames has the names of the functions and variables of libraries that a program may call or read. It goes by
+// spelling, since the bodies of libraries' functions are not type-checked, and so errs towards too many.
+type readNames struct {
+	read map[spelling]bool
+	// uncalled has the bodies of the functions that no code has named so far.
+	uncalled map[spelling][]packageCode
+	queue    []packageCode
+}
+
+// spelling is a name and, unless it is exported, the path of its package.
+type spelling struct{ path, name string }
+
+func spellingOf(path, name string) spelling {
+	if token.IsExported(name) {
+		return spelling{name: name}
+	}
+	return spelling{path: path, name: name}
+}
+
+// packageCode is syntax in the package with an import path.
+type packageCode struct {
+	path string
+	node ast.Node
+}
+
+// findReadNames starts from all of the user's code, and from the initializers and methods of libraries.
+func findReadNames(users []*gosource.Checked, libraries []*parsedLibrary) *readNames {
+	r := &readNames{read: map[spelling]bool{}, uncalled: map[spelling][]packageCode{}}
+	for _, user := range users {
+		for _, file := range user.Files {
+			r.queue = append(r.queue, packageCode{user.ImportPath, file})
+		}
+	}
+	for _, l := range libraries {
+		for _, file := range l.files {
+			r.addLibraryFile(l.ImportPath, file)
+		}
+	}
+
+	for i := 0; i < len(r.queue); i++ {
+		r.follow(r.queue[i])
+	}
+	return r
+}
+
+func (r *readNames) has(v *types.Var) bool { return r.read[spellingOf(v.Pkg().Path(), v.Name())] }
+
+func (r *readNames) addLibraryFile(path string, file *ast.File) {
+	for _, spec := range variableSpecs(file) {
+		for _, value := range spec.Values {
+			r.queue = append(r.queue, packageCode{path, value})
+		}
+	}
+
+	for _, decl := range file.Decls {
+		switch fn, ok := decl.(*ast.FuncDecl); {
+		case !ok || fn.Body == nil:
+		case fn.Recv != nil || fn.Name.Name == "init": // the standard library may call a method through an interface
+			r.queue = append(r.queue, packageCode{path, fn.Body})
+		default:
+			name := spellingOf(path, fn.Name.Name)
+			r.uncalled[name] = append(r.uncalled[name], packageCode{path, fn.Body})
+		}
+	}
+}
+
+// follow notes the names that code uses other than by assigning to them, and queues their functions.
+func (r *readNames) follow(code packageCode) {
+	assigned := map[ast.Expr]bool{}
+	for n := range ast.Preorder(code.node) {
+		switch n := n.(type) {
+		case *ast.AssignStmt:
+			for _, target := range n.Lhs {
+				assigned[target] = n.Tok == token.ASSIGN
+			}
+		case *ast.Ident:
+			if name := spellingOf(code.path, n.Name); !assigned[n] && !r.read[name] {
+				r.read[name] = true
+				r.queue = append(r.queue, r.uncalled[name]...)
+				delete(r.uncalled, name)
+			}
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package gostate
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+)
+
+const (
+	// baselineWords bounds the position of the state within a state.Baseline.
+	baselineWords = 16
+	// maxArgumentBytes is far more than a message carries.
+	maxArgumentBytes = 64 << 20
+)
+
+// Argument returns the Candid or JSON with which New was called. The module keeps it for the next upgrade, in a
+// state.Baseline to which a variable points. There it directly precedes an interface that holds the state.
+func (s *State) Argument() (argument []byte, err error) {
+	s.begin(Options{Steps: openSteps})
+	var found bool
+	err = catchFailure(func() {
+		for at := s.word(s.module + moduleVariables*wordSize); at < s.staticEnd && !found; at += wordSize {
+			if object := s.word(at); object >= s.staticEnd && object < s.size() && object%wordSize == 0 {
+				_ = catchUnreadable(func() { argument, found = s.argumentIn(object) })
+			}
+		}
+	})
+	if err == nil && !found {
+		err = errors.New("the module does not show the argument of its New")
+	}
+	return argument, err
+}
+
+func (s *State) argumentIn(baseline uint64) (argument []byte, found bool) {
+	const sliceBytes = 3 * wordSize
+	for slice := baseline; slice < baseline+baselineWords*wordSize; slice += wordSize {
+		root := slice + sliceBytes
+		if s.word(root) != s.root.t.at || s.word(root+wordSize) != s.word(s.root.at) {
+			continue
+		}
+
+		data, length := s.word(slice), s.word(slice+wordSize)
+		if length == 0 || length > maxArgumentBytes {
+			continue
+		}
+		if b := s.bytes(data, length); bytes.HasPrefix(b, []byte("DIDL")) || codec.IsStored(b) {
+			return bytes.Clone(b), true
+		}
+	}
+	return nil, false
+}

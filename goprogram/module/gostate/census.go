@@ -1,0 +1,196 @@
+package gostate
+
+import (
+	"errors"
+	"reflect"
+
+	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
+)
+
+// Census describes the size of a program's heap, without visiting all of it.
+type Census struct {
+	// Bytes is the size of all objects. PointerObjects and PointerBytes count those that may hold pointers. These are
+	// the allocator's counters, and include the garbage that has not been swept yet. Bytes leaves out the data that
+	// an upgrade has left behind a second time; see savedTwice.
+	Bytes, PointerObjects, PointerBytes uint64
+	// The allocator does not know what the other objects are, so these two are estimated from samples of the state.
+	// PlainObjects counts those that are not strings. PlainValues counts the fields of their structs, and the entries
+	// of their maps.
+	PlainObjects, PlainValues uint64
+}
+
+// LeastCensusBytes is the size of the smallest memory whose heap a replica counts, and whose upgrade it estimates.
+const LeastCensusBytes = 16 << 20
+
+const (
+	// censusValues bounds the values that are sampled, censusDepth their nesting, and censusSample those of one container.
+	censusValues = 50_000
+	censusDepth  = 32
+	censusSample = 16
+	// entryValues is the number of values for which a map's entry counts, apart from its key and element.
+	entryValues = 4
+	// leastSavedBytes is the size of the smallest saved form that Census looks for, and savedPrefix the bytes that
+	// identify one.
+	leastSavedBytes = 1 << 20
+	savedPrefix     = 32
+)
+
+// Census counts the heap. Its cost is proportional to the heap's spans, which have at least 8 KiB each.
+func (s *State) Census() (c Census, err error) {
+	s.begin(Options{Steps: openSteps})
+	err = catchFailure(func() {
+		var objects, saved uint64
+		c, objects, saved = s.countSpans()
+
+		// An object that all elements share is counted for a part of the samples, and so far too often.
+		sampled := (&plainCounter{State: s, seen: map[uint64]bool{}}).count(s.root, censusValues, censusDepth)
+		c.PlainObjects = uint64(min(sampled.objects, float64(objects-c.PointerObjects)))
+		c.Bytes -= savedTwice(c, saved, sampled.text)
+		c.PlainValues = uint64(min(sampled.values, float64(c.Bytes-c.PointerBytes)))
+	})
+	return c, err
+}
+
+// savedTwice returns the bytes of a saved form that the heap also has as loaded values. The strings that an upgrade
+// loads point into the saved form, so a single one keeps all of it. text estimates the bytes of all strings. Since its
+// samples may miss long ones, the result is at most the size of the other objects without pointers.
+func savedTwice(c Census, saved uint64, text float64) uint64 {
+	others := c.Bytes - c.PointerBytes - saved
+	return min(saved-uint64(min(text, float64(saved))), others)
+}
+
+// countSpans returns the allocator's counters, the number of all objects, and the bytes of a saved form among them.
+func (s *State) countSpans() (c Census, objects, saved uint64) {
+	if s.spans = s.findSpans(); len(s.spans) == 0 {
+		fail("the memory has no list of the heap's spans")
+	}
+	for i := range s.spanCount {
+		span := s.word(s.spanList + i*wordSize)
+		if s.uint(span+spanState, 1) != spanInUse {
+			continue
+		}
+
+		n := s.uint(span+spanAllocated, 2)
+		bytes := n * s.word(span+spanObjectSize)
+		objects += n
+		c.Bytes += bytes
+		if hasPointers := s.uint(span+spanClass, 1)&1 == 0; hasPointers {
+			c.PointerObjects += n
+			c.PointerBytes += bytes
+		} else if bytes >= leastSavedBytes && s.isSavedForm(s.word(span+spanStart)) {
+			saved += bytes
+		}
+	}
+	return c, objects, saved
+}
+
+func (s *State) isSavedForm(at uint64) bool {
+	_, err := state.ReadHeader(s.bytes(at, savedPrefix))
+	return !errors.Is(err, state.ErrNoState)
+}
+
+// plainData is an estimate of Census.PlainObjects and Census.PlainValues, and of the bytes of all strings.
+type plainData struct{ objects, values, text float64 }
+
+// plainCounter estimates plainData from samples.
+type plainCounter struct {
+	*State
+	seen map[uint64]bool // the addresses of the objects that were counted
+}
+
+// count estimates the data without pointers that v leads to. It visits at most about budget values.
+func (s *plainCounter) count(v value, budget, depth int) (sum plainData) {
+	if v.t == nil || !v.t.pointers || budget == 0 || depth == 0 {
+		return sum
+	}
+
+	var parts []value
+	var total uint64                                              // the number of parts for which those stand
+	_ = catchUnreadable(func() { sum, parts, total = s.open(v) }) // an unreadable value counts as empty
+	for _, part := range parts {
+		share := float64(total) / float64(len(parts))
+		one := s.count(part, budget/len(parts), depth-1)
+		sum.objects += share * one.objects
+		sum.values += share * one.values
+		sum.text += share * one.text
+	}
+	return sum
+}
+
+// open returns the plain data that v refers to directly, or else a sample of its total parts.
+func (s *plainCounter) open(v value) (direct plainData, parts []value, total uint64) {
+	switch v.t.kind {
+	case reflect.Struct:
+		for _, f := range v.t.fields {
+			if t := s.typeAt(f.typeAt); t.pointers {
+				parts = append(parts, value{t, v.at + f.offset})
+			}
+		}
+		return direct, parts, uint64(len(parts))
+	case reflect.String:
+		return plainData{text: float64(s.word(v.at + wordSize))}, nil, 0
+	case reflect.Interface:
+		return direct, []value{s.dynamic(v)}, 1
+	case reflect.Array:
+		n := s.part(v.t, 2)
+		return direct, sampleOf(s.elem(v.t), v.at, n), n
+	case reflect.Pointer, reflect.Slice, reflect.Map:
+	default:
+		return direct, nil, 0
+	}
+
+	at, n := s.word(v.at), uint64(1)
+	if at == 0 || s.seen[at] {
+		return direct, nil, 0
+	}
+	s.seen[at] = true
+	if v.t.kind == reflect.Map {
+		return s.openMap(v, s.word(at+mapCount))
+	}
+
+	if v.t.kind == reflect.Slice {
+		n = s.word(v.at + wordSize)
+	}
+	if elem := s.elem(v.t); !elem.pointers {
+		return plainData{objects: 1, values: float64(n) * s.fieldsIn(elem)}, nil, 0
+	}
+	return direct, sampleOf(s.elem(v.t), at, n), n
+}
+
+// openMap is like open for a map of n entries.
+func (s *plainCounter) openMap(v value, n uint64) (direct plainData, parts []value, total uint64) {
+	key, elem := s.typeAt(s.part(v.t, 0)), s.typeAt(s.part(v.t, 1))
+	if !key.pointers && !elem.pointers {
+		each := entryValues + max(1, s.fieldsIn(key)) + max(1, s.fieldsIn(elem))
+		return plainData{values: float64(n) * each}, nil, 0
+	}
+
+	if entries := s.mapView(v).each; entries != nil {
+		for _, elem := range entries {
+			if parts = append(parts, elem); len(parts) == censusSample {
+				break
+			}
+		}
+	}
+	return direct, parts, n
+}
+
+// sampleOf returns evenly spaced elements of an array.
+func sampleOf(elem *goType, at, n uint64) (parts []value) {
+	for i, k := uint64(0), min(n, censusSample); i < k; i++ {
+		parts = append(parts, value{elem, at + i*n/k*elem.size})
+	}
+	return parts
+}
+
+// fieldsIn returns the number of fields in a value of type t, nested ones included.
+func (s *plainCounter) fieldsIn(t *goType) (n float64) {
+	s.spend(1)
+	if t.kind == reflect.Array {
+		return float64(s.part(t, 2)) * s.fieldsIn(s.elem(t))
+	}
+	for _, f := range t.fields {
+		n += 1 + s.fieldsIn(s.typeAt(f.typeAt))
+	}
+	return n
+}

@@ -1,0 +1,206 @@
+package gostate
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/goprogram/library"
+)
+
+// In the user's own types a name proves nothing: a priority may be a deadline, and a level a player's. A number there
+// is layout only if it follows from the links around it, by the same formula in both twins.
+
+// formulas is a set of ways in which a number follows from the structure of its container. The bits have a meaning only
+// for one field.
+type formulas uint16
+
+// formulasOf returns the set of the formulas that hold.
+func formulasOf(holds ...bool) (set formulas) {
+	for i, ok := range holds {
+		if ok {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// integer returns the value of a number or a bool. Any other bits of a float only make a formula fail.
+func (s *State) integer(v value) int64 {
+	size := min(v.t.size, wordSize)
+	n := s.uint(v.at, size)
+	if reflect.Int <= v.t.kind && v.t.kind <= reflect.Int64 {
+		unused := 64 - 8*size
+		return int64(n<<unused) >> unused
+	}
+	return int64(n)
+}
+
+// derivation returns the formulas that give the number f in the struct v.
+func (s *State) derivation(v value, f namedValue, r role) formulas {
+	switch r {
+	case indexRole:
+		place, inHeap := s.twins.heapPlaces[heapElement{s, v.at}]
+		n := s.integer(f.value)
+		return formulasOf(inHeap && n == place, inHeap && n == place+1)
+	case levelRole:
+		return s.levelFormulas(v, f.value)
+	}
+
+	b := balancing{State: s, treeNode: s.shapeOf(v.t).elementOf, field: value{f.t, f.at - v.at}}
+	if library.ColorName.MatchString(f.name) {
+		return formulasOf(b.isColored(v.at, 0), b.isColored(v.at, 1))
+	}
+	return b.formulas(v.at)
+}
+
+// heapElement is the address of an element of a heap.
+type heapElement struct {
+	state *State
+	at    uint64
+}
+
+// noteHeap records the index of each element of a heap, since a comparison may reach an element by another path.
+func (s *State) noteHeap(heap value) {
+	if s.twins.heaps[heapElement{s, heap.at}] {
+		return
+	}
+	s.twins.heaps[heapElement{s, heap.at}] = true
+
+	for i, elem := range s.linksOf(heap) {
+		if elem.t.kind == reflect.Pointer {
+			elem = s.pointee(elem)
+		}
+		s.twins.heapPlaces[heapElement{s, elem.at}] = int64(i)
+	}
+}
+
+// heapIndex returns the value of the field that may be the index of an element of a heap, or 0.
+func (s *State) heapIndex(elem value) int64 {
+	if elem.t.kind == reflect.Pointer {
+		elem = s.pointee(elem)
+	}
+	for _, f := range elem.t.fields {
+		if t := s.typeAt(f.typeAt); elem.at != 0 && isNumber(t) && library.IndexName.MatchString(f.name) {
+			return s.integer(value{t, elem.at + f.offset})
+		}
+	}
+	return 0
+}
+
+// levelFormulas returns the formulas for the level of a skip list or of its node v. It may count from 0 or from 1.
+func (s *State) levelFormulas(v, level value) formulas {
+	tower, found := s.towerOf(v, 1)
+	if !found {
+		return 0
+	}
+	links := s.linksOf(tower)
+	used := len(links)
+	for used > 0 && s.towerBehind(links[used-1], tower.t, 4) == 0 {
+		used--
+	}
+
+	// In an array of links, the highest of a node's are nil if no later node is as tall.
+	n := s.integer(level)
+	isHeight := func(base int64) bool {
+		height := n + base
+		if height == int64(max(used, 1)) {
+			return true
+		}
+		isNode := len(links) > 0 && links[0].t.kind == reflect.Pointer && s.elem(links[0].t).at == v.t.at
+		if !isNode || tower.t.kind != reflect.Array || height < int64(max(used, 1)) || height > int64(len(links)) {
+			return false
+		}
+
+		seen := map[uint64]bool{0: true}
+		link := tower.at - v.at + uint64(max(used-1, 0))*wordSize
+		for at := s.word(v.at + link); !seen[at]; at = s.word(at + link) {
+			s.spend(1)
+			seen[at] = true
+			if s.integer(value{level.t, at + level.at - v.at})+base > int64(used) {
+				return false
+			}
+		}
+		return true
+	}
+	return formulasOf(n == int64(len(links)), n+1 == int64(len(links)), isHeight(0), isHeight(1))
+}
+
+// towerOf returns the tower of a struct, or else that of a struct up to depth fields further, such as a list's head.
+func (s *State) towerOf(v value, depth int) (tower value, found bool) {
+	if v.t.kind == reflect.Pointer {
+		v = s.pointee(v)
+	}
+	if v.at == 0 {
+		return value{}, false
+	}
+
+	field := func(f structField) value { return value{s.typeAt(f.typeAt), v.at + f.offset} }
+	isTower := func(f structField) bool { return s.isTower(f.name, s.typeAt(f.typeAt)) }
+	if i := slices.IndexFunc(v.t.fields, isTower); i >= 0 {
+		return field(v.t.fields[i]), true
+	}
+	for i := 0; i < len(v.t.fields) && depth > 0 && !found; i++ {
+		tower, found = s.towerOf(field(v.t.fields[i]), depth-1)
+	}
+	return tower, found
+}
+
+// balancing is a number in the nodes of a binary tree. field has its offset in the place of an address.
+type balancing struct {
+	*State
+	*treeNode
+	field value
+}
+
+// of returns the number in a node, or absent for nil.
+func (b balancing) of(node uint64, absent int64) int64 {
+	if node == 0 {
+		return absent
+	}
+	return b.integer(value{b.field.t, node + b.field.at})
+}
+
+// formulas tries a height, the size of a subtree, the level in an AA tree, and the balance in an AVL tree.
+func (b balancing) formulas(node uint64) formulas {
+	n, left, right := b.of(node, 0), b.word(node+b.left), b.word(node+b.right)
+	return formulasOf(
+		n == 1+max(b.of(left, 0), b.of(right, 0)),
+		n == 1+max(b.of(left, -1), b.of(right, -1)),
+		n == 1+b.of(left, 0)+b.of(right, 0),
+		n == 1+b.of(left, 0),
+		n == b.height(right, 1)-b.height(left, 1),
+		n == b.height(left, -1)-b.height(right, -1))
+}
+
+// height returns that of an AVL tree in which a node's number has the given sign if its right side is taller.
+func (b balancing) height(node uint64, sign int64) (height int64) {
+	for ; b.isInner(node) && height < maxTreeDepth; height++ {
+		if b.of(node, 0)*sign > 0 {
+			node = b.word(node + b.right)
+		} else {
+			node = b.word(node + b.left)
+		}
+	}
+	return height
+}
+
+// isInner reports whether a node is neither nil nor a sentinel that points to itself.
+func (b balancing) isInner(node uint64) bool { return node != 0 && b.word(node+b.left) != node }
+
+// isColored reports whether a node keeps the rules of a red-black tree, in which red is 0 or 1.
+func (b balancing) isColored(node uint64, red int64) bool {
+	black := 1 - red
+	blackHeight := func(at uint64) (n int) {
+		for depth := 0; b.isInner(at) && depth < 2*maxTreeDepth; depth++ {
+			if b.of(at, black) == black {
+				n++
+			}
+			at = b.word(at + b.left)
+		}
+		return n
+	}
+
+	color, left, right := b.of(node, black), b.word(node+b.left), b.word(node+b.right)
+	blackChildren := b.of(left, black) == black && b.of(right, black) == black
+	return (color == black || color == red && blackChildren) && blackHeight(left) == blackHeight(right)
+}

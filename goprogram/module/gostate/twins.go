@@ -1,0 +1,355 @@
+package gostate
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// TwinOptions say what may differ between two instances of one module that have received the same calls.
+type TwinOptions struct {
+	// Local has the fields that are not compared, unless WithLocal is set. It must be the same for all comparisons of a
+	// state, and of those that are reopened from it.
+	Local     []metadata.Field
+	WithLocal bool
+	// Rehashed is set if the seeds of hash/maphash differ, and so the buckets of the program's own hash tables.
+	Rehashed bool
+	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
+	Restored bool
+	// LocalOffset is that of time.Local in the second state. In the first it is 0, as in any module.
+	LocalOffset time.Duration
+	// NoSignals leaves out channels, sync.WaitGroup and sync.Once. In a raft.FSM, they coordinate one process.
+	NoSignals bool
+	// Unordered makes the order within every slice layout.
+	Unordered bool
+	// Ignored has further fields that are not compared.
+	Ignored []Member
+	// Skipped has fields, as Change.Field names them, whose changes are left out with those of their elements.
+	Skipped []string
+	// Excuses, unless it is nil, reports whether to leave out a change in a field or a package variable, as
+	// Change.Field names it. It is asked only about those that differ.
+	Excuses func(field string) bool
+	// ExcusesIn is like Excuses for each named struct around a change, with the part of the field that lies in it.
+	ExcusesIn func(typeName, field string) bool
+	// IsLone, unless it is nil, reports whether the changes in a field go to TwinChanges.Lone, and nowhere else.
+	IsLone func(field string) bool
+}
+
+// TwinChanges are the differences between twins.
+type TwinChanges struct {
+	Changes
+	// LayoutOnly is set if there are changes, but none in an element or its order (layout.go).
+	LayoutOnly bool
+	// LayoutToo is set if there are changes of layout besides those listed.
+	LayoutToo bool
+	// Fields has the fields whose elements differ, also those beyond the end of the list.
+	Fields []ChangedField
+	// Lone has the first change of each shape in each field that TwinOptions.IsLone selects. Differ ignores them.
+	Lone []Lone
+	// Excused is set if TwinOptions.Excuses or ExcusesIn has left out a change.
+	Excused bool
+	// Private has the private fields (reply.go) on the paths to those elements.
+	Private []Member
+	// Public is set if one of them is an error, or if an encoder may show it (exposure.go).
+	Public bool
+	// Guesses has the containers that differ, and whose differences were all taken for layout.
+	Guesses []Guess
+	// Telemetry has the libraries whose insides were left out (telemetry.go).
+	Telemetry []string
+	// LocalTimes has the fields whose times were taken for equal, although their offsets differ (zone.go).
+	LocalTimes []string
+}
+
+// Differ reports whether more than layout differs.
+func (c *TwinChanges) Differ() bool { return len(c.Fields) > 0 }
+
+// ChangedField is a field in which twins differ.
+type ChangedField struct {
+	// Name is as Change.Field.
+	Name string
+	// Replaced is set if an element of a list differs from that at its place in the twin, as after a change of order.
+	Replaced bool
+	// IsDatabase is set if Name ends at a database or at its rows, and not at one of their fields.
+	IsDatabase bool
+}
+
+// maxChangedFields bounds TwinChanges.Fields and Guesses. Only a recursive type has that many paths.
+const maxChangedFields = 100
+
+// twinRules are the rules of a running CompareTwins.
+type twinRules struct {
+	TwinOptions
+	// elementsOnly is set in the second pass, which ignores layout.
+	elementsOnly bool
+	// heaps has those that were seen in either pass, and heapPlaces the indices of their elements.
+	heaps      map[heapElement]bool
+	heapPlaces map[heapElement]int64
+	// replaced has the views of the values in replies that are not compared by their fields (reply.go).
+	replaced map[reference]view
+	// found receives the fields, guesses and libraries.
+	found TwinChanges
+}
+
+// CompareTwins is like Compare for the whole states of twins. If any element differs, it lists no changes of layout.
+func CompareTwins(a, b *State, t TwinOptions, o Options) (TwinChanges, error) {
+	return newTwinRules(t).compare(a, b, o)
+}
+
+func newTwinRules(t TwinOptions) *twinRules {
+	return &twinRules{TwinOptions: t, heaps: map[heapElement]bool{}, heapPlaces: map[heapElement]int64{}}
+}
+
+func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
+	found := &r.found
+	pass := func() (err error) {
+		c := newComparison(a, b, false)
+		c.twins = r
+		found.Changes, err = c.complete(nil, o)
+		return err
+	}
+	if err := pass(); err != nil || len(found.List) == 0 {
+		return *found, err
+	}
+
+	// The first pass has also found the heaps, whose elements the second may reach by other paths.
+	all := found.Changes
+	r.elementsOnly = true
+	err := pass()
+	found.Steps += all.Steps
+	found.Guesses = slices.DeleteFunc(found.Guesses, func(g Guess) bool {
+		coversLone := func(l Lone) bool { return g.covers(ChangedField{Name: l.Field}) }
+		return slices.ContainsFunc(found.Fields, g.covers) || slices.ContainsFunc(found.Lone, coversLone)
+	})
+
+	count := func(c *Changes) uint64 { return uint64(len(c.List)) + c.More }
+	if found.Differ() {
+		found.LayoutToo = count(&all) > count(&found.Changes)
+	} else if len(found.Lone) == 0 {
+		found.LayoutOnly = true
+		found.List, found.More = all.List, all.More
+	}
+	return *found, err
+}
+
+// noteTwinChange records a change at the current path: its container in the first pass, and its field in the second.
+// One of the views may be nil.
+func (c *comparison) noteTwinChange(before, after *view) {
+	found := &c.twins.found
+	if !c.twins.elementsOnly {
+		c.noteGuess()
+		return
+	}
+
+	c.notePrivate()
+	found.Public = found.Public || c.scope.exposure != withheld || isError(before) || isError(after)
+
+	name := c.fieldText()
+	isElement := func(p pathStep) bool { return p.name == "" && p.state == nil }
+	replaced := before != nil && after != nil && slices.ContainsFunc(c.path[1:], isElement)
+	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
+		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
+	} else if len(found.Fields) < maxChangedFields {
+		isField := func(p pathStep) bool { return p.name != "" }
+		isDatabase := c.scope.inDatabase && !slices.ContainsFunc(c.path[c.scope.databaseDepth:], isField)
+		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced, IsDatabase: isDatabase})
+	}
+}
+
+// isSkipped reports whether TwinOptions.Skipped covers the current path.
+func (c *comparison) isSkipped() bool {
+	if c.twins == nil || len(c.twins.Skipped) == 0 {
+		return false
+	}
+	field, _, _ := strings.Cut(c.fieldText(), "[")
+	return slices.Contains(c.twins.Skipped, field)
+}
+
+// isExcused reports whether TwinOptions.Excuses or ExcusesIn leaves out a change at the current path.
+func (c *comparison) isExcused() bool {
+	if c.twins == nil {
+		return false
+	}
+
+	// Both are asked, since each marks its directives as used.
+	byPath := c.twins.Excuses != nil && c.twins.Excuses(c.fieldText())
+	byType := c.twins.ExcusesIn != nil && c.isExcusedByType()
+	if byPath || byType {
+		c.twins.found.Excused = true
+	}
+	return byPath || byType
+}
+
+// sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.
+// A program can still tell nil from empty bytes, so this errs towards a warning.
+func (r *twinRules) sameValue(a, b *view) bool {
+	noBytes := func(w *view) bool { return w.isBytes && w.length == 0 || w.form == leafForm && w.text == "nil" }
+	switch {
+	case a.typeName != b.typeName:
+		return false
+	case noBytes(a) && noBytes(b):
+		return true
+	case r.Restored && a.form == recordForm: // such as the decimals 1.5 and 1.50
+		return a.familiar != "" && a.familiar == b.familiar
+	}
+	return false
+}
+
+// ignoresLayout reports whether this is the second pass of CompareTwins.
+func (s *State) ignoresLayout() bool { return s.twins != nil && s.twins.elementsOnly }
+
+// twinView returns the view of a value that is neither well known, nor a pointer or an interface.
+func (s *State) twinView(v value) view {
+	if w, ok := s.containerView(v); ok {
+		return w
+	}
+
+	w := s.plainView(v)
+	w.plain = v.t
+	if w.form != recordForm {
+		return w
+	}
+	if h := s.shapeOf(v.t).heapField; h != nil {
+		s.exposeHeap(w.fields, h)
+	}
+	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool {
+		return !s.twins.WithLocal && s.isLocal(v.t, f.name) || isBookkeeping(v.t, f.name) ||
+			slices.Contains(s.twins.Ignored, Member{v.t.at, f.name})
+	})
+	if s.twins.elementsOnly {
+		s.removeLayout(v, &w)
+	}
+	return w
+}
+
+// isBookkeeping reports whether a library changes a field of t when a value is only copied or encoded.
+// Generated messages lie in any package, so their cache is known only by its name. That errs towards equality.
+func isBookkeeping(t *goType, field string) bool {
+	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
+		t.pkg == "github.com/tidwall/btree" && (field == "isoid" || field == "cow")
+}
+
+// isLocal reports whether a //lockstep:local excuses a field of t.
+func (s *State) isLocal(t *goType, field string) bool {
+	return t.at != 0 && slices.ContainsFunc(s.twins.Local, func(l metadata.Field) bool {
+		return l.Name == field && s.isStructOf(t, l)
+	})
+}
+
+// isStructOf reports whether t is the struct that declares f.
+func (s *State) isStructOf(t *goType, f metadata.Field) bool {
+	if !slices.EqualFunc(t.fields, f.Struct, func(field structField, name string) bool { return field.name == name }) {
+		return false
+	}
+
+	// A struct without a name has a package only through its unexported fields.
+	if strings.HasPrefix(t.name, "struct {") {
+		return f.Type == "" && (t.pkg == "" || importPath(t.pkg) == f.Package)
+	}
+	name, _, _ := strings.Cut(t.name, "[")
+	_, name, _ = strings.Cut(name, ".")
+	return (name == f.Type || name == f.SameAs) && importPath(s.packageOf(t)) == f.Package
+}
+
+// Reopen is like Open for the memory of another instance of the same module. It saves the search for the state, which
+// takes much longer than a comparison of small states.
+func (s *State) Reopen(m Memory) (*State, error) {
+	if s.rootAt == 0 {
+		return s.program.Open(m)
+	}
+
+	// The types that package reflect makes lie in the heap, at addresses that depend on the instance.
+	maps.DeleteFunc(s.types, func(at uint64, _ *goType) bool { return at >= s.staticEnd })
+	other := &State{reader: reader{memory: m, cache: map[uint64]*cachedPage{}}, release: s.release,
+		typesBase: s.typesBase, types: map[uint64]*goType{}, staticTypes: s.types, program: s.program, module: s.module,
+		readOnly: s.readOnly, staticEnd: s.staticEnd, functions: s.functions,
+		rootAt: s.rootAt, variablesAt: s.variablesAt, replyAt: s.replyAt}
+	other.begin(Options{})
+	err := catchFailure(func() {
+		if other.root = other.dynamic(value{anyType, s.rootAt}); other.root.t == nil {
+			fail("the program has no state yet")
+		}
+	})
+	return other, err
+}
+
+// variablesType is the type of the value by which a module for twins shows its package variables.
+const variablesType = "*[]state.Variable"
+
+// CompareVariables is like CompareTwins for the user's package variables, except those that //lockstep:ignore
+// names. Only a module for twins shows them. Each change has the variable's name as its Field.
+func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, err error) {
+	var before, after []namedValue
+	err = catchFailure(func() { before, after = a.variables(), b.variables() })
+
+	excuses := t.Excuses
+	t.Excuses, t.ExcusesIn = nil, nil
+
+	rootA, rootB := a.root, b.root
+	defer func() { a.root, b.root = rootA, rootB }()
+	for i := 0; i < min(len(before), len(after)) && err == nil; i++ {
+		name := before[i].name
+		var found TwinChanges
+		a.root, b.root = before[i].value, after[i].value
+		if found, err = CompareTwins(a, b, t, o); found.LayoutOnly {
+			continue
+		}
+		if found.Differ() && excuses != nil && excuses(name) {
+			continue
+		}
+		for _, c := range found.List {
+			if c.Path != "" && c.Path[0] != '[' {
+				c.Path = "." + c.Path
+			}
+			c.Path, c.Field = name+c.Path, name
+			changes = append(changes, c)
+		}
+	}
+	return changes, err
+}
+
+// variables returns a pointer to each of the user's package variables.
+func (s *State) variables() (list []namedValue) {
+	if s.variablesAt == 0 {
+		return nil
+	}
+	s.begin(Options{})
+	for _, v := range emptyIfNil(s.view(value{anyType, s.variablesAt}), view{form: listForm}).each {
+		if s.isSet(v, "Ignored") || s.isSet(v, "Library") {
+			continue
+		}
+		name := s.mustField(v, "Name", reflect.String)
+		list = append(list, namedValue{printable(string(s.bytes(s.word(name.at), s.word(name.at+wordSize)))),
+			s.dynamic(s.mustField(v, "Pointer", reflect.Interface))})
+	}
+	return list
+}
+
+// FindVariables prepares CompareVariables, for s and the states that are reopened from it. It reports whether there
+// are any.
+func (s *State) FindVariables() (found bool, err error) {
+	s.begin(Options{Steps: openSteps})
+	err = catchFailure(func() {
+		s.variablesAt = s.findInterface(variablesType)
+		found = len(s.variables()) > 0
+	})
+	return found, err
+}
+
+// findInterface returns the address of the package variable that is an interface with a value of the named type, or 0.
+func (s *State) findInterface(typeName string) (found uint64) {
+	typesEnd := s.word(s.module + s.release.TypesEnd*wordSize)
+	for at := s.word(s.module + moduleVariables*wordSize); at < s.staticEnd && found == 0; at += wordSize {
+		if t := s.word(at); t >= s.typesBase && t < typesEnd {
+			_ = catchUnreadable(func() {
+				if s.typeAt(t).name == typeName {
+					found = at
+				}
+			})
+		}
+	}
+	return found
+}
