@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 // network connects the real transport of a client to a replica, in virtual time.

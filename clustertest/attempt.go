@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
-	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
+	"github.com/lockstep-raft/lockstep/node/inprocess"
 )
 
 const (

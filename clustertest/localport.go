@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
-	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/inprocess"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // newLocalPort returns service.port for the layer NoRaft. All replicas are the one machine, behind a leader's handlers.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
+	"github.com/lockstep-raft/lockstep/node/inprocess"
 )
 
 // incrementAnyway makes a request that the end of the Context does not cancel.

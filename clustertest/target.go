@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
-	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
+	"github.com/lockstep-raft/lockstep/node/callline"
+	"github.com/lockstep-raft/lockstep/node/inprocess"
 )
 
 // target is what a request over HTTP asks for.

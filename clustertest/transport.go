@@ -12,8 +12,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
-	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
+	"github.com/lockstep-raft/lockstep/node/callline"
+	"github.com/lockstep-raft/lockstep/node/inprocess"
 )
 
 // URLs returns a new list of the replicas' URLs, such as a generated client takes. In [Run], only [Client.HTTPClient]

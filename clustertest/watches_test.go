@@ -107,7 +107,7 @@ func TestWatchesUnderFaults(t *testing.T) {
 
 func TestDefectsOfWatchesAreFound(t *testing.T) {
 	longtest.Require(t, "builds this test binary again for each defect")
-	const hub = "internal/replica/watch/"
+	const hub = "node/watch/"
 	onBoth := func(text string) string { return `(?s)FAIL: \w+/noraft.*` + text + `.*FAIL: \w+/simulated.*` + text }
 	for name, tc := range map[string]struct {
 		edit overlay.Edit

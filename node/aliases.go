@@ -3,10 +3,10 @@ package node
 import (
 	"context"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node/client"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // Types of the in-process API.

@@ -20,8 +20,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	lockstep "github.com/lockstep-raft/lockstep/client"
-	"github.com/lockstep-raft/lockstep/internal/access"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/access"
+	"github.com/lockstep-raft/lockstep/node/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
 )

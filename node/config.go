@@ -15,7 +15,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
 	"github.com/lockstep-raft/lockstep/node/internal/mapping"
@@ -24,6 +23,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // Config configures a node. The zero value of an optional field selects the documented default. No field changes the

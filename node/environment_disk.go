@@ -15,11 +15,11 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/tcpnet"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/link"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )

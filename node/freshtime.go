@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // readLinearized runs a query after the leader has waited for a read index. If the query needs a recent time, and the

@@ -6,11 +6,11 @@ import (
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/inprocess"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/inprocess"
 	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // machineID is the ID of the leader that a state machine without Raft stands for.

@@ -10,10 +10,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // Submit proposes a message and waits for its result. It fails unless this node is the leader. After an error,

@@ -4,9 +4,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // The configuration chooses the store of a new log only. Replicas with different stores are one cluster.

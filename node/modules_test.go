@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // slowGround is an environment whose state machine blocks in compilation until gate is closed.

@@ -10,9 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/access"
 	"github.com/lockstep-raft/lockstep/node/internal/crashloop"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/httpapi"
@@ -20,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/statesync"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/watch"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
 	"github.com/lockstep-raft/lockstep/node/internal/outcalls"
+	"github.com/lockstep-raft/lockstep/node/outcall"
 )
 
 // validateOutcalls checks AllowOutcalls and OutcallAnswers.

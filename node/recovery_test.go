@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 	"github.com/lockstep-raft/lockstep/node/internal/statesync"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
 	"github.com/lockstep-raft/lockstep/node/internal/outcalls"
@@ -22,6 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/upgradesize"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/watch"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 

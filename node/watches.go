@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 func (r apiReplica) Watch(ctx context.Context, p watch.Poll) (watch.Answer, error) {

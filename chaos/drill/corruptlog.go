@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // logCorruptions lists the ways to corrupt a stopped replica's log.

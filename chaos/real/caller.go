@@ -18,8 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // caller sends messages to client ports. It does not retry, so that each attempt is a separate call in the history.

@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // CorruptOldEntry flips a bit of a log entry that is older than the replica's checkpoints.

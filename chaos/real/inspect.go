@@ -6,9 +6,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/internal/inspect"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 // inspectTimeout bounds an inspection during the faults. It is short, since a suspended replica would otherwise delay

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 // certs returns the folder of the run's certificate authority, or "" if the plan has no TLS.

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"

@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/argcheck"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 

@@ -13,7 +13,7 @@ import (
 // The client passes with each defect too, so only the check can find them.
 func TestChaosJudgesWatches(t *testing.T) {
 	longtest.Require(t, "starts clusters of processes, and builds the command again for each defect")
-	const hub = "internal/replica/watch/"
+	const hub = "node/watch/"
 	client := buildEdited(t, "./testdata/watchclient")
 
 	for _, tc := range []struct {

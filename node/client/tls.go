@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/access"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 // With Config.Keys, the handshake runs over TLS, and each side's certificate must match the node ID that it claims.

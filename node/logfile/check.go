@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore/wal"
+	"github.com/lockstep-raft/lockstep/node/internal/wal"
 )
 
 // DamageError describes corruption in a log file.

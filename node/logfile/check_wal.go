@@ -3,7 +3,7 @@ package logfile
 import (
 	"errors"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore/wal"
+	"github.com/lockstep-raft/lockstep/node/internal/wal"
 )
 
 // walPageBytes is the page size used to convert an offset into DamageError.Page.

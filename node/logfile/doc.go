@@ -1,6 +1,6 @@
 // Package logfile checks a Raft log file for corruption before it is opened.
 //
-// A replica's log, term and vote are in one file, either in the format of package internal/replica/logstore/wal, which
+// A replica's log, term and vote are in one file, either in the format of package node/internal/wal, which
 // checks its own files, or in bbolt's (raft-boltdb). bbolt trusts its pages: a corrupt page causes a panic, a memory
 // fault or a missing entry. When the file is opened for writing, the panic is on bbolt's own goroutine. Check therefore
 // parses the file itself and validates every page:

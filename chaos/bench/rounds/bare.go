@@ -18,9 +18,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/batchdelay"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/batchdelay"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // ServeBare runs one replica of plain hashicorp/raft until its process is killed. It uses the same log store and round

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 const (

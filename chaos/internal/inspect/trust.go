@@ -4,8 +4,8 @@ import (
 	"crypto/x509"
 	"errors"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 // trust checks that a Go client which does not trust the cluster's authority accepts no answer, and reports the reason

@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 const (

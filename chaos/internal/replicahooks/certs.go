@@ -5,8 +5,8 @@ import (
 	"errors"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 // IssueCerts creates a certificate authority in dir, with a token for each client role and a certificate for each

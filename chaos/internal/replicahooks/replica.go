@@ -20,12 +20,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/harness/knobs"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 // ReplicaConfig configures a replica's process, which receives it as JSON in its last argument.

@@ -3,8 +3,8 @@ package sender
 import (
 	"context"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // Unchecked returns a context whose upgrades accept all risks. A test must see the damage that an upgrade does, and the

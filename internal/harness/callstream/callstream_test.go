@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 // echoReplica answers a line with its own text, unless its arguments ask for something else.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 // SplitFor returns a handler for net/http's server that passes the lines of streams to next as requests, and any other

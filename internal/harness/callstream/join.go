@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 // Headers of single requests and their responses.

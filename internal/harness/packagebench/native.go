@@ -14,8 +14,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // ServeNative runs one replica of package store on hashicorp/raft until its process is killed. It is what a careful

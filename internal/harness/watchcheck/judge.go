@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // source is a leader at log entry 5, whose query has the result that answer returns.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // maxShapes bounds a shapeCache.

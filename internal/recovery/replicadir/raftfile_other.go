@@ -5,7 +5,7 @@ package replicadir
 import (
 	"fmt"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 func (f *Folder) lock() error { return nil }

@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
+	"github.com/lockstep-raft/lockstep/node/preflight"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

@@ -21,7 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 func check(t *testing.T, err error) {

@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/invariant"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // firstUpgrade upgrades the old state as the user has asked. If a guard undoes that, it notes the refusal, and upgrades

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // Clients call a Go package in JSON, whose names and formats differ from Candid's. So queries are asked in JSON where

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // Verdict is the outcome of a rehearsal.

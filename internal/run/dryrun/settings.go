@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // compareWithNew reports what the new version's New makes, and the upgrade discards.

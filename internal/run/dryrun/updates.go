@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // tryUpdates looks for updates that panic because an added field is zero in the saved objects.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // Rescue returns the `cluster import` command line that rebuilds replica id in the new data directory named by folder.

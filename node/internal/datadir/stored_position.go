@@ -5,8 +5,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

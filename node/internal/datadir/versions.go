@@ -13,9 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore/wal"
+	"github.com/lockstep-raft/lockstep/node/internal/wal"
 	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )

@@ -3,7 +3,7 @@ package datadir
 import (
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // An older program would treat the new log file as corrupt. So an old folder's format version is raised before it gets

@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/link"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )

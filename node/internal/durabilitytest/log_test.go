@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // logState summarises a log. Its entries follow from their indexes.

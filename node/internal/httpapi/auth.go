@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/access"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/access"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 )
 

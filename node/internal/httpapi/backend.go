@@ -7,8 +7,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // Backend is the node behind a server. All methods may be called concurrently.

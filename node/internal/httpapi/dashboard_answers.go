@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // A browser has six connections to a host, so the dashboard sends the polls of all its watches in one request. Only its

@@ -17,9 +17,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // fakeNode is a Backend that records the calls that handlers make. Its canisters echo their argument.

@@ -8,8 +8,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/access"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/access"
+	"github.com/lockstep-raft/lockstep/node/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

@@ -14,10 +14,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/preflight"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // hasModule reports whether messages of this kind carry a module.

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/access"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/access"
+	"github.com/lockstep-raft/lockstep/node/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

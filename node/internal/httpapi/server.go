@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
+	"github.com/lockstep-raft/lockstep/node/access"
 	"github.com/lockstep-raft/lockstep/node/internal/icapi"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

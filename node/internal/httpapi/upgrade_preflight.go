@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/preflight"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // estimateTimeout bounds the wait for the other members' estimates of an upgrade's memory.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/access"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 // CounterWAT counts in its memory. "add" adds its argument's length and replies with the new count as 8 bytes; "get"

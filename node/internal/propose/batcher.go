@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
-	"github.com/lockstep-raft/lockstep/internal/replica/batchdelay"
+	"github.com/lockstep-raft/lockstep/node/batchdelay"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )

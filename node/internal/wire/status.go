@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // StatusReport is the body of /v1/status.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/connbuffer"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 // POST /v1/messages is a full-duplex stream of JSON lines: messages in, and outcomes out in order of completion.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 func NewCertsCommand() *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/access"
+	"github.com/lockstep-raft/lockstep/node/access"
 )
 
 func NewTokenCommand() *cobra.Command {

@@ -20,9 +20,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
+	"github.com/lockstep-raft/lockstep/node/outcall"
 )
 
 // The search of a campaign has one job, and this seed and number of steps, so that all shards get the same corpus,

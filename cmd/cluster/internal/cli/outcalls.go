@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
+	"github.com/lockstep-raft/lockstep/node/outcall"
 )
 
 // Outcalls are the flags that say where the responses to canisters' HTTP outcalls come from.

@@ -22,9 +22,9 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // NodesVariable is the environment variable that lists the replicas if --node is not given.

@@ -18,10 +18,10 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 func NewInstallCommand() *cobra.Command {

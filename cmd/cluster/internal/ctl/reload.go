@@ -16,9 +16,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // Reloader upgrades the programs of one local cluster without being asked, for `cluster up --watch`.

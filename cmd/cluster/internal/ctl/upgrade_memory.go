@@ -4,8 +4,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // UpgradeMemory returns the members' figures for an upgrade of a program, given by name or principal. A replica that

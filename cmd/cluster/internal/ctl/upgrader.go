@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // upgrader upgrades one program, and warns of what the upgrade has done to its state, its clients and its invariants.

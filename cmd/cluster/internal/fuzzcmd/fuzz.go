@@ -22,8 +22,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
-	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/node/outcall"
 )
 
 // fuzzOptions are the flags of cluster fuzz.

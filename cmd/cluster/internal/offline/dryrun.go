@@ -16,12 +16,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

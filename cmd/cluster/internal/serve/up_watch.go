@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
-	"github.com/lockstep-raft/lockstep/internal/replica/preflight"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/watch"
+	"github.com/lockstep-raft/lockstep/node/watch"
 )
 
 // Config connects a handler to its simulation.

@@ -16,7 +16,7 @@ import (
 	bbolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore/wal"
+	"github.com/lockstep-raft/lockstep/node/internal/wal"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )

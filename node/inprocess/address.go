@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/replica/callline"
+	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
 // domain is reserved, so a request that misses the simulated network reaches no real host.

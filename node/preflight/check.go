@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/replica/prepared"
+	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // guardRules is the first rule set with guarded upgrades.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/internal/replica/logstore/wal"
+	"github.com/lockstep-raft/lockstep/node/internal/wal"
 )
 
 // Kind names a store.
