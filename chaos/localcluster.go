@@ -2,7 +2,7 @@ package chaos
 
 import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
 )
 
 // Cluster is a running local cluster: a directory and one supervised process per replica.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

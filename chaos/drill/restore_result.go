@@ -14,9 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
 // RestoreResult is the outcome of Restore. Fields of phases that were not reached are zero.

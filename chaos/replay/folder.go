@@ -11,9 +11,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
-	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/recovery/timeline"
 )
 
 // LogFile is the name of a replica's log.

@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
-	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

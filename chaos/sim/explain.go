@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
 )
 
 // explainTimeout bounds the CPU time of the search for a divergence's cause. maxShown is the number of pages reported

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
 	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
+	"github.com/lockstep-raft/lockstep/recovery/archive"
 	"github.com/lockstep-raft/lockstep/snapshot"
 	"github.com/lockstep-raft/lockstep/testdata"
 )

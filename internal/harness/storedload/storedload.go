@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
 // Of returns the state from which a run starts, and the module of each canister. It compiles nothing.

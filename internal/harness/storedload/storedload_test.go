@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/archivetest"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
 func TestAStateBecomesAWorkload(t *testing.T) {

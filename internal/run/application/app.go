@@ -18,8 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
 // App is an application. The caller sets the first group of fields, calls one of the methods that open it, and finally

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
 // Resume describes the folder in which a local cluster will start.

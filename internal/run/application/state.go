@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedload"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
 // copyState copies the state of Spec.Data to the directory scratch, sets a.Stored, and is then like storedload.Of.

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
-	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

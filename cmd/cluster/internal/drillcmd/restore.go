@@ -14,9 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
-	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
+	"github.com/lockstep-raft/lockstep/recovery/moment"
 )
 
 // restoreOptions are the flags of `cluster drill restore`.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
-	"github.com/lockstep-raft/lockstep/internal/recovery/follow"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/recovery/archive"
+	"github.com/lockstep-raft/lockstep/recovery/follow"
 )
 
 // whileArchiving writes an archive during do, and returns the warnings. The writer is told of only one replica.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
-	"github.com/lockstep-raft/lockstep/internal/recovery/follow"
+	"github.com/lockstep-raft/lockstep/recovery/archive"
+	"github.com/lockstep-raft/lockstep/recovery/follow"
 )
 
 // followInterval is the time between two polls, and so about the most that is lost with the cluster.

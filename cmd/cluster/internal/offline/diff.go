@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 

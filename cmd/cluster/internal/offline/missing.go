@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
 )
 
 // warnOfMissingMembers names the members of a local cluster that have no data in dir, and reports whether there is one.

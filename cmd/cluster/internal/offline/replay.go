@@ -14,13 +14,13 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
-	"github.com/lockstep-raft/lockstep/internal/recovery/moment"
-	"github.com/lockstep-raft/lockstep/internal/recovery/replicadir"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
-	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/recovery/archive"
+	"github.com/lockstep-raft/lockstep/recovery/moment"
+	"github.com/lockstep-raft/lockstep/recovery/replicadir"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/timeline"
 )
 
 // replayOptions are the flags of `cluster replay`.

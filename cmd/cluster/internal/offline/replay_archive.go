@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
-	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/timeline"
 )
 
 // checkArchive replays every span of an archive, or only the span of --to.

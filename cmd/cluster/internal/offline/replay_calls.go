@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
-	"github.com/lockstep-raft/lockstep/internal/recovery/pastcalls"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
-	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/recovery/archive"
+	"github.com/lockstep-raft/lockstep/recovery/pastcalls"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/timeline"
 )
 
 // listCalls implements --calls.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
-	"github.com/lockstep-raft/lockstep/internal/recovery/timeline"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/timeline"
 )
 
 // withPast calls do with the rounds of an archive or a stopped replica. If a part of them is corrupt, do gets the rest,

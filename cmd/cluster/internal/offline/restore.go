@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/recovery/archive"
-	"github.com/lockstep-raft/lockstep/internal/recovery/storedstate"
+	"github.com/lockstep-raft/lockstep/recovery/archive"
+	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
 // standardStream is the file name for standard input and output.
