@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 )
 
 // caller is the sender of requests over HTTP: a Client, or one incarnation of a process with all its Clients.

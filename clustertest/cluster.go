@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/precompile"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/trace"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/simtest"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
-	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
 // generateNoRaft returns the case of a seed without Raft. Slow runs let leases expire, and fast ones make calls

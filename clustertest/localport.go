@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
+	"github.com/lockstep-raft/lockstep/chaos/watchcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchcheck"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/inprocess"
 	"github.com/lockstep-raft/lockstep/node/watch"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/simtest"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
 // nextTimer returns the time of the earliest timer, heartbeat or periodic call, or 0.

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/trace"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/inprocess"
 )

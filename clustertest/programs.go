@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
@@ -15,7 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
 // programs are the loaded Options.Programs. They do not change after link. The exported fields are sent to children.

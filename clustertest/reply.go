@@ -8,10 +8,10 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/simtest"
 	"github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 )
 
 // The errors of a call that has no answer from its method. Test for them with errors.Is.

@@ -11,9 +11,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
 )
 
 // response is what the caller of an attempt has got. The zero value is nothing yet.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/watchreport"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
 )
 
 // maxUnknownHosts bounds the unknown hosts that are remembered.

@@ -8,10 +8,10 @@ import (
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/story/record"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
-	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
 	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 )
 

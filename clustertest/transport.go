@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/chaos/callstream"
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
 	"github.com/lockstep-raft/lockstep/node/callline"
 	"github.com/lockstep-raft/lockstep/node/inprocess"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
+	"github.com/lockstep-raft/lockstep/chaos/watchreport"
 )
 
 // checkWatches is the name that package check has for the judge of watches.

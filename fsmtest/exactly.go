@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 )
 
 // To make a seed reproducible, each seed's clusters run in their own process under package exact, which makes the Go

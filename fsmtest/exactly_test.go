@@ -18,7 +18,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 	"github.com/lockstep-raft/lockstep/fsmtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )

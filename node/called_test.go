@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/harness/agent"
+	"github.com/lockstep-raft/lockstep/chaos/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/harness/agent"
+	"github.com/lockstep-raft/lockstep/chaos/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )

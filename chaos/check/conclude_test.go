@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/history/synth"
+	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
 )
 
 // judgeContinued judges the roots of two replicas that apply the rounds 29 to 60.

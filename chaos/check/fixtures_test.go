@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/history/synth"
+	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/history/synth"
+	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
 )
 
 // A run may go on for weeks. No table of any checker may have a row for each round, message, query or call with an unknown end.

@@ -2,7 +2,7 @@ package check
 
 import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/harness/watchreport"
+	"github.com/lockstep-raft/lockstep/chaos/watchreport"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

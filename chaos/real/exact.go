@@ -14,13 +14,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 	"github.com/lockstep-raft/lockstep/chaos/internal/exactrun"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/powerloss"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
-	"github.com/lockstep-raft/lockstep/exact"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
-	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
 // Tracer runs plans like Run, but under package exact: the same plan and scheduling seed (ExactOptions.Order) give the

@@ -11,10 +11,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
+	"github.com/lockstep-raft/lockstep/chaos/powerloss"
 )
 
-// A run of a Tracer can cut a replica's power (internal/host/powerloss). The fault only kills the process. Its files
+// A run of a Tracer can cut a replica's power (chaos/powerloss). The fault only kills the process. Its files
 // lose their unsynced changes just before the next start, when no other fault is working on them. Every such run ends
 // with a power loss of all replicas.
 

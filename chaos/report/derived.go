@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 )
 
 // scanHistory opens the history in dir and passes it to read. It returns the error of read or of the Scanner.

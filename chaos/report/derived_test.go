@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/history/synth"
+	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 

@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
 // interfacesFolder holds a file NAME.did for each canister with a known interface.

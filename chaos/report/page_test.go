@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/history/synth"
+	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
 )
 
 func render(t *testing.T, p Page) string {

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 	"github.com/lockstep-raft/lockstep/chaos/internal/exactrun"
-	"github.com/lockstep-raft/lockstep/exact"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/propertymonitor"
+	"github.com/lockstep-raft/lockstep/chaos/simtest"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/propertymonitor"
-	"github.com/lockstep-raft/lockstep/internal/harness/simtest"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

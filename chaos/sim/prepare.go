@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/precompile"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 )
 
 // Compiling a module changes a process's allocations, and so the course of a deterministic run. Therefore a run under

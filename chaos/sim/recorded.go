@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/recorded"
 	"github.com/lockstep-raft/lockstep/chaos/internal/storemodel"
+	"github.com/lockstep-raft/lockstep/chaos/knobs"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/knobs"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/internal/harness/propertymonitor"
+	"github.com/lockstep-raft/lockstep/chaos/propertymonitor"
 )
 
 // Run runs a plan. It must be called inside a testing/synctest bubble, in a dedicated process; Serve arranges both. Run

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/chaos/internal/argcheck"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/harness/argcheck"
 )
 
 // A user gives the arguments of a Go package in the form of encoding/json, which only the module can read. Candid

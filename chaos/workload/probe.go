@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/internal/argcheck"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/harness/argcheck"
 )
 
 // madeUp generates a valid Candid argument of the given types, or an empty tuple if that fails.

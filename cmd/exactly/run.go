@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 )
 
 // outcome is the result of a run.

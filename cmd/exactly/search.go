@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 )
 
 // noTests is the first output of a test binary when -test.run matches nothing. The binary then passes.

@@ -15,7 +15,7 @@ link: ## link the test binaries that are out of date
 	@$(LOCKED) $(GOTEST_KEPT) -c $(call packages,$(ALL)) >/dev/null
 
 # The tests that depend on the host run again with the system calls of a container, and of an old kernel without ptrace.
-HOST_TESTS := ./exact ./cmd/exactly ./memstore ./memstore/bench ./internal/host/powerloss ./internal/host/sandbox \
+HOST_TESTS := ./chaos/exact ./cmd/exactly ./memstore ./memstore/bench ./chaos/powerloss ./internal/host/sandbox \
 	./node/internal/durabilitytest
 contained-docker: ## the tests that depend on the host, with a container's system calls
 contained-minimal: ## the same on an old kernel without ptrace

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"iter"
 
+	program "github.com/lockstep-raft/lockstep/chaos/bench/packagebench/store"
 	lockstep "github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/client/exactjson"
-	program "github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
 )
 
 // generatedStore calls package store as its generated client does.

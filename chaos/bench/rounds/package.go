@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/packagebench"
-	program "github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
+	"github.com/lockstep-raft/lockstep/chaos/bench/packagebench"
+	program "github.com/lockstep-raft/lockstep/chaos/bench/packagebench/store"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/packagebench"
+	"github.com/lockstep-raft/lockstep/chaos/bench/packagebench"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 )
 

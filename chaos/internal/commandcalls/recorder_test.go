@@ -10,12 +10,12 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/lockstep-raft/lockstep/chaos/agent"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
-	"github.com/lockstep-raft/lockstep/internal/harness/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
 

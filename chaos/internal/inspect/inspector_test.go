@@ -21,11 +21,11 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/lockstep-raft/lockstep/chaos/agent"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/harness/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/node"
 )

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/callstream"
+	"github.com/lockstep-raft/lockstep/chaos/callstream"
 )
 
 // Cluster provides the proxy with the replicas' addresses. Its methods are called concurrently and must be quick.

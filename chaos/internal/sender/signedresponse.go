@@ -3,9 +3,9 @@ package sender
 import (
 	"net/http"
 
+	"github.com/lockstep-raft/lockstep/chaos/agent"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )

@@ -4,9 +4,9 @@ import (
 	"math/rand/v2"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/playback"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/playback"
 )
 
 // Work is the workload of a plan's clients.

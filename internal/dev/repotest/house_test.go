@@ -107,9 +107,9 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 }
 
 // withoutDocFile are the folders whose packages have their comment in another file, or need none.
-var withoutDocFile = []string{"cmd", "examples", "testdata", "chaos/history/synth", "chaos/tempdir",
+var withoutDocFile = []string{"cmd", "examples", "testdata", "chaos/internal/synth", "chaos/tempdir",
 	"chaos/internal/child", "chaos/internal/exactrun", "chaos/internal/rootcompare", "chaos/internal/sender",
-	"internal/harness/packagebench/store", "pagetrie/bench", "pagetrie/internal"}
+	"chaos/bench/packagebench/store", "pagetrie/bench", "pagetrie/internal"}
 
 func TestEveryPackageHasADocFile(t *testing.T) {
 	seen := map[string]bool{}

@@ -17,12 +17,12 @@ var homes = map[string][]string{
 	"github.com/bytecodealliance/wasmtime-go/v48": {"canister", "memstore/bench"},
 	"github.com/consensys/gnark-crypto":           {"internal/ic/certificate"},
 	"github.com/decred/dcrd/dcrec/secp256k1/v4":   {"internal/ic"},
-	"github.com/fxamacker/cbor/v2":                {"fsm", "internal/harness/agent", "internal/ic"},
+	"github.com/fxamacker/cbor/v2":                {"fsm", "chaos/agent", "internal/ic"},
 	"github.com/gofrs/flock":                      {"internal/host/fsutil"},
 	"github.com/google/renameio/v2":               {"internal/host/fsutil"},
 	"github.com/hashicorp/go-hclog":               {"chaos", "node/internal/telemetry"},
 	"github.com/hashicorp/go-msgpack/v2":          {"internal/fsmjudge/raftfolder", "goprogram/module/command"},
-	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "internal/harness",
+	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "chaos",
 		"internal/fsmjudge", "internal/dev/archivetest", "internal/dev/raftfiles", "recovery",
 		"node/logstore", "internal/run/diagnose", "node", "raftguard", "snapshot"},
 	"github.com/hashicorp/raft-boltdb/v2": {"internal/dev/raftfiles", "node/logstore"},
@@ -35,7 +35,7 @@ var homes = map[string][]string{
 		"node/logstore"},
 	"go.yaml.in/yaml/v3": {"cmd/cluster"},
 	"golang.org/x/mod":   {"goprogram/internal/goclient"},
-	"golang.org/x/net":   {"chaos/bench/rounds", "internal/harness/simhttp", "node/outcall"},
+	"golang.org/x/net":   {"chaos/bench/rounds", "chaos/simhttp", "node/outcall"},
 	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "internal/fsmjudge",
 		"internal/fuzzer"},
 	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
@@ -170,15 +170,15 @@ func TestImportsFollowTheLayers(t *testing.T) {
 }
 
 func TestNotationOfLayers(t *testing.T) {
-	order := parseLayers("the top  cmd > chaos + internal/harness\nbase     canister, snapshot > memstore\n")
+	order := parseLayers("the top  cmd > chaos + chaos\nbase     canister, snapshot > memstore\n")
 	for _, tc := range []struct {
 		importer, imported string
 		want               bool
 	}{
 		{importer: "cmd/cluster", imported: "memstore/bench", want: true},
 		{importer: "memstore", imported: "memstore/internal/pagecmp", want: true},
-		{importer: "chaos/sim", imported: "internal/harness/knobs", want: true},
-		{importer: "internal/harness/knobs", imported: "chaos/plan", want: true},
+		{importer: "chaos/sim", imported: "chaos/knobs", want: true},
+		{importer: "chaos/knobs", imported: "chaos/plan", want: true},
 		{importer: "memstore", imported: "internal/unnamed", want: true},
 		{importer: "chaos", imported: "cmd/cluster"},
 		{importer: "canister", imported: "chaos/plan"},

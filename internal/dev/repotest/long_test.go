@@ -8,10 +8,10 @@ import (
 
 // readersOfShort are the folders and files whose tests may read the flag -short themselves.
 var readersOfShort = []string{
-	"examples",                               // cannot import an internal package
-	"fsmtest/layouts_test.go",                // checks that a child process gets the flag
-	"canister/hostile_bench_test.go",         // a benchmark
-	"internal/host/powerloss/traced_test.go", // passes the flag on
+	"examples",                       // cannot import an internal package
+	"fsmtest/layouts_test.go",        // checks that a child process gets the flag
+	"canister/hostile_bench_test.go", // a benchmark
+	"chaos/powerloss/traced_test.go", // passes the flag on
 	"internal/dev/repotest/long_test.go", "internal/dev/selectlongtests",
 }
 

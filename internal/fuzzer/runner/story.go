@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/story/record"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
-	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
 )
 
 // Account describes the failure of a Go program. It is empty for any other canister.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/story/record"
 	"github.com/lockstep-raft/lockstep/fsm"
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
@@ -14,8 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
-	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

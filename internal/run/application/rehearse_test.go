@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/playback"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/harness/playback"
 )
 
 // rehearseTest returns the rehearsed call of a saved test, which has the given comment.

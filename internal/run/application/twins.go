@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/chaos/precompile"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/knobs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/internal/harness/knobs"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 

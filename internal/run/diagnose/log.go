@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/story/roundlog"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
 	"github.com/lockstep-raft/lockstep/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/recovery/timeline"
 	"github.com/lockstep-raft/lockstep/snapshot"

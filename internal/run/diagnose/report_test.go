@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 )
 
 func TestReportKeepsTheStateUnlessItIsPrivate(t *testing.T) {

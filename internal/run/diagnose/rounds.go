@@ -11,13 +11,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/story/record"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
-	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
 )
 
 // The limits on the work of a log's rounds, and of the invariant's checks between them, in the unit of package runner:

@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
 // version is the program on one side of the upgrade.

@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/chaos/exact"
+	"github.com/lockstep-raft/lockstep/chaos/powerloss"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
-	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
 // scenario is a sequence of steps on a data directory. A crash may leave the step under way done or undone.

@@ -1,5 +1,5 @@
 // Package durabilitytest has only tests. They run the log stores, the checkpoint store and the data directory on real
-// files, kill them at their syncs, and cut the power (internal/host/powerloss).
+// files, kill them at their syncs, and cut the power (chaos/powerloss).
 //
 // TestStoresSurvive checks that nothing acknowledged is lost. TestMissingSyncsAreFound shows that TestStoresSurvive can
 // fail: it turns one sync at a time into a no-op, and expects that to be detected, unless the table in syncs_test.go

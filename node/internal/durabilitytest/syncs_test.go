@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/powerloss"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/host/powerloss"
 )
 
 // sync is a place in the stores that syncs.

@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/bench/packagebench"
 	"github.com/lockstep-raft/lockstep/chaos/bench/rounds"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/harness/packagebench"
 )
 
 func NewBenchCommand() *cobra.Command {

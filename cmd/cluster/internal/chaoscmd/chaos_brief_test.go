@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 

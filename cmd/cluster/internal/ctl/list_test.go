@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/goterms"
 )
 
 func TestListHasPrincipalsUnlessAllAreGoPackages(t *testing.T) {

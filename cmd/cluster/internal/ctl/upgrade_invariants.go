@@ -3,12 +3,12 @@ package ctl
 import (
 	"context"
 
+	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/fsm/invariant"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
-	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 )
 
 // Model tracks the unsynced changes in the directories that a traced process asks it to watch. It is an exact.Observer

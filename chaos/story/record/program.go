@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
@@ -22,7 +23,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gotrap"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
 )
 
 // program is what a module says about its calls and its state.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
+	"github.com/lockstep-raft/lockstep/chaos/bench/packagebench/store"
 )
 
 // machine is package store as a raft.FSM.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/exact"
+	"github.com/lockstep-raft/lockstep/chaos/exact"
 )
 
 // TestExample stands for the example's Output comment, with which it could not skip on a host that denies tracing.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
 	"github.com/lockstep-raft/lockstep/node/callline"
 )
 

@@ -2,7 +2,7 @@
 
 package powerloss
 
-import "github.com/lockstep-raft/lockstep/exact"
+import "github.com/lockstep-raft/lockstep/chaos/exact"
 
 // Model tracks unsynced changes. There is no tracer on this system, so it is never called.
 type Model struct{ Ignore func(Sync) bool }

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/harness/story"
 )
 
 // A story has the first firstSteps and the last lastSteps of a longer run.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
 	"github.com/lockstep-raft/lockstep/node/callline"
 )
 

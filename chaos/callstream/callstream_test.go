@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/harness/simhttp"
+	"github.com/lockstep-raft/lockstep/chaos/simhttp"
 	"github.com/lockstep-raft/lockstep/node/callline"
 )
 
