@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/story/record"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
+	"github.com/lockstep-raft/lockstep/fuzz/diagnose"
 )
 
 // maxStepLog limits the texts that are kept of what the programs print in one step.

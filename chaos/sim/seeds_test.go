@@ -9,10 +9,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 // nativeResult matches the report on a native test that confirms a failure, or that the host has no sandbox for. The

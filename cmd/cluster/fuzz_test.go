@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // knownApp is a line of testdata/apps/apps.txt.

@@ -12,7 +12,7 @@
 // A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go). A refusal is
 // sought before anything is compiled (fsm_precheck.go), and points to the native judge (fsm_refusal.go).
 //
-// Open offers the analyzed source to internal/fuzzer/native, which compiles it for the host (package.go).
+// Open offers the analyzed source to fuzz/native, which compiles it for the host (package.go).
 //
 // Inspect finds the raft.FSM of a test's lockstepFSM in the source for the host, with cgo (inspect.go, hostload.go).
 //

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
-const machineDir = "../../internal/fuzzer/twin/testdata/machine"
+const machineDir = "../../fuzz/twin/testdata/machine"
 
 // TestFSMLog runs a machine in package main, on a replica's state machine. Each round is a second after the last.
 func TestFSMLog(t *testing.T) {

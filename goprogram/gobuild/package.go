@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// Package is a program's analyzed source, for internal/fuzzer/native, which compiles it for the host.
+// Package is a program's analyzed source, for fuzz/native, which compiles it for the host.
 type Package struct {
 	Fset *token.FileSet
 	Info *types.Info

@@ -80,7 +80,7 @@ func TestLocalFields(t *testing.T) {
 }
 
 func TestRedirections(t *testing.T) {
-	const dir = "../../internal/fuzzer/twin/testdata/mixed" // it reads every source
+	const dir = "../../fuzz/twin/testdata/mixed" // it reads every source
 	build := func(o Options) []byte {
 		o.Cache = testcache.Builds()
 		m, err := Build(t.Context(), dir, o)

@@ -63,12 +63,12 @@ go-memory: ## fill the memory of a Go program, and delete again
 fuzz-campaign: ## search the applications with known bugs, and their fixes
 	LOCKSTEP_FUZZ=1 $(GO) test -v -count=1 -timeout 3h -run TestFuzzCampaign ./cmd/cluster
 
-# Gives cluster fuzz and a test of rapid the same CPU time on each package of internal/fuzzer/testdata/services, and prints a
+# Gives cluster fuzz and a test of rapid the same CPU time on each package of fuzz/testdata/services, and prints a
 # table. COMPARE_FLAGS='-cpu 10s -seeds 1' shortens it. It takes up to half an hour.
 COMPARE_PACKAGES ?= ring savepoints warehouse billing
 compare-rapid: ## compare the search with property tests in rapid
 	$(GO) build -o dist/compare/cluster ./cmd/cluster
-	$(GO) run -C internal/fuzzer/testdata/services ./compare -cluster "$(CURDIR)/dist/compare/cluster" $(COMPARE_FLAGS) $(COMPARE_PACKAGES)
+	$(GO) run -C fuzz/testdata/services ./compare -cluster "$(CURDIR)/dist/compare/cluster" $(COMPARE_FLAGS) $(COMPARE_PACKAGES)
 
 # Cuts the power under the log stores, checkpoints and data directories, and then once more without each of their syncs. Six minutes.
 # node/internal/durabilitytest/syncs_test.go names the syncs that are not necessary.

@@ -21,7 +21,7 @@ var (
 // overlay compiles it for the host, with the fakes in testdata in the place of system calls and original functions.
 //
 // The redirection itself, and the hooks within a real scheduler, select and clock, need a module. The tests of
-// goprogram/gobuild and internal/fuzzer/twin cover those.
+// goprogram/gobuild and fuzz/twin cover those.
 func TestGuestCode(t *testing.T) {
 	dir, err := os.Getwd()
 	if err != nil {

@@ -34,10 +34,10 @@ package value
 //     and `hinter.add`. Keep reading the type's former encoding, which saved sequences hold.
 //  2. Give it a text, as `canister/candid/gotime.go` does. Give it a JSON form in `goprogram/module/candidjson`,
 //     `goprogram/module/clientjson` and `goprogram/internal/derive`.
-//  3. Convert it for Go tests, in `clustertest/internal/values` and `internal/fuzzer/native/gotest`.
+//  3. Convert it for Go tests, in `clustertest/internal/values` and `fuzz/native/gotest`.
 //  4. Add it to the argument of `Echo` in `goprogram/gobuild/testdata/calls/calls.go`, and to
 //     `docs/reference/go-packages.md`.
 //  5. To generate and shrink it as a whole, give it a `Class` in `goprogram/module/value/class.go`, and cases in the
-//     generators and the shrinker of `internal/fuzzer`.
+//     generators and the shrinker of `fuzz`.
 //  6. If an upgrade cannot copy its fields, give it a `class` in `goprogram/guest/state/shape.go`. That is a new format
 //     version.

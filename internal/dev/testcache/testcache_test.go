@@ -32,7 +32,7 @@ func TestFoldersFollowTheirSources(t *testing.T) {
 		newModules, newBuilder bool
 	}{
 		{edited: "canister/engine_test.go"},
-		{edited: "internal/fuzzer/search.go"},
+		{edited: "fuzz/search.go"},
 		{edited: "go.mod", newModules: true, newBuilder: true},
 		{edited: "canister/engine.go", newModules: true, newBuilder: true},
 		{edited: "canister/call.c", newModules: true, newBuilder: true},

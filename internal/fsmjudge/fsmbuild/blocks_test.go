@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/sourcetest"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 )
 
 // divided has @ at the beginning of each block, or # if the block handles an error.

@@ -11,14 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native"
+	"github.com/lockstep-raft/lockstep/fuzz/native/record"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 )
 
 // Options are the settings of a build.

@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native/record"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 

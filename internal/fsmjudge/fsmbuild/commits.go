@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/library"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 )
 
 // These match the full names of the methods that may commit: Badger's, a wrapper's, and an interface's.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/sourcetest"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 )
 
 // committing has « and » around a call with a probe, @ for a probe as a statement, and # for a deferred one.

@@ -6,11 +6,11 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native"
 	"github.com/lockstep-raft/lockstep/goprogram"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 	"github.com/lockstep-raft/lockstep/internal"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 )
 
 // machineFiles returns copies of package machine and of our packages that it imports, by their slash paths below the

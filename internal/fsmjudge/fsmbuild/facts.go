@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native/record"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
@@ -16,7 +17,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmgen"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 )
 
 // findMachine chooses the methods that log the entries.

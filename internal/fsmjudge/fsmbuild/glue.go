@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/sources"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 )
 
 // The test that serves the machine is in the external test package, since package machine imports the user's raft,

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 )
 
 // overlay collects the changes to the user's source.

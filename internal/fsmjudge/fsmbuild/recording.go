@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native/record"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 )
 
 // RecordOptions control a run of the tests.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/fuzz/relink"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink/relink"
 )
 
 // relinker is the relink.Sequence of a shrinker's best script.

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fuzz/generate"
+	"github.com/lockstep-raft/lockstep/fuzz/typed"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/typed"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

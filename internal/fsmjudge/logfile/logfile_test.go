@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 const storedPath = "testdata/version1.txt"

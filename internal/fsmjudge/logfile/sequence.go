@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // parseSequence returns the entries of a sequence, with the indexes that a module gives them. A log has no place for

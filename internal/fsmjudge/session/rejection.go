@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fuzz/errorreply"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/errorreply"
 )
 
 // shortText limits the texts that may be the message of an error. A longer one is likely data.

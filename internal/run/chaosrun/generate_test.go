@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/testdata"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // Layer is a way to run plans.

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // statesFolder is the report's subdirectory for the replicas' checkpoints.

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // A simulation that ended without a result gets a report if it had begun recording.

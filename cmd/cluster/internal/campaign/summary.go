@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"

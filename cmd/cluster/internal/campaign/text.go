@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // chaosOptions are the flags of `cluster chaos`.

@@ -24,7 +24,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"

@@ -16,11 +16,11 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node/outcall"
 )
@@ -167,7 +167,7 @@ func (o *chaosCommand) untilInterrupt(ctx context.Context) (context.Context, con
 // searchConfig returns the configuration of the search that writes a campaign's corpus to dir.
 func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzcmd.Config, err error) {
 	cfg := new(fuzzcmd.Config)
-	cfg.Options = fuzzer.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}
+	cfg.Options = fuzz.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}
 	if cfg.Config, err = o.app.RunnerConfig(); err != nil {
 		return nil, err
 	}
@@ -186,7 +186,7 @@ func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzcmd
 	return cfg, err
 }
 
-func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fuzzer.Options,
+func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fuzz.Options,
 	phases *fuzzcmd.Phases) (*runner.Result, error) {
 	defer o.app.SaveCompiled()
 	defer phases.End()
@@ -196,7 +196,7 @@ func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fu
 	}
 
 	phases.BuildNote = func() string { return application.HostBuildNote(ctx, o.own.Modules) }
-	r, err := fuzzer.Search(ctx, target, options, fuzzer.Listener{Phase: phases.Begin})
+	r, err := fuzz.Search(ctx, target, options, fuzz.Listener{Phase: phases.Begin})
 	if err == nil && r.Verdict == runner.Undecided && callresult.Missing(r.Summary) != "" {
 		return nil, errors.New(r.Summary) // the seeds might not reach it, and must not pass for that reason
 	}

@@ -26,8 +26,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
+	"github.com/lockstep-raft/lockstep/fuzz/diagnose"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
-	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 )
 
 // chaosRun is a finished run, with what the output needs to know of the flags.

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/proposal"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -92,7 +92,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 	}
 
 	// No other shard, and no campaign on other seeds, has the same first seed.
-	options := fuzzer.Options{Seed: campaignSearchSeed + b.shard.First(b.seeds), Steps: steps,
+	options := fuzz.Options{Seed: campaignSearchSeed + b.shard.First(b.seeds), Steps: steps,
 		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true, Packages: packages,
 		Recorded: o.tests}
 	ctx, cancel := o.untilInterrupt(ctx)

@@ -16,8 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -32,7 +32,7 @@ type chaosCommand struct {
 	// expected is the result of expectedUpdates.
 	expected check.Successes
 	// tests is nil unless the unit tests were recorded.
-	tests *fuzzer.RecordedTests
+	tests *fuzz.RecordedTests
 	// interrupt is closed when the user interrupts the command. It may be nil.
 	interrupt <-chan struct{}
 }

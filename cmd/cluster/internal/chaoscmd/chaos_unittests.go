@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -33,8 +33,8 @@ func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (sav
 	}
 
 	// The recording counts against --budget, which is mostly for the seeds.
-	done := b.out.slow(fuzzer.PhaseRecording)
-	o.tests = fuzzer.RecordTests(ctx, target, fuzzer.Options{Packages: o.own.TestedPackages(), Duration: o.budget / 3})
+	done := b.out.slow(fuzz.PhaseRecording)
+	o.tests = fuzz.RecordTests(ctx, target, fuzz.Options{Packages: o.own.TestedPackages(), Duration: o.budget / 3})
 	all, err := o.tests.Save(ctx, dir)
 	done()
 	if ctx.Err() != nil {
@@ -59,7 +59,7 @@ func (o *chaosCommand) saveTests(ctx context.Context, b *batch, dir string) (sav
 
 // sayTests reports what the clients get of a package's unit tests. If that is nothing, a shard's summary says so too.
 // If a search follows, a reader learns of the calls from sayCalls, and here only of what is missing.
-func (t *chaosOutput) sayTests(u fuzzer.SavedTests, searchFollows bool) {
+func (t *chaosOutput) sayTests(u fuzz.SavedTests, searchFollows bool) {
 	problems := u.ProblemText()
 	calls := display.Count(uint64(u.Saved), "call") + " from " + display.Count(uint64(u.Tests), "unit test")
 	waits := searchFollows && t.isForReader()

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // ReadLimited reads a file, or standard input for "-". It fails if the size in bytes exceeds the given limit.

@@ -3,7 +3,7 @@ package cli
 import (
 	"errors"
 
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

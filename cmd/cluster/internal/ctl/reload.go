@@ -14,9 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/preflight"
 )

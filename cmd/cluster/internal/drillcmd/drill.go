@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // drillOptions are the flags of `cluster drill`.

@@ -13,9 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // raftOptions are the flags of `cluster drill raft`.

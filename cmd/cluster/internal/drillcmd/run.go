@@ -20,8 +20,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
-	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/diagnose"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // Machine is the --module of a package whose tests declare lockstepFSM.

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fuzz"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmprogram"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -31,7 +31,7 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsml
 func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []fsmlog.Log,
 	refreshed <-chan []fsmlog.Log) error {
 	// A saved violation fails without its flag, as in a replay. One that --no leaves out gets a caveat.
-	r.Phase(fuzzer.PhaseSearching)
+	r.Phase(fuzz.PhaseSearching)
 	for _, f := range files {
 		needsOtherFlags := f.Problem == fsmlog.Traps && !r.Options.FailOnPanics || f.FailOn != "" || isRace(f) ||
 			needsFault(f) && r.Options.NoCrashes

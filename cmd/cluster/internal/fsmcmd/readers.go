@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

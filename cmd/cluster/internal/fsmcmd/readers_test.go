@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 // withReaders returns a result with a row for each field, after AddReaders.

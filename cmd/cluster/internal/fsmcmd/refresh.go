@@ -9,10 +9,10 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/lockstep-raft/lockstep/fuzz/native/record"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 )
 
 // recordAndSearch searches with the files, the logs of the user's command and those of the unit tests. It records the

@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -53,8 +53,8 @@ func (s *Supplement) machines() []*runner.App {
 	return slices.DeleteFunc(slices.Clone(s.Target.Apps), func(a *runner.App) bool { return a.FSM == nil })
 }
 
-// SetLogs is fuzzer.Listener.Logs.
-func (s *Supplement) SetLogs(name string, logs []fuzzer.Log) {
+// SetLogs is fuzz.Listener.Logs.
+func (s *Supplement) SetLogs(name string, logs []fuzz.Log) {
 	if s.logs == nil {
 		s.logs = map[string][]fsmlog.Log{}
 	}
@@ -263,7 +263,7 @@ func (s *Supplement) searchOf(m *merger) *Search {
 	}
 
 	search.Phase = func(phase string) {
-		if phase == fuzzer.PhaseSearching { // the output has announced the search already
+		if phase == fuzz.PhaseSearching { // the output has announced the search already
 			phase = ""
 		}
 		s.Phase(phase)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd/htmlreport"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 // gateFailure returns a row, or a violation with a consequence if there are no shapes.

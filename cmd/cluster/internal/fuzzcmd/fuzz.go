@@ -18,11 +18,11 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/fuzz/twin"
 	"github.com/lockstep-raft/lockstep/node/outcall"
 )
 
@@ -148,7 +148,7 @@ func (o *fuzzOptions) replayCommand(file string, flags ...string) string {
 // Config describes the application and its search.
 type Config struct {
 	runner.Config
-	fuzzer.Options
+	fuzz.Options
 	// failOnUpgrade is fsmcmd.Upgrade.FailOn.
 	failOnUpgrade                 sequence.Set[sequence.Problem]
 	failOnDiskErrors, failOnRaces bool
@@ -169,7 +169,7 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg Config, err error) {
 		return cfg, err
 	}
 	cfg.SelfCalls = o.selfCalls
-	cfg.Options = fuzzer.Options{Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
+	cfg.Options = fuzz.Options{Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
 		KeepGoing: o.keepGoing, Corpus: o.corpus, BriefTwins: true, Packages: o.own.TestedPackages()}
 	switch {
 	case o.duration < 0:
@@ -207,7 +207,7 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg Config, err error) {
 	if err := o.parseFailOn(&cfg); err != nil {
 		return cfg, err
 	}
-	techniques := []fuzzer.Technique{fuzzer.TechniqueGuidance, fuzzer.TechniqueStates, fuzzer.TechniqueBursts}
+	techniques := []fuzz.Technique{fuzz.TechniqueGuidance, fuzz.TechniqueStates, fuzz.TechniqueBursts}
 	if cfg.Without, err = sequence.ParseSet(o.without, techniques); err != nil {
 		return cfg, fmt.Errorf("--without: %w", err)
 	}
@@ -366,7 +366,7 @@ func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplem
 		}
 		options := f.cfg.Options
 		options.JudgedElsewhere = supplement.TakeCorpus(options.Corpus)
-		listener := fuzzer.Listener{Phase: phase, Progress: f.progress, Found: f.found, Logs: supplement.SetLogs}
+		listener := fuzz.Listener{Phase: phase, Progress: f.progress, Found: f.found, Logs: supplement.SetLogs}
 		result, err = f.searchModules(ctx, supplement, options, listener)
 	}
 	f.phases.End()

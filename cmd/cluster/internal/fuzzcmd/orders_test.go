@@ -3,8 +3,8 @@ package fuzzcmd
 import (
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
 func TestReplayLineClaimsOnlyJudgedOrders(t *testing.T) {

@@ -23,11 +23,11 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd/htmlreport"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -112,7 +112,7 @@ func checkWritable(dir string) error {
 func (f *fuzzOutput) phase(name string) {
 	f.screen.Settle()
 	f.phases.Begin(name)
-	if name == fuzzer.PhaseSearching {
+	if name == fuzz.PhaseSearching {
 		fmt.Fprintf(f.c.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
 			display.Count(uint64(f.cfg.Jobs), "job"))
 	}

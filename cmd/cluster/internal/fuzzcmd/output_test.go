@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 func TestFuzzTextShowsWarnings(t *testing.T) {

@@ -3,17 +3,17 @@ package fuzzcmd
 import (
 	"cmp"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/fuzz"
 )
 
 // phaseSteps explains the phases of a search that spend their time in a compiler.
 var phaseSteps = map[string]string{
-	fuzzer.PhaseCompiling:  "compiling the WebAssembly to machine code",
-	fuzzer.PhaseRecording:  "building and recording the unit tests",
-	fuzzer.PhaseConfirming: "compiling without coverage, and confirming the failure",
+	fuzz.PhaseCompiling:  "compiling the WebAssembly to machine code",
+	fuzz.PhaseRecording:  "building and recording the unit tests",
+	fuzz.PhaseConfirming: "compiling without coverage, and confirming the failure",
 }
 
-// Phases announces the phases of a search (see fuzzer.Listener) as slow steps, one at a time.
+// Phases announces the phases of a search (see fuzz.Listener) as slow steps, one at a time.
 type Phases struct {
 	// Slow is cli.SlowStep for the command.
 	Slow func(step string) (done func())
@@ -29,7 +29,7 @@ type Phases struct {
 // Begin ends the current phase, and announces the one with the given name.
 func (p *Phases) Begin(name string) {
 	step := cmp.Or(phaseSteps[name], name)
-	if name == "" || name == fuzzer.PhaseSearching {
+	if name == "" || name == fuzz.PhaseSearching {
 		step = p.Searching
 	}
 
@@ -43,7 +43,7 @@ func (p *Phases) Begin(name string) {
 	}
 
 	p.step = step
-	if name == fuzzer.PhaseRecording {
+	if name == fuzz.PhaseRecording {
 		step += p.BuildNote()
 	}
 	p.done = p.Slow(step)

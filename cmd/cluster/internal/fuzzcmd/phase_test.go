@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 )
 
 // pipedCommand returns a command whose standard error is no terminal.

@@ -13,13 +13,13 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/native/record"
+	"github.com/lockstep-raft/lockstep/fuzz/proposal"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -127,7 +127,7 @@ func (o *fuzzOptions) saveRecorded(c *cobra.Command, t *runner.Target, a *runner
 			s.FailOn = append(s.FailOn, sequence.ProblemSnapshots)
 		}
 
-		isNew, err := fuzzer.SaveRecorded(t, o.corpus, s)
+		isNew, err := fuzz.SaveRecorded(t, o.corpus, s)
 		if err != nil {
 			return fmt.Errorf("--corpus: %w", err)
 		}

@@ -12,10 +12,10 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/fuzz"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -58,13 +58,13 @@ func (o *fuzzOptions) openOldVersions(c *cobra.Command, cfg Config, machine *fsm
 	return nil
 }
 
-// searchModules is fuzzer.Search for s.Target. If a raft.FSM refuses the upgrade that copies its fields, it notes that,
+// searchModules is fuzz.Search for s.Target. If a raft.FSM refuses the upgrade that copies its fields, it notes that,
 // and begins again with a target that has only the new version.
-func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.Supplement, o fuzzer.Options,
-	l fuzzer.Listener) (*runner.Result, error) {
+func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.Supplement, o fuzz.Options,
+	l fuzz.Listener) (*runner.Result, error) {
 	for {
-		result, err := fuzzer.Search(ctx, s.Target, o, l)
-		refused, ok := errors.AsType[*fuzzer.OldReleaseError](err)
+		result, err := fuzz.Search(ctx, s.Target, o, l)
+		refused, ok := errors.AsType[*fuzz.OldReleaseError](err)
 		if !ok {
 			return result, err
 		}

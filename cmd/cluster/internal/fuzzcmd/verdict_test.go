@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 func TestShortVerdict(t *testing.T) {

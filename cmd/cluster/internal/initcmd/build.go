@@ -11,9 +11,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/module/goversion"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // NewBuildCommand returns `cluster build`.

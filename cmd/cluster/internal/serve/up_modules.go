@@ -16,8 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/node"
 )
 

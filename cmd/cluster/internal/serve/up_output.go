@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // announce reports that the cluster is ready. Only now does a new folder displace an old one.

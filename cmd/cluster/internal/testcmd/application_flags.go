@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
 // applicationUsage is the help of the flags that describe an application. A command may replace it with cli.SetUsage.

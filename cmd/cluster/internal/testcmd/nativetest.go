@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
+	"github.com/lockstep-raft/lockstep/fuzz/native/gotest"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 const (

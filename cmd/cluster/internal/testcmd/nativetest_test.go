@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
+	"github.com/lockstep-raft/lockstep/fuzz/native/gotest"
 )
 
 func TestADifferentNativeTestIsKept(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // ShardFlag is --shard.

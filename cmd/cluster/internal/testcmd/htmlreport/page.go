@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"

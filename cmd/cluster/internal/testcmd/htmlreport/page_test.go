@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
 )
 
 func TestPageShowsEverythingAsText(t *testing.T) {

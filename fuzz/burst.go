@@ -1,0 +1,206 @@
+package fuzz
+
+import (
+	"bytes"
+	"errors"
+	"math/bits"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/fuzz/generate"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// bursts runs random updates of Go programs many times as fast as the strategies do (see runner.Burster). A burst that
+// stops or takes a new edge is replayed with worker.step. Only that replay can report a failure or extend the corpus.
+//
+// Bursts are not one of the strategies. They have their own random numbers and their own count of work, so they change
+// the strategies' course only by what their replays find. burst_share.go decides how much work they get.
+type bursts struct {
+	*runner.Burster
+	w *worker
+	// apps are the Go programs that have updates to call, and updates holds those methods in the same order.
+	apps    []*runner.App
+	updates [][]*runner.Method
+	// generator is made for the first burst, since many searches end before it.
+	generator *generator
+	weights   []int
+
+	// credit is the work that bursts may still take. It is negative after they have taken more.
+	credit int64
+	// overhead is the work of the replays and the restores, which the worker's total includes.
+	overhead uint64
+	// stops counts the bursts that have stopped, by runner.Burster.Stop.
+	stops map[string]uint64
+	// taken has, for each module, the edges that bursts have taken. So an edge is new only once, even if the replay did
+	// not take it. tookNewEdge describes the last burst.
+	taken       map[*canister.Module][]bool
+	tookNewEdge bool
+}
+
+func newBursts(w *worker) *bursts {
+	b := &bursts{Burster: w.NewBurster(), w: w, stops: map[string]uint64{}, taken: map[*canister.Module][]bool{}}
+	if !w.saves() || w.search.options.Without.Has(TechniqueBursts) {
+		return b
+	}
+
+	for _, a := range w.Apps {
+		updates := slices.DeleteFunc(slices.Clone(a.Last.Methods), func(m *runner.Method) bool { return m.Query })
+		if len(updates) > 0 && hasBursts(a) {
+			b.apps = append(b.apps, a)
+			b.updates = append(b.updates, updates)
+		}
+	}
+	return b
+}
+
+// hasBursts reports whether a is a Go package with the export for bursts, which earlier releases did not build.
+func hasBursts(a *runner.App) bool {
+	return a.IsGoPackage() && bytes.Contains(a.Wasm, []byte(metadata.BurstExport))
+}
+
+// follow runs the bursts that a strategy's sequence of the given work has earned.
+func (b *bursts) follow(work uint64) error {
+	w := b.w
+	if len(b.apps) == 0 {
+		return nil
+	}
+
+	b.credit += int64(work * b.share() / 100)
+	for b.credit > 0 && !w.done() {
+		ordinary, own := w.Work, b.Work
+		if err := w.runSequence(shortWork, b.explore); err != nil {
+			return err
+		}
+		b.overhead += w.Work - ordinary
+		b.credit -= int64(w.Work - ordinary + b.Work - own)
+	}
+	return nil
+}
+
+const (
+	// A burst has between leastBurst and mostBurst steps. Beyond leastBurst, it ends once it has taken the work
+	// usualBurst, so that large states do not slow it down. It always ends after the work slowBurst.
+	leastBurst = 32
+	mostBurst  = 512
+	usualBurst = 5_000_000
+	slowBurst  = shortWork / 4
+	// seriesLength is the number of bursts that start at one state. Restoring another costs as much as dozens of steps.
+	seriesLength = 16
+	// maxStops limits the size of bursts.stops.
+	maxStops = 1024
+)
+
+// explore runs a series of bursts from one state. It ends early with the replay of a burst that has found something.
+func (b *bursts) explore() error {
+	w := b.w
+	if b.generator == nil {
+		const stream = 1 << 32 // apart from those of all workers
+		random := rand.New(rand.NewPCG(w.search.options.Seed, stream+uint64(w.index)))
+		b.generator = &generator{valuer: newValuer(w.Runner, random), allCallers: w.generator.allCallers}
+	}
+	if err := w.goTo(nil, b.pickStart()); err != nil {
+		return err
+	}
+
+	app := b.generator.IntN(len(b.apps))
+	for n, until := 0, b.Work+slowBurst; n < seriesLength && b.Work < until && !w.done(); n++ {
+		if ok, err := b.Begin(b.apps[app]); !ok {
+			return err
+		}
+		if err := errors.Join(b.generate(b.updates[app]), b.End(b)); err != nil {
+			return err
+		}
+		if isDue := b.countStop(); isDue || b.tookNewEdge {
+			return w.steps(b.Steps())
+		}
+	}
+	return nil
+}
+
+// pickStart returns the initial state, or as often that of a corpus entry. It leaves out the large states that some
+// strategies build, whose invariants are slow.
+func (b *bursts) pickStart() *runner.State {
+	w, g := b.w, b.generator
+	if len(w.corpus) > 0 && g.WithProbability(50) {
+		if e := generate.Pick(g, w.corpus); e.after != nil && w.lengthOf(e.trace) <= mostBurst {
+			return e.after
+		}
+	}
+	return w.base
+}
+
+// generate applies random steps to the running burst.
+func (b *bursts) generate(updates []*runner.Method) (err error) {
+	g := b.generator
+	g.newProfile(0)
+	g.NewSmallMix()
+	b.weights = b.weights[:0]
+	for _, m := range updates {
+		if b.weights = append(b.weights, g.methods[m.Center]); b.w.Paused(m.Center) {
+			b.weights[len(b.weights)-1] = 0
+		}
+	}
+
+	began, waits := b.Work, g.choices[chooseWait]
+	for n := range g.LogUniform(leastBurst, mostBurst) {
+		isLong := b.Work > began+slowBurst || n >= leastBurst && b.Work > began+usualBurst
+		if err != nil || b.Stop != "" || isLong {
+			break
+		}
+		if g.IntN(g.choices[chooseCall]+waits) < waits {
+			err = b.Wait(g.wait())
+			continue
+		}
+
+		i := g.Weighted(b.weights)
+		if i < 0 {
+			break
+		}
+		m := updates[i]
+		err = b.Call(m, sequence.Step{Action: sequence.Call, Caller: generate.Pick(g, g.Callers), Canister: m.Canister,
+			Method: m.Name, Arg: g.Argument(&m.Signature)})
+	}
+	return err
+}
+
+// countStop counts the stop of the last burst, if any, and reports whether it is due for a replay. That is the first,
+// second, fourth, eighth of its kind, and so on: a panic may be a known warning, and a failure may not repeat.
+func (b *bursts) countStop() (isDue bool) {
+	if b.Stop == "" {
+		return false
+	}
+	if len(b.stops) >= maxStops {
+		clear(b.stops)
+	}
+	b.stops[b.Stop]++
+	return bits.OnesCount64(b.stops[b.Stop]) == 1
+}
+
+// Observe implements canister.Observer for the coverage of a burst. It sets tookNewEdge, and leaves the worker's
+// coverage to the replay.
+func (b *bursts) Observe(m *canister.Module, t program.Trace) {
+	if b.taken[m] == nil {
+		b.taken[m] = make([]bool, len(t.Counters))
+	}
+
+	b.tookNewEdge = false
+	taken, seen := b.taken[m], b.w.coverage.seen[m]
+	for at := 0; at < len(taken); at += len(zeros) {
+		chunk := t.Counters[at:min(at+len(zeros), len(taken))]
+		if bytes.Equal(chunk, zeros[:len(chunk)]) {
+			continue
+		}
+		for i, count := range chunk {
+			if edge := at + i; count != 0 && !taken[edge] {
+				taken[edge] = true
+				b.tookNewEdge = b.tookNewEdge || seen == nil || seen[edge] == 0
+			}
+		}
+		clear(chunk)
+	}
+}

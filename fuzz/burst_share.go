@@ -1,0 +1,67 @@
+package fuzz
+
+// The share of bursts is their work as a percentage of the strategies' work.
+const (
+	// leastShare is the share of bursts that show no advantage, and mostShare that of the most useful ones.
+	leastShare = 5
+	mostShare  = 400
+	// countedShare replaces mostShare in a search with Options.Steps. Bursts come on top of those steps, so they make
+	// such a search longer.
+	countedShare = 25
+
+	// burstsBegin is the work that the strategies have to themselves. Until then, most bursts would take a new edge and
+	// need a replay.
+	burstsBegin = 3 * stallWork
+	// fullSuccess is the percentage of successful calls from which an update does not lower the share.
+	fullSuccess = 10
+	// fullSpeedup is how many times as fast as the strategies bursts must be for their full share.
+	fullSpeedup = 4
+)
+
+// share returns the share that bursts get now. Speed is all that they offer, so the share is high only while three
+// things hold: the strategies find no new edges, random calls of every update succeed, and bursts are much faster.
+func (b *bursts) share() uint64 {
+	w := b.w
+	if w.Work < burstsBegin {
+		return 0
+	}
+
+	share := uint64(mostShare)
+	share = scaled(share, w.Work-w.lastEdge, stallWork)
+	share = scaled(share, b.leastSuccess(), fullSuccess)
+
+	// The speedup is in tenths. At 1, bursts gain nothing.
+	ordinaryStep, burstStep := w.Work/(w.Executed+1), (b.Work+b.overhead)/(b.Executed+1)
+	speedup := 10 * ordinaryStep / (burstStep + 1)
+	share = scaled(share, max(speedup, 10)-10, 10*(fullSpeedup-1))
+
+	if w.search.options.Steps > 0 {
+		share = min(share, countedShare)
+	}
+	return max(share, leastShare)
+}
+
+// scaled returns n times part/whole, and at most n.
+func scaled(n, part, whole uint64) uint64 { return n * min(part, whole) / whole }
+
+// leastSuccess returns the percentage of successful calls in bursts, for the update with the lowest. It leaves out the
+// methods that send invalid commands.
+func (b *bursts) leastSuccess() uint64 {
+	least := uint64(100)
+	for _, updates := range b.updates {
+		for _, m := range updates {
+			if !m.IsInvalid() {
+				least = min(least, 100*b.Succeeded[m.Center]/(b.Calls[m.Center]+1))
+			}
+		}
+	}
+	return least
+}
+
+// countedSteps returns the steps that the search reports. With Options.Steps, that is the number asked for.
+func (w *worker) countedSteps() uint64 {
+	if w.search.options.Steps > 0 {
+		return w.Executed
+	}
+	return w.Executed + w.bursts.Executed
+}

@@ -1,0 +1,158 @@
+package native
+
+import (
+	"cmp"
+	"embed"
+	"fmt"
+	"go/ast"
+	"go/token"
+	"io/fs"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+)
+
+// supportFiles has the source of the packages that are compiled into the user's test binary.
+//
+//go:embed wire/*.go record/tap/*.go search/remix/*.go search/probe/*.go
+var supportFiles embed.FS
+
+const (
+	// The user's module cannot import the packages below ownParent, so it gets copies of them in supportDir.
+	ownParent  = "github.com/lockstep-raft/lockstep/"
+	supportDir = "lockstep_support"
+	// MachineFolder is the folder in the user's module for the packages that a raft.FSM's test binary gains. The
+	// underscore hides it from the pattern ./... .
+	MachineFolder = "_lockstep"
+)
+
+// SupportPath returns the path under which the packages of p's module import a folder below this one.
+func SupportPath(p *gobuild.Package, folder string) string {
+	return path.Join(p.ModulePath, supportDir, "native", folder)
+}
+
+// SupportFile returns the path of a file in the copy of such a folder.
+func SupportFile(p *gobuild.Package, folder, name string) string {
+	return filepath.Join(p.ModuleDir, supportDir, "native", folder, name)
+}
+
+// Insertion is a text to insert into a source file. It must have no newline, so that lines keep their numbers.
+type Insertion struct {
+	At   token.Pos
+	Text string
+}
+
+// Instrument returns the files for gobuild.TestBuild in which each file of p's module has the insertions that edit
+// returns for it. Those may use the package in a folder below this one, as "lockstep_" and its name.
+func Instrument(p *gobuild.Package, folder string, edit func(*ast.File) []Insertion) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	if err := cmp.Or(addSupport(files, p), addJSONHeaders(files, p)); err != nil {
+		return nil, err
+	}
+
+	imported := fmt.Sprintf("; import lockstep_%s %q", path.Base(folder), SupportPath(p, folder))
+	for _, own := range p.Own {
+		if !own.InModule {
+			continue
+		}
+		for _, syntax := range own.Files {
+			insertions := edit(syntax)
+			if len(insertions) == 0 {
+				continue
+			}
+
+			file := p.Fset.File(syntax.Package)
+			text, err := p.ReadFile(file.Name())
+			if err != nil {
+				return nil, err
+			}
+			if len(text) != file.Size() {
+				return nil, fmt.Errorf("%s has changed", file.Name())
+			}
+			files[file.Name()] = Insert(file, text, append(insertions, Insertion{syntax.Name.End(), imported}))
+		}
+	}
+	return files, nil
+}
+
+// Insert returns the text of a file with the insertions. Those at one position keep their order.
+func Insert(file *token.File, text []byte, insertions []Insertion) (out []byte) {
+	slices.SortStableFunc(insertions, func(a, b Insertion) int { return cmp.Compare(a.At, b.At) })
+	done := 0
+	for _, i := range insertions {
+		out = append(append(out, text[done:file.Offset(i.At)]...), i.Text...)
+		done = file.Offset(i.At)
+	}
+	return append(out, text[done:]...)
+}
+
+// addSupport adds the copies of supportFiles and of package codec with its import.
+func addSupport(files map[string][]byte, p *gobuild.Package) error {
+	copies := `"` + p.ModulePath + "/" + supportDir + "/"
+	imports := strings.NewReplacer(`"`+ownParent+"fuzz/", copies, `"`+ownParent+"goprogram/", copies)
+
+	copyTree := func(source fs.FS, root, parent string) error {
+		return fs.WalkDir(source, root, func(name string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
+				return err
+			}
+			text, err := fs.ReadFile(source, name)
+			copied := imports.Replace(string(text))
+			files[filepath.Join(p.ModuleDir, supportDir, parent, name)] = []byte(gobuild.LanguageVersion + copied)
+			return err
+		})
+	}
+	if err := copyTree(supportFiles, ".", "native"); err != nil {
+		return err
+	}
+	if err := copyTree(goprogram.Copied, "guest/codec", ""); err != nil {
+		return err
+	}
+	return copyTree(goprogram.Copied, "guest/rename", "")
+}
+
+// addJSONHeaders adds a file to package wire, which tells it where the messages of p have JSON values.
+func addJSONHeaders(files map[string][]byte, p *gobuild.Package) error {
+	d, err := candid.Parse(p.Candid)
+	if err != nil {
+		return err
+	}
+	header := func(types []*candid.Type) []byte {
+		if !clientjson.HasValue(types) {
+			return nil
+		}
+		return candid.Header(types)
+	}
+
+	file := []byte(gobuild.LanguageVersion + "package wire\n\nfunc init() {\nLinkJSONValues()\n")
+	for _, name := range slices.Sorted(maps.Keys(d.Methods)) {
+		if args, results := header(d.Methods[name].Args), header(d.Methods[name].Results); args != nil || results != nil {
+			file = fmt.Appendf(file, "JSONHeaders[%q] = Headers{Args: %q, Results: %q}\n", name, args, results)
+		}
+	}
+	files[SupportFile(p, "wire", "headers.go")] = append(file, "}\n"...)
+	return nil
+}
+
+// AddOneofs adds a test file to the package own, which makes the cases of p's oneofs known to package wire.
+func AddOneofs(files map[string][]byte, p *gobuild.Package, own gobuild.OwnPackage) {
+	if len(p.Oneofs) == 0 {
+		return
+	}
+
+	var imports, cases strings.Builder
+	for i, c := range p.Oneofs {
+		fmt.Fprintf(&imports, "import lockstep_%d %q\n", i, c.Obj().Pkg().Path())
+		fmt.Fprintf(&cases, "(*lockstep_%d.%s)(nil), ", i, c.Obj().Name())
+	}
+	files[filepath.Join(own.Dir, "lockstep_oneofs_test.go")] = fmt.Appendf(nil,
+		"%spackage %s_test\n\n%simport lockstep_wire %q\n\nfunc init() { lockstep_wire.AddOneofCases(%s) }\n",
+		gobuild.LanguageVersion, own.Types.Name(), &imports, SupportPath(p, "wire"), &cases)
+}

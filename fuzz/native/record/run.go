@@ -1,0 +1,262 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/fuzz/native"
+	"github.com/lockstep-raft/lockstep/fuzz/native/record/logtap"
+	"github.com/lockstep-raft/lockstep/fuzz/native/record/tap"
+	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+)
+
+const (
+	// A process is killed after testTime, and no further one of a package begins after packageTime.
+	testTime, packageTime = 5 * time.Second, time.Minute
+	// leastTime lets even a short search learn from hundreds of quick tests.
+	leastTime = 10 * time.Second
+	// concurrency is the number of tests at a time. Slow tests mostly wait, so it does not depend on the CPUs.
+	concurrency = 4
+	// maxReadBytes limits the logs of one package, which are in memory until choose has run.
+	maxReadBytes = 64 << 20
+	// maxProcesses limits those of one test, and maxSkipBytes their argument, which the kernel limits too.
+	maxProcesses, maxSkipBytes = 8, 64 << 10
+)
+
+// process is a run of the test binary that has ended.
+type process struct {
+	native.Exit
+	output []byte
+}
+
+func (s *testSource) run(ctx context.Context, args ...string) (p process, err error) {
+	if _, missing := os.Stat(s.build.Binary); missing != nil { // no test file is left
+		p.Succeeded = true
+		return p, nil
+	}
+
+	var output native.TailBuffer
+	run := s.process
+	run.Binary, run.Args, run.Output = s.build.Binary, args, &output
+	p.Exit, err = run.Run(ctx)
+	p.output = output.Bytes
+	return p, err
+}
+
+// runSerially runs one subtest at a time, so that the output shows which was running when the process ended.
+//
+// A suite with its own parallelism, such as Ginkgo's, refuses the flag for that by name, and runs again without it.
+// GOMAXPROCS=1 would need no flag, but would change the setup of all tests.
+func (s *testSource) runSerially(ctx context.Context, args ...string) (process, error) {
+	p, err := s.run(ctx, append(slices.Clip(args), "-test.parallel=1")...)
+	if isRefused := !p.Succeeded && !p.TimedOut && parallelFlag.Match(p.output); err != nil || !isRefused {
+		return p, err
+	}
+	return s.run(ctx, args...)
+}
+
+// moduleProcess returns testSource.process for the tests in dir, whose calls are for the module of p. searchArg is
+// Settings.Init.
+func moduleProcess(p *gobuild.Package, dir string, searchArg []byte) native.Process {
+	logBytes := int64(wire.MaxLogBytes)
+	if p.FSM != nil {
+		logBytes = logtap.MaxLogBytes
+	}
+	return native.Process{Timeout: testTime,
+		Inputs: map[string][]byte{tap.DirFile: []byte(dir), tap.InitFile: searchArg},
+		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1,
+			tap.ConcurrentFile: 1}}
+}
+
+var (
+	// testName matches a line of -test.list, but no benchmark. A fuzz test runs its seed corpus.
+	testName = regexp.MustCompile(`(?m)^(Test|Example|Fuzz)[\pL\pN_]*$`)
+	// testEvent and lastLine match lines of -test.v.
+	testEvent = regexp.MustCompile(`=== (RUN|PAUSE|CONT) +(\S+/\S+)\n`)
+	lastLine  = regexp.MustCompile(`(?m)^(PASS|FAIL)$`)
+	// parallelFlag matches a mention of that flag, but not the name of a subtest such as "put-parallel".
+	parallelFlag = regexp.MustCompile(`\B-parallel\b|\btest\.parallel\b`)
+)
+
+// testNames returns the tests that the process has listed. The package and its external tests may use the same name.
+func (p process) testNames() []string {
+	names := testName.FindAllString(string(p.output), -1)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// subtests returns the innermost subtests that the process has run, in that order.
+func (p process) subtests() (names []string) {
+	for _, event := range testEvent.FindAllStringSubmatch(string(p.output), -1) {
+		name := event[2]
+		if n := len(names); n > 0 && strings.HasPrefix(name+"/", names[n-1]+"/") {
+			names = names[:n-1] // its parent, or itself before a pause
+		}
+		if event[1] != "PAUSE" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// testingTime returns the time within which the tests of one of several packages must begin. Together they get as long
+// as the search, since a script that sets its duration expects an end.
+func testingTime(search time.Duration, packages int) time.Duration {
+	if search == 0 {
+		return packageTime
+	}
+	return min(max(search, leastTime)/time.Duration(max(packages, 1)), packageTime)
+}
+
+// allowance is what the tests of one package may still use.
+type allowance struct {
+	until time.Time
+	read  atomic.Int64
+	// extra is added to until, in nanoseconds.
+	extra atomic.Int64
+}
+
+func (a *allowance) isSpent() bool {
+	return a.read.Load() > maxReadBytes || time.Since(a.until) > time.Duration(a.extra.Load())
+}
+
+// outcome is that of one test function.
+type outcome struct {
+	name string
+	// logs has the log of each of its processes.
+	logs [][]byte
+	// problem ends a sentence about the test, or is "".
+	problem string
+	// hasOtherArgs is set if it has given New other arguments than the search does.
+	hasOtherArgs bool
+	// output is the end of what its last process has printed.
+	output []byte
+	// wasKilled is set if one of its processes has reached the limit of time or memory, and hasFailed if one has failed
+	// otherwise.
+	wasKilled, hasFailed bool
+	// mayVary is set if another run may make other calls.
+	mayVary bool
+	elapsed time.Duration
+
+	// These are only for a Suite. needsCopy is set if the test should run again in a copy of its directory, and
+	// collided if it has failed after it found a port in use.
+	needsCopy, collided bool
+}
+
+// runAll runs each test in a process of its own, so that none can end another or change its package variables.
+func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) error {
+	a := &allowance{until: time.Now().Add(r.testingTime)}
+	outcomes, started := make([]outcome, len(names)), 0
+
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(concurrency)
+	for ; started < len(names) && !a.isSpent() && groupCtx.Err() == nil; started++ {
+		name, o := names[started], &outcomes[started]
+		group.Go(func() (err error) {
+			*o, err = s.runRepeatably(groupCtx, name, a)
+			o.output = nil // that of all tests could fill the memory
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+
+	r.Unstarted += len(names) - started
+	if started < len(names) {
+		r.problem("%d of %d tests did not run within the limits", len(names)-started, len(names))
+	}
+	for i, o := range outcomes[:started] {
+		if o.problem != "" {
+			r.problem("%s %s", names[i], o.problem)
+		}
+		if o.hasOtherArgs {
+			r.OtherArgs = append(r.OtherArgs, names[i])
+		}
+		if r.isFSM {
+			r.addEntries(o.logs)
+		} else {
+			r.add(names[i], o.calls()...)
+		}
+	}
+	return r.noteVariation(ctx, s, outcomes[:started])
+}
+
+func (o *outcome) calls() (logs [][]wire.Call) {
+	for _, log := range o.logs {
+		logs = append(logs, wire.ParseLog(log))
+	}
+	return logs
+}
+
+// addEntries adds the logs of one test of a raft.FSM.
+func (r *recorder) addEntries(logs [][]byte) {
+	before := len(r.entries.logs)
+	for _, log := range logs {
+		r.entries.add("", log)
+	}
+	if len(r.entries.logs) > before {
+		r.Tests++
+	}
+}
+
+// runTest runs one test function. That may be a whole suite, so if a subtest ends the process, it runs the others again.
+func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o outcome, _ error) {
+	o.name = name
+	skip := ""
+	for {
+		p, err := s.runSerially(ctx, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.v")
+		if err != nil {
+			return o, err
+		}
+		a.read.Add(int64(len(p.Files[wire.LogFile])))
+		o.logs = append(o.logs, p.Files[wire.LogFile])
+		o.output = p.output
+		o.needsCopy = o.needsCopy || p.NeedsCopy
+		o.hasOtherArgs = o.hasOtherArgs || len(p.Files[tap.OtherArgsFile]) > 0
+
+		wasKilled := p.TimedOut || p.OutOfMemory
+		o.wasKilled = o.wasKilled || wasKilled
+		o.hasFailed = o.hasFailed || (!p.Succeeded && !wasKilled)
+		o.mayVary = o.mayVary || p.mayVary()
+
+		isCut := len(p.Files[tap.CutFile]) > 0
+		o.problem = cmp.Or(o.problem, p.Failure())
+		if p.Unreadable != "" { // the test may pass although its log could not be created
+			o.problem = cmp.Or(o.problem, "may not "+p.Unreadable)
+		}
+		if isCut {
+			o.problem = cmp.Or(o.problem, "makes more calls than are kept")
+		}
+
+		subtests := p.subtests()
+		if lastLine.Match(p.output) || len(subtests) == 0 {
+			return o, nil
+		}
+
+		// Later subtests may build on earlier ones. But those must go too if they reach a limit together.
+		if reachedAgain := len(o.logs) > 1 && (p.TimedOut || isCut); !reachedAgain {
+			subtests = subtests[len(subtests)-1:]
+		}
+		for _, subtest := range subtests {
+			pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(subtest), "/", "$/^") + "$"
+			skip = strings.TrimPrefix(skip+"|"+pattern, "|")
+		}
+		if len(o.logs) == maxProcesses || len(skip) > maxSkipBytes {
+			return o, nil
+		}
+		if a.isSpent() {
+			o.mayVary = true
+			return o, nil
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package proposal
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fuzz/native/search"
+	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
+)
+
+// maxWait is the longest wait. A test on the real clock may need to go from the module's start to today.
+const maxWait = 20 * 366 * value.Day
+
+// newRequest translates what the target allows for a. The error says why a native search cannot follow that.
+func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
+	if a.Restored {
+		return r, errors.New("a native search cannot start from the state of --data")
+	}
+
+	r = wire.Request{Init: a.Arg, Invariants: a.Properties.Invariants, AtRest: a.Properties.AtRest,
+		StopAtPanic: t.Config.IsViolation(sequence.ProblemTrap), MaxWait: maxWait}
+	if a.First != a.Last && a.UpgradeArg != nil {
+		r.Init = a.UpgradeArg
+	}
+	if codec.IsJSON(r.Init) {
+		if r.Init, err = approximated(r.Init, a.Interface.Init); err != nil {
+			return r, errors.New("a native search cannot read this --init")
+		}
+	}
+	if t.Config.Off.Has(sequence.FaultTime) {
+		r.MaxWait = 0
+	}
+	for _, n := range a.Last.Hints.Source.Integers {
+		if d := time.Duration(n); d >= time.Second && d <= 400*value.Day && d%time.Second == 0 {
+			r.Durations = append(r.Durations, d)
+		}
+	}
+
+	for _, m := range a.Last.Methods {
+		if !m.Described || m.IsCommand() || slices.Contains(a.SnapshotPair, m.Name) {
+			continue
+		}
+		method := wire.Method{Name: m.Name, Query: m.Query, Weight: m.Weight}
+		for _, arg := range m.Args {
+			if arg, err = approximated(arg, m.Types); err != nil {
+				return r, errors.New("a native search cannot read the arguments of this --call")
+			}
+			method.Fixed = append(method.Fixed, arg)
+		}
+		r.Methods = append(r.Methods, method)
+	}
+	search.Describe(&r, a.Interface, &a.Last.Hints)
+
+	r.Workload, err = workloadOf(t, a)
+	return r, err
+}
+
+// approximated returns an argument in Candid, which is all that a native search reads. It may miss the effect of an
+// unmarshaler. That costs only proposals, since the module replays them with the argument itself.
+func approximated(arg []byte, types []*candid.Type) ([]byte, error) {
+	if !codec.IsJSON(arg) {
+		return arg, nil
+	}
+	return candidjson.Encode(string(arg), types)
+}
+
+// workloadOf returns the updates of a in the target's workload.
+func workloadOf(t *runner.Target, a *runner.App) (calls []wire.Call, _ error) {
+	errWorkload := errors.New("a native search cannot start from the state after this --workload")
+	for _, message := range t.Config.Messages {
+		switch m := a.Last.ByName[message.Method]; {
+		case message.Canister != a.Name:
+		case message.Change != 0 || m == nil || a.First != a.Last:
+			return nil, errWorkload
+		case !m.Query:
+			arg, err := approximated(message.Arg, m.Types)
+			if err != nil {
+				return nil, errWorkload
+			}
+			calls = append(calls, wire.Call{Method: m.Name, Arg: arg})
+		}
+	}
+	return calls, nil
+}

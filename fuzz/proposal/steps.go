@@ -1,0 +1,53 @@
+package proposal
+
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
+)
+
+// StepsOf returns a step for each of the calls, with labels after those that r has used. The module issues other IDs
+// than the native program has, so the steps refer to the replies that they took theirs from.
+func (s *Source) StepsOf(r *runner.Runner, calls []wire.Call) (steps []sequence.Step) {
+	issued := value.Issued{}
+	for i, c := range calls {
+		step := sequence.Step{Label: r.Labels + 1 + i, Action: sequence.Wait, Number: c.Time}
+		if m := s.App.Last.ByName[c.Method]; m != nil {
+			step = sequence.Step{Label: step.Label, Action: sequence.Call, Caller: s.target.Owner(),
+				Canister: s.App.Name, Method: m.Name, Arg: slices.Concat(m.Header, c.Arg)}
+			if len(m.Args) > 0 {
+				step.Arg = m.Args[max(c.Fixed-1, 0)%len(m.Args)]
+			}
+
+			var reply []byte
+			if len(c.Reply) > 0 {
+				reply = moduleReply(s.App.Interface.Methods[m.Name].Results, c.Reply)
+			}
+			if references := r.Adopt(issued, step, reply); len(m.Args) == 0 {
+				step.References = references
+			}
+		}
+		steps = append(steps, step)
+	}
+	return steps
+}
+
+// moduleReply returns a native reply as the module writes it, so that a path leads to the same value in both. Natively,
+// a JSON value that is a string lacks its quotes.
+func moduleReply(results []*candid.Type, native []byte) []byte {
+	message := append(candid.Header(results), native...)
+	if !clientjson.HasValue(results) {
+		return message
+	}
+	return value.Rewrite(message, func(p candid.Part, encoded []byte) []byte {
+		if !clientjson.IsValue(p.Type) {
+			return nil
+		}
+		return value.AppendContents(nil, value.Text, clientjson.ValueText(value.Contents(value.Text, encoded)))
+	})
+}

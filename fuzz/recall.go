@@ -1,0 +1,116 @@
+package fuzz
+
+import (
+	"math/big"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fuzz/generate"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
+)
+
+// among returns a random one of the facts that match, or nil.
+func (v *valuer) among(facts []value.Fact, match func(*value.Fact) bool) (chosen *value.Fact) {
+	n := 0
+	for i := range facts {
+		if match(&facts[i]) {
+			if n++; v.IntN(n) == 0 {
+				chosen = &facts[i]
+			}
+		}
+	}
+	return chosen
+}
+
+// recall returns a matching fact from the sequence's arguments and replies, or nil. It prefers recent ones.
+func (v *valuer) recall(match func(*value.Fact) bool) (chosen *value.Fact) {
+	skip := v.LogUniform(1, value.RecentMessages/2) - 1
+	for l, i := v.r.Values, 0; l != nil && i < 2*value.RecentMessages && skip >= 0; l, i = l.Older, i+1 {
+		if f := v.among(l.Facts(v.r.Stats.Messages), match); f != nil {
+			chosen, skip = f, skip-1
+		}
+	}
+	return chosen
+}
+
+// ratios are the factors by which amounts in business logic are often related.
+var ratios = [][2]int64{{1, 2}, {1, 2}, {1, 3}, {1, 4}, {1, 10}, {1, 100}, {2, 3}, {3, 4}, {9, 10}, {99, 100},
+	{101, 100}, {11, 10}, {3, 2}, {2, 1}, {2, 1}, {3, 1}, {10, 1}}
+
+// related changes n to a neighbour, a fraction or a multiple of it, or adds or subtracts an earlier integer.
+func (v *valuer) related(n *big.Int) *big.Int {
+	switch choice := v.IntN(10); {
+	case choice < 2:
+		return v.Near(n, 100)
+	case choice < 4:
+		if f := v.recall(func(f *value.Fact) bool { return f.Class == value.Integer }); f != nil {
+			if other := f.Integer(); other.Cmp(n) < 0 && v.WithProbability(70) {
+				return n.Sub(n, other)
+			}
+			return n.Add(n, f.Integer())
+		}
+	}
+	ratio := generate.Pick(v, ratios)
+	return n.Quo(n.Mul(n, big.NewInt(ratio[0])), big.NewInt(ratio[1]))
+}
+
+// period returns a duration that may matter to the application: mostly a small multiple of one in its modules.
+func (v *valuer) period() time.Duration {
+	d := generate.Pick(v, []time.Duration{time.Second, time.Minute, time.Hour, time.Hour, value.Day, value.Day})
+	if len(v.durations) > 0 && v.WithProbability(75) {
+		d = max(generate.Pick(v, v.durations), generate.Pick(v, v.durations))
+	}
+	return d * generate.Pick(v, []time.Duration{1, 1, 1, 1, 1, 2, 2, 3, 4, 5, 7, 10, 14, 30})
+}
+
+// timestampUnits are the units in which applications count time since 1970.
+var timestampUnits = []time.Duration{time.Nanosecond, time.Millisecond, time.Second}
+
+// untilDeadline returns the time until a future timestamp in an earlier argument or reply, or 0 if there is none.
+func (v *valuer) untilDeadline() time.Duration {
+	now := time.Duration(v.r.Explorer.Time())
+	until := func(f *value.Fact) time.Duration {
+		if f.Class == value.Time {
+			if wait := value.DecodeTime(f.Encoded).Sub(time.Unix(0, int64(now))); wait < 4*366*value.Day {
+				return max(wait, 0)
+			}
+		}
+		if f.Class != value.Integer || len(f.Encoded) < 4 || len(f.Encoded) > 9 {
+			return 0
+		}
+		n := time.Duration(f.Integer().Int64())
+		for _, unit := range timestampUnits {
+			if n > now/unit && n < (now+4*366*value.Day)/unit {
+				return n*unit - now
+			}
+		}
+		return 0
+	}
+	if f := v.recall(func(f *value.Fact) bool { return until(f) > 0 }); f != nil {
+		return until(f)
+	}
+	return 0
+}
+
+// relevantWait returns a wait that ends at, just before or just after a deadline or a period of the application.
+func (v *valuer) relevantWait() sequence.Step {
+	wait := v.period()
+	if v.WithProbability(50) {
+		if until := v.untilDeadline(); until > 0 {
+			wait = until
+		}
+	}
+	if v.WithProbability(15) {
+		wait /= generate.Pick(v, []time.Duration{2, 2, 3, 10})
+	}
+	wait += generate.Pick(v, []time.Duration{0, 0, 0, 1, 1, time.Second, time.Second, -1})
+	return sequence.Step{Action: sequence.Wait, Number: max(int64(wait), 1)}
+}
+
+func (v *valuer) canisterPrincipal() []byte {
+	if len(v.r.Canisters) == 0 {
+		return sequence.Outsider
+	}
+	return canister.Principal(uint64(generate.Pick(v, v.r.Canisters).ID))
+}

@@ -1,0 +1,86 @@
+package runner
+
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
+	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// addJSON gives the methods of a Go package their descriptions from section, which may be empty.
+func (r *Release) addJSON(section []byte) {
+	described := clientjson.Load(section)
+	for _, m := range r.ByName {
+		m.JSON = described[m.Export]
+		if m.Described && clientjson.HasValue(r.Module.Interface.Methods[m.Export].Results) {
+			r.repliesInJSON = true
+		}
+	}
+}
+
+// Repaired returns a generated argument of m without the values that JSON lacks.
+func (m *Method) Repaired(arg []byte) []byte {
+	if m.IsCommand() || len(m.Args) > 0 {
+		return arg
+	}
+	return m.JSON.Repair(arg)
+}
+
+// Translate returns an argument of m in JSON, varied if vary is set. The result is zero if JSON makes no difference to
+// m, and has no JSON if that would change a prescribed argument.
+func (m *Method) Translate(w *clientjson.Writer, arg []byte, vary bool) clientjson.Argument {
+	message, fits := m.message(arg)
+	switch isPrescribed := len(m.Args) > 0; {
+	case m.JSON == nil || !fits:
+		return clientjson.Argument{}
+	case vary && !isPrescribed:
+		return w.Vary(m.JSON, message)
+	}
+
+	a := w.Translate(m.JSON, message)
+	if a.Altered && len(m.Args) > 0 {
+		a.JSON = nil
+	}
+	return a
+}
+
+// messageOf returns the bytes that the canister receives for s, which is a call of m. ok is as in message.
+func (m *Method) messageOf(s *sequence.Step) (_ []byte, ok bool) {
+	if text := s.Translated(); text != nil {
+		return text, true
+	}
+	return m.message(s.Arg)
+}
+
+// countedAs returns the method whose counts get the answer to s, which is a call of m, and moves r.Watch there. The
+// translation of a command may have null in its place, so it counts like the other bytes of its exported method.
+func (r *Runner) countedAs(s *sequence.Step, m *Method) *Method {
+	if !m.IsCommand() || s.Translated() == nil {
+		return m
+	}
+
+	exported := r.ReleaseOf(r.Named(s.Canister)).ByName[m.Export]
+	if r.Watch.Center == m.Center {
+		r.Watch.Center = exported.Center
+	}
+	return exported
+}
+
+// marshalFailure returns the failure for a trap that json.Marshal has caused, or nil for any other. A call that a real
+// client has made still counts as a trap, since that client has seen one.
+func (r *Runner) marshalFailure(c *fsm.ExploredCanister, at site, e ending) *Counterexample {
+	_, why, found := strings.Cut(e.text, codec.MarshalTrap)
+	isClients := codec.IsJSON(e.message) && !codec.WantsTypedReply(e.message)
+	if !e.trapped || !found || isClients {
+		return nil
+	}
+
+	// A method that has failed in one way is likely to fail in more, such as for NaN and +Inf.
+	return &Counterexample{Key: Key{sequence.ProblemJSONResult, r.groupOf(c.Name), at.key}, canister: c.Name,
+		subject: wording.Titled(at.text), Fuel: e.fuel,
+		reason: wording.Concat(wording.Words("fails for a JSON client, since json.Marshal refuses its result: "),
+			wording.Verbatim(why))}
+}

@@ -1,0 +1,146 @@
+package runner
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
+)
+
+// Some warnings about an ordinary Go package are defects, whatever its author has meant. They are violations without
+// Config.FailOn, and a directive //lockstep:accept can accept each.
+
+// IsViolation reports whether f counts as a violation rather than a warning.
+func (t *Target) IsViolation(f *Counterexample) bool {
+	return f.isDefect || t.Config.IsViolation(f.Problem)
+}
+
+// markDefect makes f a defect. It gets another key than the warnings of its problem, so shrinking keeps it one.
+func (f *Counterexample) markDefect(finding accept.Finding, place string) {
+	f.isDefect = true
+	f.detail = finding.String() + " at " + place
+	f.findings = []accept.Finding{finding}
+	f.cause = place
+}
+
+// judgeTrap marks f, which is the trap e, if it shows a defect. It reports whether a directive accepts that defect.
+func (r *Runner) judgeTrap(f *Counterexample, e ending) (isAccepted bool) {
+	// The defects of an older release are not those of the one under test.
+	a := r.App(f.canister)
+	if a == nil || e.method == nil || r.ReleaseOf(r.Named(a.Name)) != a.Last {
+		return false
+	}
+	trap, isDefect := a.Last.rules.Judge(e.method.Export, e.text)
+	if !isDefect || trap.IsAccepted {
+		return trap.IsAccepted
+	}
+
+	if trap.IsNilDereference {
+		generated, given := r.nilArguments(a, e)
+		if generated {
+			// With these, Result.Arrange drops the warning if its line also fails without such a pointer.
+			f.findings, f.cause = []accept.Finding{trap.Finding}, trap.Place
+			f.FollowsGeneratedNil = true
+			return false
+		}
+		f.followsGivenNil = given
+	}
+	f.markDefect(trap.Finding, trap.Place)
+	return false
+}
+
+// nilArguments reports whether a has received a nil pointer, up to the call that has ended in e. Nothing shows whether
+// the program has stored one, so every earlier update counts.
+func (r *Runner) nilArguments(a *App, e ending) (generated, given bool) {
+	note := func(release *Release, m *Method, message []byte) {
+		if release.rules.HasNil(m.Export, message) {
+			isGiven := r.isGiven(m, message)
+			generated, given = generated || !isGiven, given || isGiven
+		}
+	}
+
+	generated = !a.Restored && a.First.Module.HasGeneratedArg() && a.First.rules.HasNil("", a.First.Module.Arg)
+	note(a.Last, e.method, e.message)
+	if generated {
+		return generated, given
+	}
+
+	for s, release := range r.withReleases(r.Trace.Steps()) {
+		if m := release.calledBy(&s); m != nil && s.Canister == a.Name && !s.Inert && !generated {
+			message, _ := m.messageOf(&s)
+			note(release, m, message)
+		}
+	}
+	return generated, given
+}
+
+// withReleases returns each step of a sequence with the release that its canister runs then, or nil if that is no App.
+func (t *Target) withReleases(steps []sequence.Step) iter.Seq2[sequence.Step, *Release] {
+	return func(yield func(sequence.Step, *Release) bool) {
+		running := map[string]*Release{}
+		for _, a := range t.Apps {
+			running[a.Name] = a.First
+		}
+		for _, s := range steps {
+			if !yield(s, running[s.Canister]) {
+				return
+			}
+			if a := t.App(s.Canister); a != nil && s.Action == sequence.Upgrade {
+				running[a.Name] = a.Last
+			}
+		}
+	}
+}
+
+// calledBy returns the method that s calls, or nil. r may be nil.
+func (r *Release) calledBy(s *sequence.Step) *Method {
+	if r == nil || s.Action != sequence.Call {
+		return nil
+	}
+	return r.ByName[s.Method]
+}
+
+// maxFilled limits the nil pointers that WithoutNil replaces in one argument. A recursive type always has another.
+const maxFilled = 32
+
+// WithoutNil returns the steps with other values in place of their generated nil pointers, and without the calls for
+// which that fails. fill returns an argument of m whose first nil pointer, which is at p, points to a value.
+func (t *Target) WithoutNil(steps []sequence.Step, fill func(m *Method, arg []byte, p *candid.Part) []byte) (
+	kept []sequence.Step) {
+	for s, release := range t.withReleases(steps) {
+		m := release.calledBy(&s)
+		if m == nil {
+			kept = append(kept, s)
+			continue
+		}
+
+		hasNil := func() bool {
+			message, _ := m.messageOf(&s)
+			return release.rules.HasNil(m.Export, message) && !t.isGiven(m, message)
+		}
+		for i := 0; i < maxFilled && hasNil(); i++ {
+			s.Translation = nil
+			if p := defect.FirstNil(s.Arg, m.IsCommand()); p != nil {
+				s.Arg = fill(m, s.Arg, p)
+			}
+		}
+		if !hasNil() {
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+// savedFailOn returns the option with which the saved sequence of f fails in a replay.
+func (t *Target) savedFailOn(f *Counterexample) sequence.Set[sequence.Problem] {
+	// A fix may turn a runtime error into a panic of the program's own, and the replay must then hold. But a replay
+	// takes every nil pointer for a generated one.
+	failsAnyway := f.isDefect && !f.followsGivenNil && !t.Config.FailOn.Has(f.Problem)
+	if failsAnyway || !slices.Contains(sequence.Warnings, f.Problem) {
+		return nil
+	}
+	return sequence.Set[sequence.Problem]{f.Problem}
+}

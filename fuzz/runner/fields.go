@@ -1,0 +1,72 @@
+package runner
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// Queries show only a part of a state, so a Go package's fields are compared across an upgrade too. A search
+// leaves that out while it has taken more than 1/witnessShare of the work. It has its own account, and so changes the
+// course of no search.
+const witnessShare = 10
+
+// changedField begins the detail of such a failure's key, and changedReason its reason.
+const (
+	changedField  = "field "
+	changedReason = "changes its state: "
+)
+
+// memoryBefore returns the current state of a, which stays readable until the step ends. It returns nil unless a is a
+// Go package whose fields are to be compared.
+func (r *Runner) memoryBefore(a *App) *statesource.Canister {
+	overBudget := r.Bounded && r.only == nil && r.witnessWork*witnessShare > r.Work
+	if !a.IsGoPackage() || overBudget {
+		return nil
+	}
+	return r.memoryOf(a)
+}
+
+func (r *Runner) memoryOf(a *App) *statesource.Canister {
+	return statesource.Named(statesource.FromExplorer(r.Explorer), a.Name)
+}
+
+// compareFields compares the state of a after its upgrade with the one before, which may be nil, and reports a loss.
+func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64) error {
+	if before == nil {
+		return nil
+	}
+	found, err := r.witness.Judge(before, r.memoryOf(a))
+	if err != nil {
+		return err
+	}
+	r.witnessWork += found.Work
+
+	count := &r.Stats.Centers[a.upgrades]
+	count.compared = count.compared || found.Judged && len(found.NotCompared) == 0
+	count.notCompared = cmp.Or(count.notCompared, strings.Join(found.NotCompared, "; "))
+	count.inHook = cmp.Or(count.inHook, found.InHook)
+
+	for _, name := range found.Accepted {
+		a.Accepted.Accepts(name) // so that its directive counts as used
+	}
+	if found.Loss == "" {
+		return nil
+	}
+
+	f := &Counterexample{Key: Key{sequence.ProblemState, a.Name, changedField + found.Field},
+		subject: a.upgradeSubject(), reason: wording.Verbatim(changedReason + found.Loss), Fuel: fuel}
+	if found.IsDefect {
+		f.markDefect(found.Name, "")
+	}
+	r.report(f)
+	return nil
+}
+
+// isChangedField reports whether f is a warning of compareFields.
+func (f *Failure) isChangedField() bool {
+	return f.Problem == sequence.ProblemState && strings.HasPrefix(f.Reason, changedReason)
+}

@@ -1,0 +1,188 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// A raft.FSM has one update, so its success says little. The verdict counts its kinds of command instead: the inferred
+// forms, or else the branches of Apply.
+
+// namedKinds limits the kinds that one clause of a verdict names. The report has all.
+const namedKinds = 12
+
+// useBranches replaces the commands in n, the counts of m, by the branches of Apply if the forms do not stand for
+// those. It takes the widest choice for the branches if only that lets the search pass.
+func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats, needsAllKinds bool) {
+	d := m.dispatch
+	if d == nil || !n.observed {
+		return
+	}
+
+	var all []NamedCounts
+	for i, b := range d.all {
+		kind := NamedCounts{Name: b.Name, Counts: total.Centers[d.centers[i]]}
+		a.describeErrors(m, &kind)
+		all = append(all, kind)
+	}
+
+	byWidest := *n
+	a.chooseKinds(m, n, NamedCounts{Commands: all[:len(d.Branches)]})
+	a.chooseKinds(m, &byWidest, NamedCounts{Commands: all[len(d.Branches):]})
+
+	tooFew := func(n *NamedCounts) bool { return n.missesMostKinds() || needsAllKinds && len(n.failingCommands()) > 0 }
+	if d.Widest != nil && tooFew(n) && !tooFew(&byWidest) {
+		*n = byWidest
+	}
+}
+
+func (n *NamedCounts) missesMostKinds() bool {
+	missed, _ := n.missedKinds()
+	return 2*missed > len(n.Commands) && n.countsKinds()
+}
+
+// chooseKinds is useBranches for one guess at the branches.
+func (a *App) chooseKinds(m *Method, n *NamedCounts, branches NamedCounts) {
+	if len(branches.Commands) == 0 {
+		return
+	}
+
+	// Entries from recordings or from the user may succeed where no form does. And a form seems to succeed if Apply
+	// returns nil before its dispatch, as for an unknown session.
+	onlyOthers := func(branch NamedCounts) bool { return branch.Succeeded > 0 && !branch.inferred }
+	missedForms, _ := n.missedKinds()
+	missedBranches, _ := branches.missedKinds()
+	complete := len(n.Commands) >= len(branches.Commands) && a.Last.Commands[m.Name].Unknown == ""
+	if !complete || missedBranches > missedForms || slices.ContainsFunc(branches.Commands, onlyOthers) {
+		n.Commands = branches.Commands
+		n.byBranch = true
+	}
+}
+
+// applyCounts returns the counts of Apply, or nil unless c is a raft.FSM that the search has called.
+func (c *CanisterResult) applyCounts() *NamedCounts {
+	i := slices.IndexFunc(c.Methods, func(m NamedCounts) bool { return m.Name == metadata.ApplyExport })
+	if c.FSM == nil || i < 0 {
+		return nil
+	}
+	return &c.Methods[i]
+}
+
+func (c *CanisterResult) applyTitle() wording.Text {
+	return wording.Method(sequence.MethodText(c.Name, metadata.ApplyExport))
+}
+
+// missedKinds counts the kinds of command that never succeeded, and names them.
+func (n *NamedCounts) missedKinds() (count int, names string) {
+	var failed, unreached []string
+	for _, kind := range n.Commands {
+		switch {
+		case kind.Succeeded > 0:
+		case kind.Calls == 0:
+			unreached = append(unreached, kind.Name)
+		default:
+			failed = append(failed, kind.Name)
+		}
+	}
+
+	var clauses []string
+	if len(failed) > 0 {
+		clauses = append(clauses, "every entry failed for "+listKinds(failed))
+	}
+	if len(unreached) > 0 {
+		clauses = append(clauses, "no entry reached "+listKinds(unreached))
+	}
+	return len(failed) + len(unreached), display.OneLine(strings.Join(clauses, "; "))
+}
+
+func listKinds(names []string) string {
+	if more := len(names) - namedKinds; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:namedKinds], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}
+
+// missedKindsClause names the kinds that never succeeded in any raft.FSM, in parentheses after a space, or returns "".
+func (r *Result) missedKindsClause() (text string) {
+	for _, c := range r.Canisters {
+		if apply := c.applyCounts(); apply != nil && len(apply.failingCommands()) > 0 {
+			_, names := apply.missedKinds()
+			text += " (" + names + ")"
+		}
+	}
+	return text
+}
+
+// tooFewKinds returns the reason why a search has not tested a raft.FSM, or nothing.
+func (r *Result) tooFewKinds() Summary {
+	for _, c := range r.Canisters {
+		apply := c.applyCounts()
+		if apply == nil || r.Replays != nil {
+			continue
+		}
+
+		all, steps := len(apply.Commands), display.Count(r.Steps, "step")
+		missed, names := apply.missedKinds()
+		switch {
+		case apply.missesMostKinds():
+			return Say("only %d of %d kinds of command succeeded in %s, in %s: %s", all-missed, all,
+				c.applyTitle(), steps, names).Then("%s", c.recordingAdvice())
+		case apply.Succeeded == 0 || apply.Passed() == apply.invalidPassed:
+			return Say("no command succeeded in %s, in %s", c.applyTitle(), steps).Then("%s", c.recordingAdvice())
+		}
+	}
+	return nil
+}
+
+// countsKinds reports whether Commands accounts for the successes. The user's own commands may have none of the forms.
+func (n *NamedCounts) countsKinds() bool { return n.byBranch || !n.decoded }
+
+// recordingAdvice does not end in the command, since a period may follow.
+func (c *CanisterResult) recordingAdvice() string {
+	unset := ""
+	if apply := c.applyCounts(); apply != nil && apply.unsetField != "" {
+		unset = display.OneLine(metadata.UnsetAdvice(apply.unsetField)) + " "
+	}
+	return unset + "Run `cluster fuzz --module " + cmp.Or(c.moduleFlags, "DIR") +
+		" --corpus corpus -- go test ./...` to record valid entries"
+}
+
+// addEntryNotes notes what the counts of c, which is a raft.FSM, leave out.
+func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
+	apply := c.applyCounts()
+	if apply == nil || len(r.Violations) > 0 {
+		return
+	}
+
+	m := a.Last.ByName[metadata.ApplyExport]
+	title := c.applyTitle()
+	switch {
+	case m.recorded:
+		r.fsmGaps = r.fsmGaps.But("%s got only recorded entries, since the type of its commands was not found", title)
+	case a.Last.Commands[m.Name] == nil && len(m.Args) == 0: // addUnknownCommands names those with a known reason
+		r.fsmGaps = r.fsmGaps.But("%s got random bytes, since the type of its commands was not found", title)
+	}
+
+	allInferred := m.kinds != nil && a.Last.Commands[m.Name].Unknown == "" && !apply.decoded
+	if !allInferred && !apply.byBranch {
+		r.fsmGaps = r.fsmGaps.But("the kinds of command of %s could not be counted", title)
+	}
+	if apply.panicked > 0 {
+		r.fsmGaps = r.fsmGaps.But("%s panicked or blocked in %s, which would stop your replicas",
+			title, display.Count(apply.panicked, "call"))
+	}
+	if apply.unsetField != "" {
+		r.fsmGaps = r.fsmGaps.But("%s", metadata.UnsetCaveat(apply.unsetField))
+	}
+	if apply.excused > 0 {
+		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid.",
+			title, display.Count(apply.excused, "call")))
+	}
+}

@@ -1,0 +1,191 @@
+package runner
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
+)
+
+// Counts holds the outcomes of the calls of a method, the checks of a property or the upgrades of a canister.
+type Counts struct {
+	// Calls is the number of calls that have completed. Succeeded counts those that were not refused or rejected, did
+	// not trap, and did not reply with an Err variant or another refusal (see refusals).
+	Calls     uint64 `json:"calls"`
+	Succeeded uint64 `json:"succeeded"`
+	// Served is the number of times that the method replied to a call from another canister without an error.
+	Served uint64 `json:"served,omitempty"`
+	// Unknown is the number of checks of a property that got no answer.
+	Unknown uint64 `json:"unknown,omitempty"`
+	// Why is the reason of one call that did not succeed.
+	Why string `json:"why,omitempty"`
+
+	// declined counts the calls whose reply only looked like a refusal (see refusals).
+	declined   uint64
+	errors     errorTallies
+	attempts   attempts
+	bypassed   uint64 // the part of Unknown that one runner has left out after slow states
+	unanswered bool   // the last check of a property got no answer
+	unsetField string // a result of Runner.UnsetField
+	slow       bool   // a check of the property ran out of fuel or was cut short
+	outOfTime  bool   // the clock ended before the timers could make the property true
+	decoded    bool   // bytes that Lockstep has not encoded were a command (see decoded.go)
+	compared   bool   // the answer of a query, or all fields, were compared across an upgrade
+
+	// These are for the entries of a raft.FSM (see entries.go).
+	observed bool   // their branches were recorded
+	inferred bool   // an entry of an inferred form has succeeded in this branch
+	excused  uint64 // the panics that gave no warning
+	panicked uint64 // the others
+
+	// notCompared and inHook are from the first witness.Finding of an upgrade that has them.
+	notCompared, inHook string
+}
+
+// Passed returns the number of calls that may have succeeded: an insertion can reply false or null for a new key.
+func (c *Counts) Passed() uint64 { return c.Succeeded + c.declined }
+
+func (c *Counts) add(other *Counts) {
+	c.Calls, c.Succeeded = c.Calls+other.Calls, c.Succeeded+other.Succeeded
+	c.Served, c.Unknown, c.declined = c.Served+other.Served, c.Unknown+other.Unknown, c.declined+other.declined
+	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
+	c.outOfTime = c.outOfTime || other.outOfTime
+	c.unsetField = cmp.Or(c.unsetField, other.unsetField)
+	c.decoded = c.decoded || other.decoded
+	c.observed = c.observed || other.observed
+	c.inferred = c.inferred || other.inferred
+	c.excused += other.excused
+	c.panicked += other.panicked
+	c.notCompared = cmp.Or(c.notCompared, other.notCompared)
+	c.inHook = cmp.Or(c.inHook, other.inHook)
+	c.Why = cmp.Or(c.Why, other.Why)
+	c.attempts.merge(&other.attempts)
+	for _, e := range other.errors {
+		c.errors.add([]byte(e.kind), &e.first, e.calls, e.varies)
+	}
+}
+
+// Stats counts what a runner has done.
+type Stats struct {
+	Centers []Counts
+	faults  map[sequence.Fault]uint64
+	// Passed is the sum of Counts.Passed over all users' calls.
+	Passed   uint64
+	refusals refusals
+	// rejected is set while the result of an entry is counted that a raft.FSM has rejected without an error.
+	rejected bool
+	// maskedTexts caches the results of the method masked.
+	maskedTexts map[string]string
+	Messages    value.Cache
+	parts       []candid.Part
+	kind        []byte
+	// missing is the first result of callresult.Missing, or "".
+	missing string
+	// LastPath, if not nil, returns the path of the call that has just ended, or the zero Path if that is not known.
+	LastPath func() Path
+	// onRefusal, if not nil, receives each result that is no success.
+	onRefusal func(center int, r *fsm.Result)
+}
+
+func NewStats(t *Target) *Stats {
+	return &Stats{Centers: make([]Counts, t.Centers), faults: map[sequence.Fault]uint64{},
+		maskedTexts: map[string]string{}, Messages: value.Cache{}, refusals: newRefusals(t.Apps)}
+}
+
+func (s *Stats) Add(other *Stats) {
+	for i := range s.Centers {
+		s.Centers[i].add(&other.Centers[i])
+	}
+	for f, n := range other.faults {
+		s.faults[f] += n
+	}
+	s.missing = cmp.Or(s.missing, other.missing)
+}
+
+// particulars matches the parts of an error's text that vary with the arguments: principals, quoted strings and
+// numbers.
+var particulars = regexp.MustCompile(`[a-z0-9]{5}(-[a-z0-9]{1,5})+|"[^"]*"|[0-9][0-9_]*`)
+
+// sourceLine matches a position in the source, which is all that tells one failed assertion from another.
+var sourceLine = regexp.MustCompile(`\.(mo|rs|go|c|ts):[0-9]+`)
+
+// kindBytes is the length of the prefix of a masked text that identifies its kind.
+const kindBytes = 120
+
+// Masked returns the kind of a trap's or an error's text: its beginning, without the particulars, and its line.
+func (s *Stats) Masked(text string) string {
+	if len(text) > value.MaxMessageBytes {
+		text = strings.Clone(text[:value.MaxMessageBytes])
+	}
+	kind, known := s.maskedTexts[text]
+	if !known {
+		brief := rejects.Brief(text)
+		kind = particulars.ReplaceAllString(brief, "#")
+		kind = kind[:min(len(kind), kindBytes)] + sourceLine.FindString(brief)
+		if len(s.maskedTexts) >= 256 {
+			clear(s.maskedTexts)
+		}
+		s.maskedTexts[text] = kind
+	}
+	return kind
+}
+
+func (s *Stats) count(applied *sequence.Step) {
+	sequence.FaultsOf(applied, func(f sequence.Fault) { s.faults[f]++ })
+}
+
+// answered counts the result of a user's call or of an upgrade, unless it is still pending.
+func (s *Stats) answered(center int, r *fsm.Result) {
+	if r.Status == fsm.StatusPending {
+		return
+	}
+
+	c := &s.Centers[center]
+	passed, succeeded := c.Passed(), c.Succeeded
+	s.tally(center, r)
+	s.Passed += c.Passed() - passed
+	if s.onRefusal != nil && c.Succeeded == succeeded {
+		s.onRefusal(center, r)
+	}
+}
+
+// tally adds a result to the counts of one cost center.
+func (s *Stats) tally(center int, r *fsm.Result) {
+	c := &s.Centers[center]
+	c.Calls++
+	s.parts = s.Messages.Decode(r.Reply).Parts
+	if len(r.Reply) > value.MaxMessageBytes && !s.refusals.queries[center] {
+		// The reply is too long for the cache, but it may be an error.
+		if parts, err := candid.Parts(nil, r.Reply); err == nil {
+			s.parts = parts
+		}
+	}
+	why := "replied with Err"
+	switch class := callresult.Of(r.Status.String(), r.Reply, s.parts); {
+	case class == callresult.Failed:
+		why = r.Status.String() + ": " + r.Text
+		s.missing = cmp.Or(s.missing, callresult.Missing(r.Text))
+	case class == callresult.ErrorReply:
+	case s.rejected || s.refusals.match(center, r.Reply, s.parts):
+		why = "replied with a refusal"
+		c.declined++
+	default:
+		c.Succeeded++
+		return
+	}
+	c.Why = cmp.Or(c.Why, why)
+
+	kind := s.errorKind(r)
+	c.errors.add(kind, r, 1, false)
+	if s.LastPath != nil && c.Succeeded == 0 {
+		c.attempts.add(s.LastPath(), kind, r)
+	}
+}
+
+func (s *Stats) upgraded(a *App, r *fsm.Result) { s.answered(a.upgrades, r) }

@@ -1,0 +1,485 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// Summarize adds the counts, the notes and the verdict to a result. If guided is set, a canister that ran without
+// coverage gets a note.
+func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bool) {
+	r.Faults = total.faults
+	r.Terms = t.Terms()
+	for _, a := range t.Apps {
+		needsAllKinds := t.Config.FailOn.Has(sequence.ProblemNeverSucceeded)
+		r.Canisters = append(r.Canisters, a.result(total, coverage, needsAllKinds))
+		for _, name := range a.LeftOut {
+			r.leftOut = append(r.leftOut, a.Name+"."+name)
+		}
+		t.addFSMGaps(r, a)
+		r.Accepted = append(r.Accepted, a.Accepted)
+		if r.Replays == nil {
+			a.addUnknownCommands(r, total)
+			t.addUncalledPair(r, a)
+			t.addUncalledForGoValues(r, a)
+			a.addEntryNotes(r, &r.Canisters[len(r.Canisters)-1])
+		}
+	}
+	if r.Violations == nil {
+		r.Violations = []*Failure{}
+	}
+	if r.Warnings == nil {
+		r.Warnings = []*Failure{}
+	}
+	for _, note := range r.UnitTestNotes() {
+		r.addNote(note)
+	}
+	t.addNotes(r, guided)
+	t.Decide(r)
+	if !r.Interrupted {
+		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
+	}
+	if total.missing != "" && r.Verdict != Violation {
+		r.Conclude(Undecided, Say("%s", total.missing))
+	}
+}
+
+// addUncalledPair notes that the search has left out the Snapshot and Restore of a, although clients can call them.
+func (t *Target) addUncalledPair(r *Result, a *App) {
+	hasPair := len(a.SnapshotPair) > 0 && a.FSM == nil
+	if !hasPair || len(t.Config.Calls) > 0 || t.FailsOn(a.Name, sequence.ProblemSnapshots) {
+		return
+	}
+
+	var names []wording.Text
+	for _, export := range a.SnapshotPair {
+		names = append(names, wording.Method(sequence.MethodText(a.Name, export)))
+	}
+	r.uncalled = append(r.uncalled, names...)
+	r.addNote(wording.Format("To test %s, give the package's directory without --data, or name the calls with --call "+
+		"and --query.", wording.Join(names, " and ")))
+}
+
+// addUncalledForGoValues notes that the search has left out the methods of a that expect Go values in an interface.
+func (t *Target) addUncalledForGoValues(r *Result, a *App) {
+	if len(t.Config.Calls) > 0 {
+		return
+	}
+
+	for _, export := range a.NeedGoValues {
+		name := wording.Method(sequence.MethodText(a.Name, export))
+		r.uncalled = append(r.uncalled, name)
+		r.addNote(wording.Format("%s seems to expect Go types in an interface, which JSON cannot make. If clients "+
+			"call it, name the calls with --call and --query. If not, write //lockstep:ignore above it.", name))
+	}
+}
+
+func (a *App) result(total *Stats, coverage Coverage, needsAllKinds bool) CanisterResult {
+	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored, FSM: a.FSM,
+		moduleFlags: a.ModuleFlags,
+		Upgrades:    total.Centers[a.upgrades],
+		Functions:   coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
+	for _, p := range a.Last.properties() {
+		c.Properties = append(c.Properties, a.countsOf(p, total))
+	}
+	for _, m := range a.Last.Methods {
+		if m.form == nil {
+			n := a.countsOf(m, total)
+			a.useBranches(m, &n, total, needsAllKinds)
+			c.Methods = append(c.Methods, n)
+		}
+	}
+	if m := coverage[a.Hash]; m != nil {
+		_, c.Go = m.Module.Program.Metadata(gobuild.Metadata)
+	}
+	c.addSource(a.Source)
+	for _, f := range c.Functions {
+		c.Taken, c.Edges = c.Taken+f.Taken, c.Edges+f.Edges
+	}
+	c.Upgrades.Why = display.OneLine(display.Shortened(c.Upgrades.Why))
+	return c
+}
+
+// NeverSucceeded returns the methods of which no call by a user or a canister has succeeded, updates first, beginning
+// with the one that the others wait for. Their names are CANISTER.METHOD.
+func (r *Result) NeverSucceeded() []NamedCounts {
+	var updates, queries []NamedCounts
+	for _, c := range r.Canisters {
+		for _, m := range c.Methods {
+			switch m.Name = display.OneLine(sequence.MethodText(c.Name, m.Name)); {
+			case m.Succeeded+m.Served > 0:
+				for _, kind := range m.failingCommands() {
+					kind.Name = m.Name + " with " + display.OneLine(kind.Name)
+					updates = append(updates, kind)
+				}
+			case m.Query:
+				queries = append(queries, m)
+			default:
+				updates = append(updates, m)
+			}
+		}
+	}
+
+	all := append(updates, queries...)
+	if i := obstacle(all); i > 0 {
+		return slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	}
+	return all
+}
+
+// failingUpdates returns a clause such as "2 of 9 updates never succeeded". It returns "" if all did, and for a replay,
+// which is not meant to call every method.
+func (r *Result) failingUpdates() string {
+	var all, never uint64
+	for _, c := range r.Canisters {
+		for _, m := range c.Methods {
+			if m.Query {
+				continue
+			}
+			if all++; m.Succeeded+m.Served == 0 {
+				never++
+			}
+		}
+	}
+	if never == 0 || r.Replays != nil {
+		return r.failingCommands()
+	}
+	return fmt.Sprintf("%d of %s never succeeded", never, display.Count(all, "update")) +
+		clause(", and ", r.failingCommands())
+}
+
+// failingAdvice returns failing, which is a clause about updates that never succeeded, followed by their likely cause
+// or else their commonest error, and by advice.
+func (r *Result) failingAdvice(failing string) Summary {
+	s := Say("%s", failing)
+	methods := r.NeverSucceeded()
+	if i := obstacle(methods); i >= 0 {
+		m := methods[i]
+		s = s.Then("The likely obstacle is %s (%s)", wording.Titled(m.Name), wording.Answer(m.progress.text))
+		return s.Then("%s", r.argumentsAdvice(m.Name))
+	}
+
+	var commonest ErrorCount
+	var method string
+	for _, m := range methods {
+		if !m.Query && len(m.Errors) > 0 && m.Errors[0].Calls > commonest.Calls {
+			commonest, method = m.Errors[0], m.Name
+		}
+	}
+	if method != "" {
+		s = Say("%s, most often %s (%s)", failing, wording.Titled(method), wording.Answer(commonest.Text))
+		return s.Then("%s", r.argumentsAdvice(method))
+	}
+
+	for _, c := range r.Canisters {
+		if apply := c.applyCounts(); apply != nil && apply.byBranch {
+			return s.Then("%s", c.recordingAdvice())
+		}
+	}
+	return s.Then("Search for longer, or name the calls with --call")
+}
+
+// searchCaveats returns the caveats of a search that held, except for updates that never succeeded.
+func (r *Result) searchCaveats() Summary {
+	s := r.fsmGaps
+	if len(r.leftOut) > 0 {
+		s = s.But("no message can call %s", strings.Join(r.leftOut, ", "))
+	}
+
+	changedAnswer := func(f *Failure) bool {
+		return f.Problem == sequence.ProblemState && !f.isRefusal() && !f.isChangedField()
+	}
+	if slices.ContainsFunc(r.Warnings, changedAnswer) {
+		s = s.But("an upgrade changed the answer of a query")
+	} else if slices.ContainsFunc(r.Warnings, (*Failure).isChangedField) {
+		s = s.But("an upgrade changed the state")
+	}
+	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
+		s = s.But("an upgrade was refused")
+	}
+
+	s = s.And(r.warningCaveats(sequence.ProblemSlowProperty, "was too slow in some states"))
+	for _, c := range r.Canisters {
+		for _, p := range c.Properties {
+			if p.outOfTime {
+				s = s.But("%s was not judged at the end of the simulated clock", wording.Method(c.Name+"."+p.Name))
+			}
+		}
+	}
+
+	if c := r.CorpusFiles; c.NotRunnable > 0 {
+		s = s.But("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total)
+	}
+	if c := r.CorpusFiles; c.NotReached > 0 {
+		s = s.But("the checks did not finish %d of %d files of the corpus", c.NotReached, c.Total)
+	}
+
+	s = s.And(r.warningCaveats(sequence.ProblemRefusedValue, "fails with a value that an unmarshaler refuses"),
+		r.warningCaveats(sequence.ProblemNativeOnly, "failed in the native search only"), r.UncheckedTests())
+	if len(r.uncalled) > 0 {
+		s = s.But("no call of %s was generated", wording.Join(r.uncalled, " or "))
+	}
+	if len(r.unknown) > 0 {
+		s = s.But("%s got random bytes for commands", wording.Join(r.unknown, ", "))
+	}
+	if len(r.onlyGiven) > 0 {
+		s = s.But("only your own commands succeeded in %s", wording.Join(r.onlyGiven, ", "))
+	}
+	return s
+}
+
+// warningCaveats returns a caveat for each warning of a problem: its subject, followed by predicate.
+func (r *Result) warningCaveats(p sequence.Problem, predicate string) (s Summary) {
+	for _, f := range r.Warnings {
+		if f.Problem == p {
+			s = s.But("%s %s", f.SubjectWording(), predicate)
+		}
+	}
+	return s
+}
+
+// isRefusal reports whether f is the warning of a refused upgrade.
+func (f *Failure) isRefusal() bool {
+	return f.Problem == sequence.ProblemState && strings.HasPrefix(f.Reason, refusedReason)
+}
+
+func (t *Target) addNotes(r *Result, guided bool) {
+	note := func(format string, args ...any) { r.addNote(wording.Format(format, args...)) }
+	for i, c := range r.Canisters {
+		for _, ignored := range c.Ignored {
+			note("%s is not a property: %s.", wording.Method(c.Name+"."+ignored.Method), ignored.Why)
+		}
+		a := t.Apps[i]
+		if clause := a.BrokenGettersNote(); clause != "" {
+			note("%s.", clause)
+		}
+		t.noteDoubtfulGetters(r, a)
+		for _, name := range a.Last.uncallable {
+			note("%s was not called: no argument of its types can be generated.",
+				wording.Method(sequence.MethodText(c.Name, name)))
+		}
+		if a.First == a.Last && slices.ContainsFunc(r.Violations, func(f *Failure) bool {
+			return f.Problem == sequence.ProblemUpgrade && f.Canister == c.Name && refusesMigration(f.Reason)
+		}) {
+			note("%s was upgraded to itself. If it has a migration, give the older release with --upgrade-from.",
+				c.Name)
+		}
+		if reasons := c.Upgrades.notCompared; reasons != "" {
+			note("The state of %s was not compared in full across upgrades (%s).", c.Name, reasons)
+		}
+		if field := c.Upgrades.inHook; field != "" {
+			note("An upgrade of %s changed %s. That is inside a hook, so it was not judged.", c.Name, field)
+		}
+		if len(r.Violations) > 0 || r.Replays != nil {
+			continue
+		}
+		switch u := c.Upgrades; {
+		case t.SkipsUpgrades(a) && a.First == a.Last:
+		case u.Calls == 0 && a.lacksUpgradeArg():
+			note("%s was not upgraded: give its argument with --upgrade-arg.", c.Name)
+		case u.Calls == 0:
+			note("%s was not upgraded.", c.Name)
+		case u.Succeeded == 0:
+			note("No upgrade of %s succeeded: %s", c.Name, wording.Answer(u.Why))
+		case u.Succeeded < u.Calls && refusesMigration(u.Why):
+			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
+		}
+		if i := slices.IndexFunc(a.Last.Methods, (*Method).guessed); i >= 0 && a.Interface == nil {
+			note("%s has no Candid interface, so its arguments were guessed. Give one with --did.", c.Name)
+		} else if i >= 0 {
+			note("The Candid interface of %s lacks %s, so its arguments were guessed.", c.Name, a.Last.Methods[i].Name)
+		}
+		if c.Edges == 0 && guided && slices.ContainsFunc(c.Methods, NamedCounts.called) {
+			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
+		}
+		for _, p := range c.Properties {
+			title := wording.Method(c.Name + "." + p.Name)
+			if p.outOfTime {
+				note("%s was not judged in some sequences: a timer %s.", title, outOfTime)
+			}
+			if p.slow {
+				note("%s was too slow to answer in some states, which were not judged (%d of %d checks).", title,
+					p.Unknown, p.Unknown+p.Calls)
+			} else if p.Calls > 0 && p.Unknown > p.Calls/100 {
+				note("%s had no answer in %d of %d checks.", title, p.Unknown, p.Unknown+p.Calls)
+			}
+		}
+	}
+	declined := func(m NamedCounts) bool { return m.declined > 0 }
+	if len(r.Violations) == 0 && r.Replays == nil && slices.ContainsFunc(r.NeverSucceeded(), declined) {
+		note("Replies such as false, null and error messages were taken for refusals. That is a guess.")
+	}
+	if r.CutShort > 0 && len(r.Violations) == 0 {
+		note("The search undid %s for being slow.", display.Count(r.CutShort, "execution"))
+	}
+}
+
+// guessed reports whether the search generates the arguments of m without knowing their types.
+func (m *Method) guessed() bool { return !m.Described && len(m.Args) == 0 }
+
+func (n NamedCounts) called() bool { return n.Calls > 0 }
+
+// Decide sets the verdict of r. It may be called again after violations were added.
+func (t *Target) Decide(r *Result) {
+	if i := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed }); i >= 0 {
+		r.ConcludeViolation(r.Violations[i])
+	} else if reason := t.undecided(r); reason != nil {
+		r.Conclude(Undecided, reason)
+	} else {
+		r.Conclude(Held, r.heldSummary())
+	}
+}
+
+// extendPass adds sentences to the summary of a result that held. For modules, the caller must have stored them in r:
+// their summary has a fixed order, so it is built anew.
+func (r *Result) extendPass(sentences Summary) {
+	if r.Verdict == Held && r.WithoutModule {
+		r.Conclude(Held, r.Clauses.And(sentences))
+	} else if r.Verdict == Held {
+		r.Conclude(Held, r.heldSummary())
+	}
+}
+
+func (r *Result) heldSummary() Summary {
+	if failing := r.failingUpdates(); failing != "" {
+		return r.held(r.failingAdvice(failing).As(Caveat))
+	}
+	return r.held(nil)
+}
+
+// held returns the summary of modules that held. failing follows their other caveats, and may be empty.
+func (r *Result) held(failing Summary) Summary {
+	work, caveats := display.Count(r.Steps, "step"), r.searchCaveats().And(failing)
+	if r.Replays != nil {
+		work, caveats = display.Count(uint64(len(r.Replays)), "replayed sequence"), r.replayCaveats()
+	}
+
+	properties := uint64(0)
+	for _, c := range r.Canisters {
+		properties += uint64(len(c.Properties))
+	}
+	testsUpgrades := func(c CanisterResult) bool { return c.FSM == nil || c.Upgrades.Calls > 0 }
+	passed := "no check failed"
+	if properties > 0 {
+		passed = display.Count(properties, "property") + " held"
+	} else if slices.ContainsFunc(r.Canisters, testsUpgrades) {
+		passed = "no upgrade failed"
+	}
+
+	s := Say("%s in %s", passed, work).And(caveats, r.upgradeSentences(), r.onTwins)
+	if r.onTwins == nil && properties == 0 {
+		s = s.Then("The application was not judged: it has no property")
+	}
+	return s.And(r.onSupplements, r.onAccepted)
+}
+
+// Headline is like Wording, whose beginning scripts match, but for a reader. It names updates that never succeeded
+// before the good news, since the code behind them was not tested.
+func (r *Result) Headline() wording.Text {
+	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held && !r.WithoutModule {
+		return r.failingAdvice(failing).Then("Otherwise %s", r.held(nil).Wording()).Wording()
+	}
+	return r.Wording()
+}
+
+// undecided returns the reason why the result r, which has no confirmed violation, cannot count as a pass. It returns
+// nothing if it can.
+func (t *Target) undecided(r *Result) Summary {
+	if len(r.Violations) > 0 {
+		return Say("%s, but a new machine without probes did not repeat it", r.Violations[0].Wording())
+	}
+	if i := slices.IndexFunc(r.Replays, func(p Replay) bool { return p.OutOfTime }); i >= 0 {
+		return Say("%s %s", r.Replays[i].File, outOfTime)
+	}
+
+	var updates, succeeded, invalid, upgrades, properties uint64
+	var unanswered []wording.Text
+	slow := false
+	for _, c := range r.Canisters {
+		upgrades, properties = upgrades+c.Upgrades.Succeeded, properties+uint64(len(c.Properties))
+		for _, m := range c.Methods {
+			if !m.Query {
+				updates++
+				succeeded += m.Passed()
+				invalid += m.invalidPassed
+			}
+		}
+		for _, p := range c.Properties {
+			if p.unsetField != "" {
+				return Say("%s panics: %s", wording.Method(c.Name+"."+p.Name), metadata.UnsetCaveat(p.unsetField))
+			}
+			if p.Calls == 0 || p.Unknown > p.Calls {
+				unanswered = append(unanswered, wording.Method(c.Name+"."+p.Name))
+				slow = slow || p.slow
+			}
+		}
+	}
+	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
+	steps := display.Count(r.Steps, "step")
+	onlyInvalid := r.Replays == nil && succeeded > 0 && succeeded == invalid // a program may skip what it does not know
+	panickingServer, _ := t.mistakenServer(r, updatesPanic)
+	refusingServer, _ := t.mistakenServer(r, t.proposalsFail)
+	switch {
+	case r.Interrupted:
+		return Say("interrupted after %s without a violation", steps)
+	case r.tooFewKinds() != nil:
+		return r.tooFewKinds()
+	case panickingServer != nil:
+		return Say("%s", panickingServer)
+	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
+		return r.gateAdvice("no update succeeded in " + steps)
+	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
+		return Say("no command was decoded in %s: %s got random bytes, and their contents had no effect",
+			steps, wording.Join(r.unknown, ", ")).Then("Give commands with --call or --workload")
+	case onlyInvalid:
+		return r.failingAdvice("no kind of command succeeded in " + steps)
+	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
+		return Say("no step of a sequence applied")
+	case len(unanswered) > 0 && slow:
+		return Say("%s seldom or never answered: too slow", wording.Join(unanswered, ", "))
+	case len(unanswered) > 0:
+		return Say("%s seldom or never answered: a canister was not running, or the application never "+
+			"came to rest", wording.Join(unanswered, ", "))
+	case t.unjudgedFSM(r) != nil:
+		return t.unjudgedFSM(r)
+	case r.Replays == nil && properties == 0 && upgrades == 0 && !t.Config.judgesCalls() && !t.Config.RequiresTwins():
+		return Say("nothing was judged: the application has no property, and no upgrade succeeded")
+	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
+		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):
+		return Say("--fail-on state judged nothing: no query was asked before and after an upgrade to the same module, " +
+			"except those that use random numbers")
+	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
+		return r.gateAdvice(r.failingUpdates() + " in " + steps)
+	case refusingServer != nil:
+		return Say("%s", refusingServer)
+	case r.UnconfirmedProperty() != nil:
+		return r.UnconfirmedProperty()
+	}
+	return t.unjudgedState(r)
+}
+
+// unjudgedState returns the reason why properties were left unchecked: a query gave no answer at the end of a replay,
+// or endless calls kept the at_rest_* properties from being checked. It returns nothing if neither did.
+func (t *Target) unjudgedState(r *Result) Summary {
+	for _, p := range r.Replays {
+		var titles []wording.Text
+		for _, title := range p.Unanswered {
+			titles = append(titles, wording.Method(title))
+		}
+		if len(titles) > 0 {
+			return Say("%s had no answer at the end of %s", wording.Join(titles, ", "), p.File)
+		}
+	}
+	i := slices.IndexFunc(r.Warnings, func(f *Failure) bool { return f.Problem == sequence.ProblemCalls })
+	if i >= 0 && slices.ContainsFunc(t.Apps, func(a *App) bool { return len(a.Last.atRest) > 0 }) {
+		return Say("%s, so the properties at rest could not be judged", r.Warnings[i].Wording())
+	}
+	return nil
+}

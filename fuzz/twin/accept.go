@@ -1,0 +1,232 @@
+package twin
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// This file names the differences of a raft.FSM for //lockstep:accept. An accepted field or reply is left out of the
+// comparison itself, so the check goes on, and still finds any other. Lines with shapes are for lone.go.
+
+// check returns the name of the twin's findings.
+func (v *variation) check() accept.Check {
+	switch v.source {
+	case hooks.MapOrder:
+		return accept.MapOrder
+	case hooks.Random, hooks.HashSeed:
+		return accept.Random
+	case hooks.Clock, hooks.Timer:
+		return accept.Clock
+	case hooks.Zone:
+		return accept.TimeZone
+	}
+	if v.source == hooks.Goroutines && v.variant == hooks.LateGoroutines {
+		return accept.LateWrite
+	}
+	return accept.Repetition
+}
+
+// check returns the name of the findings in the fields and replies of d.
+func (d *difference) check() accept.Check {
+	switch {
+	case d.key.Problem == sequence.ProblemNondeterminism:
+		return d.variation.check()
+	case d.failure == changedSaver:
+		return accept.Snapshot
+	case d.trial.overlap > 0:
+		return accept.Persist
+	}
+	return accept.Restore
+}
+
+// laterChecks returns the checks that may explain a field that differs some calls after the Restore of t. Such calls
+// run in other orders than on the original.
+func (t *trial) laterChecks() []accept.Check {
+	checks := []accept.Check{accept.Restore, accept.MapOrder, accept.Repetition, accept.LateWrite}
+	if t.zone != 0 {
+		checks = append(checks, accept.TimeZone)
+	}
+	if t.overlap > 0 {
+		checks = append(checks, accept.Persist)
+	}
+	return checks
+}
+
+// excusing returns rules that also leave out the fields whose findings in one of the checks are accepted.
+func (p *Program) excusing(rules gostate.TwinOptions, checks ...accept.Check) gostate.TwinOptions {
+	if !p.isFSM {
+		return rules
+	}
+	lines := slices.DeleteFunc(slices.Clone(p.app.FSM.Accepted), func(d accept.Directive) bool {
+		return d.Shapes != 0 || !slices.Contains(checks, d.Check)
+	})
+	if len(lines) == 0 {
+		return rules
+	}
+
+	// The prefix keeps a line without a field from covering a whole type or package.
+	excuses := func(prefix, field string) (excused bool) {
+		for _, d := range lines {
+			if strings.HasPrefix(d.Subject, prefix) && d.Covers(inField(d.Check, prefix+field)) {
+				excused = p.app.Accepted.Accepts(d.Finding)
+			}
+		}
+		return excused
+	}
+	rules.Excuses = func(field string) bool { return excuses("", field) }
+	rules.ExcusesIn = func(typeName, field string) bool { return excuses(typeName+".", field) }
+	return rules
+}
+
+// acceptsAny reports whether a directive covers one of the findings. All that do count as used.
+func (p *Program) acceptsAny(findings []accept.Finding) (accepted bool) {
+	for _, f := range findings {
+		accepted = p.app.Accepted.Accepts(f) || accepted
+	}
+	return accepted
+}
+
+// inField is accept.In, also for a machine that is itself a map or a list.
+func inField(check accept.Check, path string) accept.Finding {
+	f := accept.In(check, path)
+	if f.Subject == "" {
+		f.Subject = "the state"
+	}
+	return f
+}
+
+// variableSubject returns the name of a package variable in a finding. It has its package only if that is another.
+func (p *Program) variableSubject(name string) string {
+	return strings.TrimPrefix(name, p.app.FSM.Package+".")
+}
+
+// inReply returns the finding of a check in the reply of k.
+func (p *Program) inReply(check accept.Check, k *call) accept.Finding {
+	if k.export == metadata.ApplyExport {
+		return accept.Finding{Check: check, Subject: accept.Replies}
+	}
+	return accept.Finding{Check: check, Subject: p.goName(k.export)}
+}
+
+// ofFailure returns the finding of a method or a property that has failed in d. ok is false if none has.
+func (p *Program) ofFailure(d *difference) (_ accept.Finding, ok bool) {
+	method := d.failure
+	switch {
+	case d.property != "":
+		return accept.Finding{Check: accept.Property, Subject: p.goName(d.property)}, true
+	case method == "" || method == changedSaver:
+		return accept.Finding{}, false
+	case method == failedBeforePersist || method == failedAfterRestore:
+		method = "Apply"
+	case method == "Snapshot" && persistFailure.MatchString(d.reply.Text):
+		method = "Persist"
+	}
+	return accept.Finding{Check: accept.Failure, Subject: method}, true
+}
+
+// persistFailure matches the errors of package guest about Persist, and a frame of that method in a panic. One message
+// calls both Snapshot and Persist.
+var persistFailure = regexp.MustCompile(`^(in|its) Persist\b|, at \S+ in \S+\.Persist\b`)
+
+// findings returns the names of d. Those of fields come first, since a reply often only shows a field.
+func (c *Checker) findings(d *difference) []accept.Finding {
+	var others []accept.Finding
+	paths := d.paths
+	if f, failed := c.ofFailure(d); failed {
+		others = append(others, f)
+	} else if d.reply != nil {
+		others = append(others, c.inReply(d.check(), &d.run.calls[d.at]))
+	} else if d.warning == layoutWarning {
+		paths = fieldNames(&gostate.TwinChanges{}, d.fields)
+	} else if len(d.paths) == 0 {
+		for _, change := range d.fields {
+			paths = append(paths, c.variableSubject(change.Field))
+		}
+	}
+	return accept.Union(d.inFields(paths), others...)
+}
+
+func (d *difference) inFields(paths []string) (findings []accept.Finding) {
+	for _, path := range paths {
+		findings = accept.Union(findings, inField(d.check(), path))
+	}
+	return findings
+}
+
+// accepts reports whether a directive covers a reply or a failure after a snapshot.
+func (c *Checker) accepts(f accept.Finding) bool {
+	isAccepted := c.app.Accepted.Accepts(f)
+
+	// The owner of an ordinary package has then seen the loss, which must not leave the search undecided instead.
+	if isAccepted && !c.isFSM {
+		c.Counts.retention.kept, c.Counts.retention.observable = true, true
+	}
+	return isAccepted
+}
+
+// addFindings gives v the names of d. place is the line that has read the source, or "".
+func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
+	// In an ordinary package, a field that differs is no violation, and nondeterminism needs a flag.
+	if !c.isFSM {
+		if f, failed := c.ofFailure(d); failed && d.warning == 0 {
+			v.Findings = []accept.Finding{f}
+		} else if d.reply != nil && d.warning == 0 && d.key.Problem == sequence.ProblemSnapshots {
+			v.Findings = []accept.Finding{c.inReply(accept.Restore, &d.run.calls[d.at])}
+		}
+		return
+	}
+	v.Cause = place
+	v.InGetter = c.isInGetter(d)
+	v.Findings = c.findings(d)
+	for i, f := range v.Findings {
+		v.Findings[i].HidesDatabase = slices.Contains(c.databases, f.Subject)
+	}
+
+	// rowsBeside replaces the suspects with shapes, once all shapes of their fields are known.
+	v.Suspects = d.inFields(d.earlier)
+	for _, l := range d.suspects {
+		v.Suspects = accept.Union(v.Suspects, accept.Finding{Check: d.check(), Subject: l.Subject, Shapes: l.Shape})
+	}
+}
+
+// violateSnapshot is like judge.violate for a difference in fields or a reply that a snapshot has caused.
+func (c *Checker) violateSnapshot(d *difference) bool {
+	isNew := !c.isFSM || c.chooseKey(d)
+	c.report(d)
+	return isNew
+}
+
+// chooseKey gives d the key of its first finding that is wanted, and reports whether there is one.
+func (c *Checker) chooseKey(d *difference) bool {
+	return slices.ContainsFunc(c.findings(d), func(f accept.Finding) bool {
+		d.key = c.snapshotKey(fmt.Sprint(f, d.isLive))
+		return c.wanted(d.key)
+	})
+}
+
+// violate reports a violation of a twin, and returns whether that ends the twin. That of a raft.FSM has a key for each
+// field and reply, and its twin goes on past those that are known. One source may be read in several commands.
+func (j *judge) violate(d *difference) bool {
+	if !j.isFSM {
+		j.report(d)
+		return true
+	}
+
+	for _, f := range j.findings(d) {
+		d.key = runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d in %s", j.twin.source, f.Subject))
+		if j.wanted(d.key) {
+			j.report(d)
+			return true
+		}
+	}
+	return false
+}

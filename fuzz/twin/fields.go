@@ -1,0 +1,135 @@
+package twin
+
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+)
+
+// The Apply of a raft.FSM often returns nothing, and its readers use the fields directly. So for such a program a field
+// that differs after Restore fails by itself: as a violation if snapshots carry the difference, and otherwise as a row.
+
+// checkSaver reports a snapshot that has changed the machine's fields, unless that is known. Replicas take their
+// snapshots at different indexes.
+func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
+	before, after := saved.before(t.save), &saved.calls[t.save].outcome
+	rules := c.excusing(gostate.TwinOptions{}, accept.Snapshot)
+	found, err := c.siftWith(c.diff, pair{check: accept.Snapshot, a: before, b: after, other: c.original}, rules)
+	if err != nil {
+		return false, err
+	}
+
+	d := difference{run: saved, at: t.save, trial: t, failure: changedSaver}
+	c.reportLone(d, found.Lone)
+
+	d.fields = found.List
+	d.paths = fieldNames(&found, nil)
+	d.lost = topFields(&found)
+	if !found.Differ() || !c.chooseKey(&d) {
+		return false, nil
+	}
+	c.report(&d)
+	return true, nil
+}
+
+func (c *Checker) reportLone(d difference, lone []gostate.Lone) {
+	for _, d := range c.loneDifferences(sequence.ProblemSnapshots, d, lone) {
+		c.report(d)
+	}
+}
+
+// changedSaver is the difference.failure of checkSaver.
+const changedSaver = "Snapshot changes the machine"
+
+// checkRestored reports the differences of side from the one that has saved, and returns whether they end the trial.
+func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error) {
+	if err := c.checkRestoredLone(saved, side); err != nil {
+		return false, err
+	}
+	d := &difference{run: saved, at: side.save, trial: side.trial, fields: side.withoutLone(), paths: side.paths,
+		lost: side.lostFields}
+	if len(side.paths) > 0 && c.violateSnapshot(d) {
+		return true, nil
+	}
+
+	kept, err := c.keptVariables(saved, side)
+	if len(kept) > 0 {
+		isOther := func(change gostate.Change) bool { return !slices.Contains(kept, change.Field) }
+		c.report(&difference{key: c.snapshotKey("variable " + kept[0]), run: saved, at: side.save, trial: side.trial,
+			fields: slices.DeleteFunc(slices.Clone(side.variables), isOther), lost: kept, inVariable: true})
+	}
+	return len(kept) > 0, err
+}
+
+// checkRestoredLone reports the lone values of side. One that lags is compared with the new instance: a cache may be
+// lost, but that does not excuse a stale one.
+func (c *Checker) checkRestoredLone(saved *run, side *restored) error {
+	d := difference{run: saved, at: side.save, trial: side.trial}
+	if side.fresh == nil || len(side.lone)+len(side.fresh.lone) == 0 {
+		c.reportLone(d, side.lone)
+		return nil
+	}
+
+	rules := c.excusing(side.rules(), accept.Restore)
+	rules.IsLone = func(field string) bool {
+		return !slices.ContainsFunc(side.paths, func(path string) bool { return isWithin(field, path) })
+	}
+	found, err := c.diff(&side.fresh.outcome, &side.outcome, rules)
+	d.isKept = true
+	c.reportLone(d, found.Lone)
+	return err
+}
+
+// checkLaterFields compares the fields after the i-th call of r with o, the outcome on a restored side. A call may have
+// read a lone value, or something that is not compared, such as a field that is wrongly local.
+func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) error {
+	rules := c.excusing(side.rules(), side.laterChecks()...)
+	found, err := c.sift(pair{check: afterCalls, a: &r.calls[i].outcome, b: o, other: c.original}, rules)
+	if err != nil {
+		return err
+	}
+
+	d := difference{run: r.prefix(i + 1), at: i, trial: side.trial, fields: side.fields, restored: &side.outcome}
+	lone := c.laterLone(d, side, found.Lone)
+	if !found.Differ() && len(lone) == 0 {
+		return nil
+	}
+	if s, err := c.stabilityIn(d.run, &side.trial); s == different || err != nil {
+		return err
+	}
+
+	for _, d := range lone {
+		c.report(d)
+	}
+	if found.Differ() {
+		d.later = found.List
+		d.paths = fieldNames(&found, nil)
+		d.lost = topFields(&found)
+		d.suspects, d.earlier = side.lone, side.paths
+		c.violateSnapshot(&d)
+	}
+	return nil
+}
+
+// afterCalls is the pair.check of checkLaterFields, so that the comparisons after Restore do not use up its probes.
+const afterCalls = accept.Restore + " and calls"
+
+// laterLone returns the wanted differences for the lone values that calls have added to those of side.
+func (c *Checker) laterLone(d difference, side *restored, lone []gostate.Lone) []*difference {
+	d.shapeless = side.excused || len(side.lone)+len(side.paths) > 0
+	return slices.DeleteFunc(c.loneDifferences(sequence.ProblemSnapshots, d, lone), func(d *difference) bool {
+		// A line for an order or an empty collection must not hide a later loss.
+		isCause := func(l gostate.Lone) bool { return l.Shape&accept.Wide != 0 && isWithin(d.lone.Field, l.Field) }
+		return slices.ContainsFunc(side.lone, isCause) || !c.wanted(d.key)
+	})
+}
+
+// topFields returns the topField of each field that differs, without repetitions.
+func topFields(found *gostate.TwinChanges) (names []string) {
+	for _, f := range found.Fields {
+		names = addNames(names, topField(f.Name))
+	}
+	return names
+}

@@ -1,0 +1,162 @@
+package twin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+)
+
+// Most machines have caches and statistics, and every field of a raft.FSM is judged. A difference that no snapshot
+// carries is lone. It ends no check, so that its consequence can still show, and becomes a row (rows.go).
+// A directive with shapes only removes that row. The checks do the same work with it as without, so it hides no
+// consequence, and a search takes the same course after the paste.
+
+// pair is two states that a check expects to be equal. a is one of the original, and b one of other.
+type pair struct {
+	check accept.Check
+	a, b  *outcome
+	other *machine
+}
+
+func anyField(string) bool { return true }
+
+// sift is like compare, but sets the lone values of a raft.FSM apart. rules.IsLone may restrict those.
+func (c *Checker) sift(p pair, rules gostate.TwinOptions) (gostate.TwinChanges, error) {
+	return c.siftWith(c.compare, p, rules)
+}
+
+// siftWith is sift with c.compare or c.diff.
+func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions) (gostate.TwinChanges, error), p pair,
+	rules gostate.TwinOptions) (gostate.TwinChanges, error) {
+	if c.isFSM && !c.glancing && rules.IsLone == nil {
+		rules.IsLone = anyField
+	}
+	found, err := compare(p.a, p.b, rules)
+	if err != nil || !c.probesLone(p.check, found.Lone) {
+		return found, err
+	}
+
+	var carried gostate.TwinChanges
+	isCarried := func(field string) bool {
+		overlaps := func(l gostate.Lone) bool { return isWithin(field, l.Field) || isWithin(l.Field, field) }
+		return slices.ContainsFunc(carried.Lone, overlaps)
+	}
+	var shown []string
+	err = c.probe(p.a, p.b, p.other, func(a, b *outcome) (err error) {
+		carried, err = c.diff(a, b, gostate.TwinOptions{IsLone: anyField})
+		shown = slices.DeleteFunc(loneNames(found.Lone), func(field string) bool { return !isCarried(field) })
+		isEqual := len(carried.Lone) == 0 && !carried.Differ()
+		isViolation := len(shown) > 0 || found.Differ()
+		if isEqual || isViolation || err != nil {
+			return err
+		}
+
+		// A snapshot may write a buffer out as a part of another field.
+		moved, err := c.diffRestorations(p, a, b, rules)
+		if moved.Differ() {
+			found.Changes, found.Fields = moved.Changes, moved.Fields
+			for i := range found.List {
+				found.List[i].Path += " (restored from a later snapshot)"
+			}
+		}
+		return err
+	})
+	if len(shown) == 0 || err != nil {
+		return found, err
+	}
+
+	c.carried = addNames(c.carried, shown...)
+	mayBeLone := rules.IsLone
+	rules.IsLone = func(field string) bool { return mayBeLone(field) && !isCarried(field) }
+	return c.diff(p.a, p.b, rules)
+}
+
+// probesLone reports whether lone values get a probe. In a replay they all do, as do those that one has shown before.
+func (c *Checker) probesLone(check accept.Check, lone []gostate.Lone) (due bool) {
+	isReplay := !c.searching && c.RecordedLogs == 0
+	for _, l := range lone {
+		always := isReplay || slices.Contains(c.carried, l.Field)
+		due = always || c.isProbeDue(fmt.Sprint(check, l.Shape, l.Field)) || due
+	}
+	return due && !c.seeksRow
+}
+
+// isWithin reports whether a field is outer, or a part of it. Both are as gostate.Change.Field.
+func isWithin(field, outer string) bool {
+	rest, ok := strings.CutPrefix(field, outer)
+	return ok && (outer == "" || rest == "" || rest[0] == '.' || rest[0] == '[')
+}
+
+func withoutKeys(field string) string { return inField("", field).Subject }
+
+func loneNames(lone []gostate.Lone) (names []string) {
+	for _, l := range lone {
+		names = append(names, l.Field)
+	}
+	return names
+}
+
+func loneChanges(lone []gostate.Lone) (changes []gostate.Change) {
+	for _, l := range lone[:min(len(lone), shownChanges)] {
+		changes = append(changes, l.Change)
+	}
+	return changes
+}
+
+// loneDifferences returns d once for each lone value, with a key of its own, so that shrinking keeps that value.
+func (c *Checker) loneDifferences(problem sequence.Problem, d difference, lone []gostate.Lone) (list []*difference) {
+	for _, l := range lone {
+		c.lonePaths[l.Subject] = addNames(c.lonePaths[l.Subject], withoutKeys(l.Field))
+		switch {
+		case d.shapeless && l.Shape == l.Wider:
+			l.Shape, l.Wider = accept.Changed, accept.Wide
+		case d.shapeless:
+			l.Wider = accept.Wide
+		case problem == sequence.ProblemNondeterminism && l.Shape != accept.Order:
+			l.Shape, l.Wider = accept.Changed, accept.Changed
+		case d.isKept && l.Shape == l.Wider:
+			l.Shape, l.Wider = accept.Kept, accept.Kept
+		case d.isKept:
+			l.Wider = accept.Kept
+		}
+
+		d := d
+		d.lone = &l
+		d.lost = []string{topField(l.Field)}
+		d.fields = []gostate.Change{l.Change}
+		if d.restored != nil {
+			d.fields, d.later = nil, d.fields
+		}
+
+		d.key.Problem = problem // the names depend on it
+		d.key = runner.NewKey(problem, c.Name, fmt.Sprint("lone ", d.loneFindings()))
+		list = append(list, &d)
+	}
+	return list
+}
+
+// isLater reports whether calls lie between a Restore and the lone value of d.
+func (d *difference) isLater() bool { return d.later != nil || d.trial.overlap > 0 }
+
+// loneFindings returns all names of the lone value of d. A directive that covers any of them accepts it.
+func (d *difference) loneFindings() []accept.Finding {
+	l := d.lone
+	in := func(check accept.Check, shapes accept.Shapes) accept.Finding {
+		return accept.Finding{Check: check, Subject: l.Subject, Shapes: shapes}
+	}
+
+	// A field that differs without any cause does so in all checks.
+	names := []accept.Finding{in(d.check(), l.Shape|l.Wider), inField(d.check(), l.Field),
+		in(accept.Repetition, accept.Changed), in(accept.LateWrite, accept.Changed)}
+	for _, check := range d.trial.laterChecks() {
+		if d.isLater() && check != d.check() {
+			names = append(names, in(check, l.Shape|accept.Changed|l.Wider), inField(check, l.Field))
+		}
+	}
+	return names
+}

@@ -1,0 +1,329 @@
+package twin
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+)
+
+// Nondeterminism runs a sequence of a search on twins. It returns the differences that it has not returned before.
+func (c *Checker) Nondeterminism(t *sequence.Trace) ([]Finding, error) {
+	return c.findNew(func() error {
+		r, err := c.recordSearched(t)
+		if err != nil {
+			return err
+		}
+		return c.checkSources(r, hooks.None)
+	})
+}
+
+// Glance is like Nondeterminism, but tries only the first variations of each source, and reports no warnings.
+func (c *Checker) Glance(t *sequence.Trace) ([]Finding, error) {
+	c.glancing = true
+	defer func() { c.glancing = false }()
+	findings, err := c.Nondeterminism(t)
+	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Warning }), err
+}
+
+// glancedVariations is the number of variations of a source that Glance tries, and at most one is reinstalled.
+const glancedVariations = 3
+
+// Window is the number of calls at the end of a search's sequence in which twins always differ.
+const Window = 16
+
+// wholeEvery says how often they differ in all calls.
+const wholeEvery = 5
+
+// checkSources runs the twins of r. only, unless it is None, is the one source to vary.
+func (c *Checker) checkSources(r *run, only hooks.Source) error {
+	// What is new in a search's sequence is its end. Only every few times do twins differ from its beginning.
+	initial := r.initial.reads
+	whole := len(r.calls) <= Window || c.searches%wholeEvery == 1 && (!c.Deep || len(r.calls) <= usualSteps)
+	if c.searching && !whole {
+		r.window, initial = len(r.calls)-Window, reads{}
+	}
+	read := r.reads()
+
+	for source := hooks.MapOrder; source < hooks.Sources; source++ {
+		list := variationsOf(source, &initial, &read)
+		if c.glancing {
+			list = glanced(list)
+		}
+		check := c.checkVariation
+		switch source {
+		case hooks.Zone:
+			check = c.checkZone
+		case hooks.Clock:
+			check = c.checkClock
+		}
+
+		for _, v := range list {
+			if only != hooks.None && source != only || c.violated() || c.ended() {
+				break
+			}
+			if err := check(r, v, c.report); err != nil {
+				return err
+			}
+		}
+	}
+
+	if !c.ended() {
+		if !c.isFSM { // raft and the libraries of a server read every source as they start
+			read.add(initial)
+		}
+		c.Counts.addSequence(r, &read)
+	}
+	return nil
+}
+
+func glanced(list []variation) []variation {
+	shared := slices.IndexFunc(list, func(v variation) bool { return v.reinstalled })
+	if shared < 0 {
+		shared = len(list)
+	}
+	return slices.Concat(list[:min(shared, glancedVariations)], list[shared:min(shared+1, len(list))])
+}
+
+// twin is a variation under way.
+type twin struct {
+	variation
+	*machine
+	run *run
+	// first is the index of the first call that may differ, and outcomes has those of the calls from it on.
+	first    int
+	outcomes []outcome
+}
+
+// withTwin calls use with a twin of r, in the state before its first call that may differ.
+func (c *Checker) withTwin(r *run, v variation, use func(*twin) error) (err error) {
+	t := &twin{variation: v, machine: c.original, run: r}
+	start := r.initial
+
+	if v.reinstalled {
+		key := v.installation()
+		if t.machine = c.reinstalled[key]; t.machine == nil {
+			if t.machine, err = c.install(c.engine, key); err != nil {
+				return err
+			}
+			c.reinstalled[key] = t.machine
+		}
+		start = &t.initial
+	} else if !actsLater(v.source) || r.initial.reads[v.source] == 0 {
+		isRead := func(c call) bool { return c.reads[v.source] > 0 }
+		t.first = r.window + max(0, slices.IndexFunc(r.calls[r.window:], isRead))
+		start = r.before(t.first)
+	}
+
+	defer t.mark()()
+	if err := t.Restore(start.state); err != nil {
+		return err
+	}
+	if err = use(t); err == errTooSlow {
+		c.Counts.tooSlow++
+		return nil
+	}
+	return err
+}
+
+// next applies the twin's next call.
+func (t *twin) next() (*outcome, error) {
+	i := t.first + len(t.outcomes)
+	settings, time := t.at(t.run, t.first, i)
+	t.waitUntil(time)
+
+	// Only timers may notice the machine's other time. A read of the clock would otherwise be blamed on one.
+	if t.source == hooks.Timer {
+		settings.Drift = t.run.calls[i].time - t.Explorer.Time()
+	}
+
+	o, err := t.send(&t.run.calls[i], settings)
+	t.outcomes = append(t.outcomes, o)
+	return &o, err
+}
+
+// reads reports whether an outcome of the twin or the original has read what the twin varies.
+func (v *variation) reads(outcomes ...*outcome) bool {
+	return slices.ContainsFunc(outcomes, func(o *outcome) bool {
+		return o.reads[v.source] > 0 || v.source == hooks.Timer && o.reads[hooks.Clock] > 0
+	})
+}
+
+// rules returns those for a comparison of the twin with the original.
+func (v *variation) rules() gostate.TwinOptions {
+	rules := gostate.TwinOptions{Rehashed: v.source == hooks.HashSeed}
+	if v.source == hooks.Zone {
+		rules.LocalOffset = hooks.ZoneOffset(v.variant)
+	}
+	return rules
+}
+
+// checkVariation runs one twin of r up to its first violation, and reports its differences.
+func (c *Checker) checkVariation(r *run, v variation, report func(*difference)) error {
+	return c.withTwin(r, v, func(t *twin) error {
+		j := judge{Checker: c, twin: t, report: report}
+		return j.judge()
+	})
+}
+
+// checkClock is checkVariation for the clock. If all calls are slower alike, a histogram of their durations only seems
+// reordered, while a search's window changes its counts. So a second twin then differs only in the last read.
+func (c *Checker) checkClock(r *run, v variation, report func(*difference)) error {
+	isReordered := false
+	err := c.checkVariation(r, v, func(d *difference) {
+		isReordered = isReordered || d.lone != nil && d.lone.Shape == accept.Order
+		report(d)
+	})
+	if !isReordered || c.violated() || err != nil {
+		return err
+	}
+
+	late := *r
+	for i := range r.calls {
+		if k := &r.calls[i]; !k.query && k.reads[hooks.Clock] > 0 {
+			late.window = i
+		}
+	}
+	return c.checkVariation(&late, v, report)
+}
+
+// judge compares one twin with the original.
+type judge struct {
+	*Checker
+	twin   *twin
+	report func(*difference)
+	// equalUntil is the number of the twin's outcomes whose fields are known to be equal.
+	equalUntil int
+}
+
+func (j *judge) judge() error {
+	t, calls := j.twin, j.twin.run.calls
+	if t.reinstalled {
+		if violated, err := j.compareFields(-1, t.run.initial, &t.initial); violated || err != nil {
+			return err
+		}
+	}
+
+	compared := t.Work
+	for i := t.first; i < len(calls); i++ {
+		original := &calls[i]
+		o, err := t.next()
+		if err != nil {
+			return err
+		}
+
+		// A query is in no log, so it may read what it likes, and list in any order.
+		read := t.reads(o, &original.outcome)
+		var reply replyDiff
+		if !original.query || !read {
+			if reply, err = j.compareReplies(original, o, t.rules()); err != nil {
+				return err
+			}
+		}
+		if original.query && reply.likeness == reordered {
+			reply = replyDiff{}
+		}
+		differs := reply.private || reply.likeness != equal
+		if differs && j.app.Accepted.Accepts(j.inReply(t.check(), original)) {
+			reply = replyDiff{}
+		}
+		if reply.private && reply.likeness == equal {
+			d := j.difference(i, gostate.TwinChanges{})
+			d.reply = &o.result
+			d.omitted = reply.omitted
+			j.warn(d, privateWarning)
+		}
+
+		// A large state is compared less often. That misses only a difference that a later call overwrites.
+		affordable := !j.searching || 2*(t.Work-compared) >= j.lastCompareWork
+		if reply.likeness != equal || read && !original.query && affordable || i == len(calls)-1 {
+			compared = t.Work
+			if violated, err := j.catchUp(reply); violated || err != nil {
+				return err
+			}
+		}
+	}
+	return j.compareVariables()
+}
+
+// catchUp compares the fields after the twin's latest call, whose reply may differ. It reports the first call since the
+// last comparison that shows a violation.
+func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
+	t := j.twin
+	last := len(t.outcomes) - 1
+	found, err := j.compareData(t.first+last, &t.run.calls[t.first+last].outcome, &t.outcomes[last])
+	if err != nil {
+		return false, err
+	}
+
+	fieldsDiffer := found.Differ()
+	for n := j.equalUntil; n < last && fieldsDiffer; n++ {
+		violated, err := j.compareFields(t.first+n, &t.run.calls[t.first+n].outcome, &t.outcomes[n])
+		if violated || err != nil {
+			return violated, err
+		}
+	}
+	j.equalUntil = last + 1
+
+	d := j.difference(t.first+last, found)
+	switch {
+	case reply.likeness != equal:
+		d.omitted = reply.omitted
+		d.reply = &t.outcomes[last].result
+		d.suspects, d.earlier = found.Lone, d.paths
+		d.fields = append(d.fields, loneChanges(found.Lone)...)
+	case found.LayoutOnly:
+		j.warn(d, layoutWarning)
+		return false, nil
+	case !fieldsDiffer:
+		return false, nil
+	}
+	return j.violate(d), nil
+}
+
+// compareFields reports a difference between the states after the call with the index at.
+func (j *judge) compareFields(at int, original, other *outcome) (violated bool, err error) {
+	found, err := j.compareData(at, original, other)
+	switch {
+	case err != nil || len(found.List) == 0:
+		return false, err
+	case found.LayoutOnly:
+		j.warn(j.difference(at, found), layoutWarning)
+		return false, nil
+	}
+	return j.violate(j.difference(at, found)), nil
+}
+
+// compareData compares the states after the call with the index at. It reports the lone values.
+func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, error) {
+	rules := j.excusing(j.twin.rules(), j.twin.check())
+	found, err := j.sift(pair{check: j.twin.check(), a: original, b: other, other: j.twin.machine}, rules)
+
+	d := j.difference(at, gostate.TwinChanges{})
+	for _, d := range j.loneDifferences(sequence.ProblemNondeterminism, *d, found.Lone) {
+		j.report(d)
+	}
+	return found, err
+}
+
+func (j *judge) difference(at int, found gostate.TwinChanges) *difference {
+	t := j.twin
+	method := ""
+	if at >= 0 {
+		method = t.run.calls[at].export
+	}
+	key := runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d %s", t.source, method))
+	return &difference{key: key, run: t.run, at: at, fields: found.List, layoutToo: found.LayoutToo,
+		paths: fieldNames(&found, nil), variation: t.variation}
+}
+
+// warn reports d as a warning. Such a difference stays for all later calls, so its key has no method.
+func (j *judge) warn(d *difference, kind warningKind) {
+	d.warning = kind
+	d.key = runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d warning %d", j.twin.source, kind))
+	j.report(d)
+}

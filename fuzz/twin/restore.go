@@ -1,0 +1,305 @@
+package twin
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/command"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// trial is one way to save and restore in a sequence.
+type trial struct {
+	// save is the number of calls before Snapshot, and lag that of the calls before Restore, on the other side.
+	save, lag int
+	// overlap is the number of those before save that a raft.FSM gets between Snapshot and Persist (persist.go).
+	overlap int
+	// saveOrder and restoreOrder are the entries at which small maps begin.
+	saveOrder, restoreOrder uint8
+	shortReads              bool
+	// delay is the time from Snapshot to Restore. It passes on both sides.
+	delay time.Duration
+	// zone, unless it is 0, is hooks.East or hooks.West: the time zone of the other side, which then does not lag.
+	zone hooks.Mode
+}
+
+// restoreTime returns the time of the Restore after a call of Snapshot.
+func (t *trial) restoreTime(snapshot *call) int64 {
+	return snapshot.time + min(int64(t.delay), runner.LastTime-snapshot.time)
+}
+
+// restored is the other side, directly after Restore.
+type restored struct {
+	trial
+	outcome
+	// fields are its first differences from the side that has saved. lost names all that are more than layout.
+	fields []gostate.Change
+	lost   []string
+	// lostFields has the fields among them, each as its topField, without package variables.
+	lostFields []string
+	// paths has their whole names.
+	paths []string
+	// variables has the differences in those.
+	variables []gostate.Change
+	// lone has the lone values. They end fields, and are not in lost.
+	lone []gostate.Lone
+	// excused is set if a directive without shapes has left out a difference.
+	excused bool
+	// fresh is the new instance with the same snapshot, if this one lags and that one has passed.
+	fresh *restored
+	// private has the fields that are private parts of objects which clients may receive.
+	private []gostate.Member
+}
+
+func (r *restored) differs() bool { return len(r.lost)+len(r.lone) > 0 }
+
+// hasLoneAround reports whether a field lies within one of the lone values.
+func (r *restored) hasLoneAround(field string) bool {
+	return slices.ContainsFunc(r.lone, func(l gostate.Lone) bool { return isWithin(field, l.Field) })
+}
+
+func (r *restored) withoutLone() []gostate.Change {
+	return r.fields[:len(r.fields)-len(loneChanges(r.lone))]
+}
+
+// rules returns those for a comparison with the side that has saved.
+func (r *restored) rules() gostate.TwinOptions {
+	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0,
+		LocalOffset: r.zone.LocalOffset()}
+}
+
+// replyRules returns those for its replies. A cache in a stored object stays a warning if a method returns the object.
+func (r *restored) replyRules() gostate.TwinOptions {
+	rules := r.rules()
+	rules.Ignored = r.private
+	return rules
+}
+
+// snapshotFuel is what Snapshot and Restore are expected to need. call.maxFuel allows several times that.
+const snapshotFuel = 500_000_000
+
+// save returns the first t.save calls of r, and then a call of Snapshot. It returns nil if that has failed.
+func (c *Checker) save(r *run, t trial) (*run, error) {
+	m, saved := c.original, r.prefix(t.save)
+	if c.isFSM && !slices.ContainsFunc(r.calls[:t.begin()], isEntry) { // Raft then has nothing to save
+		return nil, nil
+	}
+	if err := m.Restore(r.before(t.begin()).state); err != nil {
+		return nil, err
+	}
+	if t.overlap > 0 {
+		if ok, err := c.beginSnapshot(r, t); !ok {
+			return nil, c.unlessTooSlow(err)
+		}
+	}
+
+	snapshot := call{export: metadata.SnapshotExport, time: m.Explorer.Time(), trace: r.traceUntil(t.save),
+		settings: hooks.Settings{Serial: snapshotSerial, Source: hooks.MapOrder, Variant: t.saveOrder}}
+	snapshot.result.Fuel = snapshotFuel
+	o, err := m.send(&snapshot, snapshot.settings)
+	if err == errTooSlow || isTooLarge(&o.result) {
+		c.Counts.tooSlow++
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	// A program may have nothing to save yet. Raft then tries again later.
+	if o.result.Status == fsm.StatusRejected {
+		if isNew, err := c.isLikeNew(saved); isNew || err != nil {
+			c.Counts.refusedWhenNew = true
+			return nil, err
+		}
+	}
+
+	if o.result.Status == fsm.StatusRejected && slices.ContainsFunc(saved.calls, c.isNoise) {
+		c.Counts.refusedAfterNoise = true
+		return nil, nil
+	}
+
+	snapshot.outcome = o
+	if t.delay > 0 {
+		m.waitUntil(t.restoreTime(&snapshot))
+		snapshot.state = m.outcome(o.result).state
+	}
+	saved.calls = append(saved.calls, snapshot)
+	if o.result.Status != fsm.StatusReplied {
+		c.reportFailure("Snapshot", saved, t, &o.result)
+		return nil, nil
+	}
+	if c.isFSM && t.overlap == 0 {
+		if changed, err := c.checkSaver(saved, t); changed || err != nil {
+			return nil, err
+		}
+	}
+	return saved, nil
+}
+
+// reportFailure reports the last call of the original machine, which is one of Snapshot or Restore.
+func (c *Checker) reportFailure(method string, saved *run, t trial, reply *fsm.Result) {
+	d := &difference{key: c.snapshotKey(method), run: saved, at: t.save, trial: t, failure: method, reply: reply,
+		unsetField: c.original.UnsetField(c.Name, reply)}
+	if d.unsetField != "" {
+		d.warning = unsetWarning
+		d.key = c.snapshotKey(method + " without " + d.unsetField)
+		c.Counts.unset = addNames(c.Counts.unset, d.unsetField)
+	} else if c.mayBeDueToGuess(saved, reply) {
+		d.warning = payloadWarning
+		d.key = c.snapshotKey(method + " of a generated payload")
+	}
+	c.report(d)
+}
+
+// mayBeDueToGuess reports whether Snapshot or Restore may have failed on a generated payload that the program has
+// stored, and whose type was guessed.
+func (c *Checker) mayBeDueToGuess(saved *run, reply *fsm.Result) bool {
+	failsOnRequest := reply.Status == fsm.StatusTrapped && c.target.FailsOn(c.Name, sequence.ProblemTrap)
+	if failsOnRequest || !command.IsTypeMismatch(reply.Text) {
+		return false
+	}
+	return slices.ContainsFunc(saved.calls, func(k call) bool {
+		return !c.target.IsGiven(c.app, k.arg) && c.app.Last.Commands[k.export].KeepsGuess(k.arg)
+	})
+}
+
+// isNoise reports whether k gives a raft.FSM whose commands are all known an entry that is none of them. The machine
+// may take that for a corrupt log, and refuse snapshots from then on.
+func (c *Checker) isNoise(k call) bool {
+	commands := c.app.Last.Commands[k.export]
+	if !c.isFSM || !isEntry(k) || commands == nil || commands.Unknown != "" {
+		return false
+	}
+	return commands.IsNoCommand(k.arg)
+}
+
+// unlessTooSlow returns err, but only counts an errTooSlow.
+func (c *Checker) unlessTooSlow(err error) error {
+	if err == errTooSlow {
+		c.Counts.tooSlow++
+		return nil
+	}
+	return err
+}
+
+// isLikeNew reports whether the calls of r have left the state as New made it, as refused updates do.
+func (c *Checker) isLikeNew(r *run) (bool, error) {
+	if !r.changesState() || c.first == nil {
+		return !r.changesState(), nil
+	}
+	changed, err := c.changedSinceNew(r.before(len(r.calls)), gostate.TwinOptions{})
+	return len(changed) == 0, err
+}
+
+// isTooLarge reports whether a call has met one of Lockstep's own limits on messages, which another Raft does not have.
+func isTooLarge(r *fsm.Result) bool {
+	longReply := r.Status == fsm.StatusTrapped && strings.Contains(r.Text, "msg_reply_data_append")
+	return longReply || r.Status == fsm.StatusRefused
+}
+
+// restore gives the snapshot at the end of saved to the state after t.lag calls. It returns nil if that has failed.
+// fresh is as in restored.
+func (c *Checker) restore(saved *run, t trial, fresh *restored) (*restored, error) {
+	m, snapshot := c.original, &saved.calls[t.save]
+	if err := m.Restore(saved.before(t.lag).state); err != nil {
+		return nil, err
+	}
+	if t.overlap > 0 { // the calls after Snapshot are still to come, each at its time
+		m.waitUntil(saved.calls[t.begin()-1].time)
+	} else {
+		m.waitUntil(t.restoreTime(snapshot))
+	}
+
+	restore := call{export: metadata.RestoreExport, arg: snapshot.result.Reply}
+	restore.result.Fuel = snapshotFuel
+	settings := hooks.Settings{Mode: t.zone, Serial: restoreSerial, Source: hooks.MapOrder, Variant: t.restoreOrder}
+	if t.shortReads {
+		settings.Mode |= hooks.ShortReads
+	}
+	o, err := m.send(&restore, settings)
+	if err == errTooSlow || isTooLarge(&o.result) {
+		c.Counts.tooSlow++
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.result.Status != fsm.StatusReplied {
+		c.reportFailure("Restore", saved, t, &o.result)
+		return nil, nil
+	}
+
+	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
+	c.noteZone(&o)
+	side := &restored{trial: t, outcome: o, fresh: fresh}
+	if t.overlap > 0 {
+		return side, nil
+	}
+	return c.judgeRestored(saved, side)
+}
+
+// judgeRestored compares a side with the one that has saved. It returns side if calls are to follow.
+func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
+	t := side.trial
+	if err := c.compareRestored(side, &saved.calls[t.save].outcome); err != nil {
+		return nil, err
+	}
+	if side.differs() && t.zone != 0 {
+		if s, err := c.stabilityIn(saved, &t); s == different || err != nil {
+			return nil, err
+		}
+	}
+	if c.isFSM {
+		if lost, err := c.checkRestored(saved, side); lost || err != nil {
+			return nil, err
+		}
+	}
+
+	if err := c.noteRetention(saved.before(t.save), side); err != nil {
+		return nil, err
+	}
+	isViolation := c.isFSM && len(side.paths) > 0
+	if len(side.lost) > 0 && !isViolation {
+		c.report(&difference{key: c.snapshotKey("field " + topField(side.fields[0].Field)), run: saved, at: t.save,
+			trial: t, fields: side.fields, warning: fieldWarning})
+	}
+	c.Counts.addRestore(saved.prefix(t.save), t)
+	return side, c.checkProperties(saved, t.save, side, &side.outcome)
+}
+
+// compareRestored finds the fields and package variables in which side differs from the one that has saved.
+func (c *Checker) compareRestored(side *restored, saver *outcome) error {
+	rules := c.excusing(side.rules(), accept.Restore)
+	found, err := c.sift(pair{check: accept.Restore, a: saver, b: &side.outcome, other: c.original}, rules)
+	if err != nil {
+		return err
+	}
+	side.lone = found.Lone
+	side.excused = found.Excused
+
+	variables, err := c.compareVariables(saver, &side.outcome, rules)
+	if found.LayoutOnly && len(variables) > 0 {
+		found.List = nil
+	}
+	side.fields = slices.Concat(found.List, variables, loneChanges(side.lone))
+	side.variables = variables
+	side.private = found.Private
+	side.lostFields = topFields(&found)
+	side.paths = fieldNames(&found, nil)
+	side.lost = fieldNames(&found, variables)
+	return err
+}
+
+// topField returns the first step of a path, or the whole name of a package variable.
+func topField(path string) string {
+	path, _, _ = strings.Cut(path, "[")
+	return cmp.Or(path, "the state")
+}

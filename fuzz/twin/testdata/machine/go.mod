@@ -1,0 +1,3 @@
+module github.com/lockstep-raft/lockstep/fuzz/twin/testdata/machine
+
+go 1.24

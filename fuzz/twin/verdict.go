@@ -1,0 +1,368 @@
+package twin
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/fuzz/sequence"
+	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
+	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Counts say what a Checker has compared, and what it could not.
+type Counts struct {
+	// sequences counts those that have changed the state, and reading those of them that have read each source.
+	sequences uint64
+	reading   [hooks.Sources]uint64
+	// restores counts the snapshots of changed states that were restored into new instances, and lagging into others.
+	restores, lagging uint64
+	callsAfterRestore uint64
+	retention         retention
+	// overlaps counts the snapshots that were persisted after later calls. blocksApply is set if an open one has made
+	// a call wait, and live as difference.isLive.
+	overlaps          uint64
+	blocksApply, live bool
+	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
+	refusedWhenNew bool
+	// refusedAfterNoise is set if it has returned one after an entry that was no command.
+	refusedAfterNoise bool
+
+	// tooSlow counts the runs that have ended at one of Lockstep's limits.
+	tooSlow uint64
+	// unreadable says why no field can be read, or is "". skipped has the parts of the state that were not compared.
+	unreadable string
+	skipped    []string
+	// unstable has the methods whose replies after a Restore were not compared, since they depend on an order.
+	unstable []string
+	// unordered has the queries whose order after a Restore was put down to local fields.
+	unordered []string
+	// private has the methods whose replies after a Restore differed in private fields.
+	private []string
+	// otherOffsets has those whose times had the offset of the restored side's zone.
+	otherOffsets []string
+	// localTimes has the fields and replies whose times had the offset of each twin's own zone.
+	localTimes []string
+	// telemetry has the libraries whose insides were not compared.
+	telemetry []string
+	// guesses has the differences that were taken for layout.
+	guesses []string
+	// unset has the fields of the unsetWarnings.
+	unset []string
+}
+
+// maxCounted limits the lists in Counts, and maxNamed the part of one that a verdict shows.
+const maxCounted, maxNamed = 1000, 5
+
+// shortened returns the first names of a list, and then the number of the others.
+func shortened(names []string) []string {
+	if len(names) <= maxNamed {
+		return names
+	}
+	return append(names[:maxNamed:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
+}
+
+func listed(names []string) string { return strings.Join(shortened(names), ", ") }
+
+func addNames(list []string, names ...string) []string {
+	for _, name := range names {
+		if len(list) < maxCounted && !slices.Contains(list, name) {
+			list = append(list, name)
+		}
+	}
+	return list
+}
+
+func (n *Counts) addSkipped(parts ...string) { n.skipped = addNames(n.skipped, parts...) }
+func (n *Counts) addUnstable(method string)  { n.unstable = addNames(n.unstable, method) }
+
+func (n *Counts) addComparison(found *gostate.TwinChanges) {
+	n.addSkipped(found.NotCompared()...)
+	n.telemetry = addNames(n.telemetry, found.Telemetry...)
+	for _, g := range found.Guesses {
+		n.guesses = addNames(n.guesses, g.String())
+	}
+}
+
+func (n *Counts) addSequence(r *run, read *reads) {
+	if r.cut {
+		n.tooSlow++
+	}
+	if !r.changesState() {
+		return
+	}
+	n.sequences++
+	for source := range read {
+		n.reading[source] += uint64(min(read[source], 1))
+	}
+}
+
+func (n *Counts) addRestore(saved *run, t trial) {
+	switch {
+	case !saved.changesState():
+	case t.lag == 0:
+		n.restores++
+	default:
+		n.lagging++
+	}
+}
+
+// Totals has the counts of each program.
+type Totals map[*Program]*Counts
+
+// Add adds the counts of a checker.
+func (t Totals) Add(c *Checker) {
+	n, other := cmp.Or(t[c.Program], &Counts{}), &c.Counts
+	t[c.Program] = n
+
+	n.sequences += other.sequences
+	for i := range n.reading {
+		n.reading[i] += other.reading[i]
+	}
+	n.restores += other.restores
+	n.lagging += other.lagging
+	n.callsAfterRestore += other.callsAfterRestore
+	n.overlaps += other.overlaps
+	n.blocksApply = n.blocksApply || other.blocksApply
+	n.live = n.live || other.live
+	n.retention.add(&other.retention)
+	n.refusedWhenNew = n.refusedWhenNew || other.refusedWhenNew
+	n.refusedAfterNoise = n.refusedAfterNoise || other.refusedAfterNoise
+	n.tooSlow += other.tooSlow
+	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
+	n.addSkipped(other.skipped...)
+	n.unstable = addNames(n.unstable, other.unstable...)
+	n.unordered = addNames(n.unordered, other.unordered...)
+	n.private = addNames(n.private, other.private...)
+	n.otherOffsets = addNames(n.otherOffsets, other.otherOffsets...)
+	n.localTimes = addNames(n.localTimes, other.localTimes...)
+	n.unset = addNames(n.unset, other.unset...)
+	n.guesses = addNames(n.guesses, other.guesses...)
+	n.telemetry = addNames(n.telemetry, other.telemetry...)
+}
+
+// Amend adds the checks that failOn names, and those that are on by default, to a result that has its verdict. It makes
+// the result undecided if one that is required has judged nothing.
+func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
+	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
+	if !named && !target.Config.UsesTwins() || r.Verdict == runner.Violation && len(r.Consequences()) > 0 {
+		return
+	}
+
+	var passed, gaps []string
+	undecided := ""
+	programs := slices.SortedFunc(maps.Keys(t), func(a, b *Program) int { return cmp.Compare(a.Name, b.Name) })
+	for _, p := range programs {
+		requires := func(problem sequence.Problem) bool { return failOn.Has(problem) || target.Requires(p.Name, problem) }
+		fails := func(problem sequence.Problem) bool {
+			return requires(problem) || (r.Replays == nil && target.FailsOn(p.Name, problem))
+		}
+		if !fails(sequence.ProblemNondeterminism) && !fails(sequence.ProblemSnapshots) {
+			continue
+		}
+
+		v := programVerdict{Program: p, Counts: t[p], replay: r.Replays != nil}
+		if len(target.Apps) > 1 {
+			v.of = " of " + p.Name
+		}
+		if fails(sequence.ProblemNondeterminism) {
+			passed, undecided = append(passed, v.agreed()), cmp.Or(undecided, v.whyNoTwins())
+		}
+		switch why := v.whyNoRestores(); {
+		case !fails(sequence.ProblemSnapshots):
+		case p.Pair && why != "" && !requires(sequence.ProblemSnapshots) && len(v.retention.lost) == 0:
+			gaps = append(gaps, "the search has judged too little of Snapshot and Restore"+v.of)
+		case p.Pair:
+			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, why)
+			if undecided == "" {
+				gaps = append(gaps, v.retentionGaps()...)
+			}
+		default:
+			gaps = append(gaps, p.missingPair())
+		}
+
+		// The user must learn of it with the rows, or accepting those would leave the search undecided.
+		losesVariable := p.isFSM && !v.replay && len(v.retention.lost) > 0
+		if losesVariable && r.Verdict == runner.Violation {
+			r.Notes = append(r.Notes, display.OneLine(v.whyNotRetained())+".")
+		}
+		gaps = append(gaps, p.warned(r.Warnings)...)
+		gaps = append(gaps, v.gaps()...)
+	}
+	for _, a := range target.Apps {
+		if named && !slices.ContainsFunc(programs, func(p *Program) bool { return p.Name == a.Name }) {
+			gaps = append(gaps, a.Name+" had no twins, since it was not given as a Go package's source")
+		}
+	}
+
+	if r.Verdict == runner.Held && undecided != "" {
+		r.Conclude(runner.Undecided, runner.Say("%s", undecided).And(runner.Clauses(runner.Reason, gaps...)))
+	}
+	r.AddTwinSummary(runner.Clauses(runner.Sentence, passed...).And(runner.Clauses(runner.TwinCaveat, gaps...)))
+}
+
+// warned returns a clause for each warning of the program's nondeterminism.
+func (p *Program) warned(warnings []*runner.Failure) (clauses []string) {
+	for _, w := range warnings {
+		if w.Problem == sequence.ProblemNondeterminism && w.Canister == p.Name {
+			reason, _, _ := strings.Cut(w.Reason, "; no ")
+			clauses = addNames(clauses, fmt.Sprintf("%s %s (see the warning)", w.Subject, reason))
+		}
+	}
+	return clauses
+}
+
+// programVerdict words the counts of one program.
+type programVerdict struct {
+	*Program
+	*Counts
+	// of names the program, if there are several.
+	of     string
+	replay bool
+}
+
+func (v programVerdict) agreed() string {
+	var read []string
+	for _, group := range []struct {
+		name    string
+		sources []hooks.Source
+	}{
+		{"map order", []hooks.Source{hooks.MapOrder}},
+		{"the order of a select", []hooks.Source{hooks.Select}},
+		{"the order of goroutines", []hooks.Source{hooks.Goroutines}},
+		{"random numbers", []hooks.Source{hooks.Random, hooks.HashSeed}},
+		{"the clock", []hooks.Source{hooks.Clock, hooks.Timer, hooks.Zone}},
+	} {
+		var n uint64
+		for _, source := range group.sources {
+			n = max(n, v.reading[source])
+		}
+		if n > 0 {
+			read = append(read, display.Count(n, "")+" read "+group.name)
+		}
+	}
+
+	sequences := display.Count(v.sequences, "sequence")
+	if read == nil {
+		return fmt.Sprintf("The updates%s read no order, no random numbers and no clock in %s", v.of, sequences)
+	}
+	if last := len(read) - 1; last > 1 {
+		read = []string{strings.Join(read[:last], ", "), read[last]}
+	}
+	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.of, sequences, strings.Join(read, " and "))
+}
+
+func (v programVerdict) restored() string {
+	text := fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.of,
+		display.Count(v.restores, "new instance"), display.Count(v.lagging, "lagging one"),
+		display.Count(v.callsAfterRestore, "call"))
+	if v.overlaps > 0 {
+		text += fmt.Sprintf(", as did %s with commands between Snapshot and Persist", display.Count(v.overlaps, "replica"))
+	}
+	return text
+}
+
+func (v programVerdict) whyNoTwins() string {
+	const flag = "--fail-on " + string(sequence.ProblemNondeterminism)
+	switch {
+	case len(v.Hidden) > 0:
+		return fmt.Sprintf("%s cannot vary %s with the version of Go that built %s", flag,
+			strings.Join(v.Hidden, ", "), v.Name)
+	case v.unreadable != "":
+		return fmt.Sprintf("%s compared only the replies of %s: %s", flag, v.Name, v.unreadable)
+	case v.sequences == 0 && (!v.replay || v.tooSlow > 0):
+		return fmt.Sprintf("%s judged nothing: no sequence with an update of %s ran on twins", flag, v.Name)
+	}
+	return ""
+}
+
+func (v programVerdict) whyNoRestores() string {
+	const flag = "--fail-on " + string(sequence.ProblemSnapshots)
+	switch {
+	case len(v.Hidden) > 0:
+		return fmt.Sprintf("%s cannot hold %s equal with the version of Go that built %s", flag,
+			strings.Join(v.Hidden, ", "), v.Name)
+	case v.isFSM && v.unreadable != "":
+		return fmt.Sprintf("%s compared only the replies of %s: %s", flag, v.Name, v.unreadable)
+	case v.replay && v.tooSlow == 0:
+	case v.restores == 0, v.unset != nil && !v.retention.changed && !v.retention.kept:
+		return fmt.Sprintf("%s judged nothing: no snapshot of %s was restored after an update", flag, v.Name)
+	case v.callsAfterRestore == 0:
+		return fmt.Sprintf("%s judged nothing: no call of %s ran after a Restore", flag, v.Name)
+	case !v.replay: // one sequence may well change nothing but a cache
+		return v.whyNotRetained()
+	}
+	return ""
+}
+
+// gaps returns clauses about what was not compared.
+func (v programVerdict) gaps() (clauses []string) {
+	for _, field := range v.unset {
+		clauses = append(clauses, metadata.UnsetCaveat(field))
+	}
+	if len(v.Local) > 0 {
+		var names []string
+		for _, f := range v.Local {
+			name := strings.TrimPrefix(f.Type+"."+f.Name, ".")
+			if f.Package != v.Own[len(v.Own)-1] {
+				name = path.Base(f.Package) + "." + name
+			}
+			names = append(names, name)
+		}
+		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
+	}
+	if len(v.guesses) > 0 {
+		clauses = append(clauses, "differences"+v.of+" were guessed to be layout, not data: "+listed(v.guesses))
+	}
+	if len(v.telemetry) > 0 {
+		clauses = append(clauses, "the insides of "+listed(v.telemetry)+" counted as local")
+	}
+	if len(v.skipped) > 0 {
+		parts := strings.Join(shortened(v.skipped), "; ")
+		clauses = append(clauses, "a part of the state"+v.of+" was not compared ("+parts+")")
+	}
+	if len(v.unstable) > 0 {
+		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
+			"(see --fail-on %s)", listed(v.unstable), sequence.ProblemNondeterminism))
+	}
+	if len(v.unordered) > 0 {
+		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
+	}
+	if len(v.private) > 0 {
+		clauses = append(clauses, "private fields in replies of "+listed(v.private)+" differed after Restore")
+	}
+	if len(v.otherOffsets) > 0 {
+		clauses = append(clauses, "after Restore, times in replies of "+listed(v.otherOffsets)+
+			" have the host's offset")
+	}
+	if len(v.localTimes) > 0 {
+		clauses = append(clauses, "times"+v.of+" in time.Local have each host's offset, and only their instants were "+
+			"compared (call UTC if they are encoded): "+listed(slices.Sorted(slices.Values(v.localTimes))))
+	}
+	if v.live {
+		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+
+			"was not checked for data races")
+	}
+	if v.blocksApply {
+		clauses = append(clauses, "an open snapshot"+v.of+" blocks Apply, so not all commands ran before Persist")
+	} else if v.isFSM && v.overlaps == 0 && v.restores > 0 && !v.replay {
+		clauses = append(clauses, "no command"+v.of+" ran between Snapshot and Persist")
+	}
+	if v.refusedWhenNew {
+		clauses = append(clauses, v.Name+".Snapshot fails before the first change, which is allowed")
+	}
+	if v.refusedAfterNoise {
+		clauses = append(clauses, v.Name+".Snapshot fails after an invalid entry, which is allowed")
+	}
+	if v.tooSlow > 0 {
+		runs := display.Count(v.tooSlow, "run") + v.of
+		clauses = append(clauses, runs+" ended early at a slow call, a large snapshot or the end of the clock")
+	}
+	return clauses
+}

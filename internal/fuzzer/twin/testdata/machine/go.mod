@@ -1,3 +1,0 @@
-module github.com/lockstep-raft/lockstep/internal/fuzzer/twin/testdata/machine
-
-go 1.24
