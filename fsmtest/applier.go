@@ -3,7 +3,7 @@ package fsmtest
 import (
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 // applier applies entries on a separate goroutine while a snapshot is written: some before the first write, and one at

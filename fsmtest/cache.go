@@ -3,7 +3,7 @@ package fsmtest
 import (
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 const probes = 32 // the most commands that runner.learnCaches tries

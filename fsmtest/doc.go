@@ -24,7 +24,7 @@
 //
 // Memory is compared by reflection, through unexported fields, pointers, containers and cycles. This finds fields that
 // the snapshot omits, which a comparison of snapshots would miss. The comparer is that of cluster fuzz
-// (internal/fsmjudge/image). Functions, channels, locks, loggers, files and connections are skipped. State in such
+// (fsmtest/judge/image). Functions, channels, locks, loggers, files and connections are skipped. State in such
 // places is compared through the snapshots that a machine writes after Restore (unseen.go), and those of machines that
 // apply the commands at different times (unseen_clock.go).
 // With [Options.Open], machines also restart on their own disk (restart.go).

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 // recordingFSM is the raft.FSM that one incarnation's raft calls. It forwards the calls to the state machine under

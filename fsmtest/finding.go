@@ -3,7 +3,7 @@ package fsmtest
 import (
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 // finding is a detected violation, with the data needed to report it.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 // answerRoot is the first element of the paths into Apply's result.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 // try runs a script under both variants of the check w, and returns the difference that judge finds, or nil.

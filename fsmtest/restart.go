@@ -1,6 +1,6 @@
 package fsmtest
 
-import "github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+import "github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 
 // restartChecks lists the checks that restart a machine on its own data directory. They run only if it has one.
 var restartChecks = []*check{

@@ -36,7 +36,7 @@
 // A raft.FSM has recorded logs instead (recorded.go), which the strategy mixer combines (mix.go). The logs of its
 // search are exported for package fsmcheck (export.go).
 //
-// A raft.FSM that runs natively has no module, and so no part in this search. See internal/fsmjudge.
+// A raft.FSM that runs natively has no module, and so no part in this search. See fsmtest/judge.
 // Both searches count a reply as a failure by the guesses of package errorreply.
 //
 // An execution first gets a reduced fuel limit, and only occasionally the real one. Slow methods are also called less

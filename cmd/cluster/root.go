@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
 )
 
-//go:generate go test ../../internal/fsmjudge/fsmcheck -run TestReference -update
+//go:generate go test ../../fsmtest/judge/fsmcheck -run TestReference -update
 
 // newRootCommand returns the root command with all its subcommands.
 func newRootCommand() *cobra.Command {

@@ -11,5 +11,5 @@ package library
 //  2. Run `go test ./goprogram/library`.
 //  3. If it is for logs, metrics or traces, name it in `docs/reference/own-raft.md`.
 //  4. To compare a store by its rows, set `Store`, list its `transactionTypes`, and write a reader in
-//     `internal/fsmjudge/image`. Test that against the real library in `image/storetest`, with `make quick-stores`.
+//     `fsmtest/judge/image`. Test that against the real library in `image/storetest`, with `make quick-stores`.
 //     That module requires the main one, so run `go mod tidy` there too when a dependency changes.

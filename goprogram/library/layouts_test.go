@@ -14,7 +14,7 @@ var thirdPartyPath = regexp.MustCompile(`^"([a-z0-9]+(?:\.[a-z0-9]+)+/[\w/-]+)`)
 // Code that reads a library's private layout names that library itself. The guest has to: it is copied into users'
 // modules, and cannot import the table.
 func TestLibrariesThatOtherPackagesNameHaveRows(t *testing.T) {
-	for _, dir := range []string{"../guest/state", "../module/gostate", "../../internal/fsmjudge/image"} {
+	for _, dir := range []string{"../guest/state", "../module/gostate", "../../fsmtest/judge/image"} {
 		named := 0
 		for _, file := range parsePackage(t, dir) {
 			for _, pkg := range pathsIn(file) {

@@ -1,5 +1,5 @@
 // Package stdlib edits a mirror of Go's standard library, so that the clock, random numbers and map order in a user's
-// test binary can be controlled. For a raft.FSM, package internal/fsmjudge/machine/sources does that.
+// test binary can be controlled. For a raft.FSM, package fsmtest/judge/machine/sources does that.
 //
 //	time.Now, Since, Until and Sleep ─────────────────────────────╮
 //	math/rand, os.CreateTemp, sync.Map, hash/maphash ─────────────┤

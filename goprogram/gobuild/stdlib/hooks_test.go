@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -118,8 +118,8 @@ func copyApp(t *testing.T) string {
 	must(t, err, os.CopyFS(root, os.DirFS("testdata")))
 
 	const own, copies = "github.com/lockstep-raft/lockstep/", "example.com/app/_lockstep/"
-	imports := strings.NewReplacer(own+"internal/fsmjudge/machine/", copies, own+"goprogram/", copies)
-	for _, from := range []string{"../../../internal/fsmjudge/machine/sources", "../../../internal/fsmjudge/machine/protocol", "../../library"} {
+	imports := strings.NewReplacer(own+"fsmtest/judge/machine/", copies, own+"goprogram/", copies)
+	for _, from := range []string{"../../../fsmtest/judge/machine/sources", "../../../fsmtest/judge/machine/protocol", "../../library"} {
 		to := filepath.Join(root, "app", "_lockstep", filepath.Base(from))
 		names, err := filepath.Glob(from + "/*.go")
 		must(t, err, os.MkdirAll(to, 0o777))

@@ -92,7 +92,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 		folder, _, _ := strings.Cut(name, "/")
 		home := folder == "memstore" || folder == "canister"
 		// These look into users' state and runtime.
-		walk := isInAny(name, []string{"goprogram/guest", "internal/fsmjudge/image", "internal/fsmjudge/machine/sources"})
+		walk := isInAny(name, []string{"goprogram/guest", "fsmtest/judge/image", "fsmtest/judge/machine/sources"})
 		kernel := folder == "exact" || strings.HasPrefix(name, "internal/host/sandbox/") // make raw system calls
 		base := strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")
 		for _, imported := range imports(t, name) {

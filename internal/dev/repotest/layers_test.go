@@ -21,9 +21,9 @@ var homes = map[string][]string{
 	"github.com/gofrs/flock":                      {"internal/host/fsutil"},
 	"github.com/google/renameio/v2":               {"internal/host/fsutil"},
 	"github.com/hashicorp/go-hclog":               {"chaos", "node/internal/telemetry"},
-	"github.com/hashicorp/go-msgpack/v2":          {"internal/fsmjudge/raftfolder", "goprogram/module/command"},
+	"github.com/hashicorp/go-msgpack/v2":          {"fsmtest/judge/raftfolder", "goprogram/module/command"},
 	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "chaos",
-		"internal/fsmjudge", "internal/dev/archivetest", "internal/dev/raftfiles", "recovery",
+		"fsmtest/judge", "internal/dev/archivetest", "internal/dev/raftfiles", "recovery",
 		"node/logstore", "fuzz/diagnose", "node", "raftguard", "snapshot"},
 	"github.com/hashicorp/raft-boltdb/v2": {"internal/dev/raftfiles", "node/logstore"},
 	"github.com/ianlancetaylor/demangle":  {"internal/text/demangle"},
@@ -31,12 +31,12 @@ var homes = map[string][]string{
 	"github.com/prometheus/client_golang": {"recovery/follow", "node"},
 	"github.com/spf13/cobra":              {"cmd/cluster"},
 	"github.com/spf13/pflag":              {"cmd/cluster"},
-	"go.etcd.io/bbolt": {"examples/counters", "internal/fsmjudge/raftfolder",
+	"go.etcd.io/bbolt": {"examples/counters", "fsmtest/judge/raftfolder",
 		"node/logstore"},
 	"go.yaml.in/yaml/v3": {"cmd/cluster"},
 	"golang.org/x/mod":   {"goprogram/internal/goclient"},
 	"golang.org/x/net":   {"chaos/bench/rounds", "chaos/simhttp", "node/outcall"},
-	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "internal/fsmjudge",
+	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "fsmtest/judge",
 		"fuzz"},
 	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
 	"golang.org/x/text":          {"internal/text/textfile"},
@@ -44,9 +44,9 @@ var homes = map[string][]string{
 	"google.golang.org/protobuf": {"chaos/bench/rounds", "goprogram/module/command", "goprogram/guest/protocall"},
 
 	// The imports of raft-wal's main package and of its fs redirect package log, and open a socket, in every process.
-	"github.com/hashicorp/raft-wal/metadb":  {"internal/fsmjudge/raftfolder"},
-	"github.com/hashicorp/raft-wal/segment": {"internal/fsmjudge/raftfolder"},
-	"github.com/hashicorp/raft-wal/types":   {"internal/fsmjudge/raftfolder"},
+	"github.com/hashicorp/raft-wal/metadb":  {"fsmtest/judge/raftfolder"},
+	"github.com/hashicorp/raft-wal/segment": {"fsmtest/judge/raftfolder"},
+	"github.com/hashicorp/raft-wal/types":   {"fsmtest/judge/raftfolder"},
 }
 
 // denied has the imports that the order would allow, but that would break a property of a folder.

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/raftdrill"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/raftdrill"
 )
 
 func TestRaftSentenceClaimsOnlyWhatWasCompared(t *testing.T) {

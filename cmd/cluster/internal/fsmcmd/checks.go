@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 )
 
 // These are the words of --fail-on for the optional checks of the native judge. No sequence can name them.

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 )
 
 func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {

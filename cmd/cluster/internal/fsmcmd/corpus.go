@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 

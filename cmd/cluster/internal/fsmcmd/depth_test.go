@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 )
 
 func TestOnlyASearchSaysWhatItNeverReached(t *testing.T) {

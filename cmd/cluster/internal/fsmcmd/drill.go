@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/raftdrill"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/raftfolder"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
 )
 
 func newMerger(result *runner.Result, o Outcome) *merger {

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
 	"github.com/lockstep-raft/lockstep/fuzz/native/record"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 )
 
 // recordAndSearch searches with the files, the logs of the user's command and those of the unit tests. It records the

@@ -8,11 +8,11 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmlog"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 )
 
 // newSupplement returns a judge that builds nothing, for machines with one directive each.

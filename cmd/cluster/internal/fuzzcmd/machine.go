@@ -10,10 +10,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 )
 
 // runMachine is like runIn for a raft.FSM that runs natively.

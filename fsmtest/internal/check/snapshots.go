@@ -1,0 +1,181 @@
+package check
+
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+)
+
+// ofSnapshots has the usual snapshots. Its last checks are the likeliest to make a call hang, which ends the log.
+var ofSnapshots = []*Check{
+	Restore,
+	propertiesAfter(Restore),
+	propertiesAfter(overwrite),
+	propertiesAfter(restart),
+	propertiesAfter(restartWithRestore),
+	propertiesAfter(RestartWithoutRestore),
+	overwrite,
+	{
+		Name: "small reads", Accept: accept.Restore, Stage: Snapshots,
+		Base: Restored, Other: AtCut(session.Snapshot{}, session.Open{}, session.Restore{SmallReads: true}),
+		Headline: "Restore depends on how many bytes a Read returns",
+		Sides:    [2]string{"read at once", "one byte at a time"},
+		Advice: "Read may return less than it is asked for: " +
+			"read with io.ReadFull, io.ReadAll or a decoder.", AdvisesFailures: true,
+	},
+	ConcurrentPersist,
+	{
+		Name: "install", Accept: accept.Restore, Stage: Snapshots,
+		Needs: func(s Script) bool { return s.UpTo(s.Lag).Commands() > 0 },
+		Base:  Restored, Other: intoLagging(session.RestoreDuringSnapshot{}), Overwrites: true,
+		Traits:      []policy.Fact{policy.OnlySavedCounts}, // a machine may note that its own snapshot has failed
+		ExplainedBy: []string{Restore.Name, overwrite.Name},
+		Headline:    "Restore between Snapshot and Release does not bring the machine to the restored state",
+		Sides:       [2]string{"in a new instance", "in that one"},
+		Advice: "Raft may call Restore while an earlier snapshot is open. " +
+			"Its Persist and Release must leave the new state.",
+	},
+	{
+		Name: "snapshot", Accept: accept.Snapshot, Stage: Snapshots,
+		Base: Uninterrupted, Other: AtCut(session.Snapshot{}),
+		Headline: "taking a snapshot changes the machine",
+		Sides:    [2]string{"without a snapshot", "after one"},
+		Advice:   snapshotAdvice,
+	},
+	restart,
+	restartWithRestore,
+	RestartWithoutRestore,
+	failedSnapshots(Check{When: isEarly, Other: AtCut(session.FailedClose{})}),
+	failedSnapshots(Check{Other: AtCut(session.Snapshot{}, session.FailedWrite{}, session.FailedWrite{Percent: 50},
+		session.FailedWrite{Percent: 100}, session.DroppedSnapshot{})}),
+	// A machine may have a few to spare of whatever Release should give back. Or it tells its server of each snapshot.
+	failedSnapshots(Check{When: isEarly, Other: AtCut(slices.Repeat(Ops{session.DroppedSnapshot{}}, ManyDrops)...),
+		IfStuck: "many dropped snapshots in a row could not be tried"}),
+}
+
+const snapshotAdvice = "Snapshot, Persist and Release must leave the machine as it is, " +
+	"whether a snapshot succeeds or not."
+
+// isEarly is for checks that hardly depend on the state.
+func isEarly(c Context) bool { return c.IsEarly }
+
+// Restore is the first check of its stage. A search without it has judged no snapshot.
+var Restore = &Check{
+	Name: "restore", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
+	Base: Uninterrupted, Other: Restored,
+	Traits:   []policy.Fact{policy.TestsRestore, policy.IntoNew},
+	Headline: "Restore of a snapshot into a new instance differs from the original",
+	Sides:    [2]string{"in the original", "after Restore"},
+	Advice:   "Snapshot does not write this field, or Restore does not rebuild it as it was.",
+}
+
+var overwrite = &Check{
+	Name: "overwrite", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
+	Needs: func(s Script) bool { return s.Lag > 0 },
+	Base:  Restored, Other: intoLagging(session.Restore{}), Overwrites: true,
+	Traits:      []policy.Fact{policy.TestsRestore, policy.IntoUsed},
+	ExplainedBy: []string{Restore.Name},
+	Headline:    "Restore of a snapshot into an instance that lags keeps some of its state",
+	Sides:       [2]string{"in a new instance", "in the one that lags"},
+	Advice:      "Restore must discard everything that the machine held.",
+}
+
+// ConcurrentPersist is the only check whose differences at the cut are a policy.LiveSnapshot.
+var ConcurrentPersist = &Check{
+	Name: "meanwhile", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
+	Base: Restored, Reapplies: true,
+	Other: atCutOf(func(s Script) Ops {
+		snapshot := session.SnapshotDuringApply{Before: s.prepare(s.Cut, s.Late),
+			During: s.prepare(s.Late, len(s.Entries))}
+		return Ops{snapshot, session.Open{}, session.Restore{}}
+	}),
+	Traits:   []policy.Fact{policy.TestsRestore},
+	Headline: "a snapshot holds entries that were applied after Snapshot had returned",
+	Sides:    [2]string{"written at once", "written while commands were applied"},
+	Advice:   "Persist runs concurrently with Apply. Snapshot must copy whatever later commands change.",
+}
+
+var restart = &Check{
+	Name: "restart", Accept: accept.Restart, Stage: Snapshots,
+	When:     func(c Context) bool { return c.HasFolder },
+	Base:     Uninterrupted,
+	Other:    atCutOf(func(s Script) Ops { return append(Ops{session.Restart{}}, s.prepare(0, s.Cut)...) }),
+	Traits:   []policy.Fact{policy.TestsRestore},
+	Headline: "a restart on its own disk leaves the machine different from one that kept running",
+	Sides:    [2]string{"without a restart", "after it"},
+	Advice: "Without a snapshot, raft applies the whole log again at each start. Store the index of the last " +
+		"entry with the state and skip entries up to it, or start empty.", AdvisesFailures: true,
+}
+
+var restartWithRestore = &Check{
+	Name: "restart with a snapshot", Accept: accept.Restart, Stage: Snapshots,
+	When: func(c Context) bool { return c.HasFolder && (!c.SkipsRestore || c.TriesBothStarts) },
+	Base: Restored, Other: afterSnapshot(session.Restart{Restores: true}), Overwrites: true,
+	Traits:      []policy.Fact{policy.TestsRestore},
+	ExplainedBy: []string{Restore.Name, overwrite.Name},
+	Headline:    "Restore at a restart on its own disk does not bring the machine back to its snapshot",
+	Sides:       [2]string{"restored into a new machine", "restored at a restart"},
+	Advice: "At each start, raft restores the newest snapshot and applies the entries after it again. " +
+		"Restore must replace what the disk holds, the index of the last entry too.", AdvisesFailures: true,
+}
+
+// RestartWithoutRestore needs a script that leaves data on the disk, which only a run can show.
+var RestartWithoutRestore = &Check{
+	Name: "restart without Restore", Accept: accept.Restart, Stage: Snapshots,
+	When: func(c Context) bool { return c.SkipsRestore || c.TriesBothStarts },
+	Base: Uninterrupted, Other: afterSnapshot(session.Restart{}), Reapplies: true,
+	ExplainedBy: []string{restart.Name},
+	Headline:    restart.Headline, Sides: restart.Sides,
+	Advice: "With NoSnapshotRestoreOnStart, raft applies the entries after the newest snapshot again at " +
+		"each start. The disk must hold all earlier ones, and Apply must skip the later ones that it holds.",
+}
+
+// SkipsRestore reports whether the check's starts follow NoSnapshotRestoreOnStart.
+func (c *Check) SkipsRestore() bool {
+	return c.Name == RestartWithoutRestore.Name || c.Plan != nil && c.Plan.SkipsRestore
+}
+
+// OtherStart returns the same check for the opposite value of NoSnapshotRestoreOnStart, or nil if it has none.
+func (c *Check) OtherStart() (other *Check) {
+	switch {
+	case c.Plan != nil:
+		p := *c.Plan
+		p.SkipsRestore = !p.SkipsRestore
+		return p.Check()
+	case c.Name == restartWithRestore.Name:
+		other = RestartWithoutRestore
+	case c.Name == RestartWithoutRestore.Name:
+		other = restartWithRestore
+	}
+
+	if other != nil && c.Other == nil {
+		return propertiesAfter(other)
+	}
+	return other
+}
+
+// propertiesAfter returns the check that judges the properties in the other run of c. They may read local fields, which
+// no comparison does.
+func propertiesAfter(c *Check) *Check {
+	return &Check{
+		Name: c.Name, Stage: c.Stage, Needs: c.Fits,
+		When:    func(x Context) bool { return hasProperties(x) && c.IsDue(x) },
+		Base:    &Run{Ops: c.Other.Ops, Properties: AfterEachCall},
+		Reports: (*session.Failure).IsProperty, // c reports the others
+	}
+}
+
+// failedSnapshots completes a check whose other run has snapshots that fail or are not written.
+func failedSnapshots(c Check) *Check {
+	return &Check{
+		Name: "failed snapshot", Accept: accept.Snapshot, Stage: Snapshots, AlsoOn: ModuleLogs,
+		When: c.When, Base: Uninterrupted, Other: c.Other, IfStuck: c.IfStuck,
+		Traits:      []policy.Fact{policy.MemoryWarns}, // a machine may keep the error for its operator
+		ExplainedBy: []string{"snapshot"},
+		Headline:    "a snapshot that fails or is given up changes the machine",
+		Sides:       [2]string{"without snapshots", "after some that failed or were given up"},
+		Advice:      snapshotAdvice,
+	}
+}

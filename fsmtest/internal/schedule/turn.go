@@ -1,0 +1,109 @@
+package schedule
+
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+)
+
+const (
+	// firstMixes is the number of mixes that have the share of the given logs, unless both take a third of the search.
+	firstMixes = 24
+	// leastGenerated is the share of the budget that walks and their logs get, if need be on top of it.
+	leastGenerated = 0.5
+	// mixShare is about the share of mixes in a search with walks.
+	mixShare = 0.1
+	// lostEvidence is the number of lost logs from which on a search may be hopeless.
+	lostEvidence = 12
+)
+
+// State is what Next needs to know of a search.
+type State struct {
+	Progress
+	// Ready has the sources that have a job.
+	Ready map[Source]bool
+	// AwaitsRecording is set if further given logs will come.
+	AwaitsRecording bool
+	// HasUrgent is set if a walk has found a likely violation.
+	HasUrgent bool
+	// HasDebts is set if walks have reached code that has not met every check.
+	HasDebts bool
+	// NeedsKinds is set if the search would be undecided for a lack of kinds, though walks have found more.
+	NeedsKinds bool
+}
+
+// Next returns the source of the next job, unless the search is over.
+func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
+	alternates := s.Supplements && !s.IsReplay
+	recorded := Mixed
+	if st.Ready[Given] && (!alternates || s.Begun(Given, Mixed)%2 == 0) {
+		recorded = Given
+	}
+
+	// If most logs are lost, the search is undecided however long it goes on.
+	isHopeless := recorded != Given && st.Lost >= lostEvidence && st.Lost > st.Judged
+	switch {
+	case st.HasUrgent:
+		return Generated, true
+	case isHopeless:
+		return 0, false
+	case st.Ready[Faults] && s.isTurnOfFaults(now, st):
+		return Faults, true
+	case st.Ready[Grown] && s.isTimeToGrow(now, st):
+		return Grown, true
+	}
+
+	mayRun := func(source Source) bool { return st.Ready[source] && s.hasBudget(now, source, st) }
+	switch {
+	case mayRun(Generated) && (!mayRun(recorded) || s.isTurnOfWalks(now, recorded, st)):
+		return Generated, true
+	case mayRun(recorded):
+		return recorded, true
+	case st.Ready[Suspects]:
+		return Suspects, true
+	}
+	return 0, false
+}
+
+// hasBudget reports whether a given, mixed or generated log may begin.
+func (s *Schedule) hasBudget(now time.Time, source Source, st State) bool {
+	switch {
+	case s.IsLate(now, source, st.Progress):
+		return false
+	case s.Steps == 0, s.spentSteps() < s.Steps:
+		return true
+	case source == Generated:
+		return s.shareOf(now, Generated) < leastGenerated || st.NeedsKinds
+	}
+
+	// Walks take no steps from the given logs, or from the least share of mixes.
+	isProtected := source == Given || s.shareOf(now, Mixed) < mixShare
+	return isProtected && s.spentSteps()-s.accounts[Generated].steps < s.Steps
+}
+
+// isTurnOfWalks reports whether a generated log precedes the next log of rival, which is Given or Mixed.
+func (s *Schedule) isTurnOfWalks(now time.Time, rival Source, st State) bool {
+	generated, mixed := s.shareOf(now, Generated), s.shareOf(now, Mixed)
+	recorded := s.shareOf(now, Given) + mixed
+	mixes := s.Begun(Mixed)
+
+	switch {
+	case s.Begun(Given, Mixed) < check.FirstLogs && (rival == Given || mixes == 0):
+		return false
+	case rival == Given:
+		return generated < min(recorded/2, 1)
+	case mixes > 0 && st.HasDebts && (s.Steps == 0 || generated < 2.0/3):
+		return true // a mix mostly reaches old code
+	case mixes < firstMixes && recorded < 1.0/3 && (s.Steps > 0 || mixed < mixShare):
+		return generated < recorded/2
+	}
+	return mixShare*generated < mixed
+}
+
+// isTimeToGrow reports whether half of the search is over, by which time most kinds of command have succeeded.
+func (s *Schedule) isTimeToGrow(now time.Time, st State) bool {
+	const enoughLogs = 200
+	hasBegunAllGiven := !st.Ready[Given] && !st.AwaitsRecording
+	isHalfOver := s.Spent(now) >= 0.5 || s.Begun(Given, Mixed, Generated) > enoughLogs
+	return (s.Supplements || hasBegunAllGiven) && isHalfOver
+}

@@ -1,0 +1,142 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/process"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+)
+
+// abandonment says why a log cannot be judged any further.
+type abandonment struct {
+	kind   abandonKind
+	reason string
+	// entry is the entry that was being applied, or nil.
+	entry *entry
+	// err is set for the kind fatal.
+	err error
+}
+
+type abandonKind int
+
+const (
+	callFailed abandonKind = iota
+	startFailed
+	// startDenied is a failure of lockstepFSM after a denial of the sandbox.
+	startDenied
+	// sharedProcessCrashed may be the fault of the goroutines and the memory of earlier machines.
+	sharedProcessCrashed
+
+	// The others concern the search, and not one run.
+
+	mustRepeat
+	outOfTime
+	fatal
+)
+
+// is reports whether a has one of the kinds. It may be nil.
+func (a *abandonment) is(kinds ...abandonKind) bool {
+	return a != nil && slices.Contains(kinds, a.kind)
+}
+
+func (rn *runner) isAbandoned() bool { return rn.abandoned != nil }
+
+// abandon ends the current log, unless a is nil. The first reason counts.
+func (rn *runner) abandon(a *abandonment) { rn.abandoned = cmp.Or(rn.abandoned, a) }
+
+// resume keeps the log after a run that it does not need. It reports whether that run had abandoned it.
+func (rn *runner) resume() bool {
+	if rn.abandoned == nil || rn.abandoned.is(mustRepeat, outOfTime, fatal) {
+		return false
+	}
+	rn.abandoned = nil
+	return true
+}
+
+// abandonmentFor returns the reason for which a failure ends the log, or nil if a check can judge it. f may be nil.
+func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
+	switch {
+	case f.Is(session.HostError):
+		return &abandonment{kind: fatal, err: f.Err}
+	case f.Is(session.Crash, session.OutOfMemory) && f.SharedProcess:
+		return &abandonment{kind: sharedProcessCrashed, reason: endText(f)}
+	case run.hasFault(): // blameFault decides
+		return nil
+	case f.Is(session.Unreadable):
+		return &abandonment{reason: "the machine could not be read: " + f.Text +
+			". //lockstep:local can leave out a field or a type"}
+	case f.Is(session.StartFailed) && run.DeniedEver != "" && (!f.IsRestart || run.DeniedAfterInit != ""):
+		return &abandonment{kind: startDenied,
+			reason: "lockstepFSM failed" + deniedClause(run.DeniedEver) + ": " + f.Text + atClause(f)}
+	case f.Is(session.StartFailed) && !f.IsRestart:
+		return &abandonment{kind: startFailed, reason: "lockstepFSM failed: " + f.Text + atClause(f)}
+	case !f.HasEnded():
+		return nil
+	}
+
+	if policy.Classify(policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}) == policy.Counts {
+		return nil
+	}
+	a := &abandonment{reason: endText(f) + deniedClause(run.DeniedEver)}
+	if op, _ := run.ops[run.Done].(session.Apply); len(f.Entries) > 0 && len(op.Entries) <= 1 { // a batch does not tell
+		a.entry = &f.Entries[0]
+	}
+	return a
+}
+
+// failureFacts describes a failure in a run for the policy.
+func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
+	isBeforeCommands := count[session.RefusableSnapshot](run.ops[run.Done:]) > 0
+	return policy.Facts{
+		policy.Allowed:           f.Is(session.NotApplicable),
+		policy.Returned:          f.HasReturned(),
+		policy.Crashed:           f.Is(session.Crash),
+		policy.Hung:              f.Is(session.Hang),
+		policy.Blocked:           f.Blocked != nil,
+		policy.OnChannel:         f.WaitsOnChannel(),
+		policy.Deadlock:          f.Blocked != nil && f.Blocked.IsDeadlock,
+		policy.RuntimeError:      f.Response.IsRuntimeError,
+		policy.DroppedCloseError: f.Is(session.DroppedCloseError),
+		policy.AssertsOwnStore:   rn.program.OwnStore(f.Op) != "" && f.Is(session.Error, session.Panic, session.Crash),
+		policy.UnsetField:        rn.program.UnsetField(&f.Response) != "",
+
+		policy.InMethod:      f.Phase() != 0 || f.Op == protocol.Release,
+		policy.InSaving:      f.Op == protocol.Snapshot || f.Op == protocol.Persist,
+		policy.InRestore:     f.Op == protocol.Restore,
+		policy.InRelease:     f.Op == protocol.Release,
+		policy.DuringPersist: f.DuringPersist,
+		policy.AtKnownEntry:  f.Phase() == session.InApply && rn.acceptsEntries,
+
+		policy.AfterDrops:   run.dropsSnapshots(),
+		policy.AfterGetters: count[session.Getters](run.ops) > 0,
+		policy.MayBeInvalid: run.mayBeInvalid && !isBeforeCommands,
+	}
+}
+
+// waiting says how soon a blocked call counts as hung.
+type waiting int
+
+const (
+	// untilCertain gives up early on a call that no goroutine can wake.
+	untilCertain waiting = iota
+	// untilBlocked gives up on any blocked call. It is for repeating a known hang.
+	untilBlocked
+	// untilLimit always waits for the whole time.
+	untilLimit
+)
+
+func (how waiting) limit() process.Limit {
+	return process.Limit{Time: callLimit, Suffices: func(b *protocol.Blocked) bool {
+		return how == untilBlocked || how == untilCertain && b.IsCertain
+	}}
+}
+
+func (rn *runner) whileWaiting(how waiting, f func()) {
+	before := rn.waiting
+	rn.waiting = how
+	f()
+	rn.waiting = before
+}

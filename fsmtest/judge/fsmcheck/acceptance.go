@@ -1,0 +1,109 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+)
+
+// tableName matches the name of a table or a bucket in an area. Unlike a key, it belongs to the name of a finding.
+var tableName = regexp.MustCompile(`\["([^"]*)"\]`)
+
+// subjectOf returns an area as the path for accept.In.
+func subjectOf(area string) string { return tableName.ReplaceAllString(area, ".$1") }
+
+// NameOf returns the name by which a directive accepts a difference.
+func NameOf(c accept.Check, d image.Difference) accept.Finding {
+	return accept.In(c, subjectOf(areaOf(d)))
+}
+
+// AcceptsDeclared reports whether a directive without shapes names a field around a difference as "Type.field".
+func AcceptsDeclared(directives *accept.Set, c accept.Check, d image.Difference) bool {
+	return slices.ContainsFunc(d.Declarations(), func(name string) bool {
+		return directives.AcceptsDeclared(accept.In(c, name))
+	})
+}
+
+// name returns the narrowest name by which a directive accepts f.
+func (f *finding) name() accept.Finding {
+	if isRow(f) {
+		return accept.Finding{Check: f.check.Accept, Subject: f.field.name, Shapes: f.field.shape}
+	}
+	return f.plainName()
+}
+
+// plainName returns the name of f without shapes. That of a difference is its path.
+func (f *finding) plainName() accept.Finding {
+	switch failed := f.failure; {
+	case failed == nil && f.area == repliesArea:
+		return accept.In(f.check.Accept, accept.Replies)
+	case failed == nil:
+		return accept.In(f.check.Accept, subjectOf(f.area))
+	case failed.Is(session.ChangedResult):
+		return accept.In(accept.LiveState, failed.Method)
+	case failed.Is(session.ChangedEntry):
+		return changedEntry
+	case failed.IsProperty() && f.check.Plan == nil:
+		return accept.In(accept.Property, failed.Method)
+	case f.check.Accept.NamesFailures(), failed.Is(session.Hazard):
+		return accept.In(f.check.Accept, failed.Method)
+	case f.isOvertaken:
+		return accept.In(accept.Overtaken, cmp.Or(failed.Response.Function, failed.Method))
+	case f.isPanicOfEntry():
+		return accept.In(accept.Panic, cmp.Or(failed.Response.Function, failed.Method))
+	}
+	return accept.In(accept.Failure, f.failure.Method)
+}
+
+// accepts reports whether a directive without shapes covers f or its cause. A comparison goes on after that.
+func (l *ledger) accepts(f *finding) bool {
+	name := f.plainName()
+	isCause := func(c accept.Check) bool {
+		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
+	}
+
+	var causes []accept.Check
+	if f.failure == nil {
+		causes = policy.Causes(name.Check)
+	} else if name.Check.NamesFailures() {
+		causes = []accept.Check{accept.Failure, accept.Restore, accept.Property}
+	}
+	if f.check == check.NewProcess && f.where == inSnapshot { // Restore may note which process has written it
+		causes = append(causes, accept.Restore)
+	}
+	if !isCause(name.Check) && !slices.ContainsFunc(causes, isCause) {
+		// Such a line says nothing about its area, where an interface may hold other types.
+		namesType := func(c accept.Check) bool { return AcceptsDeclared(l.options.Accepted, c, f.differences[0]) }
+		isOfState := f.failure == nil && f.where != inReplies
+		return isOfState && (namesType(name.Check) || slices.ContainsFunc(causes, namesType))
+	}
+
+	// A Restore that reads an accepted source differs from the original too.
+	l.update(func() {
+		if f.failure == nil {
+			l.known[f.keyIn(f.check.Name)] = true
+			l.accepted[f.keyIn(f.check.Name)] = true
+		}
+		l.noteLiveResult(f)
+	})
+	return true
+}
+
+// followsAccepted reports whether f comes after a difference in data whose cause a directive without shapes accepts, as
+// when Restore sets deadlines by an accepted clock. Such a line covers the rest of the run. The caller holds the lock.
+func (l *ledger) followsAccepted(f *finding) bool {
+	return slices.ContainsFunc(f.suspects, func(g *finding) bool {
+		isAcceptedIn := func(name string) bool { return l.accepted[g.keyIn(name)] }
+		isEarlier := g.where < f.where || f.failure != nil || f.check.Reapplies && f.where == inMemory
+		return isRowOfData(g) && !g.isAccepted && isEarlier &&
+			slices.ContainsFunc(g.check.Explanations(), isAcceptedIn)
+	})
+}
+
+var changedEntry = accept.In(accept.ChangedEntry, "Data")

@@ -1,0 +1,270 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+)
+
+// baseline is what a runner has learned of the machine, apart from any finding.
+type baseline struct {
+	// facts describes the first machine, and empty is its state.
+	facts protocol.Machine
+	empty session.State
+	noise noise
+	// appliedLocal names the local fields that entries have changed in any run.
+	appliedLocal []string
+	// survey sums up the machines so far. Its field Files is set once entries have changed a plain file.
+	survey image.Survey
+	// changesMemory is set once entries have changed memory or a database.
+	changesMemory bool
+	// refusal is the error of Snapshot in a new machine. It is nil until that is known, and zero for none.
+	refusal *session.Failure
+	// failsWhenEmpty is set if Snapshot has panicked, crashed or hung there.
+	failsWhenEmpty bool
+	// bootstrap is session.Options.Bootstrap. acceptsIndexZero is set if it may have that index.
+	bootstrap        *entry
+	acceptsIndexZero bool
+	// hasKeptState is set once a machine has had data after a restart, before any entry.
+	hasKeptState bool
+}
+
+func (b *baseline) hasProperties() bool { return len(b.facts.Invariants)+len(b.facts.AtRest) > 0 }
+
+// hasUnreadState reports whether the entries may have changed something that no image holds.
+func (b *baseline) hasUnreadState() bool {
+	return b.survey.Files || b.survey.Store || !b.changesMemory
+}
+
+// savesMemory reports whether snapshots may hold memory, whose encoding can differ although its image does not.
+func (b *baseline) savesMemory() bool {
+	return b.changesMemory || !b.survey.Files && !b.survey.Store
+}
+
+// hasData reports whether a state differs from that of a new machine in more than counters.
+func (b *baseline) hasData(state *image.Image) bool {
+	isData := func(d image.Difference) bool { return !b.noise.has(d) && !d.Scalar && !d.Provisional }
+	return slices.ContainsFunc(image.Distinct(b.empty.Image, state), isData)
+}
+
+// noteState adds a state that was read.
+func (b *baseline) noteState(state session.State) {
+	b.survey.Files = b.survey.Files || state.ChangedFiles
+	for _, survey := range state.Surveys {
+		mergeSurvey(&b.survey, survey)
+	}
+
+	// Restore does not count, since it has to reset what a property remembers.
+	if state.OnlyApplied && b.empty.Image != nil {
+		b.appliedLocal = ordered.Add(b.appliedLocal, changedLocal(b.empty, state)...)
+	}
+}
+
+func mergeSurvey(into *image.Survey, s image.Survey) {
+	into.Skipped = ordered.Add(into.Skipped, s.Skipped...)
+	into.Layouts = ordered.Add(into.Layouts, s.Layouts...)
+	into.Marked = ordered.Add(into.Marked, s.Marked...)
+	into.Pending = ordered.Add(into.Pending, s.Pending...)
+	into.Uncommitted = ordered.Add(into.Uncommitted, s.Uncommitted...)
+	into.Database = into.Database || s.Database
+	into.Store = into.Store || s.Store || s.Provisional // its rows only warn, so the bytes of snapshots must count
+	into.Files = into.Files || s.Files
+	into.SQL = into.SQL || s.SQL
+}
+
+// hasOwnClock is check.Context.HasOwnClock.
+func hasOwnClock(s *image.Survey) bool { return s.SQL || s.Store }
+
+// noise has the places in which machines differ before they get an entry, such as a port or the time of the start.
+type noise struct {
+	paths []string
+	// kinds has the collections whose keys differ, and the fields that differ in many elements.
+	kinds []string
+}
+
+// learn adds the places in which two images differ. A collection whose keys differ is added whole.
+func (n *noise) learn(a, b *image.Image) {
+	if a == nil || b == nil {
+		return
+	}
+
+	counts := map[string]int{}
+	for _, d := range image.Distinct(a, b) {
+		counts[d.Kind]++
+		hasOtherKeys := d.Before == nil || d.After == nil
+		if !hasOtherKeys {
+			n.paths = ordered.Add(n.paths, d.Path)
+		}
+
+		// A full list may lack further places, such as the sixth shard.
+		if !d.IsData() && (hasOtherKeys || counts[d.Kind] == image.MaxOfKind) {
+			n.kinds = ordered.Add(n.kinds, d.Kind)
+		}
+	}
+}
+
+func (n *noise) has(d image.Difference) bool {
+	return slices.Contains(n.paths, d.Path) || slices.Contains(n.kinds, d.Kind)
+}
+
+// idleTime is how long a new machine is left alone, to see what its goroutines change without an entry.
+const idleTime = 60 * time.Millisecond
+
+// learnBaseline creates the first machines. It finds out what differs between two new ones, and whether they can share
+// a process.
+func (rn *runner) learnBaseline() error {
+	rn.facts = rn.execute(settings{}, session.Open{}).Machine
+	rn.host.Stop()
+
+	first := rn.play(script{}, check.Uninterrupted)
+	second := rn.play(script{}, check.Uninterrupted)
+	rn.empty = first.lastState()
+	rn.inNewProcesses(func() {
+		rn.noise.learn(first.End, rn.play(script{}, check.Uninterrupted).End)
+		rn.noise.learn(first.End, rn.play(script{}, check.Settled(idleTime)).End)
+		if hasOwnClock(&rn.survey) { // a table of migrations may have their times
+			rn.noise.learn(first.End, rn.play(script{}, check.Later.Other).End)
+		}
+	})
+	if a := rn.abandoned; a.is(sharedProcessCrashed) {
+		rn.isolate("a process with several has crashed")
+		rn.abandoned = nil
+		return rn.learnBaseline()
+	} else if a != nil {
+		return cmp.Or(a.err, errors.New(a.reason))
+	}
+	rn.isolateUnlessNew(second)
+
+	// Real replicas start at other times, and with other random numbers.
+	for _, source := range sourcesOf(first.Sites[session.InConstructor]) {
+		for variant := 1; variant <= source.Variants(); variant++ {
+			how := session.Environment{Phase: session.InConstructor,
+				Variation: protocol.Variation{Source: source, Variant: variant}}
+			rn.noise.learn(first.End, rn.play(script{}, check.Uninterrupted.In(how)).End)
+			rn.resume() // a certificate may have expired at that time, or the like
+		}
+	}
+	rn.learnBootstrap()
+	return nil
+}
+
+// isolateUnlessNew gives each machine its own process unless the new machine of a run is like the first.
+func (rn *runner) isolateUnlessNew(run *result) {
+	isForeign := func(d image.Difference) bool { return !rn.noise.has(d) }
+	if run.End != nil && slices.ContainsFunc(image.Distinct(rn.empty.Image, run.End), isForeign) {
+		rn.isolate("a second one does not start like the first")
+	}
+}
+
+// findsSharing looks, now and then, for state that earlier machines have left in the process. It would hide what a
+// snapshot loses. It reports whether it has therefore isolated the machines.
+func (rn *runner) findsSharing() bool {
+	if rn.isolated || rn.logs > check.FirstLogs && rn.logs%10 != 0 {
+		return false
+	}
+	rn.isolateUnlessNew(rn.play(script{}, check.Uninterrupted))
+	if rn.isolated || !rn.hasUnreadState() {
+		return rn.isolated
+	}
+
+	used := rn.emptySnapshot()
+	rn.host.Stop()
+	if fresh := rn.emptySnapshot(); len(used.Final) != len(fresh.Final) && !rn.isAbandoned() {
+		rn.isolate("a second one does not start like the first")
+	}
+	return rn.isolated
+}
+
+// noteChanges records whether the entries of a run have changed anything that the judge reads.
+func (rn *runner) noteChanges(run *result) {
+	if !run.isComplete() {
+		return
+	}
+
+	for _, state := range []*image.Image{cmp.Or(run.Cut, run.End), run.End} {
+		for _, d := range withoutProvisional(image.Distinct(rn.empty.Image, state)) {
+			// A machine in files may still count its entries in memory.
+			rn.changesMemory = rn.changesMemory || !rn.noise.has(d) && !d.Scalar
+			if !rn.noise.has(d) {
+				rn.search.tally.changed.Store(true)
+			}
+		}
+	}
+	if rn.search.tally.changed.Load() || run.Final == nil {
+		return
+	}
+
+	// A header may differ in each snapshot, but hardly in its length.
+	a, b := rn.emptySnapshot(), rn.emptySnapshot()
+	isLonger := len(run.Final) > len(a.Final)+lengthSlack
+	differs := isLonger || sameContents(a, b) && !sameContents(a, run)
+	isNoLongerRefused := a.failure != nil
+	if isNoLongerRefused || a.Final != nil && differs {
+		rn.search.tally.changed.Store(true)
+	}
+}
+
+// emptySnapshot takes a snapshot of a new machine, for comparison. A failure is no finding. After a hang or a crash, it
+// does not try again.
+func (rn *runner) emptySnapshot() *result {
+	if rn.failsWhenEmpty || rn.isAbandoned() {
+		return &result{}
+	}
+	run := rn.execute(settings{}, session.Open{}, session.FinalSnapshot{})
+	if rn.resume() || run.failure != nil && !run.failure.HasReturned() {
+		rn.failsWhenEmpty = true
+		return &result{}
+	}
+	return run
+}
+
+// excuseEmptyState removes an error of Snapshot from a run if a new machine returns the same one. That says that there
+// is nothing to save, and raft tries again later.
+func (rn *runner) excuseEmptyState(run *result) *result {
+	if f := run.failure; f.Is(session.Error, session.Goexit) && f.Op == protocol.Snapshot && rn.isRefusalOfEmpty(f) {
+		run.failure, run.refusal = nil, f
+		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
+	}
+	return run
+}
+
+// isRefusalOfEmpty reports whether a failure of Snapshot is the error that it returns in a new machine.
+func (rn *runner) isRefusalOfEmpty(f *session.Failure) bool {
+	if rn.isAbandoned() {
+		return false
+	}
+	if rn.refusal == nil {
+		rn.refusal = cmp.Or(rn.emptySnapshot().failure, &session.Failure{})
+	}
+	return f.Text == rn.refusal.Text && !f.Is(session.NilSnapshot)
+}
+
+// keepsState updates and returns hasKeptState. A server may set NoSnapshotRestoreOnStart only when it trusts its
+// disk, and start empty otherwise. That errs towards a pass if it always does both, so the verdict says so.
+func (rn *runner) keepsState(s script) bool {
+	if rn.facts.HasFolder && rn.program.SkipsRestoreOnStart.At != "" && !rn.hasKeptState {
+		rn.hasKeptState = rn.restartsWithData(s)
+	}
+	return rn.hasKeptState
+}
+
+// restartsWithData reports whether a machine that has applied a script has data after a restart, before any entry.
+func (rn *runner) restartsWithData(s script) bool {
+	ops := slices.Concat(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries)), check.Ops{session.Restart{}})
+	state := rn.execute(settings{}, append(ops, session.CaptureEnd)...).End
+	hasData := state != nil && rn.hasData(state)
+	if hasData || !rn.hasUnreadState() {
+		return hasData
+	}
+
+	empty := rn.emptySnapshot().Final
+	return empty != nil &&
+		len(rn.execute(settings{}, append(ops, session.FinalSnapshot{})...).Final) > len(empty)+lengthSlack
+}

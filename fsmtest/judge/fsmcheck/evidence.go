@@ -1,0 +1,244 @@
+package fsmcheck
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+)
+
+// This file establishes the facts that cost further runs.
+
+// isSaved reports whether snapshots hold the field of a difference: Restore has brought back a value of it that a new
+// machine lacks. The defect may lose all of a larger state, so the beginnings of the script count too. Other logs do
+// not, since a replay lacks them. A package variable must be back as a whole in the base run, which has restored.
+func (c *comparison) isSaved(d image.Difference) bool {
+	if name := variableOf(d); name != "" {
+		original := c.play(c.script, check.Uninterrupted)
+		isLost := func(lost image.Difference) bool { return variableOf(lost) == name }
+		return original.isComplete() && !slices.ContainsFunc(image.Distinct(original.Cut, c.base.Cut), isLost)
+	}
+	if d.IsData() {
+		return true
+	}
+
+	if s := c.script; c.roundTrips == nil {
+		for n := 1; n < 2*s.Cut && n <= fsmlog.LongestMix; n *= 2 {
+			beginning := fsmlog.Placed(s.Entries[:min(n, s.Cut)], fsmlog.Places{Snapshot: n})
+			if beginning.Commands() > 0 { // or it has no snapshot
+				c.roundTrips = append(c.roundTrips, roundTrip{original: c.play(beginning, check.Uninterrupted).Cut,
+					restored: c.play(beginning, check.Restore.Other).Cut})
+			}
+		}
+	}
+
+	field := withoutKeys(d.Kind)
+	initial := valuesAt(c.empty.Image, field)
+	matches := map[uint64]bool{}
+	for _, r := range c.roundTrips {
+		original, restored := valuesAt(r.original, field), valuesAt(r.restored, field)
+		maps.DeleteFunc(original, func(sum uint64, _ bool) bool { return !restored[sum] || initial[sum] })
+		maps.Copy(matches, original)
+	}
+
+	// A number that both Apply and Restore count up matches in one value.
+	isCounter := d.Scalar && d.Before.String() != "true" && d.Before.String() != "false"
+	return len(matches) > 1 || len(matches) == 1 && !isCounter
+}
+
+// differsWhenNew is policy.DiffersWhenNew.
+func (c *comparison) differsWhenNew(d image.Difference) bool {
+	if c.whenNew == nil {
+		c.whenNew = &noise{}
+		c.whenNew.learn(c.empty.Image, c.play(script{}, c.check.Other).End)
+	}
+	return c.whenNew.has(d)
+}
+
+// isLaterPosition is policy.LaterPosition. It moves those entries, so it needs to know no encoding. An element that
+// only one side has is data, unless the backup is empty: the first write may create the row of the index.
+func (c *comparison) isLaterPosition(at where, d image.Difference) bool {
+	if at == inReplies || d.After == nil || d.Before == nil && c.hasData(c.base.End) {
+		return false
+	}
+	if c.moved == nil {
+		const odd = time.Minute + 1001001001*time.Nanosecond
+		c.moved = c.play(c.script.WithGap(1, 1, odd), c.check.Other)
+	}
+
+	var varies noise
+	switch {
+	case at == inFinalMemory:
+		varies.learn(c.other.End, c.moved.End)
+	case c.moved.Final == nil:
+	case at == inBytes:
+		return len(c.other.Final) <= len(c.base.Final)+lengthSlack && !bytes.Equal(c.other.Final, c.moved.Final)
+	default:
+		varies.learn(c.resaveOnce(c.other.Final).End, c.resaveOnce(c.moved.Final).End)
+	}
+	return slices.ContainsFunc(varies.paths, func(path string) bool { return areNested(path, d.Path) })
+}
+
+// worksOnSomeData is policy.WorksOtherwise for the beginnings of a script. An empty state does not count, since
+// it may never reach the code that fails.
+func (rn *runner) worksOnSomeData(s script) bool {
+	if rn.isAbandoned() {
+		return false
+	}
+	whole := rn.play(s, check.Uninterrupted)
+	showsNoData := !rn.resume() && whole.isComplete() && !rn.changesMemory && // as with counters or plain files
+		!rn.hasData(whole.Cut) && !rn.hasData(whole.End)
+
+	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
+	for n := 1; n < 2*len(s.Entries) && n <= fsmlog.LongestMix && !rn.isAbandoned(); n *= 2 {
+		beginning := fsmlog.Placed(s.Entries[:min(n, len(s.Entries))], fsmlog.Places{Snapshot: n})
+		run := rn.play(beginning, roundTrip)
+		last := beginning.Cut - 1
+		if rn.resume() || run.Final == nil {
+			continue
+		}
+		hasSucceeded := run.succeeded(last) && !s.Entries[last].IsConfiguration()
+		if hasSucceeded && (rn.hasData(run.End) || showsNoData) {
+			return true
+		}
+	}
+	return false
+}
+
+// roundTrip is a state before and after a snapshot. Either is nil after a failure.
+type roundTrip struct{ original, restored *image.Image }
+
+// valuesAt returns the hashes of the values of a field, and of its elements, that are not zero.
+func valuesAt(state *image.Image, field string) map[uint64]bool {
+	sums := map[uint64]bool{}
+	eachPart(state, "", func(path string, m *image.Image) {
+		if path == field && !m.Zero {
+			sums[m.Sum] = true
+		}
+	})
+	return sums
+}
+
+func withoutKeys(kind string) string { return strings.ReplaceAll(kind, "[*]", "") }
+
+// eachPart calls visit for an image and all below it, with their paths without keys. A shared part is visited once.
+func eachPart(root *image.Image, path string, visit func(path string, m *image.Image)) {
+	// A linked list has a step for each node.
+	const deepest = 12
+	seen := map[*image.Image]bool{}
+
+	var walk func(m *image.Image, path string, depth int)
+	walk = func(m *image.Image, path string, depth int) {
+		if m == nil || depth > deepest || seen[m] {
+			return
+		}
+		if len(m.Parts) > 0 {
+			seen[m] = true
+		}
+
+		visit(path, m)
+		for _, p := range m.Parts {
+			if m.Form == image.Record {
+				walk(p.Image, path+p.Name, depth+1)
+			} else {
+				walk(p.Image, path, depth+1)
+			}
+		}
+	}
+	walk(root, path, 0)
+}
+
+// panicsWithoutMembers reports whether a panic at a change of members does not depend on their names, which are made
+// up. Every cluster's log has such an entry.
+func (c *comparison) panicsWithoutMembers(f *finding) bool {
+	at := f.failure.At
+	s := fsmlog.Placed(slices.Clone(f.script.Entries[:at+1]), fsmlog.Places{})
+	s.Entries[at] = fsmlog.InPlaceOf(s.Entries[at], fsmlog.Configuration(0))
+
+	again := c.play(s, check.Uninterrupted).failure
+	if c.resume() || again == nil || again.At != at || again.Response.Stack != f.failure.Response.Stack {
+		return false
+	}
+
+	// ApplyBatch may quote the bytes that it has taken for a command. One line may also both find and parse a member.
+	return c.facts.IsBatching || again.Text == f.failure.Text
+}
+
+// These limit the runs that look for an earlier success of the entries that panic at one place: at first, and for each
+// further log.
+const firstEarlierTries, earlierTriesPerLog = 48, 6
+
+// earlierSuccess returns a number of entries after which the one that has panicked would have succeeded. A server that
+// checks the state before it proposes would have let it pass there, and the entries in between can overtake it.
+func (c *comparison) earlierSuccess(f *finding) (after int, ok bool) {
+	at := f.failure.At
+	entries, failed := f.script.Entries[:at], f.script.Entries[at]
+	for i, e := range entries {
+		if f.base.succeeded(i) && bytes.Equal(e.Data, failed.Data) {
+			return i, true
+		}
+	}
+
+	// A warning stays one while it is shrunk.
+	if c.repeated != nil && c.repeated.severity != policy.Violation {
+		return 0, false
+	}
+
+	for _, n := range earlierPlaces(at) {
+		if c.repeated == nil && !c.search.mayTryEarlier(f.area) {
+			break
+		}
+
+		run := c.play(script{Entries: append(entries[:n:n], fsmlog.InPlaceOf(entries[n], failed))}, check.Uninterrupted)
+		if !c.resume() && run.succeeded(n) {
+			return n, true
+		}
+	}
+	return 0, false
+}
+
+// earlierPlaces returns numbers below n: all that are near either end, and ever fewer of the others.
+func earlierPlaces(n int) (places []int) {
+	for distance := 0; distance < n; distance += 1 + distance/4 {
+		places = ordered.Add(places, n-1-distance, distance)
+	}
+	return places
+}
+
+// mayTryEarlier counts a run of earlierSuccess, and reports whether it is within the limit. Each panic costs a process,
+// and most logs of a correct machine may have one.
+func (s *search) mayTryEarlier(area string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := s.tally
+	t.earlierTries[area]++
+	return s.options.isReplay || t.earlierTries[area] <= firstEarlierTries+earlierTriesPerLog*t.stats.Judged
+}
+
+// waitsForServer reports whether the other run, which drops snapshots, may hang on a channel that the server reads.
+// Such a channel also fills if all snapshots are written, and a few more entries follow.
+func (c *comparison) waitsForServer() (waits bool) {
+	const further = 8
+	s := c.script.UpTo(len(c.script.Entries))
+	repeated := s.Entries[len(s.Entries)-1]
+	if hang := c.other.failure; hang.IsAtEntry() {
+		repeated = s.Entries[hang.At]
+	}
+	for range further {
+		s.Entries = fsmlog.AppendAgain(s.Entries, repeated, 0)
+	}
+
+	c.whileWaiting(untilBlocked, func() {
+		control := c.play(s, check.AtCut(slices.Repeat(check.Ops{session.Snapshot{}}, check.ManyDrops)...))
+		waits = c.resume() || control.failure.Is(session.Hang)
+	})
+	return waits
+}

@@ -1,0 +1,154 @@
+package fsmcheck
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/faultpool"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+)
+
+// A write is cut only at the end of a page. Records of 40 bytes need a hundred entries to get there, and few logs have
+// so many. So a log that appends to such a journal is repeated until its records cross the ends of several pages.
+
+const (
+	// maxJournals limits the files for which a search repeats a log. A machine may name them at random.
+	maxJournals = 4
+	// minMovingCalls is the number of calls that must write at a new offset of a file that does not grow. It tells a
+	// preallocated journal from a header, or from two slots that take turns.
+	minMovingCalls = 4
+	// enoughCrossings ends the repetition. Crossings mostly cut their records at different bytes, and a start may
+	// survive one cut but not another.
+	enoughCrossings = 8
+)
+
+// repeatedLengths has the lengths that are tried in turn.
+var repeatedLengths = []int{longestFaulted / 16, longestFaulted / 4, longestFaulted}
+
+// uncutJournals returns the files to which some calls have added small records without crossing the end of a page.
+func uncutJournals(calls []session.Interruption) (files []string) {
+	type place struct {
+		file   string
+		offset int64
+	}
+	isWritten := map[place]bool{}
+	movingCalls := map[string]int{}
+
+	for _, seen := range calls {
+		hasMoved := map[string]bool{}
+		for _, w := range seen.SmallWrites {
+			at := place{file: w.File, offset: w.Offset}
+			if !isWritten[at] && !hasMoved[w.File] {
+				hasMoved[w.File] = true
+				movingCalls[w.File]++
+			}
+			isWritten[at] = true
+
+			if w.Offset == w.FileSize || movingCalls[w.File] >= minMovingCalls {
+				files = ordered.Add(files, w.File)
+			}
+		}
+	}
+
+	for _, seen := range calls {
+		for _, w := range seen.LongWrites {
+			files = slices.DeleteFunc(files, func(file string) bool { return file == w.File })
+		}
+	}
+	return files
+}
+
+// addJournals records the result of uncutJournals, and returns the files for which a log is to be repeated. A replay
+// gets none, so that its result stays the same.
+func (fs *faults) addJournals(files []string) (added []string) {
+	fs.search.mu.Lock()
+	defer fs.search.mu.Unlock()
+	for _, file := range files {
+		if fs.journals[file] || fs.search.options.isReplay {
+			continue
+		}
+		fs.journals[file] = true
+		if len(fs.journals) <= maxJournals {
+			added = append(added, file)
+		}
+	}
+	return added
+}
+
+// journalCaveats names the journals in which no kill has cut a write. All jobs have ended.
+func (fs *faults) journalCaveats() []string {
+	uncut := slices.DeleteFunc(slices.Sorted(maps.Keys(fs.journals)), func(file string) bool { return fs.cutFiles[file] })
+	if len(uncut) == 0 || len(fs.search.ledger.violations) > 0 {
+		return nil
+	}
+	return []string{"no write to " + listOf(uncut) + " was cut short"}
+}
+
+// listRepeated repeats the entries of a log, and enters the cuts in some journals into the pool.
+func (in injector) listRepeated(log *faultpool.Log, journals []string) {
+	crossings := map[string]int{}
+	needsMore := func(file string) bool { return crossings[file] < enoughCrossings }
+	listed := len(log.Entries)
+
+	for _, n := range repeatedLengths {
+		if n <= listed || !slices.ContainsFunc(journals, needsMore) || !in.search.faults.goesOn() {
+			continue
+		}
+
+		long, began := repeated(log, n), time.Now()
+		calls, isComplete := in.callsOfRepeated(long)
+		for ; listed < len(calls); listed++ {
+			for _, w := range calls[listed].LongWrites {
+				if slices.Contains(journals, w.File) && needsMore(w.File) {
+					crossings[w.File]++
+					s := fsmlog.Placed(long.Entries[:len(calls)], fsmlog.Places{Persist: listed + 1})
+					t := faultpool.Trial{Log: long, Script: s, Fault: check.Fault{In: check.InApply}}
+					in.pool.AddCuts(t, []session.LongWrite{w})
+				}
+			}
+		}
+
+		// The next log would take four times as long, and its trials come on top.
+		const share = 32
+		isTooSlow := in.options.Duration > 0 && time.Since(began) > in.options.Duration/share
+		if !isComplete || isTooSlow {
+			return
+		}
+	}
+}
+
+// callsOfRepeated returns what each entry of a repeated log has done. The machine may refuse a repeat in any way, or
+// wait for its server. The calls before that still count.
+func (in injector) callsOfRepeated(long *faultpool.Log) (calls []session.Interruption, isComplete bool) {
+	var run *result
+	in.with(long, func() {
+		in.acceptsEntries = false
+		in.whileWaiting(untilBlocked, func() { run = in.play(long.Script, check.EachEntry(1)) })
+		in.resume()
+	})
+
+	switch {
+	case run == nil:
+		return nil, false
+	case run.failure != nil:
+		return run.Interruptions[:max(0, len(run.Interruptions)-1)], false
+	}
+	return run.Interruptions, true
+}
+
+// repeated returns a log of n entries, in which the commands of another follow again and again.
+func repeated(log *faultpool.Log, n int) *faultpool.Log {
+	long := &faultpool.Log{Name: log.Name, Clock: log.Clock, Kinds: slices.Clone(log.Kinds)}
+	long.Entries = slices.Clone(log.Entries)
+	for i := 0; len(long.Entries) < n && log.Commands() > 0; i = (i + 1) % len(log.Entries) {
+		if e := log.Entries[i]; !e.IsConfiguration() {
+			long.Entries = fsmlog.AppendAgain(long.Entries, e, time.Millisecond)
+			long.Kinds = append(long.Kinds, log.Kinds[i])
+		}
+	}
+	return long
+}

@@ -1,0 +1,136 @@
+package fsmcheck
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+)
+
+// This file has what the finding of a fault needs beyond confirm.go and story.go.
+
+// withPlan returns a finding to repeat with another plan.
+func (f finding) withPlan(p check.Plan) *finding {
+	f.check = p.Check()
+	return &f
+}
+
+// repeatShorter is like repeat, for a script with fewer entries. A call may then make fewer changes, so the point of a
+// fault may also keep its distance from the last of them, or its share.
+func (j *judge) repeatShorter(f *finding, s script) *finding {
+	next := j.repeat(f, s)
+	if next != nil || f.check.Plan == nil || f.check.Plan.At.Nth <= 1 || !f.check.Fits(s) {
+		return next
+	}
+
+	p := *f.check.Plan
+	changes := func(s script) int {
+		seen, _ := j.pointsOf(p, s)
+		return len(slices.DeleteFunc(seen.Points, func(at session.Point) bool { return at.Verb != p.At.Verb }))
+	}
+	nth, before, now := p.At.Nth, changes(f.script), changes(s)
+	if now >= before {
+		return nil
+	}
+
+	for _, p.At.Nth = range slices.Compact([]int{nth - before + now, (nth*now + before - 1) / before}) {
+		if next == nil && p.At.Nth > 0 && p.At.Nth != nth {
+			next = j.repeat(f.withPlan(p), s)
+		}
+	}
+	return next
+}
+
+// simplifyFault returns f without the parts of its plan that it does not need.
+func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
+	if f.check.Plan == nil {
+		return f
+	}
+	for _, simplify := range []func(*check.Plan, *script){
+		func(p *check.Plan, _ *script) { p.Again = session.Point{} },
+		func(p *check.Plan, _ *script) { p.RestartsLater = false },
+		func(p *check.Plan, _ *script) { p.Tears = false },
+		func(p *check.Plan, _ *script) { p.PageEnd = 0 },
+		func(p *check.Plan, _ *script) { p.Batch = 0 },
+		func(_ *check.Plan, s *script) { s.Lag = 0 },
+		func(_ *check.Plan, s *script) { s.Cut, s.Lag = 0, 0 },
+	} {
+		p, s := *f.check.Plan, f.script
+		simplify(&p, &s)
+		isSame := p == *f.check.Plan && s.Cut == f.script.Cut && s.Lag == f.script.Lag
+		if isSame || time.Now().After(until) {
+			continue
+		}
+		if next := j.repeat(f.withPlan(p), s); !j.resume() && next != nil {
+			f = next
+		}
+	}
+	return f
+}
+
+// warnUnconfirmed enters the finding of a fault that has not recurred. Its moment may be one inside a store, which the
+// user can neither repeat nor fix, so after a kill it only warns. After a failed write, that warning would be
+// the check's only report, so the search is undecided instead.
+func (j *judge) warnUnconfirmed(f *finding) {
+	switch {
+	case len(j.ledger.unknown([]*finding{f})) == 0: // another job was faster
+	case isViolation(f) && !f.check.IsOneDefect:
+		f.severity = policy.Warning
+		f.excuse = "This did not recur, so it depends on the timing of goroutines."
+		j.ledger.add(f, narrator{j.runner}.describe(f))
+	default:
+		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
+	}
+}
+
+// shownReply returns the reply to an entry in the story of f, or nil. It is that of the base run, except from a fault
+// on: an interrupted call has none.
+func (f *finding) shownReply(at int) *image.Image {
+	run := f.base
+	if p := f.check.Plan; p != nil && f.contrastAt(at) == "" {
+		isInterrupted := p.In == check.InApply && at >= f.script.Late-max(1, p.Batch)
+		if isInterrupted || at >= f.script.Late {
+			run = f.other
+		}
+	}
+	return run.Replies[at].Value
+}
+
+// faultClause returns the beginning of the headline of f, or "" if it has no fault.
+func (f *finding) faultClause() string {
+	if f.check.Plan == nil {
+		return ""
+	}
+	clause := "after a crash"
+	if f.check.Plan.FailsWrite {
+		clause = "after a failed write"
+	}
+	if lines := f.other.Interruptions[0].Place.Lines; lines != nil {
+		clause += " at " + lines[0]
+	}
+	return clause + ", "
+}
+
+func (f *finding) faultAdvice() []string {
+	advice := []string{f.check.Advice}
+	if f.other.Interruptions[0].IsCut {
+		advice = append(advice, "A kill or a full disk can end any write where a page of the file ends.")
+	}
+	if f.failure.Is(session.StartFailed) && !f.failure.HasHung() {
+		advice = append(advice, fmt.Sprintf("The start failed %d times in a row. If your server removes or recovers "+
+			"files at its start, lockstepFSM must too.", session.StartTries))
+	}
+
+	switch {
+	case isViolation(f):
+	case f.excuse != "":
+		advice = append(advice, f.excuse)
+	case f.failure == nil && !f.check.Plan.FailsWrite:
+		advice = append(advice, "No reply and no restored state showed it, so it may only be a trace of the crash.")
+	}
+	return advice
+}

@@ -1,0 +1,172 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/schedule"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/walk"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+)
+
+const (
+	// maxLostGenerated is the number of lost generated logs after which they become rare. Each hang may take many seconds.
+	maxLostGenerated = 3
+	// slowShare says that a machine is slow if all checks of a log take more than one in so many parts of the search.
+	slowShare = 40
+)
+
+// generatedLogs is the source of the logs that walks propose.
+type generatedLogs struct {
+	search *search
+	// judged counts its logs that have met their checks, and lost those that could not. Stats.Lost omits the latter.
+	judged, lost int
+	// quickestChecks is the least time in which any log has met all checks.
+	quickestChecks time.Duration
+}
+
+func (g *generatedLogs) isReady() bool {
+	s := g.search
+	hasLogs := s.program.CanGenerate() || s.frontier.HasLogs()
+	return s.options.hasWalks() && hasLogs && g.lost <= maxLostGenerated+s.tally.stats.Judged/10
+}
+
+// next returns a job without a log. propose completes it, and corrects its steps.
+func (g *generatedLogs) next() (j job, steps int, ok bool) {
+	number := g.search.schedule.Begun(schedule.Generated)
+	return job{source: schedule.Generated, number: number, name: "a generated log"}, walk.UsualSteps, true
+}
+
+func (g *generatedLogs) run(j *judge, next job) error {
+	j.take(next)
+	x := j.exploring(j.hasProperties())
+	if err := g.propose(j.runner, x, next.laterRandom(j.options.Seed)); err != nil {
+		return err
+	}
+
+	defer x.Earn(time.Now())
+	return j.judgeLog()
+}
+
+// propose walks, and then completes a runner's job with a log. That may be empty.
+func (g *generatedLogs) propose(rn *runner, x *walk.Explorer, random *rand.Rand) error {
+	s := g.search
+	x.Explore(random)
+
+	var isSlow, needsKinds bool
+	s.update(func() {
+		isSlow = g.isSlow()
+		needsKinds = g.needsKinds()
+	})
+	p := x.Propose(isSlow, needsKinds, random)
+	rn.job.proposal = p
+	rn.job.clock = p.Clock
+	rn.job.scripts = p.Scripts(random)
+	s.update(func() { s.schedule.AddSteps(schedule.Generated, p.Steps()-walk.UsualSteps) })
+
+	if rn.abandoned.is(fatal) {
+		return rn.abandoned.err
+	}
+	return rn.ctx.Err()
+}
+
+// needsKinds is schedule.State.NeedsKinds. The caller holds the lock.
+func (g *generatedLogs) needsKinds() bool {
+	return g.search.tally.hasTooFewKinds() && g.search.frontier.OwesKind()
+}
+
+// isSlow reports whether the search has time to take only a few logs to all checks. A search with Options.Steps never
+// asks the clock. The caller holds the lock.
+func (g *generatedLogs) isSlow() bool {
+	o := g.search.options
+	return o.Steps == 0 && o.Duration > 0 && g.quickestChecks > o.Duration/slowShare
+}
+
+// noteFullChecks enters the time that all checks of a log have taken.
+func (g *generatedLogs) noteFullChecks(took time.Duration) {
+	g.search.update(func() { g.quickestChecks = min(cmp.Or(g.quickestChecks, took), took) })
+}
+
+// excuse makes a caveat of a lost log, unless the search has nothing else to judge. It reports whether it has. The
+// server may never send what has ended a generated log. The caller holds the lock.
+func (g *generatedLogs) excuse(j job, a *abandonment) bool {
+	s := g.search
+	isExpected := j.proposal.IsFailure && s.frontier.HasWaypoints()
+	hasOtherLogs := s.tally.stats.Judged > 0 || len(s.inputs.Given) > 0 || s.given.awaitsRecording
+	if !isExpected && !hasOtherLogs {
+		return false
+	}
+
+	if !isExpected { // the generator avoids an expected cause already
+		g.lost++
+	}
+	s.ledger.caveat("some generated logs could not be judged: " + a.reason)
+	return true
+}
+
+func (g *generatedLogs) caveats() []string {
+	if g.search.ledger.isDecided() {
+		return nil
+	}
+	return g.search.frontier.Caveats()
+}
+
+// whyNone returns Result.NotGenerated. All jobs have ended.
+func (g *generatedLogs) whyNone() string {
+	switch s := g.search; {
+	case !s.options.hasWalks(), !s.program.CanGenerate(), s.tally.hasGeneratedEntry, s.ledger.isDecided():
+		return ""
+	case g.judged == 0 && g.lost == 0:
+		return "the search ended before a generated log was judged"
+	case g.judged == 0:
+		return "each generated log hung or ended the process"
+	}
+	return "each command was either one of the recorded ones, or could not be applied"
+}
+
+// suspects is the source of the generated logs that are judged beyond the budget.
+type suspects struct{ *generatedLogs }
+
+func (s suspects) isReady() bool { return s.search.frontier.CanPromote() }
+
+func (s suspects) next() (j job, steps int, ok bool) {
+	j, steps, _ = s.generatedLogs.next()
+	return j, steps, s.search.frontier.Promote()
+}
+
+// exploring returns the runner's explorer, which it creates at first.
+func (rn *runner) exploring(judgesProperties bool) *walk.Explorer {
+	if rn.explorer == nil {
+		rn.explorer = walk.NewExplorer(walk.Config{Job: walker{rn}, Host: &rn.host,
+			Frontier: rn.search.frontier, Inputs: rn.inputs, Mixer: rn.search.mixer,
+			BriefWait: untilBlocked.limit(), CountsWork: rn.options.Steps > 0, FailOnPanics: rn.options.FailOnPanics,
+			JudgesProperties: judgesProperties, HasAtRest: len(rn.facts.AtRest) > 0})
+	}
+	return rn.explorer
+}
+
+// walker is the walk.Job of a runner.
+type walker struct{ *runner }
+
+func (w walker) Begin(clock time.Time) *session.Session {
+	w.job.clock = clock
+	w.acceptsEntries = false
+	w.host.Recycle()
+	return w.begin(&result{settings: settings{covers: true}})
+}
+
+// End loses no log: afterwards, the runner is abandoned only if the search cannot go on.
+func (w walker) End(s *session.Session, ops []session.Op, failure *session.Failure) {
+	w.finish(&result{ops: ops, failure: failure}, s)
+	w.resume()
+}
+
+func (w walker) IsAbandoned() bool  { return w.isAbandoned() }
+func (w walker) IsOver() bool       { return w.ledger.isDecided() || w.search.isOver(w.job) }
+func (w walker) Caveat(text string) { w.ledger.caveat(text) }
+
+func (w walker) LacksKinds() (lacks bool) {
+	w.search.update(func() { lacks = len(w.search.tally.kindsWithoutSuccess()) > 0 })
+	return lacks
+}

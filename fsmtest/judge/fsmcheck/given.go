@@ -1,0 +1,126 @@
+package fsmcheck
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/schedule"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+)
+
+// givenLogs is the source of the recorded and saved logs. Stats.Reached counts those that it has supplied.
+type givenLogs struct {
+	search *search
+	// awaitsRecording is set until Options.Recording has delivered.
+	awaitsRecording bool
+	// lost counts the logs that could not be judged, and cut those that the end of the search has cut short.
+	lost, cut int
+}
+
+func (g *givenLogs) isReady() bool { return g.search.tally.stats.Reached < len(g.search.inputs.Given) }
+
+func (g *givenLogs) next() (j job, steps int, ok bool) {
+	s := g.search
+	number, random := s.nextRecorded()
+	j = givenJob(s.inputs.Given[s.tally.stats.Reached], random)
+	j.number = number
+	s.tally.stats.Reached++
+	if !s.options.Supplements || s.options.isReplay {
+		return j, j.scripts[0].Commands(), true
+	}
+
+	// A module's log meets few checks, and must leave steps for mixes.
+	const share, most = 4, 25
+	j.kind = check.ModuleLogs
+	j.scripts = j.scripts[len(j.scripts)-1:] // its snapshot has entries after it
+	return j, min(1+j.scripts[0].Commands()/share, most), true
+}
+
+// givenJob returns the job for a recorded or saved log.
+func givenJob(log fsmlog.Log, random *rand.Rand) job {
+	entries := fsmlog.EntriesOf(log)
+	j := job{name: log.Name, source: schedule.Given, clock: log.Clock,
+		isSaved: log.Places != nil, problem: log.Problem, fault: log.Fault}
+	if p := log.Places; p != nil {
+		j.scripts = append(j.scripts, fsmlog.Placed(entries, *p))
+	}
+
+	// A test usually ends in the state that it is about. A snapshot in the middle leaves entries for Persist to overlap.
+	j.scripts = append(j.scripts, fsmlog.SnapshotAt(entries, len(entries), random))
+	if len(entries) > 1 {
+		j.scripts = append(j.scripts, fsmlog.SnapshotAt(entries, 1+random.IntN(len(entries)-1), random))
+	}
+	return j
+}
+
+func (g *givenLogs) run(j *judge, next job) error {
+	j.take(next)
+	return j.judgeLog()
+}
+
+func (g *givenLogs) caveats() []string {
+	s := g.search
+	left := s.tally.stats.Given - s.tally.stats.Reached
+	if left == 0 || s.ledger.isDecided() || s.options.Supplements {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d of the recorded logs were not judged in time", left)}
+}
+
+// add enters recorded and saved logs. No job is running.
+//
+// Those that the server may never send are only seeds for walks. So they take nothing from the budget of the others,
+// and cannot make the search undecided.
+func (g *givenLogs) add(logs []fsmlog.Log) {
+	s := g.search
+	logs = slices.DeleteFunc(slices.Clone(logs), fsmlog.Log.LacksCommands)
+	if !s.options.Supplements { // the module's search knows best which logs matter
+		logs = fsmlog.ByNovelty(logs)
+	}
+
+	for _, log := range logs {
+		if log.Clock.IsZero() {
+			log.Clock = s.schedule.Began.Round(0)
+		}
+		if log.IsStale {
+			s.inputs.Stale = append(s.inputs.Stale, log)
+		}
+
+		isOfCorpus := log.Places == nil &&
+			slices.ContainsFunc(log.Entries, func(e fsmlog.Entry) bool { return e.IsGenerated })
+		if log.IsStale || isOfCorpus && s.options.hasWalks() {
+			s.frontier.AddSeed(log)
+		} else {
+			s.inputs.AddGiven(log)
+		}
+	}
+	s.tally.stats.Given = len(s.inputs.Given)
+}
+
+// takeRecording waits for Options.Recording, and enters its logs. It waits for the running jobs too, since an entry
+// must not cease to be generated while its finding is confirmed.
+func (g *givenLogs) takeRecording(ctx context.Context) {
+	s := g.search
+	var logs []fsmlog.Log
+	select {
+	case logs = <-s.options.Recording:
+	case <-ctx.Done():
+		return
+	}
+
+	s.running.Lock()
+	defer s.running.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.frontier.DropStale()
+	s.inputs.Stale = nil
+	g.add(logs)
+
+	g.awaitsRecording = false
+	s.schedule.NoteRecording(time.Now(), s.tally.stats.Judged+s.tally.stats.Lost)
+}

@@ -1,0 +1,105 @@
+package fsmcheck
+
+import (
+	"path"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+)
+
+// observations sums up the baselines of the jobs that have ended.
+type observations struct {
+	facts  protocol.Machine
+	survey image.Survey
+	// noise names the places in which new machines differ.
+	noise []string
+	// hasKeptState is set if a machine has had data after a restart, before any entry.
+	hasKeptState bool
+}
+
+func (o *observations) add(b *baseline) {
+	if b.facts.Type != "" {
+		o.facts = b.facts
+	}
+	mergeSurvey(&o.survey, b.survey)
+	o.hasKeptState = o.hasKeptState || b.hasKeptState
+	for _, path := range slices.Concat(b.noise.paths, b.noise.kinds) {
+		o.noise = ordered.Add(o.noise, PathText(path))
+	}
+}
+
+func (o *observations) properties() []string {
+	return slices.Concat(o.facts.Invariants, o.facts.AtRest)
+}
+
+func (o *observations) isOnDisk() bool { return o.survey.Database || o.survey.Store || o.survey.Files }
+
+// stateCaveats says which parts of the state were not compared, or only by a guess. It marks the minor ones in l.
+func (o *observations) stateCaveats(l *ledger) (caveats []string) {
+	list := func(text string, names []string) string {
+		text += listOf(slices.Sorted(slices.Values(names)))
+		if len(names) > 0 {
+			caveats = append(caveats, text)
+		}
+		return text
+	}
+
+	unread := o.survey.Skipped
+	if o.survey.Files && !o.survey.Database {
+		unread = append(slices.Clip(unread), "plain files")
+	}
+	list("some state was seen only through replies and snapshots: ", unread)
+	if o.survey.Files && o.survey.Database {
+		caveats = append(caveats, "files beside the database, if they hold state, were compared only for nondeterminism")
+	}
+	if hasOwnClock(&o.survey) {
+		caveats = append(caveats, "the store's own clock was varied by only a second")
+	}
+
+	var marked []string
+	for _, name := range o.survey.Marked {
+		marked = append(marked, path.Base(name))
+	}
+	l.minor(list("local by a directive: ", marked))
+	l.minor(list("compared without their layout: ", o.survey.Layouts))
+	list("ignored in memory, since new machines differ there: ", o.noise)
+	list("differences that did not recur: ", l.unstable)
+	return append(caveats, o.uncommittedRows()...)
+}
+
+// pendingWrites returns a reason to be undecided if a database could not be read with all its writes.
+func (o *observations) pendingWrites() []string {
+	if len(o.survey.Pending) == 0 {
+		return nil
+	}
+	return []string{"writes were pending in a " + listOf(o.survey.Pending) + ", so its database could not be read: " +
+		"commit them before Apply returns, or name its field in //lockstep:local if they are never committed"}
+}
+
+// uncommittedRows returns a caveat if rows were read through a transaction. No state shows if it will commit.
+func (o *observations) uncommittedRows() []string {
+	if len(o.survey.Uncommitted) == 0 {
+		return nil
+	}
+	return []string{"rows were read through an open " + listOf(o.survey.Uncommitted) +
+		": if its writes are never committed, name its field in //lockstep:local"}
+}
+
+// restartCaveats says which restarts the machine's setup has ruled out.
+func (o *observations) restartCaveats(p *fsmprogram.Program) (caveats []string) {
+	isInMemory := o.facts.Type != "" && !o.facts.HasFolder && !o.isOnDisk()
+	startsEmpty := isInMemory || o.facts.HasFolder && !o.hasKeptState
+	if option := p.SkipsRestoreOnStart; option.MayApply() && startsEmpty {
+		caveats = append(caveats, untriedCaveat(option, o.facts.HasFolder))
+	}
+
+	if o.isOnDisk() && p.Uncontrolled != "" {
+		caveats = append(caveats, "no restart was tried with this version of Go")
+	} else if o.isOnDisk() && !o.facts.HasFolder {
+		caveats = append(caveats, "no restart was tried, since lockstepFSM does not call t.TempDir")
+	}
+	return caveats
+}

@@ -1,0 +1,204 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+)
+
+// A property may write, since a module discards its changes. A native machine cannot undo them, least of all on disk.
+// So a run that has called properties is never compared, and a property must fail as the only one of its run,
+// unless it only remembers values (property_memory.go).
+
+// maxOccasions limits the states of a run in which each property gets a machine of its own. Each costs a replay.
+const maxOccasions = 24
+
+// occasion is a call of properties before the operation at a position.
+type occasion struct {
+	session.Properties
+	before int
+}
+
+// propertyRuns repeats one list of operations with different calls of properties.
+type propertyRuns struct {
+	*runner
+	ops       check.Ops
+	occasions []occasion
+	run       func(check.Ops) *result
+}
+
+// withProperties returns the result that operations would have with calls of properties whose writes are discarded.
+func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run func(check.Ops) *result) *result {
+	if calls == 0 || !rn.hasProperties() || rn.isAbandoned() {
+		return run(ops)
+	}
+	p := propertyRuns{runner: rn, ops: ops, occasions: occasionsIn(ops, calls, rn.facts), run: run}
+
+	// Most properties only read, so one machine can serve all their calls. This run is first, since it stops at a
+	// broken state on which a later call may hang.
+	shared := p.withAll()
+	wasAbandoned := rn.resume() // unless a write has caused it, it recurs below
+	reached := count[session.Properties](shared.ops[:min(shared.Done+1, len(shared.ops))])
+	if !wasAbandoned && shared.failure.IsProperty() {
+		if failed := p.verifyFailure(shared, reached-1); failed != nil {
+			return failed
+		}
+	}
+
+	clean := run(ops)
+	if rn.isAbandoned() {
+		return clean
+	}
+	if !wasAbandoned && !shared.failure.IsProperty() {
+		changes := p.changesBetween(clean, shared)
+		if changes == nil || containsAll(p.changesBetween(clean, run(ops)), changes) {
+			return clean
+		}
+	}
+
+	p.occasions = slices.DeleteFunc(p.occasions, func(o occasion) bool { return o.before > clean.Done })
+	return cmp.Or(p.failureAlone(reached-1), clean)
+}
+
+func occasionsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machine) (all []occasion) {
+	for i, op := range ops {
+		changesState := false
+		switch op := op.(type) {
+		case session.Apply:
+			changesState = op.Method(m) == protocol.Apply || op.Method(m) == protocol.ApplyBatch
+		case session.Restore:
+			changesState = true
+		case session.Restart:
+			changesState = op.Restores
+		case session.Capture:
+			if calls == check.AtCaptures {
+				all = append(all, occasion{before: i})
+			}
+			all = append(all, occasion{before: i, Properties: session.Properties{AtRest: true}})
+		}
+		if changesState && calls == check.AfterEachCall {
+			all = append(all, occasion{before: i + 1})
+		}
+	}
+	return all
+}
+
+// inserted returns the first end operations, with further ones at some occasions.
+func (p propertyRuns) inserted(end int, at []occasion, further func(session.Properties) check.Ops) (ops check.Ops) {
+	next := 0
+	for _, o := range at {
+		ops = append(append(ops, p.ops[next:o.before]...), further(o.Properties)...)
+		next = o.before
+	}
+	return append(ops, p.ops[next:end]...)
+}
+
+func (p propertyRuns) withAll() *result {
+	return p.run(p.inserted(len(p.ops), p.occasions, func(all session.Properties) check.Ops { return check.Ops{all} }))
+}
+
+// withOnly makes the run that ends with its one call of a property.
+func (p propertyRuns) withOnly(o occasion) *result {
+	return p.run(append(slices.Clone(p.ops[:o.before]), o.Properties))
+}
+
+// verifyFailure returns the run to report for a failure at the nth occasion of shared, or nil if properties may have
+// caused that.
+func (p propertyRuns) verifyFailure(shared *result, n int) *result {
+	failed := p.occasions[n]
+	failed.Name = shared.failure.Method
+	if alone := p.withOnly(failed); alone.failure.IsProperty() {
+		return alone
+	}
+	if !p.withAll().failure.IsProperty() { // the cause is no write, and the confirmation deals with nondeterminism
+		return shared
+	}
+
+	switch policy.Classify(policy.Observation{Subject: policy.PropertyWrites, Facts: p.writesBefore(failed, n)}) {
+	case policy.Violation:
+		return shared
+	case policy.Undecided:
+		p.noteUnclear(shared.failure)
+	default:
+		p.noteExcused(shared.failure)
+	}
+	return nil
+}
+
+// failureAlone gives each call a machine of its own, and returns the first run that fails, or nil.
+func (p propertyRuns) failureAlone(suspect int) *result {
+	for _, call := range p.separateCalls(suspect) {
+		if alone := p.withOnly(call); alone.failure.IsProperty() || alone.failure.HasEnded() {
+			return alone
+		}
+		if p.isAbandoned() {
+			return nil
+		}
+	}
+	p.ledger.caveat(fmt.Sprintf("a property seems to write, so each ran alone, in at most %d states of a log",
+		maxOccasions))
+	return nil
+}
+
+func containsAll(list, items []string) bool {
+	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
+}
+
+// changesBetween names the respects in which a run differs from the run a, which has called no property. Fields that
+// entries leave alone do not count: a property may keep counts or earlier values there.
+func (p propertyRuns) changesBetween(a, b *result) (changes []string) {
+	add := func(differs bool, respect string) {
+		if differs {
+			changes = ordered.Add(changes, respect)
+		}
+	}
+	endsElsewhere := a.Done != b.Done-count[session.Properties](b.ops[:b.Done])
+	add(endsElsewhere || (a.failure == nil) != (b.failure == nil), "its failure")
+	for at, reply := range a.Replies {
+		add(b.Replies[at].Value != nil && reply.Value.Sum != b.Replies[at].Value.Sum, repliesArea)
+	}
+	for i := range min(len(a.States), len(b.States)) {
+		for _, place := range changedLocal(a.States[i], b.States[i]) {
+			add(slices.Contains(p.appliedLocal, place), place)
+		}
+	}
+
+	places := ordered.Add(p.changedPlaces(a.Cut, b.Cut), p.changedPlaces(a.End, b.End)...)
+	if places == nil {
+		add(!sameContents(a, b), bytesArea)
+		return changes
+	}
+	ofEntries := ordered.Add(p.changedPlaces(p.empty.Image, a.Cut), p.changedPlaces(p.empty.Image, a.End)...)
+	for _, place := range places {
+		add(overlaps(ofEntries, place), place)
+	}
+	return changes
+}
+
+// separateCalls returns the calls that get a machine each. Of too many occasions, it takes evenly spaced ones, the last
+// of each kind, and the suspect.
+func (p propertyRuns) separateCalls(suspect int) (calls []occasion) {
+	const reserved = 4 // the suspect, the last of the invariants, and the two at rest
+	stride := 1 + (len(p.occasions)-1)/(maxOccasions-reserved)
+
+	for i, o := range p.occasions {
+		isLast := !slices.ContainsFunc(p.occasions[i+1:], func(later occasion) bool { return !later.AtRest })
+		names := p.facts.Invariants
+		if o.AtRest {
+			names = p.facts.AtRest
+		} else if i != suspect && !isLast && i%stride != 0 {
+			continue
+		}
+		for _, name := range names {
+			o.Name = name
+			calls = append(calls, o)
+		}
+	}
+	return calls
+}

@@ -1,0 +1,74 @@
+package fsmcheck
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+)
+
+// localSums returns a hash for each local field that is not zero. No image has those fields.
+func localSums(s session.State) map[string]uint64 {
+	sums := map[string]uint64{}
+	for _, survey := range s.Surveys {
+		for name, sum := range survey.MarkedSums {
+			sums[name] += sum
+		}
+	}
+	return sums
+}
+
+// localSum returns one hash for the local fields at the end of a run.
+func (r *result) localSum() (sum uint64) {
+	for _, survey := range r.lastState().Surveys {
+		sum = image.Mix(sum, survey.MarkedSum)
+	}
+	return sum
+}
+
+func (r *result) lastState() session.State {
+	if len(r.States) == 0 {
+		return session.State{}
+	}
+	return r.States[len(r.States)-1]
+}
+
+// changes returns the places in which two states differ.
+func (p propertyRuns) changes(a, b session.State) []string {
+	return append(p.changedPlaces(a.Image, b.Image), changedLocal(a, b)...)
+}
+
+// changedLocal is like changedPlaces for local fields.
+func changedLocal(before, after session.State) (places []string) {
+	a, b := localSums(before), localSums(after)
+	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)) {
+		if a[name] != b[name] {
+			places = ordered.Add(places, "local "+name)
+		}
+	}
+	return places
+}
+
+// changedPlaces returns the paths without keys at which two states differ, unless one is nil.
+func (p propertyRuns) changedPlaces(a, b *image.Image) (places []string) {
+	if a == nil || b == nil {
+		return nil
+	}
+	for _, d := range image.Distinct(a, b) {
+		if !p.noise.has(d) {
+			places = ordered.Add(places, d.Kind)
+		}
+	}
+	return places
+}
+
+// overlaps reports whether a place is one of some others, lies in one, or holds one.
+func overlaps(others []string, place string) bool {
+	return slices.ContainsFunc(others, func(other string) bool { return areNested(place, other) })
+}
+
+func anyOverlaps(a, b []string) bool {
+	return slices.ContainsFunc(a, func(place string) bool { return overlaps(b, place) })
+}

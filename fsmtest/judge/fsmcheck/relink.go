@@ -1,0 +1,124 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/fuzz/relink"
+)
+
+// relinker is the relink.Sequence of a shrinker's best script.
+type relinker struct {
+	*runner
+	k *shrinker
+	// base returns the base run of that script.
+	base func() *result
+	// isCautious keeps recorded commands as they are, and makes no guesses.
+	isCautious bool
+}
+
+// removeRanges is like that of the shrinker, but also removes entries that only advance a counter.
+func (r relinker) removeRanges(retries int) {
+	// Plain removals mostly fail in a linked script, which is slow. But they may yet leave only recorded entries.
+	if r.mayRewrite() {
+		relink.Shrink(relinker{runner: r.runner, k: r.k, base: r.base, isCautious: true})
+	}
+	r.k.removeRanges(retries)
+	for r.mayRewrite() && relink.Shrink(r) {
+		r.k.removeRanges(retries)
+	}
+}
+
+// counterName matches the fields that may hold a counter even if no reply shows it. Each guess costs a whole check.
+var counterName = regexp.MustCompile(`(?i)(ids?|rev|revision|version|seq|number)$`)
+
+// mayRewrite is false for a script of recorded entries. A rewritten one counts as generated, which weakens a finding.
+func (r relinker) mayRewrite() bool {
+	mayRun := !r.isAbandoned() && time.Now().Before(r.k.until)
+	return mayRun && r.program.Rewrite != nil && r.inputs.HasGenerated(r.k.best)
+}
+
+func (r relinker) Steps() []relink.Step {
+	steps := make([]relink.Step, r.k.length())
+	for at, e := range r.k.best.Entries {
+		if e.IsConfiguration() {
+			continue
+		}
+		reply, step := r.base().Replies[at], &steps[at]
+		*step = relink.Step{Kind: fmt.Sprint(reply.Kinds), Calls: 1, Reply: r.valuesOf(reply)}
+		if r.program.KindOf != nil {
+			step.Kind = fmt.Sprint(r.program.KindOf(e.Data))
+		}
+		if r.isCautious && !r.inputs.IsGenerated(e) {
+			continue
+		}
+		r.program.Rewrite(e.Data, func(field, text string) string {
+			l := relink.Literal{Field: field, Text: text, MayCount: !r.isCautious && counterName.MatchString(field)}
+			step.Literals = append(step.Literals, l)
+			return text
+		})
+	}
+	return steps
+}
+
+func (r relinker) valuesOf(reply session.Reply) relink.Reply {
+	values := relink.Reply{}
+	if !reply.IsRejected {
+		r.addValues(values, "", reply.Value)
+	}
+	return values
+}
+
+// addValues adds the first scalars of a reply, which may be the whole state.
+func (r relinker) addValues(values relink.Reply, path string, m *image.Image) {
+	const maxValues, maxText = 64, 1024
+	if m == nil || len(values) >= maxValues || len(m.Text) > maxText {
+		return
+	}
+
+	values[path] = m.Text
+	if m.Form == image.Quoted && strings.ContainsAny(m.Text, "{[ ") { // JSON or words, which read like a command
+		r.program.Rewrite([]byte(m.Text), func(field, text string) string {
+			values[fmt.Sprint(path, field, len(values))] = text
+			return text
+		})
+	}
+	for i, p := range m.Parts {
+		r.addValues(values, fmt.Sprint(path, "/", i), p.Image) // the name of a map's entry may be an ID
+	}
+}
+
+// Try first applies the entries to a new machine, as far as edit needs their replies.
+func (r relinker) Try(gone relink.Removal, edit relink.Edit) bool {
+	if !r.mayRewrite() {
+		return false
+	}
+
+	s, shift := r.k.best.Without(gone.From, gone.To), gone.To-gone.From
+	ops := append(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries))...) // they share the entries of s
+	run := &result{settings: settings{Environment: r.base().Environment, mayBeInvalid: true}, ops: ops}
+	machine := r.begin(run)
+	replyOf := func(old int) relink.Reply {
+		if end := old - shift + 2; machine.Done < end && run.failure == nil { // with Open, and that entry
+			run.failure = machine.Do(ops[machine.Done:end]...)
+		}
+		return r.valuesOf(machine.Replies[old-shift])
+	}
+
+	for at := gone.From; at < len(s.Entries); at++ {
+		if changes, n := edit(at+shift, replyOf), -1; len(changes) > 0 {
+			s.Entries[at].Data = r.program.Rewrite(s.Entries[at].Data, func(_, text string) string {
+				n++
+				return cmp.Or(changes[n], text)
+			})
+		}
+	}
+	r.finish(run, machine)
+	return !r.resume() && r.k.try(s)
+}

@@ -1,0 +1,100 @@
+package fsmcheck
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+)
+
+// report is a violation or a warning about a difference. It collects the further places that show its cause.
+type report struct {
+	*Violation
+	check    *check.Check
+	severity policy.Severity
+	// areas has the places that differ, and suspects the fields that differed in memory before the first of them.
+	areas, suspects []string
+	// suspectArea is the place of one suspect.
+	suspectArea string
+	// shape is that of the first difference.
+	shape accept.Shapes
+	// shown is the number of areas that the story has.
+	shown int
+}
+
+func newReport(f *finding, v *Violation) *report {
+	r := &report{Violation: v, check: f.check, severity: f.severity, areas: f.areas(),
+		shape: fieldOf(f.differences[0]).shape}
+	r.shown = len(r.areas)
+	for _, g := range f.likelyCauses() {
+		r.suspects = ordered.Add(r.suspects, g.field.name)
+		r.suspectArea = g.area
+	}
+	return r
+}
+
+// sharesCause reports whether f is likely another sign of the same defect. A wrong guess costs only a story: the
+// report names the places of both.
+func (r *report) sharesCause(f *finding) bool {
+	switch c := f.check; {
+	case f.failure != nil || f.severity != r.severity || c.Site != r.check.Site:
+		return false
+	case c.Name != r.check.Name:
+		return c.Overwrites && r.check.Overwrites && slices.Contains(c.ExplainedBy, r.check.Name)
+	case c.Retries > 0: // no variation controls its causes, so only the place tells
+		return c.Headline == r.check.Headline && overlaps(r.areas, f.area)
+	case c != check.Restore:
+		return c.Headline == r.check.Headline
+	}
+
+	// Snapshots may leave out each field for a reason of its own.
+	if causes := f.likelyCauses(); len(causes)+len(r.suspects) > 0 {
+		return slices.ContainsFunc(causes, func(g *finding) bool { return slices.Contains(r.suspects, g.field.name) })
+	}
+	return fieldOf(f.differences[0]).shape == r.shape
+}
+
+// extend adds a finding with the same cause, which v describes.
+func (r *report) extend(f *finding, v *Violation) {
+	r.areas = ordered.Add(r.areas, f.areas()...)
+	r.Findings = accept.Union(r.Findings, v.Findings...)
+}
+
+// finish names the places that other logs have added. The search has ended.
+func (r *report) finish() {
+	if further := r.areas[r.shown:]; len(further) > 0 {
+		r.Headline += ", and with other logs in " + listOf(further)
+		if len(further) > shownNames {
+			r.Advice = append(r.Advice, "Other logs also differ in "+strings.Join(further[shownNames:], ", ")+".")
+		}
+	}
+}
+
+// absorbs reports whether an entry of the table is part of this violation. Its lines then accept the entry too.
+func (r *report) absorbs(e *tableEntry) bool {
+	if r.severity != policy.Violation {
+		return false
+	}
+
+	checks := append(policy.Causes(e.name.Check), e.name.Check)
+	isElsewhere := func(area string) bool {
+		return !slices.ContainsFunc(r.Findings, func(own accept.Finding) bool {
+			return slices.Contains(checks, own.Check) && own.Covers(accept.In(own.Check, subjectOf(area)))
+		})
+	}
+	if !slices.ContainsFunc(e.areas, isElsewhere) {
+		return true
+	}
+
+	// One log may lose an element, and another only change it.
+	isSuspect := slices.Contains(r.suspects, e.name.Subject) ||
+		e.check.Name == r.check.Name && overlaps(e.areas, r.suspectArea)
+	isOnlyCause := len(r.suspects) == 1 && isSuspect && slices.Contains(checks, r.check.Accept)
+	if isOnlyCause {
+		r.Findings = accept.Union(r.Findings, e.name)
+	}
+	return isOnlyCause
+}

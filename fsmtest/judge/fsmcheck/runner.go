@@ -1,0 +1,297 @@
+package fsmcheck
+
+import (
+	"context"
+	"hash/crc32"
+	"path/filepath"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/process"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/schedule"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/walk"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+)
+
+const (
+	// callLimit is the time after which a call hangs. lockstepFSM may also wait for the process and TestMain to start.
+	callLimit, startLimit = 10 * time.Second, 90 * time.Second
+	// blockedEvidence is the number of runs after which a slow Apply counts as blocked by an open snapshot.
+	blockedEvidence = 3
+)
+
+// runner makes the runs of one job, and remembers what they show of the machine in general.
+type runner struct {
+	ctx    context.Context
+	search *search
+	// These four are the search's.
+	program *fsmprogram.Program
+	options *Options
+	inputs  *fsmlog.Inputs
+	ledger  *ledger
+
+	host session.Host
+	baseline
+
+	// isolated gives each machine a process of its own.
+	isolated bool
+	waiting  waiting
+	// blockedRuns counts those in which an open snapshot has blocked a call.
+	blockedRuns int
+	// crashes counts the calls at which a process has ended by itself.
+	crashes int
+	// explorer is nil until the first generated log.
+	explorer *walk.Explorer
+
+	// job is the current log, and logs its number among this runner's generated logs, or else among the others.
+	job                            job
+	logs, generatedLogs, otherLogs int
+	// acceptsEntries is set once a machine has applied all entries of the current log.
+	acceptsEntries bool
+	// resaved has the results of resave for the current log.
+	resaved map[string]*result
+	// abandoned ends the current log. Until resume clears it, each run fails at once.
+	abandoned *abandonment
+}
+
+// settings describe a run, besides its operations.
+type settings struct {
+	session.Environment
+	properties check.PropertyCalls
+	// watchesFiles looks for plain files that the entries change.
+	watchesFiles bool
+	// covers asks for the blocks that each entry runs.
+	covers bool
+	// mayBeInvalid is policy.MayBeInvalid.
+	mayBeInvalid bool
+}
+
+// result is a run with its outcome.
+type result struct {
+	session.Outcome
+	settings
+	ops check.Ops
+	// failure has ended the run early, or is nil.
+	failure *session.Failure
+	// suspects has the differences in memory that the run's last comparison with a base run has shown.
+	suspects []*finding
+	// refusal is the error of Snapshot that excuseEmptyState has taken out of failure, or nil.
+	refusal *session.Failure
+	// unjudged says why its fault could not be judged, or is "".
+	unjudged policy.Fact
+}
+
+// isComplete reports whether the run has reached the end of its script. Its last snapshot may still have failed.
+func (r *result) isComplete() bool { return r.End != nil }
+
+// succeeded reports whether the entry at a position has been applied, and seems to have been accepted.
+func (r *result) succeeded(at int) bool {
+	return r.Replies[at].Value != nil && !r.Replies[at].IsRejected
+}
+
+// dropsSnapshots reports whether the run has snapshots that fail or are not written. r may be nil.
+func (r *result) dropsSnapshots() bool {
+	return r != nil && count[session.DroppedSnapshot](r.ops)+count[session.FailedClose](r.ops) > 0
+}
+
+// count returns the number of operations of a type.
+func count[T session.Op](ops check.Ops) (n int) {
+	for _, op := range ops {
+		if _, ok := op.(T); ok {
+			n++
+		}
+	}
+	return n
+}
+
+func (s *search) processConfig(dir string) process.Config {
+	return process.Config{Binary: s.program.Binary, WorkDir: s.program.Dir,
+		Dir: dir, Folder: filepath.Join(dir, "machine"),
+		Output: s.options.Output, VariesFixtures: s.fixtures.Varies, FixtureJumps: s.fixtures.Jumps}
+}
+
+// probeFixtures decides how test files are initialized. It must precede all jobs.
+func (s *search) probeFixtures(ctx context.Context, scratch string) {
+	fixtures, caveats := session.ProbeFixtures(ctx, s.processConfig(filepath.Join(scratch, "job0")), startLimit)
+	s.fixtures = fixtures
+	s.ledger.caveats = append(s.ledger.caveats, caveats...)
+
+	// The probe may run a slow TestMain several times, which must not use up Options.Duration.
+	s.schedule.Began = time.Now()
+}
+
+func (s *search) newRunner(ctx context.Context, dir string) *runner {
+	return &runner{ctx: ctx, search: s, program: s.program, options: s.options, inputs: s.inputs, ledger: s.ledger,
+		job: job{clock: s.schedule.Began.Round(0)}, resaved: map[string]*result{},
+		host: session.Host{Config: s.processConfig(dir)}}
+}
+
+func (rn *runner) close() {
+	rn.host.Stop()
+	_ = session.RemoveAll(rn.host.Dir) // the caller removes the scratch directory
+	rn.search.update(func() { rn.search.observed.add(&rn.baseline) })
+}
+
+// take makes a log the current one.
+func (rn *runner) take(next job) {
+	rn.job = next
+	counter := &rn.otherLogs
+	if next.isGenerated() {
+		counter = &rn.generatedLogs
+	}
+	*counter++
+	rn.logs = *counter
+
+	rn.isolated = rn.isolated || rn.search.needsIsolation.Load()
+	rn.abandoned = nil
+	rn.host.Recycle()
+}
+
+// play runs a script on new machines.
+func (rn *runner) play(s script, r *check.Run) *result {
+	return rn.playWith(s, r, settings{Environment: r.Environment, properties: r.Properties})
+}
+
+func (rn *runner) playWith(s script, r *check.Run, how settings) *result {
+	how.mayBeInvalid = !rn.options.Supplements && rn.inputs.HasGenerated(s)
+	return rn.withProperties(r.Ops(s), how.properties, func(ops check.Ops) *result {
+		return rn.excuseEmptyState(rn.execute(how, ops...))
+	})
+}
+
+// inCurrentProcess returns an earlier result of a run, which may be nil, and repeats the run if its process has ended.
+// Only check.NewProcess knows what may differ between processes.
+func (rn *runner) inCurrentProcess(s script, r *check.Run, earlier *result) *result {
+	if earlier == nil || earlier.failure != nil || rn.isolated || rn.host.StillRuns(&earlier.Outcome) {
+		return earlier
+	}
+	if again := rn.play(s, r); again.failure == nil {
+		return again
+	}
+	return earlier
+}
+
+// execute runs operations in a session of their own.
+func (rn *runner) execute(how settings, ops ...session.Op) *result {
+	run := &result{settings: how, ops: ops}
+	if rn.isAbandoned() {
+		run.failure = &session.Failure{At: -1, Text: "the log is abandoned"}
+		return run
+	}
+
+	s := rn.begin(run)
+	run.failure = s.Do(ops...)
+	rn.finish(run, s)
+	return run
+}
+
+// begin returns the session for a run. finish must follow.
+func (rn *runner) begin(run *result) *session.Session {
+	o := session.Options{Environment: run.Environment, WatchesFiles: run.watchesFiles, Isolated: rn.isolated,
+		Clock: rn.job.clock, Limit: rn.waiting.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
+		Bootstrap: rn.bootstrap, BootstrapsAtZero: rn.bootstrapsAtZero(), Covers: run.covers,
+		MayChangeEntries: func() bool { return rn.options.Accepted.Accepts(changedEntry) },
+		OnTiming:         func(t session.Timing) { rn.search.pace.add(rn.program, t) }}
+
+	// The constructor may choose a port, so each job has other random numbers.
+	o.Seed = uint64(crc32.ChecksumIEEE([]byte(filepath.Base(rn.host.Dir))))
+	if rn.blockedRuns >= blockedEvidence {
+		o.OverlapTime = 20 * time.Millisecond
+	}
+	if count[session.Getters](run.ops) > 0 {
+		o.Limit = untilBlocked.limit() // a getter may wait for the server
+		rn.ledger.update(func() { o.SkippedResults = rn.ledger.liveResults })
+	}
+	if run.failsWrite() {
+		o.Limit = untilBlocked.limit() // so may a machine that wants to be stopped
+	}
+
+	// A story must name the entry at which a process has ended. So only runs that are likely to pass are pipelined.
+	switch {
+	case run.dropsSnapshots(), run.properties == check.AfterEachCall:
+	case rn.acceptsEntries && !rn.isolated:
+		o.MinPipeline = 1
+	case rn.job.source == schedule.Grown:
+		o.MinPipeline = fsmlog.LongestMix + 1
+	}
+	return session.New(rn.ctx, &rn.host, o)
+}
+
+// finish ends the session of a run, and draws the conclusions that do not depend on a check.
+func (rn *runner) finish(run *result, s *session.Session) {
+	run.Outcome = s.Outcome // a denial in the last cleanup has caused nothing
+
+	// After a failed write, a machine may stop in any way.
+	if run.failsWrite() && run.hasFault() && !run.failure.Is(session.HostError) {
+		s.Kill()
+		return
+	}
+
+	s.Close()
+	if !run.WatchesChanges { // a damaged machine says nothing about others
+		rn.learnFrom(run, s)
+	}
+	for _, f := range ordered.Add(run.Unanswered, run.failure) {
+		if f.Is(session.Crash, session.OutOfMemory) {
+			rn.crashes++
+		}
+		rn.abandon(rn.abandonmentFor(run, f))
+	}
+}
+
+func (rn *runner) learnFrom(run *result, s *session.Session) {
+	for _, state := range run.States {
+		rn.noteState(state)
+	}
+
+	if run.Isolation != "" {
+		rn.isolate(run.Isolation)
+	}
+	if s.CleanupFailed && rn.ctx.Err() == nil {
+		rn.ledger.caveat("a cleanup of lockstepFSM has crashed or hung")
+	}
+	if run.WasBlocked {
+		rn.blockedRuns++
+	}
+	if run.WasBlocked && rn.blockedRuns == blockedEvidence {
+		rn.ledger.minorCaveat("an open snapshot blocks Apply or Restore")
+	}
+}
+
+// resave restores a snapshot into a new machine, and returns its state and its own snapshot.
+func (rn *runner) resave(saved []byte) *result {
+	return rn.execute(settings{}, session.Open{}, session.Restore{Data: saved},
+		session.CaptureEnd, session.FinalSnapshot{})
+}
+
+// resaveOnce is like resave, but remembers its results.
+func (rn *runner) resaveOnce(saved []byte) *result {
+	if rn.resaved[string(saved)] == nil {
+		rn.resaved[string(saved)] = rn.resave(saved)
+	}
+	return rn.resaved[string(saved)]
+}
+
+// isolate gives each further machine a process of its own.
+func (rn *runner) isolate(reason string) {
+	if !rn.isolated {
+		rn.ledger.minorCaveat("each machine had a process of its own, since " + reason)
+	}
+	rn.isolated = true
+	rn.search.needsIsolation.Store(true)
+	clear(rn.resaved)
+}
+
+// inNewProcesses calls f while each machine gets a process of its own.
+func (rn *runner) inNewProcesses(f func()) { rn.withIsolation(true, f) }
+
+func (rn *runner) withIsolation(isolated bool, f func()) {
+	wasIsolated, resaved := rn.isolated, rn.resaved
+	rn.isolated, rn.resaved = isolated, map[string]*result{}
+	f()
+	rn.isolated, rn.resaved = wasIsolated, resaved
+}

@@ -1,0 +1,139 @@
+package fsmcheck
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/schedule"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/walk"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+)
+
+// Search judges the given logs, mixes of them and generated logs, until a limit of o or a violation ends it.
+//
+// Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
+func Search(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
+	s := newSearch(p, logs, o)
+	s.probeFixtures(ctx, o.Scratch)
+
+	if err := s.runJobs(ctx, logs, func(ctx context.Context, name string) error {
+		j := &judge{runner: s.newRunner(ctx, filepath.Join(o.Scratch, name)), stuck: map[stuckCheck]bool{}}
+		defer j.close()
+		if err := j.learnBaseline(); err != nil {
+			return s.unlessDenied(j.abandoned, err)
+		}
+		return s.eachJob(ctx, j.runJob)
+	}); err != nil {
+		return nil, err
+	}
+	return s.raceAndConclude(ctx), nil
+}
+
+// Replay is like Search, but judges only the given logs, without a limit of steps or time.
+func Replay(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
+	return Search(ctx, p, logs, o.forReplay())
+}
+
+// search is what the jobs of a search share.
+type search struct {
+	program *fsmprogram.Program
+	options *Options
+	// fixtures says how test files are initialized. It is set before the first job.
+	fixtures session.Fixtures
+	// needsIsolation is set once a job has found that machines cannot share a process.
+	needsIsolation atomic.Bool
+
+	// These have locks of their own, and call nothing of the search.
+	ledger   *ledger
+	frontier *walk.Frontier
+	mixer    *fsmlog.Mixer
+	pace     *pace
+
+	// running is locked for reading during each job. It guards inputs, which only Options.Recording changes.
+	running sync.RWMutex
+	inputs  *fsmlog.Inputs
+
+	// mu guards the remaining fields.
+	mu       sync.Mutex
+	schedule schedule.Schedule
+	sources
+	tally    *tally
+	observed observations
+	races    raceQueue
+}
+
+func newSearch(p *fsmprogram.Program, logs []fsmlog.Log, o Options) *search {
+	s := &search{program: p, options: o.forJobs(), frontier: walk.NewFrontier(p), inputs: &fsmlog.Inputs{},
+		pace: &pace{}}
+	s.ledger = newLedger(p, s.options)
+	s.mixer = fsmlog.NewMixer(s.inputs, o.Steps)
+	s.schedule = schedule.Schedule{Began: time.Now(), Limits: schedule.Limits{Steps: o.Steps, Duration: o.Duration,
+		Jobs: o.Jobs, IsReplay: o.isReplay, FinishRecorded: o.FinishRecorded, Supplements: o.Supplements}}
+	s.sources = newSources(s)
+	s.tally = newTally(p, s.options, s.inputs)
+	s.given.add(logs)
+	return s
+}
+
+func (s *search) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+}
+
+// runJobs validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
+func (s *search) runJobs(ctx context.Context, logs []fsmlog.Log,
+	work func(ctx context.Context, name string) error) error {
+	for _, log := range logs {
+		if err := fsmlog.CheckConfigurations(log); err != nil {
+			return err
+		}
+	}
+
+	// Most searches have a small live heap, which the collector would scan all the time. Unlike a higher GOGC, memory
+	// that is never touched adds only a constant to that of a large state.
+	const ballast = 32 << 20
+	defer runtime.KeepAlive(make([]byte, ballast))
+
+	group, jobs := errgroup.WithContext(ctx)
+	for n := range max(1, s.options.Jobs) {
+		group.Go(func() error { return work(jobs, fmt.Sprint("job", n+1)) })
+	}
+	var recording sync.WaitGroup
+	recording.Go(func() { s.given.takeRecording(jobs) })
+	err := group.Wait()
+	recording.Wait()
+
+	stats, l := &s.tally.stats, s.ledger
+	stats.Reached -= s.given.cut
+	if ctx.Err() != nil {
+		l.undecided("the search was interrupted")
+		if stats.Judged+stats.Lost < stats.Given { // the other logs may have any kind
+			s.tally.kinds = nil
+		}
+	} else if err != nil && len(l.violations)+len(l.table) == 0 {
+		return err
+	} else if err != nil {
+		l.caveat("the search has ended early: " + err.Error())
+	}
+	return nil
+}
+
+// unlessDenied returns the error of a first machine. What the sandbox has denied may work outside of it, so that only
+// makes the search undecided.
+func (s *search) unlessDenied(a *abandonment, err error) error {
+	if !a.is(startDenied) {
+		return err
+	}
+	s.ledger.undecided(err.Error())
+	return nil
+}

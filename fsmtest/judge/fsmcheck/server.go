@@ -1,0 +1,104 @@
+package fsmcheck
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
+)
+
+const setsSkipOption = "sets NoSnapshotRestoreOnStart"
+
+// lineAdvice names a line of the server in a finding, or returns nil. The finding onlyWarns if the doubt has limited
+// its severity.
+func lineAdvice(l fsmprogram.ServerLine, action string, onlyWarns bool) []string {
+	if l.At == "" {
+		return nil
+	}
+	text := fmt.Sprintf("Your code %s at %s.", action, l.At)
+	if onlyWarns && l.Doubt != "" {
+		text += fmt.Sprintf(" This only warns, since %s.", l.Doubt)
+	}
+	return []string{text}
+}
+
+// untriedCaveat returns the caveat for a machine that starts empty, although its server sets NoSnapshotRestoreOnStart.
+// That is no finding, since a server may load a snapshot itself.
+func untriedCaveat(l fsmprogram.ServerLine, hasFolder bool) string {
+	cause := "the machine is in memory"
+	if hasFolder {
+		cause = "the machine seems to start empty on its own disk"
+	}
+	return fmt.Sprintf("%s, so NoSnapshotRestoreOnStart was not tried: with %s, a restart loses the snapshot's state "+
+		"unless your server restores it", cause, l.At)
+}
+
+// skipsRestore returns check.Context.SkipsRestore. Like triesBothStarts, it is false before keepsState.
+func (rn *runner) skipsRestore() bool {
+	return rn.hasKeptState && rn.program.SkipsRestoreOnStart.MayApply()
+}
+
+// triesBothStarts returns check.Context.TriesBothStarts.
+func (rn *runner) triesBothStarts() bool {
+	return rn.hasKeptState && rn.program.SkipsRestoreOnStart.Doubt != ""
+}
+
+// doubtsStart is policy.DoubtfulStart, for a start from a snapshot that has failed. Another program's line is no excuse
+// for a start with Restore. Nor is any choice of the server's if both starts fail.
+func (rn *runner) doubtsStart(skipsRestore bool, otherFails func() bool) bool {
+	switch {
+	case !rn.triesBothStarts():
+		return false
+	case rn.program.SkipsRestoreOnStart.MayApply():
+		return !otherFails()
+	}
+	return skipsRestore
+}
+
+// dependsOnSkipOption reports whether a run of a check has a start that NoSnapshotRestoreOnStart changes.
+func dependsOnSkipOption(c *check.Check, run *result) bool {
+	if c.Plan != nil {
+		return c.Plan.In != check.InInstall && run.hasFault() && run.Interruptions[0].HasSnapshot
+	}
+	return c.OtherStart() != nil
+}
+
+// hasDoubtfulStart is policy.DoubtfulStart.
+func (c *comparison) hasDoubtfulStart() bool {
+	if c.isDoubtful == nil {
+		depends := dependsOnSkipOption(c.check, c.other)
+		c.isDoubtful = new(depends && c.doubtsStart(c.check.SkipsRestore(), c.otherStartFails))
+	}
+	return *c.isDoubtful
+}
+
+// otherStartFails reports whether the script also fails with the opposite value of NoSnapshotRestoreOnStart.
+func (c *comparison) otherStartFails() bool {
+	opposite := c.check.OtherStart()
+	if opposite.Plan != nil {
+		return c.runInstead(opposite.Other).isBroken
+	}
+	if !opposite.Fits(c.script) {
+		return false
+	}
+
+	instead := &comparison{judge: c.judge, check: opposite, script: c.script, isDoubtful: new(false)}
+	instead.base, instead.other = c.runsOf(opposite, c.script, nil)
+	return slices.ContainsFunc(instead.collect(), func(f *finding) bool { return isViolation(f) || isRowOfData(f) })
+}
+
+// serverAdvice names the line of the server on which a finding depends, or returns nil.
+func (nr narrator) serverAdvice(f *finding) []string {
+	p, warns := nr.program, f.severity == policy.Warning
+	switch {
+	case f.check.Has(policy.NeedsRaftRestore):
+		return lineAdvice(p.CallsRestore, "calls Raft.Restore", warns)
+	case f.check.Has(policy.NeedsBarrier) && !nr.facts.TakesConfigurations():
+		return lineAdvice(p.CallsBarrier, "calls Raft.Barrier", warns)
+	case dependsOnSkipOption(f.check, f.other) && (f.check.SkipsRestore() || nr.skipsRestore()):
+		return lineAdvice(p.SkipsRestoreOnStart, setsSkipOption, warns)
+	}
+	return nil
+}

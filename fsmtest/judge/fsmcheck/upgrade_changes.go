@@ -1,0 +1,94 @@
+package fsmcheck
+
+import (
+	"fmt"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/walk"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+)
+
+// changedBlocks returns the blocks of p that another version lacks or has another number of, in ascending order.
+func changedBlocks(p, other *fsmprogram.Program) (changed []int) {
+	if len(p.Blocks) == 0 || len(other.Fingerprints) == 0 {
+		return nil
+	}
+
+	surplus := map[string]int{}
+	for _, f := range p.Fingerprints {
+		surplus[f]++
+	}
+	for _, f := range other.Fingerprints {
+		surplus[f]--
+	}
+	for block, f := range p.Fingerprints {
+		if surplus[f] != 0 {
+			changed = append(changed, block)
+		}
+	}
+	return changed
+}
+
+// preview is walk.Explorer.Preview. It applies a walk of the old version on both, and proposes it up to its first new
+// difference. Like a walk, it only proposes logs.
+func (p *pair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
+	s := script{Entries: log.Entries}
+	ops := check.Ops{session.Open{}}
+	for at := range s.Entries {
+		ops = append(ops, s.Apply(at, at+1)...)
+		if captures[at] {
+			ops = append(ops, session.CaptureEnd)
+		}
+	}
+
+	runOn := func(v *version) *result {
+		v.host.StopIfTainted()
+		v.host.Recycle()
+		v.job.clock = log.Clock
+		v.acceptsEntries = true
+		defer v.resume()
+		return v.execute(settings{mayBeInvalid: true}, ops...)
+	}
+	old, newer := runOn(p.old), runOn(p.new)
+	if n := p.untilNewDifference(s, captures, old, newer); n > 0 {
+		p.search.frontier.AddDifference(walk.Route{Entries: s.UpTo(n).Entries, Clock: log.Clock})
+	}
+	return !old.failure.HasEnded() && !newer.failure.HasEnded() // each further hang would cost seconds
+}
+
+// untilNewDifference returns the number of entries after which the runs of a preview differ in a new way, or 0.
+func (p *pair) untilNewDifference(s script, captures map[int]bool, old, newer *result) int {
+	// The first log with a difference may show nothing in a snapshot, so there is a second chance.
+	const again = 16
+	seen, isNew := map[string]bool{}, false
+	note := func(key string) {
+		if !seen[key] {
+			seen[key] = true
+			n := p.search.frontier.CountDifference(key)
+			isNew = isNew || n == 1 || n == again
+		}
+	}
+
+	state := 0
+	for at, e := range s.Entries {
+		a, b := old.Replies[at], newer.Replies[at]
+		if a.Value != nil && b.Value != nil && a.IsRejected != b.IsRejected {
+			note(fmt.Sprint("outcome ", p.old.kindOf(e, a), a.IsRejected))
+		}
+		if captures[at] && state < min(len(old.States), len(newer.States)) {
+			for _, d := range image.SharedDifferences(old.States[state].Image, newer.States[state].Image) {
+				note("state " + areaOf(d))
+			}
+			state++
+		}
+		if f := newer.failure; at == len(s.Entries)-1 && f != nil && old.failure == nil {
+			note("failure " + f.Method + atClause(f))
+		}
+		if isNew {
+			return at + 1
+		}
+	}
+	return 0
+}

@@ -1,0 +1,355 @@
+package fsmcheck
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/policy"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+)
+
+// oldDisk judges a node that is upgraded at the cut of a script, and keeps its folder. The node has a snapshot if
+// commands precede the script's Lag.
+//
+//	old log ─▶ old version ─▶ folder ─▶ new version: start, perhaps a kill and a restart ─▶ later entries
+//
+// The node may keep its files, rebuild them from the log, or restore its snapshot. So it has a peer for each way: a
+// new node that has restored an old snapshot, or has applied the whole log. Only a difference from all peers counts.
+type oldDisk struct {
+	*exchange
+	// peers has their runs, by the number of entries in their snapshots. A run is nil if there is no such snapshot.
+	peers map[int]*result
+	// skipsRestore is NoSnapshotRestoreOnStart in the new version.
+	skipsRestore bool
+}
+
+// diskStart is the first start of the new version on a folder.
+type diskStart struct {
+	// kill is nil for a clean start. It is InShutdown, InRestart, or InApply for the first later entry, which may
+	// migrate lazily.
+	kill *check.Fault
+	// snapshot is the one in raft's store, or nil.
+	snapshot     []byte
+	skipsRestore bool
+	// isDoubtful is policy.DoubtfulStart.
+	isDoubtful bool
+
+	// run is nil if the machine has not started.
+	run *result
+	// obstacle says why the start was not judged, or is "".
+	obstacle string
+}
+
+// noOldFiles is the one obstacle that a machine may have by design.
+const noOldFiles = "the old machine left no files in t.TempDir"
+
+func (p *pair) newOldDisk(s script, how settings) *oldDisk {
+	d := &oldDisk{exchange: p.newExchange(s, how), peers: map[int]*result{}, skipsRestore: p.new.skipsRestore()}
+	d.original = d.runFrom(d.old, nil, 0, s.Cut)
+	return d
+}
+
+// oldDisks returns one for each way in which the new version may start after a script.
+func (p *pair) oldDisks(s script) []*oldDisk {
+	disks := []*oldDisk{p.newOldDisk(s, settings{})}
+	if p.new.triesBothStarts() && s.UpTo(s.Lag).Commands() > 0 {
+		disks = append(disks, disks[0].withOtherStart())
+	}
+	return disks
+}
+
+func (d *oldDisk) withOtherStart() *oldDisk {
+	other := d.newOldDisk(d.script, d.settings)
+	other.skipsRestore = !d.skipsRestore
+	return other
+}
+
+// otherStartFails reports whether the last start also fails with the opposite value of NoSnapshotRestoreOnStart.
+func (d *oldDisk) otherStartFails() bool {
+	other := d.withOtherStart()
+	other.start = other.startAfter(d.old, d.start.kill, stopFor(d.start.kill))
+	counts := func(m *mismatch) bool { return !m.rule.onlyWarns && other.add(m) }
+	return other.start.obstacle == "" && slices.ContainsFunc(other.contrast(other.start), counts)
+}
+
+// judge returns the exchange with the mismatches of one start. kill may be nil.
+func (d *oldDisk) judge(kill *check.Fault) *exchange {
+	d.found = nil
+	d.start = d.startAfter(d.old, kill, stopFor(kill))
+	if d.start.obstacle != "" {
+		return d.exchange
+	}
+
+	found := d.contrast(d.start)
+	if len(found) > 0 && d.start.snapshot != nil {
+		d.start.isDoubtful = d.new.doubtsStart(d.skipsRestore, d.otherStartFails)
+	}
+	for _, m := range found {
+		isAccepted := !d.add(m) && d.abandoned() == nil
+		if isAccepted && m.call != nil {
+			d.ledger.caveat("on the old disk, no state was compared after an accepted failure of " + m.subject)
+		}
+	}
+	if len(d.found) > 0 {
+		d.excuse()
+	}
+	if a := d.abandoned(); a != nil {
+		d.start.obstacle = a.reason
+	}
+	if d.start.obstacle != "" {
+		d.found = nil
+	}
+
+	// Doubtful differences beside a certain one are likely its consequences.
+	if d.has(d.start.rule()) {
+		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool { return m.rule == oldDiskMayDiffer })
+	}
+	return d.exchange
+}
+
+// excuse removes the mismatches that are no fault of the upgrade, or sets the obstacle.
+func (d *oldDisk) excuse() {
+	start, f := d.start, d.start.run.failure
+	failsToStart := f != nil && (f.Op == protocol.New || f.Op == protocol.Restore)
+	switch {
+	case start.run.hasInterruption(session.Interruption.IsInTestFile):
+		start.obstacle = unjudgedFaults[policy.InTestFile]
+		return
+	case failsToStart && start.run.hasInterruption(opensStore):
+		start.obstacle = unjudgedFaults[policy.StoreFailsToOpen]
+		return
+	case f.Is(session.Unreadable, session.OutOfMemory), f.HasHung() && start.kill != nil:
+		start.obstacle = d.new.failureText(f) // after a kill, it may wait for a lock to expire
+		return
+	}
+
+	// The checks of restarts and crashes report what the new version does on its own disk too.
+	stop := stopFor(start.kill)
+	if own := d.startAfter(d.new, start.kill, stop); own.obstacle == "" && d.isExplainedBy(own) {
+		start.obstacle = "the new version differs after such a start on its own disk too"
+		return
+	}
+
+	// No migration can repair what the old version loses in any crash.
+	if d.has(killedOldDiffers) {
+		recovery := start.recovery(d.script, d.script.Cut)
+		recovery.SkipsRestore = d.old.skipsRestore()
+		recovered := d.startAfter(d.old, nil, stop, recovery, session.Shutdown{})
+		if recovered.obstacle != "" || d.isExplainedBy(recovered) {
+			start.obstacle = "the old version does not recover from a kill either"
+		}
+	}
+}
+
+// isExplainedBy removes the mismatches that another start has too, and reports whether none is left.
+func (d *oldDisk) isExplainedBy(control *diskStart) bool {
+	for _, other := range d.contrast(control) {
+		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool {
+			isWorse := m.isLoss() && !other.isLoss() || other.rule.onlyWarns && !m.rule.onlyWarns
+			return m.subject == other.subject && !isWorse
+		})
+	}
+	return len(d.found) == 0
+}
+
+// isLoss reports whether the upgraded node lacks a value that its peers have.
+func (m *mismatch) isLoss() bool {
+	d := m.difference
+	return d.After != nil && (d.Before == nil || d.Before.Zero)
+}
+
+func killsOld(kill *check.Fault) bool { return kill != nil && kill.In == check.InShutdown }
+
+// stopFor returns the operation that ends the writer of a folder. kill may be nil.
+func stopFor(kill *check.Fault) session.Op {
+	if killsOld(kill) {
+		return session.Interrupt{Op: session.Sleep(0), By: session.Kill}
+	}
+	return session.Shutdown{}
+}
+
+// startAfter lets a version write the folder and stop, and then runs the new version on it.
+func (d *oldDisk) startAfter(writer *version, kill *check.Fault, stop ...session.Op) *diskStart {
+	start := &diskStart{kill: kill, skipsRestore: d.skipsRestore}
+	start.snapshot, start.obstacle = d.writeFolder(writer, stop)
+	if a := d.abandoned(); a != nil {
+		start.obstacle = a.reason
+	}
+	if start.obstacle != "" {
+		return start
+	}
+
+	folders := d.new.countFolders()
+	how := d.settings
+	how.WatchesChanges = d.new.whyNoFaults() == ""
+	d.new.inNewProcesses(func() { start.run = d.new.execute(how, append(start.ops(d.script), d.ending()...)...) })
+	d.new.resume() // the peers show whose fault a failure is
+	d.denials = d.denials.with(start.run)
+	if d.new.countFolders() > folders {
+		d.ledger.caveat("the new lockstepFSM calls t.TempDir more often, so it may not have found the old files")
+	}
+	return start
+}
+
+// countFolders returns the number of folders that t.TempDir has created.
+func (v *version) countFolders() int {
+	folders, _ := os.ReadDir(v.host.Folder) // it is only for a caveat
+	return len(folders)
+}
+
+// writeFolder applies the old log in the folder of the new version, since files may hold their own paths.
+func (d *oldDisk) writeFolder(v *version, stop check.Ops) (snapshot []byte, obstacle string) {
+	d.new.host.Stop()
+	writer := v.search.newRunner(v.ctx, d.new.host.Dir)
+	writer.baseline = v.baseline
+	writer.job = v.job
+	defer writer.host.Stop()
+
+	s := d.script
+	ops := append(check.Ops{session.Open{}}, s.Apply(0, s.Lag)...)
+	if s.UpTo(s.Lag).Commands() > 0 {
+		ops = append(ops, session.FinalSnapshot{})
+	}
+	run := writer.execute(d.settings, slices.Concat(ops, s.Apply(s.Lag, s.Cut), stop)...)
+	d.denials = d.denials.with(run)
+
+	switch {
+	case writer.abandoned.is(fatal):
+		v.abandon(writer.abandoned)
+	case run.failure != nil:
+		obstacle = "in the old version, " + d.new.failureText(run.failure)
+	case run.CleanupFailed:
+		obstacle = "a cleanup of the old machine crashed or hung"
+	case !hasFiles(writer.host.Folder):
+		obstacle = noOldFiles
+	}
+	return run.Final, obstacle
+}
+
+func hasFiles(folder string) (has bool) {
+	_ = filepath.WalkDir(folder, func(_ string, entry fs.DirEntry, err error) error { // it returns no error
+		has = has || err != nil || !entry.IsDir()
+		return nil
+	})
+	return has
+}
+
+// ops returns the start and the later entries. A clean start lists the points of both calls that can be killed.
+func (start *diskStart) ops(s script) check.Ops {
+	ops := append(clockAt(s, s.Cut), session.StoredSnapshot(start.snapshot))
+	interrupt := func(in check.Call, op session.Op, committed int) {
+		again := start.recovery(s, committed)
+		switch kill := start.kill; {
+		case kill == nil:
+			ops = append(ops, session.Interrupt{Op: op})
+		case kill.In != in:
+			ops = append(ops, op)
+		case kill.Tears:
+			ops = append(ops, session.Interrupt{Op: op, At: kill.At, By: session.TearAndKill}, again)
+		default:
+			ops = append(ops, session.Interrupt{Op: op, At: kill.At, By: session.Kill}, again)
+		}
+	}
+
+	interrupt(check.InRestart, start.recovery(s, s.Cut), s.Cut)
+	if s.Cut < len(s.Entries) {
+		interrupt(check.InApply, s.Apply(s.Cut, s.Cut+1)[0], s.Cut+1)
+	}
+	return append(ops, s.Apply(s.Cut+1, len(s.Entries))...)
+}
+
+// recovery returns a start with so many committed entries.
+func (start *diskStart) recovery(s script, entries int) session.Recover {
+	return session.Recover{Log: s.Entries[:entries], Cut: s.Lag, SkipsRestore: start.skipsRestore}
+}
+
+// clockAt returns the operation, if any, for a run that begins after so many entries.
+func clockAt(s script, entries int) check.Ops {
+	if entries == 0 {
+		return nil
+	}
+	return check.Ops{session.AdvanceClock(s.Entries[entries-1].AppendedAt)}
+}
+
+// ending returns the observations of a node. Its rows are not among them, since a lazy migration leaves old ones.
+// Properties come last, since they may write.
+func (d *oldDisk) ending() (ops check.Ops) {
+	if !d.new.program.NeverSnapshots {
+		ops = append(ops, session.FinalSnapshot{})
+	}
+	if d.new.hasProperties() {
+		ops = append(ops, session.Properties{}, session.Properties{AtRest: true})
+	}
+	return ops
+}
+
+// peer returns the run of a new node that restores the old version's snapshot of so many entries, or nil.
+func (d *oldDisk) peer(entries int) *result {
+	if run, ok := d.peers[entries]; ok {
+		return run
+	}
+	d.peers[entries] = nil
+
+	ops := append(check.Ops{session.Open{}}, clockAt(d.script, entries)...)
+	if entries > 0 {
+		saved := d.original.Final
+		if entries < d.script.Cut {
+			saved = d.runFrom(d.old, nil, 0, entries).Final
+		}
+		if saved == nil {
+			return nil
+		}
+		ops = append(ops, session.Restore{Data: saved})
+	}
+
+	run := d.new.attempt(d.settings, slices.Concat(ops, d.script.Apply(entries, len(d.script.Entries)), d.ending()))
+	d.noteReads(run)
+	d.peers[entries] = run
+	return run
+}
+
+func (start *diskStart) rule() *upgradeRule {
+	switch {
+	case killsOld(start.kill):
+		return killedOldDiffers
+	case start.kill != nil:
+		return killedStartDiffers
+	}
+	return oldDiskDiffers
+}
+
+// acceptedAs returns the checks whose directives cover a mismatch of the start.
+func (start *diskStart) acceptedAs(m *mismatch) []accept.Check {
+	checks := []accept.Check{start.rule().check, accept.OldDisk, accept.Property}
+	if start.kill != nil && !m.isLoss() {
+		checks = append(checks, accept.Crash)
+	}
+
+	// As after a crash, entries are applied again at a later time. That explains no missing or extra value.
+	if m.difference.After != nil && !m.isLoss() {
+		checks = append(checks, policy.Causes(accept.Crash)...)
+	}
+	return checks
+}
+
+// print tells the start, in a script that may end earlier than its run.
+func (start *diskStart) print(story *session.Story, s script) {
+	story.Print(s.Apply(0, s.Lag)...)
+	if start.snapshot != nil {
+		story.Print(session.Snapshot{})
+	}
+	story.Print(s.Apply(s.Lag, s.Cut)...)
+	if killsOld(start.kill) {
+		story.Add("the old version is killed, and the new one gets its folder")
+	} else {
+		story.Add("the old version stops, and the new one gets its folder")
+	}
+
+	story.Interruptions = start.run.Interruptions
+	story.Print(start.ops(s)...)
+}

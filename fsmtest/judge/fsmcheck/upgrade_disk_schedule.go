@@ -1,0 +1,292 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/schedule"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// Each start on the old disk needs two processes or more. So only some scripts get them, on the budget of faults.
+
+const (
+	// killsPerScript follow the clean starts of a script. A replay has no other script, and gets more.
+	killsPerScript, killsPerReplay = 6, 24
+	// edgePoints is the number of points at each end of a call that have a killClass of their own.
+	edgePoints = 6
+)
+
+// diskTrials is what the jobs of an upgrade have tried on the old disk.
+type diskTrials struct {
+	// judged counts the starts, and obstacle says why the first unjudged one could not be judged.
+	judged   int
+	obstacle string
+	// hasHadNoFiles is set once the old machine has left none.
+	hasHadNoFiles bool
+	// kinds has the kinds of command that have written a folder.
+	kinds map[string]bool
+	// kills counts the kills of each class that has been listed.
+	kills map[killClass]int
+}
+
+// killClass has the points that are alike in all scripts.
+type killClass struct {
+	in          check.Call
+	hasSnapshot bool
+	// at counts from the end of the call if its Nth is negative, and stands for the middle if that is 0.
+	at session.Point
+}
+
+// diskKill is a point at which a start can be killed.
+type diskKill struct {
+	disk  *oldDisk
+	fault check.Fault
+	class killClass
+}
+
+// rarity is greater for a kill that is less likely to show a defect of the upgrade.
+func (k diskKill) rarity() int {
+	switch restores := k.class.hasSnapshot && !k.disk.start.skipsRestore; {
+	case restores, k.class.in == check.InApply: // most changes of Restore and Apply are no migration
+		return 5
+	case k.class.in == check.InShutdown: // it has only one point, whose files depend on the log
+		return 1
+	}
+	return 3
+}
+
+// tryOldDisks judges starts on the old disk with the script of an exchange, if it is their turn. It loses no log.
+func (p *pair) tryOldDisks(x *exchange) {
+	us, s := p.search, x.script
+	hasPassed := p.abandoned() == nil && x.original.isComplete() && !slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
+	if !p.new.facts.HasFolder || !hasPassed || !us.takesDiskTurn(x) {
+		return
+	}
+	defer us.update(func() { us.schedule.End(time.Now(), schedule.Faults) })
+	defer p.new.host.Stop() // other runs need a process whose writes do not wait
+
+	for _, v := range p.both() {
+		v.keepsState(x.oldLog()) // it sets hasKeptState
+	}
+	p.resume()
+
+	// Restore repairs most damage, and later entries may overwrite it.
+	plain := s
+	plain.Lag = 0
+	scripts := []script{plain.UpTo(s.Cut)}
+	if s.Cut < len(s.Entries) {
+		scripts = append(scripts, plain)
+	}
+	if x.original.Final != nil {
+		if s.UpTo(s.Lag).Commands() == 0 || !us.options.isReplay && p.old.logs%2 == 1 {
+			s.Lag = s.Cut
+		}
+		scripts = append(scripts, s)
+	}
+
+	var kills []diskKill
+	for _, s := range scripts {
+		for _, d := range p.oldDisks(s) {
+			if d.try(nil) {
+				kills = append(kills, d.listKills()...)
+			}
+		}
+	}
+	p.tryKills(x.script, kills)
+}
+
+// takesDiskTurn reports whether an exchange gets starts on the old disk. If so, their account is running.
+func (us *upgradeSearch) takesDiskTurn(x *exchange) bool {
+	us.mu.Lock()
+	defer us.mu.Unlock()
+
+	// A migration may forget the data of one kind of command.
+	known := len(us.disks.kinds)
+	for at, e := range x.oldLog().Entries {
+		if x.original.succeeded(at) {
+			us.disks.kinds[x.old.kindOf(e, x.original.Replies[at])] = true
+		}
+	}
+
+	isDue := len(us.disks.kinds) > known || us.schedule.IsTurnOfOldDisk(time.Now())
+	if !isDue || us.hasEndedStarts() {
+		return false
+	}
+	us.schedule.Begin(time.Now(), schedule.Faults, 0)
+	return true
+}
+
+// hasEndedStarts reports whether no further start is tried, whatever the budget. The caller holds the lock.
+func (us *upgradeSearch) hasEndedStarts() bool {
+	return us.ledger.isDecided() || us.faults.hangs >= maxFaultHangs
+}
+
+// try judges and reports one start, and reports whether the node has worked. kill may be nil.
+func (d *oldDisk) try(kill *check.Fault) bool {
+	us := d.search
+	defer d.resume()
+	if us.ledger.isDecided() {
+		return false
+	}
+
+	start := d.judge(kill).start
+	us.countStart(start)
+	d.new.noteMapping(start.run)
+	d.resume()
+
+	// The report may find that the mismatches were only noise.
+	noise := len(d.noise)
+	d.reportAll(d.found)
+	if len(d.noise) > noise {
+		return d.try(kill)
+	}
+	hasAppliedAll := start.obstacle == "" && start.run.Done >= len(start.ops(d.script))
+	return hasAppliedAll && !d.has(start.rule())
+}
+
+func (us *upgradeSearch) countStart(start *diskStart) {
+	us.mu.Lock()
+	defer us.mu.Unlock()
+	defer us.reportProgress()
+
+	us.schedule.AddSteps(schedule.Faults, 1)
+	if start.run != nil && start.run.failure.HasHung() {
+		us.faults.hangs++
+	}
+	switch start.obstacle {
+	case noOldFiles:
+		us.disks.hasHadNoFiles = true
+	case "":
+		us.disks.judged++
+		if start.run.hasFault() || killsOld(start.kill) {
+			us.tally.stats.Kills++
+		}
+	default:
+		us.disks.obstacle = cmp.Or(us.disks.obstacle, start.obstacle)
+	}
+}
+
+// listKills returns the points of the last start, which was clean. A kill after each call finds a migration that is
+// only complete in memory.
+func (d *oldDisk) listKills() (kills []diskKill) {
+	class := killClass{in: check.InShutdown, hasSnapshot: d.start.snapshot != nil}
+	kills = append(kills, diskKill{disk: d, fault: check.Fault{In: class.in}, class: class})
+
+	for i, seen := range d.start.run.Interruptions {
+		class.in = []check.Call{check.InRestart, check.InApply}[i]
+		last := map[sandbox.Verb]int{}
+		for _, at := range seen.Points {
+			last[at.Verb] = at.Nth
+		}
+
+		for _, at := range append(seen.Points, session.Point{}) {
+			class.at = at
+			if fromEnd := last[at.Verb] + 1 - at.Nth; min(at.Nth, fromEnd) > edgePoints {
+				class.at.Nth = 0
+			} else if fromEnd < at.Nth {
+				class.at.Nth = -fromEnd
+			}
+			kills = append(kills, diskKill{disk: d, fault: check.Fault{In: class.in, At: at}, class: class})
+		}
+	}
+	return kills
+}
+
+// tryKills tries the saved kill of a script, and those whose classes have had the fewest.
+func (p *pair) tryKills(s script, kills []diskKill) {
+	us, saved := p.search, p.old.job.fault
+	if why := p.new.whyNoFaults(); why != "" {
+		reason := "no crash was tried on the old disk, since " + why
+		if saved != nil {
+			us.ledger.undecided(reason)
+		} else {
+			us.ledger.caveat(reason)
+		}
+		return
+	}
+	if saved != nil {
+		disks := p.oldDisks(s)
+		unjudged := 0
+		for _, d := range disks {
+			if !d.try(saved) && d.start != nil && d.start.obstacle != "" {
+				unjudged++
+			}
+		}
+		if unjudged == len(disks) {
+			us.ledger.undecided("the saved crash could not be judged: " + disks[0].start.obstacle)
+		}
+	}
+
+	random := rand.New(rand.NewPCG(us.options.Seed+1, uint64(p.old.job.number)))
+	random.Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
+	for n := 0; n < killsPerScript || us.options.isReplay && n < killsPerReplay; n++ {
+		i := us.takeKill(kills)
+		if i < 0 {
+			return
+		}
+
+		next := kills[i]
+		kills = slices.Delete(kills, i, i+1)
+		next.fault.Tears = next.fault.At.Verb == sandbox.Write && random.IntN(2) == 0
+		next.disk.try(&next.fault)
+	}
+}
+
+// takeKill returns the position of the next kill to try, or -1.
+func (us *upgradeSearch) takeKill(kills []diskKill) int {
+	us.mu.Lock()
+	defer us.mu.Unlock()
+	for _, k := range kills {
+		if _, isListed := us.disks.kills[k.class]; !isListed {
+			us.disks.kills[k.class] = 0
+		}
+	}
+	if len(kills) == 0 || !us.schedule.IsTurnOfOldDisk(time.Now()) || us.hasEndedStarts() {
+		return -1
+	}
+
+	cost := func(k diskKill) int { return (1 + us.disks.kills[k.class]) * k.rarity() }
+	next := slices.MinFunc(kills, func(a, b diskKill) int { return cmp.Compare(cost(a), cost(b)) })
+	us.disks.kills[next.class]++
+	return slices.Index(kills, next)
+}
+
+// diskCaveats says which starts on the old disk were left out.
+func (us *upgradeSearch) diskCaveats() (caveats []string) {
+	const untried = "no start of the new version on the old one's disk was tried"
+	switch t := us.disks; {
+	case t.obstacle != "":
+		caveats = append(caveats, "some starts on the old disk could not be judged: "+t.obstacle)
+	case t.judged > 0:
+	case t.hasHadNoFiles:
+		caveats = append(caveats, untried+", since "+noOldFiles)
+	case us.observed.facts.HasFolder:
+		caveats = append(caveats, untried)
+	case us.observed.survey.Files, us.observed.survey.Database, us.observed.survey.Store:
+		caveats = append(caveats, untried+", since the machine has no folder from t.TempDir")
+	}
+
+	if us.disks.judged > 0 && us.newer.program.NeverSnapshots {
+		caveats = append(caveats, "on the old disk, only failures and replies were judged, for lack of snapshots")
+	}
+	if us.faults.hangs >= maxFaultHangs {
+		caveats = append(caveats,
+			fmt.Sprintf("no further start on the old disk was tried after %d had hung", us.faults.hangs))
+	}
+
+	tried := 0
+	for _, n := range us.disks.kills {
+		tried += min(n, 1)
+	}
+	if all := len(us.disks.kills); tried < all && len(us.ledger.violations) == 0 {
+		caveats = append(caveats, fmt.Sprintf("on the old disk, the process was killed at only %d of %d distinct points",
+			tried, all))
+	}
+	return caveats
+}

@@ -1,0 +1,238 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/walk"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+)
+
+// pair is one job of an Upgrade.
+type pair struct {
+	search *upgradeSearch
+	// These three are the search's.
+	options *Options
+	inputs  *fsmlog.Inputs
+	ledger  *upgradeLedger
+
+	old, new *version
+	// noise has the places of the current log in which a version differs from itself.
+	noise map[noisyPlace]bool
+	// constants has the strings that an old machine holds without any entry.
+	constants map[string]bool
+	// skipsNewEntries is set once the old version has hung at an entry of the new one.
+	skipsNewEntries bool
+	// diskStamps has the differences that a start on the old disk leaves without any entry. It is nil until needed.
+	diskStamps *[]image.Difference
+}
+
+// version runs the machines of one of the two programs.
+type version struct {
+	*runner
+	narrator
+	// name is "old" or "new".
+	name string
+	// stamps has the differences that it sees between the two versions' snapshots without any entry.
+	stamps []image.Difference
+}
+
+func (p *pair) both() []*version { return []*version{p.old, p.new} }
+
+// work judges logs until the search has no more.
+func (p *pair) work() error {
+	for _, v := range p.both() {
+		defer v.close()
+		if err := v.learnBaseline(); err != nil {
+			return p.search.unlessDenied(v.abandoned, fmt.Errorf("the %s version: %w", v.name, err))
+		}
+	}
+	p.shareBootstrap()
+	p.learnStamps()
+	p.search.learnsValid.Do(p.learnValid)
+	return p.search.eachJob(p.old.ctx, p.judgeLog)
+}
+
+// abandoned returns the reason for which the current log cannot be judged, or nil.
+func (p *pair) abandoned() *abandonment { return cmp.Or(p.old.abandoned, p.new.abandoned) }
+
+func (p *pair) resume() {
+	p.old.resume()
+	p.new.resume()
+}
+
+// judgeLog judges upgrades in a log of the old version, and enters the outcome into the search.
+func (p *pair) judgeLog(j job) error {
+	p.old.take(j)
+
+	random := j.laterRandom(p.options.Seed)
+	if j.isGenerated() {
+		if p.old.explorer == nil {
+			p.old.exploring(false).Preview = p.preview
+		}
+		if err := p.search.generated.propose(p.old.runner, p.old.explorer, random); err != nil {
+			return err
+		}
+		defer p.old.explorer.Earn(time.Now())
+		j = p.old.job
+		j.scripts = upgradesIn(j, random)
+	}
+	p.new.take(j)
+	if p.options.isReplay {
+		j.scripts = j.scripts[:1]
+	}
+
+	// The log counts by its first script, which has the most entries before the upgrade.
+	x := p.judgeScript(p.withNewEntries(j.scripts[0], random))
+	for _, s := range j.scripts[1:] {
+		if p.abandoned() == nil && !p.ledger.isDecided() && !p.search.isOver(j) {
+			p.judgeScript(p.withNewEntries(s, random))
+			p.resume()
+		}
+	}
+
+	switch a := p.abandoned(); {
+	case a == nil:
+		j.depth = walk.AllChecks
+		p.search.finish(j, x.oldLog(), x.original)
+	case a.err != nil:
+		return a.err
+	default:
+		p.search.lose(j, a)
+	}
+	return nil
+}
+
+// upgradesIn returns the scripts of a generated log. Only the entries before a cut are compared between the versions.
+func upgradesIn(j job, random *rand.Rand) []script {
+	switch p := j.proposal; {
+	case p.HasClaims(): // its new code also runs on an old snapshot
+		return j.scripts
+	case j.number%2 == 0:
+		return []script{fsmlog.SnapshotAt(p.Entries, len(p.Entries), random)}
+	}
+	return j.scripts[:1]
+}
+
+// judgeScript runs the exchange of a script, and reports its mismatches.
+func (p *pair) judgeScript(s script) *exchange {
+	p.noise = map[noisyPlace]bool{}
+	x := p.exchange(s)
+	if p.abandoned() == nil && p.isolateIfShared() {
+		x = p.exchange(s)
+	}
+
+	for {
+		// What was found before a loss still counts.
+		a, noise := p.abandoned(), len(p.noise)
+		p.resume()
+		p.reportAll(x.found)
+		if a != nil {
+			p.old.abandon(a)
+		}
+
+		// A mismatch that was only noise may have ended the exchange early.
+		if len(p.noise) == noise || p.abandoned() != nil || p.ledger.isDecided() {
+			p.tryOldDisks(x)
+			return x
+		}
+		x = p.exchange(s)
+	}
+}
+
+// learnValid applies the given logs on the old version. One test may show the refusal of a command, and another its
+// success. A slow machine has no time for all, and learns of the others as they are judged.
+func (p *pair) learnValid() {
+	const share = 0.2
+	for _, log := range p.inputs.Given {
+		var spent float64
+		p.search.update(func() { spent = p.search.schedule.Spent(time.Now()) })
+		if p.options.isReplay || spent > share {
+			return
+		}
+		s := script{Entries: fsmlog.EntriesOf(log)}
+		p.old.job.clock = log.Clock
+		p.search.learnValid(s.Entries, p.old.play(s, check.Uninterrupted))
+		p.resume()
+	}
+}
+
+// isolateIfShared reports whether it has found that the machines of a version cannot share a process.
+func (p *pair) isolateIfShared() (found bool) {
+	for _, v := range p.both() {
+		found = v.findsSharing() || found
+		v.resume()
+	}
+	return found
+}
+
+// withNewEntries returns s with further entries of both versions. Old commands read what the snapshot has brought, and
+// new ones write what it lacks.
+func (p *pair) withNewEntries(s script, random *rand.Rand) script {
+	us := p.search
+	if us.options.isReplay {
+		return s
+	}
+
+	// Each log of the new version's tests follows one upgrade as a whole.
+	var commands []fsmlog.Entry
+	us.update(func() {
+		if us.usedNewLogs < len(us.newer.inputs.Given) {
+			commands = slices.Clone(us.newer.inputs.Given[us.usedNewLogs].Entries)
+			us.usedNewLogs++
+		}
+	})
+	generates := commands == nil && p.new.program.CanGenerate() && (len(p.new.inputs.Given) == 0 || random.IntN(2) == 0)
+	if commands == nil && !generates {
+		commands = us.newer.mixer.Pieces(fsmlog.LongestPiece, random)
+	}
+	commands = append(commands, us.mixer.Pieces(fsmlog.LongestPiece, random)...)
+	commands = slices.DeleteFunc(commands, func(e fsmlog.Entry) bool { return e.IsConfiguration })
+	s.Entries = slices.Concat(s.Entries, fsmlog.Continued(s.Entries, commands, p.old.job.clock.UTC(), random))
+
+	if generates {
+		// The walk ends at a failure, which may come before the new entries.
+		entries := p.new.exploring(false).Extended(walk.Route{Entries: s.Entries, Clock: p.old.job.clock}, random)
+		if len(entries) > len(s.Entries) {
+			s.Entries = entries
+		}
+		p.resume()
+	}
+	return s
+}
+
+// attempt returns the result of a run, in which a crash or a hang is a failure like any other. The caller has the other
+// version to decide whose fault that is.
+func (v *version) attempt(how settings, ops check.Ops) *result {
+	hasEnded := func(r *result) bool {
+		return r.failure.HasEnded() && r.failure.Op != protocol.Capture && r.failure.Op != protocol.AtRest
+	}
+
+	v.acceptsEntries = true
+	r := v.execute(how, ops...)
+
+	// Earlier machines may be to blame, and a request with several entries does not show the fatal one.
+	if !v.isolated && (hasEnded(r) || v.abandoned.is(sharedProcessCrashed)) {
+		v.resume()
+		v.inNewProcesses(func() { r = v.execute(how, ops...) })
+	}
+	if hasEnded(r) {
+		v.resume()
+	}
+	return r
+}
+
+// kindOf names the kind of a command.
+func (v *version) kindOf(e entry, reply session.Reply) string {
+	if kinds := v.program.KindsOf(e, reply.Kinds); len(kinds) > 0 {
+		return v.program.Kinds[kinds[0]]
+	}
+	return "Apply"
+}

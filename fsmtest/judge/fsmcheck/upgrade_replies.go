@@ -1,0 +1,180 @@
+package fsmcheck
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+)
+
+// compareOutcomes compares the replies of the two versions to the old log. It returns the position of the first entry
+// that only one of them refuses or knows, or -1.
+func (x *exchange) compareOutcomes() int {
+	for i, e := range x.oldLog().Entries {
+		before, after := x.original.Replies[i].Value, x.replayed.Replies[i].Value
+		if e.IsConfiguration() || before == nil || after == nil {
+			continue
+		}
+
+		// A generator also tries unknown numbers and names. No old server has sent one that has a meaning now.
+		isNew := x.isNewCommand(i, x.replayed.Replies[i])
+		if isNew && x.inputs.IsGenerated(e) {
+			if !x.original.Replies[i].IsRejected {
+				x.ledger.caveat("generated old logs had no " + x.new.kindOf(e, x.replayed.Replies[i]) +
+					", which seems to be a new kind of command")
+			}
+			return i
+		}
+
+		refusal := x.onlyRefusal(i, x.original, x.replayed)
+		isValid := x.search.isValid(e)
+
+		// A refusal that is only guessed is no evidence for a violation. If it is real, the states differ.
+		if refusal == nil || !statesError(refusal) && (isValid || !isNew && x.failsOnUnusual(i)) {
+			x.compareWording(i)
+			continue
+		}
+
+		if !x.isNoise(outcomeGroup(e), image.Difference{}) {
+			m := x.outcomeAt(i, x.original, x.replayed)
+			m.isAtNewCommand = isNew
+			x.add(m.unusualIf(!isValid || x.hasUntested(m.script)))
+		}
+		return i
+	}
+	return -1
+}
+
+// failsOnUnusual reports whether another outcome of an old entry is a violation, even if that entry is unusual.
+func (x *exchange) failsOnUnusual(at int) bool {
+	kind := x.old.kindOf(x.script.Entries[at], x.original.Replies[at])
+	return x.search.failOnDifferences && !x.options.Accepted.Accepts(accept.In(accept.UnusualEntry, kind))
+}
+
+// isNewCommand reports whether an entry of the old log is of a kind that only the new version knows. reply is that of
+// the new version.
+func (x *exchange) isNewCommand(at int, reply session.Reply) bool {
+	e, oldKinds := x.script.Entries[at], x.old.program.Kinds
+	isNew := func(k int) bool { return !slices.Contains(oldKinds, x.new.program.Kinds[k]) }
+	return len(oldKinds) > 0 && len(x.old.program.KindsOf(e, x.original.Replies[at].Kinds)) == 0 &&
+		slices.ContainsFunc(x.new.program.KindsOf(e, reply.Kinds), isNew)
+}
+
+func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.Index) }
+func replyGroup(e entry) string   { return fmt.Sprint("reply ", e.Index) }
+
+// onlyRefusal returns the reply of the run that has refused an entry, if the other has not.
+func (x *exchange) onlyRefusal(at int, a, b *result) *image.Image {
+	e := x.script.Entries[at]
+	first, second := a.Replies[at].IsRejected, b.Replies[at].IsRejected
+	x.observe(outcomeGroup(e), "", image.NewLeaf(image.Leaf, strconv.FormatBool(first), false),
+		image.NewLeaf(image.Leaf, strconv.FormatBool(second), false))
+
+	switch {
+	case first == second:
+		return nil
+	case first:
+		return a.Replies[at].Value
+	}
+	return b.Replies[at].Value
+}
+
+// statesError reports whether a reply is an error, or has a field that reports one. False or a text may be an answer.
+func statesError(reply *image.Image) bool {
+	return reply.IsError() || reply.Form == image.Record && session.IsRejection(reply)
+}
+
+// outcomeAt returns the mismatch of an entry that one version has refused.
+func (x *exchange) outcomeAt(at int, old, new *result) *mismatch {
+	kind := x.old.kindOf(x.script.Entries[at], old.Replies[at])
+	m := &mismatch{rule: outcomeChanges, subject: kind, script: x.script.UpTo(at + 1),
+		cause: "outcome of " + kind, alias: "refusal " + withoutValues(x.onlyRefusal(at, old, new).String())}
+	m.lines = []string{x.differenceText(m.rule, replyPlace(x.script, at, ""),
+		image.Difference{Before: old.Replies[at].Value, After: new.Replies[at].Value})}
+	return m
+}
+
+var valueInError = regexp.MustCompile(`\\".*?\\"|\d+`)
+
+// withoutValues returns the text of a refusal without the names and numbers in it.
+func withoutValues(text string) string { return valueInError.ReplaceAllString(text, "") }
+
+// compareWording warns of a value that both versions' replies have, with other contents. Their types may differ.
+func (x *exchange) compareWording(at int) {
+	group := replyGroup(x.script.Entries[at])
+	before, after := x.portable(x.original.Replies[at].Value), x.portable(x.replayed.Replies[at].Value)
+	x.observe(group, "", before, after)
+
+	image.EachValue(before, after, func(d image.Difference) {
+		differs := d.After != nil && d.After.Form == d.Before.Form && d.After.Text != d.Before.Text
+		if differs && !x.isNoise(group, d) && !x.has(replyChanges) {
+			x.add(&mismatch{rule: replyChanges, subject: accept.Replies, cause: "changed reply", script: x.script.UpTo(at + 1),
+				lines: []string{x.differenceText(replyChanges, replyPlace(x.script, at, d.Path), d)}})
+		}
+	})
+}
+
+// compareLaterReplies reports whether the two machines of the new version have replied differently after the upgrade.
+func (x *exchange) compareLaterReplies(upgraded, control *result) bool {
+	for i := x.script.Cut; i < len(x.script.Entries); i++ {
+		e := x.script.Entries[i]
+		if e.IsConfiguration() || upgraded.Replies[i].Value == nil || control.Replies[i].Value == nil {
+			continue
+		}
+
+		m := &mismatch{rule: repliesDiffer, subject: accept.Replies, cause: accept.Replies}
+		a, b := x.portable(upgraded.Replies[i].Value), x.portable(control.Replies[i].Value)
+		for _, d := range x.differences(replyGroup(e), laterRole, a, b) {
+			if !x.isReencoded(d) {
+				m.lines = append(m.lines, x.differenceText(m.rule, replyPlace(x.script, i, d.Path), d))
+			}
+		}
+		if m.lines != nil {
+			m.script = x.script.UpTo(i + 1)
+			return x.add(m)
+		}
+	}
+	return false
+}
+
+// tryOnOld gives the later entries to the old version, as a new leader would in a rolling upgrade. Only the server
+// knows whether it holds them back, so no outcome is a violation.
+func (x *exchange) tryOnOld(upgraded *result) {
+	if x.skipsNewEntries {
+		return
+	}
+	from := x.script.Cut
+	if x.hasOnlyLog {
+		from = 0
+	}
+	old := x.runFrom(x.old, x.original.Final, from, len(x.script.Entries))
+	if f := old.failure; f.Is(session.Hang) {
+		x.skipsNewEntries = true
+		x.ledger.caveat("the old version got no further entries after the upgrade, since it hung")
+	}
+
+	for i := x.script.Cut; i < len(x.script.Entries) && x.abandoned() == nil; i++ {
+		e := x.script.Entries[i]
+		hasFailed := old.failure.IsAtEntry() && old.failure.At == i
+		if e.IsConfiguration() || !hasFailed && (old.Replies[i].Value == nil || x.onlyRefusal(i, old, upgraded) == nil) {
+			continue
+		}
+
+		switch us := x.search; {
+		case us.isValid(e): // compareOutcomes judges old entries
+		case !upgraded.Replies[i].IsRejected:
+			kind := x.new.kindOf(e, upgraded.Replies[i])
+			us.update(func() { us.refusedByOld = ordered.Add(us.refusedByOld, kind) })
+		case !hasFailed && statesError(upgraded.Replies[i].Value):
+			m := x.outcomeAt(i, old, upgraded)
+			m.rule = newIsStricter
+			x.add(m)
+		}
+		return // the states differ from here on
+	}
+}

@@ -1,0 +1,128 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
+	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
+)
+
+// describe tells mismatches with one cause to the user.
+func (p *pair) describe(all []*mismatch) *Violation {
+	m := all[0]
+	v := &Violation{Problem: fsmlog.Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
+		Advice: m.advice(), Log: p.savedLog(m), IsUpgradeDifference: m.isDifference}
+	v.IsCrash = m.call != nil && !m.call.HasReturned()
+	if m.rule.stage == inRollback {
+		v.Problem = fsmlog.Rollbacks
+	}
+
+	// Each field gets a line before any gets its second.
+	var subjects, further []string
+	for _, one := range all {
+		v.Findings = ordered.Add(v.Findings, offered(one.name(), &p.old.survey, one.difference))
+		v.areas = ordered.Add(v.areas, one.cause, cmp.Or(one.alias, one.cause))
+		if !slices.Contains(subjects, one.subject) {
+			subjects = append(subjects, one.subject)
+			v.Differences = append(v.Differences, one.lines...)
+		} else if one.rule == m.rule {
+			further = append(further, one.lines...)
+		}
+	}
+	v.Differences = ordered.Add(v.Differences, further...)
+	v.Differences = v.Differences[:min(len(v.Differences), shownDifferences)]
+	v.Generated = generatedNumbers(m.script, p.isGenerated)
+	return v
+}
+
+func (m *mismatch) advice() []string {
+	advice := []string{m.rule.advice}
+	if m.unsetField != "" {
+		advice = []string{metadata.UnsetAdvice(m.unsetField)}
+	} else if m.isUnusual {
+		advice = []string{unusualAdvice}
+	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
+		advice = append(advice, m.hint)
+	}
+	if x := m.exchange; x.start != nil && x.start.snapshot != nil && (x.start.skipsRestore || x.new.skipsRestore()) {
+		advice = append(advice, lineAdvice(x.new.program.SkipsRestoreOnStart, setsSkipOption, x.start.isDoubtful)...)
+	}
+	advice = append(advice, m.exchange.denials.advice(m.call)...)
+
+	switch {
+	case m.isViolation():
+	case m.isDifference:
+		advice = append(advice, "--fail-on upgrade-differences makes this a violation.")
+	case m.rule.stage == inRollback && !m.difference.Provisional && m.unsetField == "":
+		advice = append(advice, "--fail-on rollback makes this a violation.")
+	}
+	return advice
+}
+
+// savedLog returns the log that repeats m.
+func (p *pair) savedLog(m *mismatch) fsmlog.Log {
+	log := fsmlog.FromScript(m.script, p.old.job.clock)
+	log.Name = p.old.job.name
+	log.Places = &fsmlog.Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
+	if start := m.exchange.start; start != nil {
+		log.Places.Lagging = m.script.Lag
+		log.Fault = start.kill
+	}
+
+	// A replay must find it unusual too, or its directive would not match there.
+	for i, e := range m.script.Entries {
+		isUnusual := p.inputs.IsGenerated(e) || !e.IsConfiguration() && !p.search.isValid(e)
+		log.Entries[i].IsGenerated = m.isUnusual && isUnusual
+	}
+	return log
+}
+
+// isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.
+func (p *pair) isGenerated(s script, at int) bool {
+	e := s.Entries[at]
+	return p.inputs.IsGenerated(e) && (at < s.Cut || p.search.newer.inputs.IsGenerated(e))
+}
+
+func headlineOf(all []*mismatch) string {
+	m := all[0]
+	if m.failure != "" {
+		return m.rule.headline + ": " + m.failure
+	}
+
+	var subjects []string
+	for _, one := range all {
+		subjects = ordered.Add(subjects, one.subject)
+	}
+	const shown = 3
+	return m.rule.headline + ", in " + firstOf(subjects, shown, ", ")
+}
+
+// steps tells the script of a mismatch.
+func (p *pair) steps(m *mismatch) []session.Step {
+	s := m.script
+	story := session.Story{Log: s.Entries, Command: func(at int) string {
+		if at < s.Cut {
+			return p.old.commandText(s.Entries[at], m.replies[at].Value)
+		}
+		return p.new.commandText(s.Entries[at], nil)
+	}}
+	if start := m.exchange.start; start != nil {
+		start.print(&story, s)
+		return story.Steps
+	}
+
+	story.Print(s.Apply(0, s.Cut)...)
+	if m.rule.stage == inOldLog || m.exchange.hasOnlyLog {
+		story.Add("the new version replays these entries of the old one")
+	} else {
+		story.Add("Snapshot() in the old version, and Restore(…) in the new one")
+	}
+	story.Print(s.Apply(s.Cut, len(s.Entries))...)
+	if m.rule.stage == inRollback {
+		story.Add("Snapshot() in the new version, and Restore(…) in the old one")
+	}
+	return story.Steps
+}
