@@ -9,11 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 
 // A short slice of the plans of `cluster chaos --seeds`, of which the first two run twice. LOCKSTEP_SEEDS=100-200 runs

@@ -15,10 +15,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 
 // benchChaos holds the flags of `cluster bench chaos`.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 )
 
 // chaosFlags are the flags of the command, in the order of its help.

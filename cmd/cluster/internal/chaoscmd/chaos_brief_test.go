@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/story"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 )
 
 func TestBriefVerdict(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/host/buildid"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 
 // runShrink searches for the smallest plan that still fails in the same way, prints it and saves it.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 )
 
 // A simulation that ended without a result is printed with its report if it has one, and is not shrunk.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 )
 
 // pace holds what is needed to print a batch's progress: its start, the time of the last progress line, and the number

@@ -3,7 +3,7 @@ package offline
 import (
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/run/dryrun"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/dryrun"
 )
 
 func TestRehearsalText(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/fuzz/diagnose"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 
 // maxDiagnoses is the number of one command's failures that are shrunk and printed. Later ones are mostly the same.
