@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
-	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -29,11 +29,11 @@ type AgreementConfig struct {
 // Agreement compares the roots that replicas report, round by round. It uses no network, clock or goroutine: the result
 // does not depend on the order of reports, as long as they fall within the window. It is not safe for concurrent use.
 //
-// It wraps the rootcompare.Table that package check also uses. A round counts as compared by k replicas only after k of
+// It wraps the check.RootTable that package check also uses. A round counts as compared by k replicas only after k of
 // them have reported the same root for it.
 type Agreement struct {
 	replicas []string
-	roots    *rootcompare.Table[struct{}]
+	roots    *check.RootTable[struct{}]
 	found    *Disagreement
 }
 
@@ -103,7 +103,7 @@ func NewAgreement(c AgreementConfig) *Agreement {
 		panic(fmt.Sprintf("chaos: agreement of %d replicas, 1 to %d are possible", len(c.Replicas), MaxReplicas))
 	}
 	return &Agreement{replicas: c.Replicas,
-		roots: rootcompare.New(rootcompare.Config[struct{}]{Replicas: len(c.Replicas), From: uint64(c.From), Window: uint64(max(c.Window, 0))})}
+		roots: check.NewRootTable(check.RootTableConfig[struct{}]{Replicas: len(c.Replicas), From: uint64(c.From), Window: uint64(max(c.Window, 0))})}
 }
 
 // Report records a replica's root after a round, and returns the disagreement that this reveals, or nil. After the
@@ -182,7 +182,7 @@ type AgreementCounts struct {
 
 // Compared returns the number of rounds for which at least two replicas reported equal roots.
 func (c AgreementCounts) Compared() uint64 {
-	return rootcompare.Counts{Witnessed: c.Witnessed}.Compared()
+	return check.RootCounts{Witnessed: c.Witnessed}.Compared()
 }
 
 // Unproven returns the number of rounds that fewer than two replicas reported.

@@ -16,7 +16,7 @@
 // A run is checked like a chaos run without faults. Replicas report their events through a pipe, and all checkers of
 // package check verify them (record.go). The Observer adds what only the client ports show: skipped rounds, and
 // replicas that are unreachable or have stopped. The checkers and the Observer both compare roots with
-// chaos/internal/rootcompare, and check.Grounds decides the verdict (conclude.go, verdict.go).
+// check.RootTable, and check.Grounds decides the verdict (conclude.go, verdict.go).
 //
 // # Invariants
 //
@@ -25,7 +25,7 @@
 //   - A call ends in one of three ways: with a result, refused (it certainly had no effect), or unknown (it may have
 //     had one). An unknown call is never counted as either of the others (driver.go).
 //   - A replica's process cannot outlive the run, even if the run is killed (chaos/internal/child). A temporary
-//     directory is removed by its run or, after a kill, by the next one (chaos/tempdir). A directory that does not
+//     directory is removed by its run or, after a kill, by the next one (fsutil.TempDir). A directory that does not
 //     belong to a cluster is never written to.
 //   - A replica that was killed is restarted. A replica that diverged or failed is not, because its directory is
 //     evidence.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/busyreplica"
+	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
@@ -28,7 +28,7 @@ type record struct {
 	// violated is closed at the first violation.
 	violated chan struct{}
 	once     sync.Once
-	busy     busyreplica.Watch
+	busy     localcluster.BusyWatch
 
 	mu     sync.Mutex
 	over   bool     // set by end; later events are dropped

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -39,7 +38,7 @@ func (r *run) startOnce(ctx context.Context) error {
 		}
 		load := &workload.Load{Modules: r.Modules, Generated: r.Generated, Drawn: r.Drawn}
 		header := history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters(),
-			Parameters: loadinfo.Parameters(load), GoMethods: loadinfo.GoMethods(load)}
+			Parameters: workload.HeaderParameters(load), GoMethods: workload.HeaderGoMethods(load)}
 		var err error
 		r.record, err = newRecord(header, r.plan(replicas), load, r.Report)
 		if err == nil && r.Report != "" {

@@ -13,8 +13,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
-	"github.com/lockstep-raft/lockstep/chaos/watchreport"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -29,7 +27,7 @@ func init() {
 }
 
 // childOf is the name of the test for which this process runs a simulation, or "".
-var childOf = os.Getenv(simtest.Variable)
+var childOf = os.Getenv(sim.TestVariable)
 
 // serve runs the simulation that the parent process asked for, and ends the test.
 func serve(t *testing.T, o Options, test func(*Client)) {
@@ -44,7 +42,7 @@ func serve(t *testing.T, o Options, test func(*Client)) {
 		}
 		abort <- err
 	}()
-	sim.ServeTest(t, simtest.Server{Abort: abort, Start: func(input []byte, ms []workload.Module) (simtest.App, error) {
+	sim.ServeTest(t, sim.TestServer{Abort: abort, Start: func(input []byte, ms []workload.Module) (sim.TestApp, error) {
 		var in childInput
 		if err := json.Unmarshal(input, &in); err != nil {
 			return nil, err
@@ -56,17 +54,17 @@ func serve(t *testing.T, o Options, test func(*Client)) {
 	t.SkipNow()
 }
 
-// app implements simtest.App.
+// app implements sim.TestApp.
 type app struct {
 	*execution
 	test  func(*Client)
-	stage simtest.Stage
+	stage sim.TestStage
 
 	once   sync.Once
 	output []byte
 }
 
-func (a *app) Applied(r simtest.Round) { a.journal.applied(r) }
+func (a *app) Applied(r sim.AppliedRound) { a.journal.applied(r) }
 
 // FaultBegan puts the cluster's faults into a service's timeline, whose times do not count from the installation.
 func (a *app) FaultBegan(line string) {
@@ -81,9 +79,9 @@ func (a *app) Queried(ctx context.Context, q fsm.Query, answer fsm.Answer, stale
 	return a.service.queried(ctx, q, answer, stale)
 }
 
-func (a *app) WatchChecked(r watchreport.Report) { a.service.watchChecked(r) }
+func (a *app) WatchChecked(r history.WatchReport) { a.service.watchChecked(r) }
 
-func (a *app) Main(s simtest.Stage) {
+func (a *app) Main(s sim.TestStage) {
 	a.stage = s
 	a.cluster = s
 	a.record = s.Record

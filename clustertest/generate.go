@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 )
 
@@ -41,7 +41,7 @@ func (ts *tester) generateSimulated(seed uint64) *testCase {
 	p := ts.generatePlan(seed)
 	switch {
 	case tc.Scripted: // the test's faults must not be healed while it runs
-		p.Faults, p.Allow, p.Time.Run = nil, plan.Allow{}, tc.Duration+simtest.Overtime
+		p.Faults, p.Allow, p.Time.Run = nil, plan.Allow{}, tc.Duration+sim.TestOvertime
 	case ts.took > 0 && ts.took < tc.Duration/2 && len(p.Faults) > 0: // a fault begins while the test runs
 		random := rand.New(seeded(seed, "start"))
 		f := p.Faults[random.IntN(len(p.Faults))]

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -39,7 +39,7 @@ func (l *counterLog) increment() {
 	l.round++
 	m := &fsm.Message{Kind: fsm.KindUpdate, Canister: "counter", Method: "increment", Session: 1,
 		Sequence: uint64(l.round)}
-	l.applied(simtest.Round{Messages: []*fsm.Message{m, m}, Result: &fsm.RoundResult{Round: fsm.RoundNumber(l.round),
+	l.applied(sim.AppliedRound{Messages: []*fsm.Message{m, m}, Result: &fsm.RoundResult{Round: fsm.RoundNumber(l.round),
 		Time: int64(l.round), Results: []fsm.Result{replied(l.round), replied(l.round)}}})
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -47,7 +47,7 @@ func (m *localMachine) runTimers() {
 		var due <-chan time.Time
 		m.mu.Lock()
 		if first && !m.stopped { // the installations may have made calls
-			m.run.journal.applied(simtest.Round{Result: &fsm.RoundResult{Round: m.round},
+			m.run.journal.applied(sim.AppliedRound{Result: &fsm.RoundResult{Round: m.round},
 				Calling: m.startCalls(nil, 0)})
 			m.judgeInvariants()
 		}

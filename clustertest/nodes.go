@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
@@ -23,7 +23,7 @@ const (
 	attemptTimeout = 30 * time.Second
 )
 
-// nodes are the replicas of a Cluster. They implement simtest.Cluster.
+// nodes are the replicas of a Cluster. They implement sim.TestCluster.
 type nodes struct {
 	dir, moduleCache string
 	observer         *observer
@@ -103,7 +103,7 @@ func (ns *nodes) close() {
 }
 
 // receiver returns the node that receives a call.
-func (ns *nodes) receiver(r simtest.Route) (*node.Node, error) {
+func (ns *nodes) receiver(r sim.CallRoute) (*node.Node, error) {
 	if r.Replica != 0 {
 		if n := ns.running(r.Replica); n != nil {
 			return n, nil
@@ -121,7 +121,7 @@ func (ns *nodes) receiver(r simtest.Route) (*node.Node, error) {
 type nodeCall func(context.Context, *node.Node) (node.Answer, error)
 
 // onLeader makes a call on the leader that the route's replica knows.
-func (ns *nodes) onLeader(r simtest.Route, call nodeCall) (node.Answer, error) {
+func (ns *nodes) onLeader(r sim.CallRoute, call nodeCall) (node.Answer, error) {
 	n, err := ns.receiver(r)
 	if err != nil {
 		return node.Answer{}, err
@@ -143,7 +143,7 @@ func (ns *nodes) onLeader(r simtest.Route, call nodeCall) (node.Answer, error) {
 	return a, err
 }
 
-func (ns *nodes) Send(r simtest.Route, m fsm.Message) (node.Answer, error) {
+func (ns *nodes) Send(r sim.CallRoute, m fsm.Message) (node.Answer, error) {
 	a, err := ns.onLeader(r, func(ctx context.Context, n *node.Node) (node.Answer, error) { return n.Submit(ctx, m) })
 	if err == nil {
 		ns.reads.completed(a.Round)
@@ -151,7 +151,7 @@ func (ns *nodes) Send(r simtest.Route, m fsm.Message) (node.Answer, error) {
 	return a, err
 }
 
-func (ns *nodes) Query(r simtest.Route, q fsm.Query) (node.Answer, error) {
+func (ns *nodes) Query(r sim.CallRoute, q fsm.Query) (node.Answer, error) {
 	ns.noteLeaderRound()
 	a, err := ns.reads.judge(q, func() (node.Answer, error) {
 		return ns.onLeader(r, func(ctx context.Context, n *node.Node) (node.Answer, error) { return n.Query(ctx, q) })
@@ -180,7 +180,7 @@ func (ns *nodes) noteLeaderRound() {
 	}
 }
 
-func (ns *nodes) Stale(r simtest.Route, q fsm.Query) (node.Answer, error) {
+func (ns *nodes) Stale(r sim.CallRoute, q fsm.Query) (node.Answer, error) {
 	n, err := ns.receiver(r)
 	if err != nil {
 		return node.Answer{}, err

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -61,12 +61,12 @@ func (o *observer) applied(m *observed, entry *raft.Log, result *fsm.RoundResult
 	if err != nil {
 		panic(fmt.Sprintf("round %d was applied, but cannot be decoded: %v", result.Round, err))
 	}
-	r := simtest.Round{Result: result}
+	r := sim.AppliedRound{Result: result}
 	for i := range round.Messages {
 		r.Messages = append(r.Messages, &round.Messages[i])
 	}
 	if o.run.journal.judge.hasModel() {
-		r.Calling = simtest.Calling(m.Status())
+		r.Calling = sim.Calling(m.Status())
 	}
 	o.run.journal.applied(r)
 }

@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
+	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/client/exactjson"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -17,7 +17,7 @@ import (
 // The errors of a call that has no answer from its method. Test for them with errors.Is.
 var (
 	// ErrRefused means that the call certainly had no effect.
-	ErrRefused = simtest.ErrRefused
+	ErrRefused = sim.ErrRefused
 	// ErrUnknown means that the call may have taken effect, or may still do so.
 	ErrUnknown = errors.New("the call's outcome is unknown")
 )

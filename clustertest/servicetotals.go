@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/watchreport"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
 )
 
@@ -20,7 +20,7 @@ type serviceTotals struct {
 	outages      map[outage.Kind]int // nil if no run has used the service
 	reached      map[string]bool
 	unknownHosts []string
-	watches      watchreport.Totals
+	watches      history.WatchTotals
 }
 
 func (t *serviceTotals) add(o *serviceOutcome) {

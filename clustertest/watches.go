@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/chaos/watchreport"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 )
 
 // checkWatches is the name that package check has for the judge of watches.
 const checkWatches = "watches"
 
 // watchChecked takes the report on a poll.
-func (s *service) watchChecked(r watchreport.Report) {
+func (s *service) watchChecked(r history.WatchReport) {
 	if s.run.ctx.Err() != nil {
 		return
 	}
@@ -23,13 +23,13 @@ func (s *service) watchChecked(r watchreport.Report) {
 }
 
 // watchLines returns the lines of a layer that has passed, or none without watches.
-func watchLines(t watchreport.Totals) (lines []string) {
+func watchLines(t history.WatchTotals) (lines []string) {
 	if t.Judged+t.Skipped == 0 {
 		return nil
 	}
 	text := count(t.Judged, "poll") + " of watches judged"
 	if t.Skipped > 0 {
-		text += fmt.Sprintf("; %d more were not, since %s", t.Skipped, watchreport.SkipReasons)
+		text += fmt.Sprintf("; %d more were not, since %s", t.Skipped, history.WatchSkipReasons)
 	}
 
 	lines = append(lines, text)

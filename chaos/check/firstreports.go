@@ -4,15 +4,14 @@ import (
 	"cmp"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // firstReports keeps, for each round, the Applied event of the first replica that applied it. The Note of a round's
 // entry is the round's number.
 type firstReports struct {
-	*rootcompare.Table[uint64]
-	// events holds the events by round, without their roots, which are in Table.
+	*RootTable[uint64]
+	// events holds the events by round, without their roots, which are in RootTable.
 	events *table[history.Event]
 	// byIndex maps a log index to its round.
 	byIndex *table[uint64]
@@ -23,7 +22,7 @@ type firstReports struct {
 
 func newFirstReports(replicas int, window uint64) *firstReports {
 	t := &firstReports{events: newTable((*coder).event), byIndex: newTable((*coder).number)}
-	t.Table = rootcompare.New(rootcompare.Config[uint64]{Replicas: max(replicas, 1), Window: window, Forget: t.forget})
+	t.RootTable = NewRootTable(RootTableConfig[uint64]{Replicas: max(replicas, 1), Window: window, Forget: t.forget})
 	return t
 }
 

@@ -2,7 +2,6 @@ package check
 
 import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/watchreport"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -15,10 +14,10 @@ with a watch has this check.`
 var watchesEntry = entry{name: "watches", doc: watchesDoc, losable: true}
 
 // watches is the checker of the polls that leaders have judged (package watchcheck).
-type watches struct{ totals watchreport.Totals }
+type watches struct{ totals history.WatchTotals }
 
 func (c *watches) observe(e *history.Event) *Violation {
-	r, ok := watchreport.Of(e)
+	r, ok := history.WatchReportOf(e)
 	switch {
 	case r.Violation != "":
 		return broken(e, "node %d: %s", e.Node, r.Violation)
@@ -39,13 +38,13 @@ func (c *watches) warnings() (all []wording.Text) {
 		all = append(all, wording.Verbatim(text).Escaped())
 	}
 	if c.totals.Skipped > 0 {
-		all = append(all, wording.Format(watchreport.SkipReasons+", so %s not judged",
+		all = append(all, wording.Format(history.WatchSkipReasons+", so %s not judged",
 			plural(uint64(c.totals.Skipped), "poll was", "polls were")))
 	}
 	return all
 }
 
 func isPoll(e *history.Event) bool {
-	_, ok := watchreport.Of(e)
+	_, ok := history.WatchReportOf(e)
 	return ok
 }

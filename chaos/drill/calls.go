@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/playback"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -145,7 +144,7 @@ func (c *calls) warnings() []wording.Text {
 // successes says how many calls of each method have succeeded, or returns "" if there were none.
 func (c *calls) successes() string {
 	load := &workload.Load{Modules: c.modules}
-	h := history.Header{Canisters: load.Canisters(), GoMethods: loadinfo.GoMethods(load)}
+	h := history.Header{Canisters: load.Canisters(), GoMethods: workload.HeaderGoMethods(load)}
 	return strings.TrimSpace(check.SuccessesOf(c.list(), &h).Sentence())
 }
 

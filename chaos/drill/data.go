@@ -13,7 +13,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
-	"github.com/lockstep-raft/lockstep/chaos/storedload"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
@@ -31,7 +30,7 @@ func (r *harness) openData() error {
 	for _, note := range s.Notes {
 		r.fact("%s", note)
 	}
-	start, modules, err := storedload.Of(s)
+	start, modules, err := StoredLoad(s)
 	if err != nil {
 		return err
 	}

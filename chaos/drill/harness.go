@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
-	"github.com/lockstep-raft/lockstep/chaos/internal/rootcompare"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
@@ -65,7 +65,7 @@ type harness struct {
 	wrap map[int][]string
 	// roots holds the roots that the replicas have reported. origin is the state at which the archive replica's log
 	// starts: a checkpoint's path, or replay.FromEmpty.
-	roots  *rootcompare.Table[struct{}]
+	roots  *check.RootTable[struct{}]
 	origin string
 	// exports counts the calls of export. It gives each exported checkpoint its own directory.
 	exports int
@@ -76,8 +76,8 @@ type harness struct {
 	result Result
 }
 
-func newRoots() *rootcompare.Table[struct{}] {
-	return rootcompare.New(rootcompare.Config[struct{}]{Replicas: chaos.MaxReplicas})
+func newRoots() *check.RootTable[struct{}] {
+	return check.NewRootTable(check.RootTableConfig[struct{}]{Replicas: chaos.MaxReplicas})
 }
 
 // openHarness creates the folder of a drill, without any replicas.

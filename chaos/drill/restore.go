@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
-	"github.com/lockstep-raft/lockstep/chaos/storedload"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -127,7 +126,7 @@ func (x *restoration) verify() (err error) {
 		return err
 	}
 	x.out.describe(x.state)
-	start, modules, err := storedload.Of(x.state)
+	start, modules, err := StoredLoad(x.state)
 	if err != nil {
 		return err
 	}

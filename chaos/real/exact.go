@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/powerloss"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // Tracer runs plans like Run, but under package exact: the same plan and scheduling seed (ExactOptions.Order) give the
@@ -28,7 +28,7 @@ import (
 // and one virtual clock. A Tracer is safe for concurrent use.
 type Tracer struct {
 	args     []string
-	modules  *tempdir.Dir
+	modules  *fsutil.TempDir
 	compiled sync.Map        // a *sync.Once for each folder in modules
 	model    powerloss.Model // a template: each run uses a copy
 }
@@ -75,7 +75,7 @@ func Traceable(args []string) error {
 
 // NewTracer returns a Tracer. args are as for Traceable. The caller must call Close.
 func NewTracer(args []string) (*Tracer, error) {
-	modules, err := tempdir.Make("", "lockstep-modules-")
+	modules, err := fsutil.MakeTempDir("", "lockstep-modules-")
 	return &Tracer{args: args, modules: modules}, err
 }
 

@@ -23,7 +23,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/precompile"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
@@ -32,7 +31,7 @@ import (
 
 // workFolder is the working directory of a driver. Its contents depend only on the plan and the load.
 type workFolder struct {
-	*tempdir.Dir
+	*fsutil.TempDir
 	request *os.File
 }
 
@@ -42,10 +41,10 @@ func (t *Tracer) newWorkFolder(ctx context.Context, p *plan.Plan, o Options) (w 
 	const prefix = "lockstep-exact-"
 	w = new(workFolder)
 	if inMemory := hostlimit.SharedMemoryDir(); inMemory != "" && o.Scratch == "" && !o.Load.Start().Large() {
-		w.Dir, _ = tempdir.Make(inMemory, prefix) // or else on disk
+		w.TempDir, _ = fsutil.MakeTempDir(inMemory, prefix) // or else on disk
 	}
-	if w.Dir == nil {
-		if w.Dir, err = tempdir.Make(o.Scratch, prefix); err != nil {
+	if w.TempDir == nil {
+		if w.TempDir, err = fsutil.MakeTempDir(o.Scratch, prefix); err != nil {
 			return nil, err
 		}
 	}

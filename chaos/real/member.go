@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/chaos/story/roundlog"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -101,7 +101,7 @@ func (m *member) config() ([]byte, error) {
 	// A false property of a Go program is explained from its rounds.
 	isJudgedGo := func(m workload.Module) bool { return m.IsGoPackage() && m.Properties.Len() > 0 }
 	if r.Load != nil && slices.ContainsFunc(r.Load.Modules, isJudgedGo) {
-		c.Rounds = filepath.Join(r.data, roundlog.Folder)
+		c.Rounds = filepath.Join(r.data, story.RoundsFolder)
 	}
 	for _, other := range r.members {
 		c.Peers = append(c.Peers, other.peer())

@@ -15,19 +15,18 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/busyreplica"
 	"github.com/lockstep-raft/lockstep/chaos/internal/inspect"
-	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
+	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/propertymonitor"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -45,8 +44,8 @@ type run struct {
 	Options
 	plan    *plan.Plan
 	cluster string
-	scratch *tempdir.Dir // temporary directory for the replicas' data; nil until created
-	data    string       // the path of scratch
+	scratch *fsutil.TempDir // temporary directory for the replicas' data; nil until created
+	data    string          // the path of scratch
 	report  *report.Run
 	suite   *check.Suite
 	tracker *tracker
@@ -65,7 +64,7 @@ type run struct {
 	abort        <-chan struct{} // closed when the run must stop at once
 	readers      sync.WaitGroup
 	healed       atomic.Bool
-	busy         busyreplica.Watch
+	busy         localcluster.BusyWatch
 	violated     chan struct{} // closed at the first violation
 	violatedOnce sync.Once
 	begun        atomic.Int64
@@ -167,8 +166,8 @@ func (r *run) prepare() error {
 	budget := r.plan.Budget()
 	header := history.Header{Replicas: len(r.plan.Replicas), Seed: r.plan.Seed, Plan: history.DigestOf([]byte(r.plan.String())),
 		Layer: "real", Program: r.Version, Canisters: r.Load.Canisters(), MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused,
-		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: append(parameters(r.plan), loadinfo.Parameters(r.Load)...),
-		GoMethods: loadinfo.GoMethods(r.Load)}
+		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: append(parameters(r.plan), workload.HeaderParameters(r.Load)...),
+		GoMethods: workload.HeaderGoMethods(r.Load)}
 	if r.Command != nil {
 		header.Command = cmp.Or(r.Command.Title, strings.Join(r.Command.Args, " "))
 		if r.Command.judgesCalls(r.plan) {
@@ -191,7 +190,7 @@ func (r *run) prepare() error {
 		return err
 	}
 	r.began = time.Now()
-	if r.scratch, err = tempdir.Make(r.Scratch, "lockstep-chaos-data-"); err != nil {
+	if r.scratch, err = fsutil.MakeTempDir(r.Scratch, "lockstep-chaos-data-"); err != nil {
 		return err
 	}
 	r.data = r.scratch.Path
@@ -380,7 +379,7 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	defer cancel()
 	// A removed replica may have to wait for another one, which under load may be too slow to get its vote.
 	progress := func(v view) bool { return (v.minRound > at || r.anyAbsent()) && r.newestAcked.Load() > at }
-	if !r.tracker.wait(quiet+busyreplica.MaxExtension, waiting.Done(), progress) {
+	if !r.tracker.wait(quiet+localcluster.MaxBusyExtension, waiting.Done(), progress) {
 		return 0
 	}
 	stopping := time.Now()
@@ -404,7 +403,7 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	ctx, cancel = r.busy.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportTimeout))
 	defer cancel()
 	last := r.lastRound(ctx)
-	if last != 0 && r.tracker.wait(quiet+busyreplica.MaxExtension, ctx.Done(), func(v view) bool { return v.minRound >= last }) { // canisters may produce rounds forever
+	if last != 0 && r.tracker.wait(quiet+localcluster.MaxBusyExtension, ctx.Done(), func(v view) bool { return v.minRound >= last }) { // canisters may produce rounds forever
 		converged = time.Since(began)
 	}
 	return converged

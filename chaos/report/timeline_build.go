@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/chaostext"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -213,12 +212,12 @@ func (p *painter) finish(v check.Verdict) *drawing {
 		p.Left, p.Faults = n, p.Faults[n:]
 	}
 	for _, found := range violations(v) {
-		text := chaostext.Violation(&v, found)
+		text := ViolationText(&v, found)
 		p.Problems = append(p.Problems,
 			problem{min(found.At.Seconds(), p.End), found.Checker, words(text.String()), text})
 	}
 	if c := v.Certain; c != nil {
-		text := wording.Format("The run could only fail %s", chaostext.Certain(c))
+		text := wording.Format("The run could only fail %s", CertainText(c))
 		p.Problems = append(p.Problems, problem{min(c.At.Seconds(), p.End), "certain", text.String(), text})
 	}
 	return &p.drawing

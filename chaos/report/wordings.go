@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/chaostext"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -55,14 +54,14 @@ func (r renderer) InHeadline(v *check.Violation) bool {
 
 // Event renders an event with its time.
 func (r renderer) Event(e history.Event) string {
-	return r.terms.Render(wording.Within(e.String(), chaostext.Event(&e)))
+	return r.terms.Render(wording.Within(e.String(), EventText(&e)))
 }
 
 // Where renders a line of check.Violation.Where.
-func (r renderer) Where(line string) string { return r.terms.Render(chaostext.Where(line)) }
+func (r renderer) Where(line string) string { return r.terms.Render(WhereText(line)) }
 
 // Certain renders a point of no return.
-func (r renderer) Certain(c *check.Certain) string { return r.terms.Render(chaostext.Certain(c)) }
+func (r renderer) Certain(c *check.Certain) string { return r.terms.Render(CertainText(c)) }
 
 // Title renders the method of some calls.
 func (r renderer) Title(c check.CallCount) string { return r.terms.Render(wording.Titled(c.Title())) }

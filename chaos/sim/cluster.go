@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/knobs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
@@ -147,7 +146,7 @@ func (c *cluster) addChecks() {
 func headerOf(p *plan.Plan, load *workload.Load) history.Header {
 	budget := p.Budget()
 	return history.Header{Replicas: len(p.Replicas), Seed: p.Seed, Plan: history.DigestOf([]byte(p.String())), Layer: "sim",
-		Canisters: load.Canisters(), Parameters: loadinfo.Parameters(load), GoMethods: loadinfo.GoMethods(load),
+		Canisters: load.Canisters(), Parameters: workload.HeaderParameters(load), GoMethods: workload.HeaderGoMethods(load),
 		MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/propertymonitor"
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -18,7 +17,7 @@ import (
 // goTest runs a Go test of package clustertest in place of the workload's clients.
 type goTest struct {
 	*testRequest
-	app    simtest.App
+	app    TestApp
 	output []byte
 
 	// mu also keeps the calls of app.Applied in order.
@@ -40,7 +39,7 @@ func (t *goTest) overtime() time.Duration {
 	if t == nil {
 		return 0
 	}
-	return simtest.Overtime
+	return TestOvertime
 }
 
 // run runs the test under the plan's faults, which end when the test does, and then awaits the cluster's progress.
@@ -74,7 +73,7 @@ func (t *goTest) applied(inc *incarnation, round *committedRound, result *fsm.Ro
 	default:
 	}
 	t.newest = result.Round
-	r := simtest.Round{Result: result}
+	r := AppliedRound{Result: result}
 	for i, id := range round.ids {
 		r.Messages = append(r.Messages, id.message)
 		if op := t.takeOp(id.message); op != 0 {
@@ -108,10 +107,10 @@ func (t *goTest) takeOp(m *fsm.Message) uint64 {
 
 // callingCanister returns the name of a canister that has calls under way in the replica's newest state, or "".
 func (inc *incarnation) callingCanister() string {
-	return simtest.Calling(inc.stateMachine().Status())
+	return Calling(inc.stateMachine().Status())
 }
 
-// stage implements simtest.Stage.
+// stage implements TestStage.
 type stage struct {
 	*clients
 	test *goTest
@@ -139,7 +138,7 @@ func (s *stage) Leader() int {
 const maxJitter = 5 * time.Millisecond
 
 // client returns the client for one call, after a random delay.
-func (s *stage) client(r simtest.Route) *client {
+func (s *stage) client(r CallRoute) *client {
 	rng := rand.New(rand.NewPCG(r.Seed, 0))
 	time.Sleep(time.Duration(rng.Int64N(int64(maxJitter))))
 	return &client{clients: s.clients, number: r.Client, rng: rng, replica: r.Replica}
@@ -147,7 +146,7 @@ func (s *stage) client(r simtest.Route) *client {
 
 // forwarding returns a client that calls the leader which the route's replica knows, as that replica's client port
 // would.
-func (s *stage) forwarding(r simtest.Route) *client {
+func (s *stage) forwarding(r CallRoute) *client {
 	if r.Replica == 0 {
 		return s.client(r)
 	}
@@ -160,7 +159,7 @@ func (s *stage) forwarding(r simtest.Route) *client {
 	return s.client(r)
 }
 
-func (s *stage) Send(r simtest.Route, m fsm.Message) (node.Answer, error) {
+func (s *stage) Send(r CallRoute, m fsm.Message) (node.Answer, error) {
 	cl, t := s.forwarding(r), s.test
 	if m.Session != 0 || m.Kind != fsm.KindUpdate {
 		return marked(cl.send(m))
@@ -178,18 +177,18 @@ func (s *stage) Send(r simtest.Route, m fsm.Message) (node.Answer, error) {
 	return marked(a, err)
 }
 
-func (s *stage) Query(r simtest.Route, q fsm.Query) (node.Answer, error) {
+func (s *stage) Query(r CallRoute, q fsm.Query) (node.Answer, error) {
 	return marked(s.forwarding(r).query(q, history.Query))
 }
 
-func (s *stage) Stale(r simtest.Route, q fsm.Query) (node.Answer, error) {
+func (s *stage) Stale(r CallRoute, q fsm.Query) (node.Answer, error) {
 	return marked(s.client(r).query(q, history.StaleQuery))
 }
 
-// marked wraps simtest.ErrRefused around the error of a call that certainly had no effect.
+// marked wraps ErrRefused around the error of a call that certainly had no effect.
 func marked(a node.Answer, err error) (node.Answer, error) {
 	if err != nil && isRefused(err) {
-		err = fmt.Errorf("%w: %v", simtest.ErrRefused, err)
+		err = fmt.Errorf("%w: %v", ErrRefused, err)
 	}
 	return a, err
 }

@@ -16,9 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/chaos/simtest"
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -48,7 +47,7 @@ type Job struct {
 	// Twice runs the job a second time, to check that it is deterministic. The result is in Outcome.Differs.
 	Twice bool
 	// Test is set by package clustertest, to run a Go test in place of the workload's clients.
-	Test *simtest.Test
+	Test *GoTest
 }
 
 // Outcome is the result of a job.
@@ -112,9 +111,9 @@ func LimitOf(p *plan.Plan) time.Duration {
 // TempPool removes the folder.
 func TempPool() (pool *Pool, remove func() error, err error) {
 	const prefix = "lockstep-sim-"
-	dir, err := tempdir.Make(hostlimit.SharedMemoryDir(), prefix)
+	dir, err := fsutil.MakeTempDir(hostlimit.SharedMemoryDir(), prefix)
 	if err != nil {
-		dir, err = tempdir.Make("", prefix)
+		dir, err = fsutil.MakeTempDir("", prefix)
 	}
 	if err != nil {
 		return nil, nil, err

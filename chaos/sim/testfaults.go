@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// Fault implements simtest.Cluster.
+// Fault implements TestCluster.
 func (s *stage) Fault(text string) (end func(), err error) {
 	c := s.c
 	f, timed, err := parseFault(c.plan, text)

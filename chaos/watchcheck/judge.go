@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/watchreport"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
@@ -33,7 +33,7 @@ const (
 // Judge implements watch.Observer. It may observe several replicas.
 type Judge struct {
 	// Report is called for each poll that has an outcome, and for a violation. It is called concurrently.
-	Report func(watchreport.Report)
+	Report func(history.WatchReport)
 	// RoundsNeverFail also makes it a violation to miss a change that only time causes. On a real leader, the round for
 	// that can be held up for any time.
 	RoundsNeverFail bool
@@ -78,12 +78,12 @@ func (j *Judge) Begin(source watch.Source, poll watch.Poll) (end func(watch.Answ
 		}
 
 		if a.Token == p.Seen {
-			j.Report(watchreport.Report{IsJudged: isJudged && !p.isRandom.Load() && !p.mayHaveMissed()})
+			j.Report(history.WatchReport{IsJudged: isJudged && !p.isRandom.Load() && !p.mayHaveMissed()})
 			return
 		}
 
 		j.noteCost(0, a.Fuel)
-		r := watchreport.Report{IsJudged: isJudged && !a.IsRandom, Warning: p.checkOrder(&a)}
+		r := history.WatchReport{IsJudged: isJudged && !a.IsRandom, Warning: p.checkOrder(&a)}
 		if isJudged {
 			r.Violation = p.checkAnswer(&a)
 		}
@@ -219,7 +219,7 @@ func (p *judgedPoll) follow(ctx context.Context) {
 		if lasted := now.Sub(since); p.isOverdue(lasted) && ctx.Err() == nil {
 			text := fmt.Sprintf("the watch of %s missed a lasting change: it still waits, though it has had an old answer "+
 				"for %v. The answer is %s", p.title(), lasted.Round(time.Second), show(&a))
-			p.judge.Report(watchreport.Report{IsJudged: true, Violation: text})
+			p.judge.Report(history.WatchReport{IsJudged: true, Violation: text})
 			return
 		}
 		pause = max(samplePause, maxJudged*now.Sub(began)) // all polls together take at most a core

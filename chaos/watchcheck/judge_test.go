@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/watchreport"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/node/watch"
@@ -47,7 +47,7 @@ type reports struct {
 	skipped int
 }
 
-func (all *reports) add(r watchreport.Report) {
+func (all *reports) add(r history.WatchReport) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.text += r.Violation + r.Warning

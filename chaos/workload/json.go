@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/chaos/internal/argcheck"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
@@ -68,7 +67,7 @@ func (m *Module) checkJSON(method string, arg []byte) error {
 		return nil
 	}
 	index := slices.Index(metadata.OwnMethods(m.Updates, m.Queries), method)
-	reason := m.checker.Refusal(argcheck.Setup{Arg: m.Arg, Variables: m.Variables}, index, arg)
+	reason := m.checker.Refusal(argCheckSetup{Arg: m.Arg, Variables: m.Variables}, index, arg)
 	if codec.IsDecoderError(reason) {
 		return errors.New(reason)
 	}

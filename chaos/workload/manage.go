@@ -7,7 +7,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/chaos/internal/signer"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -95,9 +94,9 @@ func (s *manageSource) bind(w *Workload, r *route, modules []Module) *manageSour
 	if bound.module.Caller != nil {
 		bound.controllers = [][]byte{bound.module.Caller}
 	}
-	for _, name := range signer.Names {
-		if name != signer.Page {
-			bound.controllers = append(bound.controllers, signer.Identity(name).Principal())
+	for _, name := range SignerNames {
+		if name != PageSigner {
+			bound.controllers = append(bound.controllers, SignerIdentity(name).Principal())
 		}
 	}
 	for _, m := range modules {

@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/chaos/internal/argcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
@@ -40,7 +39,7 @@ type Module struct {
 	commands         command.Methods               // what a Go package's methods decode; only generating calls needs them
 	hints            hints.Hints                   // likewise
 	jsonMethods      map[string]*clientjson.Method // likewise
-	checker          *argcheck.Checker             // likewise; nil if the module cannot be asked about values
+	checker          *argChecker                   // likewise; nil if the module cannot be asked about values
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
 	Ticks bool `json:"-"`
@@ -150,7 +149,7 @@ func prepareModule(name string, wasm []byte, prepare func([]byte) (*program.Prog
 		}
 	}
 	if m.goPackage && slices.Contains(p.Queries, metadata.InspectExport) {
-		m.checker = argcheck.New(wasm)
+		m.checker = newArgChecker(wasm)
 	}
 	m.readGoMethods(p)
 	return m, nil

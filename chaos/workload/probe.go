@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/chaos/internal/argcheck"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
@@ -30,12 +29,12 @@ const maxRefused = 8
 func (m *Module) generatedArg(method string, r *rand.Rand) []byte {
 	inJSON := m.jsonMethods[method]
 	var arg []byte
-	verdict := argcheck.Refused
-	for tries := 0; tries < maxRefused && verdict == argcheck.Refused; tries++ {
+	verdict := argRefused
+	for tries := 0; tries < maxRefused && verdict == argRefused; tries++ {
 		arg = inJSON.Repair(m.candidArg(method, r))
 		verdict = m.checkArg(method, arg)
 	}
-	if verdict == argcheck.Accepted {
+	if verdict == argAccepted {
 		return arg
 	}
 
@@ -49,16 +48,16 @@ func (m *Module) generatedArg(method string, r *rand.Rand) []byte {
 }
 
 // checkArg asks the module about a Candid argument, if that bypasses an unmarshaler.
-func (m *Module) checkArg(method string, arg []byte) argcheck.Verdict {
+func (m *Module) checkArg(method string, arg []byte) argVerdict {
 	if len(m.jsonMethods[method].Unchecked(arg)) == 0 {
-		return argcheck.Accepted
+		return argAccepted
 	}
 	if m.Installed && len(m.Interface.Init) > 0 { // m.Arg is not the argument that its constructor got
-		return argcheck.Unknown
+		return argUnknown
 	}
 
 	names := metadata.OwnMethods(m.Updates, m.Queries)
-	return m.checker.Check(argcheck.Setup{Arg: m.Arg, Variables: m.Variables}, slices.Index(names, method), arg)
+	return m.checker.Check(argCheckSetup{Arg: m.Arg, Variables: m.Variables}, slices.Index(names, method), arg)
 }
 
 // candidArg is like generatedArg, but may return a refused value, or one that JSON lacks.

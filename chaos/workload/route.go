@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/chaos/internal/signer"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -42,8 +41,8 @@ func (p *parser) readRoute(f *jsonFields) *route {
 		f.fault("signer and caller are given; the caller of a signed request is its signer")
 	}
 	for _, name := range r.signers {
-		if !slices.Contains(signer.Names, name) {
-			f.fault("field \"signer\" has %q; there are %s", clip(name), strings.Join(signer.Names, ", "))
+		if !slices.Contains(SignerNames, name) {
+			f.fault("field \"signer\" has %q; there are %s", clip(name), strings.Join(SignerNames, ", "))
 		}
 	}
 	for _, name := range r.relays {
@@ -59,7 +58,7 @@ func (p *parser) readRoute(f *jsonFields) *route {
 func (r *route) chooseSigner(m *Message, choices *randomChoices) {
 	if len(r.signers) > 0 {
 		m.Signer = pick(choices, r.signers...)
-		m.Caller = signer.Identity(m.Signer).Principal()
+		m.Caller = SignerIdentity(m.Signer).Principal()
 	}
 }
 

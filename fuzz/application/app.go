@@ -13,10 +13,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/precompile"
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/recovery/storedstate"
@@ -57,7 +57,7 @@ type App struct {
 	corpus    *corpus // nil without Spec.Corpus
 	compiler  precompile.Compiler
 	twinsKept *usercache.Mirror // like compiler.Kept, for the modules of UseTwinModules
-	temporary []*tempdir.Dir
+	temporary []*fsutil.TempDir
 	// paired has the built modules for which gobuild.Module.HasPair is set.
 	paired []canister.ModuleHash
 	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
@@ -254,7 +254,7 @@ func (a *App) Compiling(m workload.Module) (done func()) {
 
 // tempDir creates a directory that Close removes.
 func (a *App) tempDir(prefix string) (string, error) {
-	dir, err := tempdir.Make("", prefix)
+	dir, err := fsutil.MakeTempDir("", prefix)
 	if err != nil {
 		return "", err
 	}

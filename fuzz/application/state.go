@@ -8,14 +8,14 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/storedload"
+	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 )
 
-// copyState copies the state of Spec.Data to the directory scratch, sets a.Stored, and is then like storedload.Of.
+// copyState copies the state of Spec.Data to the directory scratch, sets a.Stored, and is then like drill.StoredLoad.
 func (a *App) copyState(ctx context.Context, scratch string) (start *workload.State, modules []workload.Module,
 	err error) {
 	a.Stored, err = storedstate.Open(ctx, a.Spec.Data, storedstate.Options{Scratch: scratch, Progress: a.Progress})
@@ -23,7 +23,7 @@ func (a *App) copyState(ctx context.Context, scratch string) (start *workload.St
 		for _, note := range a.Stored.Notes {
 			a.Warn(note)
 		}
-		start, modules, err = storedload.Of(a.Stored)
+		start, modules, err = drill.StoredLoad(a.Stored)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("--data: %w", err)

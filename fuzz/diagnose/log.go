@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/chaos/story/roundlog"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/recovery/replicadir"
@@ -53,7 +53,7 @@ func RealRun(start *workload.State, dir string) Source {
 		first = start.Round
 	}
 	return func(round fsm.RoundNumber) (logs []log) {
-		for _, history := range roundlog.Histories(filepath.Join(dir, roundlog.Folder), first, uint64(round)) {
+		for _, history := range story.RoundHistories(filepath.Join(dir, story.RoundsFolder), first, uint64(round)) {
 			var entries []raft.Log
 			for _, r := range history {
 				entries = append(entries, raft.Log{Index: r.Index, Type: raft.LogCommand, Data: r.Data})

@@ -5,16 +5,16 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/story/roundlog"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 func TestLogOfARealRunLeadsFromItsStartToTheRound(t *testing.T) {
 	dir := t.TempDir()
-	w := roundlog.NewWriter(filepath.Join(dir, roundlog.Folder))
+	w := story.NewRoundWriter(filepath.Join(dir, story.RoundsFolder))
 	for n := range byte(5) {
-		w.Add(roundlog.Round{Head: roundlog.Head{Number: uint64(n + 1), Index: uint64(n + 11),
+		w.Add(story.Round{Head: story.Head{Number: uint64(n + 1), Index: uint64(n + 11),
 			Before: pagetrie.Hash{n}, After: pagetrie.Hash{n + 1}}})
 	}
 

@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
-	"github.com/lockstep-raft/lockstep/chaos/storedload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/recovery/storedstate"
@@ -91,7 +91,7 @@ func TestEverySourceOpensAndStaysUnchanged(t *testing.T) {
 			must(t, os.RemoveAll(dir))
 			_, err := snapshot.Verify(s.Checkpoint, fsm.Hashing())
 			must(t, err)
-			_, modules, err := storedload.Of(s)
+			_, modules, err := drill.StoredLoad(s)
 			must(t, err)
 			if len(modules) == 0 {
 				t.Error("no modules")

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
@@ -104,7 +104,7 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 	if err := c.Validate(); err != nil {
 		return result, err
 	}
-	dir, err := tempdir.Make(c.Dir, "lockstep-rounds-")
+	dir, err := fsutil.MakeTempDir(c.Dir, "lockstep-rounds-")
 	if err != nil {
 		return result, err
 	}

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 )
@@ -32,7 +31,7 @@ type Folder struct {
 	name string
 	// Manifest is nil in a new directory until SetManifest is called.
 	Manifest  *Manifest
-	temporary *tempdir.Dir // nil unless the directory is temporary
+	temporary *fsutil.TempDir // nil unless the directory is temporary
 	closed    bool
 	locks     []*fsutil.Lock
 	ports     Ports
@@ -176,7 +175,7 @@ func (f *Folder) Close() error {
 
 // newTemporaryFolder creates a folder that is removed when the run ends.
 func newTemporaryFolder() (*Folder, error) {
-	dir, err := tempdir.Make("", temporaryPrefix)
+	dir, err := fsutil.MakeTempDir("", temporaryPrefix)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFolder, err)
 	}

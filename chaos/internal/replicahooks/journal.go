@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/story/roundlog"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -18,7 +18,7 @@ import (
 // journal reports a replica's starts and the writes to its log.
 type journal struct {
 	// rounds receives the applied rounds. It may be nil.
-	rounds *roundlog.Writer
+	rounds *story.RoundWriter
 
 	config *ReplicaConfig
 	faults *storeFaults

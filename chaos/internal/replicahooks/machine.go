@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
-	"github.com/lockstep-raft/lockstep/chaos/story/roundlog"
+	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
@@ -20,7 +20,7 @@ import (
 // wrapMachine implements node.Wrap.Machine. It wraps the state machine to report its rounds and checkpoints.
 func (j *journal) wrapMachine(under node.Machine) node.Machine {
 	if j.rounds == nil && j.config != nil && j.config.Rounds != "" {
-		j.rounds = roundlog.NewWriter(j.config.Rounds)
+		j.rounds = story.NewRoundWriter(j.config.Rounds)
 	}
 
 	m := &journalMachine{Machine: under, journal: j, pending: map[fsm.Ref]messageID{}}
@@ -73,8 +73,8 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 		return response
 	}
 	if w := m.journal.rounds; w != nil {
-		head := roundlog.Head{Number: uint64(result.Round), Index: entry.Index, Before: before, After: result.Root}
-		w.Add(roundlog.Round{Head: head, Data: entry.Data})
+		head := story.Head{Number: uint64(result.Round), Index: entry.Index, Before: before, After: result.Root}
+		w.Add(story.Round{Head: head, Data: entry.Data})
 	}
 
 	if e, changed := m.cycles.After(m.Status()); changed {

@@ -21,7 +21,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/knobs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/watchcheck"
-	"github.com/lockstep-raft/lockstep/chaos/watchreport"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
@@ -41,7 +40,7 @@ type ReplicaConfig struct {
 	// become node.Config.OutcallAnswers.
 	AllowOutcalls []string
 	OutcallFile   string
-	// Rounds, if not empty, is the folder for package roundlog.
+	// Rounds, if not empty, is the folder for a story.RoundWriter.
 	Rounds string `json:",omitempty"`
 	// WatchUpgrades makes the leader judge upgrades with a sender.UpgradeWatch. Private keeps data out of its warnings.
 	WatchUpgrades bool `json:",omitempty"`
@@ -131,7 +130,7 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 		t.faults.listen(in)
 		close(over)
 	}()
-	n.ObserveWatches(&watchcheck.Judge{Report: func(r watchreport.Report) { t.out.emit(r.Event()) }})
+	n.ObserveWatches(&watchcheck.Judge{Report: func(r history.WatchReport) { t.out.emit(r.Event()) }})
 	finish := t.Follow(n)
 	select {
 	case <-over:

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/internal/signer"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
@@ -26,7 +25,7 @@ type Request struct {
 }
 
 func (c *Client) newRequest(m workload.Message) *Request {
-	identity := signer.Identity(m.Signer)
+	identity := workload.SignerIdentity(m.Signer)
 	// A nil Blob is left out of a request, but an empty one must be sent.
 	content := envelope.Content{Type: envelope.Call, Sender: identity.Principal(), Canister: envelope.Blob{},
 		Method: m.Method, Arg: append(envelope.Blob{}, m.Arg...),
@@ -39,7 +38,7 @@ func (c *Client) newRequest(m workload.Message) *Request {
 		content.Canister = m.Effective
 	}
 	return &Request{Identity: identity, Content: content, Canister: m.Canister, Effective: m.Effective,
-		FromPage: m.Signer == signer.Page}
+		FromPage: m.Signer == workload.PageSigner}
 }
 
 // IsQuery reports whether the request is a query.

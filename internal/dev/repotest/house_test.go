@@ -107,8 +107,8 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 }
 
 // withoutDocFile are the folders whose packages have their comment in another file, or need none.
-var withoutDocFile = []string{"cmd", "examples", "testdata", "chaos/internal/synth", "chaos/tempdir",
-	"chaos/internal/child", "chaos/internal/exactrun", "chaos/internal/rootcompare", "chaos/internal/sender",
+var withoutDocFile = []string{"cmd", "examples", "testdata", "chaos/internal/synth",
+	"chaos/internal/child", "chaos/internal/exactrun", "chaos/internal/sender",
 	"chaos/bench/packagebench/store", "pagetrie/bench", "pagetrie/internal"}
 
 func TestEveryPackageHasADocFile(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/chaos/chaostext"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -183,7 +183,7 @@ func (t *chaosOutput) briefWhere(v *check.Verdict) {
 		}
 		where := f.Violation.Where
 		for _, line := range where[:min(len(where), briefWhere)] {
-			t.row("  ", t.terms.Render(chaostext.Where(line)))
+			t.row("  ", t.terms.Render(report.WhereText(line)))
 		}
 		if len(where) > briefWhere {
 			fmt.Fprintln(t.w, "  (continued in the report)")
@@ -198,7 +198,7 @@ func (t *chaosOutput) certainRow(c *check.Certain) string {
 	if !t.brief {
 		return cli.Hang(t.w, "certain  ", c.String())
 	}
-	text := "the failure was unavoidable " + t.terms.Render(chaostext.Certain(c))
+	text := "the failure was unavoidable " + t.terms.Render(report.CertainText(c))
 	return testcmd.BriefRow("certain", strings.Fields(text))
 }
 

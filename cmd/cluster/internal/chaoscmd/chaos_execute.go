@@ -21,7 +21,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
-	"github.com/lockstep-raft/lockstep/chaos/story/roundlog"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -282,7 +281,7 @@ func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
 	r.story = o.diagnoses.Story(ctx, c, diagnose.RealRun(load.Start(), data), "")
 
 	// The replicas' folders are copies of the private state. They are needed as evidence only if replicas are at fault.
-	unwanted := filepath.Join(data, roundlog.Folder)
+	unwanted := filepath.Join(data, story.RoundsFolder)
 	otherBroken := slices.ContainsFunc(r.Verdict.Findings, func(f check.Finding) bool {
 		return f.State == check.Broken && f.Checker != check.Properties
 	})

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/chaostext"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -138,7 +137,7 @@ func (t *chaosOutput) progress(p real.Progress) {
 func (t *chaosOutput) verdict(r chaosRun) {
 	if t.json {
 		t.sayNotJudged()
-		events := chaostext.EventTexts(r.Verdict.Findings, r.Verdict.Certain)
+		events := report.EventTexts(r.Verdict.Findings, r.Verdict.Certain)
 		t.object("verdict", r.fields(), append(events, wording.Export(&r.Verdict)...)...)
 		return
 	}
@@ -220,7 +219,7 @@ func (t *chaosOutput) explain(r *chaosRun) {
 		if v == nil || f.State != check.Broken {
 			continue
 		}
-		cli.Printf(t.w, "\n%s\n", display.OneLine(t.terms.Render(chaostext.Violation(&r.Verdict, v))))
+		cli.Printf(t.w, "\n%s\n", display.OneLine(t.terms.Render(report.ViolationText(&r.Verdict, v))))
 		if f.Checker == check.Properties && r.story != nil {
 			cli.Printf(t.w, "%s", r.story.Text())
 			if r.story.HasSteps() { // the report has the run's own last calls and events
@@ -238,7 +237,7 @@ func (t *chaosOutput) explain(r *chaosRun) {
 				fmt.Fprintln(t.w, "  the round in the log")
 			}
 			for _, line := range v.Where {
-				t.row("    ", t.terms.Render(chaostext.Where(line)))
+				t.row("    ", t.terms.Render(report.WhereText(line)))
 			}
 		}
 		t.events("evidence", v.Evidence)
@@ -269,7 +268,7 @@ func (t *chaosOutput) events(title string, events []history.Event) {
 	for i := range events {
 		e := &events[i]
 		label := "    " + history.Clock(e.At) + "  "
-		words := t.terms.Render(chaostext.Event(e))
+		words := t.terms.Render(report.EventText(e))
 		if e.Data != (history.Event{}).Data { // an argument or a reply is not wrapped
 			fmt.Fprintln(t.w, label+display.OneLine(words))
 		} else {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/chaostext"
+	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -262,6 +262,6 @@ func (j *jsonOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 		Event string `json:"event"`
 		*chaos.Verdict
 		Story *story.Story `json:"story,omitempty"`
-	}{"verdict", v, told}, append(chaostext.EventTexts(v.Checks, nil), wording.Export(v)...)...))
+	}{"verdict", v, told}, append(report.EventTexts(v.Checks, nil), wording.Export(v)...)...))
 	return j.err
 }

@@ -13,9 +13,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos"
-	"github.com/lockstep-raft/lockstep/chaos/chaostext"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
@@ -65,7 +65,7 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 
 		texts := wording.Export(&result)
 		if result.Properties != nil {
-			texts = append(chaostext.EventTexts([]check.Finding{*result.Properties}, nil), texts...)
+			texts = append(report.EventTexts([]check.Finding{*result.Properties}, nil), texts...)
 		}
 		event := r.Terms.JSON(drillEvent{&result, r.Stories[d.Name]}, texts...)
 		if err := cli.PrintJSON(c, event); err != nil {

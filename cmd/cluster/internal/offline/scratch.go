@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
@@ -26,7 +25,7 @@ func withScratchAt(c *cobra.Command, destination string, copies int, do func(dir
 	if destination == standardStream || tempHoldsMore(diskOf(os.TempDir()), diskOf(parent), copies) {
 		return cli.WithScratch(c, do)
 	}
-	dir, err := tempdir.Make(parent, fsutil.ScratchPrefix)
+	dir, err := fsutil.MakeTempDir(parent, fsutil.ScratchPrefix)
 	if err != nil { // if the destination cannot be written either, do has the better message
 		return cli.WithScratch(c, do)
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 )
@@ -126,7 +125,7 @@ func removeDisposable(dir string) (bool, error) {
 
 	// The folder vanishes at once, so a start never finds half of it. If this process is killed, the next removal
 	// clears the trash.
-	trash, err := tempdir.Make(filepath.Dir(dir), "trash-")
+	trash, err := fsutil.MakeTempDir(filepath.Dir(dir), "trash-")
 	if err != nil {
 		return false, err
 	}
