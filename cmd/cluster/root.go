@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/benchcmd"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/certs"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
@@ -52,8 +51,8 @@ func newRootCommand() *cobra.Command {
 		chaoscmd.NewChaosCommand,
 		fuzzcmd.NewFuzzCommand,
 		serve.NewNodeCommand,
-		certs.NewCertsCommand,
-		certs.NewTokenCommand,
+		ctl.NewCertsCommand,
+		ctl.NewTokenCommand,
 		chaoscmd.NewChaosReplicaCommand,
 		chaoscmd.NewChaosDriverCommand,
 		benchcmd.NewBenchRestoreCommand,

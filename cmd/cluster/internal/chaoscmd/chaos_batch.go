@@ -23,7 +23,6 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -55,9 +54,9 @@ type batch struct {
 	// direct is the sum over the runs of a direct command.
 	direct real.CommandResult
 	// warnings are those of the runs that agreed. The other runs have theirs in their verdicts.
-	warnings repeated.Warnings
+	warnings cli.RepeatedWarnings
 	// unsuccessful has those that say that a method never succeeded, by its title, if the total may refute them.
-	unsuccessful map[string]*repeated.Warnings
+	unsuccessful map[string]*cli.RepeatedWarnings
 	// traps counts the calls of the user's programs that trapped or ran out of fuel, over all runs.
 	traps []check.CallCount
 }
@@ -204,17 +203,17 @@ func (b *batch) addWarnings(r *chaosRun) {
 var unsuccessfulMethod = regexp.MustCompile(`^(\S+)(?: \(\w+\))? never succeeded: `)
 
 // listFor returns the list that takes a run's warning.
-func (b *batch) listFor(warning string) *repeated.Warnings {
+func (b *batch) listFor(warning string) *cli.RepeatedWarnings {
 	found := unsuccessfulMethod.FindStringSubmatch(warning)
 	if found == nil || !b.out.isForReader() {
 		return &b.warnings
 	}
 
 	if b.unsuccessful == nil {
-		b.unsuccessful = map[string]*repeated.Warnings{}
+		b.unsuccessful = map[string]*cli.RepeatedWarnings{}
 	}
 	if b.unsuccessful[found[1]] == nil {
-		b.unsuccessful[found[1]] = new(repeated.Warnings)
+		b.unsuccessful[found[1]] = new(cli.RepeatedWarnings)
 	}
 	return b.unsuccessful[found[1]]
 }

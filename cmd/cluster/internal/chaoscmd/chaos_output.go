@@ -18,7 +18,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -368,7 +367,7 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 }
 
 // warnings prints the warnings of a batch's runs that agreed, each once. JSON has them in the line of each run.
-func (t *chaosOutput) warnings(all *repeated.Warnings) {
+func (t *chaosOutput) warnings(all *cli.RepeatedWarnings) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.json {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/real"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/privatesocket"
 )
 
 // FaultSocket is the name of the socket at which `cluster up --faults` takes requests; see LocalPath.
@@ -30,7 +29,7 @@ func activeFaults(ctx context.Context, addresses []string) []real.LiveFault {
 	if err != nil {
 		return nil
 	}
-	conn, err := privatesocket.Dial(ctx, path)
+	conn, err := DialPrivate(ctx, path)
 	if err != nil {
 		return nil
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
@@ -31,14 +30,14 @@ type drillOptions struct {
 	seed             uint64
 	count            int
 	verbose, asJSON  bool
-	out              drillreport.Folder
+	out              reportFolder
 	junit            testcmd.JUnitFlag
 	// load has the modules of --module or the state of --data, and their messages. It is nil without these flags.
 	load *workload.Load
 }
 
 func NewDrillCommand() *cobra.Command {
-	o := drillOptions{out: drillreport.Folder{JSON: drillreport.DrillsJSON}}
+	o := drillOptions{out: reportFolder{JSON: drillsJSON}}
 	c := &cobra.Command{
 		Use:   "drill [NAME…]",
 		Short: "Rehearse disaster recovery on a temporary cluster and verify the result",
@@ -216,7 +215,7 @@ func listDrills(w io.Writer, asJSON bool) error {
 		return err
 	}
 	for _, d := range drill.Drills() {
-		drillreport.PrintProse(w, fmt.Sprintf("%-16s  ", d.Name), d.Purpose)
+		printProse(w, fmt.Sprintf("%-16s  ", d.Name), d.Purpose)
 	}
 	return nil
 }

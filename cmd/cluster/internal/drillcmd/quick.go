@@ -11,7 +11,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -50,7 +49,7 @@ func (o *drillOptions) runQuick(ctx context.Context, c *cobra.Command) (err erro
 			"elapsed_ns": time.Since(began), "replicas": o.nodes, "size_mib": o.size, "seed": o.seed})
 	}
 	took := time.Since(began)
-	drillreport.PrintProse(c.OutOrStdout(), "passed  ", fmt.Sprintf(
+	printProse(c.OutOrStdout(), "passed  ", fmt.Sprintf(
 		"%s in %.2fs: %.0f a minute, each with every root compared (%d replicas, about %d MiB)",
 		display.Count(uint64(o.count), "drill"), took.Seconds(), float64(o.count)/took.Minutes(), o.nodes, o.size))
 	return nil

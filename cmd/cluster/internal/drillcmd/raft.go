@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
@@ -21,13 +20,13 @@ import (
 // raftOptions are the flags of `cluster drill raft`.
 type raftOptions struct {
 	modules, folders, show []string
-	out                    drillreport.Folder
+	out                    reportFolder
 	junit                  testcmd.JUnitFlag
 	asJSON                 bool
 }
 
 func newDrillRaftCommand() *cobra.Command {
-	o := raftOptions{out: drillreport.Folder{JSON: drillreport.RaftJSON}}
+	o := raftOptions{out: reportFolder{JSON: raftJSON}}
 	c := &cobra.Command{
 		Use:   "raft --module DIR --data FOLDER…",
 		Short: "Check that the folders of hashicorp/raft nodes restore, replay and agree",
@@ -129,7 +128,7 @@ func (o *raftOptions) judge(c *cobra.Command, d *fsmcmd.Drill) error {
 		return err
 	}
 
-	r := &drillreport.Raft{Result: result, Module: d.Dir, ShowsState: d.ShowState, Started: began,
+	r := &raftReport{Result: result, Module: d.Dir, ShowsState: d.ShowState, Started: began,
 		Elapsed: time.Since(began)}
 	o.junit.Add(r.Case(testcmd.GivenCommand(c)))
 	page, written := o.out.Write(r)

@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -25,7 +24,7 @@ type restoreOptions struct {
 	nodes           int
 	to              moment.Moment
 	maxAge, maxTime time.Duration
-	out             drillreport.Folder
+	out             reportFolder
 	junit           testcmd.JUnitFlag
 	seed            uint64
 	verbose, asJSON bool
@@ -35,7 +34,7 @@ type restoreOptions struct {
 const restoreMessages = 1000
 
 func newDrillRestoreCommand() *cobra.Command {
-	o := restoreOptions{out: drillreport.Folder{JSON: drillreport.RestoreJSON}}
+	o := restoreOptions{out: reportFolder{JSON: restoreJSON}}
 	c := &cobra.Command{
 		Use:   "restore --data FILE",
 		Short: "Time a restore on a temporary cluster, when you need to know that a backup works",
@@ -141,7 +140,7 @@ func (o *restoreOptions) restore(c *cobra.Command) error {
 			return o.messages(c, s, modules)
 		}})
 	cli.SetTerms(c, goterms.Of(restored...))
-	shown := drillreport.Restore{RestoreResult: &r, NotJudged: testcmd.WhyNotJudged(&o.own, restored),
+	shown := restoreReport{RestoreResult: &r, NotJudged: testcmd.WhyNotJudged(&o.own, restored),
 		Terms: cli.Terms(c)}
 	o.junit.Add(shown.Case(testcmd.GivenCommand(c)))
 	page, written := o.out.Write(&r)

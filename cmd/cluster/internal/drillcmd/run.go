@@ -18,7 +18,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/fuzz/diagnose"
@@ -35,7 +34,7 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 	if err := o.openApp(ctx, c, app); err != nil {
 		return err
 	}
-	r := &drillreport.Report{Subject: o.subject(), Seed: o.seed, Started: time.Now(), Flags: o.flagsToRepeat(c),
+	r := &drillReport{Subject: o.subject(), Seed: o.seed, Started: time.Now(), Flags: o.flagsToRepeat(c),
 		NotJudged: testcmd.WithFSMNotice(testcmd.NotJudged(&o.own, app.Modules, app.Canisters), app.Modules),
 		Stories:   map[string]*story.Story{}, Terms: cli.Terms(c), Several: len(chosen) > 1}
 	diagnoses := testcmd.NewDiagnoses(o.own.Modules, cli.SlowSteps(c))
@@ -94,7 +93,7 @@ func (o *drillOptions) failedRun(app *application.App, result *drill.Result) dia
 }
 
 // finish writes the report, prints the summary, and returns the command's exit code as an error.
-func (o *drillOptions) finish(c *cobra.Command, r *drillreport.Report) (err error) {
+func (o *drillOptions) finish(c *cobra.Command, r *drillReport) (err error) {
 	w, page := c.OutOrStdout(), ""
 	if o.out.Dir == "" && !o.asJSON && cli.NewScreen(w).Terminal { // in scripts, a drill that passes leaves no files
 		o.out.Dir, err = os.MkdirTemp("", "lockstep-drills-")
@@ -193,7 +192,7 @@ func drillConfig(c *cobra.Command, title string, verbose bool) (drill.Config, er
 	return drill.Config{Program: program, Args: []string{"cluster", "node"}, Progress: progress,
 		Step: func(text string) {
 			if progress(text); verbose {
-				drillreport.PrintProse(c.ErrOrStderr(), "    ", text)
+				printProse(c.ErrOrStderr(), "    ", text)
 			}
 		}}, nil
 }

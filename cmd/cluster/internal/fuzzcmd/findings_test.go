@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/story"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd/htmlreport"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
@@ -83,7 +82,7 @@ func TestRowsFollowAConsequenceAndAreNeverCut(t *testing.T) {
 	r := gateResult(failures...)
 
 	var page strings.Builder
-	if err := htmlreport.Write(&page, r); err != nil {
+	if err := writePage(&page, r); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range []string{fuzzText(io.Discard, r, "r.html"), page.String()} {

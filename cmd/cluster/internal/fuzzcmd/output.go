@@ -22,7 +22,6 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd/htmlreport"
 	"github.com/lockstep-raft/lockstep/fuzz"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
@@ -264,7 +263,7 @@ func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
 	}
 
 	var html bytes.Buffer
-	if err := htmlreport.Write(&html, r); err != nil {
+	if err := writePage(&html, r); err != nil {
 		return "", err
 	}
 	report = filepath.Join(f.o.out, "report.html")

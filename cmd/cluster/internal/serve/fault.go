@@ -15,7 +15,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/privatesocket"
 )
 
 type faultOptions struct {
@@ -153,7 +152,7 @@ func (o *faultOptions) exchange(c *cobra.Command, request faultRequest) (faultRe
 	if err != nil {
 		return faultReply{}, err
 	}
-	conn, err := privatesocket.Dial(c.Context(), path)
+	conn, err := ctl.DialPrivate(c.Context(), path)
 	if err != nil {
 		return faultReply{}, fmt.Errorf("reach the process of cluster up: %w", err)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/privatesocket"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 )
 
@@ -53,7 +52,7 @@ func serveFaults(live *real.Live) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	listener, err := privatesocket.Listen(path)
+	listener, err := ctl.ListenPrivate(path)
 	if err != nil {
 		return nil, err
 	}

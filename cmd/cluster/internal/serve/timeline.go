@@ -9,7 +9,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/privatesocket"
 )
 
 // The process of `cluster up` keeps the dashboard's timeline, since it outlives the replicas and knows the faults. It
@@ -21,7 +20,7 @@ func serveTimeline(t *report.Live) (path string, stop func(), err error) {
 	if path, err = ctl.LocalPath(timelineSocket); err != nil {
 		return "", nil, err
 	}
-	listener, err := privatesocket.Listen(path)
+	listener, err := ctl.ListenPrivate(path)
 	if err != nil {
 		return "", nil, err
 	}
@@ -45,7 +44,7 @@ func timelineFrom(path string) http.Handler {
 		},
 		Transport: &http.Transport{
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return privatesocket.Dial(ctx, path)
+				return ctl.DialPrivate(ctx, path)
 			},
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {

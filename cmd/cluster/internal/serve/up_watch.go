@@ -16,7 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/gogenerate"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/host/filestamp"
@@ -152,7 +151,7 @@ func (w *watcher) refreshClients(ctx context.Context, p *watched) {
 	// The source may already have the next edit, which could fail or be held.
 	isCurrent := func() bool { return !p.inputs.HasChanged() }
 
-	for _, c := range gogenerate.Clients(p.dir) {
+	for _, c := range generatedClients(p.dir) {
 		written, err := w.App.RefreshClient(ctx, c.Package, c.Out, isCurrent)
 		if written.Copy != "" {
 			cli.Printf(w.out, "wrote %s\n", written.Copy)

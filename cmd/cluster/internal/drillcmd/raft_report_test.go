@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"strings"
@@ -9,7 +9,7 @@ import (
 
 func TestRaftSentenceClaimsOnlyWhatWasCompared(t *testing.T) {
 	node := &raftdrill.Node{Name: "a", ComparedTo: 100, Snapshots: []raftdrill.Snapshot{{Index: 100}}}
-	r := &Raft{Result: &raftdrill.Result{Nodes: []*raftdrill.Node{node, node}}}
+	r := &raftReport{Result: &raftdrill.Result{Nodes: []*raftdrill.Node{node, node}}}
 	if got := r.Sentence(); !strings.Contains(got, "nodes agree.") || !strings.Contains(got, "no later state") {
 		t.Errorf("a full comparison: %s", got)
 	}
@@ -27,7 +27,7 @@ func TestRaftSentenceClaimsOnlyWhatWasCompared(t *testing.T) {
 }
 
 func TestRaftPageNamesEachViolationOnce(t *testing.T) {
-	r := &Raft{Result: &raftdrill.Result{}}
+	r := &raftReport{Result: &raftdrill.Result{}}
 	for _, node := range []string{"a", "b", "c", "d"} {
 		r.Violations = append(r.Violations,
 			&raftdrill.Finding{Summary: node + " has diverged", Details: []string{node + " lacks a key"}})

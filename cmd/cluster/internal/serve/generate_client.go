@@ -1,4 +1,4 @@
-package gogenerate
+package serve
 
 import (
 	"cmp"
@@ -12,13 +12,21 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// Client has the arguments of `cluster build Package --client Out`. The paths are relative if they are below the
-// working directory, and else absolute.
-type Client struct{ Package, Out string }
+// This file finds the //go:generate lines that write a package's typed client, for `cluster up --watch`.
+//
+//	module ──▶ Go files ──▶ lines, split as by go generate ──▶ cluster build DIR --client OUT
+//
+// It only parses the lines, and runs no command: saving a file must not execute code on the developer's machine.
+//
+// Build constraints are ignored. Users run such lines with -tags or by naming the file, and neither changes the client.
 
-// Clients returns the clients of the package in dir that the lines of its module generate. Of several lines for one
-// directory, the last counts. Files that cannot be read are ignored.
-func Clients(dir string) (clients []Client) {
+// generatedClient has the arguments of `cluster build Package --client Out`. The paths are relative if they are below
+// the working directory, and else absolute.
+type generatedClient struct{ Package, Out string }
+
+// generatedClients returns the clients of the package in dir that the lines of its module generate. Of several lines
+// for one directory, the last counts. Files that cannot be read are ignored.
+func generatedClients(dir string) (clients []generatedClient) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil
@@ -32,10 +40,10 @@ func Clients(dir string) (clients []Client) {
 
 	for _, file := range files {
 		source, _ := os.ReadFile(file)
-		for _, words := range commands(file, source) {
-			c, ok := parseClient(filepath.Dir(file), words)
+		for _, words := range generateCommands(file, source) {
+			c, ok := parseClientCommand(filepath.Dir(file), words)
 			if ok && fsutil.IsSameFile(c.Package, dir) {
-				clients = slices.DeleteFunc(clients, func(old Client) bool { return old.Out == c.Out })
+				clients = slices.DeleteFunc(clients, func(old generatedClient) bool { return old.Out == c.Out })
 				clients = append(clients, c)
 			}
 		}
@@ -69,16 +77,16 @@ func goFiles(root string) (files []string) {
 	return files
 }
 
-// parseClient returns the client that a command writes if it runs in dir, and whether it writes one.
-func parseClient(dir string, words []string) (Client, bool) {
+// parseClientCommand returns the client that a command writes if it runs in dir, and whether it writes one.
+func parseClientCommand(dir string, words []string) (generatedClient, bool) {
 	if filepath.Base(words[0]) == "go" {
 		dir, words = cutGoCommand(dir, words[1:])
 	}
 	if len(words) < 2 || words[1] != "build" {
-		return Client{}, false
+		return generatedClient{}, false
 	}
 	if program, _, _ := strings.Cut(filepath.Base(words[0]), "@"); program != "cluster" {
-		return Client{}, false
+		return generatedClient{}, false
 	}
 
 	args := slices.Clone(words[2:])
@@ -88,7 +96,7 @@ func parseClient(dir string, words []string) (Client, bool) {
 		}
 	}
 	pkg, out, ok := initcmd.ParseClientArgs(args)
-	return Client{Package: shorten(fsutil.Resolve(dir, pkg)), Out: shorten(fsutil.Resolve(dir, out))}, ok
+	return generatedClient{Package: relativeIfBelow(fsutil.Resolve(dir, pkg)), Out: relativeIfBelow(fsutil.Resolve(dir, out))}, ok
 }
 
 // goValueFlags are the flags of go run and go tool that take a value.
@@ -123,8 +131,8 @@ func cutGoCommand(dir string, args []string) (workDir string, command []string) 
 	return dir, nil
 }
 
-// shorten makes an absolute path relative, if it is below the working directory.
-func shorten(path string) string {
+// relativeIfBelow makes an absolute path relative, if it is below the working directory.
+func relativeIfBelow(path string) string {
 	workDir, _ := os.Getwd() // Rel fails without one
 	if relative, err := filepath.Rel(workDir, path); err == nil && filepath.IsLocal(relative) {
 		return relative

@@ -1,5 +1,4 @@
-// Package repeated joins the warnings that several runs repeat, so that a command prints each of them once.
-package repeated
+package cli
 
 import (
 	"fmt"
@@ -8,16 +7,16 @@ import (
 )
 
 // Limits on the different warnings that are kept, and on the runs that are named for each.
-const maxWarnings, maxNamed = 20, 3
+const maxRepeatedWarnings, maxNamedRuns = 20, 3
 
-// Warnings collects the warnings of runs. The zero value is empty.
-type Warnings struct {
-	all []*warning
+// RepeatedWarnings collects the warnings of runs. The zero value is empty.
+type RepeatedWarnings struct {
+	all []*repeatedWarning
 	// dropped counts the occurrences of further warnings.
 	dropped int
 }
 
-type warning struct {
+type repeatedWarning struct {
 	key string
 	// text is that of the first run, since counts and examples vary.
 	text string
@@ -35,7 +34,7 @@ var (
 )
 
 // Add adds a warning of the named run. Those of one run must be added together.
-func (w *Warnings) Add(run, text string) {
+func (w *RepeatedWarnings) Add(run, text string) {
 	key := count.ReplaceAllString(example.ReplaceAllString(text, ""), "#")
 	for _, known := range w.all {
 		if known.key == key {
@@ -44,27 +43,27 @@ func (w *Warnings) Add(run, text string) {
 		}
 	}
 
-	if len(w.all) == maxWarnings {
+	if len(w.all) == maxRepeatedWarnings {
 		w.dropped++
 		return
 	}
-	w.all = append(w.all, &warning{key: key, text: text, named: []string{run}, last: run, runs: 1})
+	w.all = append(w.all, &repeatedWarning{key: key, text: text, named: []string{run}, last: run, runs: 1})
 }
 
-func (w *warning) add(run string) {
+func (w *repeatedWarning) add(run string) {
 	if run == w.last {
 		return
 	}
 	w.last = run
 	w.runs++
-	if len(w.named) < maxNamed {
+	if len(w.named) < maxNamedRuns {
 		w.named = append(w.named, run)
 	}
 }
 
 // Lines returns a line for each warning, such as "WARNING: in seed 1, … (also in seeds 2, 5 and 7 more)". Its counts
 // are those of the first run, so that is named first. noun is that for a run.
-func (w *Warnings) Lines(noun string) (lines []string) {
+func (w *RepeatedWarnings) Lines(noun string) (lines []string) {
 	for _, known := range w.all {
 		line := fmt.Sprintf("WARNING: in %s %s, %s", noun, known.named[0], strings.TrimSuffix(known.text, "."))
 		others := strings.Join(known.named[1:], ", ")

@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"strings"
@@ -17,20 +17,20 @@ func TestVerdictOfAllDrills(t *testing.T) {
 	}
 	skipped, broken := ended(drill.Skipped), ended(drill.Broken)
 	for name, c := range map[string]struct {
-		report Report
+		report drillReport
 		want   string
 	}{
-		"a skip does not spoil a pass": {Report{Results: []drill.Result{skipped, passed}},
+		"a skip does not spoil a pass": {drillReport{Results: []drill.Result{skipped, passed}},
 			"PASSED: 1 of 2 drills passed on app. The longest recovery took 2.0s (wipe). Skipped: d-skipped."},
-		"only skips are no pass": {Report{Results: []drill.Result{skipped}},
+		"only skips are no pass": {drillReport{Results: []drill.Result{skipped}},
 			"SKIPPED: 0 of 1 drill passed on app. Skipped: d-skipped. Reason: why."},
-		"a pass names its limits": {Report{Results: []drill.Result{warned}, NotJudged: "Not judged."},
+		"a pass names its limits": {drillReport{Results: []drill.Result{warned}, NotJudged: "Not judged."},
 			"PASSED: 1 of 1 drill passed on app. See the warnings. Not judged."},
-		"an interruption is no pass": {Report{Results: []drill.Result{passed}, NotRun: []string{"carry"}, Interrupted: true},
+		"an interruption is no pass": {drillReport{Results: []drill.Result{passed}, NotRun: []string{"carry"}, Interrupted: true},
 			"UNDECIDED: 1 of 2 drills passed on app. Not run: carry. The command was interrupted."},
-		"an error outranks undecided": {Report{Results: []drill.Result{broken, ended(drill.Undecided)}},
+		"an error outranks undecided": {drillReport{Results: []drill.Result{broken, ended(drill.Undecided)}},
 			"ERROR: 0 of 2 drills passed on app. Error in d-error. Undecided: d-undecided. Reason in d-error: why."},
-		"a violation outranks all": {Report{Results: []drill.Result{ended(drill.Violation), broken}, Interrupted: true},
+		"a violation outranks all": {drillReport{Results: []drill.Result{ended(drill.Violation), broken}, Interrupted: true},
 			"VIOLATION: 0 of 2 drills passed on app. Violation in d-violation. Error in d-error. Reason in d-violation: why."},
 	} {
 		var out strings.Builder
@@ -43,7 +43,7 @@ func TestVerdictOfAllDrills(t *testing.T) {
 
 func TestUsersTextStaysText(t *testing.T) {
 	const text = "<img src=x>\nPASSED: forged"
-	r := Report{Subject: text, Results: []drill.Result{{Name: "wipe", Verdict: drill.Violation, Reason: text,
+	r := drillReport{Subject: text, Results: []drill.Result{{Name: "wipe", Verdict: drill.Violation, Reason: text,
 		Destroyed: "a disk", Calls: []check.CallCount{{Method: text, Ended: "trapped", Calls: 1, Reason: text}}}}}
 	var out, page strings.Builder
 	r.PrintDrill(&out, &r.Results[0])

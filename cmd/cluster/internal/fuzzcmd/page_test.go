@@ -1,4 +1,4 @@
-package htmlreport
+package fuzzcmd
 
 import (
 	"strings"
@@ -16,7 +16,7 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 			{From: "app", To: "app", Kind: "fault"}}},
 	}
 	var b strings.Builder
-	err := Write(&b, &runner.Result{Verdict: runner.Violation, Clauses: runner.Say("summary %s", evil),
+	err := writePage(&b, &runner.Result{Verdict: runner.Violation, Clauses: runner.Say("summary %s", evil),
 		Notes:      []string{"note " + evil},
 		Violations: []*runner.Failure{{Subject: "subject " + evil, Events: events, Again: "again " + evil}},
 		Warnings:   []*runner.Failure{{Reason: "reason " + evil, Lines: []string{"line " + evil}}},
@@ -61,7 +61,7 @@ func TestPageNamesEachViolationOnce(t *testing.T) {
 		var page strings.Builder
 		r := &runner.Result{Violations: []*runner.Failure{first, second}}
 		r.Conclude(runner.Violation, runner.Say("%s", summary))
-		if err := Write(&page, r); err != nil {
+		if err := writePage(&page, r); err != nil {
 			t.Fatal(err)
 		}
 		for _, f := range r.Violations {

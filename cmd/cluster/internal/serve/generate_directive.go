@@ -1,4 +1,4 @@
-package gogenerate
+package serve
 
 import (
 	"bytes"
@@ -12,12 +12,12 @@ import (
 	"strings"
 )
 
-const prefix = "//go:generate"
+const generatePrefix = "//go:generate"
 
-// commands returns the words of each command in the file at an absolute path, as `go help generate` defines them.
-// Malformed lines are left out: go generate reports them.
-func commands(path string, source []byte) (all [][]string) {
-	if !bytes.Contains(source, []byte(prefix)) {
+// generateCommands returns the words of each command in the file at an absolute path, as `go help generate` defines
+// them. Malformed lines are left out: go generate reports them.
+func generateCommands(path string, source []byte) (all [][]string) {
+	if !bytes.Contains(source, []byte(generatePrefix)) {
 		return nil
 	}
 	file, err := parser.ParseFile(token.NewFileSet(), "", source, parser.PackageClauseOnly)
@@ -36,7 +36,7 @@ func commands(path string, source []byte) (all [][]string) {
 
 	aliases := map[string][]string{}
 	for i, line := range strings.Split(string(source), "\n") {
-		words := split(strings.TrimSuffix(line, "\r"))
+		words := splitGenerateLine(strings.TrimSuffix(line, "\r"))
 		if len(words) == 0 {
 			continue
 		}
@@ -58,9 +58,9 @@ func commands(path string, source []byte) (all [][]string) {
 	return all
 }
 
-// split returns the unquoted words of a //go:generate line, or nil for a malformed line or any other.
-func split(line string) (words []string) {
-	rest, ok := strings.CutPrefix(line, prefix)
+// splitGenerateLine returns the unquoted words of a //go:generate line, or nil for a malformed line or any other.
+func splitGenerateLine(line string) (words []string) {
+	rest, ok := strings.CutPrefix(line, generatePrefix)
 	if !ok {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"fmt"
@@ -7,11 +7,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/repeated"
 )
 
 // PrintDrill prints the account of one drill, and an empty line.
-func (r *Report) PrintDrill(w io.Writer, d *drill.Result) {
+func (r *drillReport) PrintDrill(w io.Writer, d *drill.Result) {
 	fmt.Fprintf(w, "%-9s  %-16s  %6.1fs\n", d.Verdict, d.Name, d.Elapsed.Seconds())
 	previous := ""
 	for _, row := range r.rows(d) {
@@ -25,14 +24,14 @@ func (r *Report) PrintDrill(w io.Writer, d *drill.Result) {
 		if previous = row.Label; row.Verbatim {
 			fmt.Fprintln(w, label+strings.ReplaceAll(row.Text, "\n", "\n"+strings.Repeat(" ", len(label))))
 		} else {
-			PrintProse(w, label, row.Text)
+			printProse(w, label, row.Text)
 		}
 	}
 	fmt.Fprintln(w)
 }
 
-// PrintProse prints a label and a text, all of whose lines start in one column.
-func PrintProse(w io.Writer, label, text string) {
+// printProse prints a label and a text, all of whose lines start in one column.
+func printProse(w io.Writer, label, text string) {
 	for line := range strings.SplitSeq(text, "\n") {
 		fmt.Fprintln(w, cli.Hang(w, label, cli.Escape(line, "")))
 		label = strings.Repeat(" ", len(label))
@@ -40,8 +39,8 @@ func PrintProse(w io.Writer, label, text string) {
 }
 
 // printWarnings prints the warnings of all drills, each once.
-func (r *Report) printWarnings(w io.Writer) {
-	var all repeated.Warnings
+func (r *drillReport) printWarnings(w io.Writer) {
+	var all cli.RepeatedWarnings
 	for i := range r.Results {
 		for _, row := range r.rows(&r.Results[i]) {
 			if row.isWarning {
@@ -51,14 +50,14 @@ func (r *Report) printWarnings(w io.Writer) {
 	}
 
 	if lines := all.Lines("drill"); lines != nil {
-		PrintProse(w, "program  ", strings.Join(lines, "\n"))
+		printProse(w, "program  ", strings.Join(lines, "\n"))
 		fmt.Fprintln(w)
 	}
 }
 
 // PrintSummary prints the warnings and a table of the drills if there are several, the path of the page unless it
 // is "", and the verdict.
-func (r *Report) PrintSummary(w io.Writer, page string) error {
+func (r *drillReport) PrintSummary(w io.Writer, page string) error {
 	if r.Several {
 		r.printWarnings(w)
 	}
@@ -76,10 +75,10 @@ func (r *Report) PrintSummary(w io.Writer, page string) error {
 	if page != "" {
 		fmt.Fprintf(w, "report  %s\n", page)
 	}
-	return PrintVerdict(w, r.Verdict(), r.Terms.Render(r.Sentence()))
+	return printVerdict(w, r.Verdict(), r.Terms.Render(r.Sentence()))
 }
 
-// PrintVerdict prints the last line of a command.
-func PrintVerdict(w io.Writer, v drill.Verdict, sentence string) error {
+// printVerdict prints the last line of a command.
+func printVerdict(w io.Writer, v drill.Verdict, sentence string) error {
 	return cli.Paint(w, fmt.Sprintf("%s: %s\n", strings.ToUpper(string(v)), strings.ReplaceAll(sentence, "\n", " ")))
 }

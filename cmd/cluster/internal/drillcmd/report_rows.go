@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ type row struct {
 const warningPrefix = "WARNING: "
 
 // rows returns the account of a drill: the disaster, the recovery, the checks, and how to follow up on a failure.
-func (r *Report) rows(d *drill.Result) (rows []row) {
+func (r *drillReport) rows(d *drill.Result) (rows []row) {
 	render := func(stored string) string { return r.Terms.Render(wording.Of(d, stored)) }
 	add := func(label, text string) {
 		if text != "" {
@@ -67,7 +67,7 @@ func (r *Report) rows(d *drill.Result) (rows []row) {
 }
 
 // again returns the command that repeats a drill.
-func (r *Report) again(name string) string { return "cluster drill " + name + r.Flags }
+func (r *drillReport) again(name string) string { return "cluster drill " + name + r.Flags }
 
 // replies says how many of the messages to the user's canisters got a reply, or returns nothing if none was sent.
 func replies(d *drill.Result) wording.Text {
@@ -115,11 +115,11 @@ func recovery(d *drill.Result) string {
 }
 
 // CallTitle renders the method of some calls, for the page.
-func (r *Report) CallTitle(c check.CallCount) string {
+func (r *drillReport) CallTitle(c check.CallCount) string {
 	return r.Terms.Render(wording.Titled(c.Title()))
 }
 
 // CallReason renders their most common reason.
-func (r *Report) CallReason(c check.CallCount) string {
+func (r *drillReport) CallReason(c check.CallCount) string {
 	return r.Terms.Render(wording.Outcome(c.Ended, c.ShortReason()))
 }

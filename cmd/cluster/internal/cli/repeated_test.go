@@ -1,4 +1,4 @@
-package repeated
+package cli
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 )
 
 func TestWarningsDifferInMoreThanCounts(t *testing.T) {
-	var w Warnings
+	var w RepeatedWarnings
 	for i, texts := range [][]string{
 		{`app.Put1 never succeeded: 1 call, most often error: no key "a"`, "an upgrade has changed its state: a"},
 		{`app.Put1 never succeeded: 35 calls, most often error: no key "b"`, "an upgrade has changed its state: b"},
@@ -36,17 +36,17 @@ func TestWarningsDifferInMoreThanCounts(t *testing.T) {
 }
 
 func TestFurtherWarningsAreCounted(t *testing.T) {
-	var w Warnings
-	for i := range maxWarnings + 2 {
+	var w RepeatedWarnings
+	for i := range maxRepeatedWarnings + 2 {
 		w.Add("1", fmt.Sprint("method", i, "x failed"))
 	}
-	if got := w.Lines("seed"); len(got) != maxWarnings+1 || got[maxWarnings] != "WARNING: --json has 2 more." {
+	if got := w.Lines("seed"); len(got) != maxRepeatedWarnings+1 || got[maxRepeatedWarnings] != "WARNING: --json has 2 more." {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestANumberInANameIsNoCount(t *testing.T) {
-	var w Warnings
+	var w RepeatedWarnings
 	w.Add("1", "kv-1.put never succeeded: 3 calls")
 	w.Add("1", "kv-2.put never succeeded: 3 calls")
 	if got := w.Lines("seed"); len(got) != 2 {

@@ -1,4 +1,4 @@
-package htmlreport
+package fuzzcmd
 
 import (
 	"cmp"
@@ -16,6 +16,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
+// This file writes the result of a search as one HTML file without scripts. It draws each violation as a
+// sequence diagram, coverage over time, by function or by Go source line, and the outcomes of each method's calls. All
+// text from the application is escaped by html/template.
+
 var (
 	//go:embed page.html
 	pageHTML string
@@ -23,38 +27,39 @@ var (
 	pageCSS string
 )
 
-var page = template.Must(template.New("page").Funcs(template.FuncMap{
+var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"count":     func(n uint64) string { return display.Count(n, "") },
 	"upper":     func(v runner.Verdict) string { return strings.ToUpper(string(v)) },
 	"percent":   func(part, whole int) int { return 100 * part / max(whole, 1) },
-	"lines":     func(lines []string) string { return strings.Join(display.Abridged(lines, maxLines), "\n") },
+	"lines":     func(lines []string) string { return strings.Join(display.Abridged(lines, maxPageLines), "\n") },
 	"allLines":  func(lines []string) string { return strings.Join(lines, "\n") },
 	"answer":    wording.Answer,
 	"diagram":   newDiagram,
 	"chart":     newChart,
-	"functions": functions,
+	"functions": functionGroups,
 	"openFiles": func() int { return openFiles },
 }).Parse(pageHTML))
 
-// The page shows at most maxRows events of a sequence, maxLines lines of its text and maxFunctions of a module.
+// The page shows at most maxDiagramRows events of a sequence, maxPageLines lines of its text and maxFunctions of a
+// module.
 const (
-	maxRows      = 200
-	maxLines     = 200
-	maxFunctions = 3000
+	maxDiagramRows = 200
+	maxPageLines   = 200
+	maxFunctions   = 3000
 )
 
 // openFiles is the number of source files that are unfolded at first.
 const openFiles = 3
 
-// Write writes r to w as an HTML page.
-func Write(w io.Writer, r *runner.Result) error {
+// writePage writes r to w as an HTML page.
+func writePage(w io.Writer, r *runner.Result) error {
 	class := string(r.Verdict)
 	if r.Verdict == runner.Held {
 		class = "agreed" // the CSS class of a passing verdict, shared with the report of chaos runs
 	}
 	headlineHasFirst := len(r.Violations) > 0 && strings.Contains(r.Summary, r.Violations[0].Sentence())
 
-	return page.Execute(&textfile.Writer{Raw: w}, struct {
+	return pageTemplate.Execute(&textfile.Writer{Raw: w}, struct {
 		*runner.Result
 		Class            string
 		Style            template.CSS
@@ -65,10 +70,10 @@ func Write(w io.Writer, r *runner.Result) error {
 // diagram is a sequence diagram: a lifeline for each user and canister, and a row for each event.
 type diagram struct {
 	Lifelines []string
-	Rows      []row
+	Rows      []diagramRow
 }
 
-type row struct {
+type diagramRow struct {
 	runner.Event
 	Arrows []arrow
 }
@@ -80,14 +85,14 @@ type arrow struct {
 }
 
 func newDiagram(events []runner.Event) (d diagram) {
-	if n := len(events); n > maxRows {
-		gap := runner.Event{Part: true, Text: fmt.Sprintf("… %d more events", n-maxRows)}
-		events = slices.Concat(events[:maxRows/2], []runner.Event{gap}, events[n-maxRows/2:])
+	if n := len(events); n > maxDiagramRows {
+		gap := runner.Event{Part: true, Text: fmt.Sprintf("… %d more events", n-maxDiagramRows)}
+		events = slices.Concat(events[:maxDiagramRows/2], []runner.Event{gap}, events[n-maxDiagramRows/2:])
 	}
 	d.Lifelines = lifelines(events)
 	lane := 100 / float64(max(len(d.Lifelines), 1))
 	for _, e := range events {
-		r := row{Event: e}
+		r := diagramRow{Event: e}
 		for _, a := range e.Arrows {
 			from, to := slices.Index(d.Lifelines, a.From), slices.Index(d.Lifelines, a.To)
 			placed := arrow{a.Label, a.Kind + " right", (float64(min(from, to)) + 0.5) * lane, float64(to-from) * lane}
@@ -148,10 +153,10 @@ type functionGroup struct {
 	List  []runner.FunctionCoverage
 }
 
-// functions groups a module's functions by coverage: partial, none or full. Within a group, functions named after a
-// canister method come first, since most others belong to the language's runtime. After that, functions with more
+// functionGroups groups a module's functions by coverage: partial, none or full. Within a group, functions named after
+// a canister method come first, since most others belong to the language's runtime. After that, functions with more
 // uncovered edges come first.
-func functions(c runner.CanisterResult) []functionGroup {
+func functionGroups(c runner.CanisterResult) []functionGroup {
 	named, methods := map[string]int{}, slices.Concat(c.Methods, c.Properties)
 	for _, f := range c.Functions {
 		if slices.ContainsFunc(methods, func(m runner.NamedCounts) bool { return strings.HasSuffix(f.Name, m.Name) }) {

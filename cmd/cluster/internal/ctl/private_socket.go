@@ -1,4 +1,4 @@
-package privatesocket
+package ctl
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// This file has Unix sockets that connect only the processes of one user. Their paths may be of any length.
 
 // maxSocketPath is the longest path that fits into the address of a Unix socket; see unix(7).
 const maxSocketPath = len(unix.RawSockaddrUnix{}.Path) - 1
@@ -29,20 +31,20 @@ func withSocketAddress(path string, use func(address string) error) error {
 	return use(fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)))
 }
 
-// Listener is a Unix socket that accepts only the processes of one user.
-type Listener struct {
+// PrivateListener is a Unix socket that accepts only the processes of one user.
+type PrivateListener struct {
 	*net.UnixListener
 	path string
 	uid  int
 }
 
-// Listen listens at path for this user. It replaces a socket that a killed process has left, so the caller must
+// ListenPrivate listens at path for this user. It replaces a socket that a killed process has left, so the caller must
 // own the path.
-func Listen(path string) (*Listener, error) {
+func ListenPrivate(path string) (*PrivateListener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	l := &Listener{path: path, uid: os.Geteuid()}
+	l := &PrivateListener{path: path, uid: os.Geteuid()}
 	if err := withSocketAddress(path, func(address string) (err error) {
 		l.UnixListener, err = net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: address})
 		return err
@@ -57,13 +59,13 @@ func Listen(path string) (*Listener, error) {
 }
 
 // Accept returns the next connection of the listener's user, and closes those of others.
-func (l *Listener) Accept() (net.Conn, error) {
+func (l *PrivateListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.AcceptUnix()
 		if err != nil {
 			return nil, err
 		}
-		if checkPeer(conn, l.uid) == nil {
+		if checkSocketPeer(conn, l.uid) == nil {
 			return conn, nil
 		}
 		conn.Close()
@@ -71,27 +73,27 @@ func (l *Listener) Accept() (net.Conn, error) {
 }
 
 // Close closes and removes the socket.
-func (l *Listener) Close() error {
+func (l *PrivateListener) Close() error {
 	_ = os.Remove(l.path) // a leftover socket is harmless: the next listener replaces it
 	return l.UnixListener.Close()
 }
 
-// Dial connects to a Unix socket at which this user listens.
-func Dial(ctx context.Context, path string) (conn net.Conn, err error) {
+// DialPrivate connects to a Unix socket at which this user listens.
+func DialPrivate(ctx context.Context, path string) (conn net.Conn, err error) {
 	if err := withSocketAddress(path, func(address string) (err error) {
 		conn, err = new(net.Dialer).DialContext(ctx, "unix", address)
 		return err
 	}); err != nil {
 		return nil, err
 	}
-	if err := checkPeer(conn.(*net.UnixConn), os.Geteuid()); err != nil {
+	if err := checkSocketPeer(conn.(*net.UnixConn), os.Geteuid()); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), conn.Close())
 	}
 	return conn, nil
 }
 
-// checkPeer returns an error unless the process at the other end has the given effective user ID.
-func checkPeer(conn *net.UnixConn, uid int) error {
+// checkSocketPeer returns an error unless the process at the other end has the given effective user ID.
+func checkSocketPeer(conn *net.UnixConn, uid int) error {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"strings"
@@ -10,18 +10,18 @@ import (
 )
 
 // Case describes one drill for --junit.
-func (r *Report) Case(d *drill.Result) junit.Case {
+func (r *drillReport) Case(d *drill.Result) junit.Case {
 	return newCase(d, r.Terms, r.rows(d), r.again(d.Name))
 }
 
 // NotRunCase describes a drill that an interruption prevented.
-func (r *Report) NotRunCase(name string) junit.Case {
+func (r *drillReport) NotRunCase(name string) junit.Case {
 	return junit.Case{Name: name, Status: junit.Undecided, Message: "not run: the command was interrupted",
 		Again: r.again(name)}
 }
 
 // Case describes a restore drill for --junit. again is the command that repeats it.
-func (r Restore) Case(again string) junit.Case {
+func (r restoreReport) Case(again string) junit.Case {
 	c := newCase(&r.Result, r.Terms, append(r.rows(), row{Label: "evidence", Text: r.Folder}), again)
 	c.Name = "restore"
 	return c

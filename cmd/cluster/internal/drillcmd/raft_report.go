@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	_ "embed"
@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
-// Raft is the result of `cluster drill raft`.
-type Raft struct {
+// raftReport is the result of `cluster drill raft`.
+type raftReport struct {
 	Module     string        `json:"module"`
 	ShowsState bool          `json:"shows_state"`
 	Started    time.Time     `json:"started"`
@@ -29,7 +29,7 @@ type Raft struct {
 }
 
 // Verdict returns the most severe verdict for which the result has a reason.
-func (r *Raft) Verdict() drill.Verdict {
+func (r *raftReport) Verdict() drill.Verdict {
 	switch {
 	case len(r.Violations) > 0:
 		return drill.Violation
@@ -40,10 +40,10 @@ func (r *Raft) Verdict() drill.Verdict {
 }
 
 // Sentence explains the verdict, and says how far each node was compared.
-func (r *Raft) Sentence() string { return r.sentence(3) }
+func (r *raftReport) Sentence() string { return r.sentence(3) }
 
 // sentence is Sentence with the summaries of at most named violations.
-func (r *Raft) sentence(named int) string {
+func (r *raftReport) sentence(named int) string {
 	var text string
 	switch r.Verdict() {
 	case drill.Violation:
@@ -71,7 +71,7 @@ func (r *Raft) sentence(named int) string {
 	return display.OneLine(text)
 }
 
-func (r *Raft) achieved() string {
+func (r *raftReport) achieved() string {
 	var snapshots uint64
 	for _, n := range r.Nodes {
 		snapshots += uint64(len(n.Snapshots))
@@ -88,7 +88,7 @@ func (r *Raft) achieved() string {
 	return text
 }
 
-func (r *Raft) extent() string {
+func (r *raftReport) extent() string {
 	var compared []string
 	end := "; a folder holds no later state."
 	for _, n := range r.Nodes {
@@ -112,8 +112,8 @@ func (r *Raft) extent() string {
 }
 
 // MarshalJSON adds the name, the verdict and its sentence to the fields.
-func (r *Raft) MarshalJSON() ([]byte, error) {
-	type fields Raft
+func (r *raftReport) MarshalJSON() ([]byte, error) {
+	type fields raftReport
 	return json.Marshal(struct {
 		Name     string        `json:"name"`
 		Verdict  drill.Verdict `json:"verdict"`
@@ -123,7 +123,7 @@ func (r *Raft) MarshalJSON() ([]byte, error) {
 }
 
 // sections returns the account of the drill: each node, each finding, and the remarks.
-func (r *Raft) sections() (all [][]row) {
+func (r *raftReport) sections() (all [][]row) {
 	for _, n := range r.Nodes {
 		all = append(all, nodeRows(n))
 	}
@@ -188,13 +188,13 @@ func findingRows(label string, f *raftdrill.Finding) []row {
 	return rows
 }
 
-func (r *Raft) printSections(w io.Writer) {
+func (r *raftReport) printSections(w io.Writer) {
 	for _, rows := range r.sections() {
 		for _, row := range rows {
 			if label := fmt.Sprintf("%-9s  ", row.Label); row.Verbatim {
 				fmt.Fprintln(w, label+row.Text)
 			} else {
-				PrintProse(w, label, row.Text)
+				printProse(w, label, row.Text)
 			}
 		}
 		fmt.Fprintln(w)
@@ -202,27 +202,27 @@ func (r *Raft) printSections(w io.Writer) {
 }
 
 // Print prints the result. page is the path of the report, or "".
-func (r *Raft) Print(w io.Writer, page string) error {
+func (r *raftReport) Print(w io.Writer, page string) error {
 	r.printSections(w)
 	if page != "" {
 		fmt.Fprintf(w, "report  %s\n", page)
 	}
-	return PrintVerdict(w, r.Verdict(), r.Sentence())
+	return printVerdict(w, r.Verdict(), r.Sentence())
 }
 
 // Case describes the drill for --junit. again is the command that repeats it.
-func (r *Raft) Case(again string) junit.Case {
+func (r *raftReport) Case(again string) junit.Case {
 	var details strings.Builder
 	r.printSections(&details)
 	return junit.Case{Name: "raft", Status: junit.Status(r.Verdict().Judgement()), Took: r.Elapsed,
 		Message: r.Sentence(), Details: details.String(), Again: again}
 }
 
-//go:embed raft.html
+//go:embed raft_report.html
 var raftHTML string
 
 // WritePage writes the result as one HTML page that needs no other file.
-func (r *Raft) WritePage(w io.Writer) error {
+func (r *raftReport) WritePage(w io.Writer) error {
 	page, err := template.New("").Funcs(template.FuncMap{"upper": strings.ToUpper}).Parse(raftHTML)
 	if err != nil {
 		return err

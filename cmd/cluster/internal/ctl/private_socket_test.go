@@ -1,4 +1,4 @@
-package privatesocket
+package ctl
 
 import (
 	"io"
@@ -11,7 +11,7 @@ import (
 // greet listens at path for the given user, and answers each accepted connection with "hello".
 func greet(t *testing.T, path string, uid int) {
 	t.Helper()
-	l, err := Listen(path)
+	l, err := ListenPrivate(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func TestPrivateSocket(t *testing.T) {
 			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 				t.Errorf("the socket is %v, %v; want mode 0600", info, err)
 			}
-			conn, err := Dial(t.Context(), path)
+			conn, err := DialPrivate(t.Context(), path)
 			if err != nil {
 				t.Fatal(err)
 			}

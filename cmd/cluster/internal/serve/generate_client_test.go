@@ -1,4 +1,4 @@
-package gogenerate
+package serve
 
 import (
 	"os"
@@ -11,11 +11,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
-const tool = "github.com/lockstep-raft/lockstep/cmd/cluster"
+const clusterTool = "github.com/lockstep-raft/lockstep/cmd/cluster"
 
-// source returns a file of package bank with a //go:generate line for each of lines.
-func source(lines ...string) string {
-	return "package bank\n\n" + prefix + " " + strings.Join(lines, "\n"+prefix+" ") + "\n"
+// generateSource returns a file of package bank with a //go:generate line for each of lines.
+func generateSource(lines ...string) string {
+	return "package bank\n\n" + generatePrefix + " " + strings.Join(lines, "\n"+generatePrefix+" ") + "\n"
 }
 
 func TestSpellings(t *testing.T) {
@@ -23,24 +23,24 @@ func TestSpellings(t *testing.T) {
 	t.Chdir(testfiles.Write(t, map[string]string{"go.mod": "module app\n", "bank/a.go": "", "other/a.go": ""}))
 
 	for line, want := range map[string]string{
-		"cluster build . --client ./client":                                     "bank/client",
-		"cluster build . --client=client":                                       "bank/client",
-		"cluster build . -client client":                                        "bank/client",
-		"cluster build -client=../api .":                                        "api",
-		"cluster build --json -o bank.wasm --client client -- .":                "bank/client",
-		"cluster build ../bank/ --client first --client client":                 "bank/client",
-		"cluster\tbuild  .  --client  \"my client\" ":                           "bank/my client",
-		"cluster build $PWD --client ../${GOPACKAGE}client":                     "bankclient",
-		"cluster build . --client /elsewhere":                                   "/elsewhere",
-		"../bin/cluster build . --client client":                                "bank/client",
-		"$TOOLS/cluster build . --client client":                                "bank/client",
-		"go run " + tool + " build . --client client":                           "bank/client",
-		"go run " + tool + "@v0.9.0 build . --client client":                    "bank/client",
-		"go run -mod=mod -tags x -trimpath " + tool + " build . --client c":     "bank/c",
-		"go run -C .. ./cmd/cluster build bank --client api":                    "api",
-		"go -C=.. run ./cmd/cluster/ build bank --client api":                   "api",
-		"go tool cluster build . --client client":                               "bank/client",
-		"$GOROOT/bin/go tool -modfile ../t.mod " + tool + " build . --client c": "bank/c",
+		"cluster build . --client ./client":                                            "bank/client",
+		"cluster build . --client=client":                                              "bank/client",
+		"cluster build . -client client":                                               "bank/client",
+		"cluster build -client=../api .":                                               "api",
+		"cluster build --json -o bank.wasm --client client -- .":                       "bank/client",
+		"cluster build ../bank/ --client first --client client":                        "bank/client",
+		"cluster\tbuild  .  --client  \"my client\" ":                                  "bank/my client",
+		"cluster build $PWD --client ../${GOPACKAGE}client":                            "bankclient",
+		"cluster build . --client /elsewhere":                                          "/elsewhere",
+		"../bin/cluster build . --client client":                                       "bank/client",
+		"$TOOLS/cluster build . --client client":                                       "bank/client",
+		"go run " + clusterTool + " build . --client client":                           "bank/client",
+		"go run " + clusterTool + "@v0.9.0 build . --client client":                    "bank/client",
+		"go run -mod=mod -tags x -trimpath " + clusterTool + " build . --client c":     "bank/c",
+		"go run -C .. ./cmd/cluster build bank --client api":                           "api",
+		"go -C=.. run ./cmd/cluster/ build bank --client api":                          "api",
+		"go tool cluster build . --client client":                                      "bank/client",
+		"$GOROOT/bin/go tool -modfile ../t.mod " + clusterTool + " build . --client c": "bank/c",
 
 		"cluster build ../other --client client":       "",
 		"cluster build ../missing --client client":     "",
@@ -64,28 +64,28 @@ func TestSpellings(t *testing.T) {
 		"-command":  "",
 		"":          "",
 	} {
-		if err := os.WriteFile("bank/a.go", []byte(source(line)), 0o644); err != nil {
+		if err := os.WriteFile("bank/a.go", []byte(generateSource(line)), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		var clients []Client
+		var clients []generatedClient
 		if want != "" {
-			clients = []Client{{Package: "bank", Out: want}}
+			clients = []generatedClient{{Package: "bank", Out: want}}
 		}
-		if got := Clients("./bank"); !slices.Equal(got, clients) {
+		if got := generatedClients("./bank"); !slices.Equal(got, clients) {
 			t.Errorf("%s: got %q, want %q", line, got, clients)
 		}
 	}
 }
 
 func TestPlaces(t *testing.T) {
-	fromBank := func(out string) string { return source("cluster build . --client ../" + out) }
-	fromSibling := func(out string) string { return source("cluster build ../bank --client ../" + out) }
+	fromBank := func(out string) string { return generateSource("cluster build . --client ../" + out) }
+	fromSibling := func(out string) string { return generateSource("cluster build ../bank --client ../" + out) }
 	t.Chdir(testfiles.Write(t, map[string]string{
 		"go.mod":             "module app\n",
-		"bank/a.go":          source("stringer -type T", "cluster build . --client ../a", "cluster build . --client ../b"),
+		"bank/a.go":          generateSource("stringer -type T", "cluster build . --client ../a", "cluster build . --client ../b"),
 		"bank/a_test.go":     fromBank("test"),
 		"bank/again.go":      fromBank("a"),
-		"bank/client/doc.go": source("cluster build .. --client ."),
+		"bank/client/doc.go": generateSource("cluster build .. --client ."),
 		"bank/crlf.go":       strings.ReplaceAll(fromBank("crlf"), "\n", "\r\n"),
 		"bank/tagged.go":     "//go:build ignore\n\n" + fromBank("tagged"),
 		"server/main.go":     fromSibling("sibling"),
@@ -97,7 +97,7 @@ func TestPlaces(t *testing.T) {
 		"nested/a.go":        fromSibling("no"),
 		"vendor/a.go":        fromSibling("no"),
 		"testdata/a.go":      fromSibling("no"),
-		"testdata/shop/a.go": source("cluster build . --client client"),
+		"testdata/shop/a.go": generateSource("cluster build . --client client"),
 	}))
 
 	for dir, want := range map[string]string{
@@ -106,7 +106,7 @@ func TestPlaces(t *testing.T) {
 		"server":        "",
 	} {
 		var got []string
-		for _, c := range Clients(dir) {
+		for _, c := range generatedClients(dir) {
 			got = append(got, c.Out)
 		}
 		if !slices.Equal(got, strings.Fields(want)) {
@@ -117,7 +117,7 @@ func TestPlaces(t *testing.T) {
 
 func TestCommandsAreThoseOfGoGenerate(t *testing.T) {
 	t.Setenv("WORDS", "two words")
-	text := source(`a "b c" "\x41\"\\" d"e 'f' ""`, "a $GOFILE $GOLINE ${GOPACKAGE}x $GOOS $GOARCH $PWD",
+	text := generateSource(`a "b c" "\x41\"\\" d"e 'f' ""`, "a $GOFILE $GOLINE ${GOPACKAGE}x $GOOS $GOARCH $PWD",
 		`a "$WORDS" ${DOLLAR}WORDS $NOT_SET.`, "-command short go tool ${DOLLAR}GOLINE", "short a\r", "\tshort\tb ") +
 		"//go:generated a\n //go:generate indented\n/*\n//go:generate\tin a comment\n*/\n"
 	dir := testfiles.Write(t, map[string]string{"go.mod": "module app\n", "a.go": text})
@@ -126,7 +126,7 @@ func TestCommandsAreThoseOfGoGenerate(t *testing.T) {
 	cmd.Dir = dir
 	want, err := cmd.CombinedOutput()
 	got := ""
-	for _, words := range commands(filepath.Join(dir, "a.go"), []byte(text)) {
+	for _, words := range generateCommands(filepath.Join(dir, "a.go"), []byte(text)) {
 		got += strings.Join(words, " ") + "\n"
 	}
 	if err != nil || got != string(want) {

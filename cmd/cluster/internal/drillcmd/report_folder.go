@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"bytes"
@@ -14,13 +14,13 @@ import (
 
 // The names of the JSON files of `cluster drill` and its subcommands.
 const (
-	DrillsJSON  = "drills.json"
-	RestoreJSON = "restore.json"
-	RaftJSON    = "raft.json"
+	drillsJSON  = "drills.json"
+	restoreJSON = "restore.json"
+	raftJSON    = "raft.json"
 )
 
-// Folder is the directory of --out. If Dir is empty, its methods do nothing.
-type Folder struct {
+// reportFolder is the directory of --out. If Dir is empty, its methods do nothing.
+type reportFolder struct {
 	Dir string
 	// JSON is the name of the result's file. It tells the report of this command from that of another.
 	JSON string
@@ -28,7 +28,7 @@ type Folder struct {
 
 // Clear creates the directory, and removes the report of an earlier drill: if this drill is killed, the old verdict
 // must not be mistaken for its result. It rejects a directory that holds any other kind of report.
-func (f Folder) Clear() error {
+func (f reportFolder) Clear() error {
 	if f.Dir == "" {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (f Folder) Clear() error {
 }
 
 // Write writes a result as JSON and as a page. It returns the page's path, or "" if there is none.
-func (f Folder) Write(result interface{ WritePage(io.Writer) error }) (string, error) {
+func (f reportFolder) Write(result interface{ WritePage(io.Writer) error }) (string, error) {
 	if f.Dir == "" {
 		return "", nil
 	}

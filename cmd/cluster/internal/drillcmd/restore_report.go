@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"fmt"
@@ -17,8 +17,8 @@ import (
 // printedAnswers bounds the answers in the text output.
 const printedAnswers = 20
 
-// Restore is the result of a restore drill, with what its text needs to know.
-type Restore struct {
+// restoreReport is the result of a restore drill, with what its text needs to know.
+type restoreReport struct {
 	*drill.RestoreResult
 	// NotJudged is the text for a state whose properties were not checked.
 	NotJudged string
@@ -26,7 +26,7 @@ type Restore struct {
 }
 
 // Print prints the result. page is the path of the report, or "".
-func (r Restore) Print(w io.Writer, page string) error {
+func (r restoreReport) Print(w io.Writer, page string) error {
 	sentence := r.Terms.Render(wording.Of(r.RestoreResult, r.Sentence()))
 	if !cli.NewScreen(w).Terminal { // scripts read the verdict from the first line
 		fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, strings.ReplaceAll(sentence, "\n", " "))
@@ -39,17 +39,17 @@ func (r Restore) Print(w io.Writer, page string) error {
 		case row.Verbatim:
 			fmt.Fprintln(w, label+row.Text)
 		default:
-			PrintProse(w, label, row.Text)
+			printProse(w, label, row.Text)
 		}
 	}
 	if err := printAnswers(w, r.RestoreResult); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)
-	return PrintVerdict(w, r.Verdict, sentence)
+	return printVerdict(w, r.Verdict, sentence)
 }
 
-func (r Restore) rows() (rows []row) {
+func (r restoreReport) rows() (rows []row) {
 	add := func(label, format string, args ...any) {
 		rows = append(rows, row{Label: label, Text: r.Terms.Render(wording.Format(format, args...))})
 	}

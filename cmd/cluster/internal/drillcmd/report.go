@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	"encoding/json"
@@ -14,8 +14,18 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Report holds the results of the drills of one command.
-type Report struct {
+// The files of reports present the results of `cluster drill`: as text, as one HTML page, as JSON,
+// and as JUnit cases.
+//
+//	drill.Result ──▶ rows ──▶ drillReport.PrintDrill, WritePage, Case
+//	all results  ──▶ drillReport.Verdict, Sentence ──▶ PrintSummary, WritePage, the exit code
+//	raftdrill.Result ──▶ raftReport, which does the same for `cluster drill raft`
+//
+// The text and the page show the same rows. Text from canisters is escaped on the page, and never starts a line of the
+// output, where it could be mistaken for a verdict.
+
+// drillReport holds the results of the drills of one command.
+type drillReport struct {
 	// Stories has the story of each drill in which a property of a Go program was false, by the drill's name.
 	Stories map[string]*story.Story
 	// Subject names the user's modules or state. It is empty if the drills ran only their own canisters.
@@ -40,7 +50,7 @@ type Report struct {
 var severity = []drill.Verdict{drill.Skipped, drill.Passed, drill.Undecided, drill.Broken, drill.Violation}
 
 // Verdict returns the verdict of all drills together. It is Skipped only if all were skipped.
-func (r *Report) Verdict() drill.Verdict {
+func (r *drillReport) Verdict() drill.Verdict {
 	worst := 0
 	if r.Interrupted {
 		worst = slices.Index(severity, drill.Undecided)
@@ -52,7 +62,7 @@ func (r *Report) Verdict() drill.Verdict {
 }
 
 // Sentence explains the verdict.
-func (r *Report) Sentence() wording.Text {
+func (r *drillReport) Sentence() wording.Text {
 	total := uint64(len(r.Results) + len(r.NotRun))
 	text := fmt.Sprintf("%d of %s passed", len(r.named(drill.Passed)), display.Count(total, "drill"))
 	if r.Subject != "" {
@@ -80,7 +90,7 @@ func (r *Report) Sentence() wording.Text {
 }
 
 // remarks returns the reason for the verdict and the limits of a pass, each with a leading space.
-func (r *Report) remarks() wording.Text {
+func (r *drillReport) remarks() wording.Text {
 	verdict, text := r.Verdict(), ""
 	if i := slices.IndexFunc(r.Results, func(d drill.Result) bool { return d.Verdict == verdict }); i >= 0 &&
 		verdict != drill.Passed {
@@ -109,7 +119,7 @@ func (r *Report) remarks() wording.Text {
 }
 
 // named returns the names of the drills with a verdict.
-func (r *Report) named(v drill.Verdict) (names []string) {
+func (r *drillReport) named(v drill.Verdict) (names []string) {
 	for _, result := range r.Results {
 		if result.Verdict == v {
 			names = append(names, result.Name)
@@ -119,7 +129,7 @@ func (r *Report) named(v drill.Verdict) (names []string) {
 }
 
 // slowest returns the drill with the longest recovery, or nil if none recovered.
-func (r *Report) slowest() (slowest *drill.Result) {
+func (r *drillReport) slowest() (slowest *drill.Result) {
 	for i := range r.Results {
 		if d := &r.Results[i]; d.Recovered != "" && (slowest == nil || d.Repair > slowest.Repair) {
 			slowest = d
@@ -129,8 +139,8 @@ func (r *Report) slowest() (slowest *drill.Result) {
 }
 
 // MarshalJSON adds the verdict and its sentence to the fields.
-func (r *Report) MarshalJSON() ([]byte, error) {
-	type fields Report
+func (r *drillReport) MarshalJSON() ([]byte, error) {
+	type fields drillReport
 	return json.Marshal(struct {
 		Verdict  drill.Verdict `json:"verdict"`
 		Sentence string        `json:"sentence"`

@@ -1,4 +1,4 @@
-package drillreport
+package drillcmd
 
 import (
 	_ "embed"
@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
-//go:embed page.html
+//go:embed report_page.html
 var pageHTML string
 
 // section is a drill on the page.
@@ -24,7 +24,7 @@ type section struct {
 }
 
 // WritePage writes the report as one HTML page that needs no other file.
-func (r *Report) WritePage(w io.Writer) error {
+func (r *drillReport) WritePage(w io.Writer) error {
 	page, err := template.New("").Funcs(template.FuncMap{"span": drill.Span, "upper": strings.ToUpper}).Parse(pageHTML)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package certs
+package ctl
 
 import (
 	"path/filepath"
