@@ -37,7 +37,7 @@
 // search are exported for package fsmcheck (export.go).
 //
 // A raft.FSM that runs natively has no module, and so no part in this search. See fsmtest/judge.
-// Both searches count a reply as a failure by the guesses of package errorreply.
+// Both searches count a reply as a failure by the guesses of package callresult.
 //
 // An execution first gets a reduced fuel limit, and only occasionally the real one. Slow methods are also called less
 // often, so that an endless loop cannot take a whole search.

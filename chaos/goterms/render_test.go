@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-var locks = Terms{"my.locks": gonames.OfInterface("\n// Go methods: AddIDs InvariantOneHolder Invariants\n")}
+var locks = Terms{"my.locks": metadata.NamesOfInterface("\n// Go methods: AddIDs InvariantOneHolder Invariants\n")}
 
 func TestRender(t *testing.T) {
 	const own = `my.locks.add_ids: canister trapped: there is no canister "my.locks"`

@@ -8,12 +8,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 func TestEvidenceInGoTerms(t *testing.T) {
-	terms := goterms.Terms{"kv": gonames.OfInterface("\n// Go methods: Put InvariantX\n")}
+	terms := goterms.Terms{"kv": metadata.NamesOfInterface("\n// Go methods: Put InvariantX\n")}
 	judged := history.Event{Kind: history.Judged, Outcome: history.Refused, Text: "kv.invariant_x failed: kv.put"}
 
 	for _, tc := range []struct {
@@ -39,7 +39,7 @@ func TestEvidenceInGoTerms(t *testing.T) {
 }
 
 func TestEventsInJSONHaveGoNames(t *testing.T) {
-	terms := goterms.Terms{"kv": gonames.OfInterface("\n// Go methods: Put InvariantX\n")}
+	terms := goterms.Terms{"kv": metadata.NamesOfInterface("\n// Go methods: Put InvariantX\n")}
 	judged := history.Event{Kind: history.Judged, Outcome: history.Refused, Text: "kv.invariant_x failed"}
 	findings := []check.Finding{{Violation: &check.Violation{Evidence: []history.Event{judged}}}}
 

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -88,7 +88,7 @@ func (w *Workload) exported(m Message) string {
 	if d == nil || w.goPackages[m.Canister] == nil || d.Methods[m.Method] != nil {
 		return m.Method
 	}
-	if name := gonames.Exported(m.Method); d.Methods[name] != nil {
+	if name := metadata.ExportedName(m.Method); d.Methods[name] != nil {
 		return name
 	}
 	return m.Method
@@ -168,7 +168,7 @@ func (m *Module) exports(call Message) bool {
 // methods lists the module's methods for an error message.
 func (m *Module) methods() string {
 	all := slices.Concat(m.Updates, m.Queries, m.composites)
-	names := gonames.OfInterface(m.goInterface)
+	names := metadata.NamesOfInterface(m.goInterface)
 	for i := range all {
 		all[i] = names.Method(all[i])
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -117,7 +117,7 @@ func findMethod(modules []workload.Module, word string) (*workload.Module, strin
 func exportedName(m *workload.Module, method string) (name string, ok bool) {
 	all := slices.Concat(m.Updates, m.AllQueries())
 	if m.IsGoPackage() && !slices.Contains(all, method) {
-		method = gonames.Exported(method)
+		method = metadata.ExportedName(method)
 	}
 	return method, slices.Contains(all, method)
 }

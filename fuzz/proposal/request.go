@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/fuzz/native/search"
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -56,7 +55,7 @@ func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 		}
 		r.Methods = append(r.Methods, method)
 	}
-	search.Describe(&r, a.Interface, &a.Last.Hints)
+	DescribeMethods(&r, a.Interface, &a.Last.Hints)
 
 	r.Workload, err = workloadOf(t, a)
 	return r, err

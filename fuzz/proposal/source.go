@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fuzz/native/record"
-	"github.com/lockstep-raft/lockstep/fuzz/native/search"
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
@@ -24,7 +23,7 @@ type Source struct {
 	// request has what all processes have in common.
 	request   wire.Request
 	recording record.Recording
-	binary    search.Binary
+	binary    searchBinary
 	scratch   string
 	// off says why it proposes nothing, or is nil.
 	off error
@@ -106,7 +105,7 @@ func (s *Source) prepare(ctx context.Context, p *gobuild.Package, tests Tests) (
 
 	isCalled := func(m wire.Method) bool { return s.isCalled(m.Name) }
 	if slices.ContainsFunc(s.request.Methods, isCalled) {
-		s.binary, err = search.Build(ctx, p, s.scratch)
+		s.binary, err = buildSearch(ctx, p, s.scratch)
 	}
 	return err
 }

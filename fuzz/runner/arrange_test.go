@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 func TestArrange(t *testing.T) {
@@ -75,7 +75,7 @@ func TestOnlyACompleteSearchNamesStaleDirectives(t *testing.T) {
 }
 
 func TestAPanicIsNamedAfterTheUsersInnermostFunction(t *testing.T) {
-	a := &App{names: gonames.Names{Methods: map[string]string{"apply": "Apply"}},
+	a := &App{names: metadata.Names{Methods: map[string]string{"apply": "Apply"}},
 		ownPackages: []string{"example.com/app"}}
 	const frames = ", at list.go:9 in list.(*List).Pop, at a.go:7 in app.park.func1, at a.go:3 in app.(*Fleet).Apply"
 

@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/fuzz/errorreply"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
@@ -130,13 +130,13 @@ func isFailureReply(reply []byte, parts []candid.Part) bool {
 	}
 	text := value.Contents(value.Text, reply[parts[1].Start:parts[1].End])
 	if !bytes.HasPrefix(text, []byte("{")) {
-		return string(text) == "false" || bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], errorreply.Text)
+		return string(text) == "false" || bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], callresult.ErrorText)
 	}
 
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(text, &fields) // without fields, it is no failure
 	for name, v := range fields {
-		if errorreply.IsField(name, string(v)) {
+		if callresult.IsErrorField(name, string(v)) {
 			return true
 		}
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -22,7 +21,7 @@ func (t *Target) addFSM(a *App) {
 	a.Accepted = accept.NewSet(a.FSM.Accepted)
 
 	sections := gostate.CustomSections(a.Wasm)
-	a.names = gonames.Parse(sections[metadata.NamesSection])
+	a.names = metadata.ParseNames(sections[metadata.NamesSection])
 	if twins := metadata.ParseTwins(sections[metadata.TwinsSection]); twins != nil {
 		a.ownPackages = twins.Own
 		a.serverFields = twins.ServerFields

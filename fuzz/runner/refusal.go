@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/fuzz/errorreply"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
@@ -58,7 +58,7 @@ func (r *refusals) addCases(results []*candid.Type) {
 			t = t.Elem.Resolved()
 		}
 		for _, f := range t.Fields {
-			if isError := errorreply.Name.MatchString(f.Name); isError || successName.MatchString(f.Name) {
+			if isError := callresult.ErrorName.MatchString(f.Name); isError || successName.MatchString(f.Name) {
 				r.cases[f.ID] = isError
 			}
 		}
@@ -74,7 +74,7 @@ func (r *refusals) match(center int, reply []byte, parts []candid.Part) bool {
 	case candid.Bool: // alone, or with a message
 		return reply[p.Start] == 0 && (len(parts) == 1 || parts[1].Type.Kind == candid.Text)
 	case candid.Text:
-		return isShortText(reply, p, errorreply.Text)
+		return isShortText(reply, p, callresult.ErrorText)
 	case candid.Record:
 		return hasFalseFlag(reply, parts)
 	case candid.Variant:
@@ -95,7 +95,7 @@ func (r *refusals) matchOption(center int, reply []byte, parts []candid.Part) bo
 		return len(parts) == 1 && !r.errorOptions[center]
 	case elem.Kind == candid.Variant:
 		return r.isErrorCase(elem, int(reply[parts[1].Start]))
-	case isShortText(reply, parts[1], errorreply.Text) || isShortText(reply, parts[1], phrase):
+	case isShortText(reply, parts[1], callresult.ErrorText) || isShortText(reply, parts[1], phrase):
 		r.errorOptions[center] = true
 		return true
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/witness"
+	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
@@ -99,7 +99,7 @@ type Runner struct {
 	Pages     uint64
 
 	// witness compares fields across upgrades, and witnessWork is what that has cost.
-	witness     witness.Witness
+	witness     defect.UpgradeWitness
 	witnessWork uint64
 
 	// entries follows the entries of a raft.FSM. accepted has the hashes of those that succeeded without having a form.

@@ -44,7 +44,7 @@ type Counts struct {
 	excused  uint64 // the panics that gave no warning
 	panicked uint64 // the others
 
-	// notCompared and inHook are from the first witness.Finding of an upgrade that has them.
+	// notCompared and inHook are from the first defect.UpgradeFinding of an upgrade that has them.
 	notCompared, inHook string
 }
 

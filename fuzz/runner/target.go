@@ -16,7 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gotrap"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
@@ -61,7 +60,7 @@ type App struct {
 	// serverFields is as in metadata.Twins.
 	serverFields []metadata.ServerField
 	// names has those of its methods and properties in the source.
-	names gonames.Names
+	names metadata.Names
 	// given has the arguments of the given entries (given.go). The copies of an App share it.
 	given map[string]bool
 	// savedArgs has the arguments of the other calls that AddGiven has seen.

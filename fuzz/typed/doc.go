@@ -10,7 +10,7 @@
 //
 // # Invariants
 //
-//   - An argument is valid Candid of the method's types, except that Next may omit empty fields (see package omitted).
+//   - An argument is valid Candid of the method's types, except that Next may omit empty fields (see calltext.OmitEmpty).
 //   - Every choice keeps some probability, however often it has failed. Refused calls have bugs too.
 //   - The calls depend only on the random numbers, the hints and the results that Learn was given.
 //

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fuzz/generate"
-	"github.com/lockstep-raft/lockstep/goprogram/module/omitted"
+	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
@@ -107,7 +107,7 @@ func (g *Generator) withNils(m *method, arg []byte) []byte {
 	if len(m.Args) > 0 || m.IsCommand {
 		return arg
 	}
-	if shorter := omitted.Omit(arg); shorter != nil && g.values.WithProbability(40) {
+	if shorter := calltext.OmitEmpty(arg); shorter != nil && g.values.WithProbability(40) {
 		return shorter
 	}
 	return arg

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fuzz/generate"
+	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
-	"github.com/lockstep-raft/lockstep/goprogram/module/omitted"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
@@ -48,7 +48,7 @@ func (p program) rates(t *testing.T, sequences int) map[string]int {
 		for label := range 12 {
 			center, arg, _ := g.Next(history, func(int) bool { return true })
 			name := names[center]
-			if whole := omitted.Restore(arg, d.Methods[name].Args); whole != nil {
+			if whole := calltext.RestoreOmitted(arg, d.Methods[name].Args); whole != nil {
 				arg = whole
 			}
 			if _, err := candid.DecodeAs(arg, d.Methods[name].Args, nil); err != nil {

@@ -16,7 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
@@ -209,7 +208,7 @@ func (in *Inspection) checkProperties(p *program) {
 		}
 		for selection := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 			fn := selection.Obj().(*types.Func)
-			if gonames.Property(fn.Name()) != "" && in.Source.Owns(fn.Pkg()) && !p.ignored[fn.Origin()] {
+			if metadata.PropertyName(fn.Name()) != "" && in.Source.Owns(fn.Pkg()) && !p.ignored[fn.Origin()] {
 				in.source.checkProperty(fn)
 			}
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/derive"
 	"github.com/lockstep-raft/lockstep/goprogram/library"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
@@ -25,14 +24,14 @@ type describer struct {
 	names         []string // of named
 	definitions   []string
 	unmarshalers  []string // the names of the compound types with a JSON of their own
-	goNames       gonames.Names
+	goNames       metadata.Names
 	shapes        *derive.Deriver
 	hasJSONValues bool
 }
 
 // describe returns the program's Candid interface. It removes the methods that no message can call from the program.
 func (s *source) describe(p *program) string {
-	p.names = gonames.Names{Methods: map[string]string{}, Fields: map[string]string{}}
+	p.names = metadata.Names{Methods: map[string]string{}, Fields: map[string]string{}}
 	d := &describer{source: s, goNames: p.names, shapes: s.newDeriver()}
 	service := "service : " + d.constructor(p) + " -> {\n"
 

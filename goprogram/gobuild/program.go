@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/upgrade"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
@@ -25,7 +24,7 @@ type program struct {
 	leftOut       []string          // the Go names of the methods that no message can call
 	periods       metadata.Periods  // set by analyze
 	commands      command.Methods
-	names         gonames.Names
+	names         metadata.Names
 	pair          snapshotPair
 	options       bool // New's last parameter is variadic, and no message can carry it
 }
@@ -143,7 +142,7 @@ func (s *source) exportedMethods(p *program, t types.Type) (methods []method) {
 		}
 
 		m := method{fn: fn, name: codec.SnakeCase(fn.Name()), kind: update}
-		if name := gonames.Property(fn.Name()); name != "" {
+		if name := metadata.PropertyName(fn.Name()); name != "" {
 			m.name, m.kind = name, property
 			s.checkProperty(fn)
 		} else if p.queries[fn.Origin()] {
@@ -175,7 +174,7 @@ func (s *source) checkProperty(fn *types.Func) {
 // checkStrayProperties warns of exported functions that are named like properties, but would never be checked.
 func (s *source) checkStrayProperties(p *program) {
 	for _, fn := range gotypes.Objects[*types.Func](s.Root.Types) {
-		if gonames.Property(fn.Name()) != "" {
+		if metadata.PropertyName(fn.Name()) != "" {
 			s.warn(fn.Pos(), "%s is not checked: a property is a method of %s", fn.Name(), s.TypeName(p.state))
 		}
 	}

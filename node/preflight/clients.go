@@ -7,7 +7,6 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
@@ -31,7 +30,7 @@ func (u *upgrade) checkClients() {
 // clientBreaks describes the changes from old to next that affect a deployed client: the methods and invariants that
 // are gone and, for a Go package, the queries that become updates, and the changed arguments and results.
 func clientBreaks(old, next *program.Program) (silent, warnings []string) {
-	names := gonames.Parse(old.Sections[metadata.NamesSection])
+	names := metadata.ParseNames(old.Sections[metadata.NamesSection])
 	kept, invariants := methodsOf(next), appproperty.OfProgram(old).Invariants
 	before, now := hints.SectionOf(old.Sections), hints.SectionOf(next.Sections)
 	change, hasContracts := contractChange(old, next)

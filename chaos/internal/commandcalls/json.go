@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -30,7 +30,7 @@ func (r *Recorder) listenJSON(request *http.Request) listener {
 	}
 
 	// Both spellings of a method count as one. A replica ignores the caller.
-	e.Text = parts[0] + "." + gonames.Exported(parts[2])
+	e.Text = parts[0] + "." + metadata.ExportedName(parts[2])
 	e.Caller = ""
 	c := r.begin(e)
 	return &wholeBody{done: func(_ int, body []byte) { c.end(jsonResult(c.class, body)) }}

@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
+	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/witness"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -20,7 +20,7 @@ import (
 // cannot do that, since a replica keeps no older state once an upgrade has replaced all pages. It is not safe for
 // concurrent use.
 type UpgradeWatch struct {
-	Witness witness.Witness
+	Witness defect.UpgradeWitness
 	// Record receives the defects and the warnings.
 	Record func(history.Event)
 

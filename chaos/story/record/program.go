@@ -17,7 +17,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gotrap"
@@ -67,7 +66,7 @@ func readProgram(c *statesource.Canister) *program {
 	p.style.Go = p.isGo()
 
 	sections := gostate.CustomSections(module)
-	names := gonames.Parse(sections[metadata.NamesSection])
+	names := metadata.ParseNames(sections[metadata.NamesSection])
 	p.methods = names.Methods
 	p.isFSM = sections[metadata.FSMSection] != nil
 	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gobuild.Metadata]))

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // findMachine chooses the methods that log the entries.
@@ -205,7 +205,7 @@ func ignoredProperties(in *gobuild.Inspection) (names []string) {
 		isOwn := func(t *types.Named) bool {
 			return t != nil && gotypes.Method(t, o.Name()) != nil && gotypes.Method(t, o.Name()).Origin() == o
 		}
-		if gonames.Property(o.Name()) != "" && (isOwn(in.Result.Type) || isOwn(in.Result.Base)) {
+		if metadata.PropertyName(o.Name()) != "" && (isOwn(in.Result.Type) || isOwn(in.Result.Base)) {
 			names = append(names, o.Name())
 		}
 	}

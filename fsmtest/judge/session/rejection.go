@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
-	"github.com/lockstep-raft/lockstep/fuzz/errorreply"
+	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 )
 
 // shortText limits the texts that may be the message of an error. A longer one is likely data.
@@ -19,11 +19,11 @@ func IsRejection(reply *image.Image) bool {
 	case image.Leaf:
 		return reply.IsError() || reply.Text == "false"
 	case image.Quoted:
-		return len(reply.Text) <= shortText && errorreply.Text.MatchString(reply.Text)
+		return len(reply.Text) <= shortText && callresult.ErrorText.MatchString(reply.Text)
 	case image.Record:
 		return slices.ContainsFunc(reply.Parts, func(p image.Part) bool {
 			isScalar := p.Form == image.Leaf || p.Form == image.Quoted
-			return p.IsError() || isScalar && errorreply.IsField(strings.TrimPrefix(p.Name, "."), p.String())
+			return p.IsError() || isScalar && callresult.IsErrorField(strings.TrimPrefix(p.Name, "."), p.String())
 		})
 	}
 	return false

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
-	"github.com/lockstep-raft/lockstep/goprogram/module/omitted"
+	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
@@ -50,7 +50,7 @@ func (s *shrinker) restoreOmitted(i int) {
 	if a == nil || !a.IsGoPackage() || a.Last.ByName[call.Method] == nil {
 		return
 	}
-	if whole := omitted.Restore(call.Arg, a.Last.ByName[call.Method].Types); whole != nil {
+	if whole := calltext.RestoreOmitted(call.Arg, a.Last.ByName[call.Method].Types); whole != nil {
 		s.change(func(steps []sequence.Step) { steps[i].Arg = whole })
 	}
 }

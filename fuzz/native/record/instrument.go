@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // tapFolder is the folder of package tap, for package native.
@@ -65,7 +65,7 @@ func (in *instrumenter) addMethods(t types.Type, seen map[*types.Named]bool) {
 			if fn.Name() != offered.Name() || !types.Identical(fn.Type(), offered.Type()) {
 				continue
 			}
-			if gonames.Property(fn.Name()) != "" {
+			if metadata.PropertyName(fn.Name()) != "" {
 				name = ""
 			}
 			in.tapped[fn.Origin()] = name

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // neverGetter matches the methods of raft's goroutine and those that wait, which need not write anything.
@@ -69,7 +69,7 @@ func (m *Machine) fieldTypes() (all []*types.Named) {
 func (r *replicated) isReadBy(method *types.Func) bool {
 	s, name := r.source, method.Name()
 	results, _ := gotypes.Results(method)
-	isForTests := s.IsTest(method.Pos()) || gonames.Property(name) != ""
+	isForTests := s.IsTest(method.Pos()) || metadata.PropertyName(name) != ""
 	if len(results) == 0 || isForTests || neverGetter.MatchString(name) || s.Failure != nil {
 		return false
 	}

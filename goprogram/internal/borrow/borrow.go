@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // File is a file of a package or of its tests.
@@ -136,7 +136,7 @@ func (s *selection) keep(d *declaration) {
 			switch owner := s.chosen[key{isExternal: k.isExternal, name: k.receiver}]; {
 			case owner != nil:
 				// An interface may need any method of a helper. A property is about the newer version's state.
-				if owner == d && other.file.isOlder == d.file.isOlder && gonames.Property(k.name) == "" {
+				if owner == d && other.file.isOlder == d.file.isOlder && metadata.PropertyName(k.name) == "" {
 					s.keep(other)
 				}
 			case k.receiver != "" && isMentioned: // a test has added it to a type of the package

@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
@@ -19,7 +18,7 @@ import (
 
 // Printer formats the calls of one Go program.
 type Printer struct {
-	names    gonames.Names
+	names    metadata.Names
 	service  *candid.Description // with the names in the source, or nil
 	commands command.Methods
 	style    calltext.Style
@@ -33,7 +32,7 @@ type Printer struct {
 // New returns the Printer of a module that was built from a Go package. shared is its interface, which is not changed.
 func New(wasm []byte, shared *candid.Description) Printer {
 	sections := gostate.CustomSections(wasm)
-	p := Printer{names: gonames.Parse(sections[metadata.NamesSection]), fsm: gostate.FSMOf(wasm)}
+	p := Printer{names: metadata.ParseNames(sections[metadata.NamesSection]), fsm: gostate.FSMOf(wasm)}
 	p.style.Go = true
 	did := string(sections[program.PublicSection+"candid:service"])
 	p.contract = sync.OnceValues(func() (*contract.Contract, bool) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
-	"github.com/lockstep-raft/lockstep/goprogram/module/omitted"
 )
 
 // Limits in bytes, beyond which output is cut.
@@ -46,7 +45,7 @@ func (s Style) Call(method string, arg []byte, d *candid.Description) string {
 		p.WriteString("()")
 	}
 	if p.failed {
-		return Plain(method) + "(" + binary(arg) + ")"
+		return Plain(method) + "(" + binaryText(arg) + ")"
 	}
 	return Plain(method) + p.String()
 }
@@ -67,7 +66,7 @@ func (s Style) Reply(method string, reply []byte, d *candid.Description) string 
 	case !ok && IsText(reply):
 		return Plain(string(reply))
 	case !ok:
-		return binary(reply)
+		return binaryText(reply)
 	case len(values) == 0:
 		return "ok"
 	case len(values) == 1:
@@ -76,7 +75,7 @@ func (s Style) Reply(method string, reply []byte, d *candid.Description) string 
 		p.list("()", len(values), func(i int) { p.value(values[i], types[i]) })
 	}
 	if p.failed {
-		return binary(reply)
+		return binaryText(reply)
 	}
 	return p.String()
 }
@@ -89,7 +88,7 @@ func Value(message []byte, t *candid.Type) string {
 			return p.String()
 		}
 	}
-	return binary(message)
+	return binaryText(message)
 }
 
 // Bytes formats a text in quotes, and other bytes in hexadecimal.
@@ -142,7 +141,7 @@ func decode(message []byte, declared []*candid.Type) (values []candid.Raw, types
 	}
 	if len(values) == len(declared) {
 		_, err := candid.DecodeAs(message, declared, nil)
-		if err == nil || omitted.Restore(message, declared) != nil {
+		if err == nil || RestoreOmitted(message, declared) != nil {
 			return values, declared, true
 		}
 	}
@@ -162,7 +161,7 @@ func IsText(b []byte) bool {
 	})
 }
 
-func binary(b []byte) string {
+func binaryText(b []byte) string {
 	if len(b) > maxBinary {
 		return "0x" + hex.EncodeToString(b[:maxBinary]) + "…"
 	}

@@ -37,7 +37,7 @@ func jsonResult(result []byte) string {
 func jsonText(value []byte) string {
 	var compact bytes.Buffer
 	if json.Compact(&compact, value) != nil {
-		return binary(value)
+		return binaryText(value)
 	}
 
 	var b strings.Builder

@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
-	"github.com/lockstep-raft/lockstep/goprogram/module/omitted"
 )
 
 // maxItems bounds the length of a vec that is decoded.
@@ -87,7 +86,7 @@ func (p *printer) value(r candid.Raw, t *candid.Type) {
 	switch t = t.Resolved(); {
 	case t.Kind == candid.Text:
 		p.WriteString(strconv.Quote(cut(must(p, r.Text), maxText)))
-	case t.Kind == candid.Vec && omitted.Is(r):
+	case t.Kind == candid.Vec && IsOmitted(r):
 		p.WriteString("nil")
 	case t.Kind == candid.Vec && t.Elem.Resolved().Kind == candid.Nat8:
 		p.bytes(must(p, r.Blob))
@@ -136,7 +135,7 @@ func (p *printer) bytes(b []byte) {
 	if IsText(b) {
 		p.WriteString(strconv.Quote(cut(string(b), maxText)))
 	} else {
-		p.WriteString(binary(b))
+		p.WriteString(binaryText(b))
 	}
 }
 

@@ -1,4 +1,5 @@
 // Package defect decides which traps of an ordinary Go package fail a test, and names them for //lockstep:accept.
+// It also finds the losses of an upgrade to the same module (witness.go).
 //
 //	runtime error          a defect
 //	unsendable result      a defect

@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gotrap"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
@@ -21,7 +20,7 @@ type Rules struct {
 	// Accepted has the package's directives //lockstep:accept.
 	Accepted *accept.Set
 	// Names has those of its methods in the source.
-	Names gonames.Names
+	Names metadata.Names
 
 	// own has the user's packages, and linked their libraries too.
 	own, linked gotrap.Packages
@@ -42,7 +41,7 @@ func RulesOf(wasm []byte) *Rules {
 
 	declared := sections[metadata.DeclarationsSection]
 	r := &Rules{Accepted: accept.NewSet(metadata.ParseAccepted(declared)), linked: strings.Fields(string(linked)),
-		Names: gonames.Parse(sections[metadata.NamesSection])}
+		Names: metadata.ParseNames(sections[metadata.NamesSection])}
 	r.own, _ = metadata.ParseDeclarations(declared)
 	r.mayBeServer = metadata.MayBeServer(declared)
 	if d, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -82,11 +81,11 @@ type goCall struct {
 func (p *goProgram) newCall(method string) (goCall, error) {
 	call := goCall{program: p, method: method}
 	if p.Methods[method] == nil {
-		call.method = gonames.Exported(method)
+		call.method = metadata.ExportedName(method)
 	}
 	if p.Methods[call.method] == nil {
 		return goCall{}, notFound("the program has no method %.100q: it has %s", method,
-			gonames.OfInterface(p.did).Join(p.sorted()))
+			metadata.NamesOfInterface(p.did).Join(p.sorted()))
 	}
 	return call, nil
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -199,7 +198,7 @@ func (s *scheduler) finish(o outcome) {
 
 	j.failures++
 	if time.Since(j.logged) >= logInterval {
-		inSource := gonames.Parse(o.canister.Program.Sections[metadata.NamesSection]).Methods[o.method]
+		inSource := metadata.ParseNames(o.canister.Program.Sections[metadata.NamesSection]).Methods[o.method]
 		s.Logger.Warn("a periodic call has failed", "program", o.canister.Name, "method", cmp.Or(inSource, o.method),
 			"failures", j.failures, "err", reason)
 		j.logged = time.Now()

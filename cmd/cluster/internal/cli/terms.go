@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -53,7 +52,7 @@ func LiveTerms(ctx context.Context, client *node.Client, names []string) goterms
 	t := goterms.Terms{}
 	for _, name := range names {
 		if did, err := client.Interface(ctx, name); err == nil && metadata.IsInterface(did) {
-			t[name] = gonames.OfInterface(did)
+			t[name] = metadata.NamesOfInterface(did)
 		}
 	}
 	return t

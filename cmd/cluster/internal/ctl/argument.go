@@ -20,7 +20,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 	"github.com/lockstep-raft/lockstep/goprogram/module/candidjson"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -32,11 +31,11 @@ type argOptions struct {
 	text, hex, base64, candid bool
 	plain                     bool
 	file, did                 string
-	query                     bool          // the argument is for a query
-	goPackage                 bool          // the canister is a Go package
-	takesJSON                 bool          // its module reads JSON itself
-	names                     gonames.Names // of that package
-	contents                  []byte        // of file
+	query                     bool           // the argument is for a query
+	goPackage                 bool           // the canister is a Go package
+	takesJSON                 bool           // its module reads JSON itself
+	names                     metadata.Names // of that package
+	contents                  []byte         // of file
 	// staleAddress is the replica of a stale query, or "".
 	staleAddress string
 }
@@ -164,7 +163,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 // source. It then returns the method's reader, and otherwise nil. Other names cost no request.
 func (o *argOptions) resolveGoName(ctx context.Context, c *cobra.Command, client *node.Client,
 	args []string) replyReader {
-	exported := gonames.Exported(args[1])
+	exported := metadata.ExportedName(args[1])
 	if exported == args[1] {
 		return nil
 	}
@@ -319,7 +318,7 @@ func (o *argOptions) parseInterface(c *cobra.Command, name, did string) (*candid
 	o.goPackage = metadata.IsInterface(did)
 	o.takesJSON = metadata.TakesJSON(did)
 	if o.goPackage {
-		o.names = gonames.OfInterface(did)
+		o.names = metadata.NamesOfInterface(did)
 		cli.SetTerms(c, goterms.Terms{name: o.names})
 	}
 	return candid.Parse(did)
@@ -330,7 +329,7 @@ func (o *argOptions) exportedName(d *candid.Description, typed string) string {
 	if _, known := d.Methods[typed]; known || !o.goPackage {
 		return typed
 	}
-	return gonames.Exported(typed)
+	return metadata.ExportedName(typed)
 }
 
 // bytes returns the contents of --file, or else ARG, decoded if --hex or --base64 is set. rest is the command line

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/dryrun"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/preflight"
 )
@@ -318,7 +318,7 @@ func (o *ClientOptions) commitChange(c *cobra.Command, name string, m fsm.Messag
 			text += fmt.Sprintf(", module %x", sha256.Sum256(m.Module))
 		}
 		if m.Kind == fsm.KindUpgrade && r.Text != "" { // the findings of its guard
-			summary, _ := invariantLines(r.Text, gonames.Names{})
+			summary, _ := invariantLines(r.Text, metadata.Names{})
 			text += "\n" + summary
 		}
 		_, err = cli.Println(c.OutOrStdout(), text)

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/fsm/invariant"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gonames"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -18,7 +18,7 @@ func breaksInvariant(r node.Response) bool {
 }
 
 // invariantLines returns the findings of a guard for a terminal.
-func invariantLines(text string, names gonames.Names) (summary string, lines []string) {
+func invariantLines(text string, names metadata.Names) (summary string, lines []string) {
 	summary, lines = invariant.Lines(text, names.Method)
 	for i, line := range lines {
 		lines[i] = cli.Escape(line, "")
@@ -26,7 +26,7 @@ func invariantLines(text string, names gonames.Names) (summary string, lines []s
 	return cli.Escape(summary, ""), lines
 }
 
-func (u *upgrader) names() gonames.Names { return goterms.Of(*u.module)[u.module.Name] }
+func (u *upgrader) names() metadata.Names { return goterms.Of(*u.module)[u.module.Name] }
 
 // guardWarnings returns the invariants that do not hold after the guarded upgrade with the result r.
 func (u *upgrader) guardWarnings(r node.Response) []string {

@@ -1,5 +1,5 @@
 // Package remix is the native search. It recombines and varies the calls of a package's unit tests, and knows no names
-// and no formats: all that it knows of valid values comes from those calls. Package search compiles it into a test
+// and no formats: all that it knows of valid values comes from those calls. Package proposal compiles it into a test
 // binary of the user's package.
 //
 //	Request ─▶ move each test to this clock (timeline.go), and learn its values and their links (study.go)

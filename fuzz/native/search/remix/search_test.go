@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	host "github.com/lockstep-raft/lockstep/fuzz/native/search"
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
+	"github.com/lockstep-raft/lockstep/fuzz/proposal"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
@@ -107,7 +107,7 @@ func newRequest(t *testing.T, methods ...string) *wire.Request {
 	if err != nil {
 		t.Fatal(err)
 	}
-	host.Describe(r, d, new(hints.Hints))
+	proposal.DescribeMethods(r, d, new(hints.Hints))
 	return r
 }
 

@@ -1,4 +1,4 @@
-package gonames
+package metadata
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ type Names struct {
 	Fields map[string]string `json:"fields"`
 }
 
-// Parse reads a metadata.NamesSection. Modules of release 0.4.0 have none, and so no names.
-func Parse(section []byte) (n Names) {
+// ParseNames reads a metadata.NamesSection. Modules of release 0.4.0 have none, and so no names.
+func ParseNames(section []byte) (n Names) {
 	if json.Unmarshal(section, &n) != nil {
 		return Names{}
 	}

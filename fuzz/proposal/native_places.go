@@ -1,4 +1,4 @@
-package search
+package proposal
 
 import (
 	"slices"
@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
-// Describe adds the types in a module's interface to the methods of a request.
-func Describe(r *wire.Request, d *candid.Description, h *hints.Hints) {
+// DescribeMethods adds the types in a module's interface to the methods of a request.
+func DescribeMethods(r *wire.Request, d *candid.Description, h *hints.Hints) {
 	t := placeTable{hints: h, compounds: map[*candid.Type]int{}}
 	for i := range r.Methods {
 		m := &r.Methods[i]

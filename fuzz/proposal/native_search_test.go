@@ -1,4 +1,4 @@
-package search
+package proposal
 
 import (
 	"context"
@@ -39,12 +39,12 @@ func TestAProcessReportsHowItEnded(t *testing.T) {
 	longtest.Require(t, "compiles a Go test")
 	dir := testfiles.Write(t, map[string]string{"go.mod": "module app\n\ngo 1.21\n", "app.go": unruly,
 		"app_test.go": "package app\nvar _ = notCompiled"})
-	var binary Binary
+	var binary searchBinary
 	var d *candid.Description
 	err := gobuild.Open(t.Context(), dir, gobuild.Flags{}, func(ctx context.Context,
 		p *gobuild.Package) (err error) {
 		if d, err = candid.Parse(p.Candid); err == nil {
-			binary, err = Build(ctx, p, t.TempDir())
+			binary, err = buildSearch(ctx, p, t.TempDir())
 		}
 		return err
 	})
@@ -52,11 +52,11 @@ func TestAProcessReportsHowItEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	run := func(method string) Result {
+	run := func(method string) searchResult {
 		r := wire.Request{Steps: 500, Duration: time.Minute, Start: 2e18,
 			Methods: []wire.Method{{Name: "step", Weight: 1}, {Name: method, Weight: 1}},
 			Tests:   [][]wire.Call{{{Method: "step"}, {Method: method}}}}
-		Describe(&r, d, new(hints.Hints))
+		DescribeMethods(&r, d, new(hints.Hints))
 		result, err := binary.Run(t.Context(), &r)
 		if errors.Is(err, sandbox.ErrUnavailable) {
 			facility.Skip(t, err, facility.Sandbox)

@@ -1,4 +1,4 @@
-package gonames
+package metadata
 
 import (
 	"cmp"
@@ -11,11 +11,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
-// Exported returns the name under which a module exports a Go method.
-func Exported(method string) string { return cmp.Or(Property(method), codec.SnakeCase(method)) }
+// ExportedName returns the name under which a module exports a Go method.
+func ExportedName(method string) string { return cmp.Or(PropertyName(method), codec.SnakeCase(method)) }
 
-// Property returns the name in the module of a method that is a property, or "" for another method.
-func Property(name string) string {
+// PropertyName returns the name in the module of a method that is a property, or "" for another method.
+func PropertyName(name string) string {
 	for _, prefix := range []string{"Invariant", "AtRest"} {
 		rest, ok := strings.CutPrefix(name, prefix)
 		if !ok {
@@ -50,12 +50,12 @@ func (n Names) Comment() string {
 	return methodsComment + strings.Join(slices.Sorted(maps.Values(n.Methods)), " ") + "\n"
 }
 
-// OfInterface returns the names in the Comment of an interface. The modules of older releases have none.
-func OfInterface(did string) Names {
+// NamesOfInterface returns the names in the Comment of an interface. The modules of older releases have none.
+func NamesOfInterface(did string) Names {
 	n := Names{Methods: map[string]string{}}
 	_, list, _ := strings.Cut(did, "\n"+methodsComment)
 	for method := range strings.FieldsSeq(list) {
-		n.Methods[Exported(method)] = method
+		n.Methods[ExportedName(method)] = method
 	}
 	return n
 }

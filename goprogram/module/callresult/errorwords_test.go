@@ -1,4 +1,4 @@
-package errorreply
+package callresult
 
 import "testing"
 
@@ -11,7 +11,7 @@ func TestIsField(t *testing.T) {
 		{"Err", "nil", false}, {"error", "null", false}, {"error_code", "0", false}, {"ok", "true", false},
 		{"Found", "false", false},
 	} {
-		if got := IsField(c.name, c.value); got != c.want {
+		if got := IsErrorField(c.name, c.value); got != c.want {
 			t.Errorf("IsField(%q, %s) = %v, want %v", c.name, c.value, got, c.want)
 		}
 	}

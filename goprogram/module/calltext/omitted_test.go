@@ -1,4 +1,4 @@
-package omitted
+package calltext
 
 import (
 	"bytes"
@@ -34,18 +34,18 @@ func TestEmptyFieldsAreOmittedAndRestored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if Restore(whole, types) != nil {
+		if RestoreOmitted(whole, types) != nil {
 			t.Errorf("%s has something to restore", c.whole)
 		}
 
-		short, got := Omit(whole), ""
+		short, got := OmitEmpty(whole), ""
 		if short != nil {
 			got, err = candid.Decode(short, d.Names())
 		}
 		if err != nil || got != c.want {
 			t.Errorf("%s became %s, %v; want %s", c.whole, got, err, c.want)
 		}
-		if restored := Restore(short, types); short != nil && !bytes.Equal(restored, whole) {
+		if restored := RestoreOmitted(short, types); short != nil && !bytes.Equal(restored, whole) {
 			t.Errorf("%s was restored as %x, want %x", c.whole, restored, whole)
 		}
 	}
@@ -61,7 +61,7 @@ func TestRestoreRefusesOtherDifferences(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := Restore(message, d.Methods["put"].Args); got != nil {
+		if got := RestoreOmitted(message, d.Methods["put"].Args); got != nil {
 			t.Errorf("%s became %x", text, got)
 		}
 	}

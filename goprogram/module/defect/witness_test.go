@@ -1,6 +1,6 @@
 //go:build cgo
 
-package witness_test
+package defect_test
 
 import (
 	"bytes"
@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
+	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/witness"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
@@ -28,25 +28,25 @@ func TestFindings(t *testing.T) {
 		loss string
 		// defect is the subject of want.Name, or "" for no defect.
 		defect string
-		want   witness.Finding
+		want   defect.UpgradeFinding
 	}{
 		{kind: "pointer into the state", loss: `^plain.limit: 0 → 1, and 1 more field$`, defect: "plain.limit",
-			want: witness.Finding{Field: "plain.limit"}},
+			want: defect.UpgradeFinding{Field: "plain.limit"}},
 		{kind: "sync.Map", loss: `^\+ standard.shared\["w\d+"\] = \d$`, defect: "standard.shared",
-			want: witness.Finding{Field: "standard.shared[…]"}},
+			want: defect.UpgradeFinding{Field: "standard.shared[…]"}},
 		{kind: "sync.Map", private: true, loss: `^standard.shared\[…\]$`, defect: "standard.shared",
-			want: witness.Finding{Field: "standard.shared[…]"}},
-		{kind: "hook", loss: `^$`, want: witness.Finding{InHook: "hooks.sorted.tasks[…]"}},
-		{kind: "closure", loss: `^plain.limit: 0 → 1$`, defect: "plain.limit", want: witness.Finding{Field: "plain.limit",
+			want: defect.UpgradeFinding{Field: "standard.shared[…]"}},
+		{kind: "hook", loss: `^$`, want: defect.UpgradeFinding{InHook: "hooks.sorted.tasks[…]"}},
+		{kind: "closure", loss: `^plain.limit: 0 → 1$`, defect: "plain.limit", want: defect.UpgradeFinding{Field: "plain.limit",
 			NotCompared: []string{"functions.next: the variables that its function has captured"}}},
 		{kind: "go-memdb", loss: `^\+ libraries.db\["services.id"\]\["w\d+\\x00"\] = \*states.service\{ID: "w\d+", .*1 more`,
-			defect: "libraries.db", want: witness.Finding{Field: "libraries.db[…][…]"}},
+			defect: "libraries.db", want: defect.UpgradeFinding{Field: "libraries.db[…][…]"}},
 	} {
 		p := install(t, engine, module, c.kind)
 		before := p.memory()
 		p.change(1, 1)
 
-		w := witness.Witness{Private: c.private}
+		w := defect.UpgradeWitness{Private: c.private}
 		got, err := w.Judge(before, p.memory())
 		check(t, err)
 		c.want.Judged, c.want.Loss, c.want.Work = true, got.Loss, got.Work
@@ -72,7 +72,7 @@ func TestModuleWithoutDeclarations(t *testing.T) {
 		t.Fatal(r.Text)
 	}
 
-	got, err := new(witness.Witness).Judge(before, p.memory())
+	got, err := new(defect.UpgradeWitness).Judge(before, p.memory())
 	if err != nil || got.Judged || got.Loss != "" || len(got.NotCompared) != 1 {
 		t.Errorf("got %+v, error %v", got, err)
 	}

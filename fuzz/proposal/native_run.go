@@ -1,4 +1,4 @@
-package search
+package proposal
 
 import (
 	"bytes"
@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 )
 
-// Result is what one process has reported.
-type Result struct {
+// searchResult is what one process has reported.
+type searchResult struct {
 	wire.Report
 	// Crash is nil unless the process has ended early. Its sequence is empty if that was outside of any step.
 	Crash *wire.Failure
@@ -29,7 +29,7 @@ const (
 )
 
 // Run runs one process. With an error, the result has what that has reported before.
-func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ error) {
+func (b searchBinary) Run(ctx context.Context, r *wire.Request) (result searchResult, _ error) {
 	request, err := json.Marshal(r)
 	if err != nil {
 		return result, err
@@ -61,7 +61,7 @@ func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ erro
 	return result, nil
 }
 
-func (r *Result) add(next wire.Report) {
+func (r *searchResult) add(next wire.Report) {
 	r.Tests = append(r.Tests, next.Tests...)
 	r.Diverged += next.Diverged
 	r.Failures = append(r.Failures, next.Failures...)

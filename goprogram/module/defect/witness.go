@@ -1,4 +1,4 @@
-package witness
+package defect
 
 import (
 	"cmp"
@@ -8,11 +8,25 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
-	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
+
+// This file judges the upgrade of a Go program to the module that it already runs. It reads the memories before
+// and after from outside, so a bug in saving or loading cannot hide itself.
+//
+//	memory before ─┐
+//	               ├─ gostate.CompareUpgrade ─▶ UpgradeFinding: the first undeclared change, and what was not compared
+//	memory after ──┘
+//
+// # Invariants
+//
+//   - A tagged field, a dropped field and the values inside a hook are never a loss.
+//   - An UpgradeFinding depends only on the two states. The work is bounded by the memory's size, not by a clock.
+//   - A private UpgradeFinding has the names of fields, but no values and no keys.
+//
+// An UpgradeWitness is not safe for concurrent use.
 
 // A comparison may take leastSteps, and stepsPerPage more for each page of memory.
 const (
@@ -20,29 +34,29 @@ const (
 	stepsPerPage = 16 * gostate.PageSize
 )
 
-// openWork is the Finding.Work of finding both states in their memories, and stepWork that of a step.
+// openWork is the UpgradeFinding.Work of finding both states in their memories, and stepWork that of a step.
 const (
 	openWork = 8_000_000
 	stepWork = 50
 )
 
-// Witness judges upgrades. The zero value is ready to use.
-type Witness struct {
+// UpgradeWitness judges upgrades. The zero value is ready to use.
+type UpgradeWitness struct {
 	// Private keeps the program's data out of the findings.
 	Private bool
 
-	programs map[canister.ModuleHash]program
+	programs map[canister.ModuleHash]testProgram
 }
 
-type program struct {
+type testProgram struct {
 	*gostate.Program
 	err error
 	// rules is nil for a raft.FSM.
-	rules *defect.Rules
+	rules *Rules
 }
 
-// Finding is the judgement of one upgrade.
-type Finding struct {
+// UpgradeFinding is the judgement of one upgrade.
+type UpgradeFinding struct {
 	// Judged is set if the states were compared, at least in part.
 	Judged bool
 	// Loss describes the first change that the program has not declared, or is "". Field is its path, without keys and
@@ -61,28 +75,28 @@ type Finding struct {
 	Work uint64
 }
 
-// Judge compares a canister directly before and after an upgrade. The Finding is empty unless both states are of the
-// same Go package. An error means that a page could not be read.
-func (w *Witness) Judge(before, after *statesource.Canister) (Finding, error) {
+// Judge compares a canister directly before and after an upgrade. The UpgradeFinding is empty unless both states are of
+// the same Go package. An error means that a page could not be read.
+func (w *UpgradeWitness) Judge(before, after *statesource.Canister) (UpgradeFinding, error) {
 	if before.Hash != after.Hash {
-		return Finding{}, nil
+		return UpgradeFinding{}, nil
 	}
 
 	changes, err := w.compare(before, after)
 	switch {
 	case errors.Is(err, gostate.ErrNotGo):
-		return Finding{}, nil
+		return UpgradeFinding{}, nil
 	case errors.Is(err, gostate.ErrUnknownLayout), errors.Is(err, errUndeclared):
-		return Finding{NotCompared: []string{err.Error()}}, nil
+		return UpgradeFinding{NotCompared: []string{err.Error()}}, nil
 	case err != nil:
-		return Finding{}, err
+		return UpgradeFinding{}, err
 	}
 	return w.findingOf(changes, w.programs[after.Hash].rules), nil
 }
 
 var errUndeclared = errors.New("an earlier release has built it, so its declared losses are not known")
 
-func (w *Witness) compare(before, after *statesource.Canister) (gostate.Changes, error) {
+func (w *UpgradeWitness) compare(before, after *statesource.Canister) (gostate.Changes, error) {
 	p, err := w.programOf(after)
 	if err != nil {
 		return gostate.Changes{}, err
@@ -105,7 +119,7 @@ func (w *Witness) compare(before, after *statesource.Canister) (gostate.Changes,
 }
 
 // programOf reads each module once.
-func (w *Witness) programOf(c *statesource.Canister) (*gostate.Program, error) {
+func (w *UpgradeWitness) programOf(c *statesource.Canister) (*gostate.Program, error) {
 	if p, known := w.programs[c.Hash]; known {
 		return p.Program, p.err
 	}
@@ -119,17 +133,17 @@ func (w *Witness) programOf(c *statesource.Canister) (*gostate.Program, error) {
 		err = errUndeclared
 	}
 	if w.programs == nil {
-		w.programs = map[canister.ModuleHash]program{}
+		w.programs = map[canister.ModuleHash]testProgram{}
 	}
-	w.programs[c.Hash] = program{Program: p, err: err, rules: defect.RulesOf(module)}
+	w.programs[c.Hash] = testProgram{Program: p, err: err, rules: RulesOf(module)}
 	return p, err
 }
 
-func (w *Witness) findingOf(changes gostate.Changes, rules *defect.Rules) Finding {
+func (w *UpgradeWitness) findingOf(changes gostate.Changes, rules *Rules) UpgradeFinding {
 	if w.Private && changes.Incomplete != "" { // it has a path
 		changes.Incomplete = "a part of the state is too large or cannot be read"
 	}
-	f := Finding{Judged: true, NotCompared: changes.NotCompared(), Work: openWork + stepWork*uint64(changes.Steps)}
+	f := UpgradeFinding{Judged: true, NotCompared: changes.NotCompared(), Work: openWork + stepWork*uint64(changes.Steps)}
 
 	isHooked := func(c gostate.Change) bool { return c.Declared == gostate.Hooked }
 	if i := slices.IndexFunc(changes.List, isHooked); i >= 0 {

@@ -1,6 +1,6 @@
 //go:build cgo
 
-package witness_test
+package defect_test
 
 import (
 	"flag"
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/witness"
+	"github.com/lockstep-raft/lockstep/goprogram/module/defect"
 )
 
 var measureCost = flag.Bool("cost", false, "compare the time of a judgement with that of its upgrade")
@@ -23,7 +23,7 @@ func TestCost(t *testing.T) {
 		p := install(t, engine, module, "pointers")
 		p.change(1, tasks)
 
-		var w witness.Witness
+		var w defect.UpgradeWitness
 		var work time.Duration
 		upgrading, judging := time.Hour, time.Hour
 		for range 5 {

@@ -1,4 +1,4 @@
-package omitted
+package calltext
 
 import (
 	"encoding/binary"
@@ -7,28 +7,35 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// Is reports whether r stands for a field that its record lacks.
-func Is(r candid.Raw) bool {
+// This file rewrites the arguments of a Go package's methods so that their empty slices and maps are nil, and
+// back.
+//
+// Candid has no nil vector, but a field that a message lacks keeps its zero value (see package codec). So [OmitEmpty]
+// takes fields out of the message's record types, and [RestoreOmitted] puts them back. A whole argument, an element of
+// a list and the value of a map cannot be omitted.
+
+// IsOmitted reports whether r stands for a field that its record lacks.
+func IsOmitted(r candid.Raw) bool {
 	t, _ := r.Encoded()
 	return t == nil
 }
 
-// field identifies a field of one of a message's record types.
-type field struct {
+// recordField identifies a field of one of a message's record types.
+type recordField struct {
 	record *candid.Type
 	index  int
 }
 
-// Omit returns a message without the vectors that are empty in all records of their type. It returns nil if there is
-// no such field, or if the message is invalid.
-func Omit(message []byte) []byte {
+// OmitEmpty returns a message without the vectors that are empty in all records of their type. It returns nil if there
+// is no such field, or if the message is invalid.
+func OmitEmpty(message []byte) []byte {
 	parts, err := candid.Parts(nil, message)
 	if err != nil {
 		return nil
 	}
 
 	fields, isEmpty := vectorFields(message, parts)
-	if !slices.ContainsFunc(fields, func(f field) bool { return isEmpty[f] }) {
+	if !slices.ContainsFunc(fields, func(f recordField) bool { return isEmpty[f] }) {
 		return nil
 	}
 
@@ -37,7 +44,7 @@ func Omit(message []byte) []byte {
 	copies, copied := map[*candid.Type]*candid.Type{}, parts[0].Start
 	for i, p := range parts {
 		if p.Parent < 0 {
-			types = append(types, without(p.Type, isEmpty, copies))
+			types = append(types, typeWithout(p.Type, isEmpty, copies))
 		} else if isEmpty[fields[i]] {
 			values, copied = append(values, message[copied:p.Start]...), p.End
 		}
@@ -47,14 +54,14 @@ func Omit(message []byte) []byte {
 
 // vectorFields returns, for each part that is a vector in a record, its field. isEmpty has the fields whose values are
 // all empty.
-func vectorFields(message []byte, parts []candid.Part) (fields []field, isEmpty map[field]bool) {
-	fields, isEmpty = make([]field, len(parts)), map[field]bool{}
+func vectorFields(message []byte, parts []candid.Part) (fields []recordField, isEmpty map[recordField]bool) {
+	fields, isEmpty = make([]recordField, len(parts)), map[recordField]bool{}
 	children := make([]int, len(parts))
 	for i, p := range parts {
 		if p.Parent < 0 {
 			continue
 		}
-		f := field{parts[p.Parent].Type, children[p.Parent]}
+		f := recordField{parts[p.Parent].Type, children[p.Parent]}
 		children[p.Parent]++
 
 		// The entry of a map is a tuple, and must have both of its fields.
@@ -67,8 +74,9 @@ func vectorFields(message []byte, parts []candid.Part) (fields []field, isEmpty 
 	return fields, isEmpty
 }
 
-// without returns a copy of t that lacks some fields. copies has the types that were copied, since t may be recursive.
-func without(t *candid.Type, lacks map[field]bool, copies map[*candid.Type]*candid.Type) *candid.Type {
+// typeWithout returns a copy of t that lacks some fields. copies has the types that were copied, since t may be
+// recursive.
+func typeWithout(t *candid.Type, lacks map[recordField]bool, copies map[*candid.Type]*candid.Type) *candid.Type {
 	if t == nil || t.Elem == nil && t.Fields == nil {
 		return t
 	}
@@ -78,24 +86,24 @@ func without(t *candid.Type, lacks map[field]bool, copies map[*candid.Type]*cand
 
 	c := &candid.Type{Kind: t.Kind}
 	copies[t] = c
-	c.Elem = without(t.Elem, lacks, copies)
+	c.Elem = typeWithout(t.Elem, lacks, copies)
 	for i, f := range t.Fields {
-		if !lacks[field{t, i}] {
-			c.Fields = append(c.Fields, candid.Field{ID: f.ID, Type: without(f.Type, lacks, copies)})
+		if !lacks[recordField{t, i}] {
+			c.Fields = append(c.Fields, candid.Field{ID: f.ID, Type: typeWithout(f.Type, lacks, copies)})
 		}
 	}
 	return c
 }
 
-// Restore returns a message of the declared types, with an empty vector for each that the message omits. It returns nil
-// if the message omits none, or differs from the types in another way.
-func Restore(message []byte, declared []*candid.Type) []byte {
+// RestoreOmitted returns a message of the declared types, with an empty vector for each that the message omits. It
+// returns nil if the message omits none, or differs from the types in another way.
+func RestoreOmitted(message []byte, declared []*candid.Type) []byte {
 	args, err := candid.Args(message)
 	if err != nil || len(args) != len(declared) {
 		return nil
 	}
 
-	r := restorer{out: candid.Header(declared), most: len(message)}
+	r := omissionRestorer{out: candid.Header(declared), most: len(message)}
 	for i, arg := range args {
 		if !r.value(arg, declared[i]) {
 			return nil
@@ -107,7 +115,7 @@ func Restore(message []byte, declared []*candid.Type) []byte {
 	return r.out
 }
 
-type restorer struct {
+type omissionRestorer struct {
 	out []byte
 	// most limits the length of a vector.
 	most     int
@@ -115,7 +123,7 @@ type restorer struct {
 }
 
 // value appends v as a value of type t, and reports whether it is one.
-func (r *restorer) value(v candid.Raw, t *candid.Type) bool {
+func (r *omissionRestorer) value(v candid.Raw, t *candid.Type) bool {
 	t = t.Resolved()
 	sent, encoded := v.Encoded()
 	switch {

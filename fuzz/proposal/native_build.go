@@ -1,4 +1,4 @@
-package search
+package proposal
 
 import (
 	"context"
@@ -12,11 +12,20 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
-// Binary is the absolute path of a compiled search.
-type Binary string
+// This file builds and runs the native search of a Go package. Package remix is the search itself.
+//
+//	buildSearch: source ─▶ a probe in each block ─▶ a test binary with package remix, and without the user's tests
+//	Run:         Request ─▶ one process in the sandbox ─▶ its reports, or the sequence in which it has crashed
+//
+// Nothing that it returns is a verdict: the caller replays it in the module.
+//
+// Run may be called from several goroutines.
 
-// Build compiles the search of p into the folder scratch, an absolute path. p must have testing/synctest.
-func Build(ctx context.Context, p *gobuild.Package, scratch string) (Binary, error) {
+// searchBinary is the absolute path of a compiled search.
+type searchBinary string
+
+// buildSearch compiles the search of p into the folder scratch, an absolute path. p must have testing/synctest.
+func buildSearch(ctx context.Context, p *gobuild.Package, scratch string) (searchBinary, error) {
 	blocks := 0
 	files, err := native.Instrument(p, "search/probe", func(file *ast.File) (probes []native.Insertion) {
 		for _, at := range blockStarts(file) {
@@ -34,12 +43,12 @@ func Build(ctx context.Context, p *gobuild.Package, scratch string) (Binary, err
 	for _, path := range gobuild.TestFiles(p.Root.Dir) {
 		files[path] = nil
 	}
-	files[filepath.Join(p.Root.Dir, "lockstep_search_test.go")] = testFile(p)
+	files[filepath.Join(p.Root.Dir, "lockstep_search_test.go")] = searchTestFile(p)
 	native.AddOneofs(files, p, p.Root)
 
 	binary := filepath.Join(scratch, "search.test")
 	compiler, _ := p.PatchedCompiler(ctx) // without the patch, the recording is known to vary too
-	return Binary(binary), compiler.Compile(ctx, gobuild.TestBuild{Dir: p.Root.Dir, Files: files, Binary: binary})
+	return searchBinary(binary), compiler.Compile(ctx, gobuild.TestBuild{Dir: p.Root.Dir, Files: files, Binary: binary})
 }
 
 // blockStarts returns the positions in a file at which a list of statements begins.
@@ -70,17 +79,17 @@ func blockStarts(file *ast.File) (starts []token.Pos) {
 	return starts
 }
 
-// testFile returns the test that runs the search. testing/synctest works only in a test.
-func testFile(p *gobuild.Package) []byte {
+// searchTestFile returns the test that runs the search. testing/synctest works only in a test.
+func searchTestFile(p *gobuild.Package) []byte {
 	methods := map[string]string{}
 	for name, fn := range p.Methods {
 		methods[name] = fn.Name()
 	}
-	return fmt.Appendf(nil, testTemplate, gobuild.LanguageVersion, p.Root.Types.Name(), p.Root.Types.Path(),
+	return fmt.Appendf(nil, searchTestTemplate, gobuild.LanguageVersion, p.Root.Types.Name(), p.Root.Types.Path(),
 		native.SupportPath(p, "search/remix"), p.Options, methods)
 }
 
-const testTemplate = `%spackage %s_test
+const searchTestTemplate = `%spackage %s_test
 
 import (
 	"testing"

@@ -1,6 +1,6 @@
 //go:build cgo
 
-package witness_test
+package defect_test
 
 import (
 	"fmt"
