@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
-	"github.com/lockstep-raft/lockstep/internal/text/retrytext"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -253,7 +252,7 @@ func (w *roundWork) keep(s *session, result Result) {
 		s.Result.Reply, s.ReplyDropped = nil, true
 	}
 	if w.next.Rules >= sessionTextRules {
-		s.Result.Text = retrytext.Shorten(result.Text, w.next.Limits.SessionReplyBytes)
+		s.Result.Text = ShortenForRetry(result.Text, w.next.Limits.SessionReplyBytes)
 	}
 }
 
@@ -261,7 +260,7 @@ func (w *roundWork) keep(s *session, result Result) {
 // Rules7: idle sessions could otherwise keep the state table too large for a checkpoint indefinitely.
 func (w *roundWork) shortenKeptTexts() {
 	for _, s := range w.next.sessions.all() {
-		text := retrytext.Shorten(s.Result.Text, w.next.Limits.SessionReplyBytes)
+		text := ShortenForRetry(s.Result.Text, w.next.Limits.SessionReplyBytes)
 		if text == s.Result.Text {
 			continue
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/raftconfig"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
-	"github.com/lockstep-raft/lockstep/node/prepared"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // Submit proposes a message and waits for its result. It fails unless this node is the leader. After an error,
@@ -26,7 +26,7 @@ func (n *Node) Submit(ctx context.Context, m fsm.Message) (Answer, error) {
 	if err := m.Validate(); err != nil {
 		return Answer{}, wire.Refused(err)
 	}
-	if err := prepared.ListInvariants(&m); err != nil {
+	if err := preflight.ListInvariants(&m); err != nil {
 		return Answer{}, wire.Refused(err)
 	}
 	if m.Kind == fsm.KindCharter || m.Kind == fsm.KindRestore {

@@ -6,7 +6,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/node/internal/outcalls"
 	"github.com/lockstep-raft/lockstep/node/outcall"
 )
 
@@ -29,8 +28,8 @@ func (c *Config) validateOutcalls(errs *problems) {
 }
 
 // newOutcalls returns the replica's service for HTTP outcalls. Start it once Raft and the batcher exist.
-func (r *replica) newOutcalls() *outcalls.Service {
-	c := outcalls.Config{
+func (r *replica) newOutcalls() *outcall.Service {
+	c := outcall.ServiceConfig{
 		ID: r.cfg.ID, Send: r.outcallSource(), Confirm: r.confirmState, Logger: r.logger,
 		Voters: func() []string { return r.peers.Roster().Voters() },
 		Leads:  func() bool { return r.fence.Err() == nil && r.raft.State() == raft.Leader },
@@ -41,9 +40,9 @@ func (r *replica) newOutcalls() *outcalls.Service {
 	}
 	if r.parts.Outcalls != nil {
 		c.Machine = r.parts.Outcalls
-		c.Network, _ = r.parts.Greeter.(outcalls.Network)
+		c.Network, _ = r.parts.Greeter.(outcall.Network)
 	}
-	return outcalls.New(c)
+	return outcall.NewService(c)
 }
 
 // confirmState waits until this leader's state is up to date, so that the HTTP outcalls and periodic methods that it

@@ -5,13 +5,13 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 // unusable reports whether err means corrupt or lost data, which reopening cannot fix.
 func unusable(err error) bool {
-	var corruption *logfile.DamageError
+	var corruption *logstore.DamageError
 	return errors.As(err, &corruption) || raftguard.IsLoss(err)
 }
 

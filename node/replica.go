@@ -15,12 +15,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/membership"
-	"github.com/lockstep-raft/lockstep/node/internal/outcalls"
 	"github.com/lockstep-raft/lockstep/node/internal/propose"
 	"github.com/lockstep-raft/lockstep/node/internal/statesync"
 	"github.com/lockstep-raft/lockstep/node/internal/telemetry"
-	"github.com/lockstep-raft/lockstep/node/internal/upgradesize"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
+	"github.com/lockstep-raft/lockstep/node/outcall"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 	"github.com/lockstep-raft/lockstep/node/watch"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -42,10 +42,10 @@ type replica struct {
 	batcher      *propose.Batcher
 	reader       *propose.Reader
 	watches      *watch.Hub
-	outcalls     *outcalls.Service
+	outcalls     *outcall.Service
 	checkpointer *checkpointer
 	watcher      *datadir.Watcher
-	upgradeSizes upgradesize.Monitor
+	upgradeSizes preflight.SizeMonitor
 	stopPeriodic func()
 
 	// fence cuts the replica off from its peers and its state machine when it stops, and records the reason.

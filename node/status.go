@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
-	"github.com/lockstep-raft/lockstep/node/internal/upgradesize"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // Status returns the node's current status. It works in every state.
@@ -109,7 +109,7 @@ func describeMachine(s *StatusReport, m fsm.MachineStatus) {
 }
 
 // describeUpgrades completes the canisters that describeMachine has listed for m.
-func describeUpgrades(s *StatusReport, sizes *upgradesize.Monitor, m *fsm.MachineStatus) {
+func describeUpgrades(s *StatusReport, sizes *preflight.SizeMonitor, m *fsm.MachineStatus) {
 	for i, c := range m.Canisters {
 		report := &s.Canisters[i]
 		report.UpgradeWarning = sizes.Warning(c.ID)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
+	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 )
 
 // versions lists the Go release and the modules of this program.
@@ -32,7 +32,7 @@ func programVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		return info.Main.Version
 	}
-	return cmp.Or(versions()["vcs.revision"], releasenumber.Number)
+	return cmp.Or(versions()["vcs.revision"], buildid.Release)
 }
 
 var ownVersion = sync.OnceValue(programVersion)

@@ -11,7 +11,7 @@ chmod 755 "$root"
 commit=$(git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
 when=$(git show -s --format=%cd --date=format:%Y%m%d%H%M%S HEAD 2>/dev/null || echo 0)
 # For dpkg, "~dev" sorts before the release that it leads to.
-release=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/host/releasenumber/*.go | tr - '~')
+release=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/host/buildid/release.go | tr - '~')
 version=${release:?no release number}+git$when.$commit
 arch=$(dpkg --print-architecture)
 

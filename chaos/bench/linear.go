@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // linear measures the linearizability check on a long history of concurrent calls, without and with porcupine.
@@ -36,7 +36,7 @@ func (b *run) linear() error {
 				return fmt.Errorf("%s did not decide: %s", f.Checker, f.Reason)
 			}
 		}
-		f := figure.Figure{Work: fmt.Sprintf("%s of %d calls of %d clients", of.work, b.Calls, callers),
+		f := display.Figure{Work: fmt.Sprintf("%s of %d calls of %d clients", of.work, b.Calls, callers),
 			Measured: fmt.Sprintf("%.2f s, decided", took.Seconds()), Values: map[string]float64{"s": took.Seconds()}}
 		if of.goal > 0 {
 			f.Goal, f.Met = "1 s, never unknown", took <= of.goal

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -51,7 +51,7 @@ func (b *run) localise() (err error) {
 			return err
 		}
 		took := time.Since(began).Seconds()
-		b.figure(figure.Figure{Work: fmt.Sprintf(of.work, b.MiB), Goal: "2 s", Met: took <= 2, Measured: fmt.Sprintf("%.3f s", took),
+		b.figure(display.Figure{Work: fmt.Sprintf(of.work, b.MiB), Goal: "2 s", Met: took <= 2, Measured: fmt.Sprintf("%.3f s", took),
 			Values: map[string]float64{"s": took}})
 	}
 	return nil

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // module benchmarks simulated runs of the user's modules, without faults and under generated plans. Compilation time is
@@ -38,7 +38,7 @@ func (b *run) ownSpeed(work string, plans ...*plan.Plan) error {
 		simulated, cpu, rounds = simulated+r.Simulated, cpu+r.CPU, rounds+r.Commits
 	}
 	speed := simulated.Seconds() / cpu.Seconds()
-	b.figure(figure.Figure{Work: "simulated time per CPU time, the given module: " + work,
+	b.figure(display.Figure{Work: "simulated time per CPU time, the given module: " + work,
 		Goal: fmt.Sprintf("%dx", goal), Met: speed >= goal,
 		Measured: fmt.Sprintf("%.0fx: %v in %v, %d rounds", speed, simulated.Round(time.Second), cpu.Round(time.Millisecond), rounds),
 		Values:   map[string]float64{"x": speed}})

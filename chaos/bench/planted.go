@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // planted runs the simulation of each bug that package plant injects on purpose, and measures the CPU time until the
@@ -42,7 +42,7 @@ func (b *run) upstream() error {
 			}
 		}
 	}
-	b.figure(figure.Figure{Work: "the same plans with node's guards: agreed", Goal: "all", Met: len(fell) == 0,
+	b.figure(display.Figure{Work: "the same plans with node's guards: agreed", Goal: "all", Met: len(fell) == 0,
 		Measured: fmt.Sprintf("%d of %d%s", survived, tried, list("; not ", fell))})
 	return b.upstreamGenerated()
 }
@@ -78,7 +78,7 @@ func (b *run) upstreamGenerated() error {
 			found = append(found, fmt.Sprintf("%s by seed %d", d, first[d]))
 		}
 	}
-	b.figure(figure.Figure{Work: "known defects of hashicorp/raft that generated plans find",
+	b.figure(display.Figure{Work: "known defects of hashicorp/raft that generated plans find",
 		Goal: fmt.Sprintf("%d of %d", len(plant.Known()), len(plant.Known())),
 		Met:  len(missing) == 0, Measured: fmt.Sprintf("%d of %d%s%s; %d of %d seeds with a violation", len(found), len(plant.Known()), list(": ", found),
 			list("; not ", missing), violated, runs)})
@@ -92,7 +92,7 @@ func (b *run) upstreamGenerated() error {
 			fell = append(fell, fmt.Sprintf("seed %d", seed+1))
 		}
 	}
-	b.figure(figure.Figure{Work: "the same seeds on node: agreed", Goal: "all", Met: len(fell) == 0,
+	b.figure(display.Figure{Work: "the same seeds on node: agreed", Goal: "all", Met: len(fell) == 0,
 		Measured: fmt.Sprintf("%d of %d%s", int(runs)-len(fell), runs, list("; not ", fell))})
 	return nil
 }
@@ -110,7 +110,7 @@ func (b *run) plants(work string, plants []plant.Plant) error {
 		}
 		slowest = max(slowest, c.CPU)
 	}
-	b.figure(figure.Figure{Work: work, Goal: fmt.Sprintf("all within %v", plant.MaxTime), Met: len(missed) == 0 && slowest <= plant.MaxTime,
+	b.figure(display.Figure{Work: work, Goal: fmt.Sprintf("all within %v", plant.MaxTime), Met: len(missed) == 0 && slowest <= plant.MaxTime,
 		Measured: fmt.Sprintf("%d of %d, slowest in %.2f s of CPU time%s", len(plants)-len(missed), len(plants),
 			slowest.Seconds(), list("; not ", missed)),
 		Values: map[string]float64{"slowest s": slowest.Seconds(), "missed": float64(len(missed))}})

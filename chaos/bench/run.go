@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Config configures the benchmark.
@@ -54,8 +54,8 @@ type RealRun struct {
 
 // Result holds all measurements.
 type Result struct {
-	Figures []figure.Figure `json:"figures"`
-	Seconds float64         `json:"seconds"`
+	Figures []display.Figure `json:"figures"`
+	Seconds float64          `json:"seconds"`
 }
 
 // parts lists the measurements in the order in which they run.
@@ -116,7 +116,7 @@ type run struct {
 }
 
 // figure records f, unless the run was interrupted, which may have cut its measurement short.
-func (b *run) figure(f figure.Figure) {
+func (b *run) figure(f display.Figure) {
 	if b.ctx.Err() == nil {
 		b.result.Figures = append(b.result.Figures, f)
 	}
@@ -131,7 +131,7 @@ func (r *Result) WriteJSON(w io.Writer) error {
 
 // WriteText writes the figures as a table.
 func (r *Result) WriteText(w io.Writer) error {
-	if err := figure.WriteTable(w, r.Figures); err != nil {
+	if err := display.WriteFigures(w, r.Figures); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(w, "\nmeasured in %.0f s\n", r.Seconds)

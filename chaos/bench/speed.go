@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // speeds measures the simulation speed of lightly loaded clusters, at about ten rounds a second.
@@ -24,7 +24,7 @@ func (b *run) speeds() error {
 			return err
 		}
 		speed := r.Simulated.Seconds() / r.CPU.Seconds()
-		b.figure(figure.Figure{Work: "simulated time per CPU time: " + of.work, Goal: fmt.Sprintf("%dx", of.goal),
+		b.figure(display.Figure{Work: "simulated time per CPU time: " + of.work, Goal: fmt.Sprintf("%dx", of.goal),
 			Met:      speed >= float64(of.goal),
 			Measured: fmt.Sprintf("%.0fx: %v in %v, %d rounds", speed, r.Simulated.Round(time.Second), r.CPU.Round(time.Millisecond), r.Commits),
 			Values:   map[string]float64{"x": speed}})
@@ -73,7 +73,7 @@ func (b *run) generated() error {
 		struck += r.Struck
 	}
 	rate := perMinute(struck, cpu)
-	b.figure(figure.Figure{Work: fmt.Sprintf("verified faults per CPU minute, simulated, seeds 1 to %d", b.Seeds),
+	b.figure(display.Figure{Work: fmt.Sprintf("verified faults per CPU minute, simulated, seeds 1 to %d", b.Seeds),
 		Goal: "5000", Met: rate >= 5000,
 		Measured: fmt.Sprintf("%.0f; %.0f times real time, %d undecided", rate, simulated.Seconds()/cpu.Seconds(), undecided),
 		Values:   map[string]float64{"faults a minute": rate, "x": simulated.Seconds() / cpu.Seconds()}})
@@ -96,7 +96,7 @@ func (b *run) reals() error {
 		cpu, verified = cpu+r.CPU, verified+uint64(r.Verified)
 	}
 	rate := perMinute(verified, cpu)
-	b.figure(figure.Figure{Work: fmt.Sprintf("verified faults per CPU minute, real, seeds 1 to %d", b.RealSeeds),
+	b.figure(display.Figure{Work: fmt.Sprintf("verified faults per CPU minute, real, seeds 1 to %d", b.RealSeeds),
 		Goal: "150", Met: rate >= 150,
 		Measured: fmt.Sprintf("%.0f: %d in %v", rate, verified, cpu.Round(time.Second)), Values: map[string]float64{"faults a minute": rate}})
 	return nil

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
-	"github.com/lockstep-raft/lockstep/internal/text/limithint"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // A signed or relayed call fails in the Internet Computer's wording. Warnings still show the cause and name the limit.
@@ -20,7 +20,7 @@ func TestReasonsInTheInternetComputersWording(t *testing.T) {
 		{call.Trap("growth was refused at the limit MemoryBytes of 65536: unreachable").Text,
 			"Canister trapped: unreachable growth was refused at the limit MemoryBytes of 65536", "MemoryBytes"},
 	} {
-		hint, _ := limithint.Find(c.reason, false)
+		hint, _ := wording.FindLimitHint(c.reason, false)
 		if got := (CallCount{Reason: c.reason}).ShortReason(); got != c.short || hint.Limit != c.limit {
 			t.Errorf("%q: got %q and the limit %q, want %q and %q", c.reason, got, hint.Limit, c.short, c.limit)
 		}

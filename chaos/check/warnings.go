@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/limithint"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -82,7 +81,7 @@ func (s *streak) final() (from, length, earlier uint64) {
 // limit. A call that was refused because the workload had stopped or deleted the canister is not.
 func (c CallCount) failed() bool {
 	if c.Ended == "refused" {
-		_, limited := limithint.Find(c.Reason, false)
+		_, limited := wording.FindLimitHint(c.Reason, false)
 		return limited
 	}
 	return slices.Contains([]string{"trapped", "out-of-fuel", "rejected", "no-reply"}, c.Ended)
@@ -134,7 +133,7 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 		}
 	}
 	for _, c := range calls {
-		hint, found := limithint.Find(c.Reason, isLifecycle(c.Method))
+		hint, found := wording.FindLimitHint(c.Reason, isLifecycle(c.Method))
 		if !found || c.failsOnPurpose() || c.Errors > 0 {
 			continue
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
-	"github.com/lockstep-raft/lockstep/node/prepared"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -98,7 +98,7 @@ func ParseModule(name string, file []byte) (Module, error) {
 // canister was installed with.
 func InstalledModule(c fsm.CanisterContents, wasm []byte) (Module, error) {
 	m, err := prepareModule(c.Name, wasm, func(wasm []byte) (*program.Program, error) {
-		return prepared.Module(wasm, c.Rules)
+		return preflight.ReadModule(wasm, c.Rules)
 	})
 	m.Installed = true
 	return m, err

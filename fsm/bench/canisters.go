@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/cputime"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -82,7 +82,7 @@ func (b *run) timed(work string, goal time.Duration, f func() error) error {
 		return fmt.Errorf("%s: %w", work, err)
 	}
 	took, used := time.Since(start), cputime.Process()-used
-	out := figure.Figure{Work: work, Measured: fmt.Sprintf("%.2f s; CPU time %.2f s", took.Seconds(), used.Seconds()),
+	out := display.Figure{Work: work, Measured: fmt.Sprintf("%.2f s; CPU time %.2f s", took.Seconds(), used.Seconds()),
 		Values: map[string]float64{"ms": millis(took), "processor ms": millis(used)}}
 	if goal > 0 {
 		out.Goal, out.Met = fmt.Sprintf("%g s", goal.Seconds()), took <= goal

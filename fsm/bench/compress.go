@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // compression measures the benefit and cost of compressing pages for transfer. It uses the Wasm memory of a key-value
@@ -62,7 +62,7 @@ func (b *run) compression() (err error) {
 		if err != nil {
 			return err
 		}
-		b.figure(figure.Figure{Work: fmt.Sprintf("%s of %d KiB of a key-value store's pages", c.name, len(data)>>10),
+		b.figure(display.Figure{Work: fmt.Sprintf("%s of %d KiB of a key-value store's pages", c.name, len(data)>>10),
 			Measured: fmt.Sprintf("1/%.1f of the bytes, %.0f MiB/s to compress and %.0f to expand on one processor", float64(len(data))/float64(small), rate(len(data), there), rate(len(data), back)),
 			Values:   map[string]float64{"ratio": float64(small) / float64(len(data)), "compress MiB/s": rate(len(data), there), "expand MiB/s": rate(len(data), back)}})
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -191,8 +191,8 @@ func (b *run) restoreOften(dir string) (r *Restored, err error) {
 	return r, nil
 }
 
-func (r *Restored) figure(work string) figure.Figure {
-	return figure.Figure{Work: work,
+func (r *Restored) figure(work string) display.Figure {
+	return display.Figure{Work: work,
 		Measured: fmt.Sprintf("%.1f ms, %.1f of them without the message; %d files; %d MiB resident", r.FirstMS, r.RestoreMS,
 			r.Files, (r.Anonymous+r.Mapped)>>20),
 		Values: map[string]float64{"ms": r.FirstMS, "anonymous": float64(r.Anonymous), "mapped": float64(r.Mapped),

@@ -10,16 +10,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Result holds all measurements of one run.
 type Result struct {
-	Kernel     string          `json:"kernel"`
-	Processors int             `json:"processors"`
-	Dir        string          `json:"dir"`
-	Figures    []figure.Figure `json:"figures"`
-	Seconds    float64         `json:"seconds"`
+	Kernel     string           `json:"kernel"`
+	Processors int              `json:"processors"`
+	Dir        string           `json:"dir"`
+	Figures    []display.Figure `json:"figures"`
+	Seconds    float64          `json:"seconds"`
 }
 
 func newResult(dir string) *Result {
@@ -38,7 +38,7 @@ func (r *Result) WriteJSON(w io.Writer) error {
 // WriteText writes the figures as a table.
 func (r *Result) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "%d processors, kernel %s, files in %s\n\n", r.Processors, r.Kernel, r.Dir)
-	if err := figure.WriteTable(w, r.Figures); err != nil {
+	if err := display.WriteFigures(w, r.Figures); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(w, "\nmeasured in %.0f s\n", r.Seconds)

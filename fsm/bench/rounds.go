@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 const (
@@ -158,17 +158,17 @@ func (b *run) pauses(running, writing, checkpoints *timings) {
 		{"longest of a run, median of runs", median(checkpoints.longest), median(writing.longest)},
 	} {
 		x := float64(of.ours-of.plainly) / float64(max(middle, 1))
-		b.figure(figure.Figure{Work: "extra delay of rounds during checkpoints over plain writes, relative to their " +
+		b.figure(display.Figure{Work: "extra delay of rounds during checkpoints over plain writes, relative to their " +
 			"median: " + of.which, Goal: "2x",
 			Measured: fmt.Sprintf("%.2fx: %.2f and %.2f ms", x, millis(of.ours), millis(of.plainly)), Met: x <= 2, Values: map[string]float64{"ratio": x}})
 	}
-	b.figure(figure.Figure{Work: "capturing a state on the apply goroutine, longest", Measured: fmt.Sprintf("%.1f us", millis(quantile(checkpoints.capturing, 1))*1000),
+	b.figure(display.Figure{Work: "capturing a state on the apply goroutine, longest", Measured: fmt.Sprintf("%.1f us", millis(quantile(checkpoints.capturing, 1))*1000),
 		Values: map[string]float64{"us": millis(quantile(checkpoints.capturing, 1)) * 1000}})
 }
 
-func roundTimes(concurrent string, d, longest []time.Duration) figure.Figure {
+func roundTimes(concurrent string, d, longest []time.Duration) display.Figure {
 	middle, late := median(d), quantile(d, 0.99)
-	return figure.Figure{Work: fmt.Sprintf("%d rounds of %d pages during %s", len(d), pagesOfOneRound, concurrent),
+	return display.Figure{Work: fmt.Sprintf("%d rounds of %d pages during %s", len(d), pagesOfOneRound, concurrent),
 		Measured: fmt.Sprintf("median %.2f ms, 99th of 100 %.2f ms (%.1fx), longest %.1f", millis(middle), millis(late), ratio(late, middle), millis(quantile(longest, 1))),
 		Values:   map[string]float64{"median ms": millis(middle), "99th ms": millis(late), "longest ms": millis(quantile(longest, 1))}}
 }

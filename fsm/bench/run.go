@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Config configures the benchmark. The zero value is usable, but measures no restores; see RestoreCommand.
@@ -112,7 +112,7 @@ type run struct {
 }
 
 // figure records f, unless the run was interrupted, which may have cut its measurement short.
-func (b *run) figure(f figure.Figure) {
+func (b *run) figure(f display.Figure) {
 	if b.ctx.Err() == nil {
 		b.result.Figures = append(b.result.Figures, f)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // TestOnly: only the named parts are measured. An unknown name is refused with the list of valid ones.
@@ -17,7 +17,7 @@ func TestOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(r.Figures) == 0 || slices.ContainsFunc(r.Figures, func(f figure.Figure) bool { return !strings.HasSuffix(f.Work, "bytes written") }) {
+	if len(r.Figures) == 0 || slices.ContainsFunc(r.Figures, func(f display.Figure) bool { return !strings.HasSuffix(f.Work, "bytes written") }) {
 		t.Errorf("asked for the bytes written, measured %+v", r.Figures)
 	}
 	if _, err := Run(context.Background(), Config{Dir: t.TempDir(), Only: []string{"speeed"}}); err == nil || !strings.Contains(err.Error(), "restore") {

@@ -115,7 +115,7 @@ func PreUpgrade() {
 }
 
 // putSaved writes the header and the parts of a saved state to stable memory. Replicas recognize by this name that a
-// module can save a large state (node/internal/upgradesize).
+// module can save a large state (node/preflight).
 func putSaved(parts [][]byte) {
 	var size uint64
 	for _, part := range parts {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -116,7 +116,7 @@ func TestReports(t *testing.T) {
 		Machine: machine(), Took: time.Minute,
 		Cells:   []Cell{{Call: "update", Op: "read", Pattern: "forward", Tracker: memstore.TrackerCow, Pages: 10, Median: time.Millisecond, Samples: 3}, {Failed: "not run"}},
 		Mixed:   []MixedRow{{Tracker: memstore.TrackerNaive, Pass: 2, Messages: 1, Mean: time.Millisecond, Max: time.Second}},
-		Figures: []figure.Figure{{Work: "some", Goal: "1", Measured: "2"}, {Work: "none", Failed: "no memory"}},
+		Figures: []display.Figure{{Work: "some", Goal: "1", Measured: "2"}, {Work: "none", Failed: "no memory"}},
 	}
 	var text, js, svg bytes.Buffer
 	if err := errors.Join(r.WriteText(&text), r.WriteJSON(&js), r.WriteSVG(&svg)); err != nil {

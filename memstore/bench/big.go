@@ -5,14 +5,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
 // bigFigures measures a fully written memory of 4 GiB.
 func (b *run) bigFigures() error {
 	if free := AvailableMemory(); free < bigNeeds {
-		b.result.Figures = append(b.result.Figures, figure.Figure{Work: "memory of 4 GiB", Failed: fmt.Sprintf("not run: %d MiB of memory are free, %d wanted", free>>20, bigNeeds>>20)})
+		b.result.Figures = append(b.result.Figures, display.Figure{Work: "memory of 4 GiB", Failed: fmt.Sprintf("not run: %d MiB of memory are free, %d wanted", free>>20, bigNeeds>>20)})
 		return nil
 	}
 	b.config.Progress("figures: 4 GiB, every page in random order")

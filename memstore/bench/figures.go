@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -18,7 +18,7 @@ const (
 	bigTouched = 17 << 29 // 8.5 GiB: 4 in the guest, 4 in the store, and tables
 )
 
-// figures runs the measurements that have targets, and records each as a figure.Figure.
+// figures runs the measurements that have targets, and records each as a display.Figure.
 func (b *run) figures() error {
 	for _, f := range []func() error{b.sequentialFigures, b.coldFigures, b.warmFigures, b.bigFigures} {
 		if err := f(); err != nil {
@@ -30,7 +30,7 @@ func (b *run) figures() error {
 
 // figure records a measurement and its goal.
 func (b *run) figure(work, goal, measured string, met bool, values map[string]float64) {
-	b.result.Figures = append(b.result.Figures, figure.Figure{Work: work, Goal: goal, Measured: measured, Met: met, Values: values})
+	b.result.Figures = append(b.result.Figures, display.Figure{Work: work, Goal: goal, Measured: measured, Met: met, Values: values})
 }
 
 func ratio(a, b time.Duration) float64 { return float64(a) / float64(max(b, 1)) }
@@ -47,7 +47,7 @@ func (b *run) mixedFigures() {
 	}
 	for _, name := range []memstore.Tracker{memstore.TrackerNaive, memstore.TrackerAdaptive, noPause, resident} {
 		if why := cmp.Or(find(name, 1).Failed, find(name, 2).Failed); why != "" {
-			b.result.Figures = append(b.result.Figures, figure.Figure{Work: "mixed workload", Failed: string(name) + ": " + why})
+			b.result.Figures = append(b.result.Figures, display.Figure{Work: "mixed workload", Failed: string(name) + ": " + why})
 			return
 		}
 	}

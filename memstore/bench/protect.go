@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -109,7 +109,7 @@ func (b *run) play(s scenario, t *tracked, from source, n int) (total time.Durat
 func (b *run) protectSizes() error {
 	const work, turns, messages = "protect: 10 scattered pages of 40 MiB, 400 MiB, 4 GiB", 60, 20
 	if free := AvailableMemory(); free < bigNeeds {
-		b.result.Figures = append(b.result.Figures, figure.Figure{Work: work,
+		b.result.Figures = append(b.result.Figures, display.Figure{Work: work,
 			Failed: fmt.Sprintf("not run: %d MiB of memory are free, %d wanted", free>>20, bigNeeds>>20)})
 		return nil
 	}

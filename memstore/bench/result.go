@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -15,7 +15,7 @@ type Result struct {
 	Cells   []Cell
 	Mixed   []MixedRow
 	Stream  []MixedRow // the mixed workload under the adaptive tracker with its worker, in wall time
-	Figures []figure.Figure
+	Figures []display.Figure
 	Took    time.Duration
 }
 

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -15,7 +15,7 @@ import (
 func (r *Result) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "%s, %d processors, kernel %s\n", r.Machine.Processor, r.Machine.Processors, r.Machine.Kernel)
 	fmt.Fprintf(w, "auto takes %s: %s\n\n", r.Machine.Probe.Tracker, r.Machine.Probe.Why)
-	if err := figure.WriteTable(w, r.Figures); err != nil {
+	if err := display.WriteFigures(w, r.Figures); err != nil {
 		return err
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)

@@ -17,15 +17,14 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/node/internal/wal"
-	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 // Open opens a log file of either kind for writing. A missing file is created with the given kind. Corruption is
-// reported as a *logfile.DamageError.
+// reported as a *DamageError.
 func Open(path string, kind Kind) (Store, error) {
 	// Check first: on a corrupt page bbolt panics, in a goroutine of its own.
-	err := logfile.Check(path)
+	err := Check(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = create(path, kind)
 	}
@@ -61,14 +60,14 @@ func create(path string, kind Kind) error {
 	return fsutil.SyncDir(filepath.Dir(path))
 }
 
-// Read opens a log file of either kind read-only. Corruption is reported as a *logfile.DamageError.
+// Read opens a log file of either kind read-only. Corruption is reported as a *DamageError.
 func Read(path string) (Store, error) {
 	store, err := open(path, wal.Read, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if errors.Is(err, bbolterrors.ErrTimeout) {
 		return nil, ErrInUse
 	}
 	// A read-only open locks the file, but bbolt validates only the first pages and trusts the rest.
-	if corruption := logfile.Check(path); corruption != nil {
+	if corruption := Check(path); corruption != nil {
 		if err == nil {
 			_ = store.Close() // it was only read
 		}
@@ -81,10 +80,10 @@ func Read(path string) (Store, error) {
 // the result only to recover data, never to run a replica. If nothing can be salvaged, it returns the error of Read.
 func Salvage(path string) (Store, error) {
 	store, err := Read(path)
-	if !errors.As(err, new(*logfile.DamageError)) {
+	if !errors.As(err, new(*DamageError)) {
 		return store, err
 	}
-	if logfile.CheckSalvageable(path) == nil {
+	if CheckSalvageable(path) == nil {
 		if store, err := open(path, wal.Read, &bbolt.Options{ReadOnly: true, Timeout: time.Second}); err == nil {
 			return store, nil
 		}

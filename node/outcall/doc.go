@@ -1,5 +1,6 @@
-// Package outcall has the two sources of responses to canisters' HTTP outcalls. A [Client] sends requests to the hosts
-// that an operator allows. [Answers] takes them from a file and sends nothing.
+// Package outcall carries out canisters' HTTP outcalls (service.go), and has the two sources of their responses.
+// A [Client] sends requests to the hosts that an operator allows. [Answers] takes them from a file and sends
+// nothing.
 //
 // # Invariants
 //

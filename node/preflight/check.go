@@ -9,7 +9,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // guardRules is the first rule set with guarded upgrades.
@@ -36,7 +35,7 @@ func Check(ctx context.Context, view *fsm.StateView, msg *fsm.Message, accepted 
 		return u.report, nil
 	}
 	var err error
-	if u.next, err = prepared.Module(msg.Module, fsm.NewestRules); err != nil {
+	if u.next, err = ReadModule(msg.Module, fsm.NewestRules); err != nil {
 		return nil, fmt.Errorf("module: %w", err)
 	}
 	u.installed = statesource.Named(statesource.FromView(view), msg.Canister)
@@ -59,7 +58,7 @@ func (u *upgrade) isAccepted(r Risk) bool { return slices.Contains(u.accepted, r
 func (u *upgrade) addGuard() {
 	invariants := appproperty.OfProgram(u.next).Invariants
 	isWanted := len(invariants) > 0 && !u.isAccepted(BrokenInvariants)
-	if !isWanted && !prepared.IsGuarded(u.Message) {
+	if !isWanted && !IsGuarded(u.Message) {
 		return
 	}
 
@@ -69,7 +68,7 @@ func (u *upgrade) addGuard() {
 			Fix: "Run this release of Lockstep on all replicas."}, nil)
 		return
 	}
-	prepared.SetGuard(u.Message, invariants)
+	SetGuard(u.Message, invariants)
 }
 
 // withInstaller calls use with the old module, and an Installer on a scratch copy of the canister without its state.

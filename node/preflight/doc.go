@@ -6,7 +6,7 @@
 //	the replicas' estimates ─────────────────────▶ too little memory                      memory.go
 //
 // These checks depend on the host, or on code that may change, so they cannot be part of a round. Invariants are: see
-// package invariant. A Go package refuses the losses that only it can see by itself.
+// package fsm/invariant. A Go package refuses the losses that only it can see by itself.
 //
 // # Invariants
 //

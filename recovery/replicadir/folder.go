@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
-	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -46,10 +45,10 @@ func Open(path string) (*Folder, error) { return openFolder(path, logstore.Read)
 // Salvage is like Open, but reads what it can of a corrupt log file, and returns that corruption apart. If nothing can
 // be read, the log is empty.
 func Salvage(path string) (f *Folder, corruption, err error) {
-	if f, corruption = Open(path); !errors.As(corruption, new(*logfile.DamageError)) {
+	if f, corruption = Open(path); !errors.As(corruption, new(*logstore.DamageError)) {
 		return f, nil, corruption
 	}
-	if f, err = openFolder(path, logstore.Salvage); !errors.As(err, new(*logfile.DamageError)) {
+	if f, err = openFolder(path, logstore.Salvage); !errors.As(err, new(*logstore.DamageError)) {
 		return f, corruption, err
 	}
 

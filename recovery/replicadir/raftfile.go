@@ -10,7 +10,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -35,7 +34,7 @@ func (f *Folder) openLog(read func(string) (logstore.Store, error)) error {
 	switch {
 	case errors.Is(err, logstore.ErrInUse):
 		return fmt.Errorf("%s %w", f.Path, ErrInUse)
-	case errors.As(err, new(*logfile.DamageError)):
+	case errors.As(err, new(*logstore.DamageError)):
 		return fmt.Errorf("%w; take the folder of another replica", err)
 	case err != nil:
 		return err

@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/recovery/archive"
 	"github.com/lockstep-raft/lockstep/recovery/moment"
 	"github.com/lockstep-raft/lockstep/recovery/replicadir"
@@ -194,6 +194,6 @@ func (s *Found) noteCorrupt(format string, args ...any) {
 // IsCorrupt reports whether an error of this package means that the source is corrupt or truncated, or does not replay
 // to its own roots. Other errors mean that it is missing, of a newer version, or could not be read or copied.
 func IsCorrupt(err error) bool {
-	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logfile.DamageError)) ||
+	return snapshot.IsDamage(err) || errors.As(err, new(*corruptError)) || errors.As(err, new(*logstore.DamageError)) ||
 		errors.Is(err, archive.ErrCorrupt) || errors.As(err, new(*timeline.MismatchError))
 }

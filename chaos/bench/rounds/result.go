@@ -9,7 +9,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/lockstep-raft/lockstep/internal/text/figure"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // The names of the system and protocol pairs.
@@ -29,9 +29,9 @@ const (
 type Result struct {
 	LogStore string `json:"log_store"`
 	// Etcd is the version of etcd; empty if it was left out.
-	Etcd  string          `json:"etcd,omitempty"`
-	Rows  []Row           `json:"rows"`
-	Goals []figure.Figure `json:"goals"`
+	Etcd  string           `json:"etcd,omitempty"`
+	Rows  []Row            `json:"rows"`
+	Goals []display.Figure `json:"goals"`
 	// Watches is set only with Config.Watches, in place of Rows.
 	Watches []WatchRow `json:"watches,omitempty"`
 }
@@ -90,11 +90,11 @@ func (r Result) counterpart(own Row, way string) (Row, bool) {
 
 // goals returns the project's performance targets, each with its measurement and whether it was met. Most compare a
 // Lockstep row with the etcd or bare raft row of the same load.
-func (r Result) goals() (goals []figure.Figure) {
+func (r Result) goals() (goals []display.Figure) {
 	peers := map[string]string{lockstepRequests: etcdHTTP, lockstepStream: etcdGRPC}
 	for _, own := range r.Rows {
 		add := func(goal, unit string, value float64, met bool) {
-			goals = append(goals, figure.Figure{Work: fmt.Sprintf("%s, %d at a time: %s", own.Operation, own.Clients, own.Way),
+			goals = append(goals, display.Figure{Work: fmt.Sprintf("%s, %d at a time: %s", own.Operation, own.Clients, own.Way),
 				Goal: goal, Measured: fmt.Sprintf("%.2f%s", value, unit), Met: met})
 		}
 		switch etcd, found := r.counterpart(own, peers[own.Way]); {
@@ -163,7 +163,7 @@ func (r Result) WriteText(w io.Writer) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	return figure.WriteTable(w, r.Goals)
+	return display.WriteFigures(w, r.Goals)
 }
 
 // writePackageTable writes the rows of the Go package as a Markdown table.

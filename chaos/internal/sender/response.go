@@ -8,7 +8,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
-	"github.com/lockstep-raft/lockstep/internal/text/retrytext"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -42,7 +41,7 @@ func ReplyValue(reply []byte) history.Value {
 // StatusReplied has a text. It is also 0 for the retry of a failure whose text the session has shortened.
 func Digest(status fsm.Status, reply []byte, text string) history.Digest {
 	replyDropped := status == fsm.StatusReplied && len(reply) == 0 && text != ""
-	if replyDropped || retrytext.IsShortened(text) {
+	if replyDropped || fsm.IsShortenedForRetry(text) {
 		return 0
 	}
 	return history.DigestOfParts(byte(status), reply, []byte(text))

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
+	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 )
 
 func TestReleaseNumber_MatchesChangelog(t *testing.T) {
@@ -17,8 +17,8 @@ func TestReleaseNumber_MatchesChangelog(t *testing.T) {
 		t.Fatal(err)
 	}
 	heading := string(regexp.MustCompile(`(?m)^## .*`).Find(text))
-	if got := regexp.MustCompile(`\d+\.\d+\.\d+(-dev)?`).FindString(heading); got != releasenumber.Number {
-		t.Errorf("releasenumber.Number is %s, but the changelog begins with %q", releasenumber.Number, heading)
+	if got := regexp.MustCompile(`\d+\.\d+\.\d+(-dev)?`).FindString(heading); got != buildid.Release {
+		t.Errorf("releasenumber.Number is %s, but the changelog begins with %q", buildid.Release, heading)
 	}
 }
 

@@ -1,3 +1,3 @@
-// Package buildid identifies the running executable. A commit does not: the toolchain and its flags also affect the
-// course of a simulation. Its functions may be called from any goroutine.
+// Package buildid has the release number, and identifies the running executable. A commit does not: the toolchain and
+// its flags also affect the course of a simulation. Its functions may be called from any goroutine.
 package buildid

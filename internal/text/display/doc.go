@@ -1,2 +1,2 @@
-// Package display formats counts, long texts and long lists for a terminal or a report. Its functions are pure.
+// Package display formats counts, long texts, long lists and the figures of benchmarks for a terminal or a report.
 package display

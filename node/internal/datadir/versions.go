@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node/internal/wal"
-	"github.com/lockstep-raft/lockstep/node/logfile"
 	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/raftguard"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -128,7 +127,7 @@ const RoundMagic = "LSRD"
 func checkLogVersions(path string) error {
 	var seen tally
 	var others []uint64
-	err := logfile.Entries(path, func(index uint64, stored []byte) error {
+	err := logstore.CheckedEntries(path, func(index uint64, stored []byte) error {
 		// Each store puts a few small fields before an entry's data: a round begins near the start.
 		at := bytes.Index(stored[:min(len(stored), 128)], []byte(RoundMagic))
 		if at < 0 {

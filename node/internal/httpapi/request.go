@@ -17,7 +17,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/preflight"
-	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // hasModule reports whether messages of this kind carry a module.
@@ -90,11 +89,11 @@ func parseVariables(r *http.Request) (*fsm.MessageExtra, error) {
 func parseUpgrade(r *http.Request, msg *fsm.Message) error {
 	values := r.URL.Query()
 	if values.Get("mode") == wire.ModeGuardedUpgrade {
-		prepared.SetGuard(msg, nil) // the leader lists the invariants
+		preflight.SetGuard(msg, nil) // the leader lists the invariants
 	}
 	if accepted, err := acceptedRisks(r); err != nil {
 		return err
-	} else if prepared.IsGuarded(msg) && slices.Contains(accepted, preflight.BrokenInvariants) {
+	} else if preflight.IsGuarded(msg) && slices.Contains(accepted, preflight.BrokenInvariants) {
 		return wire.BadRequest("accept=%s needs mode=upgrade", preflight.BrokenInvariants)
 	}
 	if text := values.Get("skip_pre_upgrade"); text != "" {

@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/preflight"
-	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // estimateTimeout bounds the wait for the other members' estimates of an upgrade's memory.
@@ -64,7 +63,7 @@ func (s *Server) checkUpgrade(r *http.Request, rep Replica, msg *fsm.Message) (w
 		return nil, wire.BadRequest("%w", err)
 	}
 	figures, silent := s.estimateMemory(ctx, msg.Canister)
-	report.Add(preflight.CheckMemory(figures, prepared.IsGuarded(msg)), accepted)
+	report.Add(preflight.CheckMemory(figures, preflight.IsGuarded(msg)), accepted)
 	for _, id := range silent {
 		report.Warnings = append(report.Warnings, id+" did not answer, so its memory was not checked")
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
+	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
@@ -53,7 +53,7 @@ func Status(healthy bool) []byte {
 		RootKey []byte `cbor:"root_key"`
 		Version string `cbor:"impl_version"`
 		Health  string `cbor:"replica_health_status"`
-	}{certificate.RootKey(), "lockstep " + releasenumber.Number, health})
+	}{certificate.RootKey(), "lockstep " + buildid.Release, health})
 }
 
 // Answer authenticates and carries out a request. It returns the CBOR body of the response, or nil for a call that was

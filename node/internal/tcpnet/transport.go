@@ -66,12 +66,12 @@ func (n *Transport) Swap(to raft.ServerAddress, text []byte, timeout time.Durati
 // TakeNotes sets the handler for incoming notes.
 func (n *Transport) TakeNotes(answer func(link.Note) []byte) { n.layer.TakeNotes(answer) }
 
-// AskOutcalls implements outcalls.Network.
+// AskOutcalls implements outcall.Network.
 func (n *Transport) AskOutcalls(to raft.ServerAddress, question []byte, timeout time.Duration) ([]byte, error) {
 	return n.layer.AskOutcalls(to, question, timeout)
 }
 
-// AnswerOutcalls implements outcalls.Network.
+// AnswerOutcalls implements outcall.Network.
 func (n *Transport) AnswerOutcalls(answer func([]byte) []byte) { n.layer.AnswerOutcalls(answer) }
 
 // HangUp closes the connections to a peer.

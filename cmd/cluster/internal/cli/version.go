@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
+	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 )
 
 // NewVersionCommand returns the command "cluster version".
@@ -45,7 +45,7 @@ type version struct {
 
 // BuildVersion returns the version of the running program.
 func BuildVersion() version {
-	v := version{Release: releasenumber.Number, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	v := version{Release: buildid.Release, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v

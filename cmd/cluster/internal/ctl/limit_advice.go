@@ -5,7 +5,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/limithint"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -13,7 +12,7 @@ import (
 // is the call's error text. For any other call it returns nothing.
 func (o *ClientOptions) limitAdvice(end outcome, text string) wording.Text {
 	installing := end.kind == fsm.KindInstall || end.kind == fsm.KindUpgrade || end.kind == fsm.KindReinstall
-	hint, found := limithint.Find(text, installing)
+	hint, found := wording.FindLimitHint(text, installing)
 	if !found {
 		return nil
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/preflight"
-	"github.com/lockstep-raft/lockstep/node/prepared"
 )
 
 // upgrader upgrades one program, and warns of what the upgrade has done to its state, its clients and its invariants.
@@ -43,7 +42,7 @@ func (u *upgrader) run(ctx context.Context, msg fsm.Message) error {
 	}
 	isGuarded := !slices.Contains(u.accepted, preflight.BrokenInvariants)
 	if isGuarded && len(u.module.Properties.Invariants) > 0 {
-		prepared.SetGuard(&msg, nil) // an older replica may still take over, and adds none by itself
+		preflight.SetGuard(&msg, nil) // an older replica may still take over, and adds none by itself
 	}
 
 	log := u.markUpgradeLog(ctx, msg.Module)

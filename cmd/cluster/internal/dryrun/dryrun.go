@@ -15,7 +15,6 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/node/preflight"
-	"github.com/lockstep-raft/lockstep/node/prepared"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -167,7 +166,7 @@ func (r *rehearsal) checkRisks() error {
 		return err
 	}
 
-	checked.Add(preflight.CheckMemory(r.Memory, prepared.IsGuarded(&r.Upgrade)), r.Accepted)
+	checked.Add(preflight.CheckMemory(r.Memory, preflight.IsGuarded(&r.Upgrade)), r.Accepted)
 	r.report.Risks, r.report.Warnings = checked.Findings, checked.Warnings
 	return nil
 }

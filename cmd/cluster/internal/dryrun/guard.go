@@ -7,13 +7,13 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/invariant"
-	"github.com/lockstep-raft/lockstep/node/prepared"
+	"github.com/lockstep-raft/lockstep/node/preflight"
 )
 
 // firstUpgrade upgrades the old state as the user has asked. If a guard undoes that, it notes the refusal, and upgrades
 // again without the guard: the changed fields usually show why the invariant is false.
 func (r *rehearsal) firstUpgrade() (fsm.Result, error) {
-	if !prepared.IsGuarded(&r.Upgrade) {
+	if !preflight.IsGuarded(&r.Upgrade) {
 		return r.upgrade(0, nil)
 	}
 

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/memstore"
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/recovery/archive"
 	"github.com/lockstep-raft/lockstep/recovery/moment"
 	"github.com/lockstep-raft/lockstep/recovery/replicadir"
@@ -196,7 +196,7 @@ func replicaFolders(dir string) ([]string, error) {
 
 func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	folder, err := replay.OpenFolder(dir)
-	if _, ok := errors.AsType[*logfile.DamageError](err); ok {
+	if _, ok := errors.AsType[*logstore.DamageError](err); ok {
 		return &cli.ExitError{Code: cli.ExitBad, Err: err}
 	}
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 	"github.com/lockstep-raft/lockstep/recovery/replicadir"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -43,7 +43,7 @@ func verifyLogs(dir string) (results []*checked, err error) {
 func verifyLog(path string) (*checked, error) {
 	result := &checked{Path: path, Log: true}
 	folder, err := replay.OpenFolder(filepath.Dir(path))
-	var corruption *logfile.DamageError
+	var corruption *logstore.DamageError
 	switch {
 	case errors.Is(err, replay.ErrInUse):
 		result.Note = "its replica is running"

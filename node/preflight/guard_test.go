@@ -1,6 +1,6 @@
 //go:build cgo
 
-package prepared
+package preflight
 
 import (
 	"slices"

@@ -1,4 +1,4 @@
-package upgradesize
+package preflight
 
 import (
 	"testing"
@@ -15,14 +15,14 @@ func TestPeak(t *testing.T) {
 		return fsm.CanisterStatus{ID: 1, Module: canister.ModuleHash{1}, MemoryBytes: uint64(mib) << 20,
 			PagesUsed: mib * pagesPerMiB}
 	}
-	counted := func(memory int, heap uint64) finding {
-		return finding{status: status(memory), isGoPackage: true, heapBytes: heap << 20}
+	counted := func(memory int, heap uint64) sizeFinding {
+		return sizeFinding{status: status(memory), isGoPackage: true, heapBytes: heap << 20}
 	}
 
 	for name, tc := range map[string]struct {
 		memory  int
 		private uint64
-		finding finding
+		finding sizeFinding
 		peak    uint64
 	}{
 		"byte slices":            {memory: 99, private: 107, finding: counted(99, 96), peak: 830},
@@ -34,12 +34,12 @@ func TestPeak(t *testing.T) {
 		"after an upgrade":       {memory: 1243, finding: counted(1243, 620), peak: 3394},
 		"beside another program": {memory: 99, private: 1107, finding: counted(99, 96), peak: 3830},
 		"a module of 0.9.0": {memory: 303, private: 311, peak: 12 * 303,
-			finding: finding{status: status(303), isGoPackage: true, isOld: true, heapBytes: 300 << 20}},
+			finding: sizeFinding{status: status(303), isGoPackage: true, isOld: true, heapBytes: 300 << 20}},
 		"small":         {memory: 15, private: 1000},
-		"no Go package": {memory: 99, private: 107, finding: finding{status: status(99)}},
+		"no Go package": {memory: 99, private: 107, finding: sizeFinding{status: status(99)}},
 	} {
-		var m Monitor
-		m.findings.Store(&map[fsm.CanisterID]finding{1: tc.finding})
+		var m SizeMonitor
+		m.findings.Store(&map[fsm.CanisterID]sizeFinding{1: tc.finding})
 		const mapped = 50 * pagesPerMiB
 		state := &fsm.MachineStatus{Pages: memstore.StoreStats{Live: tc.private*pagesPerMiB + mapped, Files: mapped}}
 

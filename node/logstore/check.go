@@ -1,4 +1,4 @@
-package logfile
+package logstore
 
 import (
 	"bytes"
@@ -10,6 +10,33 @@ import (
 
 	"github.com/lockstep-raft/lockstep/node/internal/wal"
 )
+
+// This file checks a Raft log file for corruption before it is opened.
+//
+// A replica's log, term and vote are in one file, either in the format of package node/internal/wal, which
+// checks its own files, or in bbolt's (raft-boltdb). bbolt trusts its pages: a corrupt page causes a panic, a memory
+// fault or a missing entry. When the file is opened for writing, the panic is on bbolt's own goroutine. Check therefore
+// parses the file itself and validates every page:
+//
+//	page 0, 1   meta: the root, the size in pages, a checksum; the newer one counts
+//	page 2...   free, or of the tree:  root ─► bucket logs ─► entries by index (8 bytes, big endian)
+//	                                        └► bucket conf ─► term, vote
+//
+// # Guarantees for a bbolt file that passes
+//
+//   - Both meta pages are valid. (bbolt would fall back to the other one and lose the newest write: an entry or a vote
+//     that other replicas rely on.)
+//   - Every page of the tree is inside the file, has the right page number, is a branch or a leaf, and is used once.
+//   - Every key and value lies inside its page; keys ascend, within the bounds set by the parent branches.
+//   - Entries' keys are indexes without a gap.
+//
+// The contents of entries, the term and the vote are not checked: they have their own checksums (raftguard.CheckedLog,
+// raftguard.StrictStable).
+//
+// # Sources
+//
+// The file format is bbolt's, version 2 (go.etcd.io/bbolt 1.5, internal/common). Check requires
+// at least as much of a tree as bbolt does when it looks for free pages.
 
 // DamageError describes corruption in a log file.
 type DamageError struct {
@@ -35,19 +62,19 @@ const valuesBucket = "conf"
 // Check verifies every page of the log file that is needed to reach its entries. It returns a *DamageError for
 // corruption; other errors are I/O errors. The file must not be written concurrently. Check takes as long as reading
 // the file, and needs memory for the largest entry.
-func Check(path string) error { return Entries(path, nil) }
+func Check(path string) error { return CheckedEntries(path, nil) }
 
 // CheckSalvageable is like Check, but accepts a bbolt file in which one of the two meta pages is corrupt. bbolt opens
 // such a file using the other meta page, and may then lose the newest write.
-func CheckSalvageable(path string) error { return checkFile(path, checker{salvage: true}) }
+func CheckSalvageable(path string) error { return checkFile(path, boltChecker{salvage: true}) }
 
-// Entries is like Check, but also passes the index and stored bytes of every entry to the callback. It stops at the
-// callback's first error.
-func Entries(path string, each func(index uint64, stored []byte) error) error {
-	return checkFile(path, checker{each: each})
+// CheckedEntries is like Check, but also passes the index and stored bytes of every entry to the callback. It stops at
+// the callback's first error.
+func CheckedEntries(path string, each func(index uint64, stored []byte) error) error {
+	return checkFile(path, boltChecker{each: each})
 }
 
-func checkFile(path string, c checker) error {
+func checkFile(path string, c boltChecker) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -74,8 +101,8 @@ func checkFile(path string, c checker) error {
 	return nil
 }
 
-// checker walks one file.
-type checker struct {
+// boltChecker walks one file.
+type boltChecker struct {
 	file     io.ReaderAt
 	size     uint64
 	pageSize uint64
@@ -92,7 +119,7 @@ func bad(page uint64, format string, args ...any) error {
 	return &DamageError{Page: page, Reason: fmt.Sprintf(format, args...)}
 }
 
-func (c *checker) check() error {
+func (c *boltChecker) check() error {
 	m, err := c.readMeta()
 	if err != nil {
 		return err
@@ -104,7 +131,7 @@ func (c *checker) check() error {
 			return err
 		}
 	}
-	if err := c.tree(m.root, span{}, true); err != nil {
+	if err := c.tree(m.root, keySpan{}, true); err != nil {
 		return err
 	}
 	// raft-boltdb panics on a missing bucket if the file is read-only, and otherwise creates an empty one.
@@ -115,11 +142,11 @@ func (c *checker) check() error {
 }
 
 // page reads a page and its overflow pages, and checks that no other part of the tree uses them.
-func (c *checker) page(id uint64) (page, error) {
+func (c *boltChecker) page(id uint64) (boltPage, error) {
 	if id >= uint64(len(c.used)) {
 		return nil, bad(id, "is beyond the file's %d pages", len(c.used))
 	}
-	head := make(page, pageHeader)
+	head := make(boltPage, pageHeader)
 	if _, err := c.file.ReadAt(head, int64(id*c.pageSize)); err != nil {
 		return nil, err
 	}
@@ -136,13 +163,13 @@ func (c *checker) page(id uint64) (page, error) {
 		}
 		c.used[i] = true
 	}
-	p := make(page, count*c.pageSize)
+	p := make(boltPage, count*c.pageSize)
 	_, err := c.file.ReadAt(p, int64(id*c.pageSize))
 	return p, err
 }
 
 // freelist checks the list of free pages and marks them, so that the tree may not use them.
-func (c *checker) freelist(id uint64) error {
+func (c *boltChecker) freelist(id uint64) error {
 	p, err := c.page(id)
 	if err != nil {
 		return err
@@ -163,11 +190,11 @@ func (c *checker) freelist(id uint64) error {
 	return nil
 }
 
-// span is the key range [min, max) of a page. A nil bound means unbounded.
-type span struct{ min, max []byte }
+// keySpan is the key range [min, max) of a page. A nil bound means unbounded.
+type keySpan struct{ min, max []byte }
 
 // tree checks a page and its descendants. top is true in the root bucket, which holds the other buckets.
-func (c *checker) tree(id uint64, within span, top bool) error {
+func (c *boltChecker) tree(id uint64, within keySpan, top bool) error {
 	p, err := c.page(id)
 	if err != nil {
 		return err
@@ -181,7 +208,7 @@ func (c *checker) tree(id uint64, within span, top bool) error {
 	return bad(id, "is neither branch nor leaf (type %#x)", p.flags())
 }
 
-func (c *checker) branch(id uint64, p page, within span, top bool) error {
+func (c *boltChecker) branch(id uint64, p boltPage, within keySpan, top bool) error {
 	children, err := p.branches()
 	if err != nil {
 		return bad(id, "%v", err)
@@ -190,7 +217,7 @@ func (c *checker) branch(id uint64, p page, within span, top bool) error {
 		return bad(id, "is a branch without children")
 	}
 	for i, e := range children {
-		below := span{e.key, within.max}
+		below := keySpan{e.key, within.max}
 		if i+1 < len(children) {
 			below.max = children[i+1].key
 		}
@@ -204,7 +231,7 @@ func (c *checker) branch(id uint64, p page, within span, top bool) error {
 	return nil
 }
 
-func (c *checker) leaf(id uint64, p page, within span, top bool) error {
+func (c *boltChecker) leaf(id uint64, p boltPage, within keySpan, top bool) error {
 	elements, err := p.leaves()
 	if err != nil {
 		return bad(id, "%v", err)
@@ -228,12 +255,12 @@ func (c *checker) leaf(id uint64, p page, within span, top bool) error {
 	return nil
 }
 
-func (s span) holds(key []byte) bool {
+func (s keySpan) holds(key []byte) bool {
 	return bytes.Compare(s.min, key) <= 0 && (s.max == nil || bytes.Compare(key, s.max) < 0)
 }
 
 // bucket checks a bucket, given its value in the parent: a root page number or, for a small bucket, an inline page.
-func (c *checker) bucket(id uint64, name string, value []byte) error {
+func (c *boltChecker) bucket(id uint64, name string, value []byte) error {
 	if len(value) < bucketHeader {
 		return bad(id, "has a bucket of %d bytes", len(value))
 	}
@@ -243,17 +270,17 @@ func (c *checker) bucket(id uint64, name string, value []byte) error {
 	c.entries, c.last = name == entriesBucket, 0
 	defer func() { c.entries = false }()
 	if root := binary.NativeEndian.Uint64(value); root != 0 {
-		return c.tree(root, span{}, false)
+		return c.tree(root, keySpan{}, false)
 	}
-	inside := page(value[bucketHeader:])
+	inside := boltPage(value[bucketHeader:])
 	if len(inside) < pageHeader || inside.flags() != leafPage {
 		return bad(id, "has a small bucket that is not a leaf")
 	}
-	return c.leaf(id, inside, span{}, false)
+	return c.leaf(id, inside, keySpan{}, false)
 }
 
 // entry checks that a log entry's index is one above the previous entry's, and passes the entry to c.each if set.
-func (c *checker) entry(id uint64, key, stored []byte) error {
+func (c *boltChecker) entry(id uint64, key, stored []byte) error {
 	if len(key) != indexBytes {
 		return bad(id, "has an entry with a key of %d bytes", len(key))
 	}

@@ -1,4 +1,4 @@
-package logfile_test
+package logstore_test
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
-	"github.com/lockstep-raft/lockstep/node/logfile"
+	"github.com/lockstep-raft/lockstep/node/logstore"
 )
 
 func open(t testing.TB, path string) *raftboltdb.BoltStore { return openWith(t, path, true) }
@@ -45,7 +45,8 @@ func appendEntries(t testing.TB, store *raftboltdb.BoltStore, first, last uint64
 	}
 }
 
-// write makes a log file as a replica does: entries of several sizes, one over many pages, term and vote, compaction, a suffix cut off.
+// write makes a log file as a replica does: entries of several sizes, one over many pages, term and vote, compaction, a
+// suffix cut off.
 func write(t testing.TB, path string) {
 	t.Helper()
 	store := open(t, path)
@@ -101,11 +102,11 @@ func TestSoundFilesPass(t *testing.T) {
 		}},
 	} {
 		step.change()
-		if err := logfile.Check(path); err != nil {
+		if err := logstore.Check(path); err != nil {
 			t.Errorf("%s: %v", step.name, err)
 		}
 	}
-	if err := logfile.Check(path + ".absent"); !errors.Is(err, os.ErrNotExist) {
+	if err := logstore.Check(path + ".absent"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a file that is not there: %v", err)
 	}
 }
@@ -136,8 +137,8 @@ func TestDamageIsNamed(t *testing.T) {
 		if err := os.WriteFile(path, c.damage(bytes.Clone(sound)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		var damage *logfile.DamageError
-		if err := logfile.Check(path); !errors.As(err, &damage) || !strings.Contains(err.Error(), c.want) || damage.Path != path {
+		var damage *logstore.DamageError
+		if err := logstore.Check(path); !errors.As(err, &damage) || !strings.Contains(err.Error(), c.want) || damage.Path != path {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -167,7 +168,7 @@ func TestWhatPassesCanBeUsed(t *testing.T) {
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if logfile.Check(path) != nil {
+		if logstore.Check(path) != nil {
 			refused++
 			continue
 		}
@@ -205,6 +206,6 @@ func FuzzCheck(f *testing.F) {
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_ = logfile.Check(path) // it must not panic
+		_ = logstore.Check(path) // it must not panic
 	})
 }

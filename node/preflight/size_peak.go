@@ -1,4 +1,4 @@
-package upgradesize
+package preflight
 
 import (
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -20,7 +20,7 @@ const (
 
 // Peak estimates the bytes of memory that the replica needs to upgrade canister c of the given state. It returns 0 for
 // a small memory, and for a module that is known to be no Go package.
-func (m *Monitor) Peak(state *fsm.MachineStatus, c fsm.CanisterStatus) uint64 {
+func (m *SizeMonitor) Peak(state *fsm.MachineStatus, c fsm.CanisterStatus) uint64 {
 	if c.MemoryBytes < leastBytes {
 		return 0
 	}

@@ -1,4 +1,4 @@
-package limithint
+package wording
 
 import (
 	"fmt"
@@ -6,8 +6,14 @@ import (
 	"strconv"
 )
 
-// Hint names a limit that was reached.
-type Hint struct {
+// This file works out which of the cluster's resource limits made a message fail, from the message's error
+// text.
+//
+// Those texts are part of the replicated state and cannot change within a rule set, so most do not name the limit or
+// the command that raises it. A canister can imitate them, so a hint is only advice, and no decision depends on it.
+
+// LimitHint names a limit that was reached.
+type LimitHint struct {
 	// Limit is the limit's name in `cluster limits`.
 	Limit string
 	// Value is the limit's value, or 0 if the text only suggests that the limit was reached.
@@ -19,23 +25,23 @@ type Hint struct {
 }
 
 var (
-	fuel   = Hint{Limit: "Fuel", Max: 1 << 62, PerCanister: true}
-	memory = Hint{Limit: "MemoryBytes", Max: 4 << 30, PerCanister: true}
-	stable = Hint{Limit: "StableBytes", Max: 64 << 30, PerCanister: true}
-	reply  = Hint{Limit: "ReplyBytes", Max: 64 << 20, PerCanister: true}
-	arg    = Hint{Limit: "ArgBytes", Max: 16 << 20}
-	stack  = Hint{Limit: "StackUnits", Max: 1 << 20, PerCanister: true}
-	module = Hint{Limit: "ModuleBytes", Max: 64 << 20}
+	fuel   = LimitHint{Limit: "Fuel", Max: 1 << 62, PerCanister: true}
+	memory = LimitHint{Limit: "MemoryBytes", Max: 4 << 30, PerCanister: true}
+	stable = LimitHint{Limit: "StableBytes", Max: 64 << 30, PerCanister: true}
+	reply  = LimitHint{Limit: "ReplyBytes", Max: 64 << 20, PerCanister: true}
+	arg    = LimitHint{Limit: "ArgBytes", Max: 16 << 20}
+	stack  = LimitHint{Limit: "StackUnits", Max: 1 << 20, PerCanister: true}
+	module = LimitHint{Limit: "ModuleBytes", Max: 64 << 20}
 )
 
 const wasmPage = 64 << 10
 
-// patterns map error texts to limits, and are tried in order. A pattern's capture group, if it has one, is the limit's
-// value in multiples of unit.
-var patterns = []struct {
+// limitPatterns map error texts to limits, and are tried in order. A pattern's capture group, if it has one, is the
+// limit's value in multiples of unit.
+var limitPatterns = []struct {
 	text *regexp.Regexp
 	unit uint64
-	hint Hint
+	hint LimitHint
 }{
 	{regexp.MustCompile(`the limit of (\d+) (?:units of fuel|instructions for single message)`), 1, fuel},
 	{regexp.MustCompile(`limit MemoryBytes of (\d+)`), 1, memory},
@@ -45,11 +51,11 @@ var patterns = []struct {
 	{regexp.MustCompile(`argument is \d+ bytes long, the cluster allows (\d+)`), 1, arg},
 	{regexp.MustCompile(`module is \d+ bytes long, the cluster allows (\d+)`), 1, module},
 	{tooLarge, 1, arg},
-	{regexp.MustCompile(`the cluster has (\d+) canisters, as many`), 1, Hint{Limit: "Canisters", Max: 1 << 20}},
-	{regexp.MustCompile(`(\d+) calls wait at canister`), 1, Hint{Limit: "QueueMessages", Max: 1 << 16}},
-	{regexp.MustCompile(`waits for (\d+) responses, as many`), 1, Hint{Limit: "Calls", Max: 1 << 16}},
-	{regexp.MustCompile(`the cluster's queues`), 0, Hint{Limit: "CallBytes", Max: 384 << 20}},
-	{regexp.MustCompile(`session \d+ is not open`), 0, Hint{Limit: "Sessions", Max: 1 << 20}},
+	{regexp.MustCompile(`the cluster has (\d+) canisters, as many`), 1, LimitHint{Limit: "Canisters", Max: 1 << 20}},
+	{regexp.MustCompile(`(\d+) calls wait at canister`), 1, LimitHint{Limit: "QueueMessages", Max: 1 << 16}},
+	{regexp.MustCompile(`waits for (\d+) responses, as many`), 1, LimitHint{Limit: "Calls", Max: 1 << 16}},
+	{regexp.MustCompile(`the cluster's queues`), 0, LimitHint{Limit: "CallBytes", Max: 384 << 20}},
+	{regexp.MustCompile(`session \d+ is not open`), 0, LimitHint{Limit: "Sessions", Max: 1 << 20}},
 	{regexp.MustCompile(`call stack exhausted|Canister trapped: stack overflow`), 0, stack},
 	// Before rule set 3, Lockstep's text does not say that memory could not grow. Match the texts of language runtimes
 	// instead.
@@ -60,10 +66,10 @@ var patterns = []struct {
 // tooLarge matches the error with which the HTTP API refuses an oversized argument or module.
 var tooLarge = regexp.MustCompile(`(?:body|the argument) has \d+ bytes, at most (\d+) are allowed`)
 
-// Find returns the limit that the text of an outcome or an error points to. The result is false if there is none. Set
-// installing if the message carried a module.
-func Find(text string, installing bool) (Hint, bool) {
-	for _, p := range patterns {
+// FindLimitHint returns the limit that the text of an outcome or an error points to. The result is false if there is
+// none. Set installing if the message carried a module.
+func FindLimitHint(text string, installing bool) (LimitHint, bool) {
+	for _, p := range limitPatterns {
 		match := p.text.FindStringSubmatch(text)
 		if match == nil {
 			continue
@@ -81,12 +87,12 @@ func Find(text string, installing bool) (Hint, bool) {
 		}
 		return h, true
 	}
-	return Hint{}, false
+	return LimitHint{}, false
 }
 
 // Advice returns a sentence that names the limit. Unless the limit is at its maximum, the sentence ends with a command
 // line that raises it: command, followed by NAME=VALUE.
-func (h Hint) Advice(command string) string {
+func (h LimitHint) Advice(command string) string {
 	if h == stack { // the trap's text does not give the value
 		return fmt.Sprintf("The limit %s was reached. Its default is also its maximum, so recurse less deeply. "+
 			"Only if it was lowered: %s %s=%d", h.Limit, command, h.Limit, h.Max)

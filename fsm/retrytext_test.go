@@ -1,4 +1,4 @@
-package retrytext
+package fsm
 
 import (
 	"strings"
@@ -19,9 +19,9 @@ func TestShorten(t *testing.T) {
 		"a low limit":        {repeat("x", 513), 0, repeat("x", 462) + end},
 		"within a character": {repeat("€", 300), 600, repeat("€", 183) + end},
 	} {
-		got := Shorten(tc.text, tc.limit)
-		if got != tc.want || IsShortened(got) != (got != tc.text) {
-			t.Errorf("%s: got %q, shortened: %v", name, got, IsShortened(got))
+		got := ShortenForRetry(tc.text, tc.limit)
+		if got != tc.want || IsShortenedForRetry(got) != (got != tc.text) {
+			t.Errorf("%s: got %q, shortened: %v", name, got, IsShortenedForRetry(got))
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package upgradesize
+package preflight
 
 import (
 	"bytes"
@@ -29,8 +29,8 @@ const (
 	maxOldRulesBytes = 512 << 20
 )
 
-// program is what decides whether an upgrade succeeds.
-type program struct {
+// sizedProgram is what decides whether an upgrade succeeds.
+type sizedProgram struct {
 	name   string
 	heap   gostate.Census
 	limits canister.Limits
@@ -46,13 +46,13 @@ func savesInParts(module []byte) bool {
 	return bytes.Contains(binary, []byte("/guest.putSaved"))
 }
 
-func (p *program) fuel() uint64 {
+func (p *sizedProgram) fuel() uint64 {
 	h := &p.heap
 	return (h.PointerObjects+h.PlainObjects)*fuelPerObject + h.PointerBytes*fuelPerPointerByte +
 		h.PlainValues*fuelPerValue + h.Bytes/bytesPerFuel
 }
 
-func (p *program) maxBytes() uint64 {
+func (p *sizedProgram) maxBytes() uint64 {
 	ceiling := min(maxBytes*(p.limits.MemoryBytes>>16)>>16, p.limits.StableBytes)
 	if p.isOld {
 		ceiling = min(ceiling, maxOldModuleBytes)
@@ -64,7 +64,7 @@ func (p *program) maxBytes() uint64 {
 }
 
 // warnings describes each ceiling of which the program has reached half.
-func (p *program) warnings() (texts []string) {
+func (p *sizedProgram) warnings() (texts []string) {
 	if fuel, limit := p.fuel(), p.limits.InstallFuel; fuel >= limit/2 {
 		texts = append(texts, fmt.Sprintf("an upgrade may need about %.1f of its %.1f billion units of InstallFuel: "+
 			"raise that with cluster limits --program %s InstallFuel=%d",

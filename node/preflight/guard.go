@@ -1,4 +1,4 @@
-package prepared
+package preflight
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ func ListInvariants(msg *fsm.Message) error {
 	if !IsGuarded(msg) || len(msg.Extra.Guard.Invariants) > 0 {
 		return nil
 	}
-	p, err := Module(msg.Module, fsm.NewestRules)
+	p, err := ReadModule(msg.Module, fsm.NewestRules)
 	if err != nil {
 		return fmt.Errorf("module: %w", err)
 	}

@@ -1,4 +1,4 @@
-package figure
+package display
 
 import (
 	"fmt"
@@ -18,8 +18,8 @@ type Figure struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// WriteTable writes figures as a text table, one per line.
-func WriteTable(w io.Writer, figures []Figure) error {
+// WriteFigures writes figures as a text table, one per line.
+func WriteFigures(w io.Writer, figures []Figure) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "work\tgoal\tmeasured\t")
 	for _, f := range figures {

@@ -1,4 +1,4 @@
-package outcalls
+package outcall
 
 import (
 	"context"
@@ -16,6 +16,30 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 )
 
+// This file carries out the HTTP outcalls that wait in the replicated state.
+//
+//	leader ── asks each voter, itself too ──► send the request, run the transform, keep the result
+//	   ◄────────────── results ──────────────────┘
+//	   └── fsm.AgreeOnOutcall ──► one message in the log ──► the canister's callback
+//
+// The replicas agree outside the log. Every replica's response in the log would multiply its size, and keep data that
+// no canister sees.
+//
+// # Invariants
+//
+//   - A replica sends a request only when a leader asks. A leader asks only after it has confirmed that its state is
+//     current. So neither replaying a log nor catching up sends anything.
+//   - A replica keeps its result until the outcall has ended, so a change of leader does not make it send the request
+//     again. After a restart it may.
+//   - A request that is not replicated, and is neither GET nor HEAD, is sent at most once: the leader first commits a
+//     claim, a log message that marks the request as sent.
+//   - The state machine ends every outcall at its deadline, whatever happens here.
+//
+// # Goroutines
+//
+// There are none while no outcall is pending. Otherwise there is one loop, and one goroutine for each request, each
+// question to a peer and each proposal. Close waits for them.
+
 // Machine is the part of *fsm.Machine that outcalls need.
 type Machine interface {
 	Outcalls(limit int) []fsm.Outcall
@@ -29,8 +53,8 @@ type Network interface {
 	AnswerOutcalls(func(question []byte) []byte)
 }
 
-// Config connects a Service to its replica. Its functions are called concurrently.
-type Config struct {
+// ServiceConfig connects a Service to its replica. Its functions are called concurrently.
+type ServiceConfig struct {
 	ID      string
 	Machine Machine
 	// Network is nil if the replica cannot ask others.
@@ -48,7 +72,7 @@ type Config struct {
 // Service performs HTTP outcalls on one replica. It sends requests when a leader asks, and coordinates the outcalls
 // while this replica leads.
 type Service struct {
-	Config
+	ServiceConfig
 	ctx    context.Context
 	cancel context.CancelFunc
 	wake   chan struct{} // capacity 1
@@ -67,14 +91,14 @@ type fetch struct {
 	result *fsm.OutcallResult // nil while it is under way
 }
 
-// New returns a service that does nothing until Start.
-func New(c Config) *Service {
-	s := &Service{Config: c, wake: make(chan struct{}, 1), fetches: map[fsm.CallKey]*fetch{}}
+// NewService returns a service that does nothing until Start.
+func NewService(c ServiceConfig) *Service {
+	s := &Service{ServiceConfig: c, wake: make(chan struct{}, 1), fetches: map[fsm.CallKey]*fetch{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
 
-// Start enables the service. The functions of its Config must work from now on.
+// Start enables the service. The functions of its ServiceConfig must work from now on.
 func (s *Service) Start() {
 	s.mu.Lock()
 	s.started = true
@@ -118,15 +142,15 @@ func (s *Service) Close(ctx context.Context) error {
 	return ctxwait.Group(ctx, &s.group, "outcalls")
 }
 
-// tick is the longest time that Service.loop waits between two passes.
-const tick = 20 * time.Millisecond
+// serviceTick is the longest time that Service.loop waits between two passes.
+const serviceTick = 20 * time.Millisecond
 
 // loop runs while outcalls are pending.
 func (s *Service) loop() {
 	c := newCoordinator(s)
 	for s.prune() {
 		c.step()
-		timer := time.NewTimer(tick)
+		timer := time.NewTimer(serviceTick)
 		select {
 		case event := <-c.events:
 			event()

@@ -1,4 +1,4 @@
-package outcalls
+package outcall
 
 import (
 	"errors"

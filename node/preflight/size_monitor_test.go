@@ -1,6 +1,6 @@
 //go:build cgo
 
-package upgradesize
+package preflight
 
 import (
 	"bytes"
@@ -112,7 +112,7 @@ func TestEstimateOfFuel(t *testing.T) {
 	} {
 		s.change(fsm.KindReinstall)
 		s.fill(field, n)
-		p := program{heap: s.census()}
+		p := sizedProgram{heap: s.census()}
 
 		used := s.change(fsm.KindUpgrade).Fuel
 		ratio := float64(p.fuel()) / float64(used)
@@ -126,7 +126,7 @@ func TestEstimateOfFuel(t *testing.T) {
 func TestWarningFollowsStateAndLimits(t *testing.T) {
 	s := startShapes(t)
 	var log bytes.Buffer
-	w := &watcher{machine: s.machine, logger: slog.New(slog.NewTextHandler(&log, nil))}
+	w := &sizeWatcher{machine: s.machine, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	want := func(when, text string) {
 		t.Helper()
 		if got := w.poll(t.Context())[1].warning; (got == "") != (text == "") || !strings.Contains(got, text) {

@@ -1,4 +1,4 @@
-package logfile
+package logstore
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 // walPageBytes is the page size used to convert an offset into DamageError.Page.
 const walPageBytes = 4096
 
-// checkWAL implements Entries for a file of package wal, which verifies its records on open. With a nil callback, no
-// entries are read.
+// checkWAL implements CheckedEntries for a file of package wal, which verifies its records on open. With a nil
+// callback, no entries are read.
 func checkWAL(path string, each func(index uint64, stored []byte) error) error {
 	log, err := wal.Read(path)
 	if corruption, found := errors.AsType[*wal.DamageError](err); found {

@@ -1,4 +1,4 @@
-package outcalls
+package outcall
 
 import (
 	"encoding/json"
@@ -36,7 +36,7 @@ type coordinator struct {
 	ended  chan struct{} // closed when the loop has ended
 	calls  map[fsm.CallKey]*call
 	peers  map[string]*peer
-	// confirming is set while Config.Confirm runs.
+	// confirming is set while ServiceConfig.Confirm runs.
 	confirming bool
 }
 
@@ -113,7 +113,7 @@ func (c *coordinator) confirm() {
 		if c.Confirm(c.ctx) == nil {
 			current = c.Machine.Outcalls(maxActive)
 		} else {
-			time.Sleep(tick)
+			time.Sleep(serviceTick)
 		}
 		return func() {
 			c.confirming = false
@@ -255,7 +255,7 @@ func (c *coordinator) propose(k *call, m fsm.Message, accepted func()) {
 	k.proposing = true
 	c.background(func() func() {
 		if status, err := c.Propose(c.ctx, m); err != nil {
-			time.Sleep(tick)
+			time.Sleep(serviceTick)
 		} else if status == fsm.StatusReplied {
 			accepted()
 		}

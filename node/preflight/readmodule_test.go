@@ -1,4 +1,4 @@
-package prepared
+package preflight
 
 import (
 	"slices"
@@ -13,11 +13,11 @@ func TestModuleTakesTheLargestMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := Module(wasm, fsm.NewestRules)
+	p, err := ReadModule(wasm, fsm.NewestRules)
 	if err != nil || !slices.Equal(p.Queries, []string{"q"}) {
 		t.Fatalf("got %v, %v; want the query q", p, err)
 	}
-	if _, err := Module(wasm[:len(wasm)-1], fsm.NewestRules); err == nil {
+	if _, err := ReadModule(wasm[:len(wasm)-1], fsm.NewestRules); err == nil {
 		t.Error("a truncated module is accepted")
 	}
 }

@@ -1,4 +1,4 @@
-package figure
+package display
 
 import (
 	"strings"
@@ -7,7 +7,7 @@ import (
 
 func TestTable(t *testing.T) {
 	var b strings.Builder
-	err := WriteTable(&b, []Figure{
+	err := WriteFigures(&b, []Figure{
 		{Work: "reached", Goal: "1", Measured: "2", Met: true},
 		{Work: "not", Goal: "10", Measured: "2"},
 		{Work: "to decide by", Measured: "3"},
