@@ -1,5 +1,5 @@
 // Package recovery holds the code that protects users' data: it keeps archives, and rebuilds a state from an archive, a
-// backup or the folder of a replica. The packages below this folder do the work, and import nothing of chaos.
+// backup or the folder of a replica. The packages below this folder do the work.
 //
 //	rounds    100 ····· 180 ····· 250 ····· 310       400 ····· 470
 //	history   ├───────────────────────────────┤  gap  ├───────────┤

@@ -185,7 +185,7 @@ SIM_SEEDS ?= 1-300
 REAL_SEEDS ?= 1-60
 chaos-coverage: ## print which statements a campaign reaches
 	$(GO) run ./internal/dev/chaoscover build dist/coverage ./cmd/cluster \
-		./node/... ./raftguard ./fsm ./snapshot ./node/logstore ./node/internal/wal
+		./node/... ./raftguard ./fsm ./snapshot
 	failed=0; \
 	dist/coverage/program chaos --sim --seeds $(SIM_SEEDS) || failed=1; \
 	dist/coverage/program chaos --real --seeds $(REAL_SEEDS) || failed=1; \

@@ -23,7 +23,7 @@ $(CONTAINED_JOBS): contained-%: dist/host
 	@$(call contained,$*) -short $(HOST_TESTS)
 
 # The race target runs the long tests of these packages, so test-long leaves them out.
-RACE := ./node/... ./raftguard ./node/internal/wal
+RACE := ./node/... ./raftguard
 
 # long runs the tests of the packages $(1) that -short may skip or shorten.
 long = tests=$$($(GO) run ./internal/dev/selectlongtests $(1)) && $(JOBTEST) $$tests

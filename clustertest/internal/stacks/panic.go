@@ -14,6 +14,10 @@ var (
 	anySystemFrame = regexp.MustCompile(`(?m)^(created by )?` + systemPackages)
 )
 
+// withoutCarriers hides the frames of the packages of chaos that run the test's own handlers and clients. They are not
+// the code of the cluster.
+var withoutCarriers = strings.NewReplacer("lockstep/chaos/simhttp.", "", "lockstep/chaos/callstream.", "").Replace
+
 // OwnPanic returns the part of a crashed process's output that describes a panic or fatal error in a goroutine of the
 // test. It returns "" if there is none, or if the goroutine ran the code of the cluster.
 func OwnPanic(output string) string {
@@ -26,7 +30,7 @@ func OwnPanic(output string) string {
 		if !strings.HasPrefix(part, "goroutine ") {
 			continue
 		}
-		if anySystemFrame.MatchString(part) {
+		if anySystemFrame.MatchString(withoutCarriers(part)) {
 			break
 		}
 		return strings.TrimSpace(strings.Join(parts[:i+1], ""))

@@ -76,7 +76,7 @@ func (w waiter) onMutex() bool { return strings.Contains(w.state, "Mutex") }
 
 // inSystem reports whether the goroutine waits in the code of the cluster. That code shares locks with parallel tests,
 // which may hold them for long, as while they compile a module.
-func (w waiter) inSystem() bool { return systemFrame.MatchString(w.trace) }
+func (w waiter) inSystem() bool { return systemFrame.MatchString(withoutCarriers(w.trace)) }
 
 func (w waiter) explain() error {
 	why := "it waits for something outside the test's function, such as a channel that was made before Run, or the " +

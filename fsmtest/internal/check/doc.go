@@ -13,7 +13,7 @@ package check
 
 // Adding a check of a native machine:
 //
-// The short paths here are below `fsmtest/judge`.
+// The short paths here are below `fsmtest/internal` or `fsmtest/judge`.
 //
 //  1. Add a `Check` to a list in `check/`: two runs that differ in one respect, its texts, and its name for
 //     `//lockstep:accept`. Make only calls that hashicorp/raft makes. A new kind of call is an `Op` in `session/`.

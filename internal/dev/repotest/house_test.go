@@ -93,7 +93,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 		home := folder == "memstore" || folder == "canister"
 		// These look into users' state and runtime.
 		walk := isInAny(name, []string{"goprogram/guest", "fsmtest/judge/image", "fsmtest/judge/machine/sources"})
-		kernel := folder == "exact" || strings.HasPrefix(name, "internal/host/sandbox/") // make raw system calls
+		kernel := isInAny(name, []string{"chaos/exact"}) || strings.HasPrefix(name, "internal/host/sandbox/") // make raw system calls
 		base := strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")
 		for _, imported := range imports(t, name) {
 			if imported == "C" && !(home && strings.HasSuffix(base, "_cgo")) {

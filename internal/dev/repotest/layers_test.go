@@ -22,26 +22,23 @@ var homes = map[string][]string{
 	"github.com/google/renameio/v2":               {"internal/host/fsutil"},
 	"github.com/hashicorp/go-hclog":               {"chaos", "node/internal/telemetry"},
 	"github.com/hashicorp/go-msgpack/v2":          {"fsmtest/judge/raftfolder", "goprogram/module/command"},
-	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "chaos",
-		"fsmtest/judge", "internal/dev/archivetest", "internal/dev/raftfiles", "recovery",
-		"node/logstore", "fuzz/diagnose", "node", "raftguard", "snapshot"},
+	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "fuzz/diagnose",
+		"internal/dev/archivetest", "internal/dev/raftfiles", "recovery", "node", "raftguard", "snapshot"},
 	"github.com/hashicorp/raft-boltdb/v2": {"internal/dev/raftfiles", "node/logstore"},
 	"github.com/ianlancetaylor/demangle":  {"internal/text/demangle"},
 	"github.com/klauspost/compress":       {"fsm/bench", "node/internal/statesync"},
 	"github.com/prometheus/client_golang": {"recovery/follow", "node"},
 	"github.com/spf13/cobra":              {"cmd/cluster"},
 	"github.com/spf13/pflag":              {"cmd/cluster"},
-	"go.etcd.io/bbolt": {"examples/counters", "fsmtest/judge/raftfolder",
-		"node/logstore"},
-	"go.yaml.in/yaml/v3": {"cmd/cluster"},
-	"golang.org/x/mod":   {"goprogram/internal/goclient"},
-	"golang.org/x/net":   {"chaos/bench/rounds", "chaos/simhttp", "node/outcall"},
-	"golang.org/x/sync": {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "fsmtest/judge",
-		"fuzz"},
-	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
-	"golang.org/x/text":          {"internal/text/textfile"},
-	"golang.org/x/tools":         {"internal/dev", "goprogram/gosource"},
-	"google.golang.org/protobuf": {"chaos/bench/rounds", "goprogram/module/command", "goprogram/guest/protocall"},
+	"go.etcd.io/bbolt":                    {"examples/counters", "fsmtest/judge/raftfolder", "node/logstore"},
+	"go.yaml.in/yaml/v3":                  {"cmd/cluster"},
+	"golang.org/x/mod":                    {"goprogram/internal/goclient"},
+	"golang.org/x/net":                    {"chaos/bench/rounds", "chaos/simhttp", "node/outcall"},
+	"golang.org/x/sync":                   {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "fsmtest/judge", "fsmtest/internal", "fuzz"},
+	"golang.org/x/sys":                    {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
+	"golang.org/x/text":                   {"internal/text/textfile"},
+	"golang.org/x/tools":                  {"internal/dev", "goprogram/gosource", "goprogram/internal"},
+	"google.golang.org/protobuf":          {"chaos/bench/rounds", "goprogram/module/command", "goprogram/guest/protocall"},
 
 	// The imports of raft-wal's main package and of its fs redirect package log, and open a socket, in every process.
 	"github.com/hashicorp/raft-wal/metadb":  {"fsmtest/judge/raftfolder"},
@@ -51,79 +48,65 @@ var homes = map[string][]string{
 
 // denied has the imports that the order would allow, but that would break a property of a folder.
 var denied = []struct {
-	folders, imports []string
-	reason           string
+	folders, except, imports []string
+	reason                   string
 }{
-	{folders: []string{"node", "goprogram/module"}, imports: []string{"go/types"},
-		reason: "a replica reads a module without Go's type checker"},
-	{folders: []string{"canister", "fsm"}, imports: []string{"internal/text/display", "internal/text/wording"},
-		reason: "the texts of outcomes are replicated, so they must not follow the wording for people"},
+	{folders: []string{"node", "goprogram/module"},
+		imports: []string{"go/types", "goprogram/gosource", "goprogram/gobuild", "goprogram/internal"},
+		reason:  "a replica reads a module without Go's type checker"},
+	{folders: []string{"canister", "fsm"}, except: []string{"fsm/bench"},
+		imports: []string{"internal/text/display", "internal/text/wording"},
+		reason:  "the texts of outcomes are replicated, so they must not follow the wording for people"},
+	{folders: []string{"goprogram/guest", "goprogram/library"},
+		imports: []string{"goprogram/gobuild", "goprogram/gosource", "goprogram/internal", "goprogram/module", "fsm",
+			"snapshot", "canister", "memstore", "pagetrie", "raftguard", "internal"},
+		reason: "a build copies it into the user's module"},
 	{folders: []string{"client"}, imports: []string{"client"},
 		reason: "its packages are copied unchanged, so they import only the standard library"},
 	{folders: []string{"node/client"}, imports: []string{"node/internal/httpapi", "node/internal/datadir"},
 		reason: "a client does not link the server"},
 }
 
-// place is the position of a folder in the order of layers.
-type place struct {
-	// rank grows towards the base.
-	rank int
-	// group is the same for folders that may import each other.
-	group string
-}
+// testHelpers has the packages outside internal/dev that only tests import, and that use its helpers.
+var testHelpers = []string{"fsmtest/internal/judgetest"}
 
-// layers has the place of each folder that the order names.
-type layers map[string]place
+// order lists folders. Each may import only itself and those after it.
+type order []string
 
-// parseLayers reads lines in the notation of DESIGN.md: a layer's name, two spaces, and its folders.
-func parseLayers(text string) layers {
-	l := layers{}
-	rank := 0
+// parseOrder reads lines that each begin with a folder, as in DESIGN.md.
+func parseOrder(text string) (o order) {
 	for line := range strings.Lines(text) {
-		_, folders, _ := strings.Cut(line, "  ")
-		for step := range strings.SplitSeq(folders, ">") {
-			rank++
-			for group := range strings.SplitSeq(step, ",") {
-				for folder := range strings.SplitSeq(group, "+") {
-					l[strings.TrimSpace(folder)] = place{rank: rank, group: strings.TrimSpace(group)}
-				}
-			}
-		}
+		o = append(o, strings.TrimSuffix(strings.Fields(line)[0], "/"))
 	}
-	return l
+	return o
 }
 
-// placeOf returns the place of a package. A folder that the order does not name comes after all others.
-func (l layers) placeOf(pkg string) place {
-	folder, rest, _ := strings.Cut(pkg, "/")
-	if folder == "internal" {
-		below, _, _ := strings.Cut(rest, "/")
-		folder = path.Join(folder, below)
+// rank returns the position of a package's folder. One that the order does not name, such as testdata, comes last.
+func (o order) rank(pkg string) int {
+	if i := slices.IndexFunc(o, func(folder string) bool { return isInAny(pkg, []string{folder}) }); i >= 0 {
+		return i
 	}
-	if p, ok := l[folder]; ok {
-		return p
-	}
-	return place{rank: len(l) + 1, group: folder}
+	return len(o)
 }
 
-func (l layers) allows(importer, imported string) bool {
-	from, to := l.placeOf(importer), l.placeOf(imported)
-	return from.group == to.group || from.rank < to.rank
+func (o order) allows(importer, imported string) bool {
+	from := o.rank(importer)
+	return from < len(o) && from <= o.rank(imported)
 }
 
-// designedLayers returns the order that DESIGN.md states.
-func designedLayers(t *testing.T) layers {
+// designedOrder returns the order that DESIGN.md states, after the folders that the product never imports.
+func designedOrder(t *testing.T) order {
 	t.Helper()
 	design, err := os.ReadFile("DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, block, found := strings.Cut(string(design), "```layers\n")
+	_, block, found := strings.Cut(string(design), "```folders\n")
 	if !found {
-		t.Fatal("DESIGN.md has no block of layers")
+		t.Fatal("DESIGN.md has no block of folders")
 	}
 	block, _, _ = strings.Cut(block, "```")
-	return parseLayers(block)
+	return append(order{"internal/dev", "examples"}, parseOrder(block)...)
 }
 
 // isInAny reports whether a slash path is one of the parents, or below one.
@@ -142,10 +125,10 @@ func isAtHome(pkg, imported string) bool {
 }
 
 func TestImportsFollowTheLayers(t *testing.T) {
-	order := designedLayers(t)
-	for folder := range order {
+	order := designedOrder(t)
+	for _, folder := range order {
 		if _, err := os.Stat(folder); err != nil {
-			t.Errorf("DESIGN.md names %q in its layers: %v", folder, err)
+			t.Errorf("DESIGN.md names %q among its folders: %v", folder, err)
 		}
 	}
 
@@ -154,14 +137,16 @@ func TestImportsFollowTheLayers(t *testing.T) {
 			local, isLocal := strings.CutPrefix(imported, modulePath)
 			host, _, _ := strings.Cut(imported, "/")
 			for _, d := range denied {
-				if isInAny(path.Dir(name), d.folders) && isInAny(local, d.imports) {
+				applies := isInAny(path.Dir(name), d.folders) && !isInAny(path.Dir(name), d.except)
+				if applies && isInAny(local, d.imports) {
 					t.Errorf("%s imports %s: %s", name, local, d.reason)
 				}
 			}
 
 			switch {
+			case isInAny(name, testHelpers) && isInAny(local, []string{"internal/dev"}):
 			case isLocal && !order.allows(path.Dir(name), local):
-				t.Errorf("%s imports %s, which does not follow it in the layers of DESIGN.md", name, local)
+				t.Errorf("%s imports %s, which does not follow it in the order of DESIGN.md", name, local)
 			case !isLocal && strings.Contains(host, ".") && !isAtHome(path.Dir(name), imported):
 				t.Errorf("%s imports %s, but its folder is not among that module's homes", name, imported)
 			}
@@ -169,24 +154,45 @@ func TestImportsFollowTheLayers(t *testing.T) {
 	}
 }
 
-func TestNotationOfLayers(t *testing.T) {
-	order := parseLayers("the top  cmd > chaos + chaos\nbase     canister, snapshot > memstore\n")
+// copied has the packages that builds copy into users' modules. They lie below the package that embeds them.
+var copied = []string{"goprogram/guest", "fuzz/native", "fsmtest/judge/image", "fsmtest/judge/machine",
+	"chaos/bench/packagebench/store"}
+
+func TestPackagesOfOneFolderAreInternal(t *testing.T) {
+	top := func(pkg string) string { folder, _, _ := strings.Cut(pkg, "/"); return folder }
+	isShared := map[string]bool{}
+	for _, name := range goFiles(t) {
+		for _, imported := range imports(t, name) {
+			if local, isLocal := strings.CutPrefix(imported, modulePath); isLocal {
+				isShared[local] = isShared[local] || top(name) != top(local)
+			}
+		}
+	}
+
+	for pkg, shared := range isShared {
+		isPrivate := strings.Contains(pkg+"/", "/internal/") || strings.Contains(pkg, "/testdata/")
+		isExempt := pkg == top(pkg) || pkg == "fsmtest/judge" || isInAny(pkg, append(copied, "examples", "internal"))
+		if !shared && !isPrivate && !isExempt {
+			t.Errorf("only %s uses %s: move it into %[1]s/internal", top(pkg), pkg)
+		}
+	}
+}
+
+func TestNotationOfTheOrder(t *testing.T) {
+	order := parseOrder("cmd/  the commands\nchaos/  faults\nmemstore/  memory\ninternal/host/  files\n")
 	for _, tc := range []struct {
 		importer, imported string
 		want               bool
 	}{
 		{importer: "cmd/cluster", imported: "memstore/bench", want: true},
 		{importer: "memstore", imported: "memstore/internal/pagecmp", want: true},
-		{importer: "chaos/sim", imported: "chaos/knobs", want: true},
-		{importer: "chaos/knobs", imported: "chaos/plan", want: true},
+		{importer: "memstore", imported: "internal/host/fsutil", want: true},
 		{importer: "memstore", imported: "internal/unnamed", want: true},
 		{importer: "chaos", imported: "cmd/cluster"},
-		{importer: "canister", imported: "chaos/plan"},
-		{importer: "canister", imported: "snapshot"},
-		{importer: "snapshot", imported: "canister"},
+		{importer: "internal/host/fsutil", imported: "chaos/plan"},
 		{importer: "internal/unnamed", imported: "memstore"},
 		{importer: "internal/unnamed", imported: "internal/other"},
-		{importer: "internal/harnessed", imported: "chaos"},
+		{importer: "chaosmonkey", imported: "memstore"},
 	} {
 		if got := order.allows(tc.importer, tc.imported); got != tc.want {
 			t.Errorf("%s imports %s: allowed is %t", tc.importer, tc.imported, got)
