@@ -106,7 +106,8 @@ func (a *Authority) read() error {
 	}
 	pair, err := tls.X509KeyPair(encodeCertificates(a.trusted[0]), key)
 	if err != nil {
-		return fmt.Errorf("%s is not the key of the first certificate in %s: %w", a.path(authorityKeyFile), AuthorityFile, err)
+		return fmt.Errorf("%s is not the key of the first certificate in %s: %w",
+			a.path(authorityKeyFile), AuthorityFile, err)
 	}
 	a.key = pair.PrivateKey.(crypto.Signer) // true of every key type that tls parses
 	return nil

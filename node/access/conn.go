@@ -54,11 +54,15 @@ func (k *Keys) Accept(conn net.Conn) *Conn {
 // replica ID. It closes the connection on failure.
 func (k *Keys) Dial(ctx context.Context, conn net.Conn, replica string) (*Conn, error) {
 	c, id := k.Accept(conn), k.identity.Load()
-	secured := tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, ServerName: replicaName, Certificates: []tls.Certificate{id.own},
+	secured := tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, ServerName: replicaName,
+		Certificates:       []tls.Certificate{id.own},
 		InsecureSkipVerify: true, // VerifyConnection checks the chain, and the ID in place of a host name
 		VerifyConnection: func(s tls.ConnectionState) error {
-			if c.identify(id, s.PeerCertificates, x509.ExtKeyUsageServerAuth); c.refused == nil && c.replica != replica {
-				return &Refusal{reason: fmt.Sprintf("the replica at %s has the certificate of %q, not of %q: check the addresses of the peers", conn.RemoteAddr(), c.replica, replica)}
+			c.identify(id, s.PeerCertificates, x509.ExtKeyUsageServerAuth)
+			if c.refused == nil && c.replica != replica {
+				return &Refusal{reason: fmt.Sprintf("the replica at %s has the certificate of %q, not of %q: "+
+					"check the addresses of the peers",
+					conn.RemoteAddr(), c.replica, replica)}
 			}
 			return c.refused
 		}})
@@ -110,9 +114,11 @@ func (c *Conn) begin() {
 }
 
 func (id *identity) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{id.own}, SessionTicketsDisabled: true}
+	config := &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{id.own},
+		SessionTicketsDisabled: true}
 	if hello.ServerName == replicaName {
-		config.ClientAuth = tls.RequireAnyClientCert // tls checks that the caller has the key, identify checks the chain
+		// tls checks that the caller has the key, identify checks the chain.
+		config.ClientAuth = tls.RequireAnyClientCert
 	}
 	return config, nil
 }
@@ -169,9 +175,11 @@ func (c *Conn) Secure() bool { return c.secured.Load() != nil }
 func (c *Conn) Replica() (string, error) { return c.replica, c.refused }
 
 var (
-	errNoToken = errors.New("this replica needs a token: use --token-file or LOCKSTEP_TOKEN_FILE, or the header Authorization: Bearer TOKEN; " +
+	errNoToken = errors.New("this replica needs a token: use --token-file or LOCKSTEP_TOKEN_FILE, " +
+		"or the header Authorization: Bearer TOKEN; " +
 		"in a browser the token is the password")
-	errUnknownToken = errors.New("this replica does not know the token: it is revoked or of another cluster, or the replica's list of tokens is out of date")
+	errUnknownToken = errors.New("this replica does not know the token: it is revoked or of another cluster, " +
+		"or the replica's list of tokens is out of date")
 )
 
 // Admit checks the access token of a request on this connection, and returns its role. If the replica has no token

@@ -51,7 +51,8 @@ type identity struct {
 // Load reads a replica's files. It refuses a certificate that the other replicas would refuse.
 func Load(files Files) (*Keys, error) {
 	k := &Keys{files: files}
-	err := k.identity.begin(files.parseIdentity, files.path(AuthorityFile), files.path(certificateFile), files.path(keyFile))
+	err := k.identity.begin(files.parseIdentity,
+		files.path(AuthorityFile), files.path(certificateFile), files.path(keyFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w: name the replica's own folder, DIR/%s of cluster certs", err, files.ID)
 	}
@@ -83,7 +84,8 @@ func (f Files) parseIdentity(texts []string) (*identity, error) {
 		return nil, fmt.Errorf("%s is not the key of %s: %w", f.path(keyFile), certificateFile, err)
 	}
 	if name := chain[0].Subject.CommonName; name != f.ID {
-		return nil, fmt.Errorf("%s is the certificate of %q: each replica needs its own, which cluster certs add makes", f.path(certificateFile), name)
+		return nil, fmt.Errorf("%s is the certificate of %q: each replica needs its own, which cluster certs add makes",
+			f.path(certificateFile), name)
 	}
 	if _, err = id.verify(chain, x509.ExtKeyUsageClientAuth); err == nil {
 		chain, err = id.verify(chain, x509.ExtKeyUsageServerAuth)
@@ -108,7 +110,8 @@ func (f Files) parseTokens(texts []string) (*map[digest]*Token, error) {
 // verify checks the certificates that a replica has presented, leaf first, and returns the chain to a trusted
 // authority.
 func (id *identity) verify(shown []*x509.Certificate, use x509.ExtKeyUsage) ([]*x509.Certificate, error) {
-	chains, err := shown[0].Verify(x509.VerifyOptions{Roots: id.pool, Intermediates: poolOf(shown[1:]), KeyUsages: []x509.ExtKeyUsage{use}})
+	chains, err := shown[0].Verify(x509.VerifyOptions{Roots: id.pool, Intermediates: poolOf(shown[1:]),
+		KeyUsages: []x509.ExtKeyUsage{use}})
 	if err != nil {
 		return nil, refuseCertificate(shown[0], err, "all replicas need their files from one folder of cluster certs")
 	}
@@ -168,7 +171,8 @@ func (k *Keys) Warnings() (lines []string) {
 	}
 	for _, fault := range []*atomic.Pointer[error]{&k.identity.fault, &k.tokens.fault} {
 		if err := fault.Load(); err != nil {
-			lines = append(lines, fmt.Sprintf("a changed file cannot be used, so the earlier content stays in use: %v", *err))
+			lines = append(lines,
+				fmt.Sprintf("a changed file cannot be used, so the earlier content stays in use: %v", *err))
 		}
 	}
 	return lines

@@ -38,7 +38,8 @@ type Member struct {
 // validateName checks the name of a replica or token, which is also used as a file name.
 func validateName(name string) error {
 	if !namePattern.MatchString(name) {
-		return fmt.Errorf("name %q must have 1 to 64 letters, digits, dashes, underscores and dots, and no dot first", name)
+		return fmt.Errorf("name %q must have 1 to 64 letters, digits, dashes, underscores and dots, and no dot first",
+			name)
 	}
 	return nil
 }
@@ -46,12 +47,14 @@ func validateName(name string) error {
 // Validate reports all invalid fields.
 func (m Member) Validate() error {
 	err := validateName(m.ID)
-	if slices.Contains([]string{AuthorityFile, authorityKeyFile, TokensFile}, m.ID) || strings.HasSuffix(m.ID, tokenSuffix) {
+	if slices.Contains([]string{AuthorityFile, authorityKeyFile, TokensFile}, m.ID) ||
+		strings.HasSuffix(m.ID, tokenSuffix) {
 		err = fmt.Errorf("%q names a file of the authority: give the replica another name", m.ID)
 	}
 	for _, host := range m.Hosts {
 		if ip := net.ParseIP(host); ip.IsUnspecified() || ip == nil && !hostPattern.MatchString(host) {
-			err = errors.Join(err, fmt.Errorf("host %q of %s must be a name or an IP address by which clients call it, without a port", host, m.ID))
+			err = errors.Join(err, fmt.Errorf("host %q of %s must be a name or an IP address "+
+				"by which clients call it, without a port", host, m.ID))
 		}
 	}
 	return err
@@ -86,8 +89,10 @@ func (a *Authority) Issue(m Member) error {
 }
 
 func (m Member) certificate() *x509.Certificate {
-	c := &x509.Certificate{Subject: pkix.Name{CommonName: m.ID}, NotBefore: time.Now().Add(-backdated), NotAfter: m.Expires, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: m.ID},
+		NotBefore: time.Now().Add(-backdated), NotAfter: m.Expires, BasicConstraintsValid: true,
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 	for _, host := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Hosts, loopbackHosts)))) {
 		if ip := net.ParseIP(host); ip != nil {
 			c.IPAddresses = append(c.IPAddresses, ip)

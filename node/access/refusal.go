@@ -23,10 +23,12 @@ func (r *Refusal) Unwrap() error { return r.cause }
 // Explain converts a client's handshake error to a *Refusal. It returns other errors unchanged.
 func Explain(err error) error {
 	if failed, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return refuseCertificate(failed.UnverifiedCertificates[0], failed.Err, "name this cluster's ca.crt with --ca or LOCKSTEP_CA")
+		return refuseCertificate(failed.UnverifiedCertificates[0], failed.Err,
+			"name this cluster's ca.crt with --ca or LOCKSTEP_CA")
 	}
 	if speaksNoTLS(err) {
-		return &Refusal{reason: "this port speaks no TLS: call it as http://HOST:PORT without --ca and --token-file, or start the replica with --certs"}
+		return &Refusal{reason: "this port speaks no TLS: " +
+			"call it as http://HOST:PORT without --ca and --token-file, or start the replica with --certs"}
 	}
 	return err
 }
@@ -45,10 +47,12 @@ func refuseCertificate(c *x509.Certificate, err error, ifForeign string) error {
 		return &Refusal{expiry(invalid.Cert), err}
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return &Refusal{fmt.Sprintf("the certificate of %q is from an unknown authority, %q: %s", name, c.Issuer.CommonName, ifForeign), err}
+		return &Refusal{fmt.Sprintf("the certificate of %q is from an unknown authority, %q: %s",
+			name, c.Issuer.CommonName, ifForeign), err}
 	}
 	if wrong, ok := errors.AsType[x509.HostnameError](err); ok {
-		return &Refusal{fmt.Sprintf("the certificate of %q is not for the host %s: use another address, or add this one with cluster certs renew DIR %q",
+		return &Refusal{fmt.Sprintf("the certificate of %q is not for the host %s: "+
+			"use another address, or add this one with cluster certs renew DIR %q",
 			name, wrong.Host, name+"="+strings.Join(append(hostsOf(c), wrong.Host), ",")), err}
 	}
 	return &Refusal{fmt.Sprintf("the certificate of %q cannot be used: %v", name, err), err}
@@ -59,11 +63,13 @@ func expiry(c *x509.Certificate) string {
 	verb := "expires"
 	switch now := time.Now(); {
 	case now.Before(c.NotBefore):
-		return fmt.Sprintf("the certificate of %q is not valid before %s: check the clocks", c.Subject.CommonName, date(c.NotBefore))
+		return fmt.Sprintf("the certificate of %q is not valid before %s: check the clocks",
+			c.Subject.CommonName, date(c.NotBefore))
 	case now.After(c.NotAfter):
 		verb = "expired"
 	}
-	return fmt.Sprintf("the certificate of %q %s on %s: run cluster certs renew, and copy the new files", c.Subject.CommonName, verb, date(c.NotAfter))
+	return fmt.Sprintf("the certificate of %q %s on %s: run cluster certs renew, and copy the new files",
+		c.Subject.CommonName, verb, date(c.NotAfter))
 }
 
 func date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

@@ -72,7 +72,8 @@ func parseTokens(path, text string) ([]Token, error) {
 	lines := strings.Split(text, "\n")
 	switch head := strings.Fields(lines[0]); {
 	case len(head) != 2 || head[0] != tokensHead:
-		return nil, fmt.Errorf("%s is not a list of tokens: a replica needs the file named %s that cluster certs makes", path, TokensFile)
+		return nil, fmt.Errorf("%s is not a list of tokens: a replica needs the file named %s that cluster certs makes",
+			path, TokensFile)
 	case head[1] != tokensVersion:
 		return nil, fmt.Errorf("%s has version %.8q, this program reads version %s", path, head[1], tokensVersion)
 	}

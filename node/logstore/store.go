@@ -120,7 +120,8 @@ type decoding struct{ Store }
 // Any other error becomes a *raftguard.EntryError.
 func (d decoding) GetLog(index uint64, entry *raft.Log) error {
 	err := d.Store.GetLog(index, entry)
-	if err == nil || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, bbolterrors.ErrDatabaseNotOpen) || errors.As(err, new(*os.PathError)) {
+	if err == nil || errors.Is(err, raft.ErrLogNotFound) ||
+		errors.Is(err, bbolterrors.ErrDatabaseNotOpen) || errors.As(err, new(*os.PathError)) {
 		return err
 	}
 	return &raftguard.EntryError{Index: index, Err: err}

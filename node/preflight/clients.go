@@ -22,9 +22,10 @@ const (
 func (u *upgrade) checkClients() {
 	silent, warnings := clientBreaks(u.old, u.next)
 	u.report.Warnings = append(u.report.Warnings, warnings...)
-	u.report.Add(Finding{Risk: BrokenClients, Problems: silent, Fix: "Keep what clients see: give a renamed field its " +
-		`old name with a tag such as json:"Old", append new constants, and keep the order of parameters. ` +
-		"Or make the change in a new method."}, u.accepted)
+	u.report.Add(Finding{Risk: BrokenClients, Problems: silent,
+		Fix: "Keep what clients see: give a renamed field its " +
+			`old name with a tag such as json:"Old", append new constants, and keep the order of parameters. ` +
+			"Or make the change in a new method."}, u.accepted)
 }
 
 // clientBreaks describes the changes from old to next that affect a deployed client: the methods and invariants that

@@ -37,5 +37,6 @@ func CheckMemory(replicas []Memory, isGuarded bool) Finding {
 	problem := fmt.Sprintf("the upgrade may need about %d MiB of memory on a replica, but %s (by GOMEMLIMIT, the "+
 		"cgroup or the host). A replica that is killed for that runs the upgrade again at every start", most>>20,
 		strings.Join(short, ", "))
-	return Finding{Risk: LowMemory, Problems: []string{problem}, Fix: "Give those replicas more memory, or delete data."}
+	return Finding{Risk: LowMemory, Problems: []string{problem},
+		Fix: "Give those replicas more memory, or delete data."}
 }

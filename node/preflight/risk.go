@@ -60,7 +60,8 @@ func (r *Report) Add(f Finding, accepted []Risk) {
 func Lines(findings []Finding) (lines []string) {
 	for _, f := range findings {
 		lines = append(lines, f.Problems...)
-		lines = append(lines, f.Fix, fmt.Sprintf("To upgrade anyway, add %s (over HTTP, accept=%s).", f.Risk.Flag(), f.Risk))
+		lines = append(lines, f.Fix,
+			fmt.Sprintf("To upgrade anyway, add %s (over HTTP, accept=%s).", f.Risk.Flag(), f.Risk))
 	}
 	return lines
 }

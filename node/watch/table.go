@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// tick is the pause between two checks of the leadership and of the entries' times, and slowTick that while no entry
-	// has read the clock. Waking up an idle process is expensive.
+	// tick is the pause between two checks of the leadership and of the entries' times, and slowTick that while no
+	// entry has read the clock. Waking up an idle process is expensive.
 	tick     = 50 * time.Millisecond
 	slowTick = 250 * time.Millisecond
 	// linger is how long an entry outlives its last poll, so that the next one need not run the query.

@@ -20,8 +20,8 @@ const (
 	// MaxBusyExtension bounds how much longer a timeout lasts because replicas are busy.
 	MaxBusyExtension = 2 * time.Minute
 
-	// busyNoteLifetime is how long a replica counts as busy after its last history.BusyNote. It covers the gap until the
-	// next slow round is noticed, or until the run ends.
+	// busyNoteLifetime is how long a replica counts as busy after its last history.BusyNote. It covers the gap until
+	// the next slow round is noticed, or until the run ends.
 	busyNoteLifetime = 3 * time.Second
 	// interruptGrace is how long an interrupted run waits for a busy replica.
 	interruptGrace = 3 * time.Second

@@ -84,7 +84,8 @@ func (c *cluster) index(round uint64) uint64 { return round + 2 }
 // Make generates a history.
 func Make(cfg Config) *history.Log {
 	c := &cluster{Config: cfg, random: rand.New(rand.NewPCG(cfg.Seed, 1)), nodes: make([]node, cfg.Replicas)}
-	c.log.Header = history.Header{Format: 1, Replicas: cfg.Replicas, Seed: cfg.Seed, Plan: history.DigestOf([]byte("synth")), Layer: "sim",
+	c.log.Header = history.Header{Format: 1, Replicas: cfg.Replicas, Seed: cfg.Seed,
+		Plan: history.DigestOf([]byte("synth")), Layer: "sim",
 		Program: "made up"}
 	for n := range c.nodes {
 		c.nodes[n] = node{up: true, linked: true}
@@ -184,10 +185,12 @@ func (c *cluster) elect() {
 	for n, x := range c.nodes {
 		if x.up && x.linked && n+1 != first {
 			c.add(history.Event{Kind: history.Voted, Node: uint8(n + 1), Peer: uint8(first), Term: c.term})
-			c.after(time.Microsecond, history.Event{Kind: history.RoleChanged, Node: uint8(n + 1), Role: history.Follower, Term: c.term})
+			c.after(time.Microsecond,
+				history.Event{Kind: history.RoleChanged, Node: uint8(n + 1), Role: history.Follower, Term: c.term})
 		}
 	}
-	c.after(time.Microsecond, history.Event{Kind: history.RoleChanged, Node: uint8(first), Role: history.Leader, Term: c.term})
+	c.after(time.Microsecond,
+		history.Event{Kind: history.RoleChanged, Node: uint8(first), Role: history.Leader, Term: c.term})
 }
 
 // round sends a round's calls, and commits and answers them if there is a leader.
@@ -195,7 +198,8 @@ func (c *cluster) round() {
 	first := c.op + 1
 	for i := range c.Clients {
 		c.op++
-		e := history.Event{Kind: history.Invoked, Op: c.op, Class: history.Update, Client: uint32(i), Session: uint64(i + 1), Sequence: c.op, Text: "kv.put"}
+		e := history.Event{Kind: history.Invoked, Op: c.op, Class: history.Update, Client: uint32(i),
+			Session: uint64(i + 1), Sequence: c.op, Text: "kv.put"}
 		if i%4 == 3 {
 			e.Class, e.Session, e.Sequence, e.Text = history.Query, 0, 0, "kv.get"
 		}
@@ -237,7 +241,8 @@ func (c *cluster) commit(first uint64) {
 		if (op-first)%4 == 3 {
 			continue
 		}
-		c.after(c.Tick/5, history.Event{Kind: history.Executed, Node: uint8(c.leader), Round: c.rounds, Index: e.Index, Slot: uint32(op - first),
+		c.after(c.Tick/5, history.Event{Kind: history.Executed, Node: uint8(c.leader),
+			Round: c.rounds, Index: e.Index, Slot: uint32(op - first),
 			Ran: c.rounds, Session: op - first + 1, Sequence: op, Digest: history.Digest(op), Text: "replied"})
 	}
 }
@@ -264,10 +269,12 @@ func (c *cluster) catchUp() {
 func (c *cluster) apply(n int, d time.Duration) {
 	x := &c.nodes[n-1]
 	x.applied++
-	c.after(d, history.Event{Kind: history.Applied, Node: uint8(n), Index: c.index(x.applied), Round: x.applied, Root: Root(x.applied)})
+	c.after(d, history.Event{Kind: history.Applied, Node: uint8(n),
+		Index: c.index(x.applied), Round: x.applied, Root: Root(x.applied)})
 	if x.applied%c.Checkpoint == 0 && x.applied > x.ckpt {
 		x.ckpt = x.applied
-		c.after(d, history.Event{Kind: history.Published, Node: uint8(n), Index: c.index(x.ckpt), Round: x.ckpt, Root: Root(x.ckpt), Count: 1 << 20})
+		c.after(d, history.Event{Kind: history.Published, Node: uint8(n),
+			Index: c.index(x.ckpt), Round: x.ckpt, Root: Root(x.ckpt), Count: 1 << 20})
 	}
 }
 
@@ -276,21 +283,25 @@ func (c *cluster) install(n int, x *node) {
 	if from.ckpt <= x.applied {
 		return
 	}
-	e := history.Event{Kind: history.InstallBegin, Node: uint8(n), Peer: uint8(c.leader), Index: c.index(from.ckpt), Round: from.ckpt}
+	e := history.Event{Kind: history.InstallBegin, Node: uint8(n), Peer: uint8(c.leader),
+		Index: c.index(from.ckpt), Round: from.ckpt}
 	c.after(c.Tick/16, e)
 	x.applied, x.ckpt = from.ckpt, from.ckpt
 	e.Kind, e.Root = history.Installed, Root(from.ckpt)
 	c.after(c.Tick/9, e)
-	c.after(c.Tick/9, history.Event{Kind: history.Published, Node: uint8(n), Index: e.Index, Round: e.Round, Root: e.Root, Count: 1 << 20})
+	c.after(c.Tick/9, history.Event{Kind: history.Published, Node: uint8(n),
+		Index: e.Index, Round: e.Round, Root: e.Root, Count: 1 << 20})
 }
 
 // Busy returns the configuration of an eventful run, with an outage of one or two replicas every few seconds.
 func Busy(seed uint64, replicas int, run time.Duration) Config {
-	c := Config{Replicas: replicas, Run: run, Quiet: run / 4, Tick: 100 * time.Millisecond, Clients: 8, Checkpoint: 20, Trailing: 30, Seed: seed}
+	c := Config{Replicas: replicas, Run: run, Quiet: run / 4, Tick: 100 * time.Millisecond,
+		Clients: 8, Checkpoint: 20, Trailing: 30, Seed: seed}
 	random := rand.New(rand.NewPCG(seed, 2))
 	for at := time.Second; at+4*time.Second < run; at += 3*time.Second + time.Duration(random.Int64N(int64(run/12))) {
 		n := 1 + random.IntN(replicas)
-		o := Outage{At: at, For: time.Duration(500+random.IntN(5000)) * time.Millisecond, Nodes: []int{n}, Crash: random.IntN(2) == 0}
+		o := Outage{At: at, For: time.Duration(500+random.IntN(5000)) * time.Millisecond,
+			Nodes: []int{n}, Crash: random.IntN(2) == 0}
 		o.For = min(o.For, run-at-100*time.Millisecond)
 		kind := "partition"
 		if o.Crash {

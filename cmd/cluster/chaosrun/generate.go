@@ -15,7 +15,8 @@ import (
 // Expensive features belong in a few seeds. They are chosen by the seed's remainder, so that every range of seeds has
 // its share of them, and so that the choice does not depend on what a cache holds.
 const (
-	// mixOptsEvery is the period of the seeds that mix compilers and their levels. Each level compiles every module again.
+	// mixOptsEvery is the period of the seeds that mix compilers and their levels. Each level compiles every module
+	// again.
 	mixOptsEvery = 10
 	// allTrackersEvery is the period of the seeds that choose from all trackers, including the slow baselines.
 	allTrackersEvery = 6
@@ -171,7 +172,8 @@ func addRestore(random *rand.Rand, p *plan.Plan) {
 	for _, twelfths := range []time.Duration{8, 7, 9, 6, 10} {
 		at := (p.Time.Run * twelfths / 12).Truncate(time.Millisecond)
 		for _, replica := range random.Perm(len(p.Replicas)) {
-			if addIfValid(p, plan.Fault{Kind: plan.Restart, At: at, For: restartTime, Nodes: plan.Listed(replica + 1)}) {
+			if addIfValid(p,
+				plan.Fault{Kind: plan.Restart, At: at, For: restartTime, Nodes: plan.Listed(replica + 1)}) {
 				return
 			}
 		}

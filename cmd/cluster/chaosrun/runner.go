@@ -28,9 +28,10 @@ type Layer struct {
 
 // The layers. Exact falls back to Real on a system that does not allow exact runs.
 var (
-	Simulated = Layer{Name: "sim", Flags: "--sim", RunsToFail: 20, MaxStateBytes: sim.MaxStateBytes, Open: openSimulated}
-	Real      = Layer{Name: "real", Flags: "--real", JudgesInterrupted: true, RunsToFail: 5, Open: openReal}
-	Exact     = Layer{Name: "real", Flags: "--real --exact", JudgesInterrupted: true, RunsToFail: 5, Open: openExact}
+	Simulated = Layer{Name: "sim", Flags: "--sim", RunsToFail: 20,
+		MaxStateBytes: sim.MaxStateBytes, Open: openSimulated}
+	Real  = Layer{Name: "real", Flags: "--real", JudgesInterrupted: true, RunsToFail: 5, Open: openReal}
+	Exact = Layer{Name: "real", Flags: "--real --exact", JudgesInterrupted: true, RunsToFail: 5, Open: openExact}
 )
 
 // Config holds the settings that all runs of a Runner share.

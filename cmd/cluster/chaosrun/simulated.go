@@ -104,7 +104,8 @@ func (s *Simulator) Run(ctx context.Context, j Job) Outcome {
 	if errors.Is(out.Err, sim.ErrInterrupted) {
 		err := removeUnfinished(j.Dir, missing != nil)
 		j.Dir, j.Twice = "", false
-		return Outcome{Job: j, Verdict: out.Result.Verdict, Took: out.Took, Err: err, Interrupted: true, Abandoned: true}
+		return Outcome{Job: j, Verdict: out.Result.Verdict, Took: out.Took, Err: err,
+			Interrupted: true, Abandoned: true}
 	}
 	step("writing the report")
 	o := s.conclude(j, &out)

@@ -21,7 +21,8 @@ type contents struct {
 }
 
 func (c *contents) find(index uint64) (int, bool) {
-	return slices.BinarySearchFunc(c.places, index, func(p place, index uint64) int { return cmp.Compare(p.index, index) })
+	return slices.BinarySearchFunc(c.places, index,
+		func(p place, index uint64) int { return cmp.Compare(p.index, index) })
 }
 
 // apply applies a record, both when it is written and when the file is opened. It returns false if the record's table

@@ -12,12 +12,15 @@
 //
 // Numbers are big endian, checksums are CRC-32C.
 //
-//	head     at 0, within one sector: "LSWALLOG", version (4), salt (8), start (8), durable (8), slots (8), checksum (4)
+//	head     at 0, within one sector: "LSWALLOG", version (4), salt (8), start (8), durable (8), slots (8),
+//	         checksum (4)
 //	slot     at 4096 + 65536 n: number of the extent (8), checksum of salt and number (4), bytes of the stream
 //	record   length of the table (4), of the body (8), checksum of the body (4), checksum (4), table, body
-//	         The second checksum covers the salt, the record's place in the stream, the fields before it, and the table.
+//	         The second checksum covers the salt, the record's place in the stream, the fields before it, and the
+//	         table.
 //	table    rows of kind (1) and two numbers (8 each):
-//	         1 entry: index, length in the body    2 deletion: first and last index    3 value: length of key and of value; both follow
+//	         1 entry: index, length in the body    2 deletion: first and last index
+//	         3 value: length of key and of value; both follow
 //	entry    index (8), term (8), type (1), time in ns or 0 (8), length of the extensions (4), extensions, data
 //
 // # Torn writes and corruption

@@ -42,7 +42,9 @@ func (r *rehearsal) compareWithNew() error {
 }
 
 // newSettings returns the result of the new version's New, and its differences from that of an older installation.
-func (r *rehearsal) newSettings(old preflight.Installation) (fresh *gostate.State, settings []gostate.Change, err error) {
+func (r *rehearsal) newSettings(
+	old preflight.Installation,
+) (fresh *gostate.State, settings []gostate.Change, err error) {
 	next := preflight.Installation{Module: r.Module.Wasm, Argument: old.Argument}
 	if preflight.HasArgument(&r.Upgrade) {
 		next.Argument = r.Upgrade.Arg

@@ -96,7 +96,10 @@ func parseClientCommand(dir string, words []string) (generatedClient, bool) {
 		}
 	}
 	pkg, out, ok := initcmd.ParseClientArgs(args)
-	return generatedClient{Package: relativeIfBelow(fsutil.Resolve(dir, pkg)), Out: relativeIfBelow(fsutil.Resolve(dir, out))}, ok
+	return generatedClient{
+		Package: relativeIfBelow(fsutil.Resolve(dir, pkg)),
+		Out:     relativeIfBelow(fsutil.Resolve(dir, out)),
+	}, ok
 }
 
 // goValueFlags are the flags of go run and go tool that take a value.
