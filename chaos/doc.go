@@ -18,6 +18,10 @@
 // replicas that are unreachable or have stopped. The checkers and the Observer both compare roots with
 // check.RootTable, and check.Grounds decides the verdict (conclude.go, verdict.go).
 //
+// The subfolders have the stages of a run with faults: plan and workload describe it, sim and real run it, history
+// records it, check judges it, and report shows it. Package drill rehearses disasters, and exact makes a process
+// repeatable.
+//
 // # Invariants
 //
 //   - A round counts as compared by k replicas only after k of them have reported the same root for it (agreement.go).

@@ -73,6 +73,11 @@
 //
 // -fsmtest.seed=3 runs one seed. -fsmtest.seeds=1000 runs 1000 seeds.
 //
+// # Subfolders
+//
+// The packages below judge and internal test a raft.FSM natively for cluster fuzz and cluster drill raft. The folder
+// public has tests of open-source state machines.
+//
 // # Goroutines
 //
 // Run calls the machine from one goroutine, as raft does. Only Persist runs concurrently with Apply. Run holds the

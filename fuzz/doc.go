@@ -1,8 +1,11 @@
 // Package fuzz searches for a sequence of messages and faults that breaks an application's properties. The packages
 // below it work without the search, and imports point one way:
 //
-//	fuzzer ─▶ shrink ─▶ runner ───▶ sequence
+//	fuzz ───▶ shrink ─▶ runner ───▶ sequence
 //	   └────▶ typed ──▶ generate ─────┴─▶ value
+//
+// Of the other subfolders, application loads the programs under test, and diagnose explains the failure of a cluster.
+// Packages native and proposal learn from a Go package's unit tests.
 //
 // The main loop:
 //

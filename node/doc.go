@@ -26,18 +26,21 @@
 // This package holds configuration, start, stop and supervision. It is built from these packages, none of which imports
 // it:
 //
+//	access                certificates and tokens
 //	client                the HTTP client
 //	link                  connections and handshakes between replicas
-//	logfile               structural checks of the log file
+//	logstore              opening the log file, and its structural checks
+//	outcall               HTTP outcalls of canisters, and agreement on their responses
+//	preflight             reasons to refuse an upgrade, and warnings before a state is too large for one
+//	watch                 requests that wait until a query's answer changes
+//	internal/wal          the log, term and vote in one file
 //	internal/wire         headers, JSON types and outcomes
 //	internal/httpapi      the HTTP server
 //	internal/propose      batching, round time and read index
-//	internal/outcalls     HTTP outcalls of canisters, and agreement on their responses
 //	internal/periodic     the leader's calls of methods under //lockstep:every
 //	internal/crashloop    the round in which a replica keeps dying
 //	internal/mapping      when a quiet state is mapped from its checkpoint
 //	internal/statesync    incremental checkpoint transfer
-//	internal/upgradesize  warnings before a Go package is too large for an upgrade
 //	internal/membership   cluster identity, bootstrap and membership changes
 //	internal/raftconfig   the Raft configuration, and the rules for changing it
 //	internal/datadir      the data directory

@@ -13,6 +13,8 @@
 // Each checker has a name and a description (Doc); registry.go maps names to functions. Checkers see only events, so a
 // history yields the same verdict online and when it is checked again later.
 //
+// A RootTable compares the roots that replicas report, here and for the observer and the drills.
+//
 // # Invariants
 //
 //   - A checker that received none of its events is Unseen or Open. The run is Undecided if any checker is Open, or a

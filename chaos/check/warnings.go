@@ -124,7 +124,7 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 	}
 	all = append(all, s.watches.warnings()...)
 	for _, p := range s.cfg.Header.Parameters {
-		if p.Name == "methods left out" { // see package loadinfo
+		if p.Name == "methods left out" { // see workload.HeaderParameters
 			all = append(all, wording.Format("no message can call %s, so that code was not tested", p.Value))
 		}
 		if p.Name == "methods for Go values" {

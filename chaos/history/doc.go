@@ -14,6 +14,8 @@
 //	runner ──Add──► Recorder ──► history.jsonl, faults.jsonl ──Scanner──► checkers, report
 //	                   └──Observe──► checkers, online
 //
+// A WatchReport is the recorded outcome of a watch's poll (watch_report.go).
+//
 // # Invariants
 //
 //   - The table kindSpecs defines the fields of each kind of event. Recorder and Scanner reject events that do not

@@ -4,7 +4,8 @@
 //	a fuzzer's sequence, a test's run ──────────────▶ record.Recorder ─▶ Story ─▶ Lines, for a terminal
 //	the log of a cluster ─▶ diagnose ─▶ shrunk calls ──┘                      └─▶ HTML, JSON
 //
-// This package only holds and formats a Story, so that reports need no state machine.
+// This package does not make a Story, so that reports need no state machine. It also keeps the rounds of a chaos run,
+// from which one is made (roundlog.go).
 //
 // # Invariants
 //

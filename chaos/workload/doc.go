@@ -12,6 +12,9 @@
 // A line's calls can go through relay canisters or be signed (route.go), and a generator calls the management canister
 // (manage.go). These need principals, which follow from the order in which a run installs the modules.
 //
+// The package also has the signers' test identities (signer.go), a check of generated arguments (argcheck.go), and the
+// description of a load in a history's header (header.go).
+//
 // # Invariants
 //
 //   - A message depends only on the file's text, the modules, the seed and its position. The number of clients does not

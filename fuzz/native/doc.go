@@ -5,7 +5,7 @@
 //
 //	record ───────────▶ record/tap                    the calls that the package's unit tests make
 //	       ╰──────────▶ record/logtap                 the entries that a raft.FSM applies
-//	search ───────────▶ search/remix, search/probe    recombines those calls, and proposes sequences
+//	proposal ─────────▶ search/remix, search/probe    recombines those calls, and proposes sequences
 //	gotest                                            turns a failure into a plain Go test
 //	       ╰── wire ──╯                               what the two sides exchange
 //

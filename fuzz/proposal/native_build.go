@@ -19,7 +19,7 @@ import (
 //
 // Nothing that it returns is a verdict: the caller replays it in the module.
 //
-// Run may be called from several goroutines.
+// searchBinary.Run may be called from several goroutines.
 
 // searchBinary is the absolute path of a compiled search.
 type searchBinary string

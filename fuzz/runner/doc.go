@@ -44,7 +44,7 @@ package runner
 // Adding a check of `fuzz`:
 //
 // Such a check reports a *problem*: a warning that `--fail-on NAME` makes a violation. The short paths here are below
-// `fuzz`.
+// `fuzz/`.
 //
 //  1. In `sequence/problem.go`, add a `Problem` and its row in `problemTable`. Leave `inAll` unset. Saved sequences
 //     hold its name, so that can never change.

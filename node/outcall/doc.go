@@ -10,4 +10,6 @@
 //   - A request is sent once, on a connection of its own.
 //
 // An error matches fsm.ErrOutcallRefused if it is permanent, so that a retry would fail too.
+//
+// service.go describes the goroutines.
 package outcall

@@ -8,10 +8,13 @@
 // These checks depend on the host, or on code that may change, so they cannot be part of a round. Invariants are: see
 // package fsm/invariant. A Go package refuses the losses that only it can see by itself.
 //
+// The package also reads a module before it is proposed (readmodule.go), names the invariants that guard an upgrade
+// (guard.go), and warns before a state is too large for one (size_monitor.go).
+//
 // # Invariants
 //
 //   - The cluster's state is only read, and is never copied. So a check costs little memory, whatever the state's size.
 //   - A finding names fields, and never quotes a value: the output of a deployment is often kept.
 //
-// The package starts no goroutines.
+// Only a SizeMonitor starts a goroutine, which runs from Start until Close.
 package preflight

@@ -20,7 +20,7 @@ import (
 //
 //	state ──gostate──▶ counters of the Go heap ──estimate──▶ fuel and bytes ──half of a ceiling──▶ log, status
 //
-// It also estimates the memory that a replica needs for an upgrade, by which the leader may refuse it (peak.go).
+// It also estimates the memory that a replica needs for an upgrade, by which the leader may refuse it (size_peak.go).
 //
 // It only reads the program's memory, so it works for modules of every release, and affects no outcome. A SizeMonitor
 // has one goroutine.

@@ -10,4 +10,6 @@
 // A call in JSON is shown in its JSON.
 //
 // The output is valid UTF-8 without control characters.
+//
+// The package also rewrites arguments so that their empty slices and maps are nil, and back (omitted.go).
 package calltext

@@ -9,7 +9,7 @@
 //
 // # Invariants
 //
-//   - A decision needs only the module and the text of the trap, so all test commands agree.
+//   - A decision on a trap needs only the module and the trap's text, so all test commands agree.
 //   - A raft.FSM and a module in another language have no Rules.
 //
 // # Goroutines

@@ -8,5 +8,6 @@
 // renders the same parts for a user with a Go package. Text is verbatim unless its producer says otherwise, so a
 // finding whose parts are lost is shown in its stored spelling, and the user's text never changes.
 //
-// The package also has TrackerNote, a log message that a replica writes and its readers must recognize.
+// The package also has TrackerNote, a log message that a replica writes and its readers must recognize, and LimitHint,
+// which names the limit that made a message fail.
 package wording

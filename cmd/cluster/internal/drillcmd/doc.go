@@ -1,2 +1,3 @@
-// Package drillcmd implements "cluster drill" and its subcommands. Package drill runs the rehearsals.
+// Package drillcmd implements "cluster drill" and its subcommands, and writes their reports (report.go). Package drill
+// runs the rehearsals.
 package drillcmd

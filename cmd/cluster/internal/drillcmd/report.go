@@ -14,8 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// The files of reports present the results of `cluster drill`: as text, as one HTML page, as JSON,
-// and as JUnit cases.
+// The files *report*.go present the results of `cluster drill`: as text, as one HTML page, as JSON, and as JUnit cases.
 //
 //	drill.Result ──▶ rows ──▶ drillReport.PrintDrill, WritePage, Case
 //	all results  ──▶ drillReport.Verdict, Sentence ──▶ PrintSummary, WritePage, the exit code

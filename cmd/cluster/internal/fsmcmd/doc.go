@@ -8,7 +8,7 @@
 //
 // Any other raft.FSM is searched as a module first. Supplement then builds it natively, and judges that search's logs:
 //
-//	fuzzer.Search ──▶ logs ──▶ Supplement.Add ──▶ Outcome ──▶ the module's runner.Result (merge.go)
+//	fuzz.Search ──▶ logs ──▶ Supplement.Add ──▶ Outcome ──▶ the module's runner.Result (merge.go)
 //
 // With --upgrade-from, both ways also build the old version, and judge the upgrade before their other native checks:
 //

@@ -46,7 +46,7 @@ type Search struct {
 
 // Listener receives the events of a search. No function may be nil.
 type Listener struct {
-	// Phase is as in fuzzer.Listener. Progress gets a line about a phase that has run for so many seconds.
+	// Phase is as in fuzz.Listener. Progress gets a line about a phase that has run for so many seconds.
 	Phase    func(name string)
 	Progress func(seconds float64, line string)
 	Found    func(*runner.Failure)
