@@ -63,7 +63,7 @@ func parseOperators() (safe, trapping map[byte][]operator) {
 			for _, float := range "fd" {
 				typed := strings.NewReplacer("n", string(integer), "g", string(float)).Replace(signature)
 				into := safe
-				for _, name := range strings.Fields(names) {
+				for name := range strings.FieldsSeq(names) {
 					if name == "|" {
 						into = trapping
 						continue

@@ -70,7 +70,7 @@ func literal(t *testing.T, text string) (out []byte) {
 	t.Helper()
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
-		for _, word := range strings.Fields(line) {
+		for word := range strings.FieldsSeq(line) {
 			if s, err := strconv.Unquote(word); err == nil {
 				out = append(out, s...)
 			} else if b, err := hex.DecodeString(word); err == nil {

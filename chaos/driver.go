@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -233,12 +234,8 @@ func (d *Driver) Traffic() Traffic {
 	defer d.mu.Unlock()
 	t := d.traffic
 	t.Updates, t.Queries = map[string]uint64{}, map[string]uint64{}
-	for status, n := range d.traffic.Updates {
-		t.Updates[status] = n
-	}
-	for status, n := range d.traffic.Queries {
-		t.Queries[status] = n
-	}
+	maps.Copy(t.Updates, d.traffic.Updates)
+	maps.Copy(t.Queries, d.traffic.Queries)
 	t.Methods = d.ends.List()
 	t.Latency, t.QueryLatency = summarise(d.updates), summarise(d.queries)
 	return t

@@ -111,7 +111,7 @@ func (c *Client) startProcess(name string, serves bool, start func(*Client) http
 func (p *process) begin(incarnation int) {
 	e := p.service.run
 	c := e.newClient(0, p.name+"/"+strconv.Itoa(incarnation))
-	own := &caller{Caller: outage.Caller{Name: p.name, IsProcess: true}, service: p.service, label: p.name,
+	own := &caller{Name: p.name, IsProcess: true, service: p.service, label: p.name,
 		number: p.number}
 	own.life, own.crash = context.WithCancel(e.ctx)
 	own.ctx, own.signal = context.WithCancel(own.life)

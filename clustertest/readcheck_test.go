@@ -14,7 +14,7 @@ func TestReadCheck(t *testing.T) {
 		t.Helper()
 		_, err := c.judge(fsm.Query{}, func() (node.Answer, error) {
 			c.completed(meanwhile)
-			return node.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Round: round}}, nil
+			return node.Answer{Status: fsm.StatusReplied, Round: round}, nil
 		})
 		if errors.Is(err, errStaleRead) != wantStale {
 			t.Errorf("a query of round %d: %v", round, err)

@@ -7,7 +7,7 @@ import (
 
 func TestRecentAnswersCountTheirRejects(t *testing.T) {
 	p := pendingTable{recent: map[Ref]Answer{}}
-	long := Answer{Result: Result{Status: StatusRejected, Text: strings.Repeat("x", 1<<20)}}
+	long := Answer{Status: StatusRejected, Text: strings.Repeat("x", 1<<20)}
 	want := maxRecentBytes / len(long.Text)
 	for round := range RoundNumber(2 * want) {
 		p.keep(Ref{Round: round}, long)

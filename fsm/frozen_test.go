@@ -68,7 +68,7 @@ func TestOlderRulesKeepTheirOutcomes(t *testing.T) {
 		manage("update_settings", "settings = record { "+setting+" }")
 		manage("create_canister", "settings = opt record { "+setting+" }")
 	}
-	for _, method := range strings.Fields(`provisional_create_canister_with_cycles provisional_top_up_canister deposit_cycles
+	for method := range strings.FieldsSeq(`provisional_create_canister_with_cycles provisional_top_up_canister deposit_cycles
 		canister_info canister_metrics take_canister_snapshot load_canister_snapshot list_canister_snapshots delete_canister_snapshot
 		read_canister_snapshot_data upload_canister_snapshot_data http_request sign_with_ecdsa canister_status uninstall_code
 		stop_canister delete_canister`) {

@@ -24,7 +24,7 @@ type creation struct {
 
 // newCreation returns the defaults for a canister that a caller creates.
 func (w *roundWork) newCreation(caller []byte) creation {
-	n := creation{canisterSettings: canisterSettings{controllers: [][]byte{caller}, limits: w.next.Limits.Canister}}
+	n := creation{controllers: [][]byte{caller}, limits: w.next.Limits.Canister}
 	if w.next.Rules >= cyclesRules {
 		n.kept, n.cycles, n.minted = defaultSettings(), Cycles{Lo: InitialCycles}, true
 	}

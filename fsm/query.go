@@ -148,7 +148,7 @@ func (m *Machine) Head(name string) Head {
 		return Head{}
 	}
 
-	h := Head{Attestation: Attestation{Round: p.state.Round, Root: p.root}, Index: p.index, Time: p.state.Time}
+	h := Head{Round: p.state.Round, Root: p.root, Index: p.index, Time: p.state.Time}
 	if c := p.state.canisterNamed(name); c != nil {
 		h.Canister = c.hash
 	}

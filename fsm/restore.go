@@ -203,7 +203,7 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 func (t *CanisterTable) record() (*canisterRecord, error) {
 	h := &t.Head
 	c := &canisterRecord{ID: h.ID, Name: h.Name, Module: h.Module, CodeBytes: t.CodeBytes, Controllers: h.Controllers, Limits: h.Limits, Rules: t.Rules, Version: h.Version,
-		Life: h.Life, Timer: h.Timer, callState: callState{NextContext: h.NextContext, NextCall: h.NextCall, Stops: h.Stops}}
+		Life: h.Life, Timer: h.Timer, NextContext: h.NextContext, NextCall: h.NextCall, Stops: h.Stops}
 
 	outstanding := map[contextID]uint64{}
 	last := callID(0)

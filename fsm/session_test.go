@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -34,9 +35,7 @@ func TestSessionTableAgainstMap(t *testing.T) {
 			t.Fatalf("round %d: %d sessions, want %d", round, table.count, len(model))
 		}
 		clone := map[SessionID]uint64{}
-		for id, use := range model {
-			clone[id] = use
-		}
+		maps.Copy(clone, model)
 		history = append(history, past{table, table.root(), clone})
 	}
 	for i, p := range history {

@@ -177,10 +177,10 @@ func (q *request) takeSnapshot() (Result, error) {
 	// Store empty data as nil. CBOR encodes nil and empty slices differently, but the canister's root treats them as
 	// equal, so replicas may hold either.
 	certified := append([]byte(nil), state.CertifiedData...)
-	s := &canisterSnapshot{memories: c.memories(state), snapshotHead: snapshotHead{
+	s := &canisterSnapshot{memories: c.memories(state),
 		Number: c.profile.NextSnapshot, Time: q.next.Time, Version: c.Version, Module: c.Module, CodeBytes: c.CodeBytes,
 		Rules: c.Rules, Globals: state.Globals, CertifiedData: certified, Chunks: c.chunks.list,
-		Timer: c.Timer, LowMemory: c.LowMemory}}
+		Timer: c.Timer, LowMemory: c.LowMemory}
 	c.snapshots = append(slices.Clip(c.snapshots), s)
 	if uninstall {
 		inner := *q

@@ -15,7 +15,7 @@ import (
 
 // snapshotID returns the ID of a canister's snapshot as Candid text.
 func snapshotID(owner CanisterID, number uint64) string {
-	return blob((&canisterSnapshot{snapshotHead: snapshotHead{Number: number}}).id(owner))
+	return blob((&canisterSnapshot{Number: number}).id(owner))
 }
 
 // take takes a snapshot and returns its ID as Candid text.

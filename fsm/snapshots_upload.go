@@ -75,12 +75,11 @@ func (q *request) uploadSnapshotMetadata() (Result, error) {
 // readMetadata returns the snapshot of c that the argument of upload_canister_snapshot_metadata describes.
 func (q *request) readMetadata(c *canisterRecord) (*canisterSnapshot, error) {
 	r := newFieldReader(q.arg)
-	s := &canisterSnapshot{snapshotHead: snapshotHead{
+	s := &canisterSnapshot{
 		Number: c.profile.NextSnapshot, Time: q.next.Time, Version: c.Version, Rules: q.rules,
 		CodeBytes:     readField(r, "wasm_module_size", natUpTo(q.next.Limits.ModuleBytes)),
 		Globals:       readField(r, "globals", vectorOf(maxSnapshotGlobals, decodeGlobal)),
-		CertifiedData: append([]byte(nil), readField(r, "certified_data", candid.Raw.Blob)...),
-	}}
+		CertifiedData: append([]byte(nil), readField(r, "certified_data", candid.Raw.Blob)...)}
 	linear := readField(r, "wasm_memory_size", natUpTo(c.Limits.MemoryBytes))
 	stable := readField(r, "stable_memory_size", natUpTo(c.Limits.StableBytes))
 	var given bool

@@ -134,7 +134,7 @@ type CanisterPart struct {
 // Head returns a summary of the state, with hashes of its sessions and canisters.
 func (v *StateView) Head() StateHead {
 	s := &v.p.state
-	h := StateHead{Attestation: Attestation{Round: s.Round, Root: v.p.root}, Index: v.p.index, Time: s.Time, NextSession: s.NextSession,
+	h := StateHead{Round: s.Round, Root: v.p.root, Index: v.p.index, Time: s.Time, NextSession: s.NextSession,
 		NextCanister: s.NextCanister, Limits: s.Limits, Rules: s.Rules, Cluster: s.Cluster, Parts: s.describeParts()}
 	for i, group := range s.sessions.groups {
 		for j := range sessionFan {

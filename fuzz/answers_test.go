@@ -20,7 +20,7 @@ func TestUpgradeThatLosesState(t *testing.T) {
 	if err != nil || all.String() != "calls,fuel,memory,traps" {
 		t.Fatalf("all names %s: %v", all, err)
 	}
-	onlyInc := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc"}}}
+	onlyInc := []workload.Call{{Weight: 1, Canister: "app", Method: "inc"}}
 	r := searched(t, testConfig{Steps: 1000, FailOn: all, Calls: onlyInc}, app)
 	if wantVerdict(t, r, runner.Held, ""); len(r.Warnings) != 1 || r.Warnings[0].Problem != sequence.ProblemState {
 		t.Errorf("warnings %+v, want one about the state", r.Warnings)
@@ -95,7 +95,7 @@ func TestFailOnStateNeedsAQuery(t *testing.T) {
 
 func TestCompositeQueriesAreCompared(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue, strings.Replace(count, "_query", "_composite_query", 1))
-	onlyInc := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc"}}}
+	onlyInc := []workload.Call{{Weight: 1, Canister: "app", Method: "inc"}}
 	for _, calls := range [][]workload.Call{nil, onlyInc} {
 		r := searched(t, testConfig{FailOn: failOnState, Calls: calls}, app)
 		wantVerdict(t, r, runner.Violation, "the answer of app.count changes in an upgrade after 2 steps")

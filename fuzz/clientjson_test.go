@@ -56,7 +56,7 @@ func (c clients) target(t *testing.T, steps uint64, methods ...string) testTarge
 	cfg := testConfig{Steps: steps, Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades},
 		FailOn: sequence.Set[sequence.Problem]{sequence.ProblemTrap}}
 	for _, name := range methods {
-		cfg.Calls = append(cfg.Calls, workload.Call{Message: workload.Message{Canister: "app", Method: name}, Weight: 1})
+		cfg.Calls = append(cfg.Calls, workload.Call{Canister: "app", Method: name, Weight: 1})
 	}
 	return newTestTarget(t, cfg, runner.Canister{Module: c.Module})
 }

@@ -27,7 +27,7 @@ func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
 	const filler, notRun = "user1 calls app.pong times 30", "1 of 2 files of the corpus could not be run"
 	app := watModule(t, "app", pong, increment, xIsZero, caller("1", "", "", "(call $inc)"),
 		`(func (export "canister_update boom") unreachable)`)
-	onlyPong := []workload.Call{{Message: workload.Message{Canister: "app", Method: "pong"}, Weight: 1}}
+	onlyPong := []workload.Call{{Canister: "app", Method: "pong", Weight: 1}}
 
 	for _, tc := range []struct {
 		name, file string

@@ -184,7 +184,7 @@ func TestCorpusIsKept(t *testing.T) {
 
 func TestCallsNarrowAndMessagesSeed(t *testing.T) {
 	app := watModule(t, "app", increment, pong, xIsZero)
-	only := []workload.Call{{Message: workload.Message{Canister: "app", Method: "pong"}, Weight: 1}}
+	only := []workload.Call{{Canister: "app", Method: "pong", Weight: 1}}
 	wantVerdict(t, searched(t, testConfig{Calls: only}, app), runner.Held, "")
 	seed := []workload.Message{{Canister: "app", Method: "inc"}}
 	wantVerdict(t, searched(t, testConfig{Calls: only, Messages: seed}, app), runner.Violation, "is false")

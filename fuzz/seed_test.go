@@ -18,7 +18,7 @@ func gate(t *testing.T, invariant string) (runner.Canister, testConfig) {
 	for _, name := range []string{"a", "b", "c"} {
 		parts = append(parts, `(func (export "canister_update `+name+`")
 			(if (global.get $y) (then (call $ok)) (else (call $inc) (call $reject (i32.const 0) (i32.const 0)))))`)
-		cfg.Calls = append(cfg.Calls, workload.Call{Message: workload.Message{Canister: "app", Method: name}, Weight: 1})
+		cfg.Calls = append(cfg.Calls, workload.Call{Canister: "app", Method: name, Weight: 1})
 	}
 	return watModule(t, "app", parts...), cfg
 }

@@ -39,7 +39,7 @@ func TestSearchReportsLoneValues(t *testing.T) {
 	m.Arg, _ = candid.Encode(`(opt "counts")`, nil)
 	entry, _ := candid.Encode(`(blob "+a")`, nil)
 
-	call := workload.Call{Message: workload.Message{Canister: "app", Method: "apply", Arg: entry}, Weight: 1}
+	call := workload.Call{Canister: "app", Method: "apply", Arg: entry, Weight: 1}
 	r := searched(t, testConfig{Steps: 50, Calls: []workload.Call{call}}, runner.Canister{Module: m})
 	wantVerdict(t, r, runner.Violation, "stats.applies")
 

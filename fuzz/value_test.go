@@ -116,8 +116,8 @@ func TestShrinkingKeepsGivenArguments(t *testing.T) {
 		(func (export "canister_query invariant_zero") (call $answer (i32.eqz (global.get $y))))`),
 		`service : { inc : (nat) -> (); copy : (nat) -> (); invariant_zero : () -> (bool) query }`)
 	const seven = "DIDL\x00\x01\x7d\x07"
-	calls := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc", Arg: []byte(seven)}},
-		{Weight: 1, Message: workload.Message{Canister: "app", Method: "copy"}}}
+	calls := []workload.Call{{Weight: 1, Canister: "app", Method: "inc", Arg: []byte(seven)},
+		{Weight: 1, Canister: "app", Method: "copy"}}
 	w := newTestWorker(t, newTestTarget(t, testConfig{Calls: calls}, app), false)
 	w.Ended = nil
 	call := func(method string) sequence.Step {

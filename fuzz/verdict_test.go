@@ -76,7 +76,7 @@ func TestPlainTextIsShownAsText(t *testing.T) {
 
 func TestOnlyGuessedArgumentsAreNoted(t *testing.T) {
 	app := watModule(t, "app", increment, pong)
-	calls := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc", Arg: []byte("a")}}}
+	calls := []workload.Call{{Weight: 1, Canister: "app", Method: "inc", Arg: []byte("a")}}
 	if r := searched(t, testConfig{Steps: 50, Calls: calls}, app); strings.Contains(strings.Join(r.Notes, ""),
 		"guessed") {
 		t.Errorf("notes %q, although the argument was given", r.Notes)

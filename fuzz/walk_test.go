@@ -59,7 +59,7 @@ func TestGapsIgnoreArithmetic(t *testing.T) {
 	}
 	meter := gapMeter{amountSites: map[uint32]bool{}}
 	for range 100 { // sites are sampled
-		meter.findAmountSites(w, comparisons, tried{call: &draft{Step: sequence.Step{Arg: arg}}})
+		meter.findAmountSites(w, comparisons, tried{call: &draft{Arg: arg}})
 	}
 	if gaps := meter.gapsIn(comparisons); len(gaps) != 1 || gaps[0].closeness != 0.5 {
 		t.Errorf("gaps %v, want only that of the balance", gaps)

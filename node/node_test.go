@@ -295,7 +295,7 @@ func (c *cluster) resend(to int) {
 		c.t.Helper()
 		var response raft.AppendEntriesResponse
 		err := network.AppendEntries("", raft.ServerAddress(c.cfgs[to].ID), &raft.AppendEntriesRequest{
-			RPCHeader:    raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: leader, Addr: leader},
+			ProtocolVersion: raft.ProtocolVersionMax, ID: leader, Addr: leader,
 			Term:         status.Term,
 			PrevLogEntry: prev, PrevLogTerm: at.Term, Entries: entries}, &response)
 		if err != nil || !response.Success {

@@ -62,8 +62,7 @@ func (n *Node) Status() StatusReport {
 	if reason != nil {
 		s.Reason = reason.Error()
 	}
-	var diverged *fsm.DivergedError
-	if errors.As(reason, &diverged) {
+	if diverged, ok := errors.AsType[*fsm.DivergedError](reason); ok {
 		s.Divergence = &DivergenceReport{
 			Round:    uint64(diverged.Round),
 			FoundAt:  uint64(diverged.FoundAt),

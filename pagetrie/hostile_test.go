@@ -16,7 +16,7 @@ type forged struct {
 }
 
 func forgedBucket(keys ...uint64) *forged {
-	f := &forged{View: View{Kind: Bucket, Keys: keys}}
+	f := &forged{Kind: Bucket, Keys: keys}
 	for _, k := range keys {
 		f.Hashes = append(f.Hashes, Hash{byte(k), 1})
 	}
@@ -24,7 +24,7 @@ func forgedBucket(keys ...uint64) *forged {
 }
 
 func forgedLeaf(base uint64, used uint32) *forged {
-	f := &forged{View: View{Kind: Leaf, Base: base, Used: used}}
+	f := &forged{Kind: Leaf, Base: base, Used: used}
 	for i := range bitmap(used).count() {
 		f.Hashes = append(f.Hashes, Hash{byte(i), 2})
 	}
@@ -32,7 +32,7 @@ func forgedLeaf(base uint64, used uint32) *forged {
 }
 
 func forgedBranch(base uint64, shift uint8, kids map[uint]*forged) *forged {
-	f := &forged{View: View{Kind: Branch, Base: base, Shift: shift}}
+	f := &forged{Kind: Branch, Base: base, Shift: shift}
 	var d digester
 	for _, s := range slices.Sorted(maps.Keys(kids)) {
 		f.Used |= uint32(bit(s))

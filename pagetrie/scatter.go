@@ -1,5 +1,7 @@
 package pagetrie
 
+import "slices"
+
 // batch is the number of entries inserted at a time: enough for their cache misses to overlap, and few enough for the
 // prefetched nodes to stay in the L1 cache.
 const batch = 64
@@ -15,10 +17,8 @@ func scattered(n, into node) (*inner, bool) {
 	if y, ok := into.(*inner); !ok || y.shift < x.shift {
 		return nil, false
 	}
-	for _, kid := range x.kids.mixed {
-		if heavy(kid) {
-			return nil, false
-		}
+	if slices.ContainsFunc(x.kids.mixed, heavy) {
+		return nil, false
 	}
 	return x, true
 }

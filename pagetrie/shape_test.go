@@ -46,7 +46,7 @@ func picture(b *strings.Builder, n node, indent string) {
 // parseKeys reads words like 5, 0x20 and 8-30: keys, each with itself plus add as its value.
 func parseKeys(t *testing.T, input string, add uint64) []Entry {
 	var entries []Entry
-	for _, word := range strings.Fields(input) {
+	for word := range strings.FieldsSeq(input) {
 		lo, hi, isRun := strings.Cut(word, "-")
 		from, err := strconv.ParseUint(lo, 0, 64)
 		to := from

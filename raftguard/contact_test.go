@@ -26,7 +26,7 @@ func (a *answering) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft
 // then. When the response arrives does not matter.
 func TestContactsCountFromWhenTheyWereSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := &answering{pulse: pulse{rpcs: make(chan raft.RPC)}, term: 3}
+		network := &answering{rpcs: make(chan raft.RPC), term: 3}
 		transport := heard(network, &installGuard{base: func() *logBase { return nil }})
 		defer transport.Close()
 		send := func() (sent time.Time) {

@@ -57,7 +57,7 @@ type programs []*program
 func newPrograms(t *testing.T, n int) (all programs, servers []raft.Server) {
 	for i := range n {
 		name := fmt.Sprint("n", i)
-		p := &program{Server: raft.Server{ID: raft.ServerID(name), Address: raft.ServerAddress(name)},
+		p := &program{ID: raft.ServerID(name), Address: raft.ServerAddress(name),
 			stores: boltStores(t), snapshots: raft.NewInmemSnapshotStore()}
 		t.Cleanup(func() { p.stop(t) })
 		all, servers = append(all, p), append(servers, p.Server)

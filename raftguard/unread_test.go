@@ -27,7 +27,7 @@ func TestSnapshotOfAnotherProtocol(t *testing.T) {
 	leader, bare, guarded := listen(), listen(), listen()
 	snapshot := bytes.Repeat([]byte{0xff}, 64<<20) // more than a connection's buffers hold
 	send := func(to *raft.NetworkTransport) error {
-		req := &raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 1}, Term: 2, LastLogIndex: 9, Size: int64(len(snapshot))}
+		req := &raft.InstallSnapshotRequest{ProtocolVersion: 1, Term: 2, LastLogIndex: 9, Size: int64(len(snapshot))}
 		return leader.InstallSnapshot("f", to.LocalAddr(), req, new(raft.InstallSnapshotResponse), bytes.NewReader(snapshot))
 	}
 	conf := raft.DefaultConfig()

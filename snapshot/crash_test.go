@@ -226,7 +226,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	last := uint64(0)
 	for n := range len(s.fs.journal) + 1 {
 		last = max(last, returned[n])
-		for mode := loseAll; mode < crashModes; mode++ {
+		for mode := range crashModes {
 			for seed := range rounds {
 				if mode != tearRandomly && seed > 0 {
 					break

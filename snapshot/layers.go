@@ -25,8 +25,8 @@ func (e extent) part(lo, hi uint64) extent {
 // base+i. The cost is proportional to the number of ranges.
 func overlay(layers []*pageIndex, base int) []extent {
 	var seen []extent
-	for i := len(layers) - 1; i >= 0; i-- {
-		seen = under(seen, layers[i].ranges, base+i)
+	for i, layer := range slices.Backward(layers) {
+		seen = under(seen, layer.ranges, base+i)
 	}
 	return seen
 }

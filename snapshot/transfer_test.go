@@ -181,8 +181,7 @@ func TestTransferResumes(t *testing.T) {
 			cut := rng.IntN(len(delta))
 			var got Progress
 			err := transfer.Receive(bytes.NewReader(delta[:cut]), admitAll, func(q Progress) { got = q })
-			var fault *StreamFault
-			if !errors.As(err, &fault) {
+			if _, ok := errors.AsType[*StreamFault](err); !ok {
 				t.Fatalf("seed %d: cut at %d: %v", seed, cut, err)
 			}
 			sent += got.Pages
@@ -258,8 +257,7 @@ func TestForgedDelta(t *testing.T) {
 		manifest := int(binary.LittleEndian.Uint32(delta[16:]))
 		forge(delta, delta[deltaHeadBytes+manifest+len(p.newest.Table):])
 		err := transfer.Receive(bytes.NewReader(delta), admitAll, nil)
-		var fault *StreamFault
-		if !errors.As(err, &fault) {
+		if _, ok := errors.AsType[*StreamFault](err); !ok {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err := transfer.Close(); err != nil {

@@ -31,7 +31,7 @@ func (p *Program) Metered() []byte { return p.metered(nil) }
 
 // metered is Metered, with probes unless pr is nil.
 func (p *Program) metered(pr *prober) []byte {
-	m := &meter{rewriter: rewriter{module: &module{}, p: p, added: make(map[string]uint32)}, prober: pr}
+	m := &meter{module: &module{}, p: p, added: make(map[string]uint32), prober: pr}
 	var order []sectionID
 	var contents [len(sections)][]byte
 	for r := (&reader{data: p.Wasm, pos: len(magic), end: len(p.Wasm)}); r.left() > 0; {

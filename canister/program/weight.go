@@ -1,6 +1,9 @@
 package program
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // The size of a function's native stack frame depends on the engine's version and settings, so the limit on stack depth
 // counts an engine-independent weight instead.
@@ -180,10 +183,8 @@ func (m *module) walk(r *reader, b body, typ FuncType, f *flow) survey {
 
 func hasVector(t FuncType) bool {
 	for _, list := range [][]ValType{t.Params, t.Results} {
-		for _, v := range list {
-			if v == V128 {
-				return true
-			}
+		if slices.Contains(list, V128) {
+			return true
 		}
 	}
 	return false

@@ -81,10 +81,10 @@ func TestOccasions(t *testing.T) {
 func testOccasions(t *testing.T, allowed map[string]string, rules uint64) {
 	for names, from := range allowed {
 		want := Occasion(0)
-		for _, letter := range strings.Fields(from) {
+		for letter := range strings.FieldsSeq(from) {
 			want |= letters[letter]
 		}
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			f := narrow.index[importName{"ic0", name}]
 			if f == nil {
 				t.Fatalf("no %s", name)

@@ -97,8 +97,7 @@ func (c *replayed) run(ctx context.Context) Finding {
 			}
 			return nil
 		})
-		var m mismatch
-		if errors.As(err, &m) {
+		if m, ok := errors.AsType[mismatch](err); ok {
 			f.State, f.Violation = Broken, m.Violation
 			return f
 		}

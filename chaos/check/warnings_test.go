@@ -43,7 +43,7 @@ func TestWarnings_RoundWithRepliesAndFailures(t *testing.T) {
 		{"one mixed round", "r1 r2 t2 t2 t2 t2 t2 t2", ""},
 	} {
 		var h calls
-		for _, answer := range strings.Fields(c.answers) {
+		for answer := range strings.FieldsSeq(c.answers) {
 			h.add("c.put", history.Update, history.OK, map[byte]string{'r': "replied", 't': "trapped: full"}[answer[0]])
 			h[len(h)-1].Round = uint64(answer[1] - '0')
 		}

@@ -28,7 +28,7 @@ func TestReportsSurviveAHistory(t *testing.T) {
 func TestTotalsKeepAFewDistinctWarnings(t *testing.T) {
 	var run, all WatchTotals
 	run.Add(WatchReport{})
-	for _, w := range strings.Fields("a b a c d e f") {
+	for w := range strings.FieldsSeq("a b a c d e f") {
 		run.Add(WatchReport{IsJudged: true, Warning: w})
 	}
 

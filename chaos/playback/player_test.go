@@ -2,6 +2,7 @@ package playback
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,9 +53,9 @@ func play(t *testing.T, s Sequence, clock Clock, serve func(method, arg string) 
 		for _, c := range clients {
 			sent = append(sent, c.Next())
 		}
-		for i := len(sent) - 1; i >= 0; i-- {
+		for i, m := range slices.Backward(sent) {
 			r := fsm.Result{Status: fsm.StatusRejected}
-			if m := sent[i]; m.Caller == nil {
+			if m.Caller == nil {
 				calls[m.Method]++
 				r.Reply = []byte(serve(m.Method, string(m.Arg)))
 				if len(r.Reply) > 0 {

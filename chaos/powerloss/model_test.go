@@ -140,7 +140,7 @@ func TestSeedDecidesTheOutcome(t *testing.T) {
 	}
 	tear := func(seed uint64) string {
 		prepare("")
-		for _, name := range strings.Fields("a b c d e f g h") {
+		for name := range strings.FieldsSeq("a b c d e f g h") {
 			put("d/"+name, "ABCDEFGHIJ")
 		}
 		value(Tear("d", seed))

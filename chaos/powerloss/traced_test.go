@@ -78,7 +78,7 @@ func syncPath(path string) {
 func prepare(picture string) {
 	must(os.RemoveAll("d"))
 	must(os.Mkdir("d", 0o755))
-	for _, entry := range strings.Fields(picture) {
+	for entry := range strings.FieldsSeq(picture) {
 		if name, letters, isFile := strings.Cut(entry, "="); isFile {
 			put("d/"+name, letters)
 		} else {

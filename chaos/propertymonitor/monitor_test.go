@@ -54,7 +54,7 @@ func (f *fake) Step(context.Context) (fsm.MachineStatus, error) {
 	if f.timer != nil {
 		c.Timer = uint64(f.timer(f.now()))
 	}
-	return fsm.MachineStatus{Attestation: fsm.Attestation{Round: f.round}, Time: int64(f.now()),
+	return fsm.MachineStatus{Round: f.round, Time: int64(f.now()),
 		Canisters: []fsm.CanisterStatus{c}}, nil
 }
 

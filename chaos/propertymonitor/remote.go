@@ -97,7 +97,7 @@ func (*Remote) Skip(time.Duration) bool { return false }
 // statusOf converts a replica's status report to the parts of fsm.MachineStatus that Finish needs: the round, its time,
 // and each canister's pending calls and timers.
 func statusOf(s *node.StatusReport) fsm.MachineStatus {
-	status := fsm.MachineStatus{Attestation: fsm.Attestation{Round: fsm.RoundNumber(s.Round)}, Time: s.Time}
+	status := fsm.MachineStatus{Round: fsm.RoundNumber(s.Round), Time: s.Time}
 	for _, c := range s.Canisters {
 		life := fsm.Stopped
 		if c.Life == fsm.Running.String() {

@@ -188,8 +188,7 @@ func (c *caller) roundTrip(q *request, r *http.Request) (history.Event, fsm.Stat
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			e.Outcome = history.Refused
 		}
-		var u *url.Error
-		if errors.As(err, &u) {
+		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err
 		}
 		e.Text = err.Error()

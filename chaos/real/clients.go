@@ -86,7 +86,7 @@ func startClients(r *run, w *sender.Work, c *caller) *clients {
 func (cs *clients) upgrade() {
 	spec := &cs.work.Spec
 	cl := &client{clients: cs, number: spec.Clients + 2, replica: 1, random: rand.New(rand.NewPCG(spec.Seed, 1<<32))}
-	u := &sender.Upgrader{Client: sender.Client{Work: cs.work, Line: cl}, Monitor: cs.run.monitor,
+	u := &sender.Upgrader{Work: cs.work, Line: cl, Monitor: cs.run.monitor,
 		Record: cs.run.record, Sleep: func(d time.Duration) bool { return ctxwait.Sleep(cs.ctx, d) && cs.ctx.Err() == nil }}
 	u.Run()
 }

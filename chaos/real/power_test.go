@@ -53,7 +53,7 @@ at 900ms for 60ms crash nodes=all power=torn
 // runPowerPlan runs powerFaults exactly, without the syncs that match a pattern. It returns the history's text too.
 func runPowerPlan(t *testing.T, replica string, seed int, pattern string) (real.ExactResult, string) {
 	t.Helper()
-	o := real.ExactOptions{Options: real.Options{Args: []string{"test", replica}, Dir: t.TempDir()}}
+	o := real.ExactOptions{Args: []string{"test", replica}, Dir: t.TempDir()}
 	return runExactly(t, fmt.Sprintf(calmPlan, seed, "1200ms")+powerFaults, o, matching(pattern))
 }
 
@@ -150,7 +150,7 @@ func TestPowerLossFindsMissingSyncs(t *testing.T) {
 // The plan has no crash, so only the power loss at the end of every run can find the missing sync. Replica 1 has had a
 // corrupt checkpoint, which must not exempt its later ones.
 func TestLastPowerLossChecksEveryReplica(t *testing.T) {
-	o := real.ExactOptions{Options: real.Options{Args: []string{"test", asReplica}, Dir: t.TempDir()}}
+	o := real.ExactOptions{Args: []string{"test", asReplica}, Dir: t.TempDir()}
 	source := fmt.Sprintf(calmPlan, 1, "1200ms") + "at 500ms corrupt-checkpoint nodes=1\n"
 	result, _ := runExactly(t, source, o, matching(`^n1/.*/manifest `))
 	if v := result.Verdict; result.Struck != 1 || !strings.Contains(v.Sentence, "a power loss took data that node 1") {
@@ -159,7 +159,7 @@ func TestLastPowerLossChecksEveryReplica(t *testing.T) {
 }
 
 func TestViolationInSecondRunIsReported(t *testing.T) {
-	o := real.ExactOptions{Options: real.Options{Args: []string{"test", asReplica}, Dir: t.TempDir()}, Twice: true}
+	o := real.ExactOptions{Args: []string{"test", asReplica}, Dir: t.TempDir(), Twice: true}
 	inSecondRun := func(s powerloss.Sync) bool {
 		return report.Occupied(o.Dir) != "" && strings.HasSuffix(s.Path, "/manifest")
 	}

@@ -37,7 +37,7 @@ func TestWhatASimulationThatDiedHadRecorded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, at := range map[string]time.Duration{path: l.Events[len(l.Events)-1].At, "": 0, path + ".none": 0} {
-		o := Outcome{Job: Job{History: path}, Output: "panic: the heap is gone\n\ngoroutine 1 [running]:\n"}
+		o := Outcome{History: path, Output: "panic: the heap is gone\n\ngoroutine 1 [running]:\n"}
 		if err := o.handleExit(errors.New("exit status 2")); err != nil {
 			t.Fatal(err)
 		}

@@ -96,7 +96,7 @@ func (c *injector) startReplicas(nodes []int) {
 func (c *injector) crashIn(f injection) endFunc {
 	var waiting []*armedCrash
 	for _, n := range f.nodes {
-		a := &armedCrash{Trap: ground.Trap{Fault: f.Fault}, fault: f.number}
+		a := &armedCrash{Fault: f.Fault, fault: f.number}
 		waiting = append(waiting, a)
 		c.members[n-1].arm(a)
 	}

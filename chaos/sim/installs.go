@@ -109,7 +109,7 @@ func (c *injector) oldestInstall(to int) *savedInstall {
 	term := c.leaderTerm
 	c.mu.Unlock()
 	id := []byte(ground.ServerID(leader))
-	return &savedInstall{leader, &raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: id, Addr: id},
+	return &savedInstall{leader, &raft.InstallSnapshotRequest{ProtocolVersion: raft.ProtocolVersionMax, ID: id, Addr: id,
 		SnapshotVersion: meta.Version, Term: term, Leader: id, LastLogIndex: meta.Index, LastLogTerm: meta.Term,
 		Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex, Size: meta.Size}, read}
 }

@@ -68,8 +68,8 @@ func TestStalledRunIsEnded(t *testing.T) {
 
 // The child reports progress while it runs and while it replays the log, when virtual time has stopped.
 func TestChildSendsHeartbeats(t *testing.T) {
-	o := Outcome{Job: Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=1s quiet=10s\n"+
-		"workload name=small clients=1 rate=200\nreplica 1\n")}}
+	o := Outcome{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=1s quiet=10s\n"+
+		"workload name=small clients=1 rate=200\nreplica 1\n")}
 	d, err := testPool(t).newChildDir(&o, request{Plan: o.Plan.String(), Turn: o.Turn.encode()})
 	if err != nil {
 		t.Fatal(err)

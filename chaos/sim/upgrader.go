@@ -18,7 +18,7 @@ func (cs *clients) startUpgrader() {
 	w := &c.plan.Workload
 	cl := &client{clients: cs, number: w.Clients + 2 + readerCount(w), rng: c.rng.fork()}
 	sleep := func(d time.Duration) bool { return ground.Sleep(d, cs.stop) && !c.isCalm() }
-	u := &sender.Upgrader{Client: sender.Client{Work: c.work, Line: cl}, Monitor: c.properties.monitor,
+	u := &sender.Upgrader{Work: c.work, Line: cl, Monitor: c.properties.monitor,
 		Record: c.record, Sleep: sleep}
 	cs.wg.Go(u.Run)
 }

@@ -24,7 +24,7 @@ type source struct {
 
 func result(json string, index uint64) fsm.QueryResult {
 	reply := codec.JSONReply{Text: []byte(json)}.Append(nil)
-	return fsm.QueryResult{Index: index, Result: fsm.Result{Status: fsm.StatusReplied, Reply: reply}}
+	return fsm.QueryResult{Index: index, Status: fsm.StatusReplied, Reply: reply}
 }
 
 func (s source) Query(q fsm.Query) (fsm.QueryResult, error) {

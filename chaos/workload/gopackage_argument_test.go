@@ -11,10 +11,10 @@ import (
 func TestGeneratedCallsUseTheSource(t *testing.T) {
 	section := hints.Section{Places: []hints.Place{
 		{Method: "add", Path: []string{"0", hints.Element, "kind"},
-			Hint: hints.Hint{Declared: hints.Constants{Integers: []int64{1001, 1002}}}},
-		{Method: "add", Path: []string{"0", hints.Element, "key"}, Hint: hints.Hint{Length: 5}},
+			Declared: hints.Constants{Integers: []int64{1001, 1002}}},
+		{Method: "add", Path: []string{"0", hints.Element, "key"}, Length: 5},
 		{Method: "add", Path: []string{"0", hints.Element, "level"},
-			Hint: hints.Hint{Declared: hints.Constants{Integers: []int64{70, 71}}, Closed: true}},
+			Declared: hints.Constants{Integers: []int64{70, 71}}, Closed: true},
 	}}
 	sections := goMarker + fmt.Sprintf(`(@custom "icp:private %s" %q) (@custom "icp:private %s" %q)`,
 		hints.Metadata, section.Encode(), hints.ConstantsMetadata, `{"strings":["root"]}`)

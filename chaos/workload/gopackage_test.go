@@ -79,7 +79,7 @@ func TestCallsOfAGoPackageFindTheLeaseBug(t *testing.T) {
 const mixedParams = `text, int16, blob, vec record { text; opt nat64 }, record { "time.Duration" : int64 }`
 
 func TestHotValuesAreFrequentButNotAll(t *testing.T) {
-	calls := []Call{{Message: Message{Canister: "m", Method: "set"}, Weight: 1, Draw: true}}
+	calls := []Call{{Canister: "m", Method: "set", Weight: 1, Draw: true}}
 	next := generatedArgs(t, moduleWith(t, goMarker, mixedParams, "set"), calls, 1)
 	var all strings.Builder
 	for range 1000 {

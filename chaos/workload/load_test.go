@@ -42,9 +42,9 @@ func loadOf(t *testing.T, calls []Call, seed uint64) (*Load, []Message) {
 }
 
 func TestLoadOfCalls(t *testing.T) {
-	calls := []Call{{Message: Message{Canister: "own", Method: "put"}, Weight: 3, Draw: true},
-		{Message: Message{Canister: "own", Method: "inc", Arg: []byte("raw")}, Weight: 1},
-		{Message: Message{Canister: "own", Method: "get", Query: true}, Weight: 1, Draw: true}}
+	calls := []Call{{Canister: "own", Method: "put", Weight: 3, Draw: true},
+		{Canister: "own", Method: "inc", Arg: []byte("raw"), Weight: 1},
+		{Canister: "own", Method: "get", Query: true, Weight: 1, Draw: true}}
 	l, messages := loadOf(t, calls, 7)
 	count, args := map[string]int{}, map[string]bool{}
 	for _, m := range messages {

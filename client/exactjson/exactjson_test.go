@@ -182,7 +182,7 @@ var localMeanTime = time.FixedZone("LMT", -17762)
 func pointerToCopy(v any) any { return pointerTo(reflect.ValueOf(v)) }
 
 func TestForms(t *testing.T) {
-	cyclic := &outer{inner: inner{Name: "\xff"}, Hidden: "a"}
+	cyclic := &outer{Name: "\xff", Hidden: "a"}
 	cyclic.Up = cyclic
 
 	for _, c := range []struct {

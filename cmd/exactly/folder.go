@@ -26,7 +26,7 @@ func emptyFolder(o *config, seed uint64) (*folder, error) {
 	fmt.Fprintln(h, seed, here, filepath.Base(o.program[0]), strings.Join(o.program[1:], "\x00"))
 	all := filepath.Join(os.TempDir(), fmt.Sprintf("exactly-%d", os.Getuid()))
 	const most = 1000
-	for i := uint64(0); i < most; i++ { // names are short: a socket's path may have 107 bytes
+	for i := range uint64(most) { // names are short: a socket's path may have 107 bytes
 		path := filepath.Join(all, fmt.Sprintf("%08x", uint32(h.Sum64()>>32+i)))
 		lock, err := lockFile(path + ".lock")
 		if errors.Is(err, fsutil.ErrLocked) {

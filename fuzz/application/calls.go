@@ -37,7 +37,7 @@ func parseCalls(updates, queries []string, modules []workload.Module) (calls []w
 
 // parseCall reads [WEIGHT] [NAME.]METHOD [ARG].
 func parseCall(text string, modules []workload.Module, query bool) (call workload.Call, err error) {
-	call = workload.Call{Message: workload.Message{Query: query}, Weight: 1}
+	call = workload.Call{Query: query, Weight: 1}
 	word, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
 	if n, err := strconv.Atoi(word); err == nil {
 		if n < 1 || n > 1_000_000 {

@@ -53,7 +53,7 @@ func TestParseCall(t *testing.T) {
 			}
 			continue
 		}
-		want := workload.Call{Message: workload.Message{Canister: c.canister, Method: c.method, Arg: call.Arg, Query: c.query}, Weight: c.weight, Draw: c.draw}
+		want := workload.Call{Canister: c.canister, Method: c.method, Arg: call.Arg, Query: c.query, Weight: c.weight, Draw: c.draw}
 		if err != nil || string(call.Arg) != c.arg || call.Canister != want.Canister || call.Method != want.Method ||
 			call.Query != want.Query || call.Weight != want.Weight || call.Draw != want.Draw {
 			t.Errorf("%q: got %+v, %v; want %+v with %q", c.text, call, err, want, c.arg)

@@ -46,7 +46,7 @@ func TestOnlyMessagesThatRanAreTakenFromARound(t *testing.T) {
 		}
 	}
 
-	p := &player{diagnoser: &diagnoser{failure: failure{canister: "app"}}}
+	p := &player{diagnoser: &diagnoser{canister: "app"}}
 	var shown, listed []string
 	for _, e := range p.eventsOf(round, result) {
 		shown = append(shown, e.Method)
@@ -154,7 +154,7 @@ func TestLastCallOfARoundHasItsOutput(t *testing.T) {
 	for calls := 1; calls <= 2; calls++ {
 		round := &fsm.Round{Messages: slices.Repeat([]fsm.Message{update("add")}, calls)}
 		result := &fsm.RoundResult{Round: 7, Results: slices.Repeat([]fsm.Result{replied}, calls)}
-		p := &player{diagnoser: &diagnoser{failure: failure{canister: "app"}}, printed: []string{"adding"}}
+		p := &player{diagnoser: &diagnoser{canister: "app"}, printed: []string{"adding"}}
 
 		for i, e := range p.eventsOf(round, result) {
 			if isLast := i == calls-1; slices.Equal(e.Log, p.printed) != isLast {

@@ -14,8 +14,8 @@ func TestLogOfARealRunLeadsFromItsStartToTheRound(t *testing.T) {
 	dir := t.TempDir()
 	w := story.NewRoundWriter(filepath.Join(dir, story.RoundsFolder))
 	for n := range byte(5) {
-		w.Add(story.Round{Head: story.Head{Number: uint64(n + 1), Index: uint64(n + 11),
-			Before: pagetrie.Hash{n}, After: pagetrie.Hash{n + 1}}})
+		w.Add(story.Round{Number: uint64(n + 1), Index: uint64(n + 11),
+			Before: pagetrie.Hash{n}, After: pagetrie.Hash{n + 1}})
 	}
 
 	for _, c := range []struct {

@@ -40,7 +40,7 @@ func (c *Codec) Parse(name string, file []byte) (*Sequence, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	p := &parser{versions: versions{codec: c}, sequence: Sequence{Name: name}, labels: map[int]bool{}}
+	p := &parser{codec: c, sequence: Sequence{Name: name}, labels: map[int]bool{}}
 	number, begun := 0, false
 	for line := range strings.Lines(string(text)) {
 		number++

@@ -20,7 +20,7 @@ func (j *judge) compareVariables() error {
 		return nil
 	}
 	after := func(n int, changes []gostate.Change) *difference {
-		return j.difference(t.first+n, gostate.TwinChanges{Changes: gostate.Changes{List: changes}})
+		return j.difference(t.first+n, gostate.TwinChanges{List: changes})
 	}
 
 	last := len(t.outcomes) - 1

@@ -187,8 +187,8 @@ func TestValidatedFieldsAreLearned(t *testing.T) {
 		service : { book : (record { kind : text; plate : text; contact : text; key : blob; from : Time; to : Time }) -> () }`}
 	p.hints = hints.Section{Patterns: []string{pattern}, Places: []hints.Place{
 		{Method: "book", Path: []string{"0", "kind"},
-			Hint: hints.Hint{Type: "p.Kind", Declared: hints.Constants{Strings: []string{"van", "car"}}}},
-		{Method: "book", Path: []string{"0", "key"}, Hint: hints.Hint{Length: 16}},
+			Type: "p.Kind", Declared: hints.Constants{Strings: []string{"van", "car"}}},
+		{Method: "book", Path: []string{"0", "key"}, Length: 16},
 	}}
 
 	plate := regexp.MustCompile(pattern)

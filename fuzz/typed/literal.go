@@ -16,7 +16,7 @@ import (
 type choices []choice
 
 func (list *choices) add(g group, prior float64, generate func(b *builder, out []byte) []byte) {
-	*list = append(*list, choice{rate: rate{prior: prior}, group: g, generate: generate})
+	*list = append(*list, choice{prior: prior, group: g, generate: generate})
 }
 
 // scale multiplies the priors of the choices so far.

@@ -1,6 +1,10 @@
 package typed
 
-import "github.com/lockstep-raft/lockstep/goprogram/module/value"
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/goprogram/module/value"
+)
 
 // linkReach is the number of calls whose values an argument can have.
 const linkReach = 64
@@ -51,8 +55,8 @@ func (m *memory) findLatest() {
 	}
 	clear(m.latest)
 
-	for age := len(m.calls) - 1; age >= 0; age-- {
-		for _, f := range m.calls[age] {
+	for age, fields := range slices.Backward(m.calls) {
+		for _, f := range fields {
 			if f.isID && !f.place.method.Query {
 				m.latest[f.hash] = age
 			}

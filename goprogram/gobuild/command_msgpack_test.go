@@ -20,8 +20,8 @@ func TestMessagePackOfOtherEncodersIsRecognized(t *testing.T) {
 		"default": {}, "extensions": {WriteExt: true}, "arrays": arrays, "binary time": binaryTime}
 
 	put := styles.Put{Key: "k", Value: "v"}
-	wide := styles.Packed{Put: &put, Small: "s", Tagged: -300, Any: 7, Wide: styles.Wide{
-		Blob: []byte{0xff}, At: time.Unix(1e9, 5), ByID: map[int][]styles.Put{1: {put}}}}
+	wide := styles.Packed{Put: &put, Small: "s", Tagged: -300, Any: 7,
+		Blob: []byte{0xff}, At: time.Unix(1e9, 5), ByID: map[int][]styles.Put{1: {put}}}
 
 	for name, h := range handles {
 		h.Raw = true

@@ -71,12 +71,12 @@ func TestInputs(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := in.paths()
-			for _, name := range strings.Fields(c.want) {
+			for name := range strings.FieldsSeq(c.want) {
 				if !slices.Contains(got, filepath.Join(root, name)) {
 					t.Errorf("%s is not among %q", name, got)
 				}
 			}
-			for _, name := range strings.Fields(c.unwanted) {
+			for name := range strings.FieldsSeq(c.unwanted) {
 				if slices.Contains(got, filepath.Join(root, name)) {
 					t.Errorf("%s is an input", name)
 				}

@@ -11,7 +11,7 @@ import (
 )
 
 func (s *source) newDeriver() *derive.Deriver {
-	return &derive.Deriver{Source: derive.Source{Code: s.Code, Texts: s.parserTexts}}
+	return &derive.Deriver{Code: s.Code, Texts: s.parserTexts}
 }
 
 // jsonTable describes the methods for which a call in JSON can differ from one in Candid. It returns nil if there are

@@ -34,7 +34,7 @@ func newReplica(t *testing.T) *replica {
 		debug.SetMemoryLimit(limit)
 	})
 
-	r := &replica{fakeSystem: fakeSystem{version: 1, maxStablePages: 100}, t: t}
+	r := &replica{version: 1, maxStablePages: 100, t: t}
 	r.link()
 	r.instantiate()
 	return r

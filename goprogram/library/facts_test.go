@@ -27,7 +27,7 @@ func TestEachNameHasNearMisses(t *testing.T) {
 	for title, fact := range facts {
 		for _, l := range table {
 			pkg := path.Join(l.Path, l.main)
-			for _, name := range strings.Fields(fact.names(l)) {
+			for name := range strings.FieldsSeq(fact.names(l)) {
 				if !fact.holds(pkg, name) || !fact.holds(path.Join(l.Path, "v2", l.main), name) {
 					t.Errorf("%s(%s, %s) is false", title, pkg, name)
 				}
@@ -83,7 +83,7 @@ func TestFactsBesideTheirLookalikes(t *testing.T) {
 		{isLocal, "google.golang.org/protobuf/types/known/timestamppb", "", "Timestamp"},
 		{isLocal, "example.com/audit", "", "Logger"},
 	} {
-		for _, name := range strings.Fields(tc.yes + " " + tc.no) {
+		for name := range strings.FieldsSeq(tc.yes + " " + tc.no) {
 			if got := tc.holds(tc.pkg, name); got != has(tc.yes, name) {
 				t.Errorf("%s.%s: got %t", tc.pkg, name, got)
 			}

@@ -182,8 +182,7 @@ func machine() Machine {
 
 // shortMessage abbreviates an error for a table.
 func shortMessage(err error) string {
-	var m *memstore.MapError
-	if errors.As(err, &m) {
+	if m, ok := errors.AsType[*memstore.MapError](err); ok {
 		return fmt.Sprintf("%s: errno %d", m.Op, int(m.Errno))
 	}
 	return err.Error()

@@ -90,8 +90,7 @@ func checkFile(path string, c boltChecker) error {
 		c.file, c.size = file, uint64(info.Size())
 		err = c.check()
 	}
-	var corruption *DamageError
-	if errors.As(err, &corruption) {
+	if corruption, ok := errors.AsType[*DamageError](err); ok {
 		corruption.Path = path
 		return corruption
 	}

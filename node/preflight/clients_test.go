@@ -67,7 +67,7 @@ func TestRenumbering(t *testing.T) {
 
 func TestSuccessor(t *testing.T) {
 	place := func(method, enum string) hints.Place {
-		return hints.Place{Method: method, Result: true, Path: []string{"0", "status"}, Hint: hints.Hint{Enum: enum}}
+		return hints.Place{Method: method, Result: true, Path: []string{"0", "status"}, Enum: enum}
 	}
 	old := place("get", "desk.Status")
 	for name, tc := range map[string]struct {

@@ -97,7 +97,7 @@ func (l *leader) Query(q fsm.Query) (r fsm.QueryResult, _ error) {
 
 	found := l.records[string(q.Arg)]
 	r = fsm.QueryResult{Index: l.head.Index, Time: l.head.Time, WantsRecentTime: !found.until.IsZero(),
-		Result: fsm.Result{Status: fsm.StatusReplied, Round: l.head.Round, Fuel: found.fuel}}
+		Status: fsm.StatusReplied, Round: l.head.Round, Fuel: found.fuel}
 	if q.MaxFuel != 0 && found.fuel > q.MaxFuel {
 		r.Status, r.Fuel = fsm.StatusOutOfFuel, q.MaxFuel
 		return r, l.broken

@@ -72,7 +72,7 @@ type follower struct {
 }
 
 func newFollower(w *archive.Writer, c *Config) *follower {
-	f := &follower{cluster: cluster{Config: c}, archive: w, holds: make(chan holdRequest, 1)}
+	f := &follower{Config: c, archive: w, holds: make(chan holdRequest, 1)}
 	f.replay.round, _ = w.NewestBase()
 	return f
 }

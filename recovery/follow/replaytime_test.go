@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/recovery/archive"
 )
 
@@ -46,8 +45,8 @@ func TestSlowRoundsAskForBases(t *testing.T) {
 
 func TestReplayTimeAcrossLeaders(t *testing.T) {
 	status := func(name string, round, applied uint64, seconds float64) *replica {
-		return &replica{StatusReport: node.StatusReport{Node: name, Round: round, RoundsApplied: applied,
-			ApplySeconds: seconds}}
+		return &replica{Node: name, Round: round, RoundsApplied: applied,
+			ApplySeconds: seconds}
 	}
 
 	estimate := replayTime{round: 90}

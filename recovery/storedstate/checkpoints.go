@@ -105,7 +105,7 @@ func (f *finder) openCheckpoints(paths []string) (opened []candidate) {
 	for _, path := range slices.Backward(paths) { // a merged checkpoint sorts after the one that it supersedes
 		m, err := replicadir.ReadManifest(path)
 		if err == nil {
-			opened = append(opened, candidate{checkpoint: path, position: position{term: m.Term, index: m.Index},
+			opened = append(opened, candidate{checkpoint: path, term: m.Term, index: m.Index,
 				round: m.Round, cluster: clusterID{name: m.Cluster}})
 		} else if _, gone := os.Stat(path); !errors.Is(gone, fs.ErrNotExist) { // a running replica removes them
 			f.noteCorrupt(skipped+"%v", err)

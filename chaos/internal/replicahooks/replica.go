@@ -77,8 +77,7 @@ func ReplicaName(number int) string { return fmt.Sprintf("n%d", number) }
 func Serve(config string, in io.Reader, events, log io.Writer) int {
 	if err := serve(config, in, events, log); err != nil {
 		fmt.Fprintf(log, "error: %v\n", err)
-		var code exitCode
-		if errors.As(err, &code) {
+		if code, ok := errors.AsType[exitCode](err); ok {
 			return int(code)
 		}
 		return ExitUnusable

@@ -107,7 +107,7 @@ func (f *storeFaults) execute(words []string) error {
 		go f.handOver(id, strings.Join(words[2:], ""))
 		return nil
 	}
-	fault := &storeFault{Fault: plan.Fault{Kind: lie}}
+	fault := &storeFault{Kind: lie}
 	if words[1] != lie {
 		if err := json.Unmarshal([]byte(words[1]), &fault.Fault); err != nil {
 			return err

@@ -26,7 +26,7 @@ func goSignature(t *testing.T, typ, goType string) *Signature {
 	if err != nil {
 		t.Fatal(err)
 	}
-	place := hints.Place{Method: "m", Path: []string{"0"}, Hint: hints.Hint{Type: goType}}
+	place := hints.Place{Method: "m", Path: []string{"0"}, Type: goType}
 	section := hints.Section{Places: []hints.Place{place, place}}
 	section.Places[1].Result = true
 

@@ -117,7 +117,7 @@ func (r *processes) Planted(ctx context.Context, s plan.Shape, report func(plant
 	p.Workload.Name = "demo" // the bug alters the argument of a call to "put", which not every workload makes
 	o := liar.Run(ctx, Job{Plan: p})
 	caught := plant.Caught{Seeds: 1, Took: o.Took, CPU: o.CPU, OK: o.Verdict.Judgement == check.Violated,
-		Plant: plant.Plant{Name: "lying-replica", Doc: "a replica is given another message than the others"}}
+		Name: "lying-replica", Doc: "a replica is given another message than the others"}
 	for _, f := range o.Verdict.Findings {
 		switch {
 		case f.State != check.Broken:
@@ -145,7 +145,7 @@ func openExact(c Config) (Runner, error) {
 		return &processes{config: c, untraced: err}, nil
 	}
 	tracer, err := real.NewTracer(c.DriverArgs)
-	return &traced{processes: processes{config: c}, tracer: tracer}, err
+	return &traced{config: c, tracer: tracer}, err
 }
 
 func (t *traced) Supports(p *plan.Plan) error { return real.SupportsExact(p) }

@@ -122,7 +122,7 @@ func InCleanup(at session.Point) *Run {
 }
 
 func watched(ops func(Script) Ops) *Run {
-	return &Run{Ops: ops, Environment: session.Environment{WatchesChanges: true}}
+	return &Run{Ops: ops, WatchesChanges: true}
 }
 
 func (s Script) hasSnapshot() bool { return s.nextCommand(0) < s.Cut }

@@ -169,7 +169,7 @@ func (h *tracerHost) patterns(t *testing.T, in input) (all []string) {
 		script.Entries = append(script.Entries, protocol.Entry{Index: 3 + i, Term: 2, Data: []byte("a command")})
 	}
 
-	x := check.Context{Machine: protocol.Machine{HasFolder: true, StoresConfiguration: h.variant == configured},
+	x := check.Context{HasFolder: true, StoresConfiguration: h.variant == configured,
 		SkipsRestore: in.skipsRestore, IsEarly: true}
 	for _, c := range check.All {
 		if c.Other != nil && c.IsDue(x) && c.Fits(script) {

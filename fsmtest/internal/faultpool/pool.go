@@ -192,7 +192,7 @@ func (p *Pool) AddRecovery(t Trial, points []session.Point) {
 }
 
 func (p *Pool) add(t Trial, at session.Point) {
-	key := groupKey{family: family{turn: turnOf(t.Fault), verb: at.Verb}, ordinal: at.Nth}
+	key := groupKey{turn: turnOf(t.Fault), verb: at.Verb, ordinal: at.Nth}
 	if key.turn != secondKill {
 		key.in, key.kind = t.In, t.kind()
 	}

@@ -26,10 +26,10 @@ func poolOf(inStart, inEntry int) *Pool {
 	log.Entries = make([]protocol.Entry, len(log.Kinds))
 
 	p := New(1)
-	p.Add(Trial{Log: log, Script: log.Script, Fault: check.Fault{In: check.InStart}}, writes(inStart))
+	p.Add(Trial{Log: log, Script: log.Script, In: check.InStart}, writes(inStart))
 	for at := range log.Entries {
 		s := check.Script{Entries: log.Entries, Late: at + 1}
-		p.Add(Trial{Log: log, Script: s, Fault: check.Fault{In: check.InApply}}, writes(inEntry))
+		p.Add(Trial{Log: log, Script: s, In: check.InApply}, writes(inEntry))
 	}
 	return p
 }
@@ -88,9 +88,9 @@ func TestFailingWritesEnd(t *testing.T) {
 
 // withCuts adds an entry whose write crosses three page ends, of which one is beyond its file.
 func withCuts(p *Pool) *Pool {
-	log := &Log{Kinds: []string{"common"}, Script: check.Script{Entries: make([]protocol.Entry, 1), Late: 1}}
+	log := &Log{Kinds: []string{"common"}, Entries: make([]protocol.Entry, 1), Late: 1}
 	for range maxCutTries {
-		p.AddCuts(Trial{Log: log, Script: log.Script, Fault: check.Fault{In: check.InApply}},
+		p.AddCuts(Trial{Log: log, Script: log.Script, In: check.InApply},
 			[]session.LongWrite{{At: writes(1)[0], OnKill: 3, OnFullDisk: 1}})
 	}
 	return p
@@ -152,7 +152,7 @@ func TestFirstChangeIsAPointUnlessItIsRedundant(t *testing.T) {
 		{in: check.InSnapshot, verb: sandbox.Remove, want: 2},
 	} {
 		p := New(1)
-		p.Add(Trial{Fault: check.Fault{In: c.in}}, []session.Point{{Verb: c.verb, Nth: 1}})
+		p.Add(Trial{In: c.in}, []session.Point{{Verb: c.verb, Nth: 1}})
 		if _, got := p.Coverage(); got != c.want {
 			t.Errorf("%+v: got %d points", c, got)
 		}

@@ -55,7 +55,7 @@ const logs = 100
 func run(t *testing.T) (commands []string, counts map[string]int) {
 	m := &command.Method{Forms: []*command.Form{formOf("index", "SessionID", command.Uint),
 		formOf("reply", "Token", command.String)}}
-	for _, op := range strings.Fields("open recorded constant hangs panics other") {
+	for op := range strings.FieldsSeq("open recorded constant hangs panics other") {
 		m.Forms = append(m.Forms, formOf(op, "Name", command.String))
 	}
 	recorded := []fsmlog.Log{{Entries: []fsmlog.Entry{{Data: []byte(`{"Name": "from a test", "Op": "open"}`)}}}}

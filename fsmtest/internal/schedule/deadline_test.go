@@ -85,7 +85,7 @@ func TestDeadlines(t *testing.T) {
 }
 
 func TestARunningJobUsesTime(t *testing.T) {
-	s := Schedule{Limits: Limits{Duration: time.Minute}, Began: start}
+	s := Schedule{Duration: time.Minute, Began: start}
 	s.Begin(at(10), Faults, 1)
 	if !s.HasTimeForFaults(at(24)) || s.HasTimeForFaults(at(25)) {
 		t.Error("faults do not end after a quarter of the time")

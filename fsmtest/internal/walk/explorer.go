@@ -168,7 +168,7 @@ func (x *Explorer) walkSeed(random *rand.Rand) (ok bool) {
 
 	// The corpus takes no steps from new walks.
 	entries, work := fsmlog.EntriesOf(log), x.work
-	w := x.walk(walkPlan{Route: Route{Entries: entries[:min(len(entries), fsmlog.LongestWalk)], Clock: log.Clock},
+	w := x.walk(walkPlan{Entries: entries[:min(len(entries), fsmlog.LongestWalk)], Clock: log.Clock,
 		isSaved: !log.IsStale, callsProperties: x.JudgesProperties}, random)
 	x.work = work
 
@@ -214,11 +214,11 @@ func (x *Explorer) plan(continues bool, choose func(int, *rand.Rand) *waypoint, 
 		}
 	}
 	if len(x.Inputs.Given) == 0 {
-		return walkPlan{Route: Route{Clock: epoch}}
+		return walkPlan{Clock: epoch}
 	}
 
 	log := x.Inputs.Given[random.IntN(len(x.Inputs.Given))]
-	p := walkPlan{Route: Route{Clock: log.Clock}}
+	p := walkPlan{Clock: log.Clock}
 	if random.IntN(3) > 0 {
 		p.Entries = x.Mixer.Beginning(log, min(fsmlog.LongestMix, longest)/2, random)
 	}
@@ -242,7 +242,7 @@ func (x *Explorer) ordinaryLog(random *rand.Rand) Proposal {
 	if p.from != nil && len(w.applied) >= len(p.Entries) {
 		cut = max(1, len(p.Entries)-random.IntN(3)/2)
 	}
-	return Proposal{Route: Route{Entries: slices.Clip(w.applied), Clock: p.Clock}, from: cut, to: cut}
+	return Proposal{Entries: slices.Clip(w.applied), Clock: p.Clock, from: cut, to: cut}
 }
 
 // Extended returns a log with further commands. If the machine has failed, the last of the entries is the cause.

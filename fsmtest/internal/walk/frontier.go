@@ -102,8 +102,8 @@ type failureLog struct {
 // NewFrontier returns the frontier of a search that has reached nothing yet.
 func NewFrontier(p *fsmprogram.Program) *Frontier {
 	return &Frontier{program: p, goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks),
-		known:     map[string]int{},
-		waypoints: waypoints{features: map[uint64]int{}, uses: map[uint64]int{}, ends: map[uint64]int{}}}
+		known:    map[string]int{},
+		features: map[uint64]int{}, uses: map[uint64]int{}, ends: map[uint64]int{}}
 }
 
 func (f *Frontier) update(change func()) {
@@ -173,7 +173,7 @@ func (f *Frontier) addWalk(w *walk) {
 		f.goals[r.goal].hasCandidate = true
 	}
 	if isNeeded {
-		f.candidates = append(f.candidates, &candidate{Route: Route{Entries: w.kept, Clock: w.Clock}, owed: w.owed})
+		f.candidates = append(f.candidates, &candidate{Entries: w.kept, Clock: w.Clock, owed: w.owed})
 	}
 }
 

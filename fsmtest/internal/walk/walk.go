@@ -134,7 +134,7 @@ func (w *walk) applyBeginning() {
 func (w *walk) replay() {
 	ops := make(check.Ops, len(w.Entries))
 	for at := range ops {
-		ops[at] = session.Apply{Entries: w.Entries[at : at+1], At: at, Delivery: session.Delivery{IsSilent: true}}
+		ops[at] = session.Apply{Entries: w.Entries[at : at+1], At: at, IsSilent: true}
 	}
 	w.work += len(ops) / replaysPerWork
 
@@ -199,7 +199,7 @@ func (w *walk) apply(e entry) {
 	clear(s.Sites)
 	clear(s.Replies)
 	w.work++
-	w.do(session.Apply{Entries: []entry{e}, At: at, Delivery: session.Delivery{CallsInvariants: w.callsProperties}})
+	w.do(session.Apply{Entries: []entry{e}, At: at, CallsInvariants: w.callsProperties})
 
 	reply, effect := s.Replies[at], fsmprogram.Succeeded
 	switch f := w.failure; {

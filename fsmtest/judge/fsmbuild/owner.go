@@ -114,7 +114,7 @@ func (f *flow) aliasesOf(config ast.Expr) []value {
 			return nil
 		}
 		return f.sources(v)
-	}, value{holder: holder{expr: config}})
+	}, value{expr: config})
 
 	// The function that has returned the configuration cannot see a later change.
 	return slices.DeleteFunc(all, isInCallee)

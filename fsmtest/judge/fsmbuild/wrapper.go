@@ -137,7 +137,7 @@ func (s *server) isFunctionValue(e ast.Expr) bool {
 // functionsIn is like reachOfExpression for a function value, which it follows back to its functions.
 func (s *server) functionsIn(e ast.Expr) (found owner, bodies []ast.Node) {
 	const isFollowed = otherMachine // any owner ends a path
-	found = s.trace(value{holder: holder{expr: e}}, func(v value) owner {
+	found = s.trace(value{expr: e}, func(v value) owner {
 		if literal, ok := v.expr.(*ast.FuncLit); ok {
 			bodies = append(bodies, literal.Body)
 			return isFollowed

@@ -239,7 +239,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interrup
 	for i, seen := range calls {
 		s := fsmlog.Placed(log.Entries, fsmlog.Places{Persist: (i + 1) * size})
 		if size > 1 || !s.Entries[i].IsConfiguration() || in.facts.TakesConfigurations() {
-			t := faultpool.Trial{Log: log, Script: s, Fault: check.Fault{In: check.InApply, Batch: batch}}
+			t := faultpool.Trial{Log: log, Script: s, In: check.InApply, Batch: batch}
 			in.pool.Add(t, seen.Points)
 			in.pool.AddCuts(t, seen.LongWrites)
 		}
@@ -248,7 +248,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interrup
 }
 
 func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Places) {
-	t := faultpool.Trial{Log: log, Script: fsmlog.Placed(log.Entries, at), Fault: check.Fault{In: call}}
+	t := faultpool.Trial{Log: log, Script: fsmlog.Placed(log.Entries, at), In: call}
 	in.with(log, func() {
 		if seen, ok := in.pointsOf(in.planOf(t), t.Script); ok {
 			in.pool.Add(t, seen.Points)

@@ -106,7 +106,7 @@ func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 				if slices.Contains(journals, w.File) && needsMore(w.File) {
 					crossings[w.File]++
 					s := fsmlog.Placed(long.Entries[:len(calls)], fsmlog.Places{Persist: listed + 1})
-					t := faultpool.Trial{Log: long, Script: s, Fault: check.Fault{In: check.InApply}}
+					t := faultpool.Trial{Log: long, Script: s, In: check.InApply}
 					in.pool.AddCuts(t, []session.LongWrite{w})
 				}
 			}

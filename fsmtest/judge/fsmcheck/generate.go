@@ -153,7 +153,7 @@ func (w walker) Begin(clock time.Time) *session.Session {
 	w.job.clock = clock
 	w.acceptsEntries = false
 	w.host.Recycle()
-	return w.begin(&result{settings: settings{covers: true}})
+	return w.begin(&result{covers: true})
 }
 
 // End loses no log: afterwards, the runner is abandoned only if the search cannot go on.

@@ -80,7 +80,7 @@ func occasionsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machine) (
 			if calls == check.AtCaptures {
 				all = append(all, occasion{before: i})
 			}
-			all = append(all, occasion{before: i, Properties: session.Properties{AtRest: true}})
+			all = append(all, occasion{before: i, AtRest: true})
 		}
 		if changesState && calls == check.AfterEachCall {
 			all = append(all, occasion{before: i + 1})

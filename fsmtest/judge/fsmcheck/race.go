@@ -256,7 +256,7 @@ func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
 
 func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 	// OtherInit keeps each sync.Pool empty. A buffer that fmt or a codec passes on would order two calls.
-	run := r.begin(&result{settings: settings{Environment: session.Environment{OtherInit: true}}})
+	run := r.begin(&result{OtherInit: true})
 	defer func() {
 		if r.skipsCleanups {
 			run.Kill()

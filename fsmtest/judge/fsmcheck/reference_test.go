@@ -65,7 +65,7 @@ func comparisonTable() [][]string {
 	}
 	checks = append(checks, check.All...)
 	checks = append(checks, check.TwoRestarts, check.Plan{}.Check(),
-		check.Plan{Fault: check.Fault{FailsWrite: true, RestartsLater: true}}.Check())
+		check.Plan{FailsWrite: true, RestartsLater: true}.Check())
 
 	rows := [][]string{{"name", "finding", "in output", "in a database", "only in memory"}}
 	for _, c := range checks {

@@ -102,7 +102,7 @@ func (r relinker) Try(gone relink.Removal, edit relink.Edit) bool {
 
 	s, shift := r.k.best.Without(gone.From, gone.To), gone.To-gone.From
 	ops := append(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries))...) // they share the entries of s
-	run := &result{settings: settings{Environment: r.base().Environment, mayBeInvalid: true}, ops: ops}
+	run := &result{Environment: r.base().Environment, mayBeInvalid: true, ops: ops}
 	machine := r.begin(run)
 	replyOf := func(old int) relink.Reply {
 		if end := old - shift + 2; machine.Done < end && run.failure == nil { // with Open, and that entry

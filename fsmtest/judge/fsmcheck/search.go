@@ -76,8 +76,8 @@ func newSearch(p *fsmprogram.Program, logs []fsmlog.Log, o Options) *search {
 		pace: &pace{}}
 	s.ledger = newLedger(p, s.options)
 	s.mixer = fsmlog.NewMixer(s.inputs, o.Steps)
-	s.schedule = schedule.Schedule{Began: time.Now(), Limits: schedule.Limits{Steps: o.Steps, Duration: o.Duration,
-		Jobs: o.Jobs, IsReplay: o.isReplay, FinishRecorded: o.FinishRecorded, Supplements: o.Supplements}}
+	s.schedule = schedule.Schedule{Began: time.Now(), Steps: o.Steps, Duration: o.Duration,
+		Jobs: o.Jobs, IsReplay: o.isReplay, FinishRecorded: o.FinishRecorded, Supplements: o.Supplements}
 	s.sources = newSources(s)
 	s.tally = newTally(p, s.options, s.inputs)
 	s.given.add(logs)

@@ -67,7 +67,7 @@ func TestUpgradeReportsOpenTransactions(t *testing.T) {
 }
 
 func TestACounterExcusesNoBytesBesideProvisionalRows(t *testing.T) {
-	rn := &runner{options: &Options{}, ledger: &ledger{}, baseline: baseline{survey: image.Survey{Store: true}}}
+	rn := &runner{options: &Options{}, ledger: &ledger{}, survey: image.Survey{Store: true}}
 	for _, rowsDiffer := range []bool{false, true} {
 		c := comparison{judge: &judge{runner: rn}, check: check.Restore, base: &result{}, other: &result{},
 			suspects: []*finding{{area: "applied"}},

@@ -17,7 +17,7 @@ import (
 
 const storedPath = "testdata/version1.txt"
 
-var stored = &File{Log: fsmlog.Log{Problem: fsmlog.Snapshots,
+var stored = &File{Problem: fsmlog.Snapshots,
 	Name:   storedPath,
 	Clock:  time.Date(2026, 3, 1, 12, 0, 0, 5, time.UTC),
 	Places: &fsmlog.Places{Snapshot: 2, Persist: 3, Lagging: 1},
@@ -27,8 +27,7 @@ var stored = &File{Log: fsmlog.Log{Problem: fsmlog.Snapshots,
 			AppendedAt: time.Date(2026, 3, 1, 12, 0, 1, 0, time.UTC)},
 		{Index: math.MaxUint64, Extensions: []byte("trace"), Data: []byte{0, 0xff, 1}},
 		{},
-	},
-}}
+	}}
 
 func storedText(t testing.TB) string {
 	text, err := os.ReadFile(storedPath)
@@ -142,13 +141,13 @@ option fail-on traps,snapshots
 6 owner calls kv.skip_to_index (10)
 7 owner calls kv.apply hex 4449444c016d7b01000163
 `))
-	want := &File{FromSequence: true, Log: fsmlog.Log{Problem: fsmlog.Traps, Name: "f", Clock: defaultClock,
+	want := &File{FromSequence: true, Problem: fsmlog.Traps, Name: "f", Clock: defaultClock,
 		Entries: []fsmlog.Entry{
 			{Index: 3, Term: 2, Data: []byte("a\xff")},
 			{Index: 9, Term: 2, Data: []byte("b")},
 			{Index: 10, Term: 2, Data: []byte("b")},
 			{Index: 11, Term: 2, Data: []byte("c")},
-		}}}
+		}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
@@ -173,7 +172,7 @@ func TestFormattedLogsParseTheSame(t *testing.T) {
 			return data
 		}
 
-		want := &File{Log: fsmlog.Log{Name: "f", Clock: time.Unix(0, r.Int64()).UTC()}}
+		want := &File{Name: "f", Clock: time.Unix(0, r.Int64()).UTC()}
 		for range r.IntN(5) {
 			want.Entries = append(want.Entries, fsmlog.Entry{Index: r.Uint64(), Term: r.Uint64N(3), Data: generate(),
 				Extensions: generate(), IsConfiguration: r.IntN(4) == 0})

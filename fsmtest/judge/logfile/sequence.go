@@ -18,7 +18,7 @@ func parseSequence(name string, text []byte) (*File, error) {
 		return nil, err
 	}
 
-	f := &File{Log: fsmlog.Log{Name: name, Clock: defaultClock}, FromSequence: true}
+	f := &File{Name: name, Clock: defaultClock, FromSequence: true}
 	if s.FailOn.Has(sequence.ProblemTrap) {
 		f.Problem = fsmlog.Traps
 	}

@@ -21,7 +21,7 @@ func (in *instance) unsetFields() []string {
 // isNilAt reports whether root has the field with a path, and that is nil.
 func isNilAt(root any, path string) bool {
 	v := reflect.ValueOf(root)
-	for _, name := range strings.Split(path, ".") {
+	for name := range strings.SplitSeq(path, ".") {
 		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
 			return false
 		}

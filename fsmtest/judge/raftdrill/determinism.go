@@ -102,7 +102,7 @@ func (d *drill) varyReplay(r route) error {
 	return nil
 }
 
-var repliesField = &field{fieldKey: fieldKey{kind: accept.Replies}, name: "the reply of Apply",
+var repliesField = &field{kind: accept.Replies, name: "the reply of Apply",
 	kinds: map[string]bool{accept.Replies: true}}
 
 // cause is the reason why two replays differ.

@@ -10,7 +10,7 @@ import (
 func TestNoLineCoversAllTables(t *testing.T) {
 	place := image.Place{Store: ".db", Table: `["a"]`}
 	for kind, isOffered := range map[string]bool{".db[*][*]": false, ".db[*][*].seen": true, `.db["a"][*]`: true} {
-		f := field{fieldKey: fieldKey{kind: kind}, isDatabase: isAllTables(kind, place)}
+		f := field{kind: kind, isDatabase: isAllTables(kind, place)}
 		if line := f.lineIn(accept.Divergence); (line != "") != isOffered {
 			t.Errorf("%s: got %q", kind, line)
 		}

@@ -51,10 +51,10 @@ func (d *drill) withMachine(input *os.File, seed uint64, use func(*machine) erro
 	}
 
 	// Without Output, what the machine prints is not stored.
-	host := &session.Host{Config: process.Config{Binary: d.program.Binary, WorkDir: d.program.Dir,
+	host := &session.Host{Binary: d.program.Binary, WorkDir: d.program.Dir,
 		Dir: d.machineDir(), Folder: d.machineFolder(), MaxBytes: uint64(d.maxBytes),
 		Files:          []*os.File{cmp.Or(input, m.output), m.output},
-		VariesFixtures: d.fixtures.Varies, FixtureJumps: d.fixtures.Jumps}}
+		VariesFixtures: d.fixtures.Varies, FixtureJumps: d.fixtures.Jumps}
 	defer host.Stop()
 
 	// A timer may yet release a lock, but only the server reads a full channel.

@@ -168,7 +168,7 @@ func (s *Session) bootstrapBefore(op Apply) *Failure {
 	s.Bootstrapped = true
 	e := *s.Bootstrap
 	e.Index, e.Term, e.AppendedAt = min(1, first.Index-1), 1, first.AppendedAt.Add(-time.Millisecond)
-	return Apply{Entries: []protocol.Entry{e}, Delivery: Delivery{IsSilent: true}}.run(s)
+	return Apply{Entries: []protocol.Entry{e}, IsSilent: true}.run(s)
 }
 
 // addReplies records the response to op, or returns its failure.

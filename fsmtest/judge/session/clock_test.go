@@ -15,7 +15,7 @@ func TestAStateIsReadAtTheTimeOfItsNewestEntry(t *testing.T) {
 	}
 	snapshot, restore := protocol.Request{Op: protocol.Snapshot}, protocol.Request{Op: protocol.Restore}
 	readAfter := func(requests ...protocol.Request) time.Time {
-		s := &Session{Options: Options{Clock: start}}
+		s := &Session{Clock: start}
 		for _, r := range requests {
 			s.setClock(&r)
 		}

@@ -71,8 +71,8 @@ func openScripted(t *testing.T) *Session {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	h := &Host{Config: process.Config{Binary: binary, WorkDir: t.TempDir(), Dir: dir,
-		Folder: filepath.Join(dir, "machine"), Output: io.Discard}}
+	h := &Host{Binary: binary, WorkDir: t.TempDir(), Dir: dir,
+		Folder: filepath.Join(dir, "machine"), Output: io.Discard}
 	t.Cleanup(h.Stop)
 
 	s := New(t.Context(), h, Options{Limit: process.Limit{Time: time.Minute}, StartTime: time.Minute})

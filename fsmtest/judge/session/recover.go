@@ -43,7 +43,7 @@ func (op Recover) run(s *Session) *Failure {
 
 	size := max(1, op.Batch)
 	for at := op.firstEntry(s.isStored); at < len(op.Log); at += size {
-		again := Apply{Entries: op.Log[at:min(at+size, len(op.Log))], At: at, Delivery: Delivery{IsSilent: true}}
+		again := Apply{Entries: op.Log[at:min(at+size, len(op.Log))], At: at, IsSilent: true}
 		if f := again.run(s); f != nil {
 			return f
 		}

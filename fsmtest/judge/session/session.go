@@ -155,7 +155,7 @@ type Session struct {
 // New returns a Session without a machine. Open must precede any call of one.
 func New(ctx context.Context, h *Host, o Options) *Session {
 	s := &Session{Options: o, ctx: ctx, host: h,
-		Outcome: Outcome{Replies: map[int]Reply{}, Sites: map[Phase][]protocol.Site{}}}
+		Replies: map[int]Reply{}, Sites: map[Phase][]protocol.Site{}}
 	if !o.IsReal { // real entries may be large
 		s.window = firstWindow
 	}

@@ -15,7 +15,7 @@ func TestOperationsPrintThemselves(t *testing.T) {
 	st.Print(Open{}, Apply{Entries: log[:2]}, Restart{}, RefusableSnapshot{}, Apply{Entries: log[2:], At: 2},
 		DroppedSnapshot{}, DroppedSnapshot{}, Restart{}, Restart{Restores: true},
 		Open{}, FailedRead{ReturnsNil: true}, Restore{},
-		Open{}, Apply{Entries: log[:2], Delivery: Delivery{IsSilent: true}}, FailedRead{Percent: 50},
+		Open{}, Apply{Entries: log[:2], IsSilent: true}, FailedRead{Percent: 50},
 		Restore{SmallReads: true}, CaptureEnd, FinalSnapshot{})
 
 	const want = `

@@ -86,7 +86,7 @@ type testWriter struct {
 // writeTest returns the source of a test that plays a scenario on the program.
 func writeTest(pkg *gobuild.Package, scenario *Scenario, style testStyle) ([]byte, error) {
 	w := &testWriter{testStyle: style, scenario: scenario, inBubble: mayWait(pkg),
-		literals: literals{pkg: pkg, imported: map[string]string{}, taken: map[string]bool{"v": true, "err": true}}}
+		pkg: pkg, imported: map[string]string{}, taken: map[string]bool{"v": true, "err": true}}
 	switch {
 	case len(scenario.Calls) > maxTestCalls:
 		return nil, fmt.Errorf("it has over %d calls", maxTestCalls)

@@ -46,7 +46,7 @@ func (c Command) Record(ctx context.Context, p *gobuild.Package, scratch string)
 	if err != nil {
 		return nil, err
 	}
-	return &CommandResult{Recording: Recording{Logs: entriesOf(applied.Logs), Problems: applied.Problems},
+	return &CommandResult{Logs: entriesOf(applied.Logs), Problems: applied.Problems,
 		Failure: applied.Failure}, nil
 }
 

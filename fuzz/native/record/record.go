@@ -69,7 +69,7 @@ func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Setti
 		return nil, err
 	}
 
-	r := &recorder{Recording: Recording{Called: map[string]bool{}}, isFSM: p.FSM != nil, repeats: search.Repeats}
+	r := &recorder{Called: map[string]bool{}, isFSM: p.FSM != nil, repeats: search.Repeats}
 	compiler, isControlled := p.Compiler(), false
 	if !r.isFSM { // no run of a seed plays the entries of a raft.FSM
 		compiler, isControlled = p.PatchedCompiler(ctx)

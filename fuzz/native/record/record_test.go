@@ -29,7 +29,9 @@ func (s *Store[T]) Put(key T) error {
 func (*Store[T]) Get(context.Context, string) (_ int, ok bool) { return 1, true }
 `, "\n", "\r\n"),
 	"store/store_test.go": `package store
-import "os"
+import (
+	"os"
+)
 import (
 	"testing"
 )
@@ -37,7 +39,9 @@ func TestMain(*testing.M) { os.Exit(1) }
 func TestEmbedded(*testing.T) { new(Store[string]).Put("embedded") }
 `,
 	"app/app.go": `package app
-import "example.com/m/store"
+import (
+	"example.com/m/store"
+)
 type App struct{ *store.Store[string] }
 func New(options ...func()) *App {
 	if len(options) > 1 { return nil }
@@ -142,7 +146,7 @@ func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
 }
 
 func TestLargeTestsLeaveRoomForSmallOnes(t *testing.T) {
-	r := &recorder{Recording: Recording{Called: map[string]bool{}}}
+	r := &recorder{Called: map[string]bool{}}
 	var large []wire.Call
 	for i := range 2 * maxCalls {
 		large = append(large, wire.Call{Method: "large", Arg: fmt.Append(nil, i), Instance: i / 10})

@@ -60,14 +60,14 @@ func (e *edits) noteQueued(channel *savedMap, values reflect.Value) {
 	}
 	for i := range values.Len() {
 		e.queued = append(e.queued, loadedValue{conversion: channel.convert, at: values.Index(i).Addr().UnsafePointer(),
-			holder: holder{label: channel.field.label, trusted: e.migration != nil}})
+			label: channel.field.label, trusted: e.migration != nil})
 	}
 }
 
 // notePostponed keeps a key or value of the map in the field f, which c has loaded into the buffer at p.
 func (e *edits) notePostponed(f *field, c *conversion, p unsafe.Pointer) {
 	if e != nil {
-		e.postponed = append(e.postponed, loadedValue{conversion: c, at: p, holder: holder{label: f.label}})
+		e.postponed = append(e.postponed, loadedValue{conversion: c, at: p, label: f.label})
 	}
 }
 
@@ -81,12 +81,12 @@ func (e *edits) checkLoaded() {
 	roots := append(e.roots(), e.postponed...)
 	if m := e.migration; m != nil && m.conversion != nil {
 		roots = append(roots, loadedValue{conversion: m.conversion, at: m.memory,
-			holder: holder{label: rootField.label}})
+			label: rootField.label})
 	}
 	if e.nested != nil {
 		for _, v := range e.nested.values {
 			roots = append(roots, loadedValue{conversion: v.oldConvert, at: v.old,
-				holder: holder{label: v.field.label}})
+				label: v.field.label})
 		}
 	}
 	e.warnOfUncheckedConstants()
@@ -143,7 +143,7 @@ func (e *edits) roots() []loadedValue {
 	}
 
 	state := loadedValue{conversion: e.root, at: reflect.ValueOf(e.start.root).UnsafePointer(),
-		holder: holder{label: rootField.label}}
+		label: rootField.label}
 	return append([]loadedValue{state}, e.queued...)
 }
 

@@ -64,8 +64,8 @@ type loader struct {
 }
 
 func newLoader(data []byte, budget uintptr) *loader {
-	return &loader{reader: reader{data: data}, budget: budget, field: &rootField,
-		refusal: refusal{seen: map[reasonKey]bool{}, migrated: map[*field]bool{}, outdated: map[*shape]bool{}}}
+	return &loader{data: data, budget: budget, field: &rootField,
+		seen: map[reasonKey]bool{}, migrated: map[*field]bool{}, outdated: map[*shape]bool{}}
 }
 
 // readPrelude reads all that precedes the root, and returns the losses.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"reflect"
+	"slices"
 	"sort"
 	"unsafe"
 )
@@ -85,9 +86,9 @@ func (w *writer) pathTo(n *node) int {
 	for at := n; at != w.graph.top && w.pathNumbers[at] == 0; at = at.parent {
 		missing = append(missing, at)
 	}
-	for i := len(missing) - 1; i >= 0; i-- {
-		w.ties.paths = append(w.ties.paths, savedPath{parent: w.pathNumbers[missing[i].parent], step: missing[i].step})
-		w.pathNumbers[missing[i]] = len(w.ties.paths)
+	for _, m := range slices.Backward(missing) {
+		w.ties.paths = append(w.ties.paths, savedPath{parent: w.pathNumbers[m.parent], step: m.step})
+		w.pathNumbers[m] = len(w.ties.paths)
 	}
 	return w.pathNumbers[n]
 }

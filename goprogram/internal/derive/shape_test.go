@@ -16,7 +16,7 @@ import (
 // checked returns a Deriver, and the types in a file. Its own Unmarshal counts as package json's.
 func checked(t *testing.T, text string) (*Deriver, func(name string) types.Type) {
 	code := sourcetest.Load(t, "json", text, nil)
-	d := &Deriver{Source: Source{Code: code, Texts: func(types.Object) (_, _ []string) { return nil, nil }}}
+	d := &Deriver{Code: code, Texts: func(types.Object) (_, _ []string) { return nil, nil }}
 	return d, func(name string) types.Type { return code.Root.Types.Scope().Lookup(name).Type() }
 }
 

@@ -108,7 +108,7 @@ func checkExamples(t *testing.T, effect Effect, examples []example) {
 
 func TestNamesOfBodiesDoNotMatter(t *testing.T) {
 	var examples []example
-	for _, name := range strings.Fields("withdraw checkout get logf isValid Lock Unmarshal Set Delete") {
+	for name := range strings.FieldsSeq("withdraw checkout get logf isValid Lock Unmarshal Set Delete") {
 		call, method := "t."+name+"()", "func (t *T) "+name+"() "
 		examples = append(examples,
 			example{name: name + " writes", body: call, rest: method + "{ t.n++ }", want: Yes},

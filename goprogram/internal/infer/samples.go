@@ -142,7 +142,7 @@ func (w *walk) noteParser(fullName string, args tuple) {
 // Samples returns valid texts for each parser that is called in decls. Unlike the samples in a form, they also cover
 // the texts that a walk cannot follow, such as those that one command stores and another parses.
 func Samples(code *gosource.Code, decls []ast.Node) (lists [][]string) {
-	p := &Program{Source: Source{Code: code}}
+	p := &Program{Code: code}
 	for call := range gosource.Nodes[*ast.CallExpr](decls...) {
 		args := make(tuple, max(len(call.Args), 2)) // one call may supply all arguments
 		for i, e := range call.Args {

@@ -23,7 +23,7 @@ type Directive struct {
 func Parse(text string) (Directive, error) {
 	name, reason, _ := strings.Cut(text, "//")
 	check, subject, _ := strings.Cut(strings.Join(strings.Fields(name), " "), ":")
-	d := Directive{Finding: Finding{Check: Check(strings.TrimSpace(check)), Subject: strings.TrimSpace(subject)},
+	d := Directive{Check: Check(strings.TrimSpace(check)), Subject: strings.TrimSpace(subject),
 		Reason: strings.TrimSpace(reason)}
 	if d.Check.takesShapes() {
 		d.Shapes, d.Subject = cutShapes(d.Subject)

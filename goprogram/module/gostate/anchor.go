@@ -55,7 +55,7 @@ const openSteps = 50_000_000
 // Open finds the state in the memory of one of the program's instances. It returns an ErrUnknownLayout if that fails,
 // or if a known value does not read as it should.
 func (p *Program) Open(m Memory) (*State, error) {
-	s := &State{reader: reader{memory: m, cache: map[uint64]*cachedPage{}}, types: map[uint64]*goType{}}
+	s := &State{memory: m, cache: map[uint64]*cachedPage{}, types: map[uint64]*goType{}}
 	s.release = p.release
 	s.program, s.functions = p, map[uint64]string{}
 	s.begin(Options{Steps: openSteps})

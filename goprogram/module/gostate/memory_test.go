@@ -14,7 +14,7 @@ func TestFetchesBeyondTheCache(t *testing.T) {
 		binary.LittleEndian.PutUint64(buf, page)
 		return nil
 	}}
-	s := &State{reader: reader{memory: memory, cache: map[uint64]*cachedPage{}}}
+	s := &State{memory: memory, cache: map[uint64]*cachedPage{}}
 
 	const reads = 10
 	for _, c := range []struct {

@@ -263,7 +263,7 @@ func (s *State) Reopen(m Memory) (*State, error) {
 
 	// The types that package reflect makes lie in the heap, at addresses that depend on the instance.
 	maps.DeleteFunc(s.types, func(at uint64, _ *goType) bool { return at >= s.staticEnd })
-	other := &State{reader: reader{memory: m, cache: map[uint64]*cachedPage{}}, release: s.release,
+	other := &State{memory: m, cache: map[uint64]*cachedPage{}, release: s.release,
 		typesBase: s.typesBase, types: map[uint64]*goType{}, staticTypes: s.types, program: s.program, module: s.module,
 		readOnly: s.readOnly, staticEnd: s.staticEnd, functions: s.functions,
 		rootAt: s.rootAt, variablesAt: s.variablesAt, replyAt: s.replyAt}

@@ -11,11 +11,11 @@ func TestLoadIgnoresPlacesThatDoNotFit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	section := Section{Places: []Place{{Method: "put", Path: []string{"0", Element, "tags", Element, "1"}, Hint: Hint{Type: "fits"}}}}
+	section := Section{Places: []Place{{Method: "put", Path: []string{"0", Element, "tags", Element, "1"}, Type: "fits"}}}
 	for _, path := range [][]string{nil, {"1"}, {"-1"}, {"x"}, {"0", "tags"}, {"0", Element, Element}, {"0", Element, "other"}} {
-		section.Places = append(section.Places, Place{Method: "put", Path: path, Hint: Hint{Type: "unfit"}})
+		section.Places = append(section.Places, Place{Method: "put", Path: path, Type: "unfit"})
 	}
-	section.Places = append(section.Places, Place{Method: "gone", Path: []string{"0"}, Hint: Hint{Type: "unfit"}})
+	section.Places = append(section.Places, Place{Method: "gone", Path: []string{"0"}, Type: "unfit"})
 
 	h := Load(func(string) []byte { return []byte(section.Encode()) }, d)
 	number := d.Methods["put"].Args[0].Elem.Fields[0].Type.Elem.Fields[1].Type

@@ -21,9 +21,9 @@ func TestStoredFSMParses(t *testing.T) {
 		Untested:    []string{"ApplyBatch got only batches of one entry"},
 		Package:     "table",
 		Accepted: []accept.Directive{{
-			Finding: accept.Finding{Check: "clock", Subject: "seen"},
-			Reason:  "no reply shows it",
-			Place:   "table.go:16",
+			Check: "clock", Subject: "seen",
+			Reason: "no reply shows it",
+			Place:  "table.go:16",
 		}},
 	}
 	bare := &FSM{Type: "table", Creation: "new(table)"}

@@ -123,7 +123,7 @@ func (p *process) start(t *testing.T, dir string, model *powerloss.Model) (finis
 	run, err := exact.Start(cmd, exact.Options{Seed: p.Seed, Observer: model, Calm: true})
 	facility.Require(t, err, facility.Ptrace)
 	err = run.Wait()
-	for _, line := range strings.Fields(stdout.String()) {
+	for line := range strings.FieldsSeq(stdout.String()) {
 		p.Acknowledged = value(strconv.Atoi(line))
 	}
 	if err == nil || cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {

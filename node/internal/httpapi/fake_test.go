@@ -97,7 +97,7 @@ func (f fakeReplica) Leader() string {
 }
 
 func echo(arg []byte) wire.Answer {
-	return wire.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: arg}}
+	return wire.Answer{Status: fsm.StatusReplied, Reply: arg}
 }
 
 func (f *fakeNode) answer(arg []byte) wire.Answer {

@@ -228,7 +228,7 @@ func (l icLeader) Begin(ctx context.Context, msg fsm.Message) (wire.Answer, erro
 		return wire.Answer{}, err
 	}
 	if ticket.EndsPending(ctx) {
-		return wire.Answer{Result: fsm.Result{Status: fsm.StatusPending}}, nil
+		return wire.Answer{Status: fsm.StatusPending}, nil
 	}
 	return ticket.Wait(ctx)
 }

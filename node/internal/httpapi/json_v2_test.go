@@ -54,7 +54,7 @@ func TestJSONReadsOnlyBeforeARefusal(t *testing.T) {
 // An upgrade to the module of an earlier release may come between the server's check and the call.
 func TestJSONExplainsTheRejectionOfAnOlderModule(t *testing.T) {
 	_, err := codec.Decode([]byte("[]"), nil)
-	rejected := wire.Answer{Result: fsm.Result{Status: fsm.StatusRejected, Text: err.Error(), Fuel: 1}}
+	rejected := wire.Answer{Status: fsm.StatusRejected, Text: err.Error(), Fuel: 1}
 	if j := answerOf(goResult{Answer: rejected, canister: "app"}); !strings.Contains(*j.Error, "build it again") {
 		t.Errorf("got %s: %s", j.Outcome, *j.Error)
 	}

@@ -16,9 +16,9 @@ func TestLargeRepliesWait(t *testing.T) {
 	const replies, size = 64, 1 << 20
 	s := &Server{cfg: Config{Metrics: telemetry.NewMetrics("n1", nil)}}
 	synctest.Test(t, func(t *testing.T) {
-		st := &stream{streamBase: streamBase{Server: s, out: connbuffer.New(), encoding: make(chan struct{}, 1)}}
+		st := &stream{Server: s, out: connbuffer.New(), encoding: make(chan struct{}, 1)}
 		defer st.out.Close()
-		a := wire.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: make([]byte, size)}}
+		a := wire.Answer{Status: fsm.StatusReplied, Reply: make([]byte, size)}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		for range replies {

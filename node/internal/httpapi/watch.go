@@ -197,7 +197,7 @@ func (s *Server) awaitAnswer(ctx context.Context, rep Replica, p poll) (jsonAnsw
 	}
 
 	r := goResult{canister: asked.Canister,
-		Answer: wire.Answer{Result: a.Result, Index: a.Index, Time: a.Time, Root: a.Root}}
+		Result: a.Result, Index: a.Index, Time: a.Time, Root: a.Root}
 	s.blameArgument(ctx, rep, call, &r)
 	answer := answerOf(r)
 	if isRefusal || answer.Outcome != outcomeRefused {

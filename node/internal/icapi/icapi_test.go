@@ -34,7 +34,7 @@ func (l idleLeader) View(ctx context.Context, round fsm.RoundNumber) (*fsm.State
 }
 func (idleLeader) Precompile(context.Context, *fsm.Message) error { return nil }
 func (idleLeader) Submit(context.Context, fsm.Message) (wire.Answer, error) {
-	return wire.Answer{Result: fsm.Result{Status: fsm.StatusRefused, Text: fsm.TextRequestsFull}}, nil
+	return wire.Answer{Status: fsm.StatusRefused, Text: fsm.TextRequestsFull}, nil
 }
 
 // create asks a new cluster with the given rules for a canister.

@@ -165,7 +165,7 @@ func (m *Manager) Report() wire.MembersReport {
 	for _, member := range book.Roster().Members {
 		at := book.Place(member.ID)
 		report.Members = append(report.Members, wire.MemberReport{
-			PeerReport: wire.PeerReport{ID: member.ID, Raft: at.Raft, HTTP: at.HTTP}, Voter: member.Voter,
+			ID: member.ID, Raft: at.Raft, HTTP: at.HTTP, Voter: member.Voter,
 			Change: member.Doing(), Replaces: member.Replaces,
 		})
 		if member.Doing() != "" {

@@ -28,7 +28,7 @@ type PeerTable struct {
 func NewPeerTable(id string, peers []wire.Peer) *PeerTable {
 	var members []raftconfig.Member
 	for _, p := range peers {
-		members = append(members, raftconfig.Member{ID: p.ID, Place: raftconfig.Place{Raft: p.Raft, HTTP: p.HTTP}})
+		members = append(members, raftconfig.Member{ID: p.ID, Raft: p.Raft, HTTP: p.HTTP})
 	}
 	return &PeerTable{id: id, configured: len(peers), book: raftconfig.NewAddressBook(id, members)}
 }

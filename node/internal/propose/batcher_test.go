@@ -340,7 +340,7 @@ func TestBatcherDrivesWork(t *testing.T) {
 	b, r := testBatcher(t, func(_ *Config, hooks *Hooks) {
 		hooks.Work = while(&work)
 		hooks.Await = func(_ context.Context, ref fsm.Ref) (fsm.Answer, error) {
-			return fsm.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: []byte(ref.String())}, Index: 9}, nil
+			return fsm.Answer{Status: fsm.StatusReplied, Reply: []byte(ref.String()), Index: 9}, nil
 		}
 	})
 	work.Store(true)

@@ -46,7 +46,7 @@ type bookState struct {
 
 // NewAddressBook returns an AddressBook with the configured members, which include self.
 func NewAddressBook(self string, configured []Member) *AddressBook {
-	b, p := &AddressBook{self: self, flags: map[string]Place{}}, &bookState{Roster: Roster{Index: firstIndex}}
+	b, p := &AddressBook{self: self, flags: map[string]Place{}}, &bookState{Index: firstIndex}
 	for _, m := range configured {
 		b.flags[m.ID] = m.Place
 		p.Members = append(p.Members, Member{ID: m.ID, Voter: true})

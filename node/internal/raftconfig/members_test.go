@@ -12,7 +12,7 @@ import (
 // surveyOf parses members given by their stored addresses. The prefixes are: - non-voter, ! silent, * joining, < has
 // not applied the roster, ~ lacks the goal. a is the leader.
 func surveyOf(text string) *ClusterStatus {
-	s := &ClusterStatus{Roster: Roster{Index: 5}, Leader: "a", Heard: map[string]MemberStatus{}, Goal: 8}
+	s := &ClusterStatus{Index: 5, Leader: "a", Heard: map[string]MemberStatus{}, Goal: 8}
 	places := map[string]Place{}
 	for word := range strings.FieldsSeq(text) {
 		address := strings.TrimLeft(word, "-!*<~")
@@ -91,7 +91,7 @@ func TestBook(t *testing.T) {
 	var kept []byte
 	keep := func(text []byte) error { kept = text; return nil }
 	start := func(flag string) *AddressBook {
-		b := NewAddressBook("a", []Member{{ID: "a"}, {ID: "b", Place: Place{Raft: flag}}})
+		b := NewAddressBook("a", []Member{{ID: "a"}, {ID: "b", Raft: flag}})
 		if err := b.Load(kept); err != nil {
 			t.Fatal(err)
 		}
@@ -138,7 +138,7 @@ func TestStoredRoster(t *testing.T) {
 	if got := MemberOf(raft.Server{ID: "d", Suffrage: raft.Nonvoter, Address: "d?http=d%3A2&intent=join&not-life=x&raft=d%3A1&replaces=a"}); got != want {
 		t.Errorf("in the log: %+v", got)
 	}
-	b := NewAddressBook("b", []Member{{ID: "b"}, {ID: "d", Place: Place{Raft: "old:1"}}})
+	b := NewAddressBook("b", []Member{{ID: "b"}, {ID: "d", Raft: "old:1"}})
 	err := b.Load([]byte(`{"index":9,"members":[{"id":"a","voter":true},{"id":"d","voter":false,"raft":"d:1","http":"d:2","intent":"join","replaces":"a","not_life":"x"}],
 "founders":["a"],"outdated":{"d":{"raft":"old:1"}},"hearsay":{"a":{"raft":"a:1"}}}`))
 	if got, _ := b.Roster().Find("d"); err != nil || got != want || b.Dial("d") != "d:1" || b.Dial("a") != "a:1" || b.InitialMembers()[0] != "a" {

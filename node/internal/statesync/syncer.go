@@ -392,7 +392,7 @@ func (s *Syncer) stillWanted(term uint64) error {
 // Raft never decodes a configuration that a peer has encoded.
 func installRequest(from string, term uint64, m *snapshot.Manifest, size int64) *raft.InstallSnapshotRequest {
 	return &raft.InstallSnapshotRequest{
-		RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from), Addr: []byte(from)},
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from), Addr: []byte(from),
 		SnapshotVersion: raft.SnapshotVersionMax, Term: term, Leader: []byte(from), LastLogIndex: m.Index,
 		LastLogTerm:   m.Term,
 		Configuration: raft.EncodeConfiguration(m.Configuration), ConfigurationIndex: m.ConfigurationIndex, Size: size,

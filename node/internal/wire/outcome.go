@@ -61,8 +61,7 @@ func Unknown(err error) error { return &OutcomeError{OutcomeUnknown, err} }
 
 // OutcomeOf returns the outcome attached to err, or OutcomeUnknown if there is none.
 func OutcomeOf(err error) Outcome {
-	var call *OutcomeError
-	if errors.As(err, &call) {
+	if call, ok := errors.AsType[*OutcomeError](err); ok {
 		return call.Outcome
 	}
 	return OutcomeUnknown

@@ -64,7 +64,7 @@ func MergeOne(dir string, s *Summary) *Result {
 func (f *finder) merge() *Result {
 	slices.SortStableFunc(f.folders, func(a, b Folder) int { return cmp.Compare(a.Shard.Index, b.Shard.Index) })
 	r := &Result{Doubts: f.doubts, folders: f.folders, Missing: []history.MarkName{}, Idle: []string{},
-		Tally: Tally{Marks: map[history.MarkName]uint64{}, Struck: map[string]uint64{}, Causes: []*Cause{}}}
+		Marks: map[history.MarkName]uint64{}, Struck: map[string]uint64{}, Causes: []*Cause{}}
 	if len(r.folders) == 0 {
 		r.doubt("no %s was found: give each shard --shard I/N and a folder of its own with --out", summaryFile)
 		r.Judgement, r.Sentence = check.Undecided, "Nothing is known about the campaign."

@@ -24,8 +24,8 @@ func must(t *testing.T, err error) {
 // passed returns the summary of one of two shards, whose seeds all agreed.
 func passed(index uint64, seeds Range) *Summary {
 	s := &Summary{Version: formatVersion, Shard: Shard{Index: index, Count: 2}, State: Finished,
-		Identity: Identity{Build: "b1", Program: "p1", Command: "cluster chaos", Seeds: &seeds},
-		Paths:    Paths{Reachable: []history.MarkName{"one", "two"}, Required: []history.MarkName{"one", "two"}}}
+		Build: "b1", Program: "p1", Command: "cluster chaos", Seeds: &seeds,
+		Reachable: []history.MarkName{"one", "two"}, Required: []history.MarkName{"one", "two"}}
 	s.Runs[check.Agreed] = s.Shard.Len(seeds)
 	return s
 }

@@ -10,7 +10,7 @@ import (
 // Concurrent runs end in any order, and an interruption abandons some. Going on must not skip those.
 func TestBatchGoesOnAtItsFirstHole(t *testing.T) {
 	b := batch{seeds: campaign.Range{First: 1, Last: 9},
-		shard: &testcmd.ShardFlag{Shard: campaign.Shard{Index: 2, Count: 2}}}
+		shard: &testcmd.ShardFlag{Index: 2, Count: 2}}
 	for i, step := range []struct {
 		do         func(uint64)
 		seed, next uint64

@@ -19,7 +19,7 @@ func TestBriefVerdict(t *testing.T) {
 	out := newChaosOutput(&got, false)
 	out.brief = true
 	out.screen.Terminal = true
-	out.verdict(chaosRun{Outcome: chaosrun.Outcome{Job: chaosrun.Job{Rerun: "cluster chaos --seed 1"}, Verdict: check.Verdict{
+	out.verdict(chaosRun{Rerun: "cluster chaos --seed 1", Verdict: check.Verdict{
 		Judgement: check.Violated,
 		Sentence:  "VIOLATION: the roots differ.",
 		Faults: []check.FaultCount{
@@ -34,7 +34,7 @@ func TestBriefVerdict(t *testing.T) {
 			{Checker: "liveness", State: check.Open},
 			{Checker: "root-agreement", State: check.Broken, Violation: &check.Violation{Where: []string{"page 7"}}},
 		},
-	}}})
+	}})
 	const want = `faults   3 of 5 had an effect: 2 kill, 1 corrupt-log; 1 still active at the end
 checks   1 held; violated: root-agreement; undecided: liveness
 
@@ -67,7 +67,7 @@ func TestBriefAdviceIfMostMethodsFail(t *testing.T) {
 		out := newChaosOutput(&got, false)
 		out.brief = true
 		out.own = true
-		out.verdict(chaosRun{Outcome: chaosrun.Outcome{Verdict: tc.verdict}})
+		out.verdict(chaosRun{Verdict: tc.verdict})
 
 		advised := strings.Contains(got.String(), "never succeeded")
 		if advised != tc.advised || advised && !strings.HasPrefix(got.String(), "calls    2 of 3 methods") {
@@ -112,7 +112,7 @@ func TestBriefVerdictOfAFalseProperty(t *testing.T) {
 	var got strings.Builder
 	out := newChaosOutput(&got, false)
 	out.brief = true
-	out.verdict(chaosRun{story: &story.Story{Summary: story.NoFaults + ":"}, Outcome: chaosrun.Outcome{
+	out.verdict(chaosRun{story: &story.Story{Summary: story.NoFaults + ":"},
 		Verdict: check.Verdict{
 			Judgement: check.Violated,
 			Certain:   &check.Certain{At: time.Second},
@@ -122,7 +122,7 @@ func TestBriefVerdictOfAFalseProperty(t *testing.T) {
 				{Checker: "replay-equivalence", State: check.Unseen},
 				{Checker: check.Properties, State: check.Broken},
 			},
-		}}})
+		}})
 	if text := got.String(); strings.Contains(text, "certain") ||
 		!strings.Contains(text, "\nchecks   1 held; violated: properties\n") {
 		t.Errorf("got:\n%s", text)
@@ -177,7 +177,7 @@ func TestPassingCampaignEndsWithItsVerdict(t *testing.T) {
 		for _, v := range []check.Verdict{{Warnings: never, Faults: idle, Findings: skipped},
 			{Successes: check.Successes{{Method: "app.take", Name: "Take", Calls: 1, Succeeded: 1}}}} {
 			b.sum.Add(v)
-			b.addWarnings(&chaosRun{Outcome: chaosrun.Outcome{Job: chaosrun.Job{Plan: new(plan.Plan)}, Verdict: v}})
+			b.addWarnings(&chaosRun{Plan: new(plan.Plan), Verdict: v})
 		}
 		b.sayWarnings()
 		out.summary(b, []history.MarkName{history.MarkDiskFull}, &batchEnd{figures: "fast", next: "more"})

@@ -236,7 +236,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 		return &cli.ExitError{Code: cli.ExitFault, Err: fmt.Errorf("--rejudge %s: %w", o.rejudge, err)}
 	}
 	j := chaosrun.Job{Dir: o.rejudge, Rerun: rerunOf(o.rejudge)}
-	r := chaosRun{Outcome: chaosrun.Outcome{Job: j, Verdict: v}}
+	r := chaosRun{Job: j, Verdict: v}
 	out := o.output(c)
 	cli.SetTerms(c, goterms.Saved(o.rejudge))
 	out.terms = cli.Terms(c)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 )
 
 // A simulation that ended without a result is printed with its report if it has one, and is not shrunk.
@@ -24,8 +23,8 @@ func TestSimulationWithoutAnAnswer(t *testing.T) {
 				}
 			}
 			failed := errors.New("the simulation was ended after 2m0s")
-			r := chaosRun{Outcome: chaosrun.Outcome{Err: failed, Verdict: check.Failed(failed),
-				Job: chaosrun.Job{Dir: dir, Rerun: "cluster chaos --sim --seed 1"}}}
+			r := chaosRun{Err: failed, Verdict: check.Failed(failed),
+				Dir: dir, Rerun: "cluster chaos --sim --seed 1"}
 			var text strings.Builder
 			newChaosOutput(&text, false).verdict(r)
 			newChaosOutput(&text, false).line(1, r)

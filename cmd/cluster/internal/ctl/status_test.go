@@ -16,8 +16,7 @@ func running(id string, round uint64, root string) replicaStatus {
 }
 
 func exitCode(err error) int {
-	var exit *cli.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*cli.ExitError](err); ok {
 		return exit.Code
 	}
 	return cli.ExitOK

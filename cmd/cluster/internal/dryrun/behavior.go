@@ -94,7 +94,7 @@ func (r *rehearsal) compareBehavior() (err error) {
 
 // newProbe prepares the calls of one of so many methods. Their arguments are those of a client of the version from.
 func (r *rehearsal) newProbe(from *version, export string, methods int) *probe {
-	p := &probe{Method: Method{Name: from.sourceName(export)}, export: export, unordered: unordered{}}
+	p := &probe{Name: from.sourceName(export), export: export, unordered: unordered{}}
 	if slices.Contains(r.next.module.NeedGoValues, export) {
 		p.addGap("it seems to expect Go types, which JSON cannot make")
 		return p

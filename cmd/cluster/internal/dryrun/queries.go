@@ -44,7 +44,7 @@ func (r *rehearsal) askQueries() error {
 // queryProbes returns a probe for each query of either version.
 func (r *rehearsal) queryProbes() (probes []*probe) {
 	old, next := r.old.forClients(r.old.module.Queries), r.next.forClients(r.next.module.Queries)
-	unasked := func(name, reason string) *probe { return &probe{Method: Method{Name: name, Gaps: []string{reason}}} }
+	unasked := func(name, reason string) *probe { return &probe{Name: name, Gaps: []string{reason}} }
 
 	all := slices.Concat(old, next)
 	slices.Sort(all)

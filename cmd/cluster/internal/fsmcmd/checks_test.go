@@ -38,7 +38,7 @@ func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {
 func TestRequestedCheckThatJudgedNothingIsNoPass(t *testing.T) {
 	for _, asked := range []fsmcheck.Options{{Race: true}, {FailOnDiskErrors: true}} {
 		for count, want := range []runner.Verdict{runner.Undecided, runner.Held} {
-			o := Outcome{Result: fsmcheck.Result{Stats: fsmcheck.Stats{Entries: 1, Raced: count, FailedWrites: count}}}
+			o := Outcome{Stats: fsmcheck.Stats{Entries: 1, Raced: count, FailedWrites: count}}
 			o.requireChecks(asked)
 			if r := o.Report(); r.Verdict != want {
 				t.Errorf("%+v, %d: got %s: %s", asked, count, r.Verdict, r.Summary)
@@ -48,7 +48,7 @@ func TestRequestedCheckThatJudgedNothingIsNoPass(t *testing.T) {
 
 	for obstacle, want := range map[string]string{"": noRacedLog, "the native build failed": "build failed"} {
 		r := &runner.Result{Verdict: runner.Held}
-		m := newMerger(r, Outcome{Result: fsmcheck.Result{Stats: judged}})
+		m := newMerger(r, Outcome{Stats: judged})
 		m.obstacle = obstacle
 		m.addSearch(false)
 		m.requireRace()
@@ -63,7 +63,7 @@ func TestDirectiveOfAFaultIsStaleOnlyAfterOne(t *testing.T) {
 		accept.Crash:     {Kills: 1},
 		accept.DiskError: {FailedWrites: 1},
 	} {
-		o := Outcome{accepted: accept.NewSet([]accept.Directive{{Finding: accept.Finding{Check: check, Subject: "a"}}})}
+		o := Outcome{accepted: accept.NewSet([]accept.Directive{{Check: check, Subject: "a"}})}
 		if got := o.Report().CountAccepted(true); got != "" {
 			t.Errorf("without a %s: %q", check, got)
 		}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
@@ -18,7 +17,7 @@ import (
 
 func newMerger(result *runner.Result, o Outcome) *merger {
 	o.Name = "kv"
-	app := &runner.App{Canister: &runner.Canister{Module: workload.Module{Name: "kv"}}, FSM: &metadata.FSM{}}
+	app := &runner.App{Canister: &runner.Canister{Name: "kv"}, FSM: &metadata.FSM{}}
 	return &merger{app: app, result: result, outcome: &o}
 }
 
@@ -106,14 +105,14 @@ func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
 
 func TestShardsNoticeHasTheCaveats(t *testing.T) {
 	r := &runner.Result{Verdict: runner.Held}
-	newMerger(r, Outcome{Result: fsmcheck.Result{Stats: judged, Caveats: []string{"no large state"}}}).addSearch(false)
+	newMerger(r, Outcome{Stats: judged, Caveats: []string{"no large state"}}).addSearch(false)
 	if got := r.SupplementNotice(); got != "kv also ran natively, but no large state" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestVerdictHasWhatTheNativeBuildLeftOut(t *testing.T) {
-	o := Outcome{Result: fsmcheck.Result{Stats: judged}}
+	o := Outcome{Stats: judged}
 	o.addBuild(&fsmbuild.Built{Warnings: []string{"no getters"}, Caveats: []string{"no variables"}})
 	r := &runner.Result{Verdict: runner.Held}
 	newMerger(r, o).addSearch(false)

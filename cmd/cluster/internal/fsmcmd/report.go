@@ -156,10 +156,10 @@ func (o *Outcome) kindNotes() (notes []string) {
 // counts describes the machine as a program whose only method is Apply.
 func (o *Outcome) counts() runner.CanisterResult {
 	apply := runner.NamedCounts{Name: metadata.ApplyExport,
-		Counts: runner.Counts{Calls: o.Stats.Entries, Succeeded: o.Stats.Succeeded}}
+		Calls: o.Stats.Entries, Succeeded: o.Stats.Succeeded}
 	for _, k := range o.Kinds {
 		apply.Commands = append(apply.Commands, runner.NamedCounts{Name: display.OneLine(k.Name),
-			Counts: runner.Counts{Calls: k.Applied, Succeeded: k.Succeeded}})
+			Calls: k.Applied, Succeeded: k.Succeeded})
 	}
 
 	// The judge does not count the calls of a property, but each judged log has at least one.

@@ -40,7 +40,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestTheBuildQualifiesTheVerdict(t *testing.T) {
-	o := Outcome{Result: fsmcheck.Result{Stats: judged}}
+	o := Outcome{Stats: judged}
 	o.addBuild(&fsmbuild.Built{Caveats: []string{"a was not compared"}, Warnings: []string{"b was left out"}})
 
 	r := o.Report()
@@ -52,8 +52,8 @@ func TestTheBuildQualifiesTheVerdict(t *testing.T) {
 
 func TestAViolationHidesNoKindsWithKeepGoing(t *testing.T) {
 	for _, keptGoing := range []bool{false, true} {
-		o := Outcome{keptGoing: keptGoing, Result: fsmcheck.Result{Violations: []*fsmcheck.Violation{{}},
-			Kinds: []fsmcheck.Kind{{Name: "put", Applied: 2}, {Name: "drop"}}}}
+		o := Outcome{keptGoing: keptGoing, Violations: []*fsmcheck.Violation{{}},
+			Kinds: []fsmcheck.Kind{{Name: "put", Applied: 2}, {Name: "drop"}}}
 		notes := fmt.Sprint(o.Report().Notes)
 		if strings.Contains(notes, "never succeeded: put") != keptGoing || strings.Contains(notes, "drop") != keptGoing {
 			t.Errorf("with --keep-going=%t: %s", keptGoing, notes)

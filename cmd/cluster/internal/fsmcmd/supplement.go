@@ -247,7 +247,7 @@ const (
 // searchOf returns the settings for the machine of m.
 func (s *Supplement) searchOf(m *merger) *Search {
 	name := m.app.Name
-	search := &Search{Machine: Machine{Name: name, Dir: s.Dirs[name]}, Listener: s.Listener, Options: s.Options,
+	search := &Search{Name: name, Dir: s.Dirs[name], Listener: s.Listener, Options: s.Options,
 		Out: s.Out}
 	if s.Out != "" && len(s.machines()) > 1 {
 		search.Out = filepath.Join(s.Out, name)

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -17,7 +16,7 @@ import (
 func newSupplement(names ...string) *Supplement {
 	s := &Supplement{Target: &runner.Target{}, NoUnitTests: true}
 	for _, name := range names {
-		canister := &runner.Canister{Module: workload.Module{Name: name}}
+		canister := &runner.Canister{Name: name}
 		s.Target.Apps = append(s.Target.Apps, &runner.App{Canister: canister,
 			FSM: &metadata.FSM{}, Accepted: accept.NewSet(make([]accept.Directive, 1))})
 	}

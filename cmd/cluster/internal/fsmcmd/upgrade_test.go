@@ -137,7 +137,7 @@ func TestSavedDifferenceNeedsNoFlag(t *testing.T) {
 }
 
 func TestDirectiveOfAnUpgradeIsStaleOnlyAfterOne(t *testing.T) {
-	set := accept.NewSet([]accept.Directive{{Finding: accept.Finding{Check: accept.Upgrade, Subject: "values"}}})
+	set := accept.NewSet([]accept.Directive{{Check: accept.Upgrade, Subject: "values"}})
 	r := &runner.Result{Accepted: []*accept.Set{set}}
 	if got := r.CountAccepted(true); got != "" {
 		t.Errorf("without an upgrade: %q", got)

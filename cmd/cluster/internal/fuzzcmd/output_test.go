@@ -45,7 +45,7 @@ func TestFuzzTextHasNoCoverageBeforeTheFirstStep(t *testing.T) {
 }
 
 func TestAViolationShowsHowLittleAWholeSearchHasReached(t *testing.T) {
-	kinds := []runner.NamedCounts{{Name: "put", Counts: runner.Counts{Calls: 1, Succeeded: 1}}, {Name: "drop"}}
+	kinds := []runner.NamedCounts{{Name: "put", Calls: 1, Succeeded: 1}, {Name: "drop"}}
 	for _, keptGoing := range []bool{false, true} {
 		r := gateResult(gateFailure("replies", accept.Clock, 0))
 		r.KeptGoing = keptGoing

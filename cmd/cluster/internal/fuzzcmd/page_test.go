@@ -25,7 +25,7 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 			Statements: &runner.StatementCoverage{Reached: 1, Total: 8, Percent: 12.5},
 			Files: []runner.FileCoverage{{Name: "file " + evil,
 				Lines: []runner.Line{{Number: 7, Text: "source " + evil, Unreached: true}}}},
-			Methods: []runner.NamedCounts{{Name: "method " + evil, Counts: runner.Counts{Calls: 3},
+			Methods: []runner.NamedCounts{{Name: "method " + evil, Calls: 3,
 				Errors: []runner.ErrorCount{{Text: "why " + evil, Calls: 3}}}},
 			Functions: []runner.FunctionCoverage{{Name: "mangled", Taken: 1, Edges: 4}}}, {Name: "other", Edges: 4,
 			Functions: []runner.FunctionCoverage{{Name: "function " + evil, Taken: 1, Edges: 4}}}}})

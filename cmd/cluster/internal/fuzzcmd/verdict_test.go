@@ -14,7 +14,7 @@ func TestShortVerdict(t *testing.T) {
 	scans := accept.Finding{Check: accept.Restore, Shapes: accept.Lost, Subject: "Gate.scans"}
 	set := accept.NewSet([]accept.Directive{{Finding: scans}})
 	set.Accepts(scans)
-	kinds := []runner.NamedCounts{{Name: "put", Counts: runner.Counts{Calls: 1, Succeeded: 1}}, {Name: "drop"}}
+	kinds := []runner.NamedCounts{{Name: "put", Calls: 1, Succeeded: 1}, {Name: "drop"}}
 	gate := runner.CanisterResult{Methods: []runner.NamedCounts{{Commands: kinds}}}
 
 	// The punctuation inside a clause does not split it.

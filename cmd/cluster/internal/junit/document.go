@@ -52,7 +52,7 @@ const (
 )
 
 func (f *File) document(cases []Case) document {
-	s := suite{Name: f.suite, totals: totals{Tests: len(cases), Time: seconds(time.Since(f.began))},
+	s := suite{Name: f.suite, Tests: len(cases), Time: seconds(time.Since(f.began)),
 		Timestamp: f.began.UTC().Format("2006-01-02T15:04:05")}
 	for _, c := range cases {
 		t := testCase{Class: f.suite, Name: textfile.Escape(c.Name, ""), Time: seconds(c.Took)}

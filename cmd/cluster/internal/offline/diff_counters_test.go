@@ -14,7 +14,7 @@ func TestDiffCountsSessions(t *testing.T) {
 		{Name: "session 1", B: "reply"},
 		{Name: "other sessions that differ", A: "3", B: "3"},
 	}}
-	changed := []fieldDifference{{Changes: gostate.Changes{List: []gostate.Change{{Path: "n"}}}}}
+	changed := []fieldDifference{{List: []gostate.Change{{Path: "n"}}}}
 	const (
 		counted = "next session: 1 | 5\nsessions that differ: 4 (--bytes shows them)\n"
 		listed  = "next session: 1 | 5\nsession 1: none | reply\nother sessions that differ: 3 | 3\n"

@@ -54,7 +54,7 @@ type watcher struct {
 
 // watch runs until ctx ends. It begins with a build of each package, since --data may have an older version.
 func (o *upOptions) watch(ctx context.Context, c *cobra.Command, known ctl.LocalCluster) {
-	w := watcher{Reloader: ctl.Reloader{Command: c, App: o.modules.app, Nodes: known.Nodes}, out: c.OutOrStdout()}
+	w := watcher{Command: c, App: o.modules.app, Nodes: known.Nodes, out: c.OutOrStdout()}
 	if o.asJSON {
 		w.out = c.ErrOrStderr()
 	}

@@ -53,7 +53,7 @@ type stackClock struct {
 func newFixtureClock(jumps string) *fixtureClock {
 	c := &fixtureClock{stacks: map[uint64]*stackClock{}, wakes: map[uint64]time.Duration{},
 		jumps: map[uint32]time.Duration{}, isGiven: jumps != ""}
-	for _, jump := range strings.Fields(jumps) {
+	for jump := range strings.FieldsSeq(jumps) {
 		read, at, _ := strings.Cut(jump, ":")
 		key, _ := strconv.ParseUint(read, 16, 32) // the same binary has written both
 		ns, _ := strconv.ParseInt(at, 16, 64)

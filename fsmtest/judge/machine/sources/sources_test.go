@@ -47,7 +47,7 @@ func TestUserLine(t *testing.T) {
 func readerOf(kind int, stack string) *reader {
 	Configure([]Module{{Path: "app", Dir: "/app"}})
 	var frames []runtime.Frame
-	for _, function := range strings.Fields("runtime.lockstepRead " + stack) {
+	for function := range strings.FieldsSeq("runtime.lockstepRead " + stack) {
 		frames = append(frames, runtime.Frame{Function: function, File: packageOf(function) + "/a.go", Line: 7})
 	}
 	return newReader(kind, frames)

@@ -37,10 +37,10 @@ func newPlaces(described []wire.Place) []*place {
 			p.parts = append(p.parts, places[i])
 		}
 		for _, n := range p.Integers {
-			p.constants = append(p.constants, value{scalar: scalar{n: n}})
+			p.constants = append(p.constants, value{n: n})
 		}
 		for _, s := range p.Texts {
-			p.constants = append(p.constants, value{scalar: scalar{s: s}})
+			p.constants = append(p.constants, value{s: s})
 		}
 	}
 	return places

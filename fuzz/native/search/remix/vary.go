@@ -189,7 +189,7 @@ func (v *variation) take(p *place, from *source) value {
 func (v *variation) invented(p *place, x value) value {
 	switch {
 	case p.Kind == wire.Bool:
-		return value{scalar: scalar{n: v.Int64N(2)}}
+		return value{n: v.Int64N(2)}
 	case len(p.constants) > 0 && v.percent(40):
 		return pick(v.random, p.constants...)
 	case len(p.examples) == 0 && len(p.sources) > 0 && v.percent(65):
@@ -227,7 +227,7 @@ func (v *variation) reshaped(p *place, x value) value {
 		return example(p)
 	case p.Kind == wire.Variant:
 		chosen := v.IntN(len(p.parts))
-		return value{scalar: scalar{n: int64(chosen)}, parts: []value{example(p.parts[chosen])}}
+		return value{n: int64(chosen), parts: []value{example(p.parts[chosen])}}
 	case p.Kind == wire.Option && len(x.parts) == 0:
 		return value{parts: []value{example(p.parts[0])}}
 	case p.Kind == wire.Option && !slices.Contains(v.old.method.args.parts, p) && v.percent(30):

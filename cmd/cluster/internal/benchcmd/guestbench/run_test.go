@@ -27,7 +27,7 @@ func newEngine(t *testing.T) *canister.Engine {
 }
 
 func newRun(t *testing.T, g *Guest, messages int) *run {
-	return &run{Config: Config{RoundSizes: []int{64, 1}, Messages: messages}, tracker: memstore.TrackerAuto,
+	return &run{RoundSizes: []int{64, 1}, Messages: messages, tracker: memstore.TrackerAuto,
 		ctx: t.Context(), guest: g}
 }
 
