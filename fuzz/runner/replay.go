@@ -148,7 +148,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
 			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
 			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, OutOfTime: out.outOfTime,
-			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps)})
+			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps), missing: s.Missing})
 		if out.failure != nil {
 			result.Violations = append(result.Violations, t.violationOf(s, &out))
 		}

@@ -73,7 +73,7 @@ func NewFSMCodec() *Codec {
 	}}
 
 	c := NewCodec(nil, NewUsers(nil))
-	c.anyCanister = &codecCanister{first: methods, last: methods, isFSM: true}
+	c.anyCanister = &codecCanister{first: methods, last: methods}
 	return c
 }
 

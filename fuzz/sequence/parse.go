@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -291,10 +292,15 @@ func (p *parser) argumentTypes(s *Step) ([]*candid.Type, error) {
 		return nil, nil
 	}
 
-	// The build chooses the queries of a raft.FSM, so a saved sequence may call one that it no longer offers. That step
-	// does not apply, and the others must still run.
-	if types, exported := methods.types[s.Method]; exported || p.codec.canister(s.Canister).isFSM {
+	if types, exported := methods.types[s.Method]; exported || p.codec.anyCanister != nil {
 		return types, nil
+	}
+
+	// The build chooses the queries of a raft.FSM, so a saved sequence may call one that it no longer offers. That step
+	// does not apply, and the others may still show a violation.
+	if p.codec.canister(s.Canister).isFSM {
+		p.sequence.Missing = cmp.Or(p.sequence.Missing, s.Canister+"."+s.Method)
+		return nil, nil
 	}
 	return nil, fmt.Errorf("module %s does not export the method %q", s.Canister, display.Shortened(s.Method))
 }

@@ -45,6 +45,8 @@ type Sequence struct {
 	Recorded bool
 	// OfTest is the same for the calls of a unit test. Generated is then set too, since the user has not chosen them.
 	OfTest bool
+	// Missing is the first called method that a raft.FSM's module lacks, as CANISTER.METHOD, or "".
+	Missing string
 }
 
 // Format returns the text of a sequence, with comments at its head.

@@ -168,6 +168,11 @@ func TestSavedCallOfAGetterThatWrites(t *testing.T) {
 		t.Errorf("got %+v, want that only the getter's step does not apply", got)
 	}
 
+	// The file's violation may have been that getter's reply, so its replay must not pass.
+	if result.Verdict != runner.Undecided || !strings.Contains(result.Summary, "app.visits") {
+		t.Errorf("got the verdict %v: %s", result.Verdict, result.Summary)
+	}
+
 	// The other steps still show a bug.
 	calls := "visits; " + entries("+a") + "; visits"
 	for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
