@@ -1,8 +1,6 @@
 package pagetrie
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // Ref identifies the node at Depth on the path to Key. The top node has depth 0.
 type Ref struct {

@@ -21,7 +21,8 @@ const (
 	// mainDir is the directory, below the user's package, in which the overlay puts the main package.
 	mainDir = "lockstep_main"
 	// LanguageVersion begins an added file, so that it can use Go 1.27 even if the user's go.mod names an older version.
-	LanguageVersion = "//go:build go1.27\n\n"
+	LanguageVersion = "//go:build " + addedLanguage + "\n\n"
+	addedLanguage   = "go1.27"
 )
 
 // optionalFiles has the guest's files that support a package of the standard library, and that package. They

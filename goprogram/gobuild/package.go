@@ -111,9 +111,9 @@ func (p *Package) HasLibraries() bool {
 	return slices.ContainsFunc(p.source.All, func(l *gosource.Listed) bool { return !l.Standard && !l.IsUsers() })
 }
 
-// IsOlderThan reports whether go.mod names an earlier version of Go than one such as "go1.27".
-func (p *Package) IsOlderThan(language string) bool {
-	return version.Compare("go"+p.source.Root.Module.GoVersion, language) < 0
+// HasOlderLanguage reports whether go.mod names an earlier version of Go than LanguageVersion does.
+func (p *Package) HasOlderLanguage() bool {
+	return version.Compare("go"+p.source.Root.Module.GoVersion, addedLanguage) < 0
 }
 
 // CompileTest builds a test binary, as Compiler.Compile does.

@@ -40,7 +40,7 @@ func TestLockstepMachine(t *testing.T) {
 	machine.Serve(t, machine.Setup{New: func(t *testing.T) any { return newToy(t, trait) },
 		ServerFields: []string{"hook"}, Modules: hookedModules(trait),
 		Getters: []string{"Item", "Count"},
-		Rule:    image.Rule{Modules: []string{module}, Package: module + "/internal/fsmjudge/fsmcheck_test"}})
+		Rule:    image.Rule{Modules: []string{module}, Package: module + "/fsmtest/judge/fsmcheck_test"}})
 }
 
 var (

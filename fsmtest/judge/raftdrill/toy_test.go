@@ -26,7 +26,7 @@ func TestLockstepMachine(t *testing.T) {
 	must(t, err)
 	const module = "github.com/lockstep-raft/lockstep"
 	machine.Serve(t, machine.Setup{New: func(t *testing.T) any { return newToy(t, filepath.Base(dir), "node1") },
-		Rule: image.Rule{Modules: []string{module}, Package: module + "/internal/fsmjudge/raftdrill_test"}})
+		Rule: image.Rule{Modules: []string{module}, Package: module + "/fsmtest/judge/raftdrill_test"}})
 }
 
 // toy is a correct store of counters, apart from one trait.

@@ -285,16 +285,13 @@ func (w *testWriter) bubbled(body string) string {
 	return body
 }
 
-// testLanguage is the version of Go that a test may need.
-const testLanguage = "go1.27"
-
 // file returns the whole file for the body of the test.
 func (w *testWriter) file(body string) []byte {
 	// The line sets the file's version of Go, by which go test vets its uses of the standard library. So it must raise
 	// that of an older go.mod, and never lower another.
 	var header string
-	if w.pkg.IsOlderThan(testLanguage) {
-		header = "//go:build " + testLanguage + "\n\n"
+	if w.pkg.HasOlderLanguage() {
+		header = gobuild.LanguageVersion
 	}
 
 	param := w.param()
