@@ -12,6 +12,7 @@ const maxByPath = 200
 //   - A difference inside a shared object is listed at each path to it.
 //   - A collection that is empty on one side is one difference.
 //   - Provisional differences are left out.
+//   - The indexes of a table are compared even if its rows differ. A row's difference is listed only at the row.
 func Differences(a, b *Image) []Difference {
 	d := distinction{byPath: true, entered: map[visit]bool{}}
 	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
@@ -22,4 +23,50 @@ func Differences(a, b *Image) []Difference {
 func isEmptied(a, b *Image) bool {
 	isRequired := func(p Part) bool { return !p.is(optional) }
 	return a.Form != Record && len(a.Parts) == 0 && slices.ContainsFunc(b.Parts, isRequired)
+}
+
+// indexDepth is the greatest number of steps from an index part of a table to a row, as in BuntDB's ["name"].btr[0].
+const indexDepth = 3
+
+// withRowReferences returns a copy of an indexed table whose indexes have the keys of rows in place of their contents,
+// and omit the rows that the other table lacks. So the indexes differ only where the rows' differences do not explain
+// it. An entry that equals none of the table's rows is stale, and keeps its contents.
+func withRowReferences(table, other *Image) *Image {
+	inOther := map[string]bool{}
+	for _, row := range other.Parts[0].Parts {
+		inOther[row.Name] = true
+	}
+
+	references := map[uint64]*Image{}
+	for _, row := range table.Parts[0].Parts {
+		references[row.Sum] = nil
+		if inOther[row.Name] {
+			references[row.Sum] = NewLeaf(Leaf, "the row "+row.Name, false)
+		}
+	}
+
+	parts := slices.Clone(table.Parts)
+	for i := 1; i < len(parts); i++ {
+		parts[i].Image = replaceRows(parts[i].Image, references, indexDepth)
+	}
+	return table.withParts(parts)
+}
+
+// replaceRows returns a copy of an index in which each row, down to a depth, is replaced by the reference for its sum.
+// A nil reference removes the row.
+func replaceRows(index *Image, references map[uint64]*Image, depth int) *Image {
+	if depth == 0 || len(index.Parts) == 0 {
+		return index
+	}
+
+	var parts []Part
+	for _, p := range index.Parts {
+		switch reference, isRow := references[p.Sum]; {
+		case !isRow:
+			parts = append(parts, Part{p.Name, replaceRows(p.Image, references, depth-1)})
+		case reference != nil:
+			parts = append(parts, Part{p.Name, reference})
+		}
+	}
+	return index.withParts(parts)
 }

@@ -96,10 +96,14 @@ func (d *distinction) compare(at Difference) {
 
 func (d *distinction) compareParts(at *Difference) {
 	a, b := at.Before, at.After
+	if d.byPath && a.is(indexed) && b.is(indexed) {
+		a, b = withRowReferences(a, b), withRowReferences(b, a)
+	}
+
 	found := d.found
 	isByName := a.Form != List || !a.is(unordered) && len(a.Parts) == len(b.Parts)
 	visit := func(name string, before, after *Image) {
-		if a.is(indexed) && d.found > found { // the indexes would repeat the difference of the rows
+		if !d.byPath && a.is(indexed) && d.found > found { // the indexes would repeat the difference of the rows
 			return
 		}
 		if d.each != nil && d.element == nil && !isByName {

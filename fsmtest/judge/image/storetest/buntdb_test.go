@@ -67,3 +67,21 @@ func TestBuntRowMayBeGoneOnceItHasExpired(t *testing.T) {
 		}
 	}
 }
+
+func TestBuntIndexesBesideADifferentRow(t *testing.T) {
+	const changed = `.keys["9"].val`
+	a, b := openBunt(t, 0, "9", "10"), openBunt(t, 0, "9", "10")
+	check(b.Update(func(tx *buntdb.Tx) error {
+		setInBunt(tx, "9", "8", nil)
+		return nil
+	}))
+
+	check(a.CreateIndex("size", "*", buntdb.IndexInt))
+	check(a.CreateIndex("text", "*", buntdb.IndexString))
+	check(b.CreateIndex("text", "*", buntdb.IndexString))
+	wantPaths(t, a, b, changed, `.idxs["size"]`)
+	check(b.CreateIndex("size", "*", buntdb.IndexString))
+	wantPaths(t, a, b, changed, `.idxs["size"].btr`)
+	check(b.ReplaceIndex("size", "*", buntdb.IndexInt))
+	wantPaths(t, a, b, changed)
+}

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/go-memdb"
@@ -54,4 +55,55 @@ func TestMemDBTransactions(t *testing.T) {
 	if image.Distinct(x, y) == nil {
 		t.Error("read transactions of two versions are equal")
 	}
+}
+
+// wantPaths checks the paths that image.Differences lists, in both directions.
+func wantPaths(t *testing.T, a, b any, want ...string) {
+	t.Helper()
+	slices.Sort(want)
+	for _, pair := range [][2]any{{a, b}, {b, a}} {
+		var got []string
+		for _, d := range image.Differences(read(t, pair[0]), read(t, pair[1])) {
+			got = append(got, d.Path)
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// The caller of Differences may ignore the difference of the rows, so that must neither hide an index nor recur in it.
+func TestMemDBIndexesBesideADifferentRow(t *testing.T) {
+	type visited struct {
+		ID, Owner string
+		Visits    int
+	}
+	open := func(rows ...*visited) *memdb.MemDB {
+		db := openMemDB("accounts", "owner")
+		tx := db.Txn(true)
+		defer tx.Commit()
+		for _, row := range rows {
+			check(tx.Insert("accounts", row))
+		}
+		return db
+	}
+	const visits = `.accounts["a"].Visits`
+	correct := open(&visited{ID: "a", Owner: "x", Visits: 1})
+
+	t.Run("field", func(t *testing.T) {
+		wantPaths(t, correct, open(&visited{ID: "a", Owner: "x"}), visits)
+	})
+	t.Run("further row", func(t *testing.T) {
+		more := open(&visited{ID: "a", Owner: "x", Visits: 1}, &visited{ID: "b", Owner: "x"})
+		wantPaths(t, correct, more, `.accounts["b"]`)
+	})
+	t.Run("no rows", func(t *testing.T) { wantPaths(t, correct, open(), ".accounts") })
+	t.Run("stale key", func(t *testing.T) {
+		row := &visited{ID: "a", Owner: "y"}
+		stale := open(row)
+		row.Owner = "x"
+
+		wantPaths(t, correct, stale, visits, `.accounts.index(owner)["x\x00a"]`, `.accounts.index(owner)["y\x00a"]`)
+		wantKinds(t, correct, stale, ".accounts[*].Visits")
+	})
 }
