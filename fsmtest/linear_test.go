@@ -100,3 +100,42 @@ func TestAnExhaustedSearchIsUndecided(t *testing.T) {
 		t.Errorf("misfit %+v, tally %+v: want an undecided cluster", wrong, got)
 	}
 }
+
+// dice is a model whose state is a generator: "r" reads the next number, and any other operation skips one.
+type dice struct{ numbers *rand.Rand }
+
+func (m *dice) Do(operation []byte) any {
+	if n := m.numbers.Uint64(); operation[0] == 'r' {
+		return n
+	}
+	return nil
+}
+
+// taggedRegister is a model that reuses a type with a local field.
+type taggedRegister struct {
+	register `lockstep:"-"`
+}
+
+// The write has no response, so the search drops it if the model's hash stays the same.
+func TestAllStateOfAModelCounts(t *testing.T) {
+	for name, model := range map[string]func() Model{
+		"PCG":          func() Model { return &dice{rand.New(rand.NewPCG(1, 2))} },
+		"ChaCha8":      func() Model { return &dice{rand.New(rand.NewChaCha8([32]byte{}))} },
+		"tagged field": func() Model { return new(taggedRegister) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			rn := &runner{Options: Options{Client: &Client{Model: model}}}
+			server := model()
+			server.Do([]byte("a"))
+			calls := []*request{
+				{operation: []byte("a"), began: 0, ended: never},
+				{operation: []byte("r"), began: 1, ended: 2, answer: rn.rule.Reply(server.Do([]byte("r")))},
+			}
+
+			if wrong, decided := rn.checkLinearizable(calls); wrong != nil || !decided {
+				t.Errorf("a valid history has the mismatch %+v; decided: %t", wrong, decided)
+			}
+			rn.Client.validate(t)
+		})
+	}
+}

@@ -88,7 +88,7 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 
 		switch {
 		case isLock(f.Type):
-		case f.mark != "" || f.Tag.Get("lockstep") == "-":
+		case f.mark != "", f.Tag.Get("lockstep") == "-" && !r.isModel:
 			how.marked = append(how.marked, f)
 		case isMapperInternal(t, f.StructField):
 		case r.isStateless(f.Type), r.isScratch(t, f.StructField):
@@ -240,6 +240,8 @@ func (r *rules) isProcessLocal(t reflect.Type) bool {
 	case r.isOwn(path) && r.SkipOwnLoggers && strings.HasSuffix(t.Name(), "Logger"):
 		return true
 	case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
+		return false
+	case r.isModel && (l.Kind == library.Random || path == "internal/chacha8rand"): // the state of rand.ChaCha8
 		return false
 	case l.IsLocal(t.Name()), l.Kind == library.Random:
 		return true

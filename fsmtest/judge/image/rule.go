@@ -56,9 +56,10 @@ func (r *Rule) Reply(value any) *Image {
 }
 
 // SumWithLayout returns a hash of a value that includes the shapes of its trees and the order within its heaps. Those
-// can decide later results, such as which of two equal priorities comes first.
+// can decide later results, such as which of two equal priorities comes first. So can random number generators and
+// fields with the tag lockstep:"-", which it includes too.
 func (r *Rule) SumWithLayout(value any) (sum uint64) {
-	r.rules().read(nil, func(w *walker) *Image {
+	r.rulesFor(true).read(nil, func(w *walker) *Image {
 		sum = w.walkRoot(reflect.ValueOf(value)).Sum
 		for _, element := range slices.Concat(w.heaps...) {
 			sum = Mix(sum, element.Sum)
@@ -68,12 +69,15 @@ func (r *Rule) SumWithLayout(value any) (sum uint64) {
 	return sum
 }
 
-// HoldsState reports whether an image of a value of type t can have contents.
-func (r *Rule) HoldsState(t reflect.Type) bool { return !r.rules().isStateless(t) }
+// HoldsState reports whether SumWithLayout can tell two values of type t apart.
+func (r *Rule) HoldsState(t reflect.Type) bool { return !r.rulesFor(true).isStateless(t) }
 
 // rules is a rule with the layouts of the types that it has met.
 type rules struct {
 	Rule
+	// isModel is set for SumWithLayout. The walk then enters generators and fields with the tag lockstep:"-".
+	isModel bool
+
 	layouts sync.Map // maps reflect.Type to *layout
 	plain   sync.Map // caches isPlain
 }
@@ -81,11 +85,13 @@ type rules struct {
 // knownRules maps a text for each rule to its *rules.
 var knownRules sync.Map
 
-func (r *Rule) rules() *rules {
-	key := fmt.Sprint(*r)
+func (r *Rule) rules() *rules { return r.rulesFor(false) }
+
+func (r *Rule) rulesFor(isModel bool) *rules {
+	key := fmt.Sprint(*r, isModel)
 	known, ok := knownRules.Load(key)
 	if !ok {
-		known, _ = knownRules.LoadOrStore(key, &rules{Rule: *r})
+		known, _ = knownRules.LoadOrStore(key, &rules{Rule: *r, isModel: isModel})
 	}
 	return known.(*rules)
 }
