@@ -42,7 +42,7 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 	}
 	differ := rn.alwaysDiffer
 	switch {
-	case rn.survey.Database && (len(base.finalSnapshot)-len(other.finalSnapshot))%databasePage == 0:
+	case rn.survey.HasPageFile() && (len(base.finalSnapshot)-len(other.finalSnapshot))%databasePage == 0:
 		// The snapshots are probably copies of a database file, whose pages may be laid out differently after a
 		// Restore.
 		return nil
@@ -61,6 +61,9 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 // mayMissState reports whether the machine can have state that the comparison of memory misses.
 func (rn *runner) mayMissState() bool {
 	onlyDatabase := rn.survey.Database && !rn.survey.Files && !rn.survey.Store
+	if !rn.survey.HasPageFile() && len(rn.survey.Skipped) > 0 { // such as a closure beside pebble
+		onlyDatabase = false
+	}
 	return rn.State == nil && (!onlyDatabase || len(rn.coverage.unread) > 0)
 }
 
@@ -104,8 +107,8 @@ func (rn *runner) alwaysDiffer(w *check, s script) bool {
 			}
 			sides[side] = append(sides[side], h)
 		}
-		// Byte counts prove nothing for a database, whose pages always differ. Only the lengths are compared then.
-		alike := between[0] <= 2*within[0] || rn.survey.Database
+		// Byte counts prove nothing for a page file, whose pages always differ. Only the lengths are compared then.
+		alike := between[0] <= 2*within[0] || rn.survey.HasPageFile()
 		if alike && between[1] <= 2*within[1]+lengthSlack || rn.isOverdue() {
 			return false
 		}

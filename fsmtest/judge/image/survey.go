@@ -46,6 +46,10 @@ type Survey struct {
 	stores []reflect.Type
 }
 
+// HasPageFile reports whether the walk has read bbolt or SQLite. A snapshot may then be a copy of the database's file,
+// whose pages differ between correct machines.
+func (s *Survey) HasPageFile() bool { return s.SQL || slices.Contains(s.Read, library.Bolt) }
+
 // recordUnread records that the walk could not read a database or a container of type t. It does nothing if s is nil.
 func (s *Survey) recordUnread(t reflect.Type) {
 	if s != nil {
