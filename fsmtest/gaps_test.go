@@ -134,8 +134,8 @@ func TestFuzzFailsIfNothingIsCompared(t *testing.T) {
 	wantText(t, string(out), "--- FAIL: FuzzIdle", "nothing was compared")
 }
 
-// otherDriver is an SQL driver for another database than SQLite. The module fsmtest/public has an SQLite table that
-// cannot be read.
+// otherDriver is an SQL driver for another database than SQLite. The module judge/image/storetest has an SQLite table
+// that cannot be read.
 type otherDriver struct{}
 
 func (otherDriver) Connect(context.Context) (driver.Conn, error) { return nil, errors.ErrUnsupported }

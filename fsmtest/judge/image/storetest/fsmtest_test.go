@@ -99,3 +99,21 @@ func TestStateBesideAStoreWithoutPages(t *testing.T) {
 		})
 	}
 }
+
+func TestTableThatCannotBeRead(t *testing.T) {
+	db := openSQLite(t, sqliteFile(t), create+`PRAGMA writable_schema = ON;
+		INSERT INTO sqlite_master VALUES ('table', 'counts', 'counts', 0, 'CREATE VIRTUAL TABLE counts USING missing(n)');
+		PRAGMA writable_schema = RESET`)
+
+	// Beside SQLite, only a clear difference in the snapshots' lengths counts, so the count is also the width.
+	format := strings.Repeat("%[1]*[1]d ", 20)
+	for _, forgets := range []bool{false, true} {
+		log := testCounter(t, counter{db: db, format: format, forgets: forgets})
+		if !strings.Contains(log, `table "counts"`) || !strings.Contains(log, "no such module") {
+			t.Errorf("no note names the table and the error:\n%s", log)
+		}
+		if strings.Contains(log, `table "trees"`) {
+			t.Errorf("a note names a readable table:\n%s", log)
+		}
+	}
+}
