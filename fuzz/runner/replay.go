@@ -148,7 +148,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
 			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
 			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, OutOfTime: out.outOfTime,
-			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps), missing: s.Missing})
+			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps), missingMethod: s.Missing})
 		if out.failure != nil {
 			result.Violations = append(result.Violations, t.violationOf(s, &out))
 		}
@@ -183,6 +183,8 @@ func (t *Target) Judge(ctx context.Context, engine *canister.Engine, s *sequence
 // gapOf returns the reason why a replay of s without a failure was not judged to its end, or "".
 func (t *Target) gapOf(s *sequence.Sequence, out *replayed) string {
 	switch unanswered := t.unanswered(out); {
+	case s.Missing != "":
+		return "it " + callsMissing(s.Missing)
 	case out.outOfTime:
 		return "it " + outOfTime
 	case out.stats.missing != "":
@@ -193,6 +195,11 @@ func (t *Target) gapOf(s *sequence.Sequence, out *replayed) string {
 		return unanswered[0] + " had no answer at its end"
 	}
 	return ""
+}
+
+// callsMissing describes a sequence with the given sequence.Sequence.Missing.
+func callsMissing(method string) string {
+	return "calls " + display.Shortened(method) + ", which the machine does not offer"
 }
 
 // Reproduce replays the saved text of v on a new machine. It sets v.Confirmed if the failure with the key k occurs,

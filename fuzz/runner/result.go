@@ -264,9 +264,9 @@ type Replay struct {
 	Events     []Event `json:"events"`
 	// GoLines are the steps in the terms of Go packages, or nil if there is none.
 	GoLines []string `json:"-"`
-	// missing is sequence.Sequence.Missing.
-	missing string
-	Orders  Orders `json:"-"`
+	// missingMethod is sequence.Sequence.Missing.
+	missingMethod string
+	Orders        Orders `json:"-"`
 
 	firstRefusal wording.Text // the method and the result of Refused[0]
 }

@@ -426,7 +426,7 @@ func (t *Target) undecided(r *Result) Summary {
 	onlyInvalid := r.Replays == nil && succeeded > 0 && succeeded == invalid // a program may skip what it does not know
 	panickingServer, _ := t.mistakenServer(r, updatesPanic)
 	refusingServer, _ := t.mistakenServer(r, t.proposalsFail)
-	incomplete := slices.IndexFunc(r.Replays, func(p Replay) bool { return p.missing != "" })
+	incomplete := slices.IndexFunc(r.Replays, func(p Replay) bool { return p.missingMethod != "" })
 	switch {
 	case r.Interrupted:
 		return Say("interrupted after %s without a violation", steps)
@@ -443,7 +443,7 @@ func (t *Target) undecided(r *Result) Summary {
 		return r.failingAdvice("no kind of command succeeded in " + steps)
 	case incomplete >= 0:
 		p := r.Replays[incomplete]
-		return Say("%s calls %s, which the machine does not offer", p.File, display.Shortened(p.missing)).
+		return Say("%s %s", p.File, callsMissing(p.missingMethod)).
 			Then("Correct the name, or mark the method //lockstep:query")
 	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
 		return Say("no step of a sequence applied")

@@ -172,6 +172,9 @@ func TestSavedCallOfAGetterThatWrites(t *testing.T) {
 	if result.Verdict != runner.Undecided || !strings.Contains(result.Summary, "app.visits") {
 		t.Errorf("got the verdict %v: %s", result.Verdict, result.Summary)
 	}
+	if _, gap, err := c.target.Judge(t.Context(), c.engine, s); err != nil || !strings.Contains(gap, "app.visits") {
+		t.Errorf("as a file of a corpus, it has the gap %q: %v", gap, err)
+	}
 
 	// The other steps still show a bug.
 	calls := "visits; " + entries("+a") + "; visits"
