@@ -27,6 +27,7 @@ type Client struct {
 }
 
 // Model is a simple reference implementation of the server, often a single map. It must keep all state in its fields.
+// All of them count as its state, so a counter or an unseeded generator slows the search for an order.
 type Model interface {
 	// Do performs one operation and returns the response that a client should get.
 	Do(operation []byte) (answer any)

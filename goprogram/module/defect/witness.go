@@ -45,10 +45,10 @@ type UpgradeWitness struct {
 	// Private keeps the program's data out of the findings.
 	Private bool
 
-	programs map[canister.ModuleHash]testProgram
+	programs map[canister.ModuleHash]judgedProgram
 }
 
-type testProgram struct {
+type judgedProgram struct {
 	*gostate.Program
 	err error
 	// rules is nil for a raft.FSM.
@@ -133,9 +133,9 @@ func (w *UpgradeWitness) programOf(c *statesource.Canister) (*gostate.Program, e
 		err = errUndeclared
 	}
 	if w.programs == nil {
-		w.programs = map[canister.ModuleHash]testProgram{}
+		w.programs = map[canister.ModuleHash]judgedProgram{}
 	}
-	w.programs[c.Hash] = testProgram{Program: p, err: err, rules: RulesOf(module)}
+	w.programs[c.Hash] = judgedProgram{Program: p, err: err, rules: RulesOf(module)}
 	return p, err
 }
 

@@ -25,13 +25,13 @@ type LimitHint struct {
 }
 
 var (
-	fuel   = LimitHint{Limit: "Fuel", Max: 1 << 62, PerCanister: true}
-	memory = LimitHint{Limit: "MemoryBytes", Max: 4 << 30, PerCanister: true}
-	stable = LimitHint{Limit: "StableBytes", Max: 64 << 30, PerCanister: true}
-	reply  = LimitHint{Limit: "ReplyBytes", Max: 64 << 20, PerCanister: true}
-	arg    = LimitHint{Limit: "ArgBytes", Max: 16 << 20}
-	stack  = LimitHint{Limit: "StackUnits", Max: 1 << 20, PerCanister: true}
-	module = LimitHint{Limit: "ModuleBytes", Max: 64 << 20}
+	fuelLimit   = LimitHint{Limit: "Fuel", Max: 1 << 62, PerCanister: true}
+	memoryLimit = LimitHint{Limit: "MemoryBytes", Max: 4 << 30, PerCanister: true}
+	stableLimit = LimitHint{Limit: "StableBytes", Max: 64 << 30, PerCanister: true}
+	replyLimit  = LimitHint{Limit: "ReplyBytes", Max: 64 << 20, PerCanister: true}
+	argLimit    = LimitHint{Limit: "ArgBytes", Max: 16 << 20}
+	stackLimit  = LimitHint{Limit: "StackUnits", Max: 1 << 20, PerCanister: true}
+	moduleLimit = LimitHint{Limit: "ModuleBytes", Max: 64 << 20}
 )
 
 const wasmPage = 64 << 10
@@ -43,24 +43,24 @@ var limitPatterns = []struct {
 	unit uint64
 	hint LimitHint
 }{
-	{regexp.MustCompile(`the limit of (\d+) (?:units of fuel|instructions for single message)`), 1, fuel},
-	{regexp.MustCompile(`limit MemoryBytes of (\d+)`), 1, memory},
-	{regexp.MustCompile(`limit StableBytes of (\d+)`), 1, stable},
-	{regexp.MustCompile(`pages of 64 KiB at start, the limit is (\d+)`), wasmPage, memory},
-	{regexp.MustCompile(`of \d+ bytes(?: and \d+ more)?, the limit is (\d+)`), 1, reply},
-	{regexp.MustCompile(`argument is \d+ bytes long, the cluster allows (\d+)`), 1, arg},
-	{regexp.MustCompile(`module is \d+ bytes long, the cluster allows (\d+)`), 1, module},
-	{tooLarge, 1, arg},
+	{regexp.MustCompile(`the limit of (\d+) (?:units of fuel|instructions for single message)`), 1, fuelLimit},
+	{regexp.MustCompile(`limit MemoryBytes of (\d+)`), 1, memoryLimit},
+	{regexp.MustCompile(`limit StableBytes of (\d+)`), 1, stableLimit},
+	{regexp.MustCompile(`pages of 64 KiB at start, the limit is (\d+)`), wasmPage, memoryLimit},
+	{regexp.MustCompile(`of \d+ bytes(?: and \d+ more)?, the limit is (\d+)`), 1, replyLimit},
+	{regexp.MustCompile(`argument is \d+ bytes long, the cluster allows (\d+)`), 1, argLimit},
+	{regexp.MustCompile(`module is \d+ bytes long, the cluster allows (\d+)`), 1, moduleLimit},
+	{tooLarge, 1, argLimit},
 	{regexp.MustCompile(`the cluster has (\d+) canisters, as many`), 1, LimitHint{Limit: "Canisters", Max: 1 << 20}},
 	{regexp.MustCompile(`(\d+) calls wait at canister`), 1, LimitHint{Limit: "QueueMessages", Max: 1 << 16}},
 	{regexp.MustCompile(`waits for (\d+) responses, as many`), 1, LimitHint{Limit: "Calls", Max: 1 << 16}},
 	{regexp.MustCompile(`the cluster's queues`), 0, LimitHint{Limit: "CallBytes", Max: 384 << 20}},
 	{regexp.MustCompile(`session \d+ is not open`), 0, LimitHint{Limit: "Sessions", Max: 1 << 20}},
-	{regexp.MustCompile(`call stack exhausted|Canister trapped: stack overflow`), 0, stack},
+	{regexp.MustCompile(`call stack exhausted|Canister trapped: stack overflow`), 0, stackLimit},
 	// Before rule set 3, Lockstep's text does not say that memory could not grow. Match the texts of language runtimes
 	// instead.
-	{regexp.MustCompile(`(?i)cannot grow stable memory`), 0, stable},
-	{regexp.MustCompile(`(?i)cannot grow memory|out of memory|memory allocation of`), 0, memory},
+	{regexp.MustCompile(`(?i)cannot grow stable memory`), 0, stableLimit},
+	{regexp.MustCompile(`(?i)cannot grow memory|out of memory|memory allocation of`), 0, memoryLimit},
 }
 
 // tooLarge matches the error with which the HTTP API refuses an oversized argument or module.
@@ -76,10 +76,10 @@ func FindLimitHint(text string, installing bool) (LimitHint, bool) {
 		}
 		h := p.hint
 		switch {
-		case installing && h == fuel:
+		case installing && h == fuelLimit:
 			h.Limit = "InstallFuel"
 		case installing && p.text == tooLarge:
-			h = module
+			h = moduleLimit
 		}
 		if len(match) > 1 {
 			n, _ := strconv.ParseUint(match[1], 10, 64) // only digits; on overflow, n is the maximum
@@ -93,7 +93,7 @@ func FindLimitHint(text string, installing bool) (LimitHint, bool) {
 // Advice returns a sentence that names the limit. Unless the limit is at its maximum, the sentence ends with a command
 // line that raises it: command, followed by NAME=VALUE.
 func (h LimitHint) Advice(command string) string {
-	if h == stack { // the trap's text does not give the value
+	if h == stackLimit { // the trap's text does not give the value
 		return fmt.Sprintf("The limit %s was reached. Its default is also its maximum, so recurse less deeply. "+
 			"Only if it was lowered: %s %s=%d", h.Limit, command, h.Limit, h.Max)
 	}
@@ -106,7 +106,7 @@ func (h LimitHint) Advice(command string) string {
 	}
 	// Suggest the maximum, since a size or count costs nothing until it is used. Fuel is raised less.
 	raised := h.Max
-	if h.Max == fuel.Max {
+	if h.Max == fuelLimit.Max {
 		raised = max(min(h.Value, h.Max/10)*10, 4_000_000_000)
 	}
 	return fmt.Sprintf("The limit %s was reached. To raise it: %s %s=%d", h.Limit, command, h.Limit, raised)
