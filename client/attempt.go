@@ -15,7 +15,7 @@ type callAttempt struct {
 	router  *replicaRouter
 	to      *replica
 	token   string
-	isScout bool
+	isTrial bool
 	// wait is the time before the replica owes a response. timeout is how long it may then send no part of that.
 	wait, timeout time.Duration
 	// client sends the first request. pool is its transport if that is of net/http, or else nil.

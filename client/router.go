@@ -16,8 +16,8 @@ const (
 	probeTimeout = 1500 * time.Millisecond
 	avoidTime    = 10 * time.Second // after a replica has failed
 	seekPause    = time.Second      // before a replica is asked again whether it leads
-	scoutTimeout = time.Second      // of a query
-	scoutPause   = time.Minute      // replaces seekPause after a scout has had no response
+	trialTimeout = time.Second      // of a query
+	trialPause   = time.Minute      // replaces seekPause after a trial has had no response
 )
 
 const probePath = "/v1/roots?max=1"
@@ -32,7 +32,7 @@ type replicaRouter struct {
 	mu       sync.Mutex        // also guards the replicas
 	current  *replica          // where calls begin
 	probeVia http.RoundTripper // nil if the client sends no probes
-	scout    *replica          // or nil; in place of a probe, the next call begins there, to learn whether it leads
+	trial    *replica          // or nil; without probes, the next call is a trial there, to learn whether it leads
 }
 
 // replica is what a client knows about one of its URLs.
@@ -79,7 +79,7 @@ func (r *replica) underWay(yield func(*callAttempt) bool) {
 }
 
 // first returns the replica for the first attempt of a request that goes through t.
-func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) {
+func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isTrial bool) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 
@@ -92,8 +92,8 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 		}
 	}
 
-	if to = rr.scout; to != nil {
-		rr.scout = nil
+	if to = rr.trial; to != nil {
+		rr.trial = nil
 		return to, true
 	}
 	return rr.current, false
@@ -103,7 +103,7 @@ func (rr *replicaRouter) first(t http.RoundTripper) (to *replica, isScout bool) 
 func (rr *replicaRouter) after(a *callAttempt, began time.Time) *replica {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
-	if a.isScout {
+	if a.isTrial {
 		return rr.current
 	}
 	rr.probeSilent()
@@ -132,10 +132,10 @@ func (rr *replicaRouter) successor(from *replica) (_ *replica, found bool) {
 	return rr.replicas[(at+1)%n], false
 }
 
-// timeoutOfScout returns the time for an attempt at a replica that may be frozen. It leaves the call enough for the
+// timeoutOfTrial returns the time for an attempt at a replica that may be frozen. It leaves the call enough for the
 // current replica. An update gets more than a query, since its retry may find the result too long to be kept.
-func timeoutOfScout(ctx context.Context, isUpdate bool) time.Duration {
-	timeout := scoutTimeout
+func timeoutOfTrial(ctx context.Context, isUpdate bool) time.Duration {
+	timeout := trialTimeout
 	if isUpdate {
 		timeout = firstTimeout
 	}
@@ -191,23 +191,23 @@ func (rr *replicaRouter) end(a *callAttempt, r *response) (doubtsConnections boo
 	case !isGivenUp: // the connection has failed
 		to.resetQuiet()
 		rr.fail(to)
-	case a.isScout && a.caller.Err() == nil:
+	case a.isTrial && a.caller.Err() == nil:
 		to.resetQuiet()
-		to.askAfter = time.Now().Add(scoutPause)
+		to.askAfter = time.Now().Add(trialPause)
 		rr.fail(to)
 	case rr.probeVia == nil && !to.quietSince.IsZero() && time.Since(to.quietSince) >= quietTime+probeTimeout:
 		// Without probes, this is the only sign of a frozen replica. Callers may all give up before an attempt does.
-		// Then the replica may only be slow, so it has not failed: if it leads, a scout returns to it at once.
+		// Then the replica may only be slow, so it has not failed: if it leads, a trial returns to it at once.
 		rr.markSilent(to)
 		if a.caller.Err() == nil {
 			rr.fail(to)
 		}
 	}
 
-	if a.isScout && r.code == 0 { // the question is still open
+	if a.isTrial && r.code == 0 { // the question is still open
 		to.askedFor = ""
 		if !to.silentAt.IsZero() {
-			to.askAfter = time.Now().Add(scoutPause)
+			to.askAfter = time.Now().Add(trialPause)
 		}
 	}
 	return isGivenUp && to.noteUnanswered(a)
@@ -293,7 +293,7 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header, mayProbe 
 			likely = r
 		}
 	}
-	if likely == nil || !likely.mayBeAsked() || rr.scout != nil {
+	if likely == nil || !likely.mayBeAsked() || rr.trial != nil {
 		return
 	}
 
@@ -302,7 +302,7 @@ func (rr *replicaRouter) seekLeader(from *replica, header http.Header, mayProbe 
 	if rr.probeVia != nil && mayProbe {
 		rr.probeNow(likely)
 	} else {
-		rr.scout = likely
+		rr.trial = likely
 	}
 }
 

@@ -293,7 +293,7 @@ func TestOnlyWaitingCountsAsSilence(t *testing.T) {
 }
 
 // A retry may find the result lost. So an update that is slow, but well within its deadline, is not cut short.
-func TestScoutingUpdateGetsItsTime(t *testing.T) {
+func TestTrialUpdateGetsItsTime(t *testing.T) {
 	runScenario(t, "ba", false, func(s scenario) {
 		s.set(func() { s.delay = 3 * time.Second })
 		s.client.release(&session{id: 1})
@@ -339,7 +339,7 @@ func TestElectionDoesNotLeadBackToAFrozenReplicaWithoutProbes(t *testing.T) {
 	})
 }
 
-func TestLostScoutIsSentAgain(t *testing.T) {
+func TestLostTrialIsSentAgain(t *testing.T) {
 	for name, lose := range map[string]func(scenario){
 		"two responses before the next call": func(s scenario) {
 			var done sync.WaitGroup
@@ -379,8 +379,8 @@ func TestSlowReplicaIsPreferredToADeadOneWithoutProbes(t *testing.T) {
 	})
 }
 
-// Its callers cancel without a deadline, before a scout times out.
-func TestFrozenFollowerIsNotScoutedForEver(t *testing.T) {
+// Its callers cancel without a deadline, before a trial times out.
+func TestFrozenFollowerIsNotTriedForEver(t *testing.T) {
 	runScenario(t, "bca", false, func(s scenario) {
 		s.set(func() { s.faults["c"] = "frozen" })
 		for range 12 {
@@ -437,7 +437,7 @@ func TestSilentReplicaIsTheLastResort(t *testing.T) {
 	})
 }
 
-// The leader is silent before its first response, and the caller of its first scout has given up.
+// The leader is silent before its first response, and the caller of its first trial has given up.
 func TestSilentLeaderIsFoundAgainWithoutProbes(t *testing.T) {
 	runScenario(t, "ab", false, func(s scenario) {
 		s.set(func() { s.delay = time.Minute })
@@ -446,13 +446,13 @@ func TestSilentLeaderIsFoundAgainWithoutProbes(t *testing.T) {
 		_ = s.call(time.Second)
 		_ = s.call(0)
 
-		time.Sleep(scoutPause)
+		time.Sleep(trialPause)
 		s.take()
 		s.expect(3, "baa")
 	})
 }
 
-func TestFrozenLeaderIsNotScoutedForEver(t *testing.T) {
+func TestFrozenLeaderIsNotTriedForEver(t *testing.T) {
 	runScenario(t, "ab", false, func(s scenario) {
 		s.expect(1, "a")
 		s.set(func() { s.faults["a"] = "frozen" })

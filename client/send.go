@@ -79,16 +79,16 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 	var deniers []*replica // since the last response that was no denial
 	wait, timeout := call.wait, firstTimeout+call.uploadTime()
 	began := time.Now()
-	to, isScout := c.router.first(transportOf(&c.http)) // a scout is an attempt at a replica that may be the leader
+	to, isTrial := c.router.first(transportOf(&c.http)) // a trial is an attempt at a replica that may be the leader
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		a := &callAttempt{call: call, caller: ctx, to: to, token: c.credentials.of(to), isScout: isScout, wait: wait,
+		a := &callAttempt{call: call, caller: ctx, to: to, token: c.credentials.of(to), isTrial: isTrial, wait: wait,
 			timeout: timeout, client: cmp.Or(call.poller, &c.http)}
-		if isScout {
-			a.timeout = timeoutOfScout(ctx, call.session.id != 0)
+		if isTrial {
+			a.timeout = timeoutOfTrial(ctx, call.session.id != 0)
 			a.wait = 0
 		}
 		r = c.attempt(a)
-		if a.timedOut && !isScout {
+		if a.timedOut && !isTrial {
 			timeout *= 2
 		}
 		unclear = unclear || r.hedgeMayHaveRun || (r.Outcome == "unknown" && !r.endsSession())
@@ -117,7 +117,7 @@ func (c *Client) send(ctx context.Context, call *callRequest) (r *response, uncl
 			return r, unclear
 		}
 		to = c.router.after(a, began)
-		isScout = false
+		isTrial = false
 
 		// A held poll would not show in time that the cluster is back.
 		if c.watchTimeout > 0 {

@@ -34,7 +34,7 @@ const rareHits = 16
 // attempt tries to make a successful call, and reports whether it did.
 func (w *walker) attempt(r request) (_ bool, err error) {
 	// The result counts for the situation before the attempt, which remedies change.
-	keys := w.prospects.keys(r.method)
+	keys := w.successRates.keys(r.method)
 
 	tn := &turn{request: r}
 	tn.last, err = w.vary(r.method, r.first, r.goal)
@@ -45,7 +45,7 @@ func (w *walker) attempt(r request) (_ bool, err error) {
 		return false, err
 	}
 
-	w.prospects.count(keys, !tn.last.failed || tn.last.outcome.hits < rareHits)
+	w.successRates.count(keys, !tn.last.failed || tn.last.outcome.hits < rareHits)
 	if !tn.last.failed {
 		return w.accept(tn)
 	}
@@ -204,7 +204,7 @@ func (w *walker) extend(t tried) {
 		facts:     t.call.placedFacts(w.Stats.Messages, w.ReplyFacts(t.reply)),
 		gaps:      t.gaps,
 		path:      t.path,
-		situation: w.prospects.afterCall(t),
+		situation: w.successRates.afterCall(t),
 		trace:     w.Trace,
 		older:     w.history,
 		length:    w.history.len() + 1,

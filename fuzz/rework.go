@@ -61,7 +61,7 @@ func playEdited(w *walker, h *history) error {
 func (r *replay) insertCall(rest []*history) ([]*history, error) {
 	w := r.w
 	for before, left := w.history, 4; w.history == before && left > 0; left-- {
-		if m := w.prospects.nextMethod(); m != nil {
+		if m := w.successRates.nextMethod(); m != nil {
 			if _, err := w.attempt(request{method: m}); err != nil {
 				return nil, err
 			}

@@ -17,14 +17,14 @@ type situation struct {
 	last, all uint64
 }
 
-// prospects learns in which situations each method succeeds, and chooses the method to call next.
-type prospects struct {
+// successRates learns in which situations each method succeeds, and chooses the method to call next.
+type successRates struct {
 	w     *walker
 	rates map[uint64]rate // see keys
 }
 
-// maxProspects limits prospects.rates.
-const maxProspects = 1 << 18
+// maxSuccessRates limits successRates.rates.
+const maxSuccessRates = 1 << 18
 
 func (h *history) now() situation {
 	if h == nil {
@@ -34,7 +34,7 @@ func (h *history) now() situation {
 }
 
 // afterCall returns the situation after the successful call t.
-func (p *prospects) afterCall(t tried) situation {
+func (p *successRates) afterCall(t tried) situation {
 	w := p.w
 	s, center := w.history.now(), t.call.target.Center
 	if w.methods[center].depth > 1 || s.all == 0 {
@@ -54,7 +54,7 @@ func (s situation) afterWait() situation {
 }
 
 // keys returns the keys of p.rates for m: after the same last call, and in the same situation.
-func (p *prospects) keys(m *runner.Method) [2]uint64 {
+func (p *successRates) keys(m *runner.Method) [2]uint64 {
 	w := p.w
 	s := w.history.now()
 	return [2]uint64{value.Mix(value.Mix(0, s.last), uint64(m.Center)),
@@ -62,8 +62,8 @@ func (p *prospects) keys(m *runner.Method) [2]uint64 {
 }
 
 // count counts the result of an attempt that began with the given keys.
-func (p *prospects) count(keys [2]uint64, success bool) {
-	if len(p.rates) >= maxProspects {
+func (p *successRates) count(keys [2]uint64, success bool) {
+	if len(p.rates) >= maxSuccessRates {
 		clear(p.rates)
 	}
 	for _, key := range keys {
@@ -75,7 +75,7 @@ func (p *prospects) count(keys [2]uint64, success bool) {
 
 // nextMethod returns an update method, or nil. It prefers those that lie deep, are likely to succeed now, and have
 // seldom done so in this situation.
-func (p *prospects) nextMethod() (chosen *runner.Method) {
+func (p *successRates) nextMethod() (chosen *runner.Method) {
 	w := p.w
 	sum := 0.0
 	for m := range w.Callable {

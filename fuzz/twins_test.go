@@ -30,7 +30,7 @@ func twinModule(name string) (workload.Module, error) {
 }
 
 // No worker finds that violation: it is added after the search.
-func TestSearchReportsLoneValues(t *testing.T) {
+func TestSearchReportsLatentDifferences(t *testing.T) {
 	longtest.Require(t, "compiles a Go module")
 	m, err := twinModule("machine")
 	if err != nil {

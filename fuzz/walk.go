@@ -11,7 +11,7 @@ import (
 // Business logic refuses most random calls, and its bugs lie behind several calls that succeed: a deposit, a loan, a
 // fall of the price, a liquidation. A walk is a sequence of successful calls. For each, it varies the call until it
 // succeeds, and undoes the tries that failed (attempt.go). It learns which values each field needs (draft.go, slot.go,
-// link.go), which methods can succeed when (prospect.go), and which states are rare (milestone.go). Heuristics
+// link.go), which methods can succeed when (success_rate.go), and which states are rare (milestone.go). Heuristics
 // steer it at each stage (heuristic.go).
 
 // walker is the strategy walk: its main loop, and the knowledge that its heuristics share.
@@ -26,11 +26,11 @@ type walker struct {
 	actors [][]byte
 
 	// methods is indexed by cost center.
-	methods    []methodRecord
-	drafts     *drafts
-	milestones *milestones
-	prospects  *prospects
-	boundaries *boundaryFinder
+	methods      []methodRecord
+	drafts       *drafts
+	milestones   *milestones
+	successRates *successRates
+	boundaries   *boundaryFinder
 }
 
 // methodRecord is what walks have learned about a method.
@@ -73,7 +73,7 @@ func newWalker(of *worker) *walker {
 	w := &walker{player: newPlayer(of), heuristics: newHeuristics(), methods: make([]methodRecord, of.Centers+1)}
 	w.drafts = newDrafts(w)
 	w.milestones = &milestones{w: w, byKey: map[uint64]*milestone{}}
-	w.prospects = &prospects{w: w, rates: map[uint64]rate{}}
+	w.successRates = &successRates{w: w, rates: map[uint64]rate{}}
 	w.boundaries = &boundaryFinder{w: w}
 
 	for _, a := range w.Apps {
@@ -170,7 +170,7 @@ func (w *walker) advance() error {
 
 // callNext attempts a call of a promising update method, if any may be called.
 func (w *walker) callNext() error {
-	m := w.prospects.nextMethod()
+	m := w.successRates.nextMethod()
 	if m == nil {
 		return nil
 	}

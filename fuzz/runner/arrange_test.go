@@ -22,8 +22,8 @@ func TestArrange(t *testing.T) {
 		name, want string
 		failures   []*Failure
 	}{
-		{name: "order", want: "given* generated* lone*", failures: []*Failure{
-			{Subject: "lone", Findings: in("a"), Field: &Field{}},
+		{name: "order", want: "given* generated* latent*", failures: []*Failure{
+			{Subject: "latent", Findings: in("a"), Field: &Field{}},
 			{Subject: "generated", Findings: in("b"), Generated: []int{1}},
 			{Subject: "given", Findings: in("c")}}},
 		{name: "one line reaches two fields", want: "a**", failures: []*Failure{

@@ -7,16 +7,16 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// AddSupplement adds the sentence of a native judge that has come to a verdict on a raft.FSM's module. Only a result
+// AddNativeRun adds the sentence of a native judge that has come to a verdict on a raft.FSM's module. Only a result
 // that held shows it. tested has the clauses of metadata.FSM.Untested that are no longer true.
-func (r *Result) AddSupplement(sentence Summary, tested []string) {
+func (r *Result) AddNativeRun(sentence Summary, tested []string) {
 	// Another machine may have the same clause.
 	for _, clause := range tested {
 		if i := slices.IndexFunc(r.fsmGaps, func(gap Clause) bool { return gap.Text.String() == clause }); i >= 0 {
 			r.fsmGaps = slices.Delete(r.fsmGaps, i, i+1)
 		}
 	}
-	r.onSupplements = r.onSupplements.And(sentence.As(Sentence))
+	r.onNativeRuns = r.onNativeRuns.And(sentence.As(Sentence))
 	r.extendPass(sentence.As(Sentence))
 }
 
@@ -32,11 +32,11 @@ func (r *Result) AddUntried(clause string) {
 	}
 }
 
-// AddNotice adds a clause to SupplementNotice.
+// AddNotice adds a clause to NativeRunNotice.
 func (r *Result) AddNotice(clause string) { r.notices = append(r.notices, display.OneLine(clause)) }
 
-// SupplementNotice returns the clauses about upgrades, and about the checks that the native judge has left out, or "".
-func (r *Result) SupplementNotice() string {
+// NativeRunNotice returns the clauses about upgrades, and about the checks that the native judge has left out, or "".
+func (r *Result) NativeRunNotice() string {
 	var clauses []string
 	for _, u := range r.FSMUpgrades {
 		clauses = append(clauses, u.Summary)

@@ -92,10 +92,10 @@ type Result struct {
 	onlyGiven []wording.Text // the methods that accepted the user's commands, but no generated one
 	fsmGaps   Summary        // a caveat for each part of a raft.FSM that was not judged
 
-	// These are the sentences of AddTwinSummary, AddSupplement and CountAccepted.
-	onTwins, onSupplements, onAccepted Summary
-	notices                            []string // see SupplementNotice
-	lacksJudge                         bool     // a native judge has no verdict
+	// These are the sentences of AddTwinSummary, AddNativeRun and CountAccepted.
+	onTwins, onNativeRuns, onAccepted Summary
+	notices                           []string // see NativeRunNotice
+	lacksJudge                        bool     // a native judge has no verdict
 
 	// Outline is the advice for a lockstepFSM, if the search has called only the server around a machine. Its lines come
 	// from the module, and need escaping.

@@ -18,7 +18,7 @@ func TestJointsOfASummary(t *testing.T) {
 func TestSentencesOfAPassHaveAFixedOrder(t *testing.T) {
 	r := &Result{Verdict: Held, Steps: 2, fsmGaps: Clauses(Caveat, "no batches", "no clock")}
 	r.AddTwinSummary(Clauses(Sentence, "Twins agreed").And(Clauses(TwinCaveat, "no files")))
-	r.AddSupplement(Say("a also ran").But("no kills"), []string{"no batches"})
+	r.AddNativeRun(Say("a also ran").But("no kills"), []string{"no batches"})
 	r.AddUntried("b did not run")
 	r.AddFSMUpgrades([]FSMUpgrade{{Verdict: Held, Clauses: Say("the upgrade held").But("no tests")}})
 

@@ -377,7 +377,7 @@ func (r *Result) held(failing Summary) Summary {
 	if r.onTwins == nil && properties == 0 {
 		s = s.Then("The application was not judged: it has no property")
 	}
-	return s.And(r.onSupplements, r.onAccepted)
+	return s.And(r.onNativeRuns, r.onAccepted)
 }
 
 // Headline is like Wording, whose beginning scripts match, but for a reader. It names updates that never succeeded

@@ -15,7 +15,7 @@ import (
 )
 
 // This file names the differences of a raft.FSM for //lockstep:accept. An accepted field or reply is left out of the
-// comparison itself, so the check goes on, and still finds any other. Lines with shapes are for lone.go.
+// comparison itself, so the check goes on, and still finds any other. Lines with shapes are for latent.go.
 
 // check returns the name of the twin's findings.
 func (v *variation) check() accept.Check {

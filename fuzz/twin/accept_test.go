@@ -44,7 +44,7 @@ func TestAcceptedFindingsHideNoOthers(t *testing.T) {
 			rounds: []string{"[failure: Snapshot]"}},
 		{name: "Persist fails", bug: "cancels", calls: entries("+a"), problem: snapshots,
 			rounds: []string{"[failure: Persist]"}},
-		{name: "lone values", bug: "counts", calls: entries("+a"), problem: sources,
+		{name: "latent differences", bug: "counts", calls: entries("+a"), problem: sources,
 			rounds: []string{"[clock: changed stats.last]"}},
 		{name: "a later field", bug: "resets", calls: entries("Ca L"), problem: snapshots, rounds: []string{
 			"[Restore: lost machine.cache Restore: lost,kept machine.flags.Busy Restore: lost machine.notes]"}},

@@ -62,16 +62,16 @@ type Checker struct {
 	// probes is for isProbeDue.
 	probes map[string]int
 
-	// observed has the lone values, and carried the fields whose differences a snapshot has carried (lone.go).
+	// observed has the latent differences, and carried the fields whose differences a snapshot has carried (latent.go).
 	observed map[runner.Key]*observation
 	carried  []string
-	// lonePaths has the paths of the lone values without keys, by their subjects.
-	lonePaths map[string][]string
+	// latentPaths has the paths of the latent differences without keys, by their subjects.
+	latentPaths map[string][]string
 	// databases has the subjects of the findings that stand for a whole database.
 	databases []string
 	// inGetter has the known keys for which isInGetter holds.
 	inGetter map[runner.Key]bool
-	// unsaved has the sequences that have first shown a lone value, for saveAfterLone.
+	// unsaved has the sequences that have first shown a latent difference, for saveAfterLatent.
 	unsaved []*sequence.Trace
 	// seeksRow is set while a row is reproduced. That needs no probes, and ends at the first example.
 	seeksRow bool
@@ -90,7 +90,7 @@ type difference struct {
 	reply   *fsm.Result
 	omitted []gostate.Change
 	fields  []gostate.Change
-	// paths has the whole names of the fields that differ, without lone values.
+	// paths has the whole names of the fields that differ, without latent differences.
 	paths []string
 	// lost names the fields of a raft.FSM that differ after Restore. later has their changes if a call has made them.
 	lost  []string
@@ -103,12 +103,12 @@ type difference struct {
 	restored *outcome
 	// warning is set if the difference is no violation.
 	warning warningKind
-	// lone is set if the difference is in that value. suspects has those that differ beside a reply or a property.
-	lone     *gostate.Lone
-	suspects []gostate.Lone
+	// latent is set if the difference is in that value. suspects has those that differ beside a reply or a property.
+	latent   *gostate.Latent
+	suspects []gostate.Latent
 	// earlier has the paths of the other fields that differed before, each a violation by itself.
 	earlier []string
-	// isKept is set if lone is between a new instance and a lagging one. shapeless is set if it follows an earlier
+	// isKept is set if latent is between a new instance and a lagging one. shapeless is set if it follows an earlier
 	// difference, and so has its shape by chance.
 	isKept, shapeless bool
 	// others has the result of a survey.
@@ -127,7 +127,7 @@ type difference struct {
 }
 
 // endsCheck reports whether d is a violation after which a check need not go on.
-func (d *difference) endsCheck() bool { return d.warning == 0 && d.lone == nil }
+func (d *difference) endsCheck() bool { return d.warning == 0 && d.latent == nil }
 
 type warningKind uint8
 
@@ -156,7 +156,7 @@ func (p *Program) NewChecker(engine *canister.Engine) (*Checker, error) {
 func (p *Program) newCheckerIn(engine *canister.Engine, order hooks.Settings) (_ *Checker, err error) {
 	c := &Checker{Program: p, engine: engine, order: order, reinstalled: map[hooks.Settings]*machine{},
 		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{},
-		probes: map[string]int{}, observed: map[runner.Key]*observation{}, lonePaths: map[string][]string{},
+		probes: map[string]int{}, observed: map[runner.Key]*observation{}, latentPaths: map[string][]string{},
 		inGetter: map[runner.Key]bool{}}
 	if c.original, err = p.install(engine, order); err != nil {
 		return nil, err
@@ -265,7 +265,7 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 	return findings, err
 }
 
-// isInGetter reports whether d is the reply of a guessed getter, before which at most lone values have differed.
+// isInGetter reports whether d is the reply of a guessed getter, before which at most latent differences have differed.
 func (p *Program) isInGetter(d *difference) bool {
 	return d.warning == 0 && len(d.earlier) == 0 && p.getterAdvice(d) != nil
 }
@@ -281,7 +281,7 @@ func (c *Checker) report(d *difference) {
 	if d.endsCheck() && !c.isInGetter(d) {
 		c.violations++
 	}
-	if d.lone != nil && !c.seeksRow {
+	if d.latent != nil && !c.seeksRow {
 		c.observe(d)
 	}
 	if c.wanted(d.key) && !slices.ContainsFunc(c.found, func(old *difference) bool { return old.key == d.key }) {

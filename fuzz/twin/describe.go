@@ -115,7 +115,7 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		return nil, err
 	}
 
-	if c.isFSM && d.lone == nil {
+	if c.isFSM && d.latent == nil {
 		s.Notes = append(s.Notes, d.otherFieldsNote()...)
 	}
 	s.Notes = append(s.Notes, c.getterAdvice(d)...)

@@ -73,7 +73,7 @@ func (c *Checker) explainOverlap(s *story.Story, d *difference) {
 // explainLaterFields adds the fields that a call after Restore has made differ, and the likely cause.
 func (c *Checker) explainLaterFields(s *story.Story, d *difference, restore *story.Step) error {
 	s.Steps[len(s.Steps)-1].Changes = fieldLines(d.later, restoredFormat)
-	if d.lone != nil {
+	if d.latent != nil {
 		s.Notes = append(s.Notes, "Apply reads something that Restore has not set.")
 		return nil
 	}

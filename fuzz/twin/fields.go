@@ -22,7 +22,7 @@ func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
 	}
 
 	d := difference{run: saved, at: t.save, trial: t, failure: changedSaver}
-	c.reportLone(d, found.Lone)
+	c.reportLatent(d, found.Latent)
 
 	d.fields = found.List
 	d.paths = fieldNames(&found, nil)
@@ -34,8 +34,8 @@ func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
 	return true, nil
 }
 
-func (c *Checker) reportLone(d difference, lone []gostate.Lone) {
-	for _, d := range c.loneDifferences(sequence.ProblemSnapshots, d, lone) {
+func (c *Checker) reportLatent(d difference, latent []gostate.Latent) {
+	for _, d := range c.latentDifferences(sequence.ProblemSnapshots, d, latent) {
 		c.report(d)
 	}
 }
@@ -45,10 +45,10 @@ const changedSaver = "Snapshot changes the machine"
 
 // checkRestored reports the differences of side from the one that has saved, and returns whether they end the trial.
 func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error) {
-	if err := c.checkRestoredLone(saved, side); err != nil {
+	if err := c.checkRestoredLatent(saved, side); err != nil {
 		return false, err
 	}
-	d := &difference{run: saved, at: side.save, trial: side.trial, fields: side.withoutLone(), paths: side.paths,
+	d := &difference{run: saved, at: side.save, trial: side.trial, fields: side.withoutLatent(), paths: side.paths,
 		lost: side.lostFields}
 	if len(side.paths) > 0 && c.violateSnapshot(d) {
 		return true, nil
@@ -63,27 +63,27 @@ func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error)
 	return len(kept) > 0, err
 }
 
-// checkRestoredLone reports the lone values of side. One that lags is compared with the new instance: a cache may be
+// checkRestoredLatent reports the latent differences of side. One that lags is compared with the new instance: a cache may be
 // lost, but that does not excuse a stale one.
-func (c *Checker) checkRestoredLone(saved *run, side *restored) error {
+func (c *Checker) checkRestoredLatent(saved *run, side *restored) error {
 	d := difference{run: saved, at: side.save, trial: side.trial}
-	if side.fresh == nil || len(side.lone)+len(side.fresh.lone) == 0 {
-		c.reportLone(d, side.lone)
+	if side.fresh == nil || len(side.latent)+len(side.fresh.latent) == 0 {
+		c.reportLatent(d, side.latent)
 		return nil
 	}
 
 	rules := c.excusing(side.rules(), accept.Restore)
-	rules.IsLone = func(field string) bool {
+	rules.IsLatent = func(field string) bool {
 		return !slices.ContainsFunc(side.paths, func(path string) bool { return isWithin(field, path) })
 	}
 	found, err := c.diff(&side.fresh.outcome, &side.outcome, rules)
 	d.isKept = true
-	c.reportLone(d, found.Lone)
+	c.reportLatent(d, found.Latent)
 	return err
 }
 
 // checkLaterFields compares the fields after the i-th call of r with o, the outcome on a restored side. A call may have
-// read a lone value, or something that is not compared, such as a field that is wrongly local.
+// read a latent difference, or something that is not compared, such as a field that is wrongly local.
 func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) error {
 	rules := c.excusing(side.rules(), side.laterChecks()...)
 	found, err := c.sift(pair{check: afterCalls, a: &r.calls[i].outcome, b: o, other: c.original}, rules)
@@ -92,22 +92,22 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) er
 	}
 
 	d := difference{run: r.prefix(i + 1), at: i, trial: side.trial, fields: side.fields, restored: &side.outcome}
-	lone := c.laterLone(d, side, found.Lone)
-	if !found.Differ() && len(lone) == 0 {
+	latent := c.laterLatent(d, side, found.Latent)
+	if !found.Differ() && len(latent) == 0 {
 		return nil
 	}
 	if s, err := c.stabilityIn(d.run, &side.trial); s == different || err != nil {
 		return err
 	}
 
-	for _, d := range lone {
+	for _, d := range latent {
 		c.report(d)
 	}
 	if found.Differ() {
 		d.later = found.List
 		d.paths = fieldNames(&found, nil)
 		d.lost = topFields(&found)
-		d.suspects, d.earlier = side.lone, side.paths
+		d.suspects, d.earlier = side.latent, side.paths
 		c.violateSnapshot(&d)
 	}
 	return nil
@@ -116,13 +116,13 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) er
 // afterCalls is the pair.check of checkLaterFields, so that the comparisons after Restore do not use up its probes.
 const afterCalls = accept.Restore + " and calls"
 
-// laterLone returns the wanted differences for the lone values that calls have added to those of side.
-func (c *Checker) laterLone(d difference, side *restored, lone []gostate.Lone) []*difference {
-	d.shapeless = side.excused || len(side.lone)+len(side.paths) > 0
-	return slices.DeleteFunc(c.loneDifferences(sequence.ProblemSnapshots, d, lone), func(d *difference) bool {
+// laterLatent returns the wanted differences for the latent differences that calls have added to those of side.
+func (c *Checker) laterLatent(d difference, side *restored, latent []gostate.Latent) []*difference {
+	d.shapeless = side.excused || len(side.latent)+len(side.paths) > 0
+	return slices.DeleteFunc(c.latentDifferences(sequence.ProblemSnapshots, d, latent), func(d *difference) bool {
 		// A line for an order or an empty collection must not hide a later loss.
-		isCause := func(l gostate.Lone) bool { return l.Shape&accept.Wide != 0 && isWithin(d.lone.Field, l.Field) }
-		return slices.ContainsFunc(side.lone, isCause) || !c.wanted(d.key)
+		isCause := func(l gostate.Latent) bool { return l.Shape&accept.Wide != 0 && isWithin(d.latent.Field, l.Field) }
+		return slices.ContainsFunc(side.latent, isCause) || !c.wanted(d.key)
 	})
 }
 

@@ -150,7 +150,7 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 	default:
 		goOn = !c.violateSnapshot(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1,
 			trial: side.trial, reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
-			listing: s == reordered, suspects: side.lone, earlier: side.paths})
+			listing: s == reordered, suspects: side.latent, earlier: side.paths})
 	}
 	return goOn, c.original.Restore(o.state)
 }
@@ -247,7 +247,7 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 		if s != different {
 			reason = c.target.Terms().Render(wording.Reason(reason))
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
-				fields: side.fields, suspects: side.lone, earlier: side.paths, property: name,
+				fields: side.fields, suspects: side.latent, earlier: side.paths, property: name,
 				failure: c.goName(name) + " " + reason})
 		}
 		if err := cmp.Or(err, m.Restore(o.state)); err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // Most machines have caches and statistics, and every field of a raft.FSM is judged. A difference that no snapshot
-// carries is lone. It ends no check, so that its consequence can still show, and becomes a row (rows.go).
+// carries is latent. It ends no check, so that its consequence can still show, and becomes a row (rows.go).
 // A directive with shapes only removes that row. The checks do the same work with it as without, so it hides no
 // consequence, and a search takes the same course after the paste.
 
@@ -25,7 +25,7 @@ type pair struct {
 
 func anyField(string) bool { return true }
 
-// sift is like compare, but sets the lone values of a raft.FSM apart. rules.IsLone may restrict those.
+// sift is like compare, but sets the latent differences of a raft.FSM apart. rules.IsLatent may restrict those.
 func (c *Checker) sift(p pair, rules gostate.TwinOptions) (gostate.TwinChanges, error) {
 	return c.siftWith(c.compare, p, rules)
 }
@@ -33,24 +33,24 @@ func (c *Checker) sift(p pair, rules gostate.TwinOptions) (gostate.TwinChanges, 
 // siftWith is sift with c.compare or c.diff.
 func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions) (gostate.TwinChanges, error), p pair,
 	rules gostate.TwinOptions) (gostate.TwinChanges, error) {
-	if c.isFSM && !c.glancing && rules.IsLone == nil {
-		rules.IsLone = anyField
+	if c.isFSM && !c.glancing && rules.IsLatent == nil {
+		rules.IsLatent = anyField
 	}
 	found, err := compare(p.a, p.b, rules)
-	if err != nil || !c.probesLone(p.check, found.Lone) {
+	if err != nil || !c.probesLatent(p.check, found.Latent) {
 		return found, err
 	}
 
 	var carried gostate.TwinChanges
 	isCarried := func(field string) bool {
-		overlaps := func(l gostate.Lone) bool { return isWithin(field, l.Field) || isWithin(l.Field, field) }
-		return slices.ContainsFunc(carried.Lone, overlaps)
+		overlaps := func(l gostate.Latent) bool { return isWithin(field, l.Field) || isWithin(l.Field, field) }
+		return slices.ContainsFunc(carried.Latent, overlaps)
 	}
 	var shown []string
 	err = c.probe(p.a, p.b, p.other, func(a, b *outcome) (err error) {
-		carried, err = c.diff(a, b, gostate.TwinOptions{IsLone: anyField})
-		shown = slices.DeleteFunc(loneNames(found.Lone), func(field string) bool { return !isCarried(field) })
-		isEqual := len(carried.Lone) == 0 && !carried.Differ()
+		carried, err = c.diff(a, b, gostate.TwinOptions{IsLatent: anyField})
+		shown = slices.DeleteFunc(latentNames(found.Latent), func(field string) bool { return !isCarried(field) })
+		isEqual := len(carried.Latent) == 0 && !carried.Differ()
 		isViolation := len(shown) > 0 || found.Differ()
 		if isEqual || isViolation || err != nil {
 			return err
@@ -71,15 +71,15 @@ func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions
 	}
 
 	c.carried = addNames(c.carried, shown...)
-	mayBeLone := rules.IsLone
-	rules.IsLone = func(field string) bool { return mayBeLone(field) && !isCarried(field) }
+	mayBeLatent := rules.IsLatent
+	rules.IsLatent = func(field string) bool { return mayBeLatent(field) && !isCarried(field) }
 	return c.diff(p.a, p.b, rules)
 }
 
-// probesLone reports whether lone values get a probe. In a replay they all do, as do those that one has shown before.
-func (c *Checker) probesLone(check accept.Check, lone []gostate.Lone) (due bool) {
+// probesLatent reports whether latent differences get a probe. In a replay they all do, as do those that one has shown before.
+func (c *Checker) probesLatent(check accept.Check, latent []gostate.Latent) (due bool) {
 	isReplay := !c.searching && c.RecordedLogs == 0
-	for _, l := range lone {
+	for _, l := range latent {
 		always := isReplay || slices.Contains(c.carried, l.Field)
 		due = always || c.isProbeDue(fmt.Sprint(check, l.Shape, l.Field)) || due
 	}
@@ -94,24 +94,24 @@ func isWithin(field, outer string) bool {
 
 func withoutKeys(field string) string { return inField("", field).Subject }
 
-func loneNames(lone []gostate.Lone) (names []string) {
-	for _, l := range lone {
+func latentNames(latent []gostate.Latent) (names []string) {
+	for _, l := range latent {
 		names = append(names, l.Field)
 	}
 	return names
 }
 
-func loneChanges(lone []gostate.Lone) (changes []gostate.Change) {
-	for _, l := range lone[:min(len(lone), shownChanges)] {
+func latentChanges(latent []gostate.Latent) (changes []gostate.Change) {
+	for _, l := range latent[:min(len(latent), shownChanges)] {
 		changes = append(changes, l.Change)
 	}
 	return changes
 }
 
-// loneDifferences returns d once for each lone value, with a key of its own, so that shrinking keeps that value.
-func (c *Checker) loneDifferences(problem sequence.Problem, d difference, lone []gostate.Lone) (list []*difference) {
-	for _, l := range lone {
-		c.lonePaths[l.Subject] = addNames(c.lonePaths[l.Subject], withoutKeys(l.Field))
+// latentDifferences returns d once for each latent difference, with a key of its own, so that shrinking keeps that value.
+func (c *Checker) latentDifferences(problem sequence.Problem, d difference, latent []gostate.Latent) (list []*difference) {
+	for _, l := range latent {
+		c.latentPaths[l.Subject] = addNames(c.latentPaths[l.Subject], withoutKeys(l.Field))
 		switch {
 		case d.shapeless && l.Shape == l.Wider:
 			l.Shape, l.Wider = accept.Changed, accept.Wide
@@ -126,7 +126,7 @@ func (c *Checker) loneDifferences(problem sequence.Problem, d difference, lone [
 		}
 
 		d := d
-		d.lone = &l
+		d.latent = &l
 		d.lost = []string{topField(l.Field)}
 		d.fields = []gostate.Change{l.Change}
 		if d.restored != nil {
@@ -134,18 +134,18 @@ func (c *Checker) loneDifferences(problem sequence.Problem, d difference, lone [
 		}
 
 		d.key.Problem = problem // the names depend on it
-		d.key = runner.NewKey(problem, c.Name, fmt.Sprint("lone ", d.loneFindings()))
+		d.key = runner.NewKey(problem, c.Name, fmt.Sprint("lone ", d.latentFindings()))
 		list = append(list, &d)
 	}
 	return list
 }
 
-// isLater reports whether calls lie between a Restore and the lone value of d.
+// isLater reports whether calls lie between a Restore and the latent difference of d.
 func (d *difference) isLater() bool { return d.later != nil || d.trial.overlap > 0 }
 
-// loneFindings returns all names of the lone value of d. A directive that covers any of them accepts it.
-func (d *difference) loneFindings() []accept.Finding {
-	l := d.lone
+// latentFindings returns all names of the latent difference of d. A directive that covers any of them accepts it.
+func (d *difference) latentFindings() []accept.Finding {
+	l := d.latent
 	in := func(check accept.Check, shapes accept.Shapes) accept.Finding {
 		return accept.Finding{Check: check, Subject: l.Subject, Shapes: shapes}
 	}

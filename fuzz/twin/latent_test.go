@@ -37,7 +37,7 @@ func rowsText(t *testing.T, c *Checker) (text string) {
 	return text
 }
 
-func TestLoneValuesAreRows(t *testing.T) {
+func TestLatentDifferencesAreRows(t *testing.T) {
 	requireLongRule(t)
 	c := machineChecker(t, "counts")
 	findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b")))
@@ -47,7 +47,7 @@ func TestLoneValuesAreRows(t *testing.T) {
 	other := machineChecker(t, "counts")
 	findings = append(findings, searchSnapshots(t, other, entries("+a B +b +a"), entries("+c"))...)
 	if len(findings) > 0 || other.Counts.overlaps == 0 {
-		t.Fatalf("lone values have ended a check, after %d overlaps: %v", other.Counts.overlaps, findings)
+		t.Fatalf("latent differences have ended a check, after %d overlaps: %v", other.Counts.overlaps, findings)
 	}
 
 	c.LearnRows(other)
@@ -58,7 +58,7 @@ func TestLoneValuesAreRows(t *testing.T) {
 		"leaves flags.Busy, stats.applies, stats.last, stats.restores")
 }
 
-func TestLoneValueThatASnapshotShowsIsAViolationOfItsOwn(t *testing.T) {
+func TestLatentDifferenceThatASnapshotShowsIsAViolationOfItsOwn(t *testing.T) {
 	requireLongRule(t)
 	c := machineChecker(t, "counts")
 	findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b N")))
@@ -165,7 +165,7 @@ func TestViolationTakesOnlyTheLineOfItsCheck(t *testing.T) {
 	c := machineChecker(t, "")
 	_, err := c.replay(traceOf(t, c, entries("O")).Steps(), sequence.ProblemSnapshots)
 	must(t, err)
-	c.lonePaths["stats.last"] = append(c.lonePaths["stats.last"], "old.last")
+	c.latentPaths["stats.last"] = append(c.latentPaths["stats.last"], "old.last")
 
 	found := replayWithRows(t, c, entries("O Ra"), sequence.ProblemNondeterminism)
 	if len(found) != 2 {
@@ -196,10 +196,10 @@ func TestReplayReportsRowsLast(t *testing.T) {
 	for _, v := range result.Violations {
 		got = append(got, v.File)
 		if v.Field != nil {
-			got = append(got, "(lone)")
+			got = append(got, "(latent)")
 		}
 	}
-	if text := strings.Join(got, ", "); text != "B N, B N, (lone), B, (lone)" {
+	if text := strings.Join(got, ", "); text != "B N, B N, (latent), B, (latent)" {
 		t.Errorf("the violations are %s", text)
 	}
 }

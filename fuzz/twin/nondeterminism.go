@@ -175,7 +175,7 @@ func (c *Checker) checkVariation(r *run, v variation, report func(*difference)) 
 func (c *Checker) checkClock(r *run, v variation, report func(*difference)) error {
 	isReordered := false
 	err := c.checkVariation(r, v, func(d *difference) {
-		isReordered = isReordered || d.lone != nil && d.lone.Shape == accept.Order
+		isReordered = isReordered || d.latent != nil && d.latent.Shape == accept.Order
 		report(d)
 	})
 	if !isReordered || c.violated() || err != nil {
@@ -274,8 +274,8 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	case reply.likeness != equal:
 		d.omitted = reply.omitted
 		d.reply = &t.outcomes[last].result
-		d.suspects, d.earlier = found.Lone, d.paths
-		d.fields = append(d.fields, loneChanges(found.Lone)...)
+		d.suspects, d.earlier = found.Latent, d.paths
+		d.fields = append(d.fields, latentChanges(found.Latent)...)
 	case found.LayoutOnly:
 		j.warn(d, layoutWarning)
 		return false, nil
@@ -298,13 +298,13 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 	return j.violate(j.difference(at, found)), nil
 }
 
-// compareData compares the states after the call with the index at. It reports the lone values.
+// compareData compares the states after the call with the index at. It reports the latent differences.
 func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, error) {
 	rules := j.excusing(j.twin.rules(), j.twin.check())
 	found, err := j.sift(pair{check: j.twin.check(), a: original, b: other, other: j.twin.machine}, rules)
 
 	d := j.difference(at, gostate.TwinChanges{})
-	for _, d := range j.loneDifferences(sequence.ProblemNondeterminism, *d, found.Lone) {
+	for _, d := range j.latentDifferences(sequence.ProblemNondeterminism, *d, found.Latent) {
 		j.report(d)
 	}
 	return found, err

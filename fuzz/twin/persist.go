@@ -119,14 +119,14 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
 	c.Counts.overlaps++
 	sides := pair{check: accept.Persist, a: &saved.calls[late.save].outcome, b: &o, other: c.original}
 	found, err := c.sift(sides, c.excusing(late.rules(), late.laterChecks()...))
-	for _, d := range c.laterLone(*d, prompt, found.Lone) {
+	for _, d := range c.laterLatent(*d, prompt, found.Latent) {
 		err = cmp.Or(err, c.reportIfStable(d))
 	}
 
 	// Two restored sides differ only through their snapshots, but Restore may keep statistics about those.
 	if !found.Differ() && err == nil {
 		rules := c.excusing(late.rules(), accept.Persist)
-		rules.IsLone = prompt.hasLoneAround
+		rules.IsLatent = prompt.hasLatentAround
 		sides.a, sides.b = &prompt.outcome, &late.outcome
 		found, err = c.siftWith(c.diff, sides, rules)
 		d.key = c.snapshotKey("live")

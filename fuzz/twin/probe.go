@@ -64,7 +64,7 @@ func (c *Checker) diffRestorations(p pair, x, y *outcome, rules gostate.TwinOpti
 
 	var unstable []string
 	excuses := rules.Excuses
-	rules.IsLone = nil
+	rules.IsLatent = nil
 	rules.Excuses = func(field string) bool {
 		return slices.Contains(unstable, field) || excuses != nil && excuses(field)
 	}

@@ -87,7 +87,7 @@ func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequen
 	return &c.Counts, nil
 }
 
-// replay returns the first violation that a saved sequence shows, or nil. It leaves lone values to replayRows.
+// replay returns the first violation that a saved sequence shows, or nil. It leaves latent differences to replayRows.
 func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runner.Failure, error) {
 	defer c.original.mark()()
 	d, err := c.firstViolation(steps, problem)

@@ -49,8 +49,8 @@ type restored struct {
 	paths []string
 	// variables has the differences in those.
 	variables []gostate.Change
-	// lone has the lone values. They end fields, and are not in lost.
-	lone []gostate.Lone
+	// latent has the latent differences. They end fields, and are not in lost.
+	latent []gostate.Latent
 	// excused is set if a directive without shapes has left out a difference.
 	excused bool
 	// fresh is the new instance with the same snapshot, if this one lags and that one has passed.
@@ -59,15 +59,15 @@ type restored struct {
 	private []gostate.Member
 }
 
-func (r *restored) differs() bool { return len(r.lost)+len(r.lone) > 0 }
+func (r *restored) differs() bool { return len(r.lost)+len(r.latent) > 0 }
 
-// hasLoneAround reports whether a field lies within one of the lone values.
-func (r *restored) hasLoneAround(field string) bool {
-	return slices.ContainsFunc(r.lone, func(l gostate.Lone) bool { return isWithin(field, l.Field) })
+// hasLatentAround reports whether a field lies within one of the latent differences.
+func (r *restored) hasLatentAround(field string) bool {
+	return slices.ContainsFunc(r.latent, func(l gostate.Latent) bool { return isWithin(field, l.Field) })
 }
 
-func (r *restored) withoutLone() []gostate.Change {
-	return r.fields[:len(r.fields)-len(loneChanges(r.lone))]
+func (r *restored) withoutLatent() []gostate.Change {
+	return r.fields[:len(r.fields)-len(latentChanges(r.latent))]
 }
 
 // rules returns those for a comparison with the side that has saved.
@@ -282,14 +282,14 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 	if err != nil {
 		return err
 	}
-	side.lone = found.Lone
+	side.latent = found.Latent
 	side.excused = found.Excused
 
 	variables, err := c.compareVariables(saver, &side.outcome, rules)
 	if found.LayoutOnly && len(variables) > 0 {
 		found.List = nil
 	}
-	side.fields = slices.Concat(found.List, variables, loneChanges(side.lone))
+	side.fields = slices.Concat(found.List, variables, latentChanges(side.latent))
 	side.variables = variables
 	side.private = found.Private
 	side.lostFields = topFields(&found)

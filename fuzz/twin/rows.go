@@ -16,12 +16,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// observation is the shortest example of a lone value in one check and shape, which no directive accepts.
+// observation is the shortest example of a latent difference in one check and shape, which no directive accepts.
 type observation struct {
-	gostate.Lone
+	gostate.Latent
 	example *runner.Counterexample
 	trial   trial
-	// line is the directive to print, and names is as difference.loneFindings.
+	// line is the directive to print, and names is as difference.latentFindings.
 	line  accept.Finding
 	names []accept.Finding
 	// cause is the sentence of the example without its field.
@@ -35,13 +35,13 @@ type row struct {
 	*observation
 	lines     []accept.Finding
 	suspected bool
-	// paths is from Checker.lonePaths. Only the first row of a field has it.
+	// paths is from Checker.latentPaths. Only the first row of a field has it.
 	paths []string
 	// sameCause has the fields of all rows with its cause. Their sentences all name those.
 	sameCause []string
 }
 
-// observe records the lone value of d, unless it is accepted.
+// observe records the latent difference of d, unless it is accepted.
 func (c *Checker) observe(d *difference) {
 	trace := d.run.traceUntil(d.at + 1)
 	if c.known[d.key] == nil {
@@ -53,15 +53,15 @@ func (c *Checker) observe(d *difference) {
 	if old != nil && old.example.Trace.Size() <= trace.Size() {
 		return
 	}
-	names := d.loneFindings()
+	names := d.latentFindings()
 	if c.acceptsAny(names) {
 		return
 	}
 
 	unnamed := *d
 	unnamed.lost = []string{}
-	o := &observation{Lone: *d.lone, example: c.counterexample(d, ""), trial: d.trial, names: names,
-		line:  accept.Finding{Check: d.check(), Subject: d.lone.Subject, Shapes: d.lone.Shape},
+	o := &observation{Latent: *d.latent, example: c.counterexample(d, ""), trial: d.trial, names: names,
+		line:  accept.Finding{Check: d.check(), Subject: d.latent.Subject, Shapes: d.latent.Shape},
 		cause: c.reason(&unnamed, ""), rank: d.rank()}
 	c.observed[d.key] = o
 	if old == nil && c.FoundRow != nil {
@@ -84,10 +84,10 @@ func (d *difference) rank() int {
 	return 2
 }
 
-// LearnRows adds the lone values that another checker of the program has seen.
+// LearnRows adds the latent differences that another checker of the program has seen.
 func (c *Checker) LearnRows(other *Checker) {
-	for subject, paths := range other.lonePaths {
-		c.lonePaths[subject] = addNames(c.lonePaths[subject], paths...)
+	for subject, paths := range other.latentPaths {
+		c.latentPaths[subject] = addNames(c.latentPaths[subject], paths...)
 	}
 	for key, o := range other.observed {
 		if old := c.observed[key]; old == nil || o.example.Trace.Size() < old.example.Trace.Size() {
@@ -109,7 +109,7 @@ func (c *Checker) rowsWithout(lines []accept.Finding) (rows []*row) {
 			continue
 		}
 		if len(rows) == 0 || rows[len(rows)-1].Subject != o.Subject {
-			rows = append(rows, &row{observation: o, paths: c.lonePaths[o.Subject]})
+			rows = append(rows, &row{observation: o, paths: c.latentPaths[o.Subject]})
 		} else if rows[len(rows)-1].example.Problem != o.example.Problem {
 			rows = append(rows, &row{observation: o})
 		}
@@ -172,7 +172,7 @@ type Row struct {
 	Origin *runner.Counterexample
 }
 
-// Rows is like Violation for the lone values that c has seen. It also completes the findings of the violations.
+// Rows is like Violation for the latent differences that c has seen. It also completes the findings of the violations.
 // All rows together get at most the work of one violation.
 func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain *canister.Engine) (list []Row,
 	err error) {
@@ -209,7 +209,7 @@ func (c *Checker) replayRows(violations []*runner.Failure) (list []*runner.Failu
 	c.seeksRow = true
 	defer func() { c.seeksRow = false }()
 	defer clear(c.observed)
-	defer clear(c.lonePaths)
+	defer clear(c.latentPaths)
 
 	for _, r := range c.rowsBeside(violations) {
 		v, err := c.confirm(&shrunk{Counterexample: *r.example, complete: true}, r.adopt)
@@ -223,7 +223,7 @@ func (c *Checker) replayRows(violations []*runner.Failure) (list []*runner.Failu
 
 // adopt makes d the example of r.
 func (r *row) adopt(d *difference) {
-	r.Lone = *d.lone
+	r.Latent = *d.latent
 	d.lost = r.sameCause
 }
 

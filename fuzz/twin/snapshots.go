@@ -56,13 +56,13 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 		if err := s.trySmallStates(); err != nil {
 			return err
 		}
-		return c.saveAfterLone()
+		return c.saveAfterLatent()
 	})
 }
 
-// saveAfterLone saves at the end of each sequence that has first shown a lone value. A field that is rarely written
+// saveAfterLatent saves at the end of each sequence that has first shown a latent difference. A field that is rarely written
 // would otherwise show its other shapes only with another seed, and need a second paste.
-func (c *Checker) saveAfterLone() error {
+func (c *Checker) saveAfterLatent() error {
 	traces := slices.Compact(c.unsaved)
 	defer func() { c.unsaved = traces }() // the untried ones; those that it adds are the same sequences
 
@@ -117,7 +117,7 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 
 		// Of the sides whose fields are alike, one goes on. It may be a lagging one, with what cannot be compared.
 		alike := slices.IndexFunc(sides, func(old *restored) bool {
-			return slices.Equal(old.fields, side.fields) && slices.Equal(old.lone, side.lone)
+			return slices.Equal(old.fields, side.fields) && slices.Equal(old.latent, side.latent)
 		})
 		if alike < 0 {
 			sides = append(sides, side)
@@ -168,8 +168,8 @@ func (c *Checker) continuationsFor(side *restored) (n int) {
 	if !side.differs() {
 		return 0
 	}
-	changes := slices.Clone(side.withoutLone())
-	for _, l := range side.lone { // side.fields has only the first
+	changes := slices.Clone(side.withoutLatent())
+	for _, l := range side.latent { // side.fields has only the first
 		changes = append(changes, l.Change)
 	}
 	for _, change := range changes {

@@ -14,7 +14,7 @@ import (
 const surveyWork = 2_000_000_000
 
 // survey returns the fields of a raft.FSM that differ in the sequence of the violation f, in any check. A check ends
-// at its first violation, so the user would otherwise learn of them one run at a time. It also notes the lone values.
+// at its first violation, so the user would otherwise learn of them one run at a time. It also notes the latent differences.
 func (c *Checker) survey(ctx context.Context, f *runner.Counterexample) (fields []string, err error) {
 	defer c.original.mark()()
 	r, err := c.record(c.ownSteps(f.Trace.Steps()))
@@ -60,8 +60,8 @@ func (c *Checker) surveyProblem(r *run, problem sequence.Problem) error {
 			if d.endsCheck() {
 				c.surveyed = addNames(c.surveyed, d.lost...)
 
-				// The other checks must still see the lone values, for their rows.
-				d.fields = d.fields[:len(d.fields)-len(loneChanges(d.suspects))]
+				// The other checks must still see the latent differences, for their rows.
+				d.fields = d.fields[:len(d.fields)-len(latentChanges(d.suspects))]
 				c.surveyed = addNames(c.surveyed, d.shownFields()...)
 			}
 		}

@@ -37,7 +37,7 @@ func (s *Schedule) IsLate(now time.Time, source Source, p Progress) bool {
 // deadline returns how long after Began a source may run, before its refund.
 func (s *Schedule) deadline(now time.Time, source Source, p Progress) time.Duration {
 	switch {
-	case s.Supplements && !p.HasMixed: // this search is short, and a busy host must not make it useless
+	case s.AfterModule && !p.HasMixed: // this search is short, and a busy host must not make it useless
 		return s.Duration + firstMixTime
 	case source == Given && s.FinishRecorded:
 		return s.Duration + s.recordingTime + overtime

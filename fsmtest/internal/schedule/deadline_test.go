@@ -43,8 +43,8 @@ func TestDeadlines(t *testing.T) {
 		"large states":                  {source: Grown, want: 90},
 		"large states after given logs": {source: Grown, lastGiven: 100, want: 130},
 
-		"the first mix after a module": {limits: Limits{Supplements: true}, source: Mixed, want: 70},
-		"a later mix after a module": {limits: Limits{Supplements: true}, source: Mixed,
+		"the first mix after a module": {limits: Limits{AfterModule: true}, source: Mixed, want: 70},
+		"a later mix after a module": {limits: Limits{AfterModule: true}, source: Mixed,
 			progress: Progress{HasMixed: true}, want: 60},
 
 		"a mix after faults":       {source: Mixed, used: map[Source]int{Faults: 15}, want: 60},

@@ -34,8 +34,8 @@ type Limits struct {
 	IsReplay bool
 	// FinishRecorded lets given logs outlast Duration.
 	FinishRecorded bool
-	// Supplements is set if the given logs come from a module's search.
-	Supplements bool
+	// AfterModule is set if the given logs come from a module's search.
+	AfterModule bool
 }
 
 // Schedule has what each source has used of a search's budget.

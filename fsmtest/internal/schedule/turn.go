@@ -34,7 +34,7 @@ type State struct {
 
 // Next returns the source of the next job, unless the search is over.
 func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
-	alternates := s.Supplements && !s.IsReplay
+	alternates := s.AfterModule && !s.IsReplay
 	recorded := Mixed
 	if st.Ready[Given] && (!alternates || s.Begun(Given, Mixed)%2 == 0) {
 		recorded = Given
@@ -105,5 +105,5 @@ func (s *Schedule) isTimeToGrow(now time.Time, st State) bool {
 	const enoughLogs = 200
 	hasBegunAllGiven := !st.Ready[Given] && !st.AwaitsRecording
 	isHalfOver := s.Spent(now) >= 0.5 || s.Begun(Given, Mixed, Generated) > enoughLogs
-	return (s.Supplements || hasBegunAllGiven) && isHalfOver
+	return (s.AfterModule || hasBegunAllGiven) && isHalfOver
 }

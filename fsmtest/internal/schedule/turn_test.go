@@ -64,7 +64,7 @@ func TestTurns(t *testing.T) {
 			jobs: map[Source]int{Given: 3, Faults: endless}}},
 		"mixes follow the given logs": {want: "ggmmm", search: fakeSearch{limits: Limits{Steps: 50},
 			jobs: map[Source]int{Given: 2, Mixed: endless}}},
-		"after a module, they alternate": {want: "gmgmm", search: fakeSearch{limits: Limits{Steps: 50, Supplements: true},
+		"after a module, they alternate": {want: "gmgmm", search: fakeSearch{limits: Limits{Steps: 50, AfterModule: true},
 			jobs: map[Source]int{Given: 2, Mixed: endless}}},
 		"large states wait for half of the search": {want: "gmmlmmm", search: fakeSearch{limits: Limits{Steps: 60},
 			jobs: map[Source]int{Given: 1, Mixed: endless, Grown: 1}}},

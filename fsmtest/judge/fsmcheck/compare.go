@@ -92,7 +92,7 @@ type evidence = map[policy.Fact]func() bool
 
 // classify adds the facts about the search and the check to those of an observation, and asks the policy.
 func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly evidence) policy.Severity {
-	facts[policy.AfterModule] = c.options.Supplements
+	facts[policy.AfterModule] = c.options.AfterModule
 	facts[policy.FailOnPanics] = c.options.FailOnPanics
 	facts[policy.PersistMayLock] = c.program.PersistMayLock
 	facts[policy.CallsBarrier] = c.program.CallsBarrier.Counts()

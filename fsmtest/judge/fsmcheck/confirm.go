@@ -320,7 +320,7 @@ func (j *judge) explainUnconfirmed(f *finding) {
 // A machine that gets the log twice then shows that by itself.
 func (j *judge) examinePools(f *finding) {
 	c := check.NewProcess
-	if j.isolated || j.isStuck(c.IfStuck) || j.options.Supplements || f.severity <= policy.Warning {
+	if j.isolated || j.isStuck(c.IfStuck) || j.options.AfterModule || f.severity <= policy.Warning {
 		return
 	}
 

@@ -24,7 +24,7 @@ func shelfRun(t *testing.T, trait string) (*fsmprogram.Program, fsmcheck.Options
 	p.Renamings = func(data []byte) []func(int) []byte {
 		return []func(int) []byte{func(n int) []byte { return fmt.Append(bytes.Clone(data), n) }}
 	}
-	o.Steps, o.Supplements = 60, true
+	o.Steps, o.AfterModule = 60, true
 	return p, o
 }
 
@@ -117,7 +117,7 @@ func TestAPanicOfSnapshotAfterAGeneratedEntryWarns(t *testing.T) {
 	longtest.Require(t, "starts many processes")
 	for isGenerated, want := range map[bool]string{true: "held", false: "1 of snapshots"} {
 		p, o := shelfRun(t, "needs-a-name")
-		o.Supplements = false
+		o.AfterModule = false
 		log := logOf("put a", "put odd")
 		log.Entries[1].IsGenerated = isGenerated
 

@@ -97,7 +97,7 @@ func (fs *faults) caveats() (caveats []string) {
 // whyNoFaults returns the reason for which the machine gets none, or "".
 func (rn *runner) whyNoFaults() string {
 	switch {
-	case !rn.facts.HasFolder, rn.options.Supplements:
+	case !rn.facts.HasFolder, rn.options.AfterModule:
 		return "the machine has no folder that outlasts a restart"
 	case rn.options.NoCrashes:
 		return "--no crashes is set"
@@ -113,7 +113,7 @@ func (fs *faults) offer(j *judge, s script, plain *result) error {
 	if why := j.whyNoFaults(); why != "" {
 		if j.options.FailOnDiskErrors || saved != nil && j.options.isReplay {
 			l.undecided("no crash or failing write was tried, since " + why)
-		} else if j.facts.HasFolder && !j.options.Supplements {
+		} else if j.facts.HasFolder && !j.options.AfterModule {
 			l.caveat("no crash was tried, since " + why)
 		}
 		return nil

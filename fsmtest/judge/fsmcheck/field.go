@@ -76,7 +76,7 @@ func (c *comparison) fieldAt(at where, d image.Difference) (f memoryField) {
 		f = fieldOf(d)
 	}
 
-	onlySavedFail := c.check.Has(policy.OnlySavedCounts) || c.options.Supplements
+	onlySavedFail := c.check.Has(policy.OnlySavedCounts) || c.options.AfterModule
 	f.isData = !d.Scalar || onlySavedFail
 	return f
 }

@@ -29,7 +29,7 @@ func (g *givenLogs) next() (j job, steps int, ok bool) {
 	j = givenJob(s.inputs.Given[s.tally.stats.Reached], random)
 	j.number = number
 	s.tally.stats.Reached++
-	if !s.options.Supplements || s.options.isReplay {
+	if !s.options.AfterModule || s.options.isReplay {
 		return j, j.scripts[0].Commands(), true
 	}
 
@@ -65,7 +65,7 @@ func (g *givenLogs) run(j *judge, next job) error {
 func (g *givenLogs) caveats() []string {
 	s := g.search
 	left := s.tally.stats.Given - s.tally.stats.Reached
-	if left == 0 || s.ledger.isDecided() || s.options.Supplements {
+	if left == 0 || s.ledger.isDecided() || s.options.AfterModule {
 		return nil
 	}
 	return []string{fmt.Sprintf("%d of the recorded logs were not judged in time", left)}
@@ -78,7 +78,7 @@ func (g *givenLogs) caveats() []string {
 func (g *givenLogs) add(logs []fsmlog.Log) {
 	s := g.search
 	logs = slices.DeleteFunc(slices.Clone(logs), fsmlog.Log.LacksCommands)
-	if !s.options.Supplements { // the module's search knows best which logs matter
+	if !s.options.AfterModule { // the module's search knows best which logs matter
 		logs = fsmlog.ByNovelty(logs)
 	}
 

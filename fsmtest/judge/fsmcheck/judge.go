@@ -122,7 +122,7 @@ func (j *judge) runChecks() (script, *result) {
 		j.search.generated.noteFullChecks(time.Since(began))
 	}
 
-	if j.job.isSaved && j.facts.HasFolder && !j.options.Supplements && j.mayBeginCheck() {
+	if j.job.isSaved && j.facts.HasFolder && !j.options.AfterModule && j.mayBeginCheck() {
 		j.examine(check.TwoRestarts, s, nil)
 	}
 
@@ -207,7 +207,7 @@ func (j *judge) context(s script, plain *result) check.Context {
 	j.search.update(func() { hasNewKind = hasNewKind || j.search.tally.hasNewKind(s, plain) })
 
 	return check.Context{Machine: j.facts, HasOwnClock: hasOwnClock(&j.survey),
-		AfterModule: j.options.Supplements, CallsRestore: j.program.CallsRestore.Counts(),
+		AfterModule: j.options.AfterModule, CallsRestore: j.program.CallsRestore.Counts(),
 		RemovesFolders: j.program.RemovesFolders,
 		Kind:           j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
 		IsEarly:    j.logs <= check.FirstLogs || j.options.isReplay || j.sample.hasNewGoal,

@@ -34,9 +34,9 @@ type Options struct {
 	RepeatsRace bool
 	// Accepted has the findings that are not reported. It may be nil.
 	Accepted *accept.Set
-	// Supplements is set if the machine has been judged as a module, and the logs are of that search. A difference in
+	// AfterModule is set if the machine has been judged as a module, and the logs are of that search. A difference in
 	// fields that no snapshot holds is then a warning.
-	Supplements bool
+	AfterModule bool
 
 	// Scratch is the absolute path of an empty directory for the machines' folders.
 	Scratch string
@@ -54,7 +54,7 @@ type Options struct {
 }
 
 // hasWalks reports whether the search looks for new code itself. Otherwise it judges what others have found.
-func (o *Options) hasWalks() bool { return !o.isReplay && !o.Supplements }
+func (o *Options) hasWalks() bool { return !o.isReplay && !o.AfterModule }
 
 // forReplay returns o for judging only the given logs.
 func (o Options) forReplay() Options {

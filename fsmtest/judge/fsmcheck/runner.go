@@ -157,7 +157,7 @@ func (rn *runner) play(s script, r *check.Run) *result {
 }
 
 func (rn *runner) playWith(s script, r *check.Run, how settings) *result {
-	how.mayBeInvalid = !rn.options.Supplements && rn.inputs.HasGenerated(s)
+	how.mayBeInvalid = !rn.options.AfterModule && rn.inputs.HasGenerated(s)
 	return rn.withProperties(r.Ops(s), how.properties, func(ops check.Ops) *result {
 		return rn.excuseEmptyState(rn.execute(how, ops...))
 	})

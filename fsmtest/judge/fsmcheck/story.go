@@ -355,7 +355,7 @@ func (f *finding) panicAdvice() string {
 }
 
 func (nr narrator) placeOfDirectives() string {
-	if nr.options.Supplements {
+	if nr.options.AfterModule {
 		return "in a file with //go:build lockstep"
 	}
 	return "beside lockstepFSM"

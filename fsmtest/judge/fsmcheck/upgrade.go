@@ -62,7 +62,7 @@ type upgradeSearch struct {
 }
 
 func (u *Upgrade) newSearch(newer *fsmprogram.Program, newLogs []fsmlog.Log, o Options) *upgradeSearch {
-	o.Supplements = false
+	o.AfterModule = false
 	o.Recording = nil
 	o.Keep = nil // a corpus is of the new version
 	older := newSearch(u.Old, asGiven(u.OldLogs), o)

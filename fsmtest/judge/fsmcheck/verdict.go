@@ -57,9 +57,9 @@ func (s *search) vacuity() (reasons []string) {
 	case 2*s.given.lost > stats.Reached: // mixes avoid the entries that have ended those
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", s.given.lost,
 			display.Count(uint64(stats.Reached), "recorded log"), t.firstLosses())}
-	case o.Supplements && !o.isReplay && !s.mixes.hasMixed:
+	case o.AfterModule && !o.isReplay && !s.mixes.hasMixed:
 		return []string{"the time ended before the first mix"}
-	case 2*stats.Reached < stats.Given && !o.Supplements:
+	case 2*stats.Reached < stats.Given && !o.AfterModule:
 		reasons = append(reasons, fmt.Sprintf("the search ended after %d of %s", stats.Reached,
 			display.Count(uint64(stats.Given), "recorded log")))
 	}
@@ -68,7 +68,7 @@ func (s *search) vacuity() (reasons []string) {
 	case !t.restored.Load() && stats.Judged > 0:
 		reasons = append(reasons, "no snapshot was restored")
 	case o.isReplay: // one saved log has few kinds, and may change nothing once its defect is fixed
-	case o.Supplements: // the module's search has counted the kinds
+	case o.AfterModule: // the module's search has counted the kinds
 	case stats.Succeeded == 0:
 		reasons = append(reasons, "no entry succeeded")
 	case t.hasTooFewKinds():

@@ -116,7 +116,7 @@ func TestSkipOwnLoggers(t *testing.T) {
 	}
 }
 
-func TestFieldsAndLoneValues(t *testing.T) {
+func TestFieldsAndLatentDifferences(t *testing.T) {
 	for _, c := range []struct {
 		changed     *machine
 		path, field string

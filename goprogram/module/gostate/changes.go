@@ -109,7 +109,7 @@ func (c *comparison) report(before, after *view) {
 		return
 	}
 
-	if c.isSkipped() || c.isExcused() || c.takeLone(before, after) {
+	if c.isSkipped() || c.isExcused() || c.takeLatent(before, after) {
 		return
 	}
 	if c.twins != nil {

@@ -37,9 +37,9 @@ type comparison struct {
 	// compared has the pairs of shared objects that were entered. A change in one is reported at the first path only.
 	compared map[visit]bool
 	hooks    uint32 // the number of values with hooks that were entered
-	// visits has the keys of compared in order, and loneChanges counts those that were lone. Both are for compareOrders.
-	visits      []visit
-	loneChanges uint64
+	// visits has the keys of compared in order, and latentChanges counts those that were latent. Both are for compareOrders.
+	visits        []visit
+	latentChanges uint64
 	// captures has the pointers in closures, each with the field of the first.
 	captures map[capture]string
 
@@ -317,7 +317,7 @@ func (c *comparison) compareContents(before, after view) {
 			return
 		}
 		c.compared[v] = true
-		if c.seeksLone() {
+		if c.seeksLatent() {
 			c.visits = append(c.visits, v)
 		}
 	}
@@ -331,7 +331,7 @@ func (c *comparison) compareContents(before, after view) {
 	case listForm:
 		switch {
 		case c.equalFlatLists(before, after):
-		case c.seeksLone():
+		case c.seeksLatent():
 			c.compareOrders(before, after)
 		default:
 			c.compareLists(before, after)

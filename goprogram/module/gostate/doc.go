@@ -12,7 +12,7 @@
 // renames is one field in both versions (renamed.go).
 // CompareTwins tells the elements of containers from their layout (twins.go, layout.go), and lists each such guess
 // (guess.go). CompareReplies applies the same rules to the results of a call (reply.go). Twins have their own rules
-// for time zones (zone.go), and can name a difference by its declaration and shape (lone.go).
+// for time zones (zone.go), and can name a difference by its declaration and shape (latent.go).
 //
 // # Paths
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// Lone is a difference between twins that TwinOptions.IsLone has set apart, named as //lockstep:accept names it.
-type Lone struct {
+// Latent is a difference between twins that TwinOptions.IsLatent has set apart, named as //lockstep:accept names it.
+type Latent struct {
 	Change
 	// Subject is the declaration of the field, as in accept.Finding.
 	Subject string
@@ -18,30 +18,30 @@ type Lone struct {
 	Shape, Wider accept.Shapes
 }
 
-// seeksLone reports whether a change at the current path may be a Lone. The rows of a database never are.
-func (c *comparison) seeksLone() bool {
-	return c.a.ignoresLayout() && c.twins.IsLone != nil && !c.scope.inDatabase
+// seeksLatent reports whether a change at the current path may be a Latent. The rows of a database never are.
+func (c *comparison) seeksLatent() bool {
+	return c.a.ignoresLayout() && c.twins.IsLatent != nil && !c.scope.inDatabase
 }
 
-// takeLone records the change at the current path if it is a Lone, and reports whether it is. One view may be nil.
-func (c *comparison) takeLone(before, after *view) bool {
-	if !c.seeksLone() || !c.twins.IsLone(c.fieldText()) {
+// takeLatent records the change at the current path if it is a Latent, and reports whether it is. One view may be nil.
+func (c *comparison) takeLatent(before, after *view) bool {
+	if !c.seeksLatent() || !c.twins.IsLatent(c.fieldText()) {
 		return false
 	}
 
-	l := Lone{Shape: accept.Changed, Wider: accept.Changed}
+	l := Latent{Shape: accept.Changed, Wider: accept.Changed}
 	_ = catchUnreadable(func() { l.Shape, l.Wider = c.classify(before, after) }) // it then stays Changed
-	c.addLone(l, before, after)
+	c.addLatent(l, before, after)
 	return true
 }
 
-// addLone completes l, and lists it unless its field has had that shape. Paths are limited, but subjects never are.
-func (c *comparison) addLone(l Lone, before, after *view) {
-	c.loneChanges++
-	list, field := &c.twins.found.Lone, c.fieldText()
+// addLatent completes l, and lists it unless its field has had that shape. Paths are limited, but subjects never are.
+func (c *comparison) addLatent(l Latent, before, after *view) {
+	c.latentChanges++
+	list, field := &c.twins.found.Latent, c.fieldText()
 	l.Subject = c.subject()
 
-	isRepeated := slices.ContainsFunc(*list, func(old Lone) bool {
+	isRepeated := slices.ContainsFunc(*list, func(old Latent) bool {
 		isAlike := old.Subject == l.Subject && old.Shape == l.Shape && old.Wider == l.Wider
 		return isAlike && (old.Field == field || len(*list) >= maxChangedFields)
 	})
@@ -51,7 +51,7 @@ func (c *comparison) addLone(l Lone, before, after *view) {
 	}
 }
 
-// classify returns Lone.Shape and Lone.Wider for two values.
+// classify returns Latent.Shape and Latent.Wider for two values.
 func (c *comparison) classify(before, after *view) (shape, wider accept.Shapes) {
 	isAbsent := func(w *view) bool { return w == nil || w.form == leafForm && w.text == "nil" }
 	old, now := c.a.contentOf(before, 0), c.b.contentOf(after, 0)
@@ -118,12 +118,12 @@ func (s *State) contentOf(w *view, depth int) (most content) {
 	return most
 }
 
-// compareOrders is compareLists. If the lists differ in lone values, but have the same elements, it replaces those
+// compareOrders is compareLists. If the lists differ in latent differences, but have the same elements, it replaces those
 // values by one of the shape Order.
 func (c *comparison) compareOrders(before, after view) {
-	found, changes, listed, visits := c.found, c.loneChanges, len(c.twins.found.Lone), len(c.visits)
+	found, changes, listed, visits := c.found, c.latentChanges, len(c.twins.found.Latent), len(c.visits)
 	c.compareLists(before, after)
-	if c.loneChanges == changes || c.found > found {
+	if c.latentChanges == changes || c.found > found {
 		return
 	}
 
@@ -142,8 +142,8 @@ func (c *comparison) compareOrders(before, after view) {
 		delete(c.compared, v)
 	}
 	c.visits = c.visits[:visits]
-	c.twins.found.Lone = c.twins.found.Lone[:listed]
-	c.addLone(Lone{Shape: accept.Order, Wider: accept.Changed}, &before, &after)
+	c.twins.found.Latent = c.twins.found.Latent[:listed]
+	c.addLatent(Latent{Shape: accept.Order, Wider: accept.Changed}, &before, &after)
 
 	// A hash covers only the beginning of a large element.
 	for k, j := range right {
@@ -161,7 +161,7 @@ func (s *State) sortedIndices(c collected) (indices []int) {
 	return indices
 }
 
-// subject returns Lone.Subject for the current path.
+// subject returns Latent.Subject for the current path.
 func (c *comparison) subject() string {
 	var fields, innermost, outermost string
 	for _, step := range slices.Backward(c.path) {

@@ -35,8 +35,8 @@ type TwinOptions struct {
 	Excuses func(field string) bool
 	// ExcusesIn is like Excuses for each named struct around a change, with the part of the field that lies in it.
 	ExcusesIn func(typeName, field string) bool
-	// IsLone, unless it is nil, reports whether the changes in a field go to TwinChanges.Lone, and nowhere else.
-	IsLone func(field string) bool
+	// IsLatent, unless it is nil, reports whether the changes in a field go to TwinChanges.Latent, and nowhere else.
+	IsLatent func(field string) bool
 }
 
 // TwinChanges are the differences between twins.
@@ -48,8 +48,8 @@ type TwinChanges struct {
 	LayoutToo bool
 	// Fields has the fields whose elements differ, also those beyond the end of the list.
 	Fields []ChangedField
-	// Lone has the first change of each shape in each field that TwinOptions.IsLone selects. Differ ignores them.
-	Lone []Lone
+	// Latent has the first change of each shape in each field that TwinOptions.IsLatent selects. Differ ignores them.
+	Latent []Latent
 	// Excused is set if TwinOptions.Excuses or ExcusesIn has left out a change.
 	Excused bool
 	// Private has the private fields (reply.go) on the paths to those elements.
@@ -121,14 +121,14 @@ func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
 	err := pass()
 	found.Steps += all.Steps
 	found.Guesses = slices.DeleteFunc(found.Guesses, func(g Guess) bool {
-		coversLone := func(l Lone) bool { return g.covers(ChangedField{Name: l.Field}) }
-		return slices.ContainsFunc(found.Fields, g.covers) || slices.ContainsFunc(found.Lone, coversLone)
+		coversLatent := func(l Latent) bool { return g.covers(ChangedField{Name: l.Field}) }
+		return slices.ContainsFunc(found.Fields, g.covers) || slices.ContainsFunc(found.Latent, coversLatent)
 	})
 
 	count := func(c *Changes) uint64 { return uint64(len(c.List)) + c.More }
 	if found.Differ() {
 		found.LayoutToo = count(&all) > count(&found.Changes)
-	} else if len(found.Lone) == 0 {
+	} else if len(found.Latent) == 0 {
 		found.LayoutOnly = true
 		found.List, found.More = all.List, all.More
 	}

@@ -126,7 +126,7 @@ func TestCompareTwins(t *testing.T) {
 	}
 }
 
-func TestLoneValues(t *testing.T) {
+func TestLatentDifferences(t *testing.T) {
 	k := startKinds(t)
 	for pair, want := range map[string]string{
 		"stamp":        "changed entry.Stamp",
@@ -152,12 +152,12 @@ func TestLoneValues(t *testing.T) {
 			k.call("arrange", "%q, %d", pair, i)
 			sides[i] = k.state()
 		}
-		options := gostate.TwinOptions{IsLone: func(string) bool { return true }}
+		options := gostate.TwinOptions{IsLatent: func(string) bool { return true }}
 		found, err := gostate.CompareTwins(sides[0], sides[1], options, gostate.Options{Values: 1})
 		k.check(err)
 
 		var names []string
-		for _, l := range found.Lone {
+		for _, l := range found.Latent {
 			names = append(names, fmt.Sprintf("%s %s", l.Shape|l.Wider, l.Subject))
 		}
 		if got := strings.Join(names, "; "); got != want || found.Differ() {

@@ -44,7 +44,7 @@ func (o *Outcome) requireChecks(asked fsmcheck.Options) {
 
 // CheckRace returns an error if the race detector is asked for, and it is already certain that it cannot run. It must
 // follow TakeReplay.
-func (s *Supplement) CheckRace() error {
+func (s *NativeRun) CheckRace() error {
 	const need = "--race and --fail-on races need "
 	switch {
 	case !s.Options.Race:
@@ -78,7 +78,7 @@ func (m *merger) requireRace() {
 // replayOptions returns the checks of the flags, with those that the saved violation in f needs.
 func replayOptions(flags fsmcheck.Options, f *logfile.File) fsmcheck.Options {
 	return fsmcheck.Options{
-		Supplements:      flags.Supplements,
+		AfterModule:      flags.AfterModule,
 		NoCrashes:        flags.NoCrashes,
 		Race:             flags.Race || isRace(f),
 		RepeatsRace:      isRace(f),

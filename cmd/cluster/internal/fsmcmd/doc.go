@@ -6,9 +6,9 @@
 //
 // The result has the type of any other search, so package fuzzcmd prints and saves it with the same code.
 //
-// Any other raft.FSM is searched as a module first. Supplement then builds it natively, and judges that search's logs:
+// Any other raft.FSM is searched as a module first. NativeRun then builds it natively, and judges that search's logs:
 //
-//	fuzz.Search ──▶ logs ──▶ Supplement.Add ──▶ Outcome ──▶ the module's runner.Result (merge.go)
+//	fuzz.Search ──▶ logs ──▶ NativeRun.Add ──▶ Outcome ──▶ the module's runner.Result (merge.go)
 //
 // With --upgrade-from, both ways also build the old version, and judge the upgrade before their other native checks:
 //
@@ -16,7 +16,7 @@
 //
 // # Invariants
 //
-//   - A supplement only adds to a search. If it cannot run, the verdict says so, and stays.
+//   - A native run only adds to a search. If it cannot run, the verdict says so, and stays.
 //   - An upgrade has a verdict of its own, whatever the other checks find.
 //   - A flag works or is refused, before anything is built.
 //   - A search without a judged log, or an interrupted one, never holds.

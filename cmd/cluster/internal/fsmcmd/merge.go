@@ -70,7 +70,7 @@ func (m *merger) addSearch(keepGoing bool) {
 	tested := slices.DeleteFunc(slices.Clone(m.app.FSM.Untested), func(clause string) bool {
 		return !slices.Contains(onlyInModules, clause)
 	})
-	r.AddSupplement(m.sentence(), tested)
+	r.AddNativeRun(m.sentence(), tested)
 	if caveats := m.caveats(); len(caveats) > 0 {
 		r.AddNotice(runner.Say("%s also ran natively", m.app.Name).And(caveats).String())
 	}
@@ -156,7 +156,7 @@ func (m *merger) addReplay() *runner.Result {
 	m.addJudgeNotes()
 	m.addCause()
 	if own.Verdict != runner.Undecided {
-		r.AddSupplement(m.sentence(), nil)
+		r.AddNativeRun(m.sentence(), nil)
 		return r
 	}
 

@@ -21,7 +21,7 @@ func newMerger(result *runner.Result, o Outcome) *merger {
 	return &merger{app: app, result: result, outcome: &o}
 }
 
-func TestSupplementOnlyAdds(t *testing.T) {
+func TestNativeRunOnlyAdds(t *testing.T) {
 	names := func(check accept.Check, subject string) []accept.Finding {
 		return []accept.Finding{{Check: check, Subject: subject}}
 	}
@@ -106,7 +106,7 @@ func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
 func TestShardsNoticeHasTheCaveats(t *testing.T) {
 	r := &runner.Result{Verdict: runner.Held}
 	newMerger(r, Outcome{Stats: judged, Caveats: []string{"no large state"}}).addSearch(false)
-	if got := r.SupplementNotice(); got != "kv also ran natively, but no large state" {
+	if got := r.NativeRunNotice(); got != "kv also ran natively, but no large state" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -140,7 +140,7 @@ func TestTheJudgesNotesAccompanyEveryVerdict(t *testing.T) {
 	}
 }
 
-func TestSupplementAddsEveryDifferenceInMemory(t *testing.T) {
+func TestNativeRunAddsEveryDifferenceInMemory(t *testing.T) {
 	in := func(subject string, shapes accept.Shapes) *fsmcheck.Violation {
 		v := &fsmcheck.Violation{Key: subject,
 			Findings: []accept.Finding{{Check: accept.Restore, Subject: subject, Shapes: shapes}}}

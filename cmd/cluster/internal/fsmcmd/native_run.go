@@ -23,8 +23,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Supplement is the native judge of the raft.FSMs that a command has tested as modules.
-type Supplement struct {
+// NativeRun is the native judge of the raft.FSMs that a command has tested as modules.
+type NativeRun struct {
 	Target *runner.Target
 	// Listener needs no Built.
 	Listener
@@ -49,12 +49,12 @@ type Supplement struct {
 }
 
 // machines returns the raft.FSMs of the target.
-func (s *Supplement) machines() []*runner.App {
+func (s *NativeRun) machines() []*runner.App {
 	return slices.DeleteFunc(slices.Clone(s.Target.Apps), func(a *runner.App) bool { return a.FSM == nil })
 }
 
 // SetLogs is fuzz.Listener.Logs.
-func (s *Supplement) SetLogs(name string, logs []fuzz.Log) {
+func (s *NativeRun) SetLogs(name string, logs []fuzz.Log) {
 	if s.logs == nil {
 		s.logs = map[string][]fsmlog.Log{}
 	}
@@ -71,14 +71,14 @@ func (s *Supplement) SetLogs(name string, logs []fuzz.Log) {
 }
 
 // TakeReplay reports whether a file of --replay is the log of a machine, and then reads it.
-func (s *Supplement) TakeReplay(path string) (isTaken bool, _ error) {
+func (s *NativeRun) TakeReplay(path string) (isTaken bool, _ error) {
 	s.isReplay = true
 	return s.take(path)
 }
 
 // TakeCorpus reads the logs in a corpus folder, which may be "", and returns their paths. Add reports the broken ones.
 // An unreadable folder is left to the modules' search.
-func (s *Supplement) TakeCorpus(dir string) (taken []string) {
+func (s *NativeRun) TakeCorpus(dir string) (taken []string) {
 	paths, _ := sequence.Files(dir)
 	for _, path := range paths {
 		isTaken, err := s.take(path)
@@ -107,7 +107,7 @@ func (s *Supplement) TakeCorpus(dir string) (taken []string) {
 	return taken
 }
 
-func (s *Supplement) take(path string) (isTaken bool, _ error) {
+func (s *NativeRun) take(path string) (isTaken bool, _ error) {
 	machines := s.machines()
 	if len(machines) == 0 || !sequence.HasLog(path) {
 		return false, nil
@@ -139,7 +139,7 @@ func (s *Supplement) take(path string) (isTaken bool, _ error) {
 
 // Add judges the machines, and returns the modules' result with what that adds. The modules' result is nil after a
 // replay of logs alone.
-func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result {
+func (s *NativeRun) Add(c *cobra.Command, result *runner.Result) *runner.Result {
 	if n := len(s.skipped); n > 0 {
 		result.CorpusFiles.Total += n
 		result.CorpusFiles.NotRunnable += n
@@ -181,7 +181,7 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 }
 
 // judge sets the fields of m that describe a run of the judge.
-func (s *Supplement) judge(c *cobra.Command, m *merger) {
+func (s *NativeRun) judge(c *cobra.Command, m *merger) {
 	a := m.app
 	r := &run{Search: s.searchOf(m), c: c, outcome: Outcome{Name: a.Name}, upgrade: s.upgrades[a.Name]}
 	m.outcome = &r.outcome
@@ -221,7 +221,7 @@ const (
 )
 
 // obstacle returns the reason why the judge cannot begin, or "".
-func (s *Supplement) obstacle(a *runner.App) string {
+func (s *NativeRun) obstacle(a *runner.App) string {
 	switch {
 	case s.Interrupted:
 		return "interrupted"
@@ -245,7 +245,7 @@ const (
 )
 
 // searchOf returns the settings for the machine of m.
-func (s *Supplement) searchOf(m *merger) *Search {
+func (s *NativeRun) searchOf(m *merger) *Search {
 	name := m.app.Name
 	search := &Search{Name: name, Dir: s.Dirs[name], Listener: s.Listener, Options: s.Options,
 		Out: s.Out}
@@ -254,7 +254,7 @@ func (s *Supplement) searchOf(m *merger) *Search {
 	}
 
 	o := &search.Options
-	o.Supplements = true
+	o.AfterModule = true
 	if o.Steps > 0 {
 		o.Steps = max(o.Steps/share, leastSteps)
 	}
@@ -276,7 +276,7 @@ func (s *Supplement) searchOf(m *merger) *Search {
 	return search
 }
 
-func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error {
+func (s *NativeRun) buildAndJudge(ctx context.Context, r *run, m *merger) error {
 	a := m.app
 	r.Phase("compiling " + r.Dir + " natively")
 	o := fsmbuild.Options{Module: s.newModule(a), KeepTests: s.searchesUpgrade(a), Race: r.needsRace(s.files[a.Name])}
@@ -300,11 +300,11 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error
 		return nil
 	}
 	_, others := splitUpgrades(s.files[a.Name])
-	return r.supplementSearch(ctx, others, s.logs[a.Name])
+	return r.searchAfterModule(ctx, others, s.logs[a.Name])
 }
 
-// supplementSearch is like search. It replays each file of the corpus first, since its limits would not reach them all.
-func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs []fsmlog.Log) error {
+// searchAfterModule is like search. It replays each file of the corpus first, since its limits would not reach them all.
+func (r *run) searchAfterModule(ctx context.Context, files []*logfile.File, logs []fsmlog.Log) error {
 	o := &r.outcome
 	for _, f := range files {
 		r.Phase("replaying the logs of the corpus")

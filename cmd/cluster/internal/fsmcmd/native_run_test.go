@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
-// newSupplement returns a judge that builds nothing, for machines with one directive each.
-func newSupplement(names ...string) *Supplement {
-	s := &Supplement{Target: &runner.Target{}, NoUnitTests: true}
+// newNativeRun returns a judge that builds nothing, for machines with one directive each.
+func newNativeRun(names ...string) *NativeRun {
+	s := &NativeRun{Target: &runner.Target{}, NoUnitTests: true}
 	for _, name := range names {
 		canister := &runner.Canister{Name: name}
 		s.Target.Apps = append(s.Target.Apps, &runner.App{Canister: canister,
@@ -24,7 +24,7 @@ func newSupplement(names ...string) *Supplement {
 }
 
 func TestReplayOfLogsCountsTheDirectivesOfAllMachines(t *testing.T) {
-	s := newSupplement("a", "b")
+	s := newNativeRun("a", "b")
 	s.isReplay = true
 	s.files = map[string][]*logfile.File{"a": {{}}, "b": {{}}}
 	if got := s.Add(nil, nil).CountAccepted(false); !strings.Contains(got, "0 of 2 directives") {
@@ -34,7 +34,7 @@ func TestReplayOfLogsCountsTheDirectivesOfAllMachines(t *testing.T) {
 
 func TestBrokenLogInACorpusIsReportedWithItsLine(t *testing.T) {
 	dir := testfiles.Write(t, map[string]string{"log.txt": sequence.LogFormatName + " 1\nnonsense\n"})
-	s := newSupplement("kv")
+	s := newNativeRun("kv")
 	if taken := s.TakeCorpus(dir); len(taken) != 1 {
 		t.Fatalf("took %q", taken)
 	}
@@ -51,7 +51,7 @@ func TestCorpusLeavesOutSavedRacesWithoutCgo(t *testing.T) {
 	dir := testfiles.Write(t, map[string]string{"plain.txt": sequence.LogFormatName + " 1\ncommand\n",
 		"race.txt": sequence.LogFormatName + " 3\nproblem races\ncommand\n"})
 
-	s := newSupplement("kv")
+	s := newNativeRun("kv")
 	s.TakeCorpus(dir)
 	if len(s.files["kv"]) != 1 || len(s.skipped) != 1 || !strings.Contains(s.skipped[0].Error(), "race detector") {
 		t.Errorf("kept %v, skipped %v", s.files, s.skipped)
@@ -65,7 +65,7 @@ func TestCorpusLeavesOutSavedRacesWithoutCgo(t *testing.T) {
 
 func TestAModuleLeavesOutTheGeneratedLogsOfACorpus(t *testing.T) {
 	dir := testfiles.Write(t, map[string]string{"log.txt": sequence.LogFormatName + " 2\ncommand generated\n"})
-	s := newSupplement("kv")
+	s := newNativeRun("kv")
 	if taken := s.TakeCorpus(dir); len(taken) != 1 || len(s.files["kv"])+len(s.skipped) > 0 {
 		t.Errorf("took %q, kept %v, skipped %v", taken, s.files, s.skipped)
 	}

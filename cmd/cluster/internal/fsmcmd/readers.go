@@ -20,7 +20,7 @@ const (
 	interruptedTimeout = 3 * time.Second
 )
 
-// AddReaders gives each row of r the lines that read its field. dirs is as in Supplement. It loads the source again, so
+// AddReaders gives each row of r the lines that read its field. dirs is as in NativeRun. It loads the source again, so
 // that a search without rows pays nothing. A failure only adds a note.
 func AddReaders(c *cobra.Command, r *runner.Result, dirs map[string]string) {
 	for _, t := range r.Tables() {

@@ -297,7 +297,7 @@ func AddToShard(s *campaign.Summary, r *runner.Result) {
 	s.Notice = ""
 	if r.Verdict == runner.Held {
 		s.Notice = fmt.Sprintf("In shard %s, %s.", s.Shard, r.Summary)
-	} else if notice := r.SupplementNotice(); notice != "" {
+	} else if notice := r.NativeRunNotice(); notice != "" {
 		s.Notice = fmt.Sprintf("In shard %s, %s.", s.Shard, notice)
 	}
 }

@@ -18,7 +18,7 @@ import (
 
 // SetUpgrades makes Add judge the upgrades of the machines that have an old version. The target must still have their
 // old modules. It returns an error if there is no such machine for failOn, which is Upgrade.FailOn.
-func (s *Supplement) SetUpgrades(olds application.OldVersions, failOn sequence.Set[sequence.Problem]) error {
+func (s *NativeRun) SetUpgrades(olds application.OldVersions, failOn sequence.Set[sequence.Problem]) error {
 	s.upgrades = map[string]*upgradeRun{}
 	for _, a := range s.machines() {
 		// With --data, the old version is a stored module.
@@ -51,7 +51,7 @@ func (s *Supplement) SetUpgrades(olds application.OldVersions, failOn sequence.S
 }
 
 // DropOld leaves the old module of a machine out of the target, after it has refused the upgrade that copies fields.
-func (s *Supplement) DropOld(name string) (err error) {
+func (s *NativeRun) DropOld(name string) (err error) {
 	s.upgrades[name].isCopyRefused = true
 	s.Target, err = s.Target.WithoutOld(name)
 	return err
@@ -69,7 +69,7 @@ func oldModule(a *runner.App) *gobuild.ModuleFSM {
 }
 
 // newModule returns the creation of the version under test.
-func (s *Supplement) newModule(a *runner.App) *gobuild.ModuleFSM {
+func (s *NativeRun) newModule(a *runner.App) *gobuild.ModuleFSM {
 	// Under two limits, even the same code would differ. So --upgrade-arg counts only for another constructor.
 	if u := s.upgrades[a.Name]; u != nil && u.Module != nil && u.Module.Creation == a.FSM.Creation {
 		return &gobuild.ModuleFSM{FSM: a.FSM, Arg: u.Module.Arg}
@@ -81,19 +81,19 @@ func (s *Supplement) newModule(a *runner.App) *gobuild.ModuleFSM {
 }
 
 // searchesUpgrade reports whether the judge is to search the upgrade of a, if it can run.
-func (s *Supplement) searchesUpgrade(a *runner.App) bool {
+func (s *NativeRun) searchesUpgrade(a *runner.App) bool {
 	u := s.upgrades[a.Name]
 	return u != nil && !s.isReplay && gobuild.IsPackage(u.From.Path)
 }
 
 // judgesUpgrade is like searchesUpgrade, but also reports the replay of an upgrade's log.
-func (s *Supplement) judgesUpgrade(a *runner.App) bool {
+func (s *NativeRun) judgesUpgrade(a *runner.App) bool {
 	saved, _ := splitUpgrades(s.files[a.Name])
 	return s.searchesUpgrade(a) || s.upgrades[a.Name] != nil && len(saved) > 0
 }
 
 // judgeUpgrade searches the upgrade of a. A failure leaves the other checks to run.
-func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
+func (s *NativeRun) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 	u := r.upgrade
 	u.obstacle = "the native build of the old version failed"
 	if u.cause = r.prepareOld(ctx, !s.NoUnitTests); u.cause != nil {
@@ -186,7 +186,7 @@ func withSearched(logs, searched []fsmlog.Log, canGenerate bool) []fsmlog.Log {
 }
 
 // endUpgrade gives the upgrade of the machine of m, if it has one, what the whole native run has shown.
-func (s *Supplement) endUpgrade(m *merger) {
+func (s *NativeRun) endUpgrade(m *merger) {
 	u := s.upgrades[m.app.Name]
 	if u == nil {
 		return
@@ -226,7 +226,7 @@ func (o *Outcome) cannotRun() bool {
 }
 
 // addUpgrades adds the upgrades of all machines to the result.
-func (s *Supplement) addUpgrades(result *runner.Result) {
+func (s *NativeRun) addUpgrades(result *runner.Result) {
 	var upgrades []*upgradeRun
 	for _, a := range s.machines() {
 		if u := s.upgrades[a.Name]; u != nil {
@@ -237,7 +237,7 @@ func (s *Supplement) addUpgrades(result *runner.Result) {
 }
 
 // UnusableOld returns the error of an old version that Add could not build natively, and that has no module either.
-func (s *Supplement) UnusableOld() error {
+func (s *NativeRun) UnusableOld() error {
 	for _, a := range s.machines() {
 		if u := s.upgrades[a.Name]; u != nil && u.From.Unbuilt != nil && u.checks == nil && u.cause != nil {
 			return u.cause
@@ -247,7 +247,7 @@ func (s *Supplement) UnusableOld() error {
 }
 
 // UnbuiltIDs returns the hashes of the old versions that Add has built natively, and that have no module.
-func (s *Supplement) UnbuiltIDs() (ids [][]byte) {
+func (s *NativeRun) UnbuiltIDs() (ids [][]byte) {
 	for _, a := range s.machines() {
 		if u := s.upgrades[a.Name]; u != nil && u.From.Unbuilt != nil && u.id != "" {
 			ids = append(ids, []byte(u.id))

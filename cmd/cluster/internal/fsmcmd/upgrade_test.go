@@ -82,7 +82,7 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 		{name: "no module either", old: application.OldVersion{Path: ".", Unbuilt: errors.New("cgo")},
 			want: runner.Undecided},
 	} {
-		s := newSupplement("kv")
+		s := newNativeRun("kv")
 		if err := s.SetUpgrades(application.OldVersions{"kv": &c.old}, c.failOn); err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +95,7 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 		}
 	}
 
-	if err := newSupplement("kv").SetUpgrades(application.OldVersions{"other": {}}, rollback); err == nil {
+	if err := newNativeRun("kv").SetUpgrades(application.OldVersions{"other": {}}, rollback); err == nil {
 		t.Error("--fail-on rollback is accepted without the old version of a machine")
 	}
 }
@@ -105,7 +105,7 @@ func TestUndecidedUpgradeOfAModule(t *testing.T) {
 		runner.Undecided: {Stats: judged},
 		runner.NotTried:  {Undecided: []string{"Apply hangs"}, Stats: fsmcheck.Stats{Lost: 3}},
 	} {
-		s := newSupplement("kv")
+		s := newNativeRun("kv")
 		if err := s.SetUpgrades(application.OldVersions{"kv": {Path: "."}}, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -152,7 +152,7 @@ func TestDirectiveOfAnUpgradeIsStaleOnlyAfterOne(t *testing.T) {
 func TestCorpusSkipsAnUpgradeWithoutTheOldVersion(t *testing.T) {
 	dir := testfiles.Write(t, map[string]string{"log.txt": "lockstep-log 1\nproblem rollback\ncommand\n"})
 
-	s := newSupplement("kv")
+	s := newNativeRun("kv")
 	s.TakeCorpus(dir)
 	native := &run{Search: &Search{Corpus: dir}}
 	if files, err := native.readFiles(); files != nil || err != nil {

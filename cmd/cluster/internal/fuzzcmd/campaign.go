@@ -41,7 +41,7 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	if !JudgesProperties(r) && !f.cfg.RequiresTwins() {
 		s.Notice = testcmd.WhyNotJudged(&f.o.own, f.o.modules)
 	}
-	if notice := r.SupplementNotice(); notice != "" {
+	if notice := r.NativeRunNotice(); notice != "" {
 		s.Notice = strings.TrimSpace(fmt.Sprintf("%s In shard %s, %s.", s.Notice, s.Shard, notice))
 	}
 	if r.WithoutModule {

@@ -300,15 +300,15 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 	}
 
 	out := newFuzzOutput(c, o, &cfg)
-	supplement := out.newSupplement(target)
-	if err := supplement.SetUpgrades(o.olds, cfg.failOnUpgrade); err != nil {
+	nativeRun := out.newNativeRun(target)
+	if err := nativeRun.SetUpgrades(o.olds, cfg.failOnUpgrade); err != nil {
 		return cli.UsageError(c, err)
 	}
-	sequences, err := o.readReplays(target, supplement)
+	sequences, err := o.readReplays(target, nativeRun)
 	if err != nil {
 		return err
 	}
-	if err := supplement.CheckRace(); err != nil {
+	if err := nativeRun.CheckRace(); err != nil {
 		return cli.UsageError(c, err)
 	}
 	if err := out.begin(); err != nil {
@@ -325,18 +325,18 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 	// A replay of logs alone has no result of the modules.
 	var result *runner.Result
 	if len(sequences) > 0 || len(o.replays) == 0 {
-		if result, err = out.runModules(app, supplement, sequences); err != nil {
+		if result, err = out.runModules(app, nativeRun, sequences); err != nil {
 			return err
 		}
 	}
-	result = supplement.Add(c, result)
+	result = nativeRun.Add(c, result)
 	out.phases.End()
-	if err := supplement.UnusableOld(); err != nil && result.Verdict != runner.Violation {
+	if err := nativeRun.UnusableOld(); err != nil && result.Verdict != runner.Violation {
 		return err
 	}
 
 	// An old version without a module is known only by its native build.
-	if ids := supplement.UnbuiltIDs(); ids != nil {
+	if ids := nativeRun.UnbuiltIDs(); ids != nil {
 		o.shard.IdentifyProgram(app, append(inputs, ids...)...)
 	}
 	result.Notes = append(result.Notes, out.notes...)
@@ -344,20 +344,20 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 	return out.end(result)
 }
 
-// runModules replays the sequences, or searches if there are none. It gives the search's logs to the supplement.
-func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplement,
+// runModules replays the sequences, or searches if there are none. It gives the search's logs to the native run.
+func (f *fuzzOutput) runModules(app *application.App, nativeRun *fsmcmd.NativeRun,
 	sequences []*sequence.Sequence) (result *runner.Result, err error) {
 	ctx, forget := cli.CancelledBySignal(f.c, "ending the search")
 	defer forget()
 
 	if len(sequences) > 0 {
-		if err := f.fitToReplays(supplement, sequences); err != nil {
+		if err := f.fitToReplays(nativeRun, sequences); err != nil {
 			return nil, err
 		}
 		f.phase("compiling and replaying")
-		result, err = twin.Replay(ctx, supplement.Target, sequences)
+		result, err = twin.Replay(ctx, nativeRun.Target, sequences)
 		if err == nil {
-			err = twin.TryOrders(ctx, supplement.Target, sequences, result)
+			err = twin.TryOrders(ctx, nativeRun.Target, sequences, result)
 		}
 	} else {
 		phase := func(name string) {
@@ -365,9 +365,9 @@ func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplem
 			app.SaveCompiled() // now, since the search may be killed
 		}
 		options := f.cfg.Options
-		options.JudgedElsewhere = supplement.TakeCorpus(options.Corpus)
-		listener := fuzz.Listener{Phase: phase, Progress: f.progress, Found: f.found, Logs: supplement.SetLogs}
-		result, err = f.searchModules(ctx, supplement, options, listener)
+		options.JudgedElsewhere = nativeRun.TakeCorpus(options.Corpus)
+		listener := fuzz.Listener{Phase: phase, Progress: f.progress, Found: f.found, Logs: nativeRun.SetLogs}
+		result, err = f.searchModules(ctx, nativeRun, options, listener)
 	}
 	f.phases.End()
 	if errors.Is(err, context.Canceled) {
@@ -378,18 +378,18 @@ func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplem
 	}
 
 	f.addNativeTests(ctx, result)
-	supplement.Interrupted = ctx.Err() != nil
+	nativeRun.Interrupted = ctx.Err() != nil
 	return result, nil
 }
 
-// readReplays returns the sequences among the files of --replay, and gives the logs to the supplement.
-func (o *fuzzOptions) readReplays(t *runner.Target, supplement *fsmcmd.Supplement) (sequences []*sequence.Sequence,
+// readReplays returns the sequences among the files of --replay, and gives the logs to the native run.
+func (o *fuzzOptions) readReplays(t *runner.Target, nativeRun *fsmcmd.NativeRun) (sequences []*sequence.Sequence,
 	err error) {
 	for _, path := range o.replays {
 		files, err := sequence.ReplayFiles(path)
 		for i := 0; i < len(files) && err == nil; i++ {
 			var isTaken bool
-			if isTaken, err = supplement.TakeReplay(files[i]); !isTaken {
+			if isTaken, err = nativeRun.TakeReplay(files[i]); !isTaken {
 				var s *sequence.Sequence
 				s, err = t.ReadFile(files[i])
 				sequences = append(sequences, s)

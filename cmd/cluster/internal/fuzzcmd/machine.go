@@ -120,9 +120,9 @@ func (f *fuzzOutput) machineListener() fsmcmd.Listener {
 	}
 }
 
-// newSupplement returns the native judge of the raft.FSMs among the modules.
-func (f *fuzzOutput) newSupplement(t *runner.Target) *fsmcmd.Supplement {
-	s := &fsmcmd.Supplement{Target: t, Listener: f.machineListener(), Dirs: application.PackageDirs(f.o.own.Modules),
+// newNativeRun returns the native judge of the raft.FSMs among the modules.
+func (f *fuzzOutput) newNativeRun(t *runner.Target) *fsmcmd.NativeRun {
+	s := &fsmcmd.NativeRun{Target: t, Listener: f.machineListener(), Dirs: application.PackageDirs(f.o.own.Modules),
 		NoUnitTests: f.o.own.NoUnitTests, Options: f.cfg.judgeOptions()}
 	if f.saves() {
 		s.Out = f.o.out

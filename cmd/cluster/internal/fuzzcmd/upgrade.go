@@ -60,7 +60,7 @@ func (o *fuzzOptions) openOldVersions(c *cobra.Command, cfg Config, machine *fsm
 
 // searchModules is fuzz.Search for s.Target. If a raft.FSM refuses the upgrade that copies its fields, it notes that,
 // and begins again with a target that has only the new version.
-func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.Supplement, o fuzz.Options,
+func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.NativeRun, o fuzz.Options,
 	l fuzz.Listener) (*runner.Result, error) {
 	for {
 		result, err := fuzz.Search(ctx, s.Target, o, l)
@@ -81,7 +81,7 @@ func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.Supplement, o 
 
 // fitToReplays leaves out of s.Target the old module of each raft.FSM that no sequence upgrades. Such sequences are
 // from a search of the new version alone, and would never reach it.
-func (f *fuzzOutput) fitToReplays(s *fsmcmd.Supplement, sequences []*sequence.Sequence) (err error) {
+func (f *fuzzOutput) fitToReplays(s *fsmcmd.NativeRun, sequences []*sequence.Sequence) (err error) {
 	for _, a := range s.Target.Apps {
 		isUpgrade := func(step sequence.Step) bool { return step.Action == sequence.Upgrade && step.Canister == a.Name }
 		upgrades := func(saved *sequence.Sequence) bool { return slices.ContainsFunc(saved.Steps, isUpgrade) }
