@@ -3,6 +3,8 @@ package fsmtest
 import (
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 )
 
 const (
@@ -98,13 +100,14 @@ func (rn *runner) newShrinker(m runMode, shown func(*finding)) scenarioShrinker 
 func (h scenarioShrinker) shrink(s scenario, f *finding) {
 	for before := 0; before != len(s.steps); {
 		before = len(s.steps)
-		for size := (before + 1) / 2; size > 0; size /= 2 {
-			for to := len(s.steps); to > 0 && h.hasBudget(); to -= size {
-				fewer := s.without(max(to-size, 0), to)
-				if next := h.runner.rerunScenario(fewer, f, h.tries); next != nil {
-					s = fewer
-					h.report(next)
-				}
+		for from, to := range ddmin.Ranges((before+1)/2, func() int { return len(s.steps) }) {
+			if !h.hasBudget() {
+				return
+			}
+			fewer := s.without(from, to)
+			if next := h.runner.rerunScenario(fewer, f, h.tries); next != nil {
+				s = fewer
+				h.report(next)
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
@@ -24,19 +25,16 @@ func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 		}
 		return nil
 	}
-	for size := (len(f.script.entries) + 1) / 2; size > 0 && rn.now().Before(until); {
-		smaller := false
-		for from := len(f.script.entries) - size; from > -size && rn.now().Before(until); from -= size {
-			start := max(from, 0)
-			if next := again(f.script.without(start, min(from+size, len(f.script.entries)))); next != nil {
-				f, smaller = next, true
-				from = min(from, len(f.script.entries))
-			}
+
+	for from, to := range ddmin.Minimal(func() int { return len(f.script.entries) }) {
+		if !rn.now().Before(until) {
+			break
 		}
-		if size = min(size, len(f.script.entries)); !smaller || size > 1 {
-			size /= 2
+		if next := again(f.script.without(from, to)); next != nil {
+			f = next
 		}
 	}
+
 	if first.where == inMemory && f.where == inMemory {
 		f.dropped = slices.DeleteFunc(slices.Clone(first.differences), f.shows)
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 )
 
 // ShrinkLimits bounds the work of Shrink.
@@ -130,18 +132,11 @@ func (s *shrinker) try(change func(*Plan)) (bool, error) {
 	return failed, nil
 }
 
-// fewerFaults removes runs of consecutive faults, from halves down to single faults (the complement step of ddmin).
+// fewerFaults removes runs of consecutive faults, from all of them down to single faults.
 func (s *shrinker) fewerFaults() error {
-	for size := len(s.best.Faults); size >= 1; size /= 2 {
-		for from := 0; from < len(s.best.Faults); {
-			to := min(from+size, len(s.best.Faults))
-			failed, err := s.try(func(p *Plan) { p.Faults = append(p.Faults[:from:from], p.Faults[to:]...) })
-			if err != nil {
-				return err
-			}
-			if !failed {
-				from = to
-			}
+	for from, to := range ddmin.Forwards(func() int { return len(s.best.Faults) }) {
+		if _, err := s.try(func(p *Plan) { p.Faults = append(p.Faults[:from:from], p.Faults[to:]...) }); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 	"github.com/lockstep-raft/lockstep/goprogram"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
@@ -93,10 +94,11 @@ func Insert(file *token.File, text []byte, insertions []Insertion) (out []byte) 
 	return append(out, text[done:]...)
 }
 
-// addSupport adds the copies of supportFiles and of package codec with its import.
+// addSupport adds the copies of supportFiles and of the packages that they import.
 func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	copies := `"` + p.ModulePath + "/" + supportDir + "/"
-	imports := strings.NewReplacer(`"`+ownParent+"fuzz/", copies, `"`+ownParent+"goprogram/", copies)
+	imports := strings.NewReplacer(`"`+ownParent+"fuzz/", copies, `"`+ownParent+"goprogram/", copies,
+		`"`+ownParent+"chaos/", copies)
 
 	copyTree := func(source fs.FS, root, parent string) error {
 		return fs.WalkDir(source, root, func(name string, e fs.DirEntry, err error) error {
@@ -110,6 +112,9 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 		})
 	}
 	if err := copyTree(supportFiles, ".", "native"); err != nil {
+		return err
+	}
+	if err := copyTree(ddmin.Copied, ".", "ddmin"); err != nil {
 		return err
 	}
 	if err := copyTree(goprogram.Copied, "guest/codec", ""); err != nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 )
 
 // Literal is a text or a decimal integer in an argument.
@@ -66,11 +68,13 @@ func Shrink(sequence Sequence) (shrunk bool) {
 	s := &shrinker{sequence: sequence}
 	s.read()
 
-	// Each pass goes backwards, so that the uses of an object go before its creation.
-	for size := len(s.steps) / 2; size > 0 && s.mayChange(Removal{}); size /= 2 {
-		for to := len(s.steps) - 1; to > 0 && s.misses < maxMisses; to = min(to-size, len(s.steps)-1) {
-			shrunk = s.remove(Removal{From: max(0, to-size), To: to}) || shrunk
+	// The last step is the one that fails, so it stays.
+	for from, to := range ddmin.Ranges(len(s.steps)/2, func() int { return len(s.steps) - 1 }) {
+		startsPass := to == len(s.steps)-1
+		if s.misses >= maxMisses || (startsPass && !s.mayChange(Removal{})) {
+			break
 		}
+		shrunk = s.remove(Removal{From: from, To: to}) || shrunk
 	}
 
 	// Without a reply, the guess is that a call takes one ID or two.

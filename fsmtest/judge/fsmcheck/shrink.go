@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 )
 
 // shrinker removes the entries that a finding does not need.
@@ -30,20 +32,15 @@ func (k *shrinker) length() int { return len(k.best.Entries) }
 
 // removeRanges tries ranges of ever smaller sizes. A script that fails only sometimes gets retries.
 func (k *shrinker) removeRanges(retries int) {
-	for size := (k.length() + 1) / 2; size > 0; {
-		before := k.length()
-		for from := before - size; from > -size && time.Now().Before(k.until); from = min(from, k.length()) - size {
-			s := k.best.Without(max(from, 0), min(from+size, k.length()))
-			for range 1 + retries {
-				if k.try(s) {
-					break
-				}
-			}
+	for from, to := range ddmin.Minimal(k.length) {
+		if time.Now().After(k.until) {
+			return
 		}
-
-		size = min(size, k.length())
-		if k.length() == before || size > 1 {
-			size /= 2
+		s := k.best.Without(from, to)
+		for range 1 + retries {
+			if k.try(s) {
+				break
+			}
 		}
 	}
 }
@@ -67,12 +64,13 @@ func (k *shrinker) removeBlocks() {
 // removePairs shrinks a short script further. Some entries can go only together, such as two that cancel out.
 func (k *shrinker) removePairs() {
 	const short = 12
-	for j := k.length() - 1; j > 0 && k.length() <= short; j-- {
-		for i := j - 1; i >= 0; i-- {
-			if k.try(k.best.Without(j, j+1).Without(i, i+1)) {
-				k.removePairs()
-				return
-			}
+	if k.length() > short {
+		return
+	}
+	for i, j := range ddmin.Pairs(k.length) {
+		if k.try(k.best.Without(j, j+1).Without(i, i+1)) {
+			k.removePairs()
+			return
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 	"github.com/lockstep-raft/lockstep/fuzz/relink"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -215,13 +216,16 @@ func (s *shrinker) shortcuts() {
 
 // remove deletes ranges of steps, from halves down to single steps. In a short sequence it deletes pairs too.
 func (s *shrinker) remove() {
-	for size := max(len(s.steps)/2, 1); size > 0; size /= 2 {
-		for end := len(s.steps); end > 0 && !s.spent(); end = min(end-size, len(s.steps)) {
-			s.try(slices.Concat(s.steps[:max(end-size, 0)], s.steps[end:]))
+	length := func() int { return len(s.steps) }
+	for from, to := range ddmin.Ranges(max(length()/2, 1), length) {
+		if s.spent() {
+			break
 		}
+		s.try(slices.Concat(s.steps[:from], s.steps[to:]))
 	}
-	for i := 0; i < len(s.steps) && len(s.steps) <= 20; i++ {
-		for j := i + 1; j < len(s.steps); j++ {
+
+	if length() <= 20 {
+		for i, j := range ddmin.Pairs(length) {
 			s.try(slices.Concat(s.steps[:i], s.steps[i+1:j], s.steps[j+1:]))
 		}
 	}

@@ -1,6 +1,10 @@
 package remix
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/chaos/ddmin"
+)
 
 // shortenSteps limits the work of shorten.
 const shortenSteps = 200_000
@@ -24,19 +28,20 @@ func (s *search) shorten(best []*step, key string) []*step {
 	}
 
 	try(slices.DeleteFunc(slices.Clone(best), func(c *step) bool { return c.isRefused() && c != best[len(best)-1] }))
+
+	length := func() int { return len(best) }
 	for before := len(best) + 1; len(best) < before; {
 		before = len(best)
-		for size := max(len(best)/2, 1); size > 0; size /= 2 {
-			for end := len(best); end > 0; end = min(end-size, len(best)) {
-				try(slices.Concat(best[:max(end-size, 0)], best[end:]))
-			}
+		for from, to := range ddmin.Ranges(max(before/2, 1), length) {
+			try(slices.Concat(best[:from], best[to:]))
 		}
 
-		// Two steps may undo each other.
-		for i := 0; i < len(best) && len(best) == before; i++ {
-			for j := i + 1; j < len(best); j++ {
-				try(slices.Concat(best[:i], best[i+1:j], best[j+1:]))
+		// Pairs are many, so they are tried only while nothing else helps.
+		for i, j := range ddmin.Pairs(length) {
+			if len(best) != before {
+				break
 			}
+			try(slices.Concat(best[:i], best[i+1:j], best[j+1:]))
 		}
 	}
 	return best

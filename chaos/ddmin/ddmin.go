@@ -1,0 +1,69 @@
+// Package ddmin enumerates the parts of a failing input that a shrinker tries to remove, as the complement step of delta
+// debugging does (Zeller and Hildebrandt, 2002).
+//
+// The caller owns the input, which is a list. It tries each removal, and keeps the shorter list if that still fails. So
+// the functions read the list's current length again after each attempt. The caller ends the loop when its budget is
+// spent.
+//
+// The native search copies this file into the user's test binary, so it imports only the standard library.
+package ddmin
+
+import "iter"
+
+// Ranges yields the bounds from and to of ranges to remove. The first pass has ranges of the given size, and each
+// further pass halves it, down to single items. A pass goes backwards, so that the uses of an object are removed before
+// its creation.
+func Ranges(size int, length func() int) iter.Seq2[int, int] {
+	return func(yield func(from, to int) bool) {
+		for n := size; n > 0; n = min(n/2, length()) {
+			for to := length(); to > 0; to = min(to-n, length()) {
+				if !yield(max(to-n, 0), to) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Forwards is like Ranges, but begins with the whole list, and each pass goes forwards.
+func Forwards(length func() int) iter.Seq2[int, int] {
+	return func(yield func(from, to int) bool) {
+		for from, to := range Ranges(length(), length) {
+			if n := length(); !yield(n-to, n-from) {
+				return
+			}
+		}
+	}
+}
+
+// Minimal is like Ranges from halves on, and then repeats the pass over single items until it removes none. Each
+// remaining item is then necessary.
+func Minimal(length func() int) iter.Seq2[int, int] {
+	return func(yield func(from, to int) bool) {
+		for size := (length() + 1) / 2; size > 0; size = 1 {
+			before := length()
+			for from, to := range Ranges(size, length) {
+				if !yield(from, to) {
+					return
+				}
+			}
+			if length() >= before {
+				return
+			}
+		}
+	}
+}
+
+// Pairs yields the indexes i < j of two items to remove together. Neither can go alone if they undo each other, as an
+// acquisition and its release do.
+func Pairs(length func() int) iter.Seq2[int, int] {
+	return func(yield func(i, j int) bool) {
+		for i := 0; i < length(); i++ {
+			for j := i + 1; j < length(); j++ {
+				if !yield(i, j) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,8 @@
+package ddmin
+
+import "embed"
+
+// Copied has the source that the native search compiles into the user's test binary.
+//
+//go:embed ddmin.go
+var Copied embed.FS
