@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -67,7 +68,7 @@ func (r *run) judgeFailedStart(failure error) (*Verdict, error) {
 		return nil, errors.Join(failure, err)
 	}
 	defer client.Close()
-	v := &Verdict{Judgement: Disagreed, Replicas: []ReplicaVerdict{}}
+	v := &Verdict{Judgement: verdict.Disagreed, Replicas: []ReplicaVerdict{}}
 	for i, name := range r.remote.names {
 		a := MemoryAudit{Replica: name}
 		if a.note(client.Audit(r.ctx, r.remote.addresses[i])); a.Mismatch != "" {

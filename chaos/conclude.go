@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -35,7 +36,7 @@ func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (
 	if err != nil {
 		return nil, err
 	}
-	if v.Judgement == Disagreed || r.lost() {
+	if v.Judgement == verdict.Disagreed || r.lost() {
 		return &v, localcluster.KeepFolder(r.cluster)
 	}
 	return &v, nil
@@ -78,7 +79,7 @@ func (r *run) conclude(settled bool) check.Verdict {
 // Observer's findings, which the checkers do not see. If v's judgement is not Agreed and differs from that of checks,
 // v's judgement and sentence replace those of checks.
 func (v Verdict) overrule(checks check.Verdict) check.Verdict {
-	if j := v.Judgement.Check(); j != check.Agreed && j != checks.Judgement {
+	if j := v.Judgement.Generic(); j != verdict.Agreed && j != checks.Judgement {
 		checks.Judgement, checks.Outside = j, true
 		checks.Sentence = wording.Record(&checks, wording.Of(&v, v.Sentence))
 	}

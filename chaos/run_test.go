@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -174,7 +175,8 @@ func TestRunAgrees(t *testing.T) {
 		t.Fatal(err)
 	}
 	// the bootstrap entry has its own round
-	if v.Judgement != Agreed || v.Rounds.Rounds < 120 || v.Rounds.Witnessed[3] != v.Rounds.Rounds || v.Traffic.Updates["replied"] < 118 {
+	if v.Judgement != verdict.Agreed || v.Rounds.Rounds < 120 || v.Rounds.Witnessed[3] != v.Rounds.Rounds ||
+		v.Traffic.Updates["replied"] < 118 {
 		t.Errorf("got %+v", v)
 	}
 	if _, err := os.Stat(folder); !errors.Is(err, os.ErrNotExist) {
@@ -190,7 +192,7 @@ func TestRunOfOneRoundMakesACall(t *testing.T) {
 		time.Sleep(time.Second)
 		return fixedCall{}
 	}
-	if v, err := Run(t.Context(), c); err != nil || v.Judgement != Agreed {
+	if v, err := Run(t.Context(), c); err != nil || v.Judgement != verdict.Agreed {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
@@ -223,7 +225,7 @@ func TestRunIsCheckedLikeAChaosRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if v.Judgement != Agreed {
+		if v.Judgement != verdict.Agreed {
 			t.Errorf("got %s", v.Sentence)
 		}
 		for _, name := range []string{"root-agreement", "apply-order", "log-matching", "committed-kept", "exactly-once", "linearizability", "liveness"} {
@@ -238,7 +240,7 @@ func TestRunIsCheckedLikeAChaosRun(t *testing.T) {
 		if got := l.Log.Header.Canisters; !slices.Equal(got, []string{"counter"}) {
 			t.Errorf("the report is of canisters %q", got)
 		}
-		if again := check.Judge(t.Context(), l.Log, check.Config{}); again.Judgement == check.Violated {
+		if again := check.Judge(t.Context(), l.Log, check.Config{}); again.Judgement == verdict.Violation {
 			t.Errorf("judged again: %s", again.Sentence)
 		}
 	}
@@ -255,7 +257,8 @@ func TestRunFindsALie(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v.Judgement != Disagreed || !strings.HasPrefix(v.Sentence, "DISAGREED: ") || !strings.Contains(v.Sentence, "n2") {
+	if v.Judgement != verdict.Disagreed || !strings.HasPrefix(v.Sentence, "DISAGREED: ") ||
+		!strings.Contains(v.Sentence, "n2") {
 		t.Errorf("got %s: %s", v.Judgement, v.Sentence)
 	}
 	if d := v.Disagreement; d != nil && (d.Round < 30 || d.Round > 100) {
@@ -281,7 +284,7 @@ func TestRunEnds(t *testing.T) {
 			}
 		}
 		v, err := Run(t.Context(), c)
-		if err != nil || v.Judgement != Agreed {
+		if err != nil || v.Judgement != verdict.Agreed {
 			t.Errorf("got %+v, %v", v, err)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
@@ -49,10 +50,10 @@ func TestFrozenReplicaLeavesARunUndecided(t *testing.T) {
 	}
 	c.Rounds, c.Duration, c.Clients = 20, time.Minute, 1
 	v, reported := runWithShortTimeout(t, c)
-	if v.Judgement != Undecided || !strings.Contains(v.Sentence, "n3") {
+	if v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence, "n3") {
 		t.Error(v.Sentence)
 	}
-	if reported.Judgement != check.Undecided || !strings.Contains(reported.Sentence, "n3 at round") {
+	if reported.Judgement != verdict.Undecided || !strings.Contains(reported.Sentence, "n3 at round") {
 		t.Errorf("the report: %s", reported.Sentence)
 	}
 }
@@ -66,8 +67,8 @@ func TestRunWithoutRoundsEnds(t *testing.T) {
 	}
 	c.Modules, c.Clients = []workload.Module{closed}, 1
 	v, reported := runWithShortTimeout(t, c)
-	if v.Judgement != Undecided || !strings.Contains(v.Sentence, "of 120 rounds, no round followed for 1s") ||
-		reported.Judgement != check.Undecided {
+	if v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence, "of 120 rounds, no round followed for 1s") ||
+		reported.Judgement != verdict.Undecided {
 		t.Errorf("%s\nthe report: %s", v.Sentence, reported.Sentence)
 	}
 }

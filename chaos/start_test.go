@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/testdata"
@@ -51,7 +52,7 @@ func TestNeededCanisters(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "c")
 	c := runConfig(t, "well")
 	c.Cluster.Dir, c.Rounds = dir, 20 // bootstrap, installation and sessions can take five rounds without an update
-	if v, err := Run(t.Context(), c); err != nil || v.Judgement != Agreed {
+	if v, err := Run(t.Context(), c); err != nil || v.Judgement != verdict.Agreed {
 		t.Fatalf("got %+v, %v", v, err)
 	}
 	if !HasCluster(dir) || HasCluster(t.TempDir()) {
@@ -60,7 +61,7 @@ func TestNeededCanisters(t *testing.T) {
 	c.Modules, c.Needed = nil, []string{"counter", "kv"}
 	var used Equipment
 	c.Ready = func(e Equipment) { used = e }
-	if v, err := Run(t.Context(), c); err != nil || v.Judgement != Agreed {
+	if v, err := Run(t.Context(), c); err != nil || v.Judgement != verdict.Agreed {
 		t.Errorf("got %+v, %v", v, err)
 	}
 	if used.Tracker == "" || used.OptLevel == "" {

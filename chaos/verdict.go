@@ -8,34 +8,10 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
-
-// Judgement is the result of a run without faults. It corresponds to a check.Judgement.
-type Judgement string
-
-// The judgements. A run that could not check everything is Undecided, never Agreed.
-const (
-	Agreed    Judgement = "agreed"
-	Disagreed Judgement = "disagreed"
-	Undecided Judgement = "undecided"
-	// Violated means that the replicas agree, but a property of the application is false.
-	Violated Judgement = "violation"
-)
-
-var judgementWords = []Judgement{check.Agreed: Agreed, check.Violated: Disagreed, check.Undecided: Undecided}
-
-// Check returns the corresponding check.Judgement, which provides the exit code.
-func (j Judgement) Check() check.Judgement {
-	if j == Violated {
-		return check.Violated
-	}
-	if i := slices.Index(judgementWords, j); i >= 0 {
-		return check.Judgement(i)
-	}
-	return check.Undecided
-}
 
 // Evidence holds the observations from which Judge derives a run's verdict.
 type Evidence struct {
@@ -68,7 +44,9 @@ type Verdict struct {
 	//lint:ignore U1000 package wording calls its promoted method
 	wordings
 
-	Judgement Judgement `json:"judgement"`
+	// Judgement is Violation if the replicas agree but a property of the application is false, and Disagreed for any
+	// other failure.
+	Judgement verdict.Verdict `json:"judgement"`
 	// Sentence states the judgement and its reasons.
 	Sentence     string           `json:"sentence"`
 	Replicas     []ReplicaVerdict `json:"replicas"`
@@ -128,7 +106,7 @@ func Judge(e Evidence) Verdict {
 		if len(grounds.Open) == 0 {
 			grounds.Open = openChecks(v.Checks)
 		}
-		if len(grounds.Broken) == 0 && e.Checks.Judgement == check.Violated {
+		if len(grounds.Broken) == 0 && e.Checks.Judgement == verdict.Violation {
 			_, violation, _ := strings.Cut(e.Checks.Sentence, ": ")
 			grounds.Broken = []string{strings.TrimSuffix(violation, ".")}
 			application = !slices.ContainsFunc(v.Checks, func(f check.Finding) bool {
@@ -137,14 +115,15 @@ func Judge(e Evidence) Verdict {
 		}
 	}
 	judgement, reasons := grounds.Judge()
-	if v.Judgement = judgementWords[judgement]; application {
-		v.Judgement = Violated
+	v.Judgement = judgement
+	if judgement == verdict.Violation && !application {
+		v.Judgement = verdict.Disagreed
 	}
 	v.Sentence = strings.ToUpper(string(v.Judgement)) + ": " + reasons + "."
 	if e.Checks != nil && e.own {
 		v.Successes = e.Checks.Successes
 	}
-	if judgement == check.Agreed {
+	if judgement == verdict.Agreed {
 		v.Sentence = agreement(v, e.UnderWay) + check.NoneReplied(v.Traffic.Methods) + v.Successes.Sentence()
 	}
 	v.Sentence += checkpointTrouble(v)
@@ -157,8 +136,8 @@ func Judge(e Evidence) Verdict {
 }
 
 // quoted returns the findings about the user's programs that a sentence with the judgement j may quote, in its order.
-func (e *Evidence) quoted(j check.Judgement) (texts []wording.Text) {
-	if j == check.Undecided {
+func (e *Evidence) quoted(j verdict.Verdict) (texts []wording.Text) {
+	if j == verdict.Undecided {
 		noneDone, allErrors, _ := check.Shortfalls(e.Traffic.Methods)
 		texts = append(texts, noneDone, allErrors)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -31,76 +32,78 @@ func TestJudge(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(e *Evidence)
-		want   Judgement
+		want   verdict.Verdict
 		says   string
 	}{
-		{"well", func(*Evidence) {}, Agreed, "10 rounds, the same root on every replica after every round; last round 10"},
-		{"a restart is no harm", func(e *Evidence) { e.Processes[1].Starts = 3 }, Agreed, ""},
-		{"rounds under way are told", func(e *Evidence) { e.UnderWay, e.Views[0].Reported = 2, 12 }, Agreed,
+		{"well", func(*Evidence) {}, verdict.Agreed,
+			"10 rounds, the same root on every replica after every round; last round 10"},
+		{"a restart is no harm", func(e *Evidence) { e.Processes[1].Starts = 3 }, verdict.Agreed, ""},
+		{"rounds under way are told", func(e *Evidence) { e.UnderWay, e.Views[0].Reported = 2, 12 }, verdict.Agreed,
 			"10 rounds, the same root on every replica after every round; 2 later rounds were still under way; last round 10,"},
 		{"no update replied", func(e *Evidence) {
 			e.Traffic.Methods = []check.CallCount{{Method: "kv.put", Ended: "no-reply", Calls: 7}}
-		}, Agreed, ". NO UPDATE REPLIED: 7 updates returned without calling msg_reply"},
+		}, verdict.Agreed, ". NO UPDATE REPLIED: 7 updates returned without calling msg_reply"},
 		{"a skip is told", func(e *Evidence) {
 			e.Counts.Witnessed[3], e.Counts.Witnessed[2] = 6, 4
 			e.Counts.Replicas[1].Reported, e.Counts.Replicas[1].Skipped = 6, 4
-		}, Agreed, "(6 by all; n2 resumed from a checkpoint past 4)"},
-		{"a checkpoint that failed is told", func(e *Evidence) { e.Views[1].Counters.Failed = 1 }, Agreed,
+		}, verdict.Agreed, "(6 by all; n2 resumed from a checkpoint past 4)"},
+		{"a checkpoint that failed is told", func(e *Evidence) { e.Views[1].Counters.Failed = 1 }, verdict.Agreed,
 			" CHECKPOINTS FAILED: n2 could not take 1 checkpoint that was due."},
 		{"checkpoints that keep failing are told with the reason", func(e *Evidence) {
 			e.Views[1].Counters.Failed, e.Views[1].Report.CheckpointFailure = 12, "no space left on device"
-		}, Agreed, ". CHECKPOINTS FAILED: n2 could not take 12 checkpoints that were due, and its log grows until it can: no space left on device."},
+		}, verdict.Agreed, ". CHECKPOINTS FAILED: n2 could not take 12 checkpoints that were due, and its log grows until it can: no space left on device."},
 		{"disagreement", func(e *Evidence) {
 			e.Disagreement = &Disagreement{Round: 7, Agreed: []Witness{{"n1", Root(rootOf(7, 0))}}, Differs: Witness{"n3", Root(rootOf(7, 1))}}
-		}, Disagreed, "round 7: n1 had root"},
+		}, verdict.Disagreed, "round 7: n1 had root"},
 		{"a replica found out", func(e *Evidence) {
 			e.Views[1].Report.Diverged, e.Views[1].Report.Stopped = true, "diverged at round 9"
-		}, Disagreed, "n2 detected it itself: diverged at round 9"},
+		}, verdict.Disagreed, "n2 detected it itself: diverged at round 9"},
 		{"a process that ended as diverged", func(e *Evidence) {
 			e.Processes[1] = ProcessStatus{State: ProcessDiverged, Exit: "diverged at round 9"}
-		}, Disagreed, "n2 detected it itself: diverged at round 9"},
+		}, verdict.Disagreed, "n2 detected it itself: diverged at round 9"},
 		{"equal roots and a failed audit", func(e *Evidence) {
 			e.Audits = []MemoryAudit{{Replica: "n1", Incomplete: "timeout"}, {Replica: "n2", Mismatch: "page 3 differs"}}
-		}, Disagreed, "n2: page 3 differs"},
+		}, verdict.Disagreed, "n2: page 3 differs"},
 		{"an incomplete audit", func(e *Evidence) {
 			e.Audits = []MemoryAudit{{Replica: "n1", Pages: 16}, {Replica: "n2", Incomplete: "timeout"}}
-		}, Undecided, "the memory of n2 was not audited: timeout"},
-		{"not settled", func(e *Evidence) { e.Settled = false }, Undecided, "not seen at the same round"},
+		}, verdict.Undecided, "the memory of n2 was not audited: timeout"},
+		{"not settled", func(e *Evidence) { e.Settled = false }, verdict.Undecided, "not seen at the same round"},
 		{"unreachable", func(e *Evidence) {
 			e.Settled, e.Views[2].Reachable = false, false
-		}, Undecided, "n3: unreachable."},
+		}, verdict.Undecided, "n3: unreachable."},
 		{"failed", func(e *Evidence) {
 			e.Settled, e.Processes[2] = false, ProcessStatus{State: ProcessFailed, Exit: "disk full"}
-		}, Undecided, "n3: failed (disk full)"},
+		}, verdict.Undecided, "n3: failed (disk full)"},
 		{"stopped applying", func(e *Evidence) {
 			e.Settled, e.Views[2].Report.Stopped = false, "disk full"
-		}, Undecided, "n3: stopped applying (disk full)"},
+		}, verdict.Undecided, "n3: stopped applying (disk full)"},
 		{"a round with one witness", func(e *Evidence) {
 			e.Counts.Witnessed[3], e.Counts.Witnessed[1] = 9, 1
-		}, Undecided, "1 of 10 rounds were reported by fewer than two replicas"},
+		}, verdict.Undecided, "1 of 10 rounds were reported by fewer than two replicas"},
 		{"missing on one", func(e *Evidence) {
 			e.Counts.Witnessed[3], e.Counts.Witnessed[2] = 7, 3
 			e.Counts.Replicas[2].Reported = 7
-		}, Undecided, "n3 did not report 3 rounds"},
+		}, verdict.Undecided, "n3 did not report 3 rounds"},
 		{"nothing happened", func(e *Evidence) {
 			e.Counts = NewAgreement(AgreementConfig{Replicas: []string{"n1", "n2", "n3"}}).Counts()
-		}, Undecided, "no round was run"},
-		{"nothing acknowledged", func(e *Evidence) { e.Traffic = Traffic{} }, Undecided, "no message was acknowledged"},
+		}, verdict.Undecided, "no round was run"},
+		{"nothing acknowledged", func(e *Evidence) { e.Traffic = Traffic{} }, verdict.Undecided,
+			"no message was acknowledged"},
 		{"everything traps", func(e *Evidence) {
 			e.Traffic = Traffic{Updates: map[string]uint64{"trapped": 895, "rejected": 3}, Queries: map[string]uint64{"replied": 9},
 				Methods: []check.CallCount{{Method: "kv.get", Query: true, Ended: "replied", Calls: 9}, {Method: "kv.put", Ended: "rejected", Calls: 3, Reason: "no"}, {Method: "kv.put", Ended: "trapped", Calls: 895, Reason: "unreachable"}}}
-		}, Undecided, "no update succeeded, most often kv.put ended trapped: unreachable."},
+		}, verdict.Undecided, "no update succeeded, most often kv.put ended trapped: unreachable."},
 		{"an endless loop", func(e *Evidence) {
 			e.Traffic = Traffic{Updates: map[string]uint64{"out-of-fuel": 4}, Methods: []check.CallCount{{Method: "kv.spin", Ended: "out-of-fuel", Calls: 4, Reason: "out of fuel"}}}
-		}, Undecided, "no update succeeded, most often kv.spin ended out-of-fuel: out of fuel."},
+		}, verdict.Undecided, "no update succeeded, most often kv.spin ended out-of-fuel: out of fuel."},
 		{"only queries, and all trap", func(e *Evidence) {
 			e.Traffic = Traffic{Queries: map[string]uint64{"trapped": 4}, Methods: []check.CallCount{{Method: "kv.get", Query: true, Ended: "trapped", Calls: 4}}}
-		}, Undecided, "no query succeeded, most often kv.get ended trapped."},
+		}, verdict.Undecided, "no query succeeded, most often kv.get ended trapped."},
 		{"alone", func(e *Evidence) {
 			a := NewAgreement(AgreementConfig{Replicas: []string{"n1"}})
 			a.Report(0, att(1, 0))
 			e.Views, e.Processes, e.Counts = e.Views[:1], e.Processes[:1], a.Counts()
-		}, Undecided, "a single replica"},
+		}, verdict.Undecided, "a single replica"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := wellRun()
@@ -203,11 +206,13 @@ func TestProgressOfAWipedReplica(t *testing.T) {
 // A report must not say "agreed" unless both the run and the checkers do.
 func TestReportHasTheWorseJudgement(t *testing.T) {
 	for _, c := range []struct {
-		run          Judgement
-		checks, want check.Judgement
+		run          verdict.Verdict
+		checks, want verdict.Verdict
 	}{
-		{Agreed, check.Agreed, check.Agreed}, {Agreed, check.Undecided, check.Undecided}, {Undecided, check.Agreed, check.Undecided},
-		{Disagreed, check.Agreed, check.Violated}, {Disagreed, check.Undecided, check.Violated},
+		{verdict.Agreed, verdict.Agreed, verdict.Agreed}, {verdict.Agreed, verdict.Undecided, verdict.Undecided},
+		{verdict.Undecided, verdict.Agreed, verdict.Undecided},
+		{verdict.Disagreed, verdict.Agreed, verdict.Violation}, {verdict.Disagreed, verdict.Undecided,
+			verdict.Violation},
 	} {
 		if got := (Verdict{Judgement: c.run}).overrule(check.Verdict{Judgement: c.checks}).Judgement; got != c.want {
 			t.Errorf("run %s, checkers %s: the report says %s, want %s", c.run, c.checks, got, c.want)
@@ -217,8 +222,9 @@ func TestReportHasTheWorseJudgement(t *testing.T) {
 
 func TestAnOpenCheckLeavesARunUndecided(t *testing.T) {
 	e := wellRun()
-	e.Checks = &check.Verdict{Judgement: check.Undecided, Findings: []check.Finding{{Checker: "apply-order", State: check.Open, Reason: "no round was applied"}}}
-	if v := Judge(e); v.Judgement != Undecided || !strings.Contains(v.Sentence, "apply-order: no round") {
+	e.Checks = &check.Verdict{Judgement: verdict.Undecided, Findings: []check.Finding{{Checker: "apply-order",
+		State: check.Open, Reason: "no round was applied"}}}
+	if v := Judge(e); v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence, "apply-order: no round") {
 		t.Error(v.Sentence)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -22,13 +23,13 @@ func TestUpgradeThatLosesState(t *testing.T) {
 	}
 	onlyInc := []workload.Call{{Weight: 1, Canister: "app", Method: "inc"}}
 	r := searched(t, testConfig{Steps: 1000, FailOn: all, Calls: onlyInc}, app)
-	if wantVerdict(t, r, runner.Held, ""); len(r.Warnings) != 1 || r.Warnings[0].Problem != sequence.ProblemState {
+	if wantVerdict(t, r, verdict.Held, ""); len(r.Warnings) != 1 || r.Warnings[0].Problem != sequence.ProblemState {
 		t.Errorf("warnings %+v, want one about the state", r.Warnings)
 	}
 	r = searched(t, testConfig{FailOn: failOnState}, app)
-	wantVerdict(t, r, runner.Violation, "the answer of app.count changes in an upgrade after 2 steps")
+	wantVerdict(t, r, verdict.Violation, "the answer of app.count changes in an upgrade after 2 steps")
 	_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation,
+	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), verdict.Violation,
 		`from "1" to "0", for user1`)
 }
 
@@ -47,17 +48,17 @@ func TestComparedQueries(t *testing.T) {
 		name  string
 		app   runner.Canister
 		steps []string
-		want  runner.Verdict
+		want  verdict.Verdict
 	}{
-		{"no change", plain, []string{upgrade}, runner.Held},
-		{"argument unknown", withArgument, []string{inc, upgrade}, runner.Held},
-		{"argument from a step", withArgument, []string{"user2 calls app.count (5)", inc, upgrade}, runner.Violation},
+		{"no change", plain, []string{upgrade}, verdict.Held},
+		{"argument unknown", withArgument, []string{inc, upgrade}, verdict.Held},
+		{"argument from a step", withArgument, []string{"user2 calls app.count (5)", inc, upgrade}, verdict.Violation},
 		{"argument from an update", withArgument, []string{`user1 calls app.inc (opt "a", opt 5)`, upgrade},
-			runner.Violation},
-		{"new upgrade argument", reconfigured, []string{inc, upgrade}, runner.Held},
-		{"same upgrade argument", reconfigured, []string{upgrade, inc, upgrade}, runner.Violation},
-		{"another module", newer, []string{inc, upgrade}, runner.Held},
-		{"the new module again", newer, []string{upgrade, inc, upgrade}, runner.Violation},
+			verdict.Violation},
+		{"new upgrade argument", reconfigured, []string{inc, upgrade}, verdict.Held},
+		{"same upgrade argument", reconfigured, []string{upgrade, inc, upgrade}, verdict.Violation},
+		{"another module", newer, []string{inc, upgrade}, verdict.Held},
+		{"the new module again", newer, []string{upgrade, inc, upgrade}, verdict.Violation},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := replayedText(t, newTestTarget(t, testConfig{FailOn: failOnState}, tc.app), tc.steps...)
@@ -73,7 +74,7 @@ func TestUpgradeThatKeepsState(t *testing.T) {
 		(func (export "canister_query get") (i64.store (i32.const 42) (call $time))
 			(i32.store (i32.const 38) (call $size)) (call $append (i32.const 38) (i32.const 13)) (call $ok))`)
 	r := searched(t, testConfig{FailOn: failOnState, Steps: 2000}, app, watModule(t, "peer", pong))
-	wantVerdict(t, r, runner.Held, "")
+	wantVerdict(t, r, verdict.Held, "")
 }
 
 func TestARandomAnswerIsNoLossOfState(t *testing.T) {
@@ -85,12 +86,12 @@ func TestARandomAnswerIsNoLossOfState(t *testing.T) {
 		t.Fatal(err)
 	}
 	target := newTestTarget(t, testConfig{FailOn: failOnState}, runner.Canister{Module: m})
-	wantVerdict(t, replayedText(t, target, "upgrade app"), runner.Held, "")
+	wantVerdict(t, replayedText(t, target, "upgrade app"), verdict.Held, "")
 }
 
 func TestFailOnStateNeedsAQuery(t *testing.T) {
 	r := searched(t, testConfig{FailOn: failOnState, Steps: 100}, watModule(t, "app", increment, alwaysTrue))
-	wantVerdict(t, r, runner.Undecided, "no query was asked")
+	wantVerdict(t, r, verdict.Undecided, "no query was asked")
 }
 
 func TestCompositeQueriesAreCompared(t *testing.T) {
@@ -98,7 +99,7 @@ func TestCompositeQueriesAreCompared(t *testing.T) {
 	onlyInc := []workload.Call{{Weight: 1, Canister: "app", Method: "inc"}}
 	for _, calls := range [][]workload.Call{nil, onlyInc} {
 		r := searched(t, testConfig{FailOn: failOnState, Calls: calls}, app)
-		wantVerdict(t, r, runner.Violation, "the answer of app.count changes in an upgrade after 2 steps")
+		wantVerdict(t, r, verdict.Violation, "the answer of app.count changes in an upgrade after 2 steps")
 	}
 }
 
@@ -110,6 +111,6 @@ func TestCompositeQueryWithFailingCallee(t *testing.T) {
 	target := newTestTarget(t, testConfig{FailOn: sequence.Set[sequence.Problem]{sequence.ProblemState,
 		sequence.ProblemTrap}}, app, front)
 	const get = "user1 calls front.get"
-	wantVerdict(t, replayedText(t, target, get, "stop app", get, "upgrade front", "start app", get), runner.Held, "")
-	wantVerdict(t, replayedText(t, target, "user1 calls app.inc", get), runner.Violation, "front.get traps")
+	wantVerdict(t, replayedText(t, target, get, "stop app", get, "upgrade front", "start app", get), verdict.Held, "")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc", get), verdict.Violation, "front.get traps")
 }

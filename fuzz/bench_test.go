@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/cputime"
 )
 
@@ -29,7 +29,7 @@ func BenchmarkSteps(b *testing.B) {
 			b.Fatal(err)
 		}
 		searching += cputime.Process() - began
-		wantVerdict(b, r, runner.Held, "")
+		wantVerdict(b, r, verdict.Held, "")
 		applying += timeRounds(b, target, rounds)
 	}
 	b.ReportMetric(float64(b.N*steps)/searching.Seconds(), "steps/cpu-s")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/generate"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
@@ -247,7 +248,7 @@ func (p burstProgram) testRepetition(t *testing.T) {
 	for i := range results {
 		r, err := p.target(t, modeCorrect, testConfig{Steps: steps}, "push", "pop").Search(t.Context(), Listener{})
 		succeeds(t, err)
-		wantVerdict(t, r, runner.Held, "6,000 steps")
+		wantVerdict(t, r, verdict.Held, "6,000 steps")
 
 		checks := r.Canisters[0].Properties[0].Succeeded
 		if r.BurstSteps < 1000 || checks < r.BurstSteps+steps/2 {

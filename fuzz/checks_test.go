@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -124,23 +125,23 @@ func TestEachCheckTellsThreeProgramsApart(t *testing.T) {
 			if rows.broken.isEndless || rows.empty.isEndless {
 				longtest.Require(t, "runs calls up to the limit of a sequence")
 			}
-			search := func(row checkRow, want runner.Verdict) *runner.Result {
+			search := func(row checkRow, want verdict.Verdict) *runner.Result {
 				r := row.search(t, problem, rows.steps)
 				wantVerdict(t, r, want, row.want)
 				return r
 			}
 
 			if problem == sequence.ProblemNeverSucceeded || problem == sequence.ProblemSlowProperty { // no violations
-				r := search(rows.broken, runner.Undecided)
+				r := search(rows.broken, verdict.Undecided)
 				warns := slices.ContainsFunc(r.Warnings, func(w *runner.Failure) bool { return w.Problem == problem })
 				if problem == sequence.ProblemSlowProperty && !warns {
 					t.Error("the slow property got no warning")
 				}
-			} else if r := search(rows.broken, runner.Violation); r.Violations[0].Problem != problem {
+			} else if r := search(rows.broken, verdict.Violation); r.Violations[0].Problem != problem {
 				t.Errorf("the check %s has found the violation", r.Violations[0].Problem)
 			}
-			search(rows.empty, runner.Undecided)
-			if r := search(rows.correct, runner.Held); len(r.Warnings) > 0 {
+			search(rows.empty, verdict.Undecided)
+			if r := search(rows.correct, verdict.Held); len(r.Warnings) > 0 {
 				t.Errorf("the correct program got a warning: %s", r.Warnings[0].Sentence())
 			}
 		})

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -33,13 +34,13 @@ func TestClientJSON(t *testing.T) {
 	c := clients{m}
 	t.Run("violations", c.testViolations)
 	t.Run("raw JSON and numbers are valid", func(t *testing.T) {
-		wantVerdict(t, resultOf(t, c.target(t, 1500, "valid")), runner.Held, "")
+		wantVerdict(t, resultOf(t, c.target(t, 1500, "valid")), verdict.Held, "")
 	})
 	t.Run("numbers are finite", func(t *testing.T) {
-		wantVerdict(t, resultOf(t, c.target(t, 1500, "nan")), runner.Held, "")
+		wantVerdict(t, resultOf(t, c.target(t, 1500, "nan")), verdict.Held, "")
 	})
 	t.Run("hidden fields are zero, and no pointer leads to nil", func(t *testing.T) {
-		wantVerdict(t, resultOf(t, c.target(t, 3000, "hidden", "to_nil", "to_null")), runner.Held, "")
+		wantVerdict(t, resultOf(t, c.target(t, 3000, "hidden", "to_nil", "to_null")), verdict.Held, "")
 	})
 	t.Run("--json has the names in the source", c.testNamesInJSON)
 	t.Run("a result that JSON lacks is a violation", c.testResults)
@@ -95,7 +96,7 @@ func (c clients) testViolations(t *testing.T) {
 	} {
 		t.Run(test.methods, func(t *testing.T) {
 			r := resultOf(t, c.target(t, 20_000, strings.Fields(test.methods)...))
-			wantVerdict(t, r, runner.Violation, "invariant_whole is false")
+			wantVerdict(t, r, verdict.Violation, "invariant_whole is false")
 
 			v := r.Violations[0]
 			if !v.Confirmed || !regexp.MustCompile(test.saved).Match(v.Text) {
@@ -112,7 +113,7 @@ func (c clients) testViolations(t *testing.T) {
 func (c clients) testResults(t *testing.T) {
 	for method, why := range map[string]string{"ratio": "Inf", "marshaler": "not written yet"} {
 		r := resultOf(t, c.target(t, 1000, method))
-		wantVerdict(t, r, runner.Violation, why)
+		wantVerdict(t, r, verdict.Violation, why)
 		if v := r.Violations[0]; v.Problem != sequence.ProblemJSONResult || len(v.Accept) != 1 {
 			t.Errorf("%s: the problem is %s, and the directives are %q", method, v.Problem, v.Accept)
 		}
@@ -120,23 +121,23 @@ func (c clients) testResults(t *testing.T) {
 
 	// A sequence with a real client's call keeps its meaning.
 	r := replayedText(t, c.target(t, 1, "ratio"), "1 user1 calls app.ratio hex "+hex.EncodeToString([]byte("[771234]")))
-	wantVerdict(t, r, runner.Violation, "cannot be written as JSON")
+	wantVerdict(t, r, verdict.Violation, "cannot be written as JSON")
 }
 
 func (c clients) testGoValues(t *testing.T) {
-	wantVerdict(t, resultOf(t, c.target(t, 100, "on")), runner.Violation, "interface conversion")
+	wantVerdict(t, resultOf(t, c.target(t, 100, "on")), verdict.Violation, "interface conversion")
 
 	c.Updates = []string{"on", "open"}
 	c.Queries = nil
 	r := resultOf(t, c.target(t, 300))
-	wantVerdict(t, r, runner.Held, "no call of app.on was generated")
+	wantVerdict(t, r, verdict.Held, "no call of app.on was generated")
 	wantNote(t, r, "seems to expect Go types")
 }
 
 func (c clients) testRefusedValue(t *testing.T) {
 	target := c.target(t, 1000, "refused")
 	r := resultOf(t, target)
-	wantVerdict(t, r, runner.Held, "app.invariant_whole fails with a value that an unmarshaler refuses")
+	wantVerdict(t, r, verdict.Held, "app.invariant_whole fails with a value that an unmarshaler refuses")
 	if w := r.Warnings; len(w) != 1 || w[0].Problem != sequence.ProblemRefusedValue ||
 		!strings.Contains(w[0].Reason, "app.refused gets a value of clients.Level") {
 		t.Errorf("the warnings are %+v", w)
@@ -144,24 +145,24 @@ func (c clients) testRefusedValue(t *testing.T) {
 
 	// The user's own calls count.
 	const step = "1 user1 calls app.refused (3)"
-	wantVerdict(t, replayedText(t, target, step), runner.Violation, "invariant_whole")
+	wantVerdict(t, replayedText(t, target, step), verdict.Violation, "invariant_whole")
 	target.options.Corpus = testfiles.Write(t, map[string]string{"own.txt": "lockstep-fuzz 1\n" + step + "\n"})
-	wantVerdict(t, resultOf(t, target), runner.Violation, "invariant_whole")
+	wantVerdict(t, resultOf(t, target), verdict.Violation, "invariant_whole")
 }
 
 func (c clients) testSlowUnmarshaler(t *testing.T) {
-	wantVerdict(t, resultOf(t, c.target(t, 60, "costly")), runner.Held, "a value that an unmarshaler refuses")
+	wantVerdict(t, resultOf(t, c.target(t, 60, "costly")), verdict.Held, "a value that an unmarshaler refuses")
 
 	// Without an answer, the failure counts. Each question uses up the program's fuel.
 	c.Limits = "Fuel=50000000"
-	wantVerdict(t, resultOf(t, c.target(t, 1000, "unjudged")), runner.Violation, "invariant_whole is false")
+	wantVerdict(t, resultOf(t, c.target(t, 1000, "unjudged")), verdict.Violation, "invariant_whole is false")
 }
 
 // The clients of a chaos run play the corpus, and would break the invariant.
 func (c clients) testCorpusAfterRefusal(t *testing.T) {
 	target := c.target(t, 300, "strike")
 	target.options.Corpus = t.TempDir()
-	wantVerdict(t, resultOf(t, target), runner.Held, "a value that an unmarshaler refuses")
+	wantVerdict(t, resultOf(t, target), verdict.Held, "a value that an unmarshaler refuses")
 
 	paths, _ := sequence.Files(target.options.Corpus)
 	if len(paths) == 0 {
@@ -173,6 +174,6 @@ func (c clients) testCorpusAfterRefusal(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, steps, _ := strings.Cut(string(text), "\n1 ")
-		wantVerdict(t, replayedText(t, target, "1 "+steps, "9999 user1 calls app.strike (3)"), runner.Held, "")
+		wantVerdict(t, replayedText(t, target, "1 "+steps, "9999 user1 calls app.strike (3)"), verdict.Held, "")
 	}
 }

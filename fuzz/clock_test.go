@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func TestTheEndOfTheClockIsNoViolation(t *testing.T) {
@@ -21,16 +21,16 @@ func TestTheEndOfTheClockIsNoViolation(t *testing.T) {
 		period time.Duration
 		timer  string
 		lines  []string
-		want   runner.Verdict
+		want   verdict.Verdict
 		text   string
 	}{
-		{"in time", time.Hour, empties, []string{fill}, runner.Held, ""},
+		{"in time", time.Hour, empties, []string{fill}, verdict.Held, ""},
 		{"a wait passes it", time.Hour, empties, []string{"wait 2500000h", "rest", fill, "rest"},
-			runner.Undecided, "2200"},
-		{"just before it", time.Minute, empties, []string{almostAll, "rest", fill}, runner.Held, ""},
-		{"a timer lies behind it", time.Hour, empties, []string{almostAll, "rest", fill}, runner.Undecided, "2200"},
-		{"a rest runs into it", time.Second, "", []string{almostAll, fill}, runner.Undecided, "2200"},
-		{"a rare timer never helps", year, "", []string{fill}, runner.Violation, "is false"},
+			verdict.Undecided, "2200"},
+		{"just before it", time.Minute, empties, []string{almostAll, "rest", fill}, verdict.Held, ""},
+		{"a timer lies behind it", time.Hour, empties, []string{almostAll, "rest", fill}, verdict.Undecided, "2200"},
+		{"a rest runs into it", time.Second, "", []string{almostAll, fill}, verdict.Undecided, "2200"},
+		{"a rare timer never helps", year, "", []string{fill}, verdict.Violation, "is false"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			app := watModule(t, "app", allSettled, fmt.Sprintf(`
@@ -48,5 +48,6 @@ func TestSearchNamesAPropertyThatRanOutOfTime(t *testing.T) {
 		(func (export "canister_global_timer") (global.set $y (i32.const 0)))
 		(func (export "canister_update fill")
 			(drop (call $timer (i64.const 8000000000000000000))) (global.set $y (i32.const 1)) (call $ok))`)
-	wantVerdict(t, searched(t, testConfig{Steps: 1000}, app), runner.Held, "not judged at the end of the simulated clock")
+	wantVerdict(t, searched(t, testConfig{Steps: 1000}, app), verdict.Held,
+		"not judged at the end of the simulated clock")
 }

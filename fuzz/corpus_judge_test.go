@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -31,17 +32,17 @@ func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
 
 	for _, tc := range []struct {
 		name, file string
-		want       runner.Verdict
+		want       verdict.Verdict
 		text       string
 	}{
-		{"beyond the steps", filler + "\nuser1 calls app.inc", runner.Violation, "is false after 1 step"},
-		{"option fail-on", "option fail-on traps\nuser1 calls app.boom", runner.Violation, "app.boom traps"},
+		{"beyond the steps", filler + "\nuser1 calls app.inc", verdict.Violation, "is false after 1 step"},
+		{"option fail-on", "option fail-on traps\nuser1 calls app.boom", verdict.Violation, "app.boom traps"},
 		{"option self-calls", "option self-calls\n1 user1 calls app.ping\nreject app.pong of 1",
-			runner.Violation, "false"},
-		{"all have run", "user1 calls app.pong", runner.Held, "held"},
-		{"unknown method", "user1 calls app.gone", runner.Undecided, notRun},
-		{"no step applies", "timer app", runner.Undecided, notRun},
-		{"no twins", "option fail-on snapshots\n" + filler, runner.Undecided, notRun},
+			verdict.Violation, "false"},
+		{"all have run", "user1 calls app.pong", verdict.Held, "held"},
+		{"unknown method", "user1 calls app.gone", verdict.Undecided, notRun},
+		{"no step applies", "timer app", verdict.Undecided, notRun},
+		{"no twins", "option fail-on snapshots\n" + filler, verdict.Undecided, notRun},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			cfg := testConfig{Steps: 20, Jobs: 2, Calls: onlyPong, Corpus: corpusOf(t, filler, tc.file)}
@@ -56,7 +57,7 @@ func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
 		corpus := testfiles.Write(t, map[string]string{sequence.GeneratedName([]byte(text)): text})
 		r := searched(t, testConfig{Steps: 20, Calls: onlyPong, Corpus: corpus}, app)
 		r.RequireCorpus()
-		wantVerdict(t, r, runner.Held, "did not finish 1 of 1 files")
+		wantVerdict(t, r, verdict.Held, "did not finish 1 of 1 files")
 	})
 
 	t.Run("no time left", func(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -22,20 +23,20 @@ func TestOnlyDecodedBytesAreASuccess(t *testing.T) {
 
 	for _, tc := range []struct {
 		name, method, workload string
-		want                   runner.Verdict
+		want                   verdict.Verdict
 		text                   string
 	}{
-		{name: "skipped", method: "skip", want: runner.Undecided, text: "no command was decoded"},
+		{name: "skipped", method: "skip", want: verdict.Undecided, text: "no command was decoded"},
 		{name: "skipped workload", method: "skip", workload: `(1 : nat64, blob "junk")`,
-			want: runner.Undecided, text: "no command was decoded"},
+			want: verdict.Undecided, text: "no command was decoded"},
 		{name: "decoded workload", method: "skip", workload: `(1 : nat64, blob "\30\06\13\01a\13\01b")`,
-			want: runner.Held, text: "random bytes"},
-		{name: "skipped in JSON", method: "stamp", want: runner.Undecided, text: "no command was decoded"},
-		{name: "null is no command", method: "sealed", want: runner.Undecided, text: "no kind of command succeeded"},
-		{name: "opaque", method: "keep", want: runner.Held, text: "random bytes"},
-		{name: "simple format", method: "parse", want: runner.Held, text: "random bytes"},
+			want: verdict.Held, text: "random bytes"},
+		{name: "skipped in JSON", method: "stamp", want: verdict.Undecided, text: "no command was decoded"},
+		{name: "null is no command", method: "sealed", want: verdict.Undecided, text: "no kind of command succeeded"},
+		{name: "opaque", method: "keep", want: verdict.Held, text: "random bytes"},
+		{name: "simple format", method: "parse", want: verdict.Held, text: "random bytes"},
 		{name: "checksum", method: "framed", workload: `(blob "\b5\5a\d8\da{\"Op\":\"put\",\"Key\":\"a\"}")`,
-			want: runner.Held, text: "only your own commands succeeded"},
+			want: verdict.Held, text: "only your own commands succeeded"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			call := workload.Message{Canister: "app", Method: tc.method}

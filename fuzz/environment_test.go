@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
@@ -33,7 +34,7 @@ func TestEnvironmentIsSearched(t *testing.T) {
 	} {
 		t.Run(tc.app, func(t *testing.T) {
 			r := searched(t, testConfig{Steps: 50_000, Outcalls: priceService}, appModule(t, "app", tc.app+"/buggy"))
-			wantVerdict(t, r, runner.Violation, "is false")
+			wantVerdict(t, r, verdict.Violation, "is false")
 			v := r.Violations[0]
 			if text := string(v.Text); !strings.HasPrefix(text, "lockstep-fuzz 3\n") ||
 				!strings.Contains(strings.Join(v.Lines, "\n"), tc.line) || !strings.Contains(text, tc.event) {
@@ -63,7 +64,7 @@ func TestStoredVersion2Replays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantVerdict(t, r, runner.Violation, name+".invariant_")
+		wantVerdict(t, r, verdict.Violation, name+".invariant_")
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
@@ -59,12 +59,12 @@ func TestEachFaultIsInjectedAndCanBeSwitchedOff(t *testing.T) {
 				return f == tc.fault
 			})
 			r := searched(t, testConfig{Off: others, Steps: 20_000}, app, peer)
-			wantVerdict(t, r, runner.Violation, "is false")
+			wantVerdict(t, r, verdict.Violation, "is false")
 			if lines := r.Violations[0].Lines; !strings.Contains(strings.Join(lines, "\n"), tc.step) || len(lines) > 4 {
 				t.Errorf("the sequence is %q, want at most 4 steps with %q", lines, tc.step)
 			}
 			r = searched(t, testConfig{Off: append(tc.with, tc.fault)}, app, peer)
-			if wantVerdict(t, r, runner.Held, "1 property held"); tc.fault != sequence.FaultTime &&
+			if wantVerdict(t, r, verdict.Held, "1 property held"); tc.fault != sequence.FaultTime &&
 				r.Faults[tc.fault] > 0 {
 				t.Errorf("faults: %v", r.Faults)
 			}
@@ -76,32 +76,32 @@ func TestOrderOfResponses(t *testing.T) {
 	longtest.Require(t, "long searches")
 	peer, app := appModule(t, "a", "stale-price/peer"), appModule(t, "app", "stale-price/buggy")
 	others := sequence.Set[sequence.Fault](sequence.Faults[1:])
-	wantVerdict(t, searched(t, testConfig{Off: others, Steps: 50_000}, peer, app), runner.Violation,
+	wantVerdict(t, searched(t, testConfig{Off: others, Steps: 50_000}, peer, app), verdict.Violation,
 		"invariant_never_older")
-	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults, Steps: 8000}, peer, app), runner.Held, "")
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults, Steps: 8000}, peer, app), verdict.Held, "")
 }
 
 // Faults, including stops and upgrades, hit a canister's calls to itself only if the search is configured to allow
 // that.
 func TestCallsToItself(t *testing.T) {
 	app := watModule(t, "app", pong, caller("1", "(call $inc)", settle, "(call $inc)"), xIsZero, allSettled)
-	wantVerdict(t, searched(t, testConfig{}, app), runner.Held, "2 properties held")
+	wantVerdict(t, searched(t, testConfig{}, app), verdict.Held, "2 properties held")
 	r := searched(t, testConfig{SelfCalls: true}, app)
-	wantVerdict(t, r, runner.Violation, "is false")
+	wantVerdict(t, r, verdict.Violation, "is false")
 	// The saved file fails without the flag too.
 	_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation, "is false")
+	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), verdict.Violation, "is false")
 }
 
 func TestInspectMessageStopsUsersOnly(t *testing.T) {
 	target := newTestTarget(t, testConfig{},
 		watModule(t, "app", increment, xIsZero, `(func (export "canister_inspect_message"))`))
-	wantVerdict(t, replayedText(t, target, "owner calls app.inc"), runner.Held, "")
+	wantVerdict(t, replayedText(t, target, "owner calls app.inc"), verdict.Held, "")
 	r, err := target.Search(t.Context(), Listener{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if wantVerdict(t, r, runner.Violation, "is false"); !strings.HasPrefix(r.Violations[0].Lines[0],
+	if wantVerdict(t, r, verdict.Violation, "is false"); !strings.HasPrefix(r.Violations[0].Lines[0],
 		"1 outsider calls") {
 		t.Errorf("the sequence is %q, want a call of the outsider", r.Violations[0].Lines)
 	}

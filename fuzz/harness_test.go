@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fuzz/internal/shrink"
@@ -143,7 +144,7 @@ func replayedText(t testing.TB, target testTarget, lines ...string) *runner.Resu
 	return r
 }
 
-func wantVerdict(t testing.TB, r *runner.Result, want runner.Verdict, text string) {
+func wantVerdict(t testing.TB, r *runner.Result, want verdict.Verdict, text string) {
 	t.Helper()
 	if r.Verdict != want || !strings.Contains(r.Summary, text) {
 		scenario := ""

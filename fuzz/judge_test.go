@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -25,33 +26,33 @@ func TestVerdicts(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
 		parts   []string
-		verdict runner.Verdict
+		verdict verdict.Verdict
 		text    string
 	}{
-		{"holds", []string{increment, alwaysTrue}, runner.Held, "1 property held in 4,000 steps"},
-		{"false", []string{increment, xIsZero}, runner.Violation, "app.invariant_zero is false after 1 step"},
-		{"false at once", []string{increment, property(`(call $answer (i32.const 0))`)}, runner.Violation,
+		{"holds", []string{increment, alwaysTrue}, verdict.Held, "1 property held in 4,000 steps"},
+		{"false", []string{increment, xIsZero}, verdict.Violation, "app.invariant_zero is false after 1 step"},
+		{"false at once", []string{increment, property(`(call $answer (i32.const 0))`)}, verdict.Violation,
 			"in the first state"},
-		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, runner.Violation,
+		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, verdict.Violation,
 			"trapped"},
-		{"no Boolean", []string{increment, property(`(call $answer (i32.const 7))`)}, runner.Violation,
+		{"no Boolean", []string{increment, property(`(call $answer (i32.const 7))`)}, verdict.Violation,
 			"neither a Candid bool"},
-		{"never answers", []string{increment, property(endless)}, runner.Undecided,
+		{"never answers", []string{increment, property(endless)}, verdict.Undecided,
 			"invariant_p seldom or never answered"},
 		{"no update succeeds", []string{`(func (export "canister_update f") unreachable)`, alwaysTrue},
-			runner.Undecided,
+			verdict.Undecided,
 			"no update succeeded"},
-		{"no property", []string{increment}, runner.Held, "The application was not judged"},
+		{"no property", []string{increment}, verdict.Held, "The application was not judged"},
 		{"upgrade traps", []string{increment, `(func (export "canister_pre_upgrade") ` + trapsAfterInc + `)`},
-			runner.Violation,
+			verdict.Violation,
 			"the upgrade of app traps after 2 steps"},
 		{"upgrade never ends", []string{increment, `(func (export "canister_post_upgrade") ` + endless + `)`},
-			runner.Violation,
+			verdict.Violation,
 			"the upgrade of app runs out of fuel after 1 step"},
 		{"calls never end", []string{pong, allSettled, caller("1", "", `(drop (call $call (i32.const 1))) return`, ""),
 			`(func (export "canister_init") (drop (call $timer (i64.const 1))))
 			 (func (export "canister_post_upgrade") (drop (call $timer (i64.const 1))))
-			 (func (export "canister_global_timer") (drop (call $call (i32.const 1))))`}, runner.Undecided, ""},
+			 (func (export "canister_global_timer") (drop (call $call (i32.const 1))))`}, verdict.Undecided, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			app := limited(watModule(t, "app", tc.parts...), "Fuel=30000000 InstallFuel=30000000")
@@ -61,7 +62,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestNothingJudgedIsUndecided(t *testing.T) {
-	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, watModule(t, "app", increment)), runner.Undecided,
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, watModule(t, "app", increment)), verdict.Undecided,
 		"nothing was judged")
 }
 
@@ -75,9 +76,9 @@ const lock = `(global $until (mut i64) (i64.const 0))
 		(if (i64.gt_u (call $time) (global.get $until)) (then FREE) (else (call $tick))))`
 
 func TestTimersGetTheirChance(t *testing.T) {
-	for free, want := range map[string]runner.Verdict{"(global.set $y (i32.const 0))": runner.Held,
-		"":             runner.Violation,
-		"(call $tick)": runner.Violation} {
+	for free, want := range map[string]verdict.Verdict{"(global.set $y (i32.const 0))": verdict.Held,
+		"":             verdict.Violation,
+		"(call $tick)": verdict.Violation} {
 		app := watModule(t, "app", strings.Replace(lock, "FREE", free, 1), allSettled)
 		wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), "user1 calls app.lock"), want, "")
 	}
@@ -88,7 +89,7 @@ func TestStoppedCanisterIsJudgedWhenItStarts(t *testing.T) {
 	r := replayedText(t, newTestTarget(t, testConfig{}, app, watModule(t, "peer", pong)),
 		"1 user1 calls app.ping", "stop app", "run peer.pong of 1", "return peer.pong of 1", "wait 1s", "start app",
 		"wait 1s")
-	wantVerdict(t, r, runner.Violation, "is false after 6 steps")
+	wantVerdict(t, r, verdict.Violation, "is false after 6 steps")
 }
 
 func TestWarnings(t *testing.T) {
@@ -108,14 +109,14 @@ func TestWarnings(t *testing.T) {
 				steps = 30_000
 			}
 			r := searched(t, testConfig{Steps: steps}, app)
-			wantVerdict(t, r, runner.Held, "")
+			wantVerdict(t, r, verdict.Held, "")
 			if len(r.Warnings) != 1 || r.Warnings[0].Problem != problem || len(r.Warnings[0].Lines) > 2 {
 				t.Fatalf("warnings %+v, want one of kind %s with a short example", r.Warnings, problem)
 			}
 			r = searched(t, testConfig{Steps: steps, FailOn: sequence.Set[sequence.Problem]{problem}}, app)
-			wantVerdict(t, r, runner.Violation, "app")
+			wantVerdict(t, r, verdict.Violation, "app")
 			_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-			wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation, "app")
+			wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), verdict.Violation, "app")
 		})
 	}
 }
@@ -141,10 +142,10 @@ func TestOnlyTheNewReleaseIsJudged(t *testing.T) {
 	app, old := watModule(t, "app", pong, alwaysTrue), watModule(t, "app", increment, xIsZero)
 	app.Old = &old.Module
 	r := searched(t, testConfig{}, app)
-	if wantVerdict(t, r, runner.Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
+	if wantVerdict(t, r, verdict.Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
 		t.Error("no upgrade has run")
 	}
-	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, app), runner.Held, "1 property held")
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, app), verdict.Held, "1 property held")
 }
 
 // migration is a release whose upgrade traps with a text unless the stable memory is empty, and then grows it.
@@ -172,21 +173,21 @@ func TestMigrationsRunOnce(t *testing.T) {
 		"stable variable `jobs` of type `Nat` expected but not found"} {
 		app := migration(t, text)
 		r := searched(t, testConfig{}, app)
-		if wantVerdict(t, r, runner.Violation, text); !strings.Contains(strings.Join(r.Notes, ""), "--upgrade-from") {
+		if wantVerdict(t, r, verdict.Violation, text); !strings.Contains(strings.Join(r.Notes, ""), "--upgrade-from") {
 			t.Errorf("notes %q do not name --upgrade-from", r.Notes)
 		}
 		app.Old = &old.Module
 		r = searched(t, testConfig{}, app)
-		if wantVerdict(t, r, runner.Held, ""); !strings.Contains(strings.Join(r.Notes, ""),
+		if wantVerdict(t, r, verdict.Held, ""); !strings.Contains(strings.Join(r.Notes, ""),
 			"cannot be upgraded to itself") {
 			t.Errorf("notes %q do not mention the second upgrade", r.Notes)
 		}
 	}
 	app := migration(t, "unknown layout")
 	app.Old = &old.Module
-	wantVerdict(t, searched(t, testConfig{}, app), runner.Violation, "unknown layout")
+	wantVerdict(t, searched(t, testConfig{}, app), verdict.Violation, "unknown layout")
 	wantVerdict(t, searched(t, testConfig{Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades}}, app),
-		runner.Held, "1 property held")
+		verdict.Held, "1 property held")
 }
 
 func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
@@ -214,7 +215,7 @@ func TestViolationOnTheWayToRestIsConfirmed(t *testing.T) {
 		(func (export "canister_global_timer") (call $inc) `+soon+`)
 		(func (export "canister_query at_rest_done") (call $answer (i32.gt_u (global.get $x) (i32.const 5))))
 		(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 3))))`)
-	wantVerdict(t, searched(t, testConfig{}, app), runner.Violation, "invariant_few is false")
+	wantVerdict(t, searched(t, testConfig{}, app), verdict.Violation, "invariant_few is false")
 }
 
 func TestCallsThatNeverEndAreNotFine(t *testing.T) {
@@ -227,7 +228,7 @@ func TestCallsThatNeverEndAreNotFine(t *testing.T) {
 			(if (i32.eq (call $word) (i32.const 7)) (then (call $again (i32.const 0)))))`
 	atRest := `(func (export "canister_query at_rest_true") (call $answer (i32.const 1)))`
 	cfg := testConfig{Steps: endlessSteps}
-	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), runner.Undecided,
+	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), verdict.Undecided,
 		"calls of app do not end")
 }
 
@@ -236,7 +237,7 @@ func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
 		(if (i32.gt_u (global.get $x) (i32.const 4)) (then `+endless+`))
 		(call $answer (i32.const 1)))`), "Fuel=1000000")
 	target := newTestTarget(t, testConfig{}, app)
-	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), runner.Held, "")
-	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), runner.Undecided,
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), verdict.Held, "")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), verdict.Undecided,
 		"invariant_walk had no answer")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
@@ -75,7 +76,7 @@ func (v vouchers) testFind(t *testing.T) {
 	target.options.Steps, target.options.Duration, target.options.Jobs = 0, 5*time.Minute, 2
 
 	r := resultOf(t, target)
-	wantVerdict(t, r, runner.Violation, "invariant_count is false after 3 steps")
+	wantVerdict(t, r, verdict.Violation, "invariant_count is false after 3 steps")
 	wantNote(t, r, "a seed may not repeat")
 	if text := string(r.Violations[0].Text); strings.Count(text, "from 1 at 0.Ok") != 2 {
 		t.Errorf("the saved sequence lacks references:\n%s", text)
@@ -83,13 +84,13 @@ func (v vouchers) testFind(t *testing.T) {
 }
 
 func (v vouchers) testPanic(t *testing.T) {
-	wantVerdict(t, resultOf(t, v.target(t, "panic", sequence.ProblemTrap)), runner.Violation, "frozen")
+	wantVerdict(t, resultOf(t, v.target(t, "panic", sequence.ProblemTrap)), verdict.Violation, "frozen")
 }
 
 func (v vouchers) testNativeOnly(t *testing.T) {
 	r := resultOf(t, v.target(t, "native"))
-	wantVerdict(t, r, runner.Undecided, "app.invariant_count failed in the native search only")
-	wantVerdict(t, r, runner.Undecided, "//lockstep:accept native only: InvariantCount //")
+	wantVerdict(t, r, verdict.Undecided, "app.invariant_count failed in the native search only")
+	wantVerdict(t, r, verdict.Undecided, "//lockstep:accept native only: InvariantCount //")
 	wantNote(t, r, "New gets other arguments in TestVouchers")
 	if len(r.Warnings) != 1 || r.Warnings[0].Problem != sequence.ProblemNativeOnly || r.Warnings[0].Steps != 3 {
 		t.Errorf("the warnings are %+v", r.Warnings)
@@ -111,18 +112,18 @@ func (v vouchers) testTwins(t *testing.T) {
 	}
 
 	r := resultOf(t, target)
-	wantVerdict(t, r, runner.Violation, "Restore")
+	wantVerdict(t, r, verdict.Violation, "Restore")
 }
 
 func (v vouchers) testCorrect(t *testing.T) {
 	with, without := v.target(t, ""), v.target(t, "")
 	with.options.Corpus, without.options.Corpus, without.options.Packages = t.TempDir(), t.TempDir(), nil
-	wantVerdict(t, resultOf(t, without), runner.Undecided, "no update succeeded in 300 steps")
+	wantVerdict(t, resultOf(t, without), verdict.Undecided, "no update succeeded in 300 steps")
 
 	r := resultOf(t, with)
-	wantVerdict(t, r, runner.Held, "held in 300 steps")
-	wantVerdict(t, r, runner.Held, "1 of 4 updates never succeeded")
-	wantVerdict(t, r, runner.Held, "Write a unit test in which it succeeds")
+	wantVerdict(t, r, verdict.Held, "held in 300 steps")
+	wantVerdict(t, r, verdict.Held, "1 of 4 updates never succeeded")
+	wantVerdict(t, r, verdict.Held, "Write a unit test in which it succeeds")
 	wantNote(t, r, "from 1 unit test")
 	wantNote(t, r, "No test calls app.audit.")
 	if other := r.UnitTests[0].OtherArgs; other != nil {

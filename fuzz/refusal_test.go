@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
@@ -15,11 +15,11 @@ func TestUpdateThatAlwaysRepliesFalse(t *testing.T) {
 	app := watModule(t, "app", alwaysTrue, `(data (i32.const 200) "DIDL\00\01\7e\00")`,
 		fmt.Sprintf(method, "update f"), fmt.Sprintf(method, "query g"))
 	r := searched(t, testConfig{Steps: 300, Jobs: 2}, app)
-	wantVerdict(t, r, runner.Held, "1 of 1 update never succeeded, most often app.f (replied: false")
+	wantVerdict(t, r, verdict.Held, "1 of 1 update never succeeded, most often app.f (replied: false")
 	if never := r.NeverSucceeded(); len(never) != 1 || !strings.HasPrefix(never[0].Errors[0].Text, "replied: false") {
 		t.Errorf("never succeeded: %+v, want only f with its reply", never)
 	}
 	wantNote(t, r, "taken for refusals")
 	strict := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemNeverSucceeded}}
-	wantVerdict(t, searched(t, strict, app), runner.Undecided, "never succeeded")
+	wantVerdict(t, searched(t, strict, app), verdict.Undecided, "never succeeded")
 }

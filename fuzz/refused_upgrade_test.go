@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -40,32 +41,32 @@ func TestRefusedUpgrade(t *testing.T) {
 		name     string
 		canister runner.Canister
 		failOn   sequence.Set[sequence.Problem]
-		want     runner.Verdict
+		want     verdict.Verdict
 	}{
-		{name: "chosen by the search", canister: runner.Canister{Module: refusal}, want: runner.Held},
+		{name: "chosen by the search", canister: runner.Canister{Module: refusal}, want: verdict.Held},
 		{name: "fail on state", canister: runner.Canister{Module: refusal},
-			failOn: sequence.Set[sequence.Problem]{sequence.ProblemState}, want: runner.Violation},
+			failOn: sequence.Set[sequence.Problem]{sequence.ProblemState}, want: verdict.Violation},
 		{name: "from an older version", canister: runner.Canister{Module: refusal, Old: &older},
-			want: runner.Violation},
+			want: verdict.Violation},
 		{name: "from the same version", canister: runner.Canister{Module: refusal, Old: &refusal},
-			want: runner.Violation},
+			want: verdict.Violation},
 		{name: "with an argument", canister: runner.Canister{Module: refusal, UpgradeArg: []byte("DIDL\x00\x00")},
-			want: runner.Violation},
+			want: verdict.Violation},
 		{name: "broken hook", canister: runner.Canister{Module: refusing(t, "a marshaler has failed: T.f")},
-			want: runner.Violation},
+			want: verdict.Violation},
 	} {
 		r := searched(t, testConfig{Steps: 300, FailOn: c.failOn}, c.canister)
-		if r.Verdict != c.want || c.want == runner.Held && !strings.Contains(r.Summary, warned) {
+		if r.Verdict != c.want || c.want == verdict.Held && !strings.Contains(r.Summary, warned) {
 			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
 		}
-		if c.want == runner.Held && (len(r.Warnings) != 1 ||
+		if c.want == verdict.Held && (len(r.Warnings) != 1 ||
 			!strings.HasSuffix(r.Warnings[0].Reason, "//lockstep:drop T.f")) {
 			t.Errorf("%s: the warnings are %v, want the whole refusal", c.name, r.Warnings)
 		}
 	}
 
 	target := newTestTarget(t, testConfig{}, runner.Canister{Module: refusal})
-	if r := replayedText(t, target, "upgrade app"); r.Verdict != runner.Violation {
+	if r := replayedText(t, target, "upgrade app"); r.Verdict != verdict.Violation {
 		t.Errorf("a sequence that ends in the upgrade is %s: %s", r.Verdict, r.Summary)
 	}
 }
@@ -80,24 +81,24 @@ func TestRefusalOfAnOptionalOldRelease(t *testing.T) {
 	if e, ok := errors.AsType[*OldReleaseError](err); !ok || e.Canister != "app" || e.Refusal != refusal {
 		t.Fatalf("the search returns %v", err)
 	}
-	if r := replayedText(t, target, "upgrade app"); r.Verdict != runner.Violation {
+	if r := replayedText(t, target, "upgrade app"); r.Verdict != verdict.Violation {
 		t.Errorf("a replay is %s: %s", r.Verdict, r.Summary)
 	}
 
 	if target.Target, err = target.WithoutOld("app"); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := target.Search(t.Context(), Listener{}); err != nil || r.Verdict != runner.Held {
+	if r, err := target.Search(t.Context(), Listener{}); err != nil || r.Verdict != verdict.Held {
 		t.Errorf("without the old release: %+v, %v", r, err)
 	}
 
 	corpus := testfiles.Write(t, map[string]string{"saved.txt": "lockstep-fuzz 1\nupgrade app\n"})
-	if r := searched(t, testConfig{Steps: 300, Corpus: corpus}, k); r.Verdict != runner.Violation {
+	if r := searched(t, testConfig{Steps: 300, Corpus: corpus}, k); r.Verdict != verdict.Violation {
 		t.Errorf("a saved sequence in the corpus is %s: %s", r.Verdict, r.Summary)
 	}
 
 	k.Module = refusing(t, "a marshaler has failed: T.f")
-	if r := searched(t, testConfig{Steps: 300}, k); r.Verdict != runner.Violation {
+	if r := searched(t, testConfig{Steps: 300}, k); r.Verdict != verdict.Violation {
 		t.Errorf("a trap that is no refusal is %s: %s", r.Verdict, r.Summary)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func TestAReplayThatHoldsNamesItsGaps(t *testing.T) {
@@ -17,7 +17,7 @@ func TestAReplayThatHoldsNamesItsGaps(t *testing.T) {
 	}
 
 	r = replayedText(t, target, "timer app", "user1 calls app.a times 3", "user1 calls app.b", "user1 calls app.open")
-	wantVerdict(t, r, runner.Held, "but 1 step did not apply, and the program refused 2 steps, first app.a (rejected")
+	wantVerdict(t, r, verdict.Held, "but 1 step did not apply, and the program refused 2 steps, first app.a (rejected")
 	if got := r.Replays[0].Refused; !slices.Equal(got, []int{2, 3}) {
 		t.Errorf("the refused steps are %v, want 2 and 3", got)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
@@ -41,9 +42,9 @@ const magic = `(func (export "canister_update guess")
 
 func TestComparisonsLeadToAMagicValue(t *testing.T) {
 	app := watModule(t, "app", magic, xIsZero)
-	wantVerdict(t, searched(t, testConfig{Steps: 20_000}, app), runner.Violation, "after 1 step")
+	wantVerdict(t, searched(t, testConfig{Steps: 20_000}, app), verdict.Violation, "after 1 step")
 	wantVerdict(t, searched(t, testConfig{Steps: 20_000, Without: sequence.Set[Technique]{TechniqueGuidance}}, app),
-		runner.Held, "")
+		verdict.Held, "")
 }
 
 func TestSolutions(t *testing.T) {
@@ -172,7 +173,7 @@ func TestCorpusIsKept(t *testing.T) {
 	// A search without guidance cannot find the magic value, unless the corpus has it.
 	cfg := testConfig{Corpus: dir, Without: sequence.Set[Technique]{TechniqueGuidance}, Steps: 20_000}
 	r := searched(t, cfg, watModule(t, "app", magic, xIsZero))
-	if wantVerdict(t, r, runner.Violation, "is false"); !strings.Contains(strings.Join(r.Notes, ""), "old.txt:2") {
+	if wantVerdict(t, r, verdict.Violation, "is false"); !strings.Contains(strings.Join(r.Notes, ""), "old.txt:2") {
 		t.Errorf("notes %q do not name the file that does not fit", r.Notes)
 	}
 	again := searched(t, testConfig{Corpus: dir, Steps: 20_000, Seed: 2}, app)
@@ -185,9 +186,9 @@ func TestCorpusIsKept(t *testing.T) {
 func TestCallsNarrowAndMessagesSeed(t *testing.T) {
 	app := watModule(t, "app", increment, pong, xIsZero)
 	only := []workload.Call{{Canister: "app", Method: "pong", Weight: 1}}
-	wantVerdict(t, searched(t, testConfig{Calls: only}, app), runner.Held, "")
+	wantVerdict(t, searched(t, testConfig{Calls: only}, app), verdict.Held, "")
 	seed := []workload.Message{{Canister: "app", Method: "inc"}}
-	wantVerdict(t, searched(t, testConfig{Calls: only, Messages: seed}, app), runner.Violation, "is false")
+	wantVerdict(t, searched(t, testConfig{Calls: only, Messages: seed}, app), verdict.Violation, "is false")
 }
 
 func TestInterruptedSearchIsUndecided(t *testing.T) {
@@ -198,12 +199,12 @@ func TestInterruptedSearchIsUndecided(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantVerdict(t, r, runner.Undecided, "interrupted")
+	wantVerdict(t, r, verdict.Undecided, "interrupted")
 }
 
 func TestShrinkingKeepsEqualValuesEqual(t *testing.T) {
 	r := searched(t, testConfig{Steps: 50_000}, appModule(t, "app", "self-transfer/buggy"))
-	wantVerdict(t, r, runner.Violation, "after 2 steps")
+	wantVerdict(t, r, verdict.Violation, "after 2 steps")
 	if got, want := r.Violations[0].Lines[1], `2 user1 calls app.transfer (principal "${user1}", 1)`; got != want {
 		t.Errorf("the second step is %s, want %s", got, want)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -30,7 +31,7 @@ func TestSearchStaysInThePreparedState(t *testing.T) {
 
 	// The second search begins with the corpus of the first.
 	for range 2 {
-		wantVerdict(t, searched(t, cfg, app), runner.Held, "")
+		wantVerdict(t, searched(t, cfg, app), verdict.Held, "")
 	}
 	files, _ := sequence.Files(cfg.Corpus)
 	for _, file := range files {
@@ -50,5 +51,5 @@ func TestASeedWithoutTheWorkloadAlsoRunsAsItWasSaved(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(cfg.Corpus, "closed.txt"), seed, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantVerdict(t, searched(t, cfg, app), runner.Violation, "after 1 step")
+	wantVerdict(t, searched(t, cfg, app), verdict.Violation, "after 1 step")
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
@@ -17,7 +18,7 @@ func TestASlowStateEndsOnlyItsSequence(t *testing.T) {
 		(if (i32.eq (global.get $x) (i32.const 3)) (then (global.set $y (i32.const 1)))) (call $ok))`)
 	r := searched(t, testConfig{Steps: 2000, FailOn: sequence.FailOnAll}, limited(app, "Fuel=5000000"))
 
-	wantVerdict(t, r, runner.Held, "but app.invariant_p was too slow in some states")
+	wantVerdict(t, r, verdict.Held, "but app.invariant_p was too slow in some states")
 	if p := r.Canisters[0].Properties[0]; 20*p.Unknown > p.Calls {
 		t.Errorf("%d checks had no answer, and %d had one", p.Unknown, p.Calls)
 	}
@@ -33,8 +34,8 @@ func TestAPropertyThatIsSlowAfterEveryUpdate(t *testing.T) {
 		return searched(t, testConfig{Steps: 1000}, limited(watModule(t, "app", parts...), "Fuel=100000"))
 	}
 
-	wantVerdict(t, search(jump, slowAfterJump), runner.Undecided, "too slow")
-	wantVerdict(t, search(jump, slowAfterJump, few), runner.Violation, "invariant_few is false")
+	wantVerdict(t, search(jump, slowAfterJump), verdict.Undecided, "too slow")
+	wantVerdict(t, search(jump, slowAfterJump, few), verdict.Violation, "invariant_few is false")
 }
 
 func TestASlowPropertyDoesNotBlindTheOthers(t *testing.T) {
@@ -43,5 +44,5 @@ func TestASlowPropertyDoesNotBlindTheOthers(t *testing.T) {
 	const few = `(func (export "canister_query invariant_few")
 		(call $answer (i32.lt_u (i32.mul (global.get $x) (global.get $y)) (i32.const 6))))`
 	app := limited(watModule(t, "app", increment, jump, slowAfterJump, few), "Fuel=100000")
-	wantVerdict(t, searched(t, testConfig{Steps: 5000}, app), runner.Violation, "invariant_few is false")
+	wantVerdict(t, searched(t, testConfig{Steps: 5000}, app), verdict.Violation, "invariant_few is false")
 }

@@ -3,7 +3,7 @@ package fuzz
 import (
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func TestTheVerdictNamesALeftOutRestore(t *testing.T) {
@@ -11,6 +11,6 @@ func TestTheVerdictNamesALeftOutRestore(t *testing.T) {
 	app.SnapshotPair = []string{"restore"}
 
 	r := searched(t, testConfig{Steps: 50}, app)
-	wantVerdict(t, r, runner.Held, "but no call of app.restore was generated")
+	wantVerdict(t, r, verdict.Held, "but no call of app.restore was generated")
 	wantNote(t, r, "give the package's directory")
 }

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
@@ -81,7 +81,7 @@ func TestStoredSequenceReplays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if wantVerdict(t, r, runner.Violation, "invariant_few is false after 22 steps"); r.Replays[0].Skipped != 1 {
+		if wantVerdict(t, r, verdict.Violation, "invariant_few is false after 22 steps"); r.Replays[0].Skipped != 1 {
 			t.Errorf("%d steps did not apply, want 1", r.Replays[0].Skipped)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -41,7 +42,7 @@ func TestSearchReportsLatentDifferences(t *testing.T) {
 
 	call := workload.Call{Canister: "app", Method: "apply", Arg: entry, Weight: 1}
 	r := searched(t, testConfig{Steps: 50, Calls: []workload.Call{call}}, runner.Canister{Module: m})
-	wantVerdict(t, r, runner.Violation, "stats.applies")
+	wantVerdict(t, r, verdict.Violation, "stats.applies")
 
 	isOfClock := func(v *runner.Failure) bool { return v.Problem == sequence.ProblemNondeterminism }
 	if !slices.ContainsFunc(r.Tables()[0].Causes(), isOfClock) {

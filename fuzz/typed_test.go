@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -37,7 +38,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 	t.Run("search", func(t *testing.T) {
 		const shortest = 9
 		r := searched(t, testConfig{Steps: shortSteps}, withBug(t, 2))
-		wantVerdict(t, r, runner.Violation, "units returned")
+		wantVerdict(t, r, verdict.Violation, "units returned")
 		v := r.Violations[0]
 		if v.Steps > 2*shortest || !strings.HasPrefix(string(v.Text), "lockstep-fuzz 3\n") {
 			t.Errorf("shrunk to %d steps:\n%s", v.Steps, v.Text)
@@ -62,7 +63,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantVerdict(t, r, runner.Violation, "after 7 steps")
+		wantVerdict(t, r, verdict.Violation, "after 7 steps")
 
 		const line = `with "line" from 4 at 0.Ok.lines.0.product_id with 7 from 1 at 0.Ok.price_cents (`
 		if got := target.Lines(s.Steps)[4]; !strings.Contains(got, line) {
@@ -92,7 +93,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r.Verdict != runner.Held || !strings.HasSuffix(r.Summary, want) {
+			if r.Verdict != verdict.Held || !strings.HasSuffix(r.Summary, want) {
 				t.Errorf("got %v: %s, want %s", r.Verdict, r.Summary, want)
 			}
 		}
@@ -114,7 +115,7 @@ func TestNilMapOfARequest(t *testing.T) {
 		method.JSON = nil
 	}
 	r := resultOf(t, target)
-	wantVerdict(t, r, runner.Violation, "nil map")
+	wantVerdict(t, r, verdict.Violation, "nil map")
 
 	// Only the nil that matters is left.
 	story := r.Violations[0].Story.Text()

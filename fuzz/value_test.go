@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/generate"
 	"github.com/lockstep-raft/lockstep/fuzz/internal/shrink"
@@ -106,7 +107,7 @@ func TestMethodWithoutValidArgumentIsNotCalled(t *testing.T) {
 	app := described(t, watModule(t, "app", pong, increment, xIsZero),
 		`service : { inc : (record { empty }) -> (); pong : () -> (); invariant_zero : () -> (bool) query }`)
 	r := searched(t, testConfig{Steps: 200}, app)
-	wantVerdict(t, r, runner.Held, "")
+	wantVerdict(t, r, verdict.Held, "")
 	wantNote(t, r, "app.inc was not called")
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -20,12 +21,12 @@ func TestOneWayCallIsNoTrap(t *testing.T) {
 	}
 	cfg, peer := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemTrap}},
 		watModule(t, "peer", pong)
-	wantVerdict(t, searched(t, cfg, notify("-1", "-1"), peer), runner.Held, "")
-	wantVerdict(t, searched(t, cfg, notify("7", "-1"), peer), runner.Violation,
+	wantVerdict(t, searched(t, cfg, notify("-1", "-1"), peer), verdict.Held, "")
+	wantVerdict(t, searched(t, cfg, notify("7", "-1"), peer), verdict.Violation,
 		"the callback of app for peer.pong traps")
 	r := replayedText(t, newTestTarget(t, cfg, notify("-1", "7"), peer), "1 user1 calls app.notify",
 		"run peer.pong of 1", "return peer.pong of 1", "4 user1 calls app.notify", "reject peer.pong of 4")
-	wantVerdict(t, r, runner.Violation, "traps after 5 steps")
+	wantVerdict(t, r, verdict.Violation, "traps after 5 steps")
 	if line := r.Violations[0].EventLines()[2]; !strings.HasSuffix(line, "ignores the response to its one-way call") {
 		t.Errorf("the reply is described as %q", line)
 	}
@@ -49,12 +50,12 @@ func TestStopsLeaveCompositePropertiesAnswered(t *testing.T) {
 	target := newTestTarget(t, testConfig{}, app, watModule(t, "judge", outsideJudge), watModule(t, "other", increment))
 	for _, stopped := range []string{"app", "other"} {
 		r := replayedText(t, target, "stop "+stopped, "wait 1s", "wait 1s", "wait 1s", "wait 1s")
-		if wantVerdict(t, r, runner.Held, ""); r.Canisters[1].Properties[0].Unknown != 0 {
+		if wantVerdict(t, r, verdict.Held, ""); r.Canisters[1].Properties[0].Unknown != 0 {
 			t.Errorf("with %s stopped: %+v", stopped, r.Canisters[1].Properties[0])
 		}
 	}
 	r := replayedText(t, target, "stop other", "user1 calls app.inc times 9", "start other", "wait 1s")
-	wantVerdict(t, r, runner.Violation, "judge.invariant_outside is false after 11 steps")
+	wantVerdict(t, r, verdict.Violation, "judge.invariant_outside is false after 11 steps")
 }
 
 func TestPlainTextIsShownAsText(t *testing.T) {
@@ -89,7 +90,7 @@ func TestUpdatesThatNeverSucceed(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue, `(func (export "canister_update f") unreachable)
 		(func (export "canister_query g") unreachable)`)
 	r := searched(t, testConfig{Steps: 600, Jobs: 2}, app)
-	wantVerdict(t, r, runner.Held, "held in 600 steps, but 1 of 2 updates never succeeded, most often app.f (trapped")
+	wantVerdict(t, r, verdict.Held, "held in 600 steps, but 1 of 2 updates never succeeded, most often app.f (trapped")
 	const want = "1 of 2 updates never succeeded, most often app.f (trapped: "
 	if !strings.HasPrefix(r.Headline().String(), want) {
 		t.Errorf("the headline %q does not begin with %q", r.Headline(), want)
@@ -98,9 +99,9 @@ func TestUpdatesThatNeverSucceed(t *testing.T) {
 		t.Errorf("the first method that never succeeded: %+v", f)
 	}
 	strict := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemNeverSucceeded}}
-	wantVerdict(t, searched(t, strict, app), runner.Undecided, "1 of 2 updates never succeeded")
-	wantVerdict(t, replayedText(t, newTestTarget(t, strict, app), "user1 calls app.inc"), runner.Held, "")
-	wantVerdict(t, searched(t, strict, watModule(t, "app", increment, alwaysTrue)), runner.Held, "")
+	wantVerdict(t, searched(t, strict, app), verdict.Undecided, "1 of 2 updates never succeeded")
+	wantVerdict(t, replayedText(t, newTestTarget(t, strict, app), "user1 calls app.inc"), verdict.Held, "")
+	wantVerdict(t, searched(t, strict, watModule(t, "app", increment, alwaysTrue)), verdict.Held, "")
 	strict.Off = sequence.Faults
-	wantVerdict(t, searched(t, strict, watModule(t, "app", increment)), runner.Undecided, "nothing was judged")
+	wantVerdict(t, searched(t, strict, watModule(t, "app", increment)), verdict.Undecided, "nothing was judged")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -28,7 +29,7 @@ func TestWalksBuildOnSuccesses(t *testing.T) {
 		if app.Arg, err = candid.Encode(tc.init, app.Interface.Init); err != nil {
 			t.Fatal(err)
 		}
-		wantVerdict(t, searched(t, testConfig{Steps: 200_000}, app), runner.Violation, tc.property+" is false")
+		wantVerdict(t, searched(t, testConfig{Steps: 200_000}, app), verdict.Violation, tc.property+" is false")
 	}
 }
 

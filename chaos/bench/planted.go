@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -35,7 +35,7 @@ func (b *run) upstream() error {
 			if err != nil {
 				return err
 			}
-			if tried++; o.Result.Verdict.Judgement == check.Agreed {
+			if tried++; o.Result.Verdict.Judgement == verdict.Agreed {
 				survived++
 			} else {
 				fell = append(fell, fmt.Sprintf("%s, seed %d", p.Name, seed+1))
@@ -61,7 +61,7 @@ func (b *run) upstreamGenerated() error {
 		if err := b.ctx.Err(); err != nil {
 			return err
 		}
-		if o.Result.Verdict.Judgement == check.Violated {
+		if o.Result.Verdict.Judgement == verdict.Violation {
 			violated++
 		}
 		for _, d := range plant.Causes(o) {
@@ -88,7 +88,7 @@ func (b *run) upstreamGenerated() error {
 		if err := b.ctx.Err(); err != nil {
 			return err
 		}
-		if o.Result.Verdict.Judgement != check.Agreed {
+		if o.Result.Verdict.Judgement != verdict.Agreed {
 			fell = append(fell, fmt.Sprintf("seed %d", seed+1))
 		}
 	}

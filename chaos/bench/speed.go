@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -49,7 +49,7 @@ func (b *run) simulateJob(job sim.Job) (sim.Result, error) {
 	if o.Err != nil {
 		return o.Result, o.Err
 	}
-	if j := o.Result.Verdict.Judgement; j == check.Violated || j == check.HarnessError {
+	if j := o.Result.Verdict.Judgement; j == verdict.Violation || j == verdict.HarnessError {
 		return o.Result, fmt.Errorf("seed %d: %s", job.Plan.Seed, o.Result.Verdict.Sentence)
 	}
 	return o.Result, nil
@@ -66,7 +66,7 @@ func (b *run) generated() error {
 			return err
 		}
 		cpu, simulated = cpu+r.CPU, simulated+r.Simulated
-		if r.Verdict.Judgement != check.Agreed { // its faults are not verified
+		if r.Verdict.Judgement != verdict.Agreed { // its faults are not verified
 			undecided++
 			continue
 		}

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // Batch aggregates the verdicts of many runs. The zero value is an empty batch.
 type Batch struct {
-	// Runs counts the runs, indexed by their Judgement.
-	Runs [4]uint64
+	// Runs counts the runs by their judgements.
+	Runs verdict.Counts
 	// Marks counts how often each rare code path was reached. Struck counts the operations that faults affected, by
 	// kind of fault (see faultKind).
 	Marks  map[history.MarkName]uint64
@@ -31,10 +32,8 @@ func (b *Batch) Add(v Verdict) {
 	if b.Marks == nil {
 		b.Marks, b.Struck = map[history.MarkName]uint64{}, map[string]uint64{}
 	}
-	if int(v.Judgement) < len(b.Runs) {
-		b.Runs[v.Judgement]++
-	}
-	if v.Judgement == Undecided && v.Untested {
+	b.Runs.Add(v.Judgement)
+	if v.Judgement == verdict.Undecided && v.Untested {
 		b.Untested++
 	}
 	for m, n := range v.Marks {
@@ -95,16 +94,16 @@ func (b *Batch) Idle() []string {
 // Judgement returns the worst judgement of the runs: a violation, then a harness failure, then undecided. Runs that only
 // tested too little (Verdict.Untested) are left out. A batch is at best undecided if no run agreed, or if it missed a
 // rare code path in wanted (see Missing).
-func (b *Batch) Judgement(wanted []history.MarkName) Judgement {
-	for _, j := range []Judgement{Violated, HarnessError} {
-		if b.Runs[j] > 0 {
+func (b *Batch) Judgement(wanted []history.MarkName) verdict.Verdict {
+	for _, j := range []verdict.Verdict{verdict.Violation, verdict.HarnessError} {
+		if b.Runs.Of(j) > 0 {
 			return j
 		}
 	}
-	if b.Runs[Undecided] > b.Untested || b.Runs[Agreed] == 0 || len(b.Missing(wanted)) > 0 {
-		return Undecided
+	if b.Runs.Of(verdict.Undecided) > b.Untested || b.Runs.Of(verdict.Agreed) == 0 || len(b.Missing(wanted)) > 0 {
+		return verdict.Undecided
 	}
-	return Agreed
+	return verdict.Agreed
 }
 
 // ManySeeds is a threshold for Batch.Conclude: a batch of at least this many planned runs is undecided unless it
@@ -114,15 +113,15 @@ const ManySeeds = 300
 // Conclude returns the overall Judgement of the batch. layer is "sim" or "real", planned is the number of runs that
 // were requested, and cut says that the batch stopped early, in which case it cannot be Agreed. If planned is at least
 // ManySeeds, Agreed also requires every path in Reachable(layer).
-func (b *Batch) Conclude(layer string, planned uint64, cut bool) Judgement {
+func (b *Batch) Conclude(layer string, planned uint64, cut bool) verdict.Verdict {
 	wanted := Reachable(layer)
 	if planned < ManySeeds {
 		wanted = []history.MarkName{}
 	}
-	if j := b.Judgement(wanted); j != Agreed || !cut {
+	if j := b.Judgement(wanted); j != verdict.Agreed || !cut {
 		return j
 	}
-	return Undecided
+	return verdict.Undecided
 }
 
 // Reachable returns the rare code paths that runs can reach on a layer: "real" for real processes, or "sim".
@@ -139,14 +138,11 @@ func Reachable(layer string) []history.MarkName {
 // Sentence summarises the batch. It also names the paths in Missing(wanted), the faults in Idle, and the steps that
 // any run has left out.
 func (b *Batch) Sentence(wanted []history.MarkName) string {
-	total := uint64(0)
-	for _, n := range b.Runs {
-		total += n
-	}
-	text := fmt.Sprintf("%s: %d agreed, %d with a violation, %d undecided, %d failed; %d rounds, %d calls.", plural(total, "run", "runs"),
-		b.Runs[Agreed], b.Runs[Violated], b.Runs[Undecided], b.Runs[HarnessError], b.Rounds, b.Calls)
+	text := fmt.Sprintf("%s: %d agreed, %d with a violation, %d undecided, %d failed; %d rounds, %d calls.",
+		plural(b.Runs.Total(), "run", "runs"), b.Runs.Of(verdict.Agreed), b.Runs.Of(verdict.Violation),
+		b.Runs.Of(verdict.Undecided), b.Runs.Of(verdict.HarnessError), b.Rounds, b.Calls)
 	text += b.Successes.Sentence()
-	if b.Untested > 0 && b.Runs[Agreed] > 0 {
+	if b.Untested > 0 && b.Runs.Of(verdict.Agreed) > 0 {
 		text += fmt.Sprintf(" %s only tested too little, which does not make the batch undecided.",
 			plural(b.Untested, "undecided run", "undecided runs"))
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // calls is a history of calls alone.
@@ -41,7 +42,7 @@ func TestCallsByMethod(t *testing.T) {
 		{Method: "c.put", Ended: notTaken, Calls: 4, Reason: "no leader"}, {Method: "c.put", Ended: "trapped", Calls: 3, Reason: "closed: the vault"},
 		{Method: "c:start", Ended: "replied", Calls: 1}}
 	const doubt = "no update succeeded, most often c.put ended trapped: closed: the vault."
-	if !slices.Equal(v.Calls, want) || v.Judgement != Undecided || !strings.Contains(v.Sentence, doubt) {
+	if !slices.Equal(v.Calls, want) || v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence, doubt) {
 		t.Errorf("%+v: %s", v.Calls, v.Sentence)
 	}
 	c.add("c.put", history.Update, history.OK, "replied")

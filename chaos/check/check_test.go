@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -30,7 +31,8 @@ func TestEveryCheckerIsNamedAndExplained(t *testing.T) {
 func TestNothingSeenIsUndecided(t *testing.T) {
 	h := history.Header{Format: 1, Replicas: 3}
 	v := Judge(t.Context(), &history.Log{Header: h}, Config{})
-	if v.Judgement != Undecided || !strings.Contains(v.Sentence, "root-agreement: no round was reported by two replicas") {
+	if v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence,
+		"root-agreement: no round was reported by two replicas") {
 		t.Errorf("%s", v.Sentence)
 	}
 	for _, f := range v.Findings {
@@ -51,7 +53,7 @@ func TestAQuietEndingWithoutMessagesIsUndecided(t *testing.T) {
 	for _, l := range []*history.Log{l, &query} {
 		v := Judge(t.Context(), l, Config{})
 		f := finding(t, v, "liveness")
-		if v.Judgement != Undecided || f.State != Open ||
+		if v.Judgement != verdict.Undecided || f.State != Open ||
 			!strings.Contains(f.Reason, "no client sent a message in the quiet period") {
 			t.Errorf("%s: liveness is %s, %q", v.Sentence, f.State, f.Reason)
 		}
@@ -59,14 +61,15 @@ func TestAQuietEndingWithoutMessagesIsUndecided(t *testing.T) {
 }
 
 func TestJudgementsAreExitCodesAndWords(t *testing.T) {
-	for code, j := range []Judgement{Agreed, Violated, Undecided, HarnessError} {
+	for code, j := range []verdict.Verdict{verdict.Agreed, verdict.Violation, verdict.Undecided, verdict.HarnessError} {
 		text, err := json.Marshal(j)
-		var again Judgement
+		var again verdict.Verdict
 		if err != nil || json.Unmarshal(text, &again) != nil || again != j || j.ExitCode() != code {
 			t.Errorf("%v is %s, exit code %d", j, text, j.ExitCode())
 		}
 	}
-	if v := Failed(errors.New("no port")); v.Judgement != HarnessError || !strings.Contains(v.Sentence, "no port") {
+	if v := Failed(errors.New("no port")); v.Judgement != verdict.HarnessError || !strings.Contains(v.Sentence,
+		"no port") {
 		t.Errorf("%+v", v)
 	}
 }
@@ -238,7 +241,8 @@ func TestReplays(t *testing.T) {
 		if f.State != c.want || !strings.Contains(f.Reason, c.reason) {
 			t.Errorf("%s: %s, %q", c.name, f.State, f.Reason)
 		}
-		if want := map[State]Judgement{Held: Agreed, Broken: Violated, Open: Undecided}[c.want]; v.Judgement != want {
+		if want := map[State]verdict.Verdict{Held: verdict.Agreed, Broken: verdict.Violation,
+			Open: verdict.Undecided}[c.want]; v.Judgement != want {
 			t.Errorf("%s: %s", c.name, v.Sentence)
 		}
 	}
@@ -246,7 +250,7 @@ func TestReplays(t *testing.T) {
 
 func TestBatches(t *testing.T) {
 	var b Batch
-	if b.Judgement(nil) != Undecided {
+	if b.Judgement(nil) != verdict.Undecided {
 		t.Error("a batch without runs has shown something")
 	}
 	good := Verdict{Marks: map[history.MarkName]uint64{history.MarkInstall: 2}, Totals: Totals{Rounds: 10, OK: 20},
@@ -254,20 +258,21 @@ func TestBatches(t *testing.T) {
 	b.Add(good)
 	b.Add(good)
 	wanted := []history.MarkName{history.MarkInstall}
-	if b.Judgement(wanted) != Agreed || b.Judgement(append(wanted, history.MarkDiskFull)) != Undecided || len(b.Missing(nil)) != len(history.MarkNames())-1 {
+	if b.Judgement(wanted) != verdict.Agreed || b.Judgement(append(wanted,
+		history.MarkDiskFull)) != verdict.Undecided || len(b.Missing(nil)) != len(history.MarkNames())-1 {
 		t.Errorf("%+v", b)
 	}
 	const want = "2 runs: 2 agreed, 0 with a violation, 0 undecided, 0 failed; 20 rounds, 40 calls. Nothing is proved about what never happened: disk-full. These faults never had an effect: transfer."
 	if got := b.Sentence([]history.MarkName{history.MarkInstall, history.MarkDiskFull}); got != want {
 		t.Errorf("the sentence is\n%s\nwant\n%s", got, want)
 	}
-	b.Add(Verdict{Judgement: Undecided})
-	b.Add(Verdict{Judgement: HarnessError})
-	if b.Judgement(wanted) != HarnessError {
+	b.Add(Verdict{Judgement: verdict.Undecided})
+	b.Add(Verdict{Judgement: verdict.HarnessError})
+	if b.Judgement(wanted) != verdict.HarnessError {
 		t.Errorf("%v", b.Judgement(wanted))
 	}
-	b.Add(Verdict{Judgement: Violated})
-	if b.Judgement(wanted) != Violated {
+	b.Add(Verdict{Judgement: verdict.Violation})
+	if b.Judgement(wanted) != verdict.Violation {
 		t.Errorf("%v", b.Judgement(wanted))
 	}
 }
@@ -368,12 +373,12 @@ func TestBatchConcludes(t *testing.T) {
 		planned uint64
 		cut     bool
 		marks   []history.MarkName
-		want    Judgement
+		want    verdict.Verdict
 	}{
-		{ManySeeds - 1, false, nil, Agreed},
-		{ManySeeds - 1, true, nil, Undecided},
-		{ManySeeds, false, nil, Undecided},
-		{ManySeeds, false, Reachable("real"), Agreed},
+		{ManySeeds - 1, false, nil, verdict.Agreed},
+		{ManySeeds - 1, true, nil, verdict.Undecided},
+		{ManySeeds, false, nil, verdict.Undecided},
+		{ManySeeds, false, Reachable("real"), verdict.Agreed},
 	} {
 		v := Verdict{Marks: map[history.MarkName]uint64{}}
 		for _, m := range c.marks {

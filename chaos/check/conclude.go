@@ -6,19 +6,20 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // conclude derives the judgement and its sentence from the findings. It sets v.Untested.
-func (s *Suite) conclude(v *Verdict) (Judgement, wording.Text) {
+func (s *Suite) conclude(v *Verdict) (verdict.Verdict, wording.Text) {
 	broken, open := s.violations(v), s.doubts(v)
 	j, reasons := Grounds{Broken: wording.Strings(broken), Open: wording.Strings(open)}.Judge()
-	v.Untested = j == Undecided && len(open) == s.untested(v)
+	v.Untested = j == verdict.Undecided && len(open) == s.untested(v)
 
 	switch j {
-	case Agreed:
+	case verdict.Agreed:
 		return j, wording.Verbatim(s.agreed(v))
-	case Violated:
+	case verdict.Violation:
 		return j, wording.Format("VIOLATION: %s.", wording.Within(reasons, broken...))
 	}
 	return j, wording.Format("UNDECIDED: %s.", wording.Within(reasons, open...))

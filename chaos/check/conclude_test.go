@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // judgeContinued judges the roots of two replicas that apply the rounds 29 to 60.
@@ -30,9 +31,9 @@ func TestContinuedRunClaimsOnlyItsOwnRounds(t *testing.T) {
 
 // An observer's findings are not in the history. Judging a run again must keep them.
 func TestJudgementFromOutsideStays(t *testing.T) {
-	v := Verdict{Judgement: Undecided, Sentence: "UNDECIDED: n3 is unreachable.", Outside: true}
+	v := Verdict{Judgement: verdict.Undecided, Sentence: "UNDECIDED: n3 is unreachable.", Outside: true}
 	for range 2 {
-		if v = judgeContinued(t, new(v)); v.Judgement != Undecided || !strings.Contains(v.Sentence, "n3") {
+		if v = judgeContinued(t, new(v)); v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence, "n3") {
 			t.Fatal(v.Sentence)
 		}
 	}
@@ -45,7 +46,8 @@ func TestLostWriteIsNeverExcused(t *testing.T) {
 		{Kind: history.Committed, Node: 2, Index: 1, Term: 2},
 		{Kind: history.WriteLost, Node: 1, Text: "its log is no longer valid"},
 	}}
-	if v := Judge(t.Context(), l, Config{}); v.Judgement != Violated || !strings.Contains(v.Sentence, "a power loss") {
+	if v := Judge(t.Context(), l, Config{}); v.Judgement != verdict.Violation || !strings.Contains(v.Sentence,
+		"a power loss") {
 		t.Error(v.Sentence)
 	}
 }
@@ -123,19 +125,20 @@ func TestBatchWithUntestedRuns(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		runs []Verdict
-		want Judgement
+		want verdict.Verdict
 	}{
-		{"all", []Verdict{untested, untested}, Undecided},
-		{"some", []Verdict{untested, agreed, untested}, Agreed},
-		{"and another doubt", []Verdict{untested, agreed, {Judgement: Undecided}}, Undecided},
-		{"and a violation", []Verdict{untested, {Judgement: Violated}}, Violated},
+		{"all", []Verdict{untested, untested}, verdict.Undecided},
+		{"some", []Verdict{untested, agreed, untested}, verdict.Agreed},
+		{"and another doubt", []Verdict{untested, agreed, {Judgement: verdict.Undecided}}, verdict.Undecided},
+		{"and a violation", []Verdict{untested, {Judgement: verdict.Violation}}, verdict.Violation},
 	} {
 		var b Batch
 		for _, v := range c.runs {
 			b.Add(v)
 		}
 		explained := strings.Contains(b.Sentence(nil), "2 undecided runs only tested too little")
-		if got := b.Conclude("sim", uint64(len(c.runs)), false); got != c.want || explained != (c.want == Agreed) {
+		if got := b.Conclude("sim", uint64(len(c.runs)), false); got != c.want ||
+			explained != (c.want == verdict.Agreed) {
 			t.Errorf("%s: %s, want %s; %s", c.name, got, c.want, b.Sentence(nil))
 		}
 	}
@@ -145,9 +148,9 @@ func TestBatchListsASkippedStepOnce(t *testing.T) {
 	const note = "Not run: the control"
 	var b Batch
 	for _, reason := range []string{"", note, note} {
-		b.Add(Verdict{Judgement: Agreed, Findings: []Finding{{State: Held, Reason: reason}}})
+		b.Add(Verdict{Judgement: verdict.Agreed, Findings: []Finding{{State: Held, Reason: reason}}})
 	}
-	if got := b.Sentence(nil); strings.Count(got, note) != 1 || b.Judgement([]history.MarkName{}) != Agreed {
+	if got := b.Sentence(nil); strings.Count(got, note) != 1 || b.Judgement([]history.MarkName{}) != verdict.Agreed {
 		t.Errorf("got %q, want an agreed batch with %q once", got, note)
 	}
 }

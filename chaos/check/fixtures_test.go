@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -59,7 +60,7 @@ func TestBadHistoriesAreFound(t *testing.T) {
 		seen[name] = true
 		v := Judge(t.Context(), load(t, path), Config{})
 		f := finding(t, v, name)
-		if v.Judgement != Violated || f.State != Broken || f.Violation == nil {
+		if v.Judgement != verdict.Violation || f.State != Broken || f.Violation == nil {
 			t.Errorf("%s: %s; %s is %s", path, v.Sentence, name, f.State)
 			continue
 		}
@@ -82,7 +83,7 @@ func TestBadHistoriesAreFound(t *testing.T) {
 func TestGoodHistoriesAreAccepted(t *testing.T) {
 	for _, path := range fixtures(t, "good") {
 		v := Judge(t.Context(), load(t, path), Config{})
-		if v.Judgement != Agreed || !strings.HasPrefix(v.Sentence, "AGREED: ") {
+		if v.Judgement != verdict.Agreed || !strings.HasPrefix(v.Sentence, "AGREED: ") {
 			t.Errorf("%s: %s", path, v.Sentence)
 		}
 		excused := strings.Contains(path, "-the-plan-admits")
@@ -96,7 +97,8 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 func TestHistoriesWithoutAnEndAreUndecided(t *testing.T) {
 	for _, path := range fixtures(t, "cut") {
 		v := Judge(t.Context(), load(t, path), Config{})
-		if f := finding(t, v, checkerOf(path)); v.Judgement != Undecided || f.State != Open || !strings.Contains(f.Reason, "truncated") {
+		if f := finding(t, v, checkerOf(path)); v.Judgement != verdict.Undecided || f.State != Open ||
+			!strings.Contains(f.Reason, "truncated") {
 			t.Errorf("%s: %s; %s is %s: %s", path, v.Sentence, f.Checker, f.State, f.Reason)
 		}
 	}
@@ -111,7 +113,7 @@ func TestNoBeginningOfAGoodHistoryIsBad(t *testing.T) {
 	for name, l := range logs {
 		for n := range l.Events {
 			v := Judge(t.Context(), &history.Log{Header: l.Header, Events: l.Events[:n]}, Config{})
-			if v.Judgement != Undecided {
+			if v.Judgement != verdict.Undecided {
 				t.Errorf("%s, %d of %d events: %s", name, n, len(l.Events), v.Sentence)
 				break
 			}
@@ -124,7 +126,7 @@ func TestMadeUpRunsAreAccepted(t *testing.T) {
 	for seed := range uint64(30) {
 		l := synth.Make(synth.Busy(seed, 3+2*int(seed%2), 20*time.Second))
 		v := Judge(t.Context(), l, Config{})
-		if v.Judgement != Agreed {
+		if v.Judgement != verdict.Agreed {
 			t.Errorf("seed %d: %s", seed, v.Sentence)
 		}
 		marks.Add(v)
@@ -241,7 +243,7 @@ func judgeMutant(t *testing.T, l *history.Log, change func(*history.Event) bool)
 func falseAlarms(t *testing.T, change func(*history.Event) bool) []string {
 	var refused []string
 	for _, path := range fixtures(t, "good") {
-		if judgeMutant(t, load(t, path), change).Judgement == Violated {
+		if judgeMutant(t, load(t, path), change).Judgement == verdict.Violation {
 			refused = append(refused, path)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // TestBusyCanistersAreNoFault: timers create rounds until the run ends. A replica that keeps up passes, and a lagging
@@ -19,14 +20,14 @@ func TestBusyCanistersAreNoFault(t *testing.T) {
 		name             string
 		every            time.Duration
 		behind, answered uint64
-		want             Judgement
+		want             verdict.Verdict
 	}{
-		{"level", time.Second, 0, 10, Agreed},
-		{"a round behind", time.Second, 1, 10, Agreed},
-		{"a rare timer has just fired", time.Minute, 1, 10, Agreed},
-		{"behind for most of a short ending", time.Millisecond, 80, 10, Agreed},
-		{"standing for nine seconds", time.Second, 10, 10, Violated},
-		{"without a round that a client was told of", time.Millisecond, 1, last, Violated},
+		{"level", time.Second, 0, 10, verdict.Agreed},
+		{"a round behind", time.Second, 1, 10, verdict.Agreed},
+		{"a rare timer has just fired", time.Minute, 1, 10, verdict.Agreed},
+		{"behind for most of a short ending", time.Millisecond, 80, 10, verdict.Agreed},
+		{"standing for nine seconds", time.Second, 10, 10, verdict.Violation},
+		{"without a round that a client was told of", time.Millisecond, 1, last, verdict.Violation},
 	} {
 		l := &history.Log{Header: history.Header{Replicas: 2}, Events: []history.Event{{Kind: history.Healed}}}
 		for round := uint64(1); round <= last; round++ {
@@ -45,7 +46,7 @@ func TestBusyCanistersAreNoFault(t *testing.T) {
 			t.Errorf("%s: %s", tc.name, v.Sentence)
 		}
 		counted := strings.Contains(v.Sentence, fmt.Sprintf("every one of %d rounds", last-tc.behind))
-		if tc.want == Agreed && (!counted || strings.Contains(v.Sentence, "under way") != (tc.behind > 0)) {
+		if tc.want == verdict.Agreed && (!counted || strings.Contains(v.Sentence, "under way") != (tc.behind > 0)) {
 			t.Errorf("%s: %s", tc.name, v.Sentence)
 		}
 	}

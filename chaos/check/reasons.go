@@ -1,6 +1,10 @@
 package check
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
+)
 
 // Grounds collects the reasons why a run's judgement cannot be Agreed. Runs with and without faults both derive their
 // judgement from it.
@@ -9,14 +13,14 @@ type Grounds struct {
 	Broken, Open []string
 }
 
-// Judge returns Violated if g.Broken has entries, otherwise Undecided if g.Open has entries, and otherwise Agreed.
+// Judge returns Violation if g.Broken has entries, otherwise Undecided if g.Open has entries, and otherwise Agreed.
 // reasons joins the entries that decided the judgement.
-func (g Grounds) Judge() (j Judgement, reasons string) {
+func (g Grounds) Judge() (j verdict.Verdict, reasons string) {
 	switch {
 	case len(g.Broken) > 0:
-		return Violated, strings.Join(g.Broken, "; ")
+		return verdict.Violation, strings.Join(g.Broken, "; ")
 	case len(g.Open) > 0:
-		return Undecided, strings.Join(g.Open, "; ")
+		return verdict.Undecided, strings.Join(g.Open, "; ")
 	}
-	return Agreed, ""
+	return verdict.Agreed, ""
 }

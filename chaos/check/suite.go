@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -273,12 +274,13 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 	}
 	warnings := v.warningText()
 	wording.Record(&v, warnings)
-	if v.Judgement != Violated {
+	if v.Judgement != verdict.Violation {
 		sentence = wording.Concat(sentence, warnings)
 	}
 	v.Sentence = wording.Record(&v, sentence)
 
-	if b := s.cfg.Before; b != nil && (b.Judgement == HarnessError || b.Outside) && v.Judgement != Violated {
+	if b := s.cfg.Before; b != nil && (b.Judgement == verdict.HarnessError || b.Outside) &&
+		v.Judgement != verdict.Violation {
 		v.Judgement, v.Sentence, v.Outside, v.Untested = b.Judgement, b.Sentence, b.Outside, false
 	}
 	return v

@@ -5,59 +5,18 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
-
-// Judgement is the overall outcome of a run.
-type Judgement uint8
-
-// The judgements. Their values are the exit codes of the commands that report them.
-const (
-	// Agreed: everything that must be checked was checked and held.
-	Agreed Judgement = 0
-	// Violated: something did not hold.
-	Violated Judgement = 1
-	// Undecided: nothing failed, but not everything that must be checked could be.
-	Undecided Judgement = 2
-	// HarnessError: the run itself failed; nothing is known about the cluster.
-	HarnessError Judgement = 3
-)
-
-var judgementWords = [...]string{"agreed", "violation", "undecided", "harness-error"}
-
-// ExitCode returns the exit code for the judgement.
-func (j Judgement) ExitCode() int { return int(j) }
-
-// String returns the judgement's name.
-func (j Judgement) String() string {
-	if int(j) < len(judgementWords) {
-		return judgementWords[j]
-	}
-	return fmt.Sprintf("judgement(%d)", uint8(j))
-}
-
-// MarshalText encodes the judgement as its name.
-func (j Judgement) MarshalText() ([]byte, error) { return []byte(j.String()), nil }
-
-// UnmarshalText parses a judgement's name.
-func (j *Judgement) UnmarshalText(text []byte) error {
-	for i, w := range judgementWords {
-		if w == string(text) {
-			*j = Judgement(i)
-			return nil
-		}
-	}
-	return fmt.Errorf("unknown judgement %.40q", text)
-}
 
 // Verdict is the result of a run: its judgement, findings and totals.
 type Verdict struct {
 	//lint:ignore U1000 package wording calls its promoted method
 	wordings
 
-	Judgement Judgement `json:"judgement"`
+	Judgement verdict.Verdict `json:"judgement"`
 	// Sentence states the judgement and its reasons.
 	Sentence string `json:"sentence"`
 	// Outside is set if Judgement is based on an observation that is not in the history. Checking the history again
@@ -202,14 +161,15 @@ func Failed(err error) Verdict {
 		return Unfinished(missing)
 	}
 
-	v := Verdict{Judgement: HarnessError}
+	v := Verdict{Judgement: verdict.HarnessError}
 	v.Sentence = wording.Record(&v, wording.Format("HARNESS ERROR: %v. Nothing is known about the cluster.", err))
 	return v
 }
 
 // Unfinished returns the verdict for a run that ended before there was anything to check. why says when it ended.
 func Unfinished(why string) Verdict {
-	return Verdict{Judgement: Undecided, Sentence: fmt.Sprintf("UNDECIDED: %s. Nothing is known about the cluster.", why)}
+	return Verdict{Judgement: verdict.Undecided,
+		Sentence: fmt.Sprintf("UNDECIDED: %s. Nothing is known about the cluster.", why)}
 }
 
 // broken returns a violation revealed by the event e.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -72,38 +73,16 @@ type Config struct {
 	Progress func(text string)
 }
 
-// Verdict is the result of a drill. It corresponds to a check.Judgement, or is Skipped.
-type Verdict string
-
-// The verdicts.
-const (
-	Passed    Verdict = "passed"
-	Violation Verdict = "violation" // a root differs, something acknowledged was lost, or a property is false
-	Undecided Verdict = "undecided" // recovery was not observed, or the disaster did not happen
-	Skipped   Verdict = "skipped"   // this machine does not allow the disaster
-	Broken    Verdict = "error"     // the drill itself could not do its work
-)
-
-// Judgement returns the corresponding judgement of a chaos run.
-func (v Verdict) Judgement() check.Judgement {
-	switch v {
-	case Passed, Skipped:
-		return check.Agreed
-	case Violation:
-		return check.Violated
-	case Undecided:
-		return check.Undecided
-	}
-	return check.HarnessError
-}
-
 // Result is the outcome of one drill.
 type Result struct {
 	//lint:ignore U1000 package wording calls its promoted method
 	wordings
 
-	Name    string  `json:"name"`
-	Verdict Verdict `json:"verdict"`
+	Name string `json:"name"`
+	// Verdict is Violation if a root differs, an acknowledged message was lost, or a property is false. It is Undecided
+	// if the disaster did not happen or the recovery was not observed, and Skipped if the host does not allow the
+	// disaster. Otherwise it is Passed or Error.
+	Verdict verdict.Verdict `json:"verdict"`
 	// Reason explains a verdict other than Passed. Facts lists the notable events that the drill observed.
 	Reason string   `json:"reason,omitempty"`
 	Facts  []string `json:"facts,omitempty"`
@@ -133,7 +112,7 @@ type Result struct {
 type wordings = wording.Book
 
 // end sets a verdict other than Passed.
-func (r *Result) end(v Verdict, reason wording.Text) {
+func (r *Result) end(v verdict.Verdict, reason wording.Text) {
 	r.Verdict = v
 	r.Reason = wording.Record(r, reason)
 }
@@ -174,22 +153,22 @@ func (c Comparison) String() string {
 
 // outcomeError is an error that ends a drill with a specific verdict. Any other error gives the verdict Broken.
 type outcomeError struct {
-	verdict Verdict
+	verdict verdict.Verdict
 	reason  wording.Text
 }
 
 func (e *outcomeError) Error() string { return e.reason.String() }
 
 func violation(format string, args ...any) error {
-	return &outcomeError{Violation, wording.Format(format, args...)}
+	return &outcomeError{verdict.Violation, wording.Format(format, args...)}
 }
 
 func undecided(format string, args ...any) error {
-	return &outcomeError{Undecided, wording.Format(format, args...)}
+	return &outcomeError{verdict.Undecided, wording.Format(format, args...)}
 }
 
 func skipped(format string, args ...any) error {
-	return &outcomeError{Skipped, wording.Format(format, args...)}
+	return &outcomeError{verdict.Skipped, wording.Format(format, args...)}
 }
 
 // Run runs one drill. It removes the drill's directory unless that holds evidence, in which case Result.Folder names
@@ -205,9 +184,9 @@ func Run(ctx context.Context, d Drill, c Config) Result {
 	}
 	result := r.conclude(ctx, d.Name, err)
 	switch replied, sent := result.Replied(); {
-	case result.Verdict != Passed:
+	case result.Verdict != verdict.Passed:
 	case sent > 0 && replied == 0:
-		result.end(Undecided, wording.Words("the replicas agree, but no message to your canisters got a reply"))
+		result.end(verdict.Undecided, wording.Words("the replicas agree, but no message to your canisters got a reply"))
 	case sent == 0 && r.cfg.Load != nil:
 		result.warn(wording.Words(noReply))
 	default:
@@ -236,21 +215,21 @@ func (r *harness) conclude(ctx context.Context, name string, err error) Result {
 		result = &r.result
 		result.Calls = r.calls.list()
 	}
-	result.Verdict = Passed
+	result.Verdict = verdict.Passed
 	var outcome *outcomeError
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:
-		result.Verdict, result.Reason = Undecided, "interrupted"
+		result.Verdict, result.Reason = verdict.Undecided, "interrupted"
 	case errors.As(err, &outcome):
 		result.end(outcome.verdict, outcome.reason)
 	default:
-		result.end(Broken, wording.OfError(err))
+		result.end(verdict.Error, wording.OfError(err))
 	}
 	if r != nil {
 		r.app.conclude(ctx, result)
-		if err := r.close(); err != nil && result.Verdict == Passed {
-			result.end(Broken, wording.OfError(err))
+		if err := r.close(); err != nil && result.Verdict == verdict.Passed {
+			result.end(verdict.Error, wording.OfError(err))
 		}
 	}
 	return *result
@@ -284,5 +263,5 @@ func (r *harness) rehearse(d Drill) error {
 // IsViolation reports whether err means that a root differed or that corruption went undetected.
 func IsViolation(err error) bool {
 	var o *outcomeError
-	return errors.As(err, &o) && o.verdict == Violation
+	return errors.As(err, &o) && o.verdict == verdict.Violation
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/layout"
@@ -291,7 +292,8 @@ func (r *harness) close() error {
 	if r.client != nil {
 		r.client.Close()
 	}
-	failed := r.result.Verdict == Violation || r.result.Verdict == Undecided && r.ctx.Err() == nil && !r.idle
+	failed := r.result.Verdict == verdict.Violation || r.result.Verdict == verdict.Undecided && r.ctx.Err() == nil &&
+		!r.idle
 	if failed && len(r.members()) > 0 {
 		r.result.Folder = r.folder.Path
 		errs = append(errs, r.folder.Keep())

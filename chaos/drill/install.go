@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -123,7 +124,7 @@ func killSender(r *harness) error {
 		}
 		err := killSenderOf(r)
 		var end *outcomeError
-		if !errors.As(err, &end) || end.verdict != Undecided || try == tries {
+		if !errors.As(err, &end) || end.verdict != verdict.Undecided || try == tries {
 			return err
 		}
 		r.step("again with more to send: %v", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/propertymonitor"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -78,13 +79,13 @@ func (a *application) conclude(ctx context.Context, result *Result) {
 	if a.suite == nil {
 		return
 	}
-	verdict := a.suite.Finish(ctx)
-	f := verdict.Findings[0]
-	reason := wording.Format("%s: %s", check.Properties, wording.Of(&verdict, f.Reason))
+	judged := a.suite.Finish(ctx)
+	f := judged.Findings[0]
+	reason := wording.Format("%s: %s", check.Properties, wording.Of(&judged, f.Reason))
 	switch result.Properties = &f; {
-	case f.State == check.Broken && result.Verdict != Violation:
-		result.end(Violation, reason)
-	case f.State == check.Open && result.Verdict == Passed:
-		result.end(Undecided, reason)
+	case f.State == check.Broken && result.Verdict != verdict.Violation:
+		result.end(verdict.Violation, reason)
+	case f.State == check.Open && result.Verdict == verdict.Passed:
+		result.end(verdict.Undecided, reason)
 	}
 }

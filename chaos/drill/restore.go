@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -60,13 +61,13 @@ func Restore(ctx context.Context, c RestoreConfig) RestoreResult {
 	}
 	x.out.Result = x.conclude(ctx, "restore", err)
 	x.out.Elapsed = time.Since(x.out.Started)
-	if x.out.Verdict == Passed {
+	if x.out.Verdict == verdict.Passed {
 		x.out.object(x.objections())
 	}
 	switch replied, _ := x.out.Replied(); {
-	case x.out.Verdict != Passed:
+	case x.out.Verdict != verdict.Passed:
 	case len(x.out.Canisters) == 0:
-		x.out.Verdict, x.out.Reason = Undecided, "it restores, but "+noCanisters
+		x.out.Verdict, x.out.Reason = verdict.Undecided, "it restores, but "+noCanisters
 	case replied == 0:
 		x.out.Notes = append(x.out.Notes, wording.Record(&x.out, wording.Words(noReply)))
 	case x.required:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
@@ -197,13 +198,13 @@ func (r *RestoreResult) missedBounds() (reasons []string) {
 // object turns the result into a violation if reasons is not empty.
 func (r *RestoreResult) object(reasons []string) {
 	if len(reasons) > 0 {
-		r.end(Violation, wording.Within("it restores, but "+strings.Join(reasons, "; "), unanswered(&r.Result)))
+		r.end(verdict.Violation, wording.Within("it restores, but "+strings.Join(reasons, "; "), unanswered(&r.Result)))
 	}
 }
 
 // Sentence returns the verdict in words.
 func (r *RestoreResult) Sentence() string {
-	if r.Verdict != Passed {
+	if r.Verdict != verdict.Passed {
 		return r.Reason
 	}
 	subject := "its state"

@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // judge computes the verdict and writes the report. Slow steps are skipped once ctx ends.
@@ -26,7 +26,7 @@ func (r *run) judge(ctx context.Context, result Result) (Result, error) {
 		result.Struck = int(r.effective.Load())
 	}
 	var err error
-	if result.Verdict.Judgement == check.Violated {
+	if result.Verdict.Judgement == verdict.Violation {
 		r.explain(ctx, &result.Verdict)
 		err = r.keepData()
 	}

@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/exactrun"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // OtherRunFolder is the report's subdirectory for the other run of a pair that differs; see ExactOptions.Twice.
@@ -22,8 +22,8 @@ func (t *Tracer) repeat(ctx context.Context, p *plan.Plan, o ExactOptions, first
 	dir, other := o.Dir, filepath.Join(o.Dir, OtherRunFolder)
 	o.Dir, o.Progressed = other, nil
 	second, err := t.runOnce(ctx, p, o)
-	switch violated := second.Verdict.Judgement == check.Violated; {
-	case err != nil && first.Verdict.Judgement == check.Violated: // the error must not hide the violation
+	switch violated := second.Verdict.Judgement == verdict.Violation; {
+	case err != nil && first.Verdict.Judgement == verdict.Violation: // the error must not hide the violation
 		first.Twice, first.Differs = true, "the second run failed: "+err.Error()
 		return first, nil
 	case err != nil:
@@ -37,7 +37,7 @@ func (t *Tracer) repeat(ctx context.Context, p *plan.Plan, o ExactOptions, first
 		differs = fmt.Sprintf("the events are the same, and the verdicts differ: %q and %q", a, b)
 	}
 	result := first
-	if exactrun.Worse(second.Verdict.Judgement, first.Verdict.Judgement) {
+	if second.Verdict.Judgement.Severity() > first.Verdict.Judgement.Severity() {
 		result, err = second, errors.Join(err, swapReports(dir, other))
 	} else if differs == "" && err == nil {
 		err = os.RemoveAll(other)

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
@@ -64,7 +65,7 @@ func TestInterruptedRunIsJudged(t *testing.T) {
 		}
 	})
 	v := result.Verdict
-	if !result.Interrupted || v.Judgement != check.Undecided || !strings.Contains(v.Sentence, "interrupted after ") {
+	if !result.Interrupted || v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence, "interrupted after ") {
 		t.Errorf("%s", v.Sentence)
 	}
 	for _, name := range []string{"root-agreement", "linearizability", "liveness", "replay-equivalence"} {
@@ -73,7 +74,7 @@ func TestInterruptedRunIsJudged(t *testing.T) {
 		}
 	}
 	again := check.Judge(t.Context(), l.Log, check.Config{})
-	if again.Judgement != check.Undecided || !strings.Contains(again.Sentence, "interrupted after ") {
+	if again.Judgement != verdict.Undecided || !strings.Contains(again.Sentence, "interrupted after ") {
 		t.Errorf("judged again: %s", again.Sentence)
 	}
 }
@@ -87,13 +88,13 @@ func TestRunThatIsEndedAtOnceIsUndecided(t *testing.T) {
 			cancel()
 		}
 	})
-	if v := result.Verdict; v.Judgement != check.Undecided || state(&v, "liveness") != check.Open {
+	if v := result.Verdict; v.Judgement != verdict.Undecided || state(&v, "liveness") != check.Open {
 		t.Errorf("%s", v.Sentence)
 	}
 	if count(l.Log, history.Ended) != 0 {
 		t.Error("the history of a run that broke off has an end")
 	}
-	if again := check.Judge(t.Context(), l.Log, check.Config{}); again.Judgement != check.Undecided {
+	if again := check.Judge(t.Context(), l.Log, check.Config{}); again.Judgement != verdict.Undecided {
 		t.Errorf("judged again: %s", again.Sentence)
 	}
 }
@@ -102,7 +103,8 @@ func TestRunThatIsInterruptedBeforeItBegins(t *testing.T) {
 	interrupt := make(chan struct{})
 	close(interrupt)
 	result, _ := runLong(t, t.Context(), interrupt, nil)
-	if v := result.Verdict; !result.Interrupted || v.Judgement != check.Undecided || !strings.Contains(v.Sentence, "before the replicas were ready") {
+	if v := result.Verdict; !result.Interrupted || v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence,
+		"before the replicas were ready") {
 		t.Errorf("%s", v.Sentence)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -80,7 +81,7 @@ func falsify(r *http.Response) error {
 // A client gets a wrong reply while all roots agree. Only that reply reveals the bug.
 func TestLieInAnAnswerIsFound(t *testing.T) {
 	result, _ := runUntilViolation(t, real.Options{Args: []string{asLiar}})
-	if result.Verdict.Judgement != check.Violated || result.Verdict.Leading != "exactly-once" {
+	if result.Verdict.Judgement != verdict.Violation || result.Verdict.Leading != "exactly-once" {
 		t.Fatalf("%s", result.Verdict.Sentence)
 	}
 	for _, f := range result.Verdict.Findings {

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 const securedPlan = `lockstep-plan 1
@@ -25,7 +25,7 @@ workload name=bank seed=11 clients=8 rate=200 queries=0.2 duplicates=0.2 session
 
 func agreed(t *testing.T, result real.Result) {
 	t.Helper()
-	if result.Verdict.Judgement != check.Agreed {
+	if result.Verdict.Judgement != verdict.Agreed {
 		t.Fatal(result.Verdict.Sentence)
 	}
 }

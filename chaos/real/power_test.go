@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/powerloss"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
@@ -96,7 +97,7 @@ func runExactly(t *testing.T, source string, o real.ExactOptions,
 
 func TestClusterSurvivesPowerLoss(t *testing.T) {
 	result, history := runPowerPlan(t, asReplica, 1, "")
-	if result.Verdict.Judgement != check.Agreed || result.Struck != 3 || result.Inexact != "" {
+	if result.Verdict.Judgement != verdict.Agreed || result.Struck != 3 || result.Inexact != "" {
 		t.Errorf("%s; %d faults struck; not exact: %q", result.Verdict.Sentence, result.Struck, result.Inexact)
 	}
 	if n := strings.Count(history, "the power loss dropped"); n != 7 {
@@ -109,7 +110,7 @@ func TestClusterSurvivesPowerLoss(t *testing.T) {
 
 func TestPowerLossAfterUnsupportedCallIsUndecided(t *testing.T) {
 	result, _ := runPowerPlan(t, asChowner, 1, "")
-	if v := result.Verdict; v.Judgement != check.Undecided || !strings.Contains(v.Sentence, "fchownat") {
+	if v := result.Verdict; v.Judgement != verdict.Undecided || !strings.Contains(v.Sentence, "fchownat") {
 		t.Error(v.Sentence)
 	}
 }
@@ -135,7 +136,7 @@ func TestPowerLossFindsMissingSyncs(t *testing.T) {
 			const seeds = 8
 			for seed := 1; seed <= seeds; seed++ {
 				result, _ := runPowerPlan(t, asReplica, seed, c.pattern)
-				if v := result.Verdict; v.Judgement != check.Agreed {
+				if v := result.Verdict; v.Judgement != verdict.Agreed {
 					if t.Logf("seed %d: %s", seed, v.Sentence); !strings.Contains(v.Sentence, "a power loss took") {
 						t.Error("the verdict does not name the power loss")
 					}
@@ -164,10 +165,10 @@ func TestViolationInSecondRunIsReported(t *testing.T) {
 		return report.Occupied(o.Dir) != "" && strings.HasSuffix(s.Path, "/manifest")
 	}
 	result, _ := runExactly(t, fmt.Sprintf(calmPlan, 1, "400ms"), o, inSecondRun)
-	if result.Verdict.Judgement != check.Violated || !result.Twice || result.Differs == "" {
+	if result.Verdict.Judgement != verdict.Violation || !result.Twice || result.Differs == "" {
 		t.Fatalf("%s; compared: %v; difference: %q", result.Verdict.Sentence, result.Twice, result.Differs)
 	}
-	for folder, want := range map[string]check.Judgement{"": check.Violated, real.OtherRunFolder: check.Agreed} {
+	for folder, want := range map[string]verdict.Verdict{"": verdict.Violation, real.OtherRunFolder: verdict.Agreed} {
 		v, err := report.Rejudge(t.Context(), filepath.Join(o.Dir, folder), check.Config{})
 		if err != nil || v.Judgement != want {
 			t.Errorf("report %q: %s, %v; want %s", folder, v.Sentence, err, want)

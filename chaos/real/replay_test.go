@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // longLogs keeps all log entries, so that the final replay reads entries that a restart does not read.
@@ -26,17 +27,18 @@ func TestReplayOfCorruptLogs(t *testing.T) {
 	for _, c := range []struct {
 		name, plan string
 		last       func(real.Stepper)
-		want       check.Judgement
+		want       verdict.Verdict
 		says       string
 	}{
-		{"by a fault", "at 0s corrupt-log nodes=1\n", func(s real.Stepper) { s.CorruptOldEntry(1) }, check.Agreed, ""},
+		{"by a fault", "at 0s corrupt-log nodes=1\n", func(s real.Stepper) { s.CorruptOldEntry(1) }, verdict.Agreed,
+			""},
 		{"by faults on all replicas", "", func(s real.Stepper) {
 			for replica := 1; replica <= 3; replica++ {
 				s.CorruptOldEntry(replica)
 				s.BlameFault(replica)
 			}
-		}, check.Agreed, ""},
-		{"by no fault", "", func(s real.Stepper) { s.CorruptOldEntry(3) }, check.Undecided,
+		}, verdict.Agreed, ""},
+		{"by no fault", "", func(s real.Stepper) { s.CorruptOldEntry(3) }, verdict.Undecided,
 			"no fault has corrupted the log of replica 3: log entry"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -48,7 +50,7 @@ func TestReplayOfCorruptLogs(t *testing.T) {
 			if v.Judgement != c.want || !strings.Contains(v.Sentence, c.says) {
 				t.Errorf("want %s %s, got %s", c.want, c.says, v.Sentence)
 			}
-			if got := state(v, "replay-equivalence"); c.want == check.Agreed && got != check.Held {
+			if got := state(v, "replay-equivalence"); c.want == verdict.Agreed && got != check.Held {
 				t.Errorf("replay-equivalence is %s", got)
 			}
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
@@ -102,7 +103,7 @@ at 1.1s for 300ms cut nodes=3 to=others mode=half-open
 at 1.6s for 200ms pause nodes=follower
 at 2.6s corrupt-checkpoint nodes=1 mode=flip
 `, nil)
-	if result.Verdict.Judgement != check.Agreed {
+	if result.Verdict.Judgement != verdict.Agreed {
 		t.Fatalf("%s", result.Verdict.Sentence)
 	}
 	if result.Faults != 5 || result.Struck != 5 || result.Verified != 5 || result.Converged == 0 {
@@ -128,7 +129,7 @@ func TestReplicaEndsAfterItsFault(t *testing.T) {
 		text += "at " + at + " for 15ms fsync-error nodes=2\n"
 	}
 	result, l := runStruck(t, text, func(s real.Stepper) { s.FailAfterFault(2, 4) })
-	if result.Verdict.Judgement != check.Agreed {
+	if result.Verdict.Judgement != verdict.Agreed {
 		t.Fatalf("%s", result.Verdict.Sentence)
 	}
 	if n := count(l, history.Stopped); n < 5 {
@@ -153,7 +154,7 @@ func TestRunOfQueriesAgrees(t *testing.T) {
 	text := strings.Replace(shortPlan, "queries=0.1 duplicates=0.2", "operations=20 queries=1", 1)
 	text = strings.Replace(text, "run=2.6s", "run=300ms", 1)
 	result, l := runText(t, real.Options{}, text)
-	if result.Verdict.Judgement != check.Agreed || result.Converged == 0 || count(l, history.Invoked) == 0 {
+	if result.Verdict.Judgement != verdict.Agreed || result.Converged == 0 || count(l, history.Invoked) == 0 {
 		t.Errorf("equal after %v: %s", result.Converged, result.Verdict.Sentence)
 	}
 }
@@ -163,7 +164,7 @@ func TestStopOfAPausedReplica(t *testing.T) {
 	result, l := runStruck(t, shortPlan+`at 200ms for 900ms pause nodes=leader
 at 500ms for 100ms restart nodes=1,2,3
 `, nil)
-	if result.Verdict.Judgement != check.Agreed {
+	if result.Verdict.Judgement != verdict.Agreed {
 		t.Fatalf("%s", result.Verdict.Sentence)
 	}
 	stopped := 0
@@ -187,7 +188,7 @@ func TestRarePathsAreReached(t *testing.T) {
 	result, _ := runStruck(t, text+`at 300ms transfer to=follower
 at 1.2s for 300ms full-disk nodes=2 bytes=1
 `, func(s real.Stepper) { s.AwaitRound(50) })
-	if result.Verdict.Judgement != check.Agreed || result.Verified != 2 {
+	if result.Verdict.Judgement != verdict.Agreed || result.Verified != 2 {
 		t.Errorf("%d of 2 faults are verified: %s", result.Verified, result.Verdict.Sentence)
 	}
 	for _, m := range []history.MarkName{history.MarkTransfer, history.MarkDiskFull, history.MarkOutOfFuel} {
@@ -199,7 +200,7 @@ at 1.2s for 300ms full-disk nodes=2 bytes=1
 
 func TestLyingReplicaIsFound(t *testing.T) {
 	result, _ := runUntilViolation(t, real.Options{Lie: true})
-	if result.Verdict.Judgement != check.Violated {
+	if result.Verdict.Judgement != verdict.Violation {
 		t.Fatalf("%s", result.Verdict.Sentence)
 	}
 	text := ""
@@ -270,7 +271,7 @@ func TestKeptPlans(t *testing.T) {
 		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			result, _ := runStruck(t, string(text), nil)
-			if result.Verdict.Judgement != check.Agreed {
+			if result.Verdict.Judgement != verdict.Agreed {
 				t.Error(result.Verdict.Sentence)
 			}
 			t.Logf("%.0f verified faults a minute", result.PerMinute())

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
@@ -27,7 +27,7 @@ func TestSignedCallsAreJudged(t *testing.T) {
 			s.AwaitEvents("a signed call has the reply that the replicas reported", hasCertifiedReply)
 		})
 	})
-	if result.Verdict.Judgement != check.Agreed {
+	if result.Verdict.Judgement != verdict.Agreed {
 		t.Fatal(result.Verdict.Sentence)
 	}
 	for _, c := range result.Verdict.Calls {

@@ -13,11 +13,12 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
 func violated(v *check.Violation) check.Verdict {
-	return check.Verdict{Judgement: check.Violated, Leading: v.Checker,
+	return check.Verdict{Judgement: verdict.Violation, Leading: v.Checker,
 		Findings: []check.Finding{{Checker: v.Checker, State: check.Broken, Violation: v}}}
 }
 

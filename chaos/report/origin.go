@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 )
 
@@ -56,6 +56,6 @@ func OriginOf(planPath string) *Origin {
 		origin.Build = strings.TrimSpace(string(text))
 	}
 	v, err := readVerdict(dir)
-	origin.Failed = err != nil || v != nil && v.Judgement == check.Violated
+	origin.Failed = err != nil || v != nil && v.Judgement == verdict.Violation
 	return origin
 }

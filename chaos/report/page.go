@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -124,11 +125,11 @@ func shownFindings(p Page, terms goterms.Terms) []check.Finding {
 
 func title(v check.Verdict) string {
 	switch v.Judgement {
-	case check.Agreed:
+	case verdict.Agreed:
 		return "Agreed"
-	case check.Violated:
+	case verdict.Violation:
 		return "Violation"
-	case check.HarnessError:
+	case verdict.HarnessError:
 		return "Harness error"
 	}
 	return "Undecided"

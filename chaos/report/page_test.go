@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func render(t *testing.T, p Page) string {
@@ -97,7 +98,7 @@ func TestThePageBeginsWithTheLeadingViolation(t *testing.T) {
 	found := func(checker string, at time.Duration) check.Finding {
 		return check.Finding{Checker: checker, State: check.Broken, Violation: &check.Violation{Checker: checker, Sentence: "wrong", At: at}}
 	}
-	v := check.Verdict{Judgement: check.Violated, Leading: "root-agreement", Sentence: "VIOLATION: root-agreement",
+	v := check.Verdict{Judgement: verdict.Violation, Leading: "root-agreement", Sentence: "VIOLATION: root-agreement",
 		Findings: []check.Finding{found("apply-order", 3*time.Second), found("root-agreement", 2*time.Second), found("replay-equivalence", time.Second)}}
 	names := []string{}
 	for _, p := range picture(l, v).Problems {
@@ -155,7 +156,8 @@ func TestThePageTellsTheWholeMoment(t *testing.T) {
 	l := synth.Make(synth.Busy(3, 3, time.Second))
 	c := &check.Certain{Events: []history.Event{{Kind: history.Note, Text: "node 1 " + strings.Repeat("x", maxWords)}},
 		Origin: &history.Event{Kind: history.Note, Text: "node 2 <began> it"}}
-	v := check.Verdict{Judgement: check.Violated, Certain: c, Findings: []check.Finding{{State: check.Broken, Violation: &check.Violation{}}}}
+	v := check.Verdict{Judgement: verdict.Violation, Certain: c,
+		Findings: []check.Finding{{State: check.Broken, Violation: &check.Violation{}}}}
 	text, script, _ := strings.Cut(render(t, Page{Log: l, Verdict: v}), "<script>")
 	if !strings.Contains(text, "node 2 &lt;began&gt; it") {
 		t.Error("the text lacks the origin")
@@ -184,7 +186,7 @@ func TestThePageEscapesControlAndDirectionCodes(t *testing.T) {
 }
 
 func TestThePageDoesNotRepeatItsHeadline(t *testing.T) {
-	v := check.Verdict{Judgement: check.Violated, Leading: "apply-order"}
+	v := check.Verdict{Judgement: verdict.Violation, Leading: "apply-order"}
 	for _, checker := range []string{"apply-order", "root-agreement"} {
 		broken := &check.Violation{Checker: checker, Sentence: checker + " went wrong"}
 		v.Findings = append(v.Findings,

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -251,10 +252,10 @@ func TestOldFoldersAreJudgedAgain(t *testing.T) {
 		t.Errorf("a folder without a verdict: %v", err)
 	}
 	v, err := Rejudge(t.Context(), dir, check.Config{})
-	if err != nil || v.Judgement != check.Violated {
+	if err != nil || v.Judgement != verdict.Violation {
 		t.Errorf("%v, %v", v.Sentence, err)
 	}
-	if loaded, err := Load(dir); err != nil || loaded.Verdict.Judgement != check.Violated {
+	if loaded, err := Load(dir); err != nil || loaded.Verdict.Judgement != verdict.Violation {
 		t.Errorf("the verdict was not written: %v", err)
 	}
 	for i := range v.Findings { // what a search found when the states were there
@@ -293,21 +294,24 @@ func TestJudgedAgainNothingIsForgotten(t *testing.T) {
 	}}
 	for name, c := range map[string]struct {
 		before func(l *history.Log) check.Verdict
-		want   check.Judgement
+		want   verdict.Verdict
 		text   string
 	}{
 		"a replay that differs": {func(l *history.Log) check.Verdict {
 			return check.Judge(t.Context(), l, check.Config{Replays: []check.Replay{replay}})
-		}, check.Violated, "VIOLATION: replay-equivalence at "},
+		}, verdict.Violation, "VIOLATION: replay-equivalence at "},
 		"a process that panicked": {func(l *history.Log) check.Verdict {
 			v := &check.Violation{Checker: "no-panic", Sentence: "a replica panicked: gone"}
-			return check.Verdict{Judgement: check.Violated, Findings: []check.Finding{{Checker: v.Checker, State: check.Broken, Outside: true, Violation: v}}}
-		}, check.Violated, "a replica panicked: gone"},
-		"a harness that failed": {func(*history.Log) check.Verdict { return check.Failed(errors.New("no port")) }, check.HarnessError, "no port"},
+			return check.Verdict{Judgement: verdict.Violation,
+				Findings: []check.Finding{{Checker: v.Checker, State: check.Broken, Outside: true, Violation: v}}}
+		}, verdict.Violation, "a replica panicked: gone"},
+		"a harness that failed": {func(*history.Log) check.Verdict { return check.Failed(errors.New("no port")) },
+			verdict.HarnessError, "no port"},
 		"a checker that was wrong": {func(l *history.Log) check.Verdict {
 			v := &check.Violation{Checker: "one-leader", Sentence: "false alarm"}
-			return check.Verdict{Judgement: check.Violated, Findings: []check.Finding{{Checker: v.Checker, State: check.Broken, Violation: v}}}
-		}, check.Agreed, "AGREED"},
+			return check.Verdict{Judgement: verdict.Violation,
+				Findings: []check.Finding{{Checker: v.Checker, State: check.Broken, Violation: v}}}
+		}, verdict.Agreed, "AGREED"},
 	} {
 		dir, l := t.TempDir(), synth.Make(synth.Busy(3, 3, 10*time.Second))
 		record(t, dir, l)

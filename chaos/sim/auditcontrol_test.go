@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -34,15 +34,15 @@ func (m refusesControl) Apply(entry *raft.Log) any {
 func TestAuditControlIsAccountedFor(t *testing.T) {
 	for _, c := range []struct {
 		name, plant, memory, limits string
-		judgement                   check.Judgement
+		judgement                   verdict.Verdict
 		ending                      string
 	}{
-		{name: "runs", memory: "(memory 1)", judgement: check.Agreed, ending: "held. NO UPDATE REPLIED"},
-		{name: "runs after new limits", memory: "(memory 1)", limits: "Fuel=5000000", judgement: check.Agreed,
+		{name: "runs", memory: "(memory 1)", judgement: verdict.Agreed, ending: "held. NO UPDATE REPLIED"},
+		{name: "runs after new limits", memory: "(memory 1)", limits: "Fuel=5000000", judgement: verdict.Agreed,
 			ending: "held. NO UPDATE REPLIED"},
-		{name: "cannot run", memory: "(memory 1)", plant: refusedControl, judgement: check.Undecided,
+		{name: "cannot run", memory: "(memory 1)", plant: refusedControl, judgement: verdict.Undecided,
 			ending: "the control of the memory audit could not run: an empty round was not applied"},
-		{name: "skipped", judgement: check.Agreed,
+		{name: "skipped", judgement: verdict.Agreed,
 			ending: "Not run: the control of the memory audit, since no canister has a live memory."},
 	} {
 		m, err := workload.ParseModule("app", []byte(`(module `+c.memory+` (func (export "canister_update put")))`))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // The ways in which Pool.Certain continues a failed run from an earlier moment, to see whether it can still pass.
@@ -144,7 +145,7 @@ func (s *search) firstPassingTurn(ctx context.Context, moment int, turns []Turn)
 		if o.Err != nil && !errors.Is(o.Err, ErrInterrupted) {
 			s.err = errors.Join(s.err, o.Err)
 		}
-		passed := o.Result.Verdict.Judgement != check.Violated
+		passed := o.Result.Verdict.Judgement != verdict.Violation
 		switch { // only calm runs can be compared: the others have incidents of later faults
 		case o.Turn.Calm && passed:
 			s.passedIncidents = o.incidents

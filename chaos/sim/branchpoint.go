@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -224,10 +225,10 @@ func (o *Outcome) copyStates(from string) error {
 
 // stoppedVerdict returns the verdict of a run that stopped at its Turn: undecided, unless there was a violation.
 func (t Turn) stoppedVerdict(v check.Verdict) check.Verdict {
-	if v.Judgement == check.Violated {
+	if v.Judgement == verdict.Violation {
 		return v
 	}
-	v.Judgement, v.Untested = check.Undecided, false
+	v.Judgement, v.Untested = verdict.Undecided, false
 	moment := t.At.String()
 	if t.Round != 0 {
 		moment = fmt.Sprint("round ", t.Round)

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/synth"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
@@ -42,7 +42,8 @@ func TestWhatASimulationThatDiedHadRecorded(t *testing.T) {
 			t.Fatal(err)
 		}
 		v := o.Result.Verdict
-		if v.Judgement != check.Violated || v.Leading != "no-panic" || v.Findings[0].Violation.At != at || !strings.Contains(v.Sentence, history.Clock(at)+": a replica panicked: the heap is gone") {
+		if v.Judgement != verdict.Violation || v.Leading != "no-panic" || v.Findings[0].Violation.At != at ||
+			!strings.Contains(v.Sentence, history.Clock(at)+": a replica panicked: the heap is gone") {
 			t.Errorf("history %q: %s", path, v.Sentence)
 		}
 		if known := v.Totals.Rounds > 0 && v.Totals.OK > 0 && len(v.Faults) > 0; known != (at > 0) {
@@ -56,7 +57,7 @@ func TestASimulationHasALimit(t *testing.T) {
 	longtest.Require(t, "simulates many or long runs")
 	pool := hastyPool(t)
 	o := pool.Run(t.Context(), Job{Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=6h quiet=10s\nworkload name=demo seed=1 clients=1\nreplica 1\n")})
-	if o.Err == nil || o.Result.Verdict.Judgement != check.HarnessError {
+	if o.Err == nil || o.Result.Verdict.Judgement != verdict.HarnessError {
 		t.Fatalf("%s", o.Result.Verdict.Sentence)
 	}
 	for _, want := range []string{"ended after 1ms", "a plan of 6h0m0s", "less time"} {

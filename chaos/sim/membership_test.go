@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
@@ -85,7 +85,7 @@ func TestMembersUnderFaults(t *testing.T) {
 		for seed := from; seed <= to && yield(Job{Plan: withChanges(plan.Generate(seed, s))}); seed++ {
 		}
 	}, func(o Outcome) bool {
-		if agree(t, o); o.Result.Verdict.Judgement != check.Agreed {
+		if agree(t, o); o.Result.Verdict.Judgement != verdict.Agreed {
 			t.Log(o.Plan)
 		}
 		if o.Result.Verdict.Marks[history.MarkMembers] > 0 {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -47,7 +47,7 @@ func TestRunEndsWithAFullAudit(t *testing.T) {
 	o := testPool(t).Run(t.Context(), Job{Plant: blindTrackers, Load: load, Plan: parse(t,
 		"lockstep-plan 1\nseed 1\ntime run=1s quiet=8s\nworkload name=far clients=1 operations=1 rate=50\n"+
 			"replica 1 tracker=compare\n")})
-	if v := o.Result.Verdict; v.Judgement != check.Violated || !strings.Contains(v.Sentence, "page 3906") {
+	if v := o.Result.Verdict; v.Judgement != verdict.Violation || !strings.Contains(v.Sentence, "page 3906") {
 		t.Errorf("verdict %q, error %v; want the lost page", v.Sentence, o.Err)
 	}
 }

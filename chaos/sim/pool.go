@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
@@ -244,7 +245,7 @@ func (p *Pool) runChild(ctx context.Context, o *Outcome) (err error) {
 			return wording.Error(wording.Of(&o.Result.Verdict, r.Error))
 		}
 		failedLate := o.Test == nil && waitErr != nil && !o.timedOut // as after a data race
-		if failedLate && r.Result.Verdict.Judgement != check.Violated {
+		if failedLate && r.Result.Verdict.Judgement != verdict.Violation {
 			o.Result = Result{}
 			return fmt.Errorf("simulation failed after its answer: %w: %s", waitErr, lastLine(o.Output))
 		}
@@ -252,7 +253,7 @@ func (p *Pool) runChild(ctx context.Context, o *Outcome) (err error) {
 	} else {
 		err = o.handleExit(waitErr)
 	}
-	if err == nil && (o.Turn.skipExplain || o.Result.Verdict.Judgement == check.Violated) {
+	if err == nil && (o.Turn.skipExplain || o.Result.Verdict.Judgement == verdict.Violation) {
 		o.incidents, err = readIncidents(filepath.Join(d.dir, incidentsName))
 	}
 	return err
@@ -266,7 +267,8 @@ func (o *Outcome) handleExit(err error) error {
 	case ok:
 		seen := o.partialVerdict()
 		v := &check.Violation{Checker: "no-panic", Sentence: "a replica panicked: " + what, At: seen.Totals.Duration}
-		o.Result.Verdict = check.Verdict{Judgement: check.Violated, Sentence: "VIOLATION: " + v.String() + ".", Leading: v.Checker,
+		o.Result.Verdict = check.Verdict{Judgement: verdict.Violation, Sentence: "VIOLATION: " + v.String() + ".",
+			Leading:  v.Checker,
 			Findings: []check.Finding{{Checker: v.Checker, State: check.Broken, Of: "starts of nodes", Outside: true, Reason: v.Sentence, Violation: v}},
 			Totals:   seen.Totals, Faults: seen.Faults, Marks: seen.Marks}
 		return nil

@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/exactrun"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // runTwice runs a job twice. Outcome.Differs describes the first difference. Outcome.Twice is false if the runs could
@@ -31,7 +31,7 @@ func (p *Pool) runTwice(ctx context.Context, j Job) (o Outcome, err error) {
 	}
 	o = p.runOnce(ctx, first)
 	again := p.runOnce(ctx, second)
-	if errors.Is(again.Err, ErrInterrupted) && o.Result.Verdict.Judgement != check.Violated {
+	if errors.Is(again.Err, ErrInterrupted) && o.Result.Verdict.Judgement != verdict.Violation {
 		return again, nil
 	}
 	j.Twice = !o.timedOut && !again.timedOut && !errors.Is(again.Err, ErrInterrupted)
@@ -53,7 +53,7 @@ func compareRuns(first, second Outcome) (o Outcome, err error) {
 		}
 	}
 	o.Inexact = cmp.Or(first.Inexact, second.Inexact)
-	if !exactrun.Worse(second.Result.Verdict.Judgement, first.Result.Verdict.Judgement) {
+	if second.Result.Verdict.Judgement.Severity() <= first.Result.Verdict.Judgement.Severity() {
 		return o, err
 	}
 	second.Differs, second.Inexact = o.Differs, o.Inexact

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
@@ -66,17 +66,18 @@ func TestOverdueRunsAreNotCompared(t *testing.T) {
 func TestViolationInEitherRunOfPairIsReported(t *testing.T) {
 	for violated := range 2 {
 		var pair [2]Outcome
-		pair[violated].Result.Verdict.Judgement = check.Violated
+		pair[violated].Result.Verdict.Judgement = verdict.Violation
 		for i := range pair {
 			o := &pair[i]
 			o.History = filepath.Join(t.TempDir(), "history")
-			if err := os.WriteFile(o.History, []byte(o.Result.Verdict.Judgement.String()), 0o644); err != nil {
+			if err := os.WriteFile(o.History, []byte(string(o.Result.Verdict.Judgement)), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
 		o, err := compareRuns(pair[0], pair[1])
 		kept, _ := os.ReadFile(pair[0].History)
-		if err != nil || o.Result.Verdict.Judgement != check.Violated || o.Differs == "" || string(kept) != "violation" {
+		if err != nil || o.Result.Verdict.Judgement != verdict.Violation || o.Differs == "" ||
+			string(kept) != "violation" {
 			t.Errorf("run %d: %v, %s, differs %q, history %q", violated+1, err,
 				o.Result.Verdict.Judgement, o.Differs, kept)
 		}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func eventsOfPlan(t *testing.T, lines string) []history.Event {
@@ -15,7 +15,7 @@ func eventsOfPlan(t *testing.T, lines string) []history.Event {
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	text := "lockstep-plan 1\nseed 1\ntime run=6s quiet=20s\nworkload name=small clients=4 rate=40\n" + lines
 	o := testPool(t).Run(t.Context(), Job{Plan: parse(t, text), History: path})
-	if o.Err != nil || o.Result.Verdict.Judgement == check.Violated {
+	if o.Err != nil || o.Result.Verdict.Judgement == verdict.Violation {
 		t.Fatal(o.Result.Verdict.Sentence)
 	}
 	return readEvents(t, path)

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
@@ -88,7 +89,7 @@ func parse(t *testing.T, text string) *plan.Plan {
 
 func agree(t *testing.T, o Outcome) {
 	t.Helper()
-	if o.Result.Verdict.Judgement == check.Agreed {
+	if o.Result.Verdict.Judgement == verdict.Agreed {
 		return
 	}
 	file := filepath.Join(os.TempDir(), "lockstep-failed.plan")
@@ -219,7 +220,7 @@ func TestHistoryIsJudgedAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := check.Judge(t.Context(), log, check.Config{})
-	if v.Judgement != check.Agreed || v.Totals.Rounds != o.Result.Verdict.Totals.Rounds {
+	if v.Judgement != verdict.Agreed || v.Totals.Rounds != o.Result.Verdict.Totals.Rounds {
 		t.Errorf("judged again: %s", v.Sentence)
 	}
 }
@@ -240,7 +241,8 @@ func TestInstallThatTraps(t *testing.T) {
 		o := testPool(t).Run(t.Context(), Job{Load: load, Plan: parse(t, "lockstep-plan 1\nseed 1\ntime run=20s quiet=10s\n"+
 			"workload name="+name+" seed=1 clients=1 rate=20\nreplica 1\nreplica 2\nreplica 3\n")})
 		said := o.Result.Verdict.Sentence
-		if o.Result.Verdict.Judgement == check.Agreed || !strings.Contains(said, c.reason) || !strings.Contains(said, c.advice) {
+		if o.Result.Verdict.Judgement == verdict.Agreed || !strings.Contains(said, c.reason) ||
+			!strings.Contains(said, c.advice) {
 			t.Errorf("%s: verdict %q, error %v; want %q", name, said, o.Err, c.reason)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
@@ -61,7 +61,8 @@ func TestStalledRunIsEnded(t *testing.T) {
 	agree(t, shared.Run(t.Context(), job)) // compiles the modules
 	job.Plant = spinsWhenHealed
 	o := (&Pool{Dir: shared.Dir, Modules: shared.Modules, stallTimeout: time.Second}).Run(t.Context(), job)
-	if o.Result.Verdict.Judgement != check.HarnessError || !strings.Contains(o.Err.Error(), "virtual time stood still") {
+	if o.Result.Verdict.Judgement != verdict.HarnessError || !strings.Contains(o.Err.Error(),
+		"virtual time stood still") {
 		t.Errorf("%s", o.Result.Verdict.Sentence)
 	}
 }

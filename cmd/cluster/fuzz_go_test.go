@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
@@ -23,7 +23,7 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	leases := knownApp{args: []string{"--module", "leases=../../examples/leases/VARIANT"}}
 	r := leases.fuzz(t, "buggy", "--seed=1", "--jobs=1", "--steps=20000")
 	// The shortest sequence: a lease expires, another owner acquires the lock, and the first one renews.
-	if r.Verdict != runner.Violation || r.Violations[0].Steps != 4 || !strings.Contains(r.Summary, "is held by") {
+	if r.Verdict != verdict.Violation || r.Violations[0].Steps != 4 || !strings.Contains(r.Summary, "is held by") {
 		t.Fatalf("%s: %s", r.Verdict, r.Summary)
 	}
 	if steps := strings.Join(r.Violations[0].Lines, "\n"); strings.Contains(steps, `""`) {
@@ -35,7 +35,7 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	if !regexp.MustCompile(renewal).MatchString(told) {
 		t.Errorf("the story does not show the renewal and its test:\n%s", told)
 	}
-	if again := leases.fuzz(t, "buggy", "--replay", r.Violations[0].File); again.Verdict != runner.Violation {
+	if again := leases.fuzz(t, "buggy", "--replay", r.Violations[0].File); again.Verdict != verdict.Violation {
 		t.Errorf("the saved sequence does not fail again: %s", again.Summary)
 	}
 	// The search of the fixed version begins with the saved sequence.
@@ -43,7 +43,7 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	out := t.TempDir()
 	r = leases.fuzz(t, "fixed", "--seed=1", "--jobs=1", "--steps=3000", "--corpus", corpus, "--out", out)
 	c := r.Canisters[0]
-	if r.Verdict != runner.Held || c.Upgrades.Succeeded == 0 {
+	if r.Verdict != verdict.Held || c.Upgrades.Succeeded == 0 {
 		t.Errorf("%s after %d upgrades: %s", r.Verdict, c.Upgrades.Succeeded, r.Summary)
 	}
 	if c.Statements == nil || c.Statements.Total-c.Statements.Reached != 1 {
@@ -61,7 +61,7 @@ func TestFuzzDecodesCommands(t *testing.T) {
 	longtest.Require(t, "compiles a Go module")
 	history := knownApp{args: []string{"--module", "history=../../cmd/cluster/testdata/commands"}}
 	r := history.fuzz(t, "", "--seed=1", "--jobs=1", "--steps=1500", "--keep-going")
-	if r.Verdict != runner.Violation || r.Violations[0].Steps != 2 {
+	if r.Verdict != verdict.Violation || r.Violations[0].Steps != 2 {
 		t.Fatalf("%s: %s", r.Verdict, r.Summary)
 	}
 

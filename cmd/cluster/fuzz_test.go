@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -66,7 +67,7 @@ func (a knownApp) checkFix(t *testing.T, v *runner.Failure) {
 		a.violation != "upgrade" && v.Canister != name {
 		t.Errorf("found %s, want %s", v.Sentence(), a.violation)
 	}
-	if r := a.fuzz(t, "fixed", "--replay", v.File); r.Verdict != runner.Held {
+	if r := a.fuzz(t, "fixed", "--replay", v.File); r.Verdict != verdict.Held {
 		t.Errorf("the fixed variant fails the saved sequence: %s", r.Summary)
 	}
 }
@@ -81,11 +82,11 @@ func TestFuzzFindsKnownBugs(t *testing.T) {
 		}
 		t.Run(a.name, func(t *testing.T) {
 			r := a.fuzz(t, "buggy", "--seed", "1", "--jobs", "1", "--steps", "200000")
-			if r.Verdict != runner.Violation {
+			if r.Verdict != verdict.Violation {
 				t.Fatal(r.Summary)
 			}
 			a.checkFix(t, r.Violations[0])
-			if r := a.fuzz(t, "fixed", "--seed", "1", "--jobs", "1", "--steps", "5000"); r.Verdict != runner.Held {
+			if r := a.fuzz(t, "fixed", "--seed", "1", "--jobs", "1", "--steps", "5000"); r.Verdict != verdict.Held {
 				t.Errorf("the fixed variant: %s", r.Summary)
 			}
 		})
@@ -106,13 +107,13 @@ func TestFuzzCampaign(t *testing.T) {
 			for i, a := range apps {
 				r := a.fuzz(t, "buggy", append([]string{"--seed", strconv.Itoa(seed)}, flags...)...)
 				switch {
-				case r.Verdict == runner.Violation && r.Violations[0].FoundAfter <= 30:
+				case r.Verdict == verdict.Violation && r.Violations[0].FoundAfter <= 30:
 				case i >= len(apps)-heldOutApps:
 					missedHeldOut = append(missedHeldOut, a.name)
 				default:
 					missed = append(missed, a.name)
 				}
-				if r.Verdict == runner.Violation {
+				if r.Verdict == verdict.Violation {
 					t.Logf("%-17s %5.1f s %8d steps", a.name, r.Violations[0].FoundAfter, r.Steps)
 					a.checkFix(t, r.Violations[0])
 				}
@@ -126,7 +127,7 @@ func TestFuzzCampaign(t *testing.T) {
 	for _, a := range knownApps(t) {
 		t.Run("fixed/"+a.name, func(t *testing.T) {
 			r := a.fuzz(t, "fixed", append([]string{"--seed", "1", "--duration", "2m"}, flags...)...)
-			if t.Log(r.Summary); r.Verdict != runner.Held {
+			if t.Log(r.Summary); r.Verdict != verdict.Held {
 				t.Fail()
 			}
 		})

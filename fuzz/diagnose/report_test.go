@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func TestReportKeepsTheStateUnlessItIsPrivate(t *testing.T) {
@@ -40,7 +41,8 @@ func TestAddToReportShowsTheStoryAndKeepsTheVerdict(t *testing.T) {
 	run, err := report.Create(dir, "lockstep-plan 1\nseed 3\n", recording)
 	must(t, err)
 	failed := failedAt(moduleOf(t, counter), "invariant_small", 4)
-	must(t, run.Finish(check.Verdict{Judgement: check.Violated, Leading: check.Properties, Findings: failed.Findings}))
+	must(t, run.Finish(check.Verdict{Judgement: verdict.Violation, Leading: check.Properties,
+		Findings: failed.Findings}))
 	read := func(name string) string {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		must(t, err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -107,7 +108,7 @@ func (r *Result) CountAccepted(complete bool) string {
 	}
 
 	// A directive for an upgrade is not stale in a search without one.
-	isUntried := func(u FSMUpgrade) bool { return u.Verdict == NotTried || u.Verdict == Undecided }
+	isUntried := func(u FSMUpgrade) bool { return u.Verdict == verdict.NotTried || u.Verdict == verdict.Undecided }
 	if len(r.FSMUpgrades) == 0 || slices.ContainsFunc(r.FSMUpgrades, isUntried) {
 		unused = slices.DeleteFunc(unused, func(d accept.Directive) bool { return d.Finding.Check.NeedsUpgrade() })
 	}
@@ -133,7 +134,7 @@ func (r *Result) CountAccepted(complete bool) string {
 	text = display.OneLine(text)
 
 	// Each violation has a verdict line of its own, which scripts match.
-	if r.Verdict == Violation {
+	if r.Verdict == verdict.Violation {
 		r.Notes = append(r.Notes, "note: "+text)
 	} else {
 		r.onAccepted = Clauses(Sentence, text)

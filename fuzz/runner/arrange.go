@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -49,7 +50,7 @@ func (r *Result) Arrange() {
 
 	// The summary describes the first violation.
 	first := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed })
-	if r.Verdict == Violation && first >= 0 && !slices.Equal(before, r.Violations) {
+	if r.Verdict == verdict.Violation && first >= 0 && !slices.Equal(before, r.Violations) {
 		r.ConcludeViolation(r.Violations[first])
 	}
 }

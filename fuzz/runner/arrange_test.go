@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
@@ -61,13 +62,13 @@ func TestOnlyACompleteSearchNamesStaleDirectives(t *testing.T) {
 
 	const count = "held. //lockstep:accept: 1 of 2 directives used"
 	for complete, want := range map[bool]string{false: count, true: count + `; nothing matches "clock: gone" (f.go:3)`} {
-		r := &Result{Verdict: Held, Clauses: Say("held"), Accepted: []*accept.Set{nil, set}}
+		r := &Result{Verdict: verdict.Held, Clauses: Say("held"), Accepted: []*accept.Set{nil, set}}
 		if r.CountAccepted(complete); r.Headline().String() != want {
 			t.Errorf("got %s, want %s", r.Headline(), want)
 		}
 	}
 
-	r := &Result{Verdict: Held, Accepted: []*accept.Set{set}}
+	r := &Result{Verdict: verdict.Held, Accepted: []*accept.Set{set}}
 	r.AddUntried("batches were not tried")
 	if got := r.CountAccepted(true); strings.Contains(got, "nothing matches") {
 		t.Errorf("without the native judge: %s", got)

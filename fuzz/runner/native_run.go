@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -27,7 +28,7 @@ func (r *Result) AddUntried(clause string) {
 	r.AddNotice(clause)
 	r.fsmGaps = r.fsmGaps.But("%s", clause)
 	r.extendPass(Clauses(Sentence, clause))
-	if r.Verdict != Held {
+	if r.Verdict != verdict.Held {
 		r.Notes = append(r.Notes, display.OneLine("note: "+clause))
 	}
 }

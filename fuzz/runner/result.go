@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
@@ -19,19 +20,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Verdict is the outcome of a search or a replay.
-type Verdict string
-
-// The verdicts.
-const (
-	Held      Verdict = "held"
-	Violation Verdict = "violation"
-	Undecided Verdict = "undecided"
-)
-
 // Result describes a finished search or replay.
 type Result struct {
-	Verdict Verdict `json:"verdict"`
+	Verdict verdict.Verdict `json:"verdict"`
 	// Clauses is the reason for the verdict, and Summary is its joined text. Conclude sets both, with Verdict.
 	Clauses     Summary `json:"-"`
 	Summary     string  `json:"summary"`
@@ -116,12 +107,13 @@ type CorpusFiles struct {
 // bug. A generated file may be too long for its checks. It must be called after all judges.
 func (r *Result) RequireCorpus() {
 	switch c := r.CorpusFiles; {
-	case r.Verdict != Held:
+	case r.Verdict != verdict.Held:
 	case c.NotRunnable > 0:
-		r.Conclude(Undecided, Say("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total).
+		r.Conclude(verdict.Undecided, Say("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total).
 			Then("Give the flags that they need, or move them out of the corpus"))
 	case r.OwnNotReached > 0:
-		r.Conclude(Undecided, Say("the checks did not finish %d of your own files in the corpus", r.OwnNotReached).
+		r.Conclude(verdict.Undecided, Say("the checks did not finish %d of your own files in the corpus",
+			r.OwnNotReached).
 			Then("Search for longer"))
 	}
 }
@@ -170,14 +162,14 @@ func withGoLines(failures []*Failure) []*Failure {
 }
 
 // Conclude sets the verdict and its reason, in the place of any earlier ones.
-func (r *Result) Conclude(v Verdict, reason Summary) {
+func (r *Result) Conclude(v verdict.Verdict, reason Summary) {
 	r.Verdict = v
 	r.Clauses = reason
 	r.Summary = reason.String()
 }
 
 // ConcludeViolation makes f the reason for the verdict Violation.
-func (r *Result) ConcludeViolation(f *Failure) { r.Conclude(Violation, Say("%s", f.Wording())) }
+func (r *Result) ConcludeViolation(f *Failure) { r.Conclude(verdict.Violation, Say("%s", f.Wording())) }
 
 // NoteWording returns one of Notes with its parts.
 func (r *Result) NoteWording(note string) wording.Text { return wording.Of(&r.notes, note) }

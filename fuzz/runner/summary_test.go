@@ -1,6 +1,10 @@
 package runner
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
+)
 
 // Scripts match these joints.
 func TestJointsOfASummary(t *testing.T) {
@@ -16,11 +20,11 @@ func TestJointsOfASummary(t *testing.T) {
 }
 
 func TestSentencesOfAPassHaveAFixedOrder(t *testing.T) {
-	r := &Result{Verdict: Held, Steps: 2, fsmGaps: Clauses(Caveat, "no batches", "no clock")}
+	r := &Result{Verdict: verdict.Held, Steps: 2, fsmGaps: Clauses(Caveat, "no batches", "no clock")}
 	r.AddTwinSummary(Clauses(Sentence, "Twins agreed").And(Clauses(TwinCaveat, "no files")))
 	r.AddNativeRun(Say("a also ran").But("no kills"), []string{"no batches"})
 	r.AddUntried("b did not run")
-	r.AddFSMUpgrades([]FSMUpgrade{{Verdict: Held, Clauses: Say("the upgrade held").But("no tests")}})
+	r.AddFSMUpgrades([]FSMUpgrade{{Verdict: verdict.Held, Clauses: Say("the upgrade held").But("no tests")}})
 
 	const want = "no check failed in 2 steps, but no clock, and b did not run. The upgrade held, but no tests. " +
 		"Twins agreed; but no files. a also ran, but no kills"

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
@@ -46,8 +47,8 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	if !r.Interrupted {
 		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
 	}
-	if total.missing != "" && r.Verdict != Violation {
-		r.Conclude(Undecided, Say("%s", total.missing))
+	if total.missing != "" && r.Verdict != verdict.Violation {
+		r.Conclude(verdict.Undecided, Say("%s", total.missing))
 	}
 }
 
@@ -331,19 +332,19 @@ func (t *Target) Decide(r *Result) {
 	if i := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed }); i >= 0 {
 		r.ConcludeViolation(r.Violations[i])
 	} else if reason := t.undecided(r); reason != nil {
-		r.Conclude(Undecided, reason)
+		r.Conclude(verdict.Undecided, reason)
 	} else {
-		r.Conclude(Held, r.heldSummary())
+		r.Conclude(verdict.Held, r.heldSummary())
 	}
 }
 
 // extendPass adds sentences to the summary of a result that held. For modules, the caller must have stored them in r:
 // their summary has a fixed order, so it is built anew.
 func (r *Result) extendPass(sentences Summary) {
-	if r.Verdict == Held && r.WithoutModule {
-		r.Conclude(Held, r.Clauses.And(sentences))
-	} else if r.Verdict == Held {
-		r.Conclude(Held, r.heldSummary())
+	if r.Verdict == verdict.Held && r.WithoutModule {
+		r.Conclude(verdict.Held, r.Clauses.And(sentences))
+	} else if r.Verdict == verdict.Held {
+		r.Conclude(verdict.Held, r.heldSummary())
 	}
 }
 
@@ -383,7 +384,7 @@ func (r *Result) held(failing Summary) Summary {
 // Headline is like Wording, whose beginning scripts match, but for a reader. It names updates that never succeeded
 // before the good news, since the code behind them was not tested.
 func (r *Result) Headline() wording.Text {
-	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held && !r.WithoutModule {
+	if failing := r.failingUpdates(); failing != "" && r.Verdict == verdict.Held && !r.WithoutModule {
 		return r.failingAdvice(failing).Then("Otherwise %s", r.held(nil).Wording()).Wording()
 	}
 	return r.Wording()

@@ -4,18 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
-
-// NotTried is the verdict of an FSMUpgrade that the native judge could not test. It does not change that of the result.
-const NotTried Verdict = "not-tried"
 
 // FSMUpgrade is the native judge's verdict on the upgrade of a raft.FSM through its own snapshots and logs.
 type FSMUpgrade struct {
 	Canister string `json:"canister"`
 	// From names the old version.
-	From    string  `json:"from"`
-	Verdict Verdict `json:"verdict"`
+	From    string          `json:"from"`
+	Verdict verdict.Verdict `json:"verdict"`
 	// Clauses names the machine and its old version, and gives the reason for the verdict. AddFSMUpgrades joins it
 	// into Summary.
 	Clauses Summary `json:"-"`
@@ -32,24 +30,24 @@ func (r *Result) AddFSMUpgrades(upgrades []FSMUpgrade) {
 	var open Summary
 	for i, u := range upgrades {
 		upgrades[i].Summary = u.Clauses.String()
-		if u.Verdict == Undecided {
+		if u.Verdict == verdict.Undecided {
 			open = open.And(u.Clauses)
 		}
 	}
 
 	// A violation outranks an undecided upgrade.
-	if open != nil && r.Verdict != Violation {
-		if r.Verdict == Undecided {
+	if open != nil && r.Verdict != verdict.Violation {
+		if r.Verdict == verdict.Undecided {
 			open = open.And(r.Clauses)
 		} else {
 			r.addNote(wording.Format("note: apart from the upgrade, %s", r.Wording()))
 		}
-		r.Conclude(Undecided, open)
+		r.Conclude(verdict.Undecided, open)
 	}
 
 	var notes []string
 	for _, u := range upgrades {
-		if r.Verdict != Held && u.Verdict != r.Verdict {
+		if r.Verdict != verdict.Held && u.Verdict != r.Verdict {
 			notes = append(notes, "note: "+u.Summary)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
@@ -169,7 +170,7 @@ func TestSavedCallOfAGetterThatWrites(t *testing.T) {
 	}
 
 	// The file's violation may have been that getter's reply, so its replay must not pass.
-	if result.Verdict != runner.Undecided || !strings.Contains(result.Summary, "app.visits") {
+	if result.Verdict != verdict.Undecided || !strings.Contains(result.Summary, "app.visits") {
 		t.Errorf("got the verdict %v: %s", result.Verdict, result.Summary)
 	}
 	if _, gap, err := c.target.Judge(t.Context(), c.engine, s); err != nil || !strings.Contains(gap, "app.visits") {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
@@ -177,7 +178,7 @@ func TestViolationTakesOnlyTheLineOfItsCheck(t *testing.T) {
 
 func TestRowsComeWithTheAdviceForAVariable(t *testing.T) {
 	c := machineChecker(t, "")
-	r := &runner.Result{Verdict: runner.Violation,
+	r := &runner.Result{Verdict: verdict.Violation,
 		Violations: replayWithRows(t, c, entries("B $"), sequence.ProblemSnapshots)}
 	Totals{c.Program: &c.Counts}.Amend(c.target, r, nil)
 	wantAll(t, fmt.Sprint(r.Notes), "does not bring back the package variable")

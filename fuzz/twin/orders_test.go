@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
@@ -39,7 +40,7 @@ func TestFailureThatNeedsOneOrder(t *testing.T) {
 		target := mixedTarget(t, c.bug)
 		result := &runner.Result{Replays: make([]runner.Replay, 1)}
 		must(t, TryOrders(t.Context(), target, readSaved(t, target, "bug-", c.option+rangeOver("2")), result))
-		if result.Verdict != runner.Violation || !result.Replays[0].Failed {
+		if result.Verdict != verdict.Violation || !result.Replays[0].Failed {
 			t.Fatalf("%s: got %+v, want a violation", c.bug, result.Replays[0])
 		}
 

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
@@ -23,7 +23,7 @@ func TestStoredSequencesStillFail(t *testing.T) {
 	// The target names no check, so only the files' options can start twins.
 	result, err := Replay(t.Context(), target, sequences)
 	must(t, err)
-	if result.Verdict != runner.Violation || len(result.Violations) != 2 {
+	if result.Verdict != verdict.Violation || len(result.Violations) != 2 {
 		t.Fatalf("%s: %s", result.Verdict, result.Summary)
 	}
 	wantAll(t, textOf(result.Violations[0]), "app.Range depends on map order")

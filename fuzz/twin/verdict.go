@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
@@ -151,7 +152,7 @@ func (t Totals) Add(c *Checker) {
 // the result undecided if one that is required has judged nothing.
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
 	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
-	if !named && !target.Config.UsesTwins() || r.Verdict == runner.Violation && len(r.Consequences()) > 0 {
+	if !named && !target.Config.UsesTwins() || r.Verdict == verdict.Violation && len(r.Consequences()) > 0 {
 		return
 	}
 
@@ -189,7 +190,7 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 
 		// The user must learn of it with the rows, or accepting those would leave the search undecided.
 		losesVariable := p.isFSM && !v.replay && len(v.retention.lost) > 0
-		if losesVariable && r.Verdict == runner.Violation {
+		if losesVariable && r.Verdict == verdict.Violation {
 			r.Notes = append(r.Notes, display.OneLine(v.whyNotRetained())+".")
 		}
 		gaps = append(gaps, p.warned(r.Warnings)...)
@@ -201,8 +202,8 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		}
 	}
 
-	if r.Verdict == runner.Held && undecided != "" {
-		r.Conclude(runner.Undecided, runner.Say("%s", undecided).And(runner.Clauses(runner.Reason, gaps...)))
+	if r.Verdict == verdict.Held && undecided != "" {
+		r.Conclude(verdict.Undecided, runner.Say("%s", undecided).And(runner.Clauses(runner.Reason, gaps...)))
 	}
 	r.AddTwinSummary(runner.Clauses(runner.Sentence, passed...).And(runner.Clauses(runner.TwinCaveat, gaps...)))
 }

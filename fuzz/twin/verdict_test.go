@@ -3,6 +3,7 @@ package twin
 import (
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -19,20 +20,20 @@ func TestVerdictSaysWhatWasCompared(t *testing.T) {
 		name, calls string
 		failOn      sequence.Set[sequence.Problem]
 		hidden      []string
-		verdict     runner.Verdict
+		verdict     verdict.Verdict
 		want        []string
 	}{
-		{name: "agreed", calls: "fill (2); sum", failOn: nondeterminism, verdict: runner.Held, want: []string{
+		{name: "agreed", calls: "fill (2); sum", failOn: nondeterminism, verdict: verdict.Held, want: []string{
 			"Twins agreed in 1 sequence, of which 1 read map order and 1 read the clock", "State.members"}},
-		{name: "opaque", calls: "hide", failOn: nondeterminism, verdict: runner.Held,
+		{name: "opaque", calls: "hide", failOn: nondeterminism, verdict: verdict.Held,
 			want: []string{"was not compared (hidden: the target of its unsafe.Pointer)"}},
-		{name: "guesses", calls: "fill (5); heap; sized", failOn: nondeterminism, verdict: runner.Held, want: []string{
+		{name: "guesses", calls: "fill (5); heap; sized", failOn: nondeterminism, verdict: verdict.Held, want: []string{
 			"guessed to be layout", "the order of a heap in containers.queue", "a binary tree in containers.other"}},
-		{name: "only queries", calls: "list", failOn: nondeterminism, verdict: runner.Undecided,
+		{name: "only queries", calls: "list", failOn: nondeterminism, verdict: verdict.Undecided,
 			want: []string{"judged nothing"}},
 		{name: "a hidden source", calls: "sum", failOn: nondeterminism, hidden: []string{"map order"},
-			verdict: runner.Undecided, want: []string{"cannot vary map order"}},
-		{name: "no restore", calls: "sum", failOn: snapshots, verdict: runner.Undecided,
+			verdict: verdict.Undecided, want: []string{"cannot vary map order"}},
+		{name: "no restore", calls: "sum", failOn: snapshots, verdict: verdict.Undecided,
 			want: []string{"judged nothing"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -68,7 +69,7 @@ func TestVerdictNamesTheWarningsOfTwins(t *testing.T) {
 	warning, err := c.Warning(t.Context(), findings[0].Counterexample)
 	must(t, err)
 
-	totals, result := Totals{}, &runner.Result{Verdict: runner.Held, Warnings: []*runner.Failure{warning}}
+	totals, result := Totals{}, &runner.Result{Verdict: verdict.Held, Warnings: []*runner.Failure{warning}}
 	totals.Add(c)
 	totals.Amend(c.target, result, nondeterminism)
 	wantAll(t, result.Summary, "; app has a package variable that depends on the clock (mixed.go:",

@@ -9,10 +9,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
 
@@ -68,13 +66,6 @@ func FirstDifference(first, second string) (string, error) {
 			return "", nil
 		}
 	}
-}
-
-// Worse reports whether judgement a is more severe than b. When a plan is run twice, the more severe judgement is
-// reported.
-func Worse(a, b check.Judgement) bool {
-	order := []check.Judgement{check.Agreed, check.Undecided, check.HarnessError, check.Violated}
-	return slices.Index(order, a) > slices.Index(order, b)
 }
 
 func orNothing(event string) string {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
@@ -61,7 +61,7 @@ func failing(t *testing.T, pool *sim.Pool, p Plant) sim.Outcome {
 	for seed := range uint64(maxSeeds) {
 		j := job(t, p, seed+1, 0)
 		j.History, j.Logs = filepath.Join(dir, "history"), filepath.Join(dir, "logs")
-		if o := pool.Run(t.Context(), j); o.Result.Verdict.Judgement == check.Violated {
+		if o := pool.Run(t.Context(), j); o.Result.Verdict.Judgement == verdict.Violation {
 			return o
 		}
 	}

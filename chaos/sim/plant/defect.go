@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // Defect names a defect of hashicorp/raft 1.7.3 itself.
@@ -60,7 +60,7 @@ const (
 // or no known cause.
 func Causes(o sim.Outcome) []Defect {
 	v := o.Result.Verdict
-	if v.Judgement != check.Violated {
+	if v.Judgement != verdict.Violation {
 		return nil
 	}
 	var causes []Defect

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // When a defect's plan fails on unguarded raft, the violation is attributed to that defect, with its public issue if
@@ -58,7 +59,7 @@ func TestDefectsAreAttributed(t *testing.T) {
 // Violations without the traces of a known defect, and passing runs, are attributed to no defect.
 func TestNothingIsAttributedWithoutTraces(t *testing.T) {
 	w := newObserver()
-	stands := &check.Verdict{Judgement: check.Violated, Leading: "liveness", Findings: []check.Finding{
+	stands := &check.Verdict{Judgement: verdict.Violation, Leading: "liveness", Findings: []check.Finding{
 		{Checker: "liveness", State: check.Broken, Violation: &check.Violation{Checker: "liveness", Sentence: "node 1 is at round 3 of 9", Nodes: []int{1}}}}}
 	install := func(term uint64) {
 		for range againAndAgain {
@@ -77,7 +78,8 @@ func TestNothingIsAttributedWithoutTraces(t *testing.T) {
 	if got := w.causes(stands); !slices.Equal(got, []string{string(InstallLivelock)}) {
 		t.Errorf("a log that contradicts it: %v", got)
 	}
-	if got := w.causes(&check.Verdict{Judgement: check.Agreed, Leading: "liveness", Findings: stands.Findings}); got != nil {
+	if got := w.causes(&check.Verdict{Judgement: verdict.Agreed, Leading: "liveness",
+		Findings: stands.Findings}); got != nil {
 		t.Errorf("an agreed run: %v", got)
 	}
 }
@@ -102,7 +104,7 @@ func TestReadSnapshotStopsNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := testPool(t).Run(t.Context(), sim.Job{Plan: p, Plant: noPreVotes})
-	if v := o.Result.Verdict; v.Judgement != check.Agreed && len(Causes(o)) == 0 { // bare raft has other defects
+	if v := o.Result.Verdict; v.Judgement != verdict.Agreed && len(Causes(o)) == 0 { // bare raft has other defects
 		t.Errorf("%s %v", v.Sentence, o.Err)
 	}
 	t.Log(o.Result.Verdict.Sentence)

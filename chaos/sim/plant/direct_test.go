@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -91,7 +92,7 @@ func TestOperatorJudgesReplies(t *testing.T) {
 	}
 	replayed := func(header string) uint64 {
 		v := runShort(t, pool, "", header, crash)
-		if v.Judgement != check.Agreed {
+		if v.Judgement != verdict.Agreed {
 			t.Error("without the bug:", v.Sentence)
 		}
 		i := slices.IndexFunc(v.Findings, func(f check.Finding) bool { return f.Checker == "replay-equivalence" })
@@ -170,7 +171,7 @@ func TestRoundsRunDuringACheckpointDelay(t *testing.T) {
 	if v := runShort(t, pool, "compacts-ahead", delayed, ""); !strings.Contains(v.Sentence, "no synced checkpoint covers") {
 		t.Error("with compaction beyond the checkpoint:", v.Sentence)
 	}
-	if v := runShort(t, pool, "", delayed, ""); v.Judgement != check.Agreed {
+	if v := runShort(t, pool, "", delayed, ""); v.Judgement != verdict.Agreed {
 		t.Error("without the bug:", v.Sentence)
 	}
 }
@@ -183,7 +184,7 @@ func TestBurstsReachADeposedLeader(t *testing.T) {
 	if v := runShort(t, pool, "stale-read", bursts, handover); v.Leading != "linearizability" {
 		t.Error("with the bug:", v.Sentence)
 	}
-	if v := runShort(t, pool, "", bursts, handover); v.Judgement != check.Agreed {
+	if v := runShort(t, pool, "", bursts, handover); v.Judgement != verdict.Agreed {
 		t.Error("without the bug:", v.Sentence)
 	}
 }

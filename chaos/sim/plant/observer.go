@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -255,7 +256,7 @@ func (w *observer) causes(v *check.Verdict) []string {
 		}
 	}
 	i := slices.IndexFunc(v.Findings, func(f check.Finding) bool { return f.Checker == v.Leading })
-	if v.Judgement != check.Violated || i < 0 || v.Findings[i].Violation == nil {
+	if v.Judgement != verdict.Violation || i < 0 || v.Findings[i].Violation == nil {
 		return nil
 	}
 	leading := v.Findings[i].Violation

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // ordersPool is the pool of a measurement that takes minutes.
@@ -75,7 +75,7 @@ func TestOrdersShowTheHeartbeatRace(t *testing.T) {
 				shown = append(shown, seed)
 			}
 			j.Plant += guarded
-			if v := pool.Run(t.Context(), j).Result.Verdict; v.Judgement != check.Agreed {
+			if v := pool.Run(t.Context(), j).Result.Verdict; v.Judgement != verdict.Agreed {
 				t.Errorf("seed %d, order %d, with the guard: %s", seed, order, v.Sentence)
 			}
 		}

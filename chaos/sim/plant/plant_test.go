@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
@@ -76,7 +77,7 @@ func TestPlants(t *testing.T) {
 		}
 		for seed := range sweep.Size[uint64](1, 2) { // node survives what bare raft does not
 			o, err := Guarded(t.Context(), pool, p, seed+1)
-			if err != nil || o.Result.Verdict.Judgement != check.Agreed {
+			if err != nil || o.Result.Verdict.Judgement != verdict.Agreed {
 				t.Errorf("%s on node, seed %d: %.500s %v %v", p.Name, seed+1, o.Result.Verdict.Sentence, err, o.Err)
 			}
 		}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -128,7 +128,7 @@ func TestBrokenRulesAreFoundWithoutTheirConsequences(t *testing.T) {
 		}
 	}
 	v := runShort(t, pool, "", header, "at 500ms for 100ms restart nodes=2\nat 2s for 100ms wipe nodes=2 mode=stores\n")
-	if v.Judgement != check.Agreed {
+	if v.Judgement != verdict.Agreed {
 		t.Error("without a bug:", v.Sentence)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
@@ -38,7 +39,7 @@ func TestShrunkPlansAgreeWithoutTheBug(t *testing.T) {
 			for order := range uint64(3) {
 				o := runWithEnoughWork(t.Context(), pool, sim.Job{Plan: shrunk.Plan, Order: order})
 				// The remaining faults may have an effect only with the bug, or only in the order that failed.
-				if v := o.Result.Verdict; v.Judgement != check.Agreed && !v.Untested {
+				if v := o.Result.Verdict; v.Judgement != verdict.Agreed && !v.Untested {
 					t.Fatalf("after %d attempts, without the bug: %.500s %v\n%s", shrunk.Attempts, o.Result.Verdict.Sentence, o.Err, shrunk.Plan)
 				}
 			}

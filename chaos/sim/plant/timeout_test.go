@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // timeoutsRefused imitates a node that reports the timeout of a proposed message as a refusal. It matches the node's
@@ -27,7 +27,7 @@ func TestAnswerToATimeoutIsJudged(t *testing.T) {
 	if v := runShort(t, pool, "timeouts-refused", shortHeader, delay); v.Leading != "exactly-once" {
 		t.Error("with the bug:", v.Sentence)
 	}
-	if v := runShort(t, pool, "", shortHeader, delay); v.Judgement != check.Agreed {
+	if v := runShort(t, pool, "", shortHeader, delay); v.Judgement != verdict.Agreed {
 		t.Error("without the bug:", v.Sentence)
 	}
 }

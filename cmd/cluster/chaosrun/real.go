@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // The default times for which a generated plan injects faults. The first is short, so that the first verdict comes
@@ -102,7 +103,7 @@ func (r *processes) run(j Job, execute func(real.Options) (real.ExactResult, err
 	if o.Twice = result.Twice; err != nil {
 		o.Verdict, o.Real = check.Failed(err), nil
 	}
-	if temporary && (!j.KeepFailed || o.Verdict.Judgement == check.Agreed && o.Differs == "") {
+	if temporary && (!j.KeepFailed || o.Verdict.Judgement == verdict.Agreed && o.Differs == "") {
 		o.Dir, o.Err = "", errors.Join(err, os.RemoveAll(j.Dir))
 	} else if err == nil {
 		o.Err = c.App.SaveCorpus(j.Dir)
@@ -116,7 +117,7 @@ func (r *processes) Planted(ctx context.Context, s plan.Shape, report func(plant
 	liar.config.Lie, p.Faults, p.Allow = true, nil, plan.Allow{}
 	p.Workload.Name = "demo" // the bug alters the argument of a call to "put", which not every workload makes
 	o := liar.Run(ctx, Job{Plan: p})
-	caught := plant.Caught{Seeds: 1, Took: o.Took, CPU: o.CPU, OK: o.Verdict.Judgement == check.Violated,
+	caught := plant.Caught{Seeds: 1, Took: o.Took, CPU: o.CPU, OK: o.Verdict.Judgement == verdict.Violation,
 		Name: "lying-replica", Doc: "a replica is given another message than the others"}
 	for _, f := range o.Verdict.Findings {
 		switch {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 // maxRunsOfOne limits the runs of one smaller plan.
@@ -42,7 +43,7 @@ func (s *Shrinker) FindFailure(ctx context.Context, p *plan.Plan, most int) erro
 			s.Checker = v.Leading
 		case v.Untested:
 			s.Undecided, s.Untested = s.Undecided+1, s.Untested+1
-		case v.Judgement != check.Agreed:
+		case v.Judgement != verdict.Agreed:
 			s.Undecided++
 		}
 	}

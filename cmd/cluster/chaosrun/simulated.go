@@ -12,12 +12,12 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/knobs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
 )
 
@@ -109,7 +109,7 @@ func (s *Simulator) Run(ctx context.Context, j Job) Outcome {
 	}
 	step("writing the report")
 	o := s.conclude(j, &out)
-	if c.Turn.At == 0 && c.Turn.Round == 0 && j.Dir != "" && o.Verdict.Judgement == check.Violated {
+	if c.Turn.At == 0 && c.Turn.Round == 0 && j.Dir != "" && o.Verdict.Judgement == verdict.Violation {
 		o.failed = &failedSimulation{pool: s.Pool, outcome: out}
 	}
 	return o

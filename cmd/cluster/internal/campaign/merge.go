@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -16,7 +17,7 @@ import (
 
 // Result is a merged campaign.
 type Result struct {
-	Judgement check.Judgement `json:"judgement"`
+	Judgement verdict.Verdict `json:"judgement"`
 	Sentence  string          `json:"sentence"`
 	// Doubts are the reasons why the campaign cannot pass, whatever its runs found.
 	Doubts []string `json:"doubts"`
@@ -67,7 +68,7 @@ func (f *finder) merge() *Result {
 		Marks: map[history.MarkName]uint64{}, Struck: map[string]uint64{}, Causes: []*Cause{}}
 	if len(r.folders) == 0 {
 		r.doubt("no %s was found: give each shard --shard I/N and a folder of its own with --out", summaryFile)
-		r.Judgement, r.Sentence = check.Undecided, "Nothing is known about the campaign."
+		r.Judgement, r.Sentence = verdict.Undecided, "Nothing is known about the campaign."
 		return r
 	}
 	r.first = &r.folders[max(0, slices.IndexFunc(r.folders, func(f Folder) bool { return f.Program != "" }))]
@@ -194,7 +195,8 @@ func (s *Summary) unfinished() string {
 	case s.State == OutOfTime && s.Seeds != nil && s.Seeds.Open && s.Total() > 0:
 	case s.State == OutOfTime:
 		return fmt.Sprintf("used up its budget after %d of %d seeds", s.Total(), planned)
-	case s.Total() == planned+1 && s.Runs[check.Violated] > 0 && s.Seeds != nil: // the search after the seeds failed
+	case s.Total() == planned+1 && s.Runs.Of(verdict.Violation) > 0 &&
+		s.Seeds != nil: // the search after the seeds failed
 	case s.endedBeforeSeeds():
 	case s.Total() != planned:
 		return fmt.Sprintf("has %d runs, and should have %d", s.Total(), planned)
@@ -238,18 +240,17 @@ func (r *Result) conclude() {
 	if slices.ContainsFunc(r.Causes, func(c *Cause) bool { return c.Name == Unrepeatable }) {
 		r.doubt("a seed that ran twice did not repeat exactly")
 	}
-	if r.Runs[check.Agreed] == 0 && r.Total() == r.Untested && r.Untested > 0 {
+	if r.Runs.Of(verdict.Agreed) == 0 && r.Total() == r.Untested && r.Untested > 0 {
 		r.doubt("every run tested too little")
 	}
-	if why := r.Shortfall(); why != "" && r.first.NeedsUpdates && r.Runs[check.Violated] == 0 {
+	if why := r.Shortfall(); why != "" && r.first.NeedsUpdates && r.Runs.Of(verdict.Violation) == 0 {
 		r.doubt("%s", why)
 	}
 	if r.Judgement = paths.Judge(b, len(r.Doubts) > 0); len(r.Doubts) > maxListed {
 		r.Doubts = append(r.Doubts[:maxListed], fmt.Sprintf("and %d more", len(r.Doubts)-maxListed))
 	}
-	severity := []check.Judgement{check.Violated, check.HarnessError, check.Undecided}
 	slices.SortFunc(r.Causes, func(a, b *Cause) int {
-		return cmp.Or(cmp.Compare(slices.Index(severity, a.Judgement), slices.Index(severity, b.Judgement)),
+		return cmp.Or(cmp.Compare(b.Judgement.Severity(), a.Judgement.Severity()),
 			cmp.Compare(b.Runs, a.Runs), cmp.Compare(a.Name, b.Name))
 	})
 	count := r.first.Shard.Count
@@ -261,7 +262,8 @@ func (r *Result) conclude() {
 		r.Sentence += b.Sentence([]history.MarkName{})
 	default:
 		r.Sentence += fmt.Sprintf("%s. Searches: %d held, %d with a violation, %d undecided.",
-			display.Count(r.Steps, "step"), r.Runs[check.Agreed], r.Runs[check.Violated], r.Runs[check.Undecided])
+			display.Count(r.Steps, "step"), r.Runs.Of(verdict.Agreed), r.Runs.Of(verdict.Violation),
+			r.Runs.Of(verdict.Undecided))
 	}
 	r.Sentence = strings.TrimSpace(r.Sentence + " " + r.notices())
 }

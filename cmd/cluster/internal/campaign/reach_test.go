@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func TestUpdatesAreJudgedOverAllShards(t *testing.T) {
@@ -21,9 +22,9 @@ func TestUpdatesAreJudgedOverAllShards(t *testing.T) {
 		return Merge([]string{dir})
 	}
 
-	expect(t, merge(true, [2]uint64{1, 0}, [2]uint64{0, 1}), check.Agreed, "AGREED")
-	expect(t, merge(true, [2]uint64{0, 0}, [2]uint64{0, 1}), check.Undecided, "UNDECIDED: the update Hold never")
-	expect(t, merge(false, [2]uint64{0, 0}, [2]uint64{0, 0}), check.Agreed, "never      succeeded: Hold, Open\n")
+	expect(t, merge(true, [2]uint64{1, 0}, [2]uint64{0, 1}), verdict.Agreed, "AGREED")
+	expect(t, merge(true, [2]uint64{0, 0}, [2]uint64{0, 1}), verdict.Undecided, "UNDECIDED: the update Hold never")
+	expect(t, merge(false, [2]uint64{0, 0}, [2]uint64{0, 0}), verdict.Agreed, "never      succeeded: Hold, Open\n")
 }
 
 func TestNoUpdateIsAShortfall(t *testing.T) {

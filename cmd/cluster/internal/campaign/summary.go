@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -82,7 +82,7 @@ type Summary struct {
 }
 
 // AddFinding is like AddFailure with the sentence of e, and keeps the parts of both texts.
-func (s *Summary) AddFinding(cause, sentence wording.Text, j check.Judgement, e Example) bool {
+func (s *Summary) AddFinding(cause, sentence wording.Text, j verdict.Verdict, e Example) bool {
 	e.Sentence = sentence.String()
 	isNew := s.AddFailure(cause.String(), j, e)
 	if len(s.Terms) == 0 {

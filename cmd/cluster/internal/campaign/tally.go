@@ -7,14 +7,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // Tally is the stored form of a check.Batch, with the failures. In a fuzz campaign a run is one shard's search, the
 // marks are the methods with their successful calls, and Steps replaces Rounds and Calls.
 type Tally struct {
-	// Runs is indexed by check.Judgement. Untested counts those of the undecided runs that only tested too little.
-	Runs     [4]uint64                   `json:"runs"`
+	// Runs counts the runs by their judgements. Untested counts those of the undecided runs that only tested too
+	// little.
+	Runs     verdict.Counts              `json:"runs"`
 	Untested uint64                      `json:"untested"`
 	Rounds   uint64                      `json:"rounds,omitempty"`
 	Calls    uint64                      `json:"calls,omitempty"`
@@ -30,7 +32,7 @@ type Tally struct {
 // Cause is a group of runs that failed, or were undecided, for the same reason.
 type Cause struct {
 	Name      string          `json:"name"`
-	Judgement check.Judgement `json:"judgement"`
+	Judgement verdict.Verdict `json:"judgement"`
 	Runs      uint64          `json:"runs"`
 	// Examples are the runs with the lowest seeds.
 	Examples []Example `json:"examples"`
@@ -63,7 +65,7 @@ func (e Example) Title() string {
 func (t *Tally) endedBeforeSeeds() bool {
 	isSeed := func(e Example) bool { return !e.IsSearch }
 	hasSeed := slices.ContainsFunc(t.Causes, func(c *Cause) bool { return slices.ContainsFunc(c.Examples, isSeed) })
-	return len(t.Causes) > 0 && !hasSeed && t.Total() == t.Runs[check.Violated]
+	return len(t.Causes) > 0 && !hasSeed && t.Total() == t.Runs.Of(verdict.Violation)
 }
 
 // Limits on a Tally. Further causes are counted together, under the name otherCauses.
@@ -87,10 +89,10 @@ func (t *Tally) batch() *check.Batch {
 }
 
 // Total returns the number of runs.
-func (t *Tally) Total() uint64 { return t.Runs[0] + t.Runs[1] + t.Runs[2] + t.Runs[3] }
+func (t *Tally) Total() uint64 { return t.Runs.Total() }
 
 // AddFailure counts a run under its cause, and reports whether that is a new one.
-func (t *Tally) AddFailure(cause string, j check.Judgement, e Example) bool {
+func (t *Tally) AddFailure(cause string, j verdict.Verdict, e Example) bool {
 	e.Sentence = textfile.Shorten(e.Sentence, maxSentence)
 	known := len(t.Causes)
 	t.addCause(&Cause{Name: textfile.Shorten(cause, maxName), Judgement: j, Runs: 1, Examples: []Example{e}})
@@ -152,7 +154,7 @@ func PathsOf(layer string, own bool) Paths {
 
 // Missed returns the required paths that b did not reach, or nil if it has too few runs to be held to them.
 func (p Paths) Missed(b *check.Batch) []history.MarkName {
-	if len(p.Required) == 0 || (&Tally{Runs: b.Runs}).Total() < check.ManySeeds {
+	if len(p.Required) == 0 || b.Runs.Total() < check.ManySeeds {
 		return nil
 	}
 	return b.Missing(p.Required)
@@ -160,7 +162,7 @@ func (p Paths) Missed(b *check.Batch) []history.MarkName {
 
 // Judge returns the judgement of a batch or a campaign. doubted says that something other than its runs' verdicts
 // keeps it from passing.
-func (p Paths) Judge(b *check.Batch, doubted bool) check.Judgement {
+func (p Paths) Judge(b *check.Batch, doubted bool) verdict.Verdict {
 	// Conclude would require all paths of a layer. Without planned runs it requires none, and p.Required takes over.
 	return b.Conclude("", 0, doubted || p.Missed(b) != nil)
 }

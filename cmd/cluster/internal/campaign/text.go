@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -54,12 +54,12 @@ func (r *Result) markName(name history.MarkName) string {
 // word returns the verdict as the shards' command spells it.
 func (r *Result) word() string {
 	switch {
-	case r.Judgement == check.HarnessError:
+	case r.Judgement == verdict.HarnessError:
 		return "ERROR"
-	case r.Judgement == check.Agreed && r.searches():
+	case r.Judgement == verdict.Agreed && r.searches():
 		return "HELD"
 	}
-	return strings.ToUpper(r.Judgement.String())
+	return strings.ToUpper(string(r.Judgement))
 }
 
 // countRuns returns n with its unit: runs, or the shards of a fuzz campaign.
@@ -87,7 +87,7 @@ func (r *Result) Print(w io.Writer) error {
 		row("warning", "no entry could be generated: "+r.NotGenerated)
 	}
 	for _, c := range r.Causes {
-		row(c.Judgement.String(), fmt.Sprintf("%s, in %s", r.render(c.Name), r.countRuns(c.Runs)))
+		row(string(c.Judgement), fmt.Sprintf("%s, in %s", r.render(c.Name), r.countRuns(c.Runs)))
 		for _, e := range c.Examples[:min(len(c.Examples), 1)] {
 			row("", e.Title()+": "+r.render(e.Sentence))
 			verbatim("  report", cli.Escape(e.Report, ""))
@@ -111,10 +111,10 @@ func (r *Result) Print(w io.Writer) error {
 	} else if len(r.Missing) > 0 {
 		row("never", "reached: "+join(r.Missing))
 	}
-	if names := r.NeverSucceeded(); names != "" && r.Judgement != check.Violated {
+	if names := r.NeverSucceeded(); names != "" && r.Judgement != verdict.Violation {
 		row("never", "succeeded: "+names)
 	}
-	if r.Statements != nil && r.Judgement != check.Violated {
+	if r.Statements != nil && r.Judgement != verdict.Violation {
 		lines := runner.CoverageLines(r.Statements, r.Unreached)
 		row("coverage", lines[0])
 		for _, place := range lines[1:] {
@@ -133,7 +133,7 @@ func (r *Result) Print(w io.Writer) error {
 
 // headline returns the sentence, after the first doubt if that is what keeps the campaign from passing.
 func (r *Result) headline() string {
-	if r.Judgement != check.Undecided || len(r.Doubts) == 0 {
+	if r.Judgement != verdict.Undecided || len(r.Doubts) == 0 {
 		return r.Sentence
 	}
 	return strings.TrimSuffix(r.Doubts[0], ".") + ". " + r.Sentence

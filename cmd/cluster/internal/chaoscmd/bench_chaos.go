@@ -12,9 +12,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/bench"
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -94,7 +94,7 @@ func (b *benchChaos) run(c *cobra.Command) (err error) {
 	b.config.Draw = func(seed uint64) *plan.Plan { return simulator.Generate(seed, plan.Shape{}) }
 	b.config.Real = func(ctx context.Context, seed uint64) (bench.RealRun, error) {
 		o := processes.Run(ctx, chaosrun.Job{Plan: processes.Generate(seed, plan.Shape{})})
-		if o.Err == nil && o.Verdict.Judgement == check.Violated {
+		if o.Err == nil && o.Verdict.Judgement == verdict.Violation {
 			o.Err = errors.New(o.Verdict.Sentence)
 		}
 		return bench.RealRun{Verified: o.Verified, CPU: o.CPU}, o.Err

@@ -19,12 +19,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
-	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -143,7 +143,7 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 	case searchErr != nil:
 		end.interruption, err = "the search failed", errors.Join(err, searchErr)
 	case searched == nil:
-	case searched.Verdict == runner.Violation:
+	case searched.Verdict == verdict.Violation:
 		return errors.Join(o.reportSearch(ctx, b.search, b, searched), err)
 	case searched.Interrupted:
 		end.interruption = "interrupted during the search after the seeds"
@@ -182,7 +182,7 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 	}
 	b.recordRun(&r)
 	o.junit.Add(r.junitCase(&o.junit, fmt.Sprintf("seed %d", seed)))
-	isNotable := r.Verdict.Judgement != check.Agreed || r.Differs != "" || r.Traced && r.Inexact != ""
+	isNotable := r.Verdict.Judgement != verdict.Agreed || r.Differs != "" || r.Traced && r.Inexact != ""
 	if !b.long() || isNotable || b.out.json {
 		b.out.line(seed, r)
 	}
@@ -190,7 +190,7 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 }
 
 func (b *batch) addWarnings(r *chaosRun) {
-	if r.Verdict.Judgement != check.Agreed {
+	if r.Verdict.Judgement != verdict.Agreed {
 		return
 	}
 	for _, warning := range r.Verdict.Warnings {
@@ -231,7 +231,7 @@ func (b *batch) sayWarnings() {
 
 // batchEnd is the result of a batch.
 type batchEnd struct {
-	judgement check.Judgement
+	judgement verdict.Verdict
 	// interruption says why seeds that were asked for have not run, and note how a batch without that fault ended.
 	interruption, note string
 	// shortfall says why the batch misses --fail-on never-succeeded, or why its search cannot pass, or is "".
@@ -254,7 +254,7 @@ func (e *batchEnd) sentence(b *batch, wanted []history.MarkName) string {
 }
 
 // concludeBatch completes end, prints and records the result of b, and returns its judgement.
-func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, end batchEnd) check.Judgement {
+func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, end batchEnd) verdict.Verdict {
 	state := campaign.Finished
 	switch {
 	case end.interruption != "":
@@ -279,9 +279,9 @@ func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, end batchEn
 	if s := b.shard.Summary; s != nil {
 		s.State, s.Next = state, b.next()
 	}
-	ownDoubt := end.judgement == check.Undecided && b.sum.Runs[check.Undecided] == b.sum.Untested
+	ownDoubt := end.judgement == verdict.Undecided && b.sum.Runs.Of(verdict.Undecided) == b.sum.Untested
 	if end.interruption != "" || ownDoubt { // the runs' own cases do not show that
-		o.junit.Add(junit.Case{Name: "seeds " + b.seeds.String(), Status: junit.Undecided,
+		o.junit.Add(junit.Case{Name: "seeds " + b.seeds.String(), Status: verdict.Undecided,
 			Message: end.sentence(b, paths.Reachable), Again: withFlag(b.command, "--seeds "+b.seeds.String())})
 	}
 	return end.judgement

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -102,7 +103,7 @@ func failedMethodsAdvice(v *check.Verdict) string {
 		}
 	}
 
-	if v.Judgement != check.Agreed || 2*failed <= called {
+	if v.Judgement != verdict.Agreed || 2*failed <= called {
 		return ""
 	}
 	return fmt.Sprintf("%d of %d methods never succeeded, so this run says little about your program. Call them "+
@@ -113,12 +114,12 @@ func failedMethodsAdvice(v *check.Verdict) string {
 func (t *chaosOutput) briefSummary(b *batch, wanted []history.MarkName, end *batchEnd) string {
 	// A rare path that no run reached may be the reason for an undecided batch. Otherwise their number is enough.
 	text := end.sentence(b, wanted)
-	if missing := b.sum.Missing(wanted); len(missing) > 0 && end.judgement != check.Undecided {
+	if missing := b.sum.Missing(wanted); len(missing) > 0 && end.judgement != verdict.Undecided {
 		text = end.sentence(b, []history.MarkName{}) + fmt.Sprintf(" Not tested: %s of the replicas, which more seeds "+
 			"may reach (--verbose names them).", display.Count(uint64(len(missing)), "rare path"))
 	}
-	word := strings.ToUpper(end.judgement.String())
-	if end.judgement == check.HarnessError {
+	word := strings.ToUpper(string(end.judgement))
+	if end.judgement == verdict.HarnessError {
 		word = "ERROR"
 	}
 	return sentenceLines(word, text) + testcmd.BriefRow("speed", strings.Fields(end.figures)) + "\n"

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 )
 
@@ -20,7 +21,7 @@ func TestBriefVerdict(t *testing.T) {
 	out.brief = true
 	out.screen.Terminal = true
 	out.verdict(chaosRun{Rerun: "cluster chaos --seed 1", Verdict: check.Verdict{
-		Judgement: check.Violated,
+		Judgement: verdict.Violation,
 		Sentence:  "VIOLATION: the roots differ.",
 		Faults: []check.FaultCount{
 			{Text: "at 1s corrupt-log nodes=1", Struck: 1},
@@ -61,7 +62,7 @@ func TestBriefAdviceIfMostMethodsFail(t *testing.T) {
 		{name: "not called", verdict: check.Verdict{Successes: check.Successes{good, bad, {Method: "app.rare"}}}},
 		{name: "an upgrade fails",
 			verdict: check.Verdict{Successes: check.Successes{good, bad, {Method: "app:upgrade", Calls: 1}}}},
-		{name: "no pass", verdict: check.Verdict{Judgement: check.Undecided, Successes: check.Successes{bad}}},
+		{name: "no pass", verdict: check.Verdict{Judgement: verdict.Undecided, Successes: check.Successes{bad}}},
 	} {
 		var got strings.Builder
 		out := newChaosOutput(&got, false)
@@ -95,7 +96,7 @@ func TestBriefRewordsRows(t *testing.T) {
 		out := newChaosOutput(&got, false)
 		out.brief = tc.brief
 		tc.outcome.Verdict = check.Verdict{
-			Judgement: check.Violated,
+			Judgement: verdict.Violation,
 			Findings:  []check.Finding{{Checker: "liveness", State: check.Broken}},
 			Certain: &check.Certain{At: 3085 * time.Millisecond,
 				Events: []history.Event{{Kind: history.Note, Text: "node 1 stalls"}}},
@@ -114,7 +115,7 @@ func TestBriefVerdictOfAFalseProperty(t *testing.T) {
 	out.brief = true
 	out.verdict(chaosRun{story: &story.Story{Summary: story.NoFaults + ":"},
 		Verdict: check.Verdict{
-			Judgement: check.Violated,
+			Judgement: verdict.Violation,
 			Certain:   &check.Certain{At: time.Second},
 			Findings: []check.Finding{
 				{Checker: "log-matching", State: check.Held},
@@ -135,23 +136,23 @@ func TestSummaryOfABatch(t *testing.T) {
 	for _, tc := range []struct {
 		name            string
 		brief, terminal bool
-		judgement       check.Judgement
+		judgement       verdict.Verdict
 		next, want      string
 	}{
-		{name: "a terminal", brief: true, terminal: true, judgement: check.Agreed, want: "AGREED: " + counts +
+		{name: "a terminal", brief: true, terminal: true, judgement: verdict.Agreed, want: "AGREED: " + counts +
 			"\n  Not tested: 1 rare path of the replicas, which more seeds may reach (--verbose names them)." +
 			"\nspeed    fast\n"},
-		{name: "undecided on a terminal", brief: true, terminal: true, judgement: check.Undecided,
+		{name: "undecided on a terminal", brief: true, terminal: true, judgement: verdict.Undecided,
 			want: "UNDECIDED: " + counts + "\n " + missed + "\nspeed    fast\n"},
-		{name: "a pipe", brief: true, judgement: check.Agreed, want: counts + missed + "\nfast\nverdict  agreed\n"},
-		{name: "verbose on a terminal", terminal: true, judgement: check.Agreed, next: "more",
+		{name: "a pipe", brief: true, judgement: verdict.Agreed, want: counts + missed + "\nfast\nverdict  agreed\n"},
+		{name: "verbose on a terminal", terminal: true, judgement: verdict.Agreed, next: "more",
 			want: counts + missed + "\nfast\nnext     more\nverdict  agreed\n"},
-		{name: "verbose", judgement: check.Agreed, want: counts + missed + "\nfast\n"},
+		{name: "verbose", judgement: verdict.Agreed, want: counts + missed + "\nfast\n"},
 	} {
 		var got strings.Builder
 		out := newChaosOutput(&got, false)
 		out.brief, out.screen.Terminal = tc.brief, tc.terminal
-		b := &batch{sum: check.Batch{Runs: [4]uint64{check.Agreed: 2}, Rounds: 600, Calls: 1100}}
+		b := &batch{sum: check.Batch{Runs: [4]uint64{0: 2}, Rounds: 600, Calls: 1100}}
 		end := &batchEnd{judgement: tc.judgement, figures: "fast", next: tc.next}
 		out.summary(b, []history.MarkName{history.MarkDiskFull}, end)
 		if got.String() != "\n"+tc.want {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -40,13 +41,13 @@ func (o *chaosOptions) checkSeeds(given []string) (seeds campaign.Range, err err
 func (r *chaosRun) cause() string {
 	v := &r.Verdict
 	switch {
-	case v.Judgement == check.Agreed && r.Differs != "":
+	case v.Judgement == verdict.Agreed && r.Differs != "":
 		return campaign.Unrepeatable
-	case v.Judgement == check.HarnessError:
+	case v.Judgement == verdict.HarnessError:
 		return "the run could not be executed"
-	case v.Judgement == check.Violated:
+	case v.Judgement == verdict.Violation:
 		return r.violationCause()
-	case v.Judgement == check.Agreed || v.Untested && r.Differs == "":
+	case v.Judgement == verdict.Agreed || v.Untested && r.Differs == "":
 		return ""
 	case v.Untested:
 		return campaign.Unrepeatable
@@ -97,7 +98,7 @@ func (b *batch) recordRun(r *chaosRun) {
 		e := campaign.Example{Seed: r.Plan.Seed, Again: r.Rerun}
 		sentence, judgement := r.sentence(), r.Verdict.Judgement
 		if cause == campaign.Unrepeatable {
-			sentence, judgement = wording.Verbatim(r.Differs), check.Undecided
+			sentence, judgement = wording.Verbatim(r.Differs), verdict.Undecided
 		}
 		if r.page() != "" {
 			e.Report = filepath.Join(seedDir(e.Seed), report.PageFile)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -106,7 +106,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 
 	phases := &fuzzcmd.Phases{Slow: b.out.slow, Searching: "searching for calls that succeed"}
 	result, err := o.search(ctx, cfg.Config, cfg.Options, phases)
-	if err == nil && result.Verdict == runner.Violation {
+	if err == nil && result.Verdict == verdict.Violation {
 		return o.reportSearch(ctx, search, b, result)
 	}
 	if err == nil {
@@ -197,7 +197,7 @@ func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fu
 
 	phases.BuildNote = func() string { return application.HostBuildNote(ctx, o.own.Modules) }
 	r, err := fuzz.Search(ctx, target, options, fuzz.Listener{Phase: phases.Begin})
-	if err == nil && r.Verdict == runner.Undecided && callresult.Missing(r.Summary) != "" {
+	if err == nil && r.Verdict == verdict.Undecided && callresult.Missing(r.Summary) != "" {
 		return nil, errors.New(r.Summary) // the seeds might not reach it, and must not pass for that reason
 	}
 	return r, err
@@ -220,11 +220,11 @@ func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch,
 		notice, next = afterSeeds, b.next()
 	}
 	sentence := wording.Format("VIOLATION: %s. %s", v.Wording().Edited(strings.TrimSuffix(v.Sentence(), ".")), notice)
-	o.junit.Add(junit.Case{Name: "search", Status: junit.Violation, Message: r.Terms.Render(sentence),
+	o.junit.Add(junit.Case{Name: "search", Status: verdict.Violation, Message: r.Terms.Render(sentence),
 		Details: strings.Join(fuzzcmd.StepLines(r, v), "\n"), Again: v.Again})
 	if s := b.shard.Summary; s != nil {
 		s.State, s.Notice, s.Next = campaign.Finished, notice, next
-		s.Runs[check.Violated]++
+		s.Runs.Add(verdict.Violation)
 		e := campaign.Example{Seed: r.Seed, IsSearch: true, Again: v.Again}
 		if report != "" {
 			e.Report = filepath.Join(searchFolder, filepath.Base(report))
@@ -232,11 +232,11 @@ func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch,
 		if v.File != "" {
 			e.Again, e.Sequence = search.saver.ReplayCommand(), filepath.Join(searchFolder, filepath.Base(v.File))
 		}
-		s.AddFinding(fuzzcmd.ViolationName(v), sentence, check.Violated, e)
+		s.AddFinding(fuzzcmd.ViolationName(v), sentence, verdict.Violation, e)
 	}
 
 	if b.out.json {
-		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": r.Terms.Render(sentence),
+		b.out.object("summary", map[string]any{"judgement": verdict.Violation, "sentence": r.Terms.Render(sentence),
 			"runs": b.sum.Runs, "search": r.JSON(""), "report": report})
 	} else {
 		text := fuzzcmd.ViolationText(b.out.w, r, v)
@@ -247,7 +247,7 @@ func (o *chaosCommand) reportSearch(ctx context.Context, search *campaignSearch,
 		}
 		err = errors.Join(err, cli.Paint(b.out.w, text+"\n"+notice+"\n"))
 	}
-	return &cli.ExitError{Code: check.Violated.ExitCode(), Err: err}
+	return &cli.ExitError{Code: verdict.Violation.ExitCode(), Err: err}
 }
 
 // checkUpgrades returns an error if the flags for upgrades would have no effect.

@@ -21,10 +21,10 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/diagnose"
 )
@@ -70,7 +70,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		if r.Abandoned && o.out == "" {
 			r.Err = errors.Join(r.Err, os.Remove(dir))
 		}
-		if r.Err == nil && r.Verdict.Judgement == check.Agreed && o.doubtsPass() {
+		if r.Err == nil && r.Verdict.Judgement == verdict.Agreed && o.doubtsPass() {
 			r = o.seekRecordedFailure(ctx, out, p, r)
 			if r.Dir != dir && o.out == "" {
 				r.Err = errors.Join(r.Err, os.RemoveAll(dir))
@@ -83,7 +83,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			o.requireUpdates(&r)
 		}
 		result := r.junitCase(&o.junit, o.caseName(p, n))
-		held := r.Verdict.Judgement == check.Agreed || r.Verdict.Untested
+		held := r.Verdict.Judgement == verdict.Agreed || r.Verdict.Untested
 		if n < o.runs && r.Err == nil && held && ctx.Err() == nil && !o.interrupted() {
 			o.junit.Add(result)
 			text := fmt.Sprintf("agreed: %d rounds", r.Verdict.Totals.Rounds)
@@ -97,26 +97,26 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			if r.Err == nil {
 				continue
 			}
-			return o.exit(check.HarnessError, r.Err)
+			return o.exit(verdict.HarnessError, r.Err)
 		}
 		if o.runs > 1 {
 			r.number = fmt.Sprintf("run %d of %d; ", n, o.runs)
 		}
 		o.showRun(ctx, out, &r)
 		judgement := runs.Judgement([]history.MarkName{})
-		if judgement == check.Agreed && o.shortfallOf(reach) != "" {
-			judgement = check.Undecided
+		if judgement == verdict.Agreed && o.shortfallOf(reach) != "" {
+			judgement = verdict.Undecided
 		}
 		if judgement != r.Verdict.Judgement {
 			out.say(runs.Sentence([]history.MarkName{}))
 		}
-		if result.Status == junit.Skipped && judgement == check.Undecided {
-			result.Status = junit.Undecided
+		if result.Status == verdict.Skipped && judgement == verdict.Undecided {
+			result.Status = verdict.Undecided
 		}
 		o.junit.Add(result)
-		if judgement == check.Agreed && n < o.runs && r.Err == nil {
+		if judgement == verdict.Agreed && n < o.runs && r.Err == nil {
 			out.say(fmt.Sprintf("interrupted after %d of %d runs", n, o.runs))
-			judgement = check.Undecided
+			judgement = verdict.Undecided
 		}
 		return o.exit(judgement, r.Err)
 	}
@@ -169,11 +169,11 @@ func (o *chaosOptions) caseName(p *plan.Plan, run int) string {
 	return name
 }
 
-func (o *chaosOptions) exit(j check.Judgement, err error) error {
+func (o *chaosOptions) exit(j verdict.Verdict, err error) error {
 	switch {
 	case err != nil:
 		return &cli.ExitError{Code: cli.ExitFault, Err: err}
-	case j == check.Agreed:
+	case j == verdict.Agreed:
 		return nil
 	}
 	return &cli.ExitError{Code: j.ExitCode()}
@@ -242,7 +242,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	out.terms = cli.Terms(c)
 	out.verdict(r)
 	result := r.junitCase(&o.junit, "report "+o.rejudge)
-	result.Status, result.Again = junit.Status(v.Judgement), cmp.Or(result.Again, testcmd.GivenCommand(c))
+	result.Status, result.Again = v.Judgement, cmp.Or(result.Again, testcmd.GivenCommand(c))
 	o.junit.Add(result)
 	return o.exit(v.Judgement, nil)
 }
@@ -259,7 +259,7 @@ func rerunOf(dir string) string {
 
 // diagnose gives a run its story, if it has failed for a property of a Go program.
 func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
-	if r.Err != nil || r.Verdict.Judgement != check.Violated {
+	if r.Err != nil || r.Verdict.Judgement != verdict.Violation {
 		return
 	}
 	c := diagnose.Config{Modules: o.app.Modules, Cache: o.app.Spec.Cache,

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
@@ -38,7 +38,7 @@ func (f *chaosFound) add(seed uint64, r *chaosRun, bare bool) {
 	if r.Differs != "" {
 		f.differ++
 	}
-	if r.Verdict.Judgement != check.Violated {
+	if r.Verdict.Judgement != verdict.Violation {
 		return
 	}
 	if f.again == "" || seed < f.seed {

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
@@ -189,7 +190,7 @@ func (t *chaosOutput) nextSteps(r *chaosRun) {
 		cli.Printf(t.w, "(another run may end in another way, and --runs 20 runs it until it fails: %s)\n", r.Inexact)
 	}
 	if r.Rerun != "" {
-		if shrink := shrinkCommand(r.Rerun); shrink != "" && r.Verdict.Judgement == check.Violated {
+		if shrink := shrinkCommand(r.Rerun); shrink != "" && r.Verdict.Judgement == verdict.Violation {
 			fmt.Fprintf(t.w, "shrink   %s\n", shrink)
 		}
 		fmt.Fprintf(t.w, "again    %s\n", r.Rerun)
@@ -203,7 +204,7 @@ func (t *chaosOutput) fullVerdict(r *chaosRun) {
 	if figures := r.figures(false); figures != "" {
 		cli.Println(t.w, figures)
 	}
-	if r.Verdict.Judgement == check.Violated {
+	if r.Verdict.Judgement == verdict.Violation {
 		t.explain(r)
 	} else {
 		cli.Printf(t.w, "%s", chaos.MethodTable(r.Verdict.Calls, t.terms.Render))
@@ -314,7 +315,7 @@ func (r *chaosRun) fields() map[string]any {
 	if r.Rerun != "" {
 		m["rerun"] = r.Rerun
 	}
-	if shrink := shrinkCommand(r.Rerun); r.Rerun != "" && shrink != "" && r.Verdict.Judgement == check.Violated {
+	if shrink := shrinkCommand(r.Rerun); r.Rerun != "" && shrink != "" && r.Verdict.Judgement == verdict.Violation {
 		m["shrink"] = shrink
 	}
 	return m
@@ -339,11 +340,11 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	}
 	if r.Differs != "" {
 		t.row("    ", "two runs of it differ: "+r.Differs)
-		if r.Dir != "" && r.Verdict.Judgement == check.Agreed {
+		if r.Dir != "" && r.Verdict.Judgement == verdict.Agreed {
 			fmt.Fprintf(t.w, "    report   %s\n", r.Dir)
 		}
 	}
-	if r.Verdict.Judgement == check.Agreed {
+	if r.Verdict.Judgement == verdict.Agreed {
 		return
 	}
 	for _, d := range r.Causes {
@@ -360,7 +361,7 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 			fmt.Fprintf(t.w, "    output   %s\n", filepath.Join(r.Dir, real.CommandLog))
 		}
 	}
-	if shrink := shrinkCommand(r.Rerun); shrink != "" && r.Verdict.Judgement == check.Violated {
+	if shrink := shrinkCommand(r.Rerun); shrink != "" && r.Verdict.Judgement == verdict.Violation {
 		fmt.Fprintf(t.w, "    shrink   %s\n", shrink)
 	}
 	fmt.Fprintf(t.w, "    again    %s\n", r.Rerun)
@@ -381,7 +382,7 @@ func (t *chaosOutput) warnings(all *cli.RepeatedWarnings) {
 
 // summary prints the result of a batch. wanted are the rare paths that it could have reached.
 func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd) {
-	if t.isForReader() && t.own && end.judgement == check.Agreed {
+	if t.isForReader() && t.own && end.judgement == verdict.Agreed {
 		t.passingSummary(b, end)
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 )
@@ -23,9 +24,10 @@ func (o *chaosCommand) runPlanted(ctx context.Context, out *chaosOutput, again s
 	out.step("trying the first planted bug")
 	p.all, err = o.runner.Planted(ctx, o.shape(), func(c plant.Caught) {
 		p.printResult(c)
-		result := junit.Case{Name: "planted " + c.Name, Took: c.Took, Message: c.String(), Details: c.Doc, Again: again}
+		result := junit.Case{Name: "planted " + c.Name, Status: verdict.Passed, Took: c.Took, Message: c.String(),
+			Details: c.Doc, Again: again}
 		if !c.OK {
-			result.Status = junit.Violation
+			result.Status = verdict.Violation
 		}
 		o.junit.Add(result)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -101,12 +102,12 @@ func (o *chaosOptions) shortfallOf(r campaign.Reach) string {
 // --fail-on never-succeeded.
 func (o *chaosCommand) requireUpdates(r *chaosRun) {
 	why := o.shortfallOf(r.reach)
-	if why == "" || r.Verdict.Judgement != check.Agreed {
+	if why == "" || r.Verdict.Judgement != verdict.Agreed {
 		return
 	}
 
 	v := &r.Verdict
-	v.Judgement = check.Undecided
+	v.Judgement = verdict.Undecided
 	v.Sentence = wording.Record(v, wording.Format("UNDECIDED: %s. The checks held.%s%s", why, v.Successes.Sentence(),
 		wording.Of(v, v.WarningText())))
 	r.Rerun = withFlag(r.Rerun, "--fail-on "+string(sequence.ProblemNeverSucceeded))
@@ -116,7 +117,7 @@ func (o *chaosCommand) requireUpdates(r *chaosRun) {
 // to the merge.
 func (o *chaosCommand) shortfall(b *batch) string {
 	why := o.shortfallOf(b.reach)
-	if b.whole == 0 || b.sum.Runs[check.Violated] > 0 {
+	if b.whole == 0 || b.sum.Runs.Of(verdict.Violation) > 0 {
 		return ""
 	}
 	if why != "" && b.shard.Count > 1 && o.out != "" {
@@ -127,8 +128,8 @@ func (o *chaosCommand) shortfall(b *batch) string {
 }
 
 // neverSucceeded prints the updates that never succeeded, unless a violation matters more. The caller must hold mu.
-func (t *chaosOutput) neverSucceeded(r campaign.Reach, j check.Judgement) {
-	if names := r.NeverSucceeded(); names != "" && (j == check.Agreed || j == check.Undecided) {
+func (t *chaosOutput) neverSucceeded(r campaign.Reach, j verdict.Verdict) {
+	if names := r.NeverSucceeded(); names != "" && (j == verdict.Agreed || j == verdict.Undecided) {
 		fmt.Fprintln(t.w, cli.Hang(t.w, testcmd.BriefLabel("never"), "succeeded: "+names))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -70,13 +71,13 @@ func (o *chaosCommand) seekRecordedFailure(ctx context.Context, out *chaosOutput
 		r.number = fmt.Sprintf("run %d of %d; ", n, most)
 
 		switch j := r.Verdict.Judgement; {
-		case r.Err != nil, j == check.Violated, j == check.HarnessError:
+		case r.Err != nil, j == verdict.Violation, j == verdict.HarnessError:
 			return r
 		case ctx.Err() != nil || o.interrupted():
 			r.Verdict = check.Unfinished(
 				fmt.Sprintf("interrupted in run %d of %d of a plan that has failed before", n, most))
 			return r
-		case j == check.Agreed:
+		case j == verdict.Agreed:
 			agreed++
 		}
 		if r.Err = os.RemoveAll(r.Dir); r.Err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
@@ -20,7 +21,7 @@ import (
 // orderedRunner is a runner whose runs repeat, and end as judge says.
 type orderedRunner struct {
 	chaosrun.Runner
-	judge func(order uint64) check.Judgement
+	judge func(order uint64) verdict.Verdict
 }
 
 func (orderedRunner) Repeats() bool { return true }
@@ -35,16 +36,17 @@ func TestARecordedFailureIsSoughtInMoreOrders(t *testing.T) {
 		origin  *report.Origin
 		options chaosOptions
 		// Order 3 has this judgement, or is interrupted. The others agree.
-		third     check.Judgement
+		third     verdict.Verdict
 		interrupt bool
 
 		runs, code, folders int
 		prints              string
 	}{
-		"recurs":      {origin: failed, third: check.Violated, runs: 4, code: 1, folders: 1, prints: "--order 3"},
-		"is gone":     {origin: failed, third: check.Agreed, runs: 20, prints: "not recur in 20 runs, of which 20 agreed"},
-		"undecided":   {origin: failed, third: check.Undecided, runs: 20, prints: "of which 19 agreed"},
-		"interrupted": {origin: failed, third: check.Agreed, interrupt: true, runs: 4, code: 2, folders: 1},
+		"recurs": {origin: failed, third: verdict.Violation, runs: 4, code: 1, folders: 1, prints: "--order 3"},
+		"is gone": {origin: failed, third: verdict.Agreed, runs: 20,
+			prints: "not recur in 20 runs, of which 20 agreed"},
+		"undecided":   {origin: failed, third: verdict.Undecided, runs: 20, prints: "of which 19 agreed"},
+		"interrupted": {origin: failed, third: verdict.Agreed, interrupt: true, runs: 4, code: 2, folders: 1},
 		"--runs 1":    {origin: failed, options: chaosOptions{runs: 1}, runs: 1},
 		"had passed":  {origin: &report.Origin{}, runs: 1},
 		"no origin":   {runs: 1},
@@ -53,10 +55,10 @@ func TestARecordedFailureIsSoughtInMoreOrders(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			runs := 0
-			judge := func(order uint64) check.Judgement {
+			judge := func(order uint64) verdict.Verdict {
 				runs++
 				if order != 3 {
-					return check.Agreed
+					return verdict.Agreed
 				}
 				if c.interrupt {
 					cancel()

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fuzzcmd"
 	"github.com/lockstep-raft/lockstep/fuzz"
@@ -63,7 +63,7 @@ func (o *chaosCommand) hasTests(ctx context.Context, canisters []runner.Canister
 
 // searchFurther searches after the seeds of b. It returns nil if it does not search.
 func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Result, error) {
-	if b.search == nil || b.sum.Runs[check.Violated] > 0 || o.interrupted() || ctx.Err() != nil {
+	if b.search == nil || b.sum.Runs.Of(verdict.Violation) > 0 || o.interrupted() || ctx.Err() != nil {
 		return nil, nil
 	}
 
@@ -116,7 +116,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 	for _, note := range notes {
 		b.out.say(r.Terms.Render(note))
 	}
-	if r.Verdict != runner.Violation && !r.Interrupted {
+	if r.Verdict != verdict.Violation && !r.Interrupted {
 		b.out.say(fmt.Sprintf("the search went on for %s with seed %d, and found no violation",
 			display.Count(r.Steps, "step"), r.Seed))
 		for _, caveat := range r.UncheckedTests() {
@@ -131,9 +131,9 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 func (b *batch) addDoubt(r *runner.Result) string {
 	reason := r.UnconfirmedProperty().Wording()
 	if s := b.shard.Summary; s != nil {
-		s.Runs[check.Undecided]++
+		s.Runs.Add(verdict.Undecided)
 		e := campaign.Example{Seed: r.Seed, IsSearch: true}
-		s.AddFinding(reason, wording.Format("UNDECIDED: %s", reason), check.Undecided, e)
+		s.AddFinding(reason, wording.Format("UNDECIDED: %s", reason), verdict.Undecided, e)
 	}
 	return "the search is undecided: " + r.Terms.Render(reason)
 }

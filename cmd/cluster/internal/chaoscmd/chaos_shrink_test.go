@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
@@ -30,13 +31,14 @@ func (r fakeRunner) Run(_ context.Context, j chaosrun.Job) (o chaosrun.Outcome) 
 }
 
 // shrinkOf runs a search whose runs end as judge says, and returns its output and its exit code.
-func shrinkOf(t *testing.T, ctx context.Context, o *chaosOptions, judge func(*plan.Plan) (check.Judgement, error)) (string, int) {
+func shrinkOf(t *testing.T, ctx context.Context, o *chaosOptions, judge func(*plan.Plan) (verdict.Verdict,
+	error)) (string, int) {
 	t.Helper()
 	var printed bytes.Buffer
 	c := chaosCommand{chaosOptions: o, layer: chaosrun.Simulated, runner: fakeRunner{judge: func(p *plan.Plan) (check.Verdict, error) {
 		j, err := judge(p)
 		v := check.Verdict{Judgement: j}
-		if j == check.Violated {
+		if j == verdict.Violation {
 			v.Leading, v.Findings = "one-leader", []check.Finding{{Checker: "one-leader", State: check.Broken}}
 		}
 		return v, err
@@ -52,31 +54,31 @@ func shrinkOf(t *testing.T, ctx context.Context, o *chaosOptions, judge func(*pl
 	return printed.String(), exit.Code
 }
 
-func always(j check.Judgement) func(*plan.Plan) (check.Judgement, error) {
-	return func(*plan.Plan) (check.Judgement, error) { return j, nil }
+func always(j verdict.Verdict) func(*plan.Plan) (verdict.Verdict, error) {
+	return func(*plan.Plan) (verdict.Verdict, error) { return j, nil }
 }
 
 func TestShrinkSaysHowItEnded(t *testing.T) {
-	faulty := func(p *plan.Plan) (check.Judgement, error) {
+	faulty := func(p *plan.Plan) (verdict.Verdict, error) {
 		if len(p.Faults) > 0 {
-			return check.Violated, nil
+			return verdict.Violation, nil
 		}
-		return check.Agreed, nil
+		return verdict.Agreed, nil
 	}
 	for _, c := range []struct {
 		name  string
-		judge func(*plan.Plan) (check.Judgement, error)
+		judge func(*plan.Plan) (verdict.Verdict, error)
 		code  int
 		wants string
 	}{
 		{"whole", faulty, cli.ExitBad, "; nothing more can be removed"},
-		{"agreeing", always(check.Agreed), 0, "did not fail in 20 runs, 0 of them undecided"},
-		{"undecided", always(check.Undecided), cli.ExitUndecided, "did not fail in 20 runs, 20 of them undecided"},
-		{"broken", func(p *plan.Plan) (check.Judgement, error) {
+		{"agreeing", always(verdict.Agreed), 0, "did not fail in 20 runs, 0 of them undecided"},
+		{"undecided", always(verdict.Undecided), cli.ExitUndecided, "did not fail in 20 runs, 20 of them undecided"},
+		{"broken", func(p *plan.Plan) (verdict.Verdict, error) {
 			if len(p.Faults) < 3 {
-				return check.HarnessError, errors.New("no port")
+				return verdict.HarnessError, errors.New("no port")
 			}
-			return check.Violated, nil
+			return verdict.Violation, nil
 		}, cli.ExitFault, "a run could not be executed: shrink the plan above to continue"},
 	} {
 		printed, code := shrinkOf(t, t.Context(), &chaosOptions{out: t.TempDir()}, c.judge)
@@ -93,9 +95,9 @@ func TestShrinkWithUntestedRuns(t *testing.T) {
 		left := untested
 		judge := func(*plan.Plan) (check.Verdict, error) {
 			if left--; left < 0 {
-				return check.Verdict{Judgement: check.Agreed}, nil
+				return check.Verdict{Judgement: verdict.Agreed}, nil
 			}
-			return check.Verdict{Judgement: check.Undecided, Untested: true}, nil
+			return check.Verdict{Judgement: verdict.Undecided, Untested: true}, nil
 		}
 		s.runner = fakeRunner{judge: judge}
 		if err := s.runShrink(t.Context(), newChaosOutput(new(bytes.Buffer), false), plan.Generate(5, plan.Shape{})); (err != nil) != wantUndecided {
@@ -112,12 +114,12 @@ func TestAnInterruptedShrinkSaysSo(t *testing.T) {
 	}{{1, cli.ExitUndecided, "interrupted before the plan failed"}, {3, cli.ExitBad, "; interrupted: shrink the plan above to continue\nplan "}} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		runs := 0
-		printed, code := shrinkOf(t, ctx, &chaosOptions{out: t.TempDir()}, func(*plan.Plan) (check.Judgement, error) {
+		printed, code := shrinkOf(t, ctx, &chaosOptions{out: t.TempDir()}, func(*plan.Plan) (verdict.Verdict, error) {
 			if runs++; runs < c.after {
-				return check.Violated, nil
+				return verdict.Violation, nil
 			}
 			interrupt()
-			return check.Agreed, nil
+			return verdict.Agreed, nil
 		})
 		if code != c.code || !strings.Contains(printed, c.wants) || strings.Contains(printed, "put back") || runs != c.after {
 			t.Errorf("interrupted in run %d: exit code %d, want %d and %q, after %d runs:\n%s", c.after, code, c.code, c.wants, runs, printed)
@@ -130,7 +132,7 @@ func TestShrunkPlansAreKept(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a b")
 	o := &chaosOptions{out: dir}
 	for _, name := range []string{"shrunk-5.plan", "shrunk-5-2.plan"} {
-		printed, code := shrinkOf(t, t.Context(), o, always(check.Violated))
+		printed, code := shrinkOf(t, t.Context(), o, always(verdict.Violation))
 		path := filepath.Join(dir, name)
 		text, err := os.ReadFile(path)
 		again := "again    cluster chaos --sim --plan '" + path + "' --runs 20\n"
@@ -139,7 +141,7 @@ func TestShrunkPlansAreKept(t *testing.T) {
 		}
 	}
 	file := filepath.Join(dir, "shrunk-5.plan")
-	printed, code := shrinkOf(t, t.Context(), &chaosOptions{out: file}, always(check.Violated))
+	printed, code := shrinkOf(t, t.Context(), &chaosOptions{out: file}, always(verdict.Violation))
 	if code != cli.ExitFault || strings.Count(printed, "lockstep-plan 1") != 2 || strings.Contains(printed, "again ") {
 		t.Errorf("exit code %d when the plan can't be written:\n%s", code, printed)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/chaosrun"
 )
 
@@ -37,12 +38,8 @@ func (t *chaosOutput) pace(p *pace, sum *check.Batch, total *chaosTotals) {
 		return
 	}
 	p.shown = now
-	done, bad := uint64(0), uint64(0)
-	for j, n := range sum.Runs {
-		if done += n; check.Judgement(j) != check.Agreed {
-			bad += n
-		}
-	}
+	done := sum.Runs.Total()
+	bad := done - sum.Runs.Of(verdict.Agreed)
 	rate := float64(done) / now.Sub(p.began).Seconds()
 	seconds, planned := float64(p.runs-done)/rate, fmt.Sprintf(" of %d", p.runs)
 	if !p.deadline.IsZero() {

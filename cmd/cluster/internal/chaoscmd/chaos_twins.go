@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
@@ -32,7 +33,7 @@ var errNoSearch = errors.New("--fail-on is for the search of a campaign, which n
 // sayTwins reports what the twins of a campaign's first search have compared. The seeds do not make up for a check that
 // is undecided, so that ends the campaign if the check is required.
 func sayTwins(b *batch, r *runner.Result, isRequired bool) error {
-	if isRequired && r.Verdict == runner.Undecided && !r.Interrupted {
+	if isRequired && r.Verdict == verdict.Undecided && !r.Interrupted {
 		return &cli.ExitError{Code: cli.ExitUndecided,
 			Err: errors.New("the search is undecided: " + r.Terms.Render(r.Wording()))}
 	}
@@ -41,7 +42,7 @@ func sayTwins(b *batch, r *runner.Result, isRequired bool) error {
 			b.out.say("warning: " + r.Terms.Render(w.Brief()))
 		}
 	}
-	if r.Verdict == runner.Held {
+	if r.Verdict == verdict.Held {
 		r.CountAccepted(false) // this search is short
 		b.out.say("the search: " + r.Terms.Render(r.Wording()))
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/precompile"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -191,7 +192,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 	}
 	var told *story.Story
 	config.Stopped = func(cluster *chaos.Cluster, v *chaos.Verdict) {
-		if v.Judgement == chaos.Violated {
+		if v.Judgement == verdict.Violation {
 			told = testcmd.NewDiagnoses(o.own.Modules, cli.SlowSteps(c)).Story(ctx,
 				o.failedRun(cluster, v, config.Modules),
 				diagnose.Folder(cluster.Path()), "")
@@ -214,7 +215,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 	if err := out.verdict(verdict, told); err != nil {
 		return err
 	}
-	if code := verdict.Judgement.Check().ExitCode(); code != 0 {
+	if code := verdict.Judgement.ExitCode(); code != 0 {
 		return &cli.ExitError{Code: code}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
@@ -77,15 +78,15 @@ func TestListHasEveryDrill(t *testing.T) {
 func TestExitCodes(t *testing.T) {
 	unwritten := errors.New("disk full")
 	for _, test := range []struct {
-		verdict drill.Verdict
+		verdict verdict.Verdict
 		report  error
 		want    int
 	}{
-		{verdict: drill.Passed, want: cli.ExitOK},
-		{verdict: drill.Undecided, want: cli.ExitUndecided},
-		{verdict: drill.Broken, want: cli.ExitFault},
-		{verdict: drill.Passed, report: unwritten, want: cli.ExitFault},
-		{verdict: drill.Violation, report: unwritten, want: cli.ExitBad},
+		{verdict: verdict.Passed, want: cli.ExitOK},
+		{verdict: verdict.Undecided, want: cli.ExitUndecided},
+		{verdict: verdict.Error, want: cli.ExitFault},
+		{verdict: verdict.Passed, report: unwritten, want: cli.ExitFault},
+		{verdict: verdict.Violation, report: unwritten, want: cli.ExitBad},
 	} {
 		if got := exitCode(drillExit(test.verdict, test.report)); got != test.want {
 			t.Errorf("%s with the error %v exits with %d, want %d", test.verdict, test.report, got, test.want)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -45,7 +46,7 @@ func (o *drillOptions) runQuick(ctx context.Context, c *cobra.Command) (err erro
 		}
 	}
 	if o.asJSON {
-		return cli.PrintJSON(c, map[string]any{"verdict": drill.Passed, "drills": o.count,
+		return cli.PrintJSON(c, map[string]any{"verdict": verdict.Passed, "drills": o.count,
 			"elapsed_ns": time.Since(began), "replicas": o.nodes, "size_mib": o.size, "seed": o.seed})
 	}
 	took := time.Since(began)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/raftdrill"
@@ -29,14 +30,14 @@ type raftReport struct {
 }
 
 // Verdict returns the most severe verdict for which the result has a reason.
-func (r *raftReport) Verdict() drill.Verdict {
+func (r *raftReport) Verdict() verdict.Verdict {
 	switch {
 	case len(r.Violations) > 0:
-		return drill.Violation
+		return verdict.Violation
 	case len(r.Undecided) > 0:
-		return drill.Undecided
+		return verdict.Undecided
 	}
-	return drill.Passed
+	return verdict.Passed
 }
 
 // Sentence explains the verdict, and says how far each node was compared.
@@ -46,7 +47,7 @@ func (r *raftReport) Sentence() string { return r.sentence(3) }
 func (r *raftReport) sentence(named int) string {
 	var text string
 	switch r.Verdict() {
-	case drill.Violation:
+	case verdict.Violation:
 		var summaries []string
 		for _, f := range r.Violations[:min(named, len(r.Violations))] {
 			summaries = append(summaries, f.Summary)
@@ -55,14 +56,14 @@ func (r *raftReport) sentence(named int) string {
 		if len(r.Violations) > named {
 			text += fmt.Sprintf(". There are %d violations in all", len(r.Violations))
 		}
-	case drill.Undecided:
+	case verdict.Undecided:
 		text = strings.Join(r.Undecided, ". Also, ")
 	default:
 		text = r.achieved()
 	}
 
 	text += ". " + r.extent()
-	if r.Verdict() == drill.Passed && len(r.Caveats) > 0 {
+	if r.Verdict() == verdict.Passed && len(r.Caveats) > 0 {
 		text += " Limits: " + strings.Join(r.Caveats, "; ") + "."
 	}
 	if len(r.Warnings) > 0 {
@@ -115,9 +116,9 @@ func (r *raftReport) extent() string {
 func (r *raftReport) MarshalJSON() ([]byte, error) {
 	type fields raftReport
 	return json.Marshal(struct {
-		Name     string        `json:"name"`
-		Verdict  drill.Verdict `json:"verdict"`
-		Sentence string        `json:"sentence"`
+		Name     string          `json:"name"`
+		Verdict  verdict.Verdict `json:"verdict"`
+		Sentence string          `json:"sentence"`
 		*fields
 	}{"raft", r.Verdict(), r.Sentence(), (*fields)(r)})
 }
@@ -138,9 +139,9 @@ func (r *raftReport) sections() (all [][]row) {
 	// The sentence has the caveats of a pass, and the reasons of an undecided drill.
 	var notes []string
 	switch r.Verdict() {
-	case drill.Violation:
+	case verdict.Violation:
 		notes = slices.Concat(r.Undecided, r.Caveats)
-	case drill.Undecided:
+	case verdict.Undecided:
 		notes = slices.Clone(r.Caveats)
 	}
 	hasData := func(f *raftdrill.Finding) bool { return f.Problem != raftdrill.Corruption }
@@ -214,7 +215,7 @@ func (r *raftReport) Print(w io.Writer, page string) error {
 func (r *raftReport) Case(again string) junit.Case {
 	var details strings.Builder
 	r.printSections(&details)
-	return junit.Case{Name: "raft", Status: junit.Status(r.Verdict().Judgement()), Took: r.Elapsed,
+	return junit.Case{Name: "raft", Status: r.Verdict(), Took: r.Elapsed,
 		Message: r.Sentence(), Details: details.String(), Again: again}
 }
 

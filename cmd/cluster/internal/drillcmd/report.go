@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -45,40 +46,39 @@ type drillReport struct {
 	Terms goterms.Terms `json:"-"`
 }
 
-// severity orders the verdicts. The most severe one of any drill is that of the report.
-var severity = []drill.Verdict{drill.Skipped, drill.Passed, drill.Undecided, drill.Broken, drill.Violation}
-
 // Verdict returns the verdict of all drills together. It is Skipped only if all were skipped.
-func (r *drillReport) Verdict() drill.Verdict {
-	worst := 0
+func (r *drillReport) Verdict() verdict.Verdict {
+	worst := verdict.Skipped
 	if r.Interrupted {
-		worst = slices.Index(severity, drill.Undecided)
+		worst = verdict.Undecided
 	}
 	for _, result := range r.Results {
-		worst = max(worst, slices.Index(severity, result.Verdict))
+		if result.Verdict != verdict.Skipped {
+			worst = verdict.Worst(result.Verdict, worst)
+		}
 	}
-	return severity[worst]
+	return worst
 }
 
 // Sentence explains the verdict.
 func (r *drillReport) Sentence() wording.Text {
 	total := uint64(len(r.Results) + len(r.NotRun))
-	text := fmt.Sprintf("%d of %s passed", len(r.named(drill.Passed)), display.Count(total, "drill"))
+	text := fmt.Sprintf("%d of %s passed", len(r.named(verdict.Passed)), display.Count(total, "drill"))
 	if r.Subject != "" {
 		text += " on " + r.Subject
 	}
 	text += "."
-	if slowest := r.slowest(); slowest != nil && r.Verdict() == drill.Passed {
+	if slowest := r.slowest(); slowest != nil && r.Verdict() == verdict.Passed {
 		text += fmt.Sprintf(" The longest recovery took %s (%s).", drill.Span(slowest.Repair), slowest.Name)
 	}
 	for _, group := range []struct {
 		label string
 		names []string
 	}{
-		{"Violation in", r.named(drill.Violation)},
-		{"Error in", r.named(drill.Broken)},
-		{"Undecided:", r.named(drill.Undecided)},
-		{"Skipped:", r.named(drill.Skipped)},
+		{"Violation in", r.named(verdict.Violation)},
+		{"Error in", r.named(verdict.Error)},
+		{"Undecided:", r.named(verdict.Undecided)},
+		{"Skipped:", r.named(verdict.Skipped)},
 		{"Not run:", r.NotRun},
 	} {
 		if len(group.names) > 0 {
@@ -90,11 +90,11 @@ func (r *drillReport) Sentence() wording.Text {
 
 // remarks returns the reason for the verdict and the limits of a pass, each with a leading space.
 func (r *drillReport) remarks() wording.Text {
-	verdict, text := r.Verdict(), ""
-	if i := slices.IndexFunc(r.Results, func(d drill.Result) bool { return d.Verdict == verdict }); i >= 0 &&
-		verdict != drill.Passed {
+	worst, text := r.Verdict(), ""
+	if i := slices.IndexFunc(r.Results, func(d drill.Result) bool { return d.Verdict == worst }); i >= 0 &&
+		worst != verdict.Passed {
 		d, where := &r.Results[i], ""
-		if len(r.Results)-len(r.named(drill.Passed)) > 1 {
+		if len(r.Results)-len(r.named(verdict.Passed)) > 1 {
 			where = " in " + d.Name
 		}
 		line, _, _ := strings.Cut(d.Reason, "\n")
@@ -102,7 +102,7 @@ func (r *drillReport) remarks() wording.Text {
 	} else if r.Interrupted {
 		text = " The command was interrupted."
 	}
-	if verdict != drill.Passed {
+	if worst != verdict.Passed {
 		return wording.Verbatim(text)
 	}
 
@@ -118,7 +118,7 @@ func (r *drillReport) remarks() wording.Text {
 }
 
 // named returns the names of the drills with a verdict.
-func (r *drillReport) named(v drill.Verdict) (names []string) {
+func (r *drillReport) named(v verdict.Verdict) (names []string) {
 	for _, result := range r.Results {
 		if result.Verdict == v {
 			names = append(names, result.Name)
@@ -141,8 +141,8 @@ func (r *drillReport) slowest() (slowest *drill.Result) {
 func (r *drillReport) MarshalJSON() ([]byte, error) {
 	type fields drillReport
 	return json.Marshal(struct {
-		Verdict  drill.Verdict `json:"verdict"`
-		Sentence string        `json:"sentence"`
+		Verdict  verdict.Verdict `json:"verdict"`
+		Sentence string          `json:"sentence"`
 		*fields
 	}{r.Verdict(), r.Sentence().String(), (*fields)(r)})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -16,7 +17,7 @@ func (r *drillReport) Case(d *drill.Result) junit.Case {
 
 // NotRunCase describes a drill that an interruption prevented.
 func (r *drillReport) NotRunCase(name string) junit.Case {
-	return junit.Case{Name: name, Status: junit.Undecided, Message: "not run: the command was interrupted",
+	return junit.Case{Name: name, Status: verdict.Undecided, Message: "not run: the command was interrupted",
 		Again: r.again(name)}
 }
 
@@ -34,10 +35,6 @@ func newCase(d *drill.Result, terms goterms.Terms, rows []row, again string) jun
 			details.WriteString(row.Label + ": " + row.Text + "\n")
 		}
 	}
-	c := junit.Case{Name: d.Name, Status: junit.Status(d.Verdict.Judgement()), Took: d.Elapsed,
+	return junit.Case{Name: d.Name, Status: d.Verdict, Took: d.Elapsed,
 		Message: terms.Render(wording.Of(d, d.Reason)), Details: details.String(), Again: again}
-	if d.Verdict == drill.Skipped {
-		c.Status = junit.Skipped
-	}
-	return c
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -41,7 +42,7 @@ func (r *drillReport) rows(d *drill.Result) (rows []row) {
 			add("observed", render(fact))
 		}
 	}
-	if d.Verdict == drill.Passed {
+	if d.Verdict == verdict.Passed {
 		add("checked", d.Compared.String())
 	}
 	add("program", r.Terms.Render(replies(d)))
@@ -60,7 +61,7 @@ func (r *drillReport) rows(d *drill.Result) (rows []row) {
 	if d.Folder != "" {
 		rows = append(rows, row{Label: "evidence", Text: d.Folder, Verbatim: true})
 	}
-	if d.Verdict.Judgement() != check.Agreed {
+	if d.Verdict.ExitCode() != 0 {
 		rows = append(rows, row{Label: "again", Text: r.again(d.Name), Verbatim: true})
 	}
 	return rows

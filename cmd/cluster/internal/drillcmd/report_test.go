@@ -7,15 +7,17 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func TestVerdictOfAllDrills(t *testing.T) {
-	passed := drill.Result{Name: "wipe", Verdict: drill.Passed, Recovered: "it rejoined", Repair: 2 * time.Second}
-	warned := drill.Result{Name: "carry", Verdict: drill.Passed, Facts: []string{warningPrefix + "no update succeeded"}}
-	ended := func(v drill.Verdict) drill.Result {
+	passed := drill.Result{Name: "wipe", Verdict: verdict.Passed, Recovered: "it rejoined", Repair: 2 * time.Second}
+	warned := drill.Result{Name: "carry", Verdict: verdict.Passed, Facts: []string{warningPrefix +
+		"no update succeeded"}}
+	ended := func(v verdict.Verdict) drill.Result {
 		return drill.Result{Name: "d-" + string(v), Verdict: v, Reason: "why"}
 	}
-	skipped, broken := ended(drill.Skipped), ended(drill.Broken)
+	skipped, broken := ended(verdict.Skipped), ended(verdict.Error)
 	for name, c := range map[string]struct {
 		report drillReport
 		want   string
@@ -28,9 +30,10 @@ func TestVerdictOfAllDrills(t *testing.T) {
 			"PASSED: 1 of 1 drill passed on app. See the warnings. Not judged."},
 		"an interruption is no pass": {drillReport{Results: []drill.Result{passed}, NotRun: []string{"carry"}, Interrupted: true},
 			"UNDECIDED: 1 of 2 drills passed on app. Not run: carry. The command was interrupted."},
-		"an error outranks undecided": {drillReport{Results: []drill.Result{broken, ended(drill.Undecided)}},
+		"an error outranks undecided": {drillReport{Results: []drill.Result{broken, ended(verdict.Undecided)}},
 			"ERROR: 0 of 2 drills passed on app. Error in d-error. Undecided: d-undecided. Reason in d-error: why."},
-		"a violation outranks all": {drillReport{Results: []drill.Result{ended(drill.Violation), broken}, Interrupted: true},
+		"a violation outranks all": {drillReport{Results: []drill.Result{ended(verdict.Violation), broken},
+			Interrupted: true},
 			"VIOLATION: 0 of 2 drills passed on app. Violation in d-violation. Error in d-error. Reason in d-violation: why."},
 	} {
 		var out strings.Builder
@@ -43,7 +46,7 @@ func TestVerdictOfAllDrills(t *testing.T) {
 
 func TestUsersTextStaysText(t *testing.T) {
 	const text = "<img src=x>\nPASSED: forged"
-	r := drillReport{Subject: text, Results: []drill.Result{{Name: "wipe", Verdict: drill.Violation, Reason: text,
+	r := drillReport{Subject: text, Results: []drill.Result{{Name: "wipe", Verdict: verdict.Violation, Reason: text,
 		Destroyed: "a disk", Calls: []check.CallCount{{Method: text, Ended: "trapped", Calls: 1, Reason: text}}}}}
 	var out, page strings.Builder
 	r.PrintDrill(&out, &r.Results[0])

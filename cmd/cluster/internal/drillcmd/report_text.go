@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
@@ -79,6 +80,6 @@ func (r *drillReport) PrintSummary(w io.Writer, page string) error {
 }
 
 // printVerdict prints the last line of a command.
-func printVerdict(w io.Writer, v drill.Verdict, sentence string) error {
+func printVerdict(w io.Writer, v verdict.Verdict, sentence string) error {
 	return cli.Paint(w, fmt.Sprintf("%s: %s\n", strings.ToUpper(string(v)), strings.ReplaceAll(sentence, "\n", " ")))
 }

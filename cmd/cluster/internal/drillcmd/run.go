@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
@@ -104,19 +105,18 @@ func (o *drillOptions) finish(c *cobra.Command, r *drillReport) (err error) {
 	if !o.asJSON {
 		err = errors.Join(err, r.PrintSummary(w, page))
 	} else if err == nil && r.Interrupted {
-		return &cli.ExitError{Code: r.Verdict().Judgement().ExitCode(),
+		return &cli.ExitError{Code: r.Verdict().ExitCode(),
 			Err: errors.New("interrupted: the drills that follow were not run")}
 	}
 	return drillExit(r.Verdict(), err)
 }
 
 // drillExit returns the error that ends a command with the exit code of a verdict. err is a failure to report it.
-func drillExit(v drill.Verdict, err error) error {
-	code := v.Judgement().ExitCode()
+func drillExit(v verdict.Verdict, err error) error {
 	if err != nil {
-		code = testcmd.Worse(code, cli.ExitFault)
+		v = verdict.Worst(v, verdict.Error)
 	}
-	if code != cli.ExitOK {
+	if code := v.ExitCode(); code != cli.ExitOK {
 		return &cli.ExitError{Code: code, Err: err}
 	}
 	return nil

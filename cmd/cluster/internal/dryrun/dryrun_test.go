@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
@@ -138,7 +139,7 @@ const (
 // The shop's answers depend on the order of maps, on random numbers and on the clock, and so does its New.
 func TestIdenticalUpgradeChangesNothing(t *testing.T) {
 	report := rehearse(t, configOf(t, 1, ""))
-	expect(t, "verdict", report.Verdict, Succeeds)
+	expect(t, "verdict", report.Verdict, verdict.Succeeds)
 	expect(t, "fields", len(report.Fields), 0)
 	expect(t, "settings", slices.Concat(report.Overridden, report.Unset), nil)
 	expect(t, "gap in the settings", report.NewNotCompared, "")
@@ -190,7 +191,7 @@ func TestEditedUpgrade(t *testing.T) {
 	})
 
 	t.Run("updates", func(t *testing.T) {
-		expect(t, "verdict", report.Verdict, Undecided)
+		expect(t, "verdict", report.Verdict, verdict.Undecided)
 		expect(t, "not compared", report.NotCompared, nil)
 		expectMethods(t, report.Updates, map[string]string{
 			"Pay":      `Pay\(.*"acme".*\):  → panic: assignment to entry in nil map.*`,

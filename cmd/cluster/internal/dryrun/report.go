@@ -3,32 +3,20 @@ package dryrun
 import (
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/node/preflight"
-)
-
-// Verdict is the outcome of a rehearsal.
-type Verdict string
-
-const (
-	// Succeeds means that the upgrade has succeeded, and the report has all changed fields.
-	Succeeds Verdict = "succeeds"
-	// Refused means that the upgrade has failed or runs a risk, and would leave the program as it is.
-	Refused Verdict = "refused"
-	// Breaks means that the upgrade has succeeded, and a property is newly false, or an answer has changed under
-	// Config.FailOnAnswers.
-	Breaks Verdict = "breaks"
-	// Undecided means that the upgrade has succeeded, but not all its effects are known, or an added field may be the
-	// cause of a new panic.
-	Undecided Verdict = "undecided"
 )
 
 // Report describes a rehearsal.
 type Report struct {
 	Name string `json:"name"`
 	// Round is the newest round in the copied state.
-	Round   uint64  `json:"round"`
-	Verdict Verdict `json:"verdict"`
+	Round uint64 `json:"round"`
+	// Verdict is Succeeds, Refused, Breaks or Undecided. A changed answer counts as Breaks only under
+	// Config.FailOnAnswers. Undecided means that the upgrade has succeeded, but not all its effects are known, or an
+	// added field may be the cause of a new panic.
+	Verdict verdict.Verdict `json:"verdict"`
 	// Refusal says why the upgrade has failed.
 	Refusal string `json:"refusal,omitempty"`
 	// Risks has the leader's reasons to refuse it. The rest of the report describes the upgrade if they are accepted.
@@ -146,14 +134,14 @@ func (r *Report) ChangedAnswers() (names []string) {
 	return names
 }
 
-func (r *Report) decide(failsOnAnswers bool) Verdict {
+func (r *Report) decide(failsOnAnswers bool) verdict.Verdict {
 	switch {
 	case r.Refusal != "", len(r.Risks) > 0:
-		return Refused
+		return verdict.Refused
 	case slices.ContainsFunc(r.Properties, Property.IsNewlyFalse), failsOnAnswers && len(r.ChangedAnswers()) > 0:
-		return Breaks
+		return verdict.Breaks
 	case len(r.NotCompared) > 0, len(r.Suspects()) > 0:
-		return Undecided
+		return verdict.Undecided
 	}
-	return Succeeds
+	return verdict.Succeeds
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
@@ -70,8 +71,8 @@ func (s *NativeRun) CheckRace() error {
 func (m *merger) requireRace() {
 	m.outcome.requireChecks(fsmcheck.Options{Race: true})
 	why := cmp.Or(m.obstacle, cmp.Or(m.outcome.whyUndecided()...))
-	if why != "" && m.result.Verdict == runner.Held {
-		m.result.Conclude(runner.Undecided, runner.Say("--race has no verdict on %s: %s", m.app.Name, why))
+	if why != "" && m.result.Verdict == verdict.Held {
+		m.result.Conclude(verdict.Undecided, runner.Say("--race has no verdict on %s: %s", m.app.Name, why))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
@@ -37,7 +38,7 @@ func TestSavedFindingSetsOnlyTheOptionsThatItNeeds(t *testing.T) {
 
 func TestRequestedCheckThatJudgedNothingIsNoPass(t *testing.T) {
 	for _, asked := range []fsmcheck.Options{{Race: true}, {FailOnDiskErrors: true}} {
-		for count, want := range []runner.Verdict{runner.Undecided, runner.Held} {
+		for count, want := range []verdict.Verdict{verdict.Undecided, verdict.Held} {
 			o := Outcome{Stats: fsmcheck.Stats{Entries: 1, Raced: count, FailedWrites: count}}
 			o.requireChecks(asked)
 			if r := o.Report(); r.Verdict != want {
@@ -47,12 +48,12 @@ func TestRequestedCheckThatJudgedNothingIsNoPass(t *testing.T) {
 	}
 
 	for obstacle, want := range map[string]string{"": noRacedLog, "the native build failed": "build failed"} {
-		r := &runner.Result{Verdict: runner.Held}
+		r := &runner.Result{Verdict: verdict.Held}
 		m := newMerger(r, Outcome{Stats: judged})
 		m.obstacle = obstacle
 		m.addSearch(false)
 		m.requireRace()
-		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary, want) {
+		if r.Verdict != verdict.Undecided || !strings.Contains(r.Summary, want) {
 			t.Errorf("got %s: %s", r.Verdict, r.Summary)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
@@ -58,8 +59,8 @@ func (m *merger) addSearch(keepGoing bool) {
 	}
 
 	r.Interrupted = r.Interrupted || o.Interrupted
-	if o.Interrupted && r.Verdict == runner.Held {
-		r.Conclude(runner.Undecided, runner.Say("interrupted after %s without a violation",
+	if o.Interrupted && r.Verdict == verdict.Held {
+		r.Conclude(verdict.Undecided, runner.Say("interrupted after %s without a violation",
 			display.Count(r.Steps, "step")))
 	}
 
@@ -155,13 +156,13 @@ func (m *merger) addReplay() *runner.Result {
 	m.addFailures(own.Violations, own.Warnings)
 	m.addJudgeNotes()
 	m.addCause()
-	if own.Verdict != runner.Undecided {
+	if own.Verdict != verdict.Undecided {
 		r.AddNativeRun(m.sentence(), nil)
 		return r
 	}
 
-	if r.Verdict == runner.Held {
-		r.Conclude(runner.Undecided, own.Clauses)
+	if r.Verdict == verdict.Held {
+		r.Conclude(verdict.Undecided, own.Clauses)
 	}
 	r.AddUntried(own.Summary)
 	return r
@@ -178,7 +179,7 @@ func (m *merger) addFailures(violations, warnings []*runner.Failure) {
 	m.nameCreation(slices.Concat(violations, warnings))
 	r.Warnings = append(r.Warnings, warnings...)
 	r.Violations = append(r.Violations, violations...)
-	if len(violations) > 0 && r.Verdict != runner.Violation {
+	if len(violations) > 0 && r.Verdict != verdict.Violation {
 		r.ConcludeViolation(violations[0])
 	}
 }

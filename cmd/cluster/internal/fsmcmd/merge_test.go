@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
@@ -46,32 +47,32 @@ func TestNativeRunOnlyAdds(t *testing.T) {
 		// want has the numbers of violations and warnings, and the verdict. text is in the summary.
 		want, text string
 	}{
-		{name: "both hold", module: runner.Result{Verdict: runner.Held},
+		{name: "both hold", module: runner.Result{Verdict: verdict.Held},
 			native: Outcome{Result: fsmcheck.Result{Caveats: []string{"local by a directive: a", "no large state"},
 				MinorCaveats: []string{"local by a directive: a"}}},
 			want: "0 0 held", text: ". kv also ran natively, on 2 logs, but no large state"},
-		{name: "no build", module: runner.Result{Verdict: runner.Held}, obstacle: "the native build failed",
+		{name: "no build", module: runner.Result{Verdict: verdict.Held}, obstacle: "the native build failed",
 			want: "0 0 held", text: "large states were not tried (the native build failed)"},
-		{name: "undecided judge", module: runner.Result{Verdict: runner.Held},
+		{name: "undecided judge", module: runner.Result{Verdict: verdict.Held},
 			native: Outcome{Result: fsmcheck.Result{Undecided: []string{"most logs were lost: Apply hangs"}}},
 			want:   "0 0 held", text: "were not tried (most logs were lost)"},
-		{name: "interrupt", module: runner.Result{Verdict: runner.Held}, native: Outcome{Interrupted: true},
+		{name: "interrupt", module: runner.Result{Verdict: verdict.Held}, native: Outcome{Interrupted: true},
 			obstacle: "interrupted", want: "0 0 undecided", text: "interrupted after"},
-		{name: "violation over undecided", module: runner.Result{Verdict: runner.Undecided},
+		{name: "violation over undecided", module: runner.Result{Verdict: verdict.Undecided},
 			native: Outcome{Result: fsmcheck.Result{Violations: clock}},
 			want:   "1 0 violation", text: "Apply reads the clock"},
-		{name: "known violation", module: runner.Result{Verdict: runner.Violation, Violations: clockOfModule},
+		{name: "known violation", module: runner.Result{Verdict: verdict.Violation, Violations: clockOfModule},
 			native: Outcome{Result: fsmcheck.Result{Violations: clock}}, want: "1 0 violation"},
-		{name: "violation with the name of a warning", module: runner.Result{Verdict: runner.Held,
+		{name: "violation with the name of a warning", module: runner.Result{Verdict: verdict.Held,
 			Warnings: []*runner.Failure{{Canister: "kv", Findings: names(accept.Clock, "a")}}},
 			native: Outcome{Result: fsmcheck.Result{Violations: clock}}, want: "1 0 violation", text: "reads the clock"},
-		{name: "known panic", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+		{name: "known panic", module: runner.Result{Verdict: verdict.Held, Warnings: panicOfModule()},
 			native: Outcome{Result: fsmcheck.Result{Warnings: panics}}, want: "0 1 held"},
-		{name: "second panic in a function", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+		{name: "second panic in a function", module: runner.Result{Verdict: verdict.Held, Warnings: panicOfModule()},
 			native: Outcome{Result: fsmcheck.Result{Warnings: panicAt(accept.Panic, "kv/a.go:9")}}, want: "0 2 held"},
-		{name: "overtaken entry", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+		{name: "overtaken entry", module: runner.Result{Verdict: verdict.Held, Warnings: panicOfModule()},
 			native: Outcome{Result: fsmcheck.Result{Violations: panicAt(accept.Overtaken, "")}}, want: "1 0 violation"},
-		{name: "panic as a violation", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+		{name: "panic as a violation", module: runner.Result{Verdict: verdict.Held, Warnings: panicOfModule()},
 			native: Outcome{Result: fsmcheck.Result{Violations: panics}}, want: "1 0 violation", text: "Apply panics"},
 	} {
 		c.native.Stats = judged
@@ -89,14 +90,14 @@ func TestNativeRunOnlyAdds(t *testing.T) {
 }
 
 func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
-	for _, before := range []*runner.Result{nil, {Verdict: runner.Held}} {
+	for _, before := range []*runner.Result{nil, {Verdict: verdict.Held}} {
 		m := newMerger(before, Outcome{})
 		m.files = 1
 		m.obstacle = "the native build failed"
 		m.cause = errors.New("undefined: raft.FSM")
 
 		r := m.addReplay()
-		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary, "1 log of kv could not be replayed") ||
+		if r.Verdict != verdict.Undecided || !strings.Contains(r.Summary, "1 log of kv could not be replayed") ||
 			!strings.Contains(fmt.Sprint(r.Notes), "undefined: raft.FSM") {
 			t.Errorf("got %s: %s, %q", r.Verdict, r.Summary, r.Notes)
 		}
@@ -104,7 +105,7 @@ func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
 }
 
 func TestShardsNoticeHasTheCaveats(t *testing.T) {
-	r := &runner.Result{Verdict: runner.Held}
+	r := &runner.Result{Verdict: verdict.Held}
 	newMerger(r, Outcome{Stats: judged, Caveats: []string{"no large state"}}).addSearch(false)
 	if got := r.NativeRunNotice(); got != "kv also ran natively, but no large state" {
 		t.Errorf("got %q", got)
@@ -114,7 +115,7 @@ func TestShardsNoticeHasTheCaveats(t *testing.T) {
 func TestVerdictHasWhatTheNativeBuildLeftOut(t *testing.T) {
 	o := Outcome{Stats: judged}
 	o.addBuild(&fsmbuild.Built{Warnings: []string{"no getters"}, Caveats: []string{"no variables"}})
-	r := &runner.Result{Verdict: runner.Held}
+	r := &runner.Result{Verdict: verdict.Held}
 	newMerger(r, o).addSearch(false)
 
 	if !strings.Contains(r.Summary, "but no variables, and the build gave 1 warning") ||
@@ -130,7 +131,7 @@ func TestTheJudgesNotesAccompanyEveryVerdict(t *testing.T) {
 		var o Outcome
 		o.add(&result)
 
-		ofModule := &runner.Result{Verdict: runner.Held}
+		ofModule := &runner.Result{Verdict: verdict.Held}
 		newMerger(ofModule, o).addSearch(false)
 		for _, r := range []*runner.Result{o.Report(), ofModule} {
 			if strings.Count(fmt.Sprint(r.Notes), "Apply is slow") != 1 {
@@ -152,7 +153,7 @@ func TestNativeRunAddsEveryDifferenceInMemory(t *testing.T) {
 	var o Outcome
 	o.add(&fsmcheck.Result{Violations: []*fsmcheck.Violation{in("T.a", accept.Lost), in("replies", 0), in("rows", 0)}})
 	o.add(&fsmcheck.Result{Violations: []*fsmcheck.Violation{in("T.a", accept.Kept), in("T.b", accept.Lost)}})
-	r := &runner.Result{Verdict: runner.Held}
+	r := &runner.Result{Verdict: verdict.Held}
 	newMerger(r, o).addSearch(false)
 
 	var got []accept.Finding

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -39,7 +40,7 @@ func TestBrokenLogInACorpusIsReportedWithItsLine(t *testing.T) {
 		t.Fatalf("took %q", taken)
 	}
 
-	r := s.Add(nil, &runner.Result{Verdict: runner.Held})
+	r := s.Add(nil, &runner.Result{Verdict: verdict.Held})
 	if !strings.Contains(r.Summary, "1 of 1 files of the corpus could not be run") ||
 		!strings.Contains(strings.Join(r.Notes, "\n"), "log.txt:2") {
 		t.Errorf("got %q, %q", r.Summary, r.Notes)

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
@@ -45,10 +46,10 @@ func (o *Outcome) Report() *runner.Result {
 		r.ConcludeViolation(r.Violations[0])
 		remarks = slices.Concat(undecided, o.Caveats)
 	case len(undecided) > 0:
-		r.Conclude(runner.Undecided, runner.Clauses(runner.Reason, undecided...))
+		r.Conclude(verdict.Undecided, runner.Clauses(runner.Reason, undecided...))
 		remarks = o.Caveats
 	default:
-		r.Conclude(runner.Held, o.heldSummary())
+		r.Conclude(verdict.Held, o.heldSummary())
 	}
 
 	notes := slices.Clone(o.notes)
@@ -59,7 +60,7 @@ func (o *Outcome) Report() *runner.Result {
 	if r.HasFullCounts() && !o.isReplay {
 		notes = append(notes, o.kindNotes()...)
 	}
-	if o.LogNote != "" && (r.Verdict != runner.Held || len(r.Warnings) > 0) {
+	if o.LogNote != "" && (r.Verdict != verdict.Held || len(r.Warnings) > 0) {
 		notes = append(notes, o.LogNote)
 	}
 
@@ -295,7 +296,7 @@ func AddToShard(s *campaign.Summary, r *runner.Result) {
 	s.NotGenerated = r.NotGenerated
 
 	s.Notice = ""
-	if r.Verdict == runner.Held {
+	if r.Verdict == verdict.Held {
 		s.Notice = fmt.Sprintf("In shard %s, %s.", s.Shard, r.Summary)
 	} else if notice := r.NativeRunNotice(); notice != "" {
 		s.Notice = fmt.Sprintf("In shard %s, %s.", s.Shard, notice)

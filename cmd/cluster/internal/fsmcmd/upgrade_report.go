@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -36,7 +37,7 @@ func (u *upgradeRun) addFailures(r *runner.Result) {
 	}
 
 	// The summary of the other checks has their caveats, which would be lost with it.
-	if r.Verdict != runner.Violation {
+	if r.Verdict != verdict.Violation {
 		r.Notes = append(r.Notes, "note: apart from the upgrade, "+r.Terms.Render(r.Wording()))
 	}
 	r.ConcludeViolation(violations[0])
@@ -49,24 +50,24 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 
 	switch reasons := o.whyUndecided(); {
 	case len(o.Violations) > 0:
-		v.Verdict = runner.Violation
+		v.Verdict = verdict.Violation
 		v.Clauses = runner.Say("%s has %s", subject, display.Count(uint64(len(o.Violations)), "violation"))
 	case !u.isJudged:
-		v.Verdict = runner.NotTried
+		v.Verdict = verdict.NotTried
 		need := u.whyNeeded()
 		if need != "" {
-			v.Verdict = runner.Undecided
+			v.Verdict = verdict.Undecided
 		}
 		v.Clauses = runner.Say("no old snapshot was tried in %s (%s)%s", subject, u.obstacle, need)
 		if !o.isReplay {
 			v.Obstacle = display.OneLine(u.obstacle)
 		}
 	case len(reasons) > 0:
-		v.Verdict = runner.Undecided
+		v.Verdict = verdict.Undecided
 		v.Clauses = runner.Say("%s is undecided: %s", subject, reasons[0]).
 			And(runner.Clauses(runner.Reason, reasons[1:]...))
 	default:
-		v.Verdict = runner.Held
+		v.Verdict = verdict.Held
 		data := "snapshots and logs"
 		if o.HasOnlyOldLogs {
 			data = "logs"
@@ -78,10 +79,10 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 		v.Clauses = v.Clauses.And(runner.Clauses(runner.Caveat, o.Caveats...))
 	}
 
-	if v.Verdict != runner.Held && len(o.Warnings) > 0 {
+	if v.Verdict != verdict.Held && len(o.Warnings) > 0 {
 		v.Clauses = v.Clauses.And(runner.Say("it also has %s", u.warningSummary()))
 	}
-	if v.Verdict == runner.Undecided && u.creationAdvice != "" && !o.Interrupted {
+	if v.Verdict == verdict.Undecided && u.creationAdvice != "" && !o.Interrupted {
 		v.Clauses = v.Clauses.Then("The old machine may lack the setup of the new one").Then("%s", u.creationAdvice)
 	}
 	return v
@@ -124,23 +125,23 @@ func (u *upgradeRun) warningSummary() string {
 func (u *upgradeRun) notes() []string {
 	o := &u.outcome
 	notes := slices.Clone(o.notes)
-	verdict := u.verdict().Verdict
+	result := u.verdict().Verdict
 
 	var clauses []string
 	if u.cause != nil {
 		clauses = append(clauses, strings.Join(strings.Fields(u.cause.Error()), " "))
 	}
-	if verdict == runner.Violation {
+	if result == verdict.Violation {
 		clauses = append(clauses, o.Undecided...)
 	}
-	if verdict != runner.Held {
+	if result != verdict.Held {
 		clauses = append(clauses, o.Caveats...)
 	}
 	for _, clause := range clauses {
 		notes = append(notes, "note: the upgrade of "+o.Name+": "+clause)
 	}
 
-	if o.LogNote != "" && (verdict != runner.Held || len(o.Warnings) > 0) {
+	if o.LogNote != "" && (result != verdict.Held || len(o.Warnings) > 0) {
 		notes = append(notes, o.LogNote)
 	}
 	return notes

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/logfile"
@@ -26,26 +27,27 @@ func TestUpgradeHasItsOwnVerdict(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		upgrade, others fsmcheck.Result
-		want            runner.Verdict
+		want            verdict.Verdict
 		summary, note   string
 	}{
-		{name: "both hold", upgrade: fsmcheck.Result{Notes: []string{"old nodes refuse \x1b"}}, want: runner.Held,
+		{name: "both hold", upgrade: fsmcheck.Result{Notes: []string{"old nodes refuse \x1b"}}, want: verdict.Held,
 			summary: ". The upgrade of kv from ./old held with old snapshots", note: `note: old nodes refuse \x1b`},
-		{name: "caveat", upgrade: fsmcheck.Result{Caveats: []string{"no tests"}}, want: runner.Held,
+		{name: "caveat", upgrade: fsmcheck.Result{Caveats: []string{"no tests"}}, want: verdict.Held,
 			summary: "steps, but no tests"},
-		{name: "warnings", upgrade: fsmcheck.Result{Warnings: warnings}, want: runner.Held,
+		{name: "warnings", upgrade: fsmcheck.Result{Warnings: warnings}, want: verdict.Held,
 			summary: "but it has 4 warnings (a panic; a; b; and 1 more)"},
 		{name: "undecided with a warning", upgrade: fsmcheck.Result{Undecided: open.Undecided, Warnings: warnings[3:]},
-			want: runner.Undecided, summary: "; it also has 1 warning (a panic)"},
-		{name: "undecided", upgrade: open, want: runner.Undecided, summary: "./old is undecided: no entry succeeded",
+			want: verdict.Undecided, summary: "; it also has 1 warning (a panic)"},
+		{name: "undecided", upgrade: open, want: verdict.Undecided, summary: "./old is undecided: no entry succeeded",
 			note: "apart from the upgrade, no check failed"},
-		{name: "others undecided", others: open, want: runner.Undecided, note: "from ./old held"},
-		{name: "other violation", others: clock, want: runner.Violation, summary: "clock", note: "from ./old held"},
-		{name: "undecided and other violation", upgrade: open, others: clock, want: runner.Violation,
+		{name: "others undecided", others: open, want: verdict.Undecided, note: "from ./old held"},
+		{name: "other violation", others: clock, want: verdict.Violation, summary: "clock", note: "from ./old held"},
+		{name: "undecided and other violation", upgrade: open, others: clock, want: verdict.Violation,
 			note: "./old is undecided"},
-		{name: "violation", upgrade: lost, others: fsmcheck.Result{Caveats: []string{"no kills"}}, want: runner.Violation,
+		{name: "violation", upgrade: lost, others: fsmcheck.Result{Caveats: []string{"no kills"}},
+			want:    verdict.Violation,
 			summary: "values are lost", note: "apart from the upgrade, no check failed in 5 steps, but no kills"},
-		{name: "both fail", upgrade: lost, others: clock, want: runner.Violation, summary: "values are lost"},
+		{name: "both fail", upgrade: lost, others: clock, want: verdict.Violation, summary: "values are lost"},
 	} {
 		c.upgrade.Stats = judged
 		c.others.Stats = judged
@@ -70,17 +72,17 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 		old           application.OldVersion
 		failOn        sequence.Set[sequence.Problem]
 		isCopyRefused bool
-		want          runner.Verdict
+		want          verdict.Verdict
 		why           string
 	}{
-		{name: "new file", old: application.OldVersion{Path: "."}, want: runner.Held, why: noSource},
-		{name: "file", old: application.OldVersion{Path: "old.wasm"}, want: runner.Held, why: noSource},
-		{name: "rollback", old: application.OldVersion{Path: "."}, failOn: rollback, want: runner.Undecided},
-		{name: "differences", old: application.OldVersion{Path: "."}, want: runner.Undecided,
+		{name: "new file", old: application.OldVersion{Path: "."}, want: verdict.Held, why: noSource},
+		{name: "file", old: application.OldVersion{Path: "old.wasm"}, want: verdict.Held, why: noSource},
+		{name: "rollback", old: application.OldVersion{Path: "."}, failOn: rollback, want: verdict.Undecided},
+		{name: "differences", old: application.OldVersion{Path: "."}, want: verdict.Undecided,
 			failOn: []sequence.Problem{ProblemUpgradeDifferences}, why: "--fail-on upgrade-differences judged nothing"},
-		{name: "no copy either", old: application.OldVersion{Path: "."}, isCopyRefused: true, want: runner.Undecided},
+		{name: "no copy either", old: application.OldVersion{Path: "."}, isCopyRefused: true, want: verdict.Undecided},
 		{name: "no module either", old: application.OldVersion{Path: ".", Unbuilt: errors.New("cgo")},
-			want: runner.Undecided},
+			want: verdict.Undecided},
 	} {
 		s := newNativeRun("kv")
 		if err := s.SetUpgrades(application.OldVersions{"kv": &c.old}, c.failOn); err != nil {
@@ -88,7 +90,7 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 		}
 		s.upgrades["kv"].isCopyRefused = c.isCopyRefused
 
-		r := s.Add(nil, &runner.Result{Verdict: runner.Held})
+		r := s.Add(nil, &runner.Result{Verdict: verdict.Held})
 		_, rest, says := strings.Cut(strings.ToLower(r.Summary), "no old snapshot was tried")
 		if r.Verdict != c.want || !says || !strings.Contains(rest, c.why) || r.FSMUpgrades[0].Obstacle == "" {
 			t.Errorf("%s: got %s: %s", c.name, r.Verdict, r.Summary)
@@ -101,9 +103,9 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 }
 
 func TestUndecidedUpgradeOfAModule(t *testing.T) {
-	for want, others := range map[runner.Verdict]fsmcheck.Result{
-		runner.Undecided: {Stats: judged},
-		runner.NotTried:  {Undecided: []string{"Apply hangs"}, Stats: fsmcheck.Stats{Lost: 3}},
+	for want, others := range map[verdict.Verdict]fsmcheck.Result{
+		verdict.Undecided: {Stats: judged},
+		verdict.NotTried:  {Undecided: []string{"Apply hangs"}, Stats: fsmcheck.Stats{Lost: 3}},
 	} {
 		s := newNativeRun("kv")
 		if err := s.SetUpgrades(application.OldVersions{"kv": {Path: "."}}, nil); err != nil {
@@ -121,7 +123,7 @@ func TestUndecidedUpgradeOfAModule(t *testing.T) {
 
 		s.NoUnitTests = true
 		s.endUpgrade(newMerger(nil, Outcome{Result: others}))
-		if got := u.verdict(); got.Verdict != runner.NotTried {
+		if got := u.verdict(); got.Verdict != verdict.NotTried {
 			t.Errorf("with --no-unit-tests: got %+v", got)
 		}
 	}
@@ -143,7 +145,7 @@ func TestDirectiveOfAnUpgradeIsStaleOnlyAfterOne(t *testing.T) {
 		t.Errorf("without an upgrade: %q", got)
 	}
 
-	r.FSMUpgrades = []runner.FSMUpgrade{{Verdict: runner.Held}}
+	r.FSMUpgrades = []runner.FSMUpgrade{{Verdict: verdict.Held}}
 	if got := r.CountAccepted(true); !strings.Contains(got, "nothing matches") {
 		t.Errorf("with an upgrade: %q", got)
 	}
@@ -159,7 +161,7 @@ func TestCorpusSkipsAnUpgradeWithoutTheOldVersion(t *testing.T) {
 		t.Errorf("read %v, %v", files, err)
 	}
 
-	for _, r := range []*runner.Result{s.Add(nil, &runner.Result{Verdict: runner.Held}), native.outcome.Report()} {
+	for _, r := range []*runner.Result{s.Add(nil, &runner.Result{Verdict: verdict.Held}), native.outcome.Report()} {
 		if r.CorpusFiles.NotRunnable != 1 || !strings.Contains(strings.Join(r.Notes, "\n"), needsOldVersion) {
 			t.Errorf("got %+v, %q", r.CorpusFiles, r.Notes)
 		}

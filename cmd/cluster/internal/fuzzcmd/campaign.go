@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -25,7 +25,8 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	if s.State = campaign.Finished; r.Interrupted {
 		s.State = campaign.Interrupted
 	}
-	s.Runs[fuzzJudgement(r.Verdict)], s.Steps = 1, r.Steps
+	s.Runs.Add(r.Verdict)
+	s.Steps = r.Steps
 	s.Marks, s.Struck = map[history.MarkName]uint64{}, map[string]uint64{}
 	for _, fault := range sequence.Faults {
 		if !f.cfg.Off.Has(fault) {
@@ -54,8 +55,8 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	if report != "" {
 		search.Report = filepath.Base(report)
 	}
-	if r.Verdict == runner.Undecided {
-		s.AddFinding(wording.Words("the search was undecided"), r.Wording(), check.Undecided, search)
+	if r.Verdict == verdict.Undecided {
+		s.AddFinding(wording.Words("the search was undecided"), r.Wording(), verdict.Undecided, search)
 	}
 	for _, v := range r.Violations {
 		e := search
@@ -68,7 +69,7 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 			sentence = wording.Format("%s (%s)", sentence, wording.Verbatim(v.Field.Name+": "+v.Differences()))
 		}
 		if v.Confirmed {
-			s.AddFinding(ViolationName(v), sentence, check.Violated, e)
+			s.AddFinding(ViolationName(v), sentence, verdict.Violation, e)
 		}
 	}
 }
@@ -88,15 +89,4 @@ func ViolationName(v *runner.Failure) wording.Text {
 		return wording.Format("%s (%s)", wording.Verbatim(v.Key), v.Problem)
 	}
 	return wording.Format("%s (%s)", v.SubjectWording(), v.Problem)
-}
-
-// fuzzJudgement converts the verdict of a search.
-func fuzzJudgement(v runner.Verdict) check.Judgement {
-	switch v {
-	case runner.Held:
-		return check.Agreed
-	case runner.Violation:
-		return check.Violated
-	}
-	return check.Undecided
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/story"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
@@ -23,7 +24,7 @@ func gateFailure(name string, check accept.Check, shapes accept.Shapes) *runner.
 }
 
 func gateResult(failures ...*runner.Failure) *runner.Result {
-	r := &runner.Result{Verdict: runner.Violation, WithoutModule: true, IsOfTest: true, Violations: failures}
+	r := &runner.Result{Verdict: verdict.Violation, WithoutModule: true, IsOfTest: true, Violations: failures}
 	r.Arrange()
 	return r
 }
@@ -123,14 +124,14 @@ func TestALongFindingIsAbridgedOnlyWithAReport(t *testing.T) {
 	for name, r := range map[string]*runner.Result{
 		"violation":    gateResult(f),
 		"with a table": gateResult(f, gateFailure("Gate.a", accept.Restore, accept.Lost)),
-		"warning":      {Verdict: runner.Held, WithoutModule: true, Warnings: []*runner.Failure{f}},
+		"warning":      {Verdict: verdict.Held, WithoutModule: true, Warnings: []*runner.Failure{f}},
 	} {
 		text := fuzzText(io.Discard, r, "r.html")
 		finding, rest, _ := strings.Cut(strings.TrimSpace(text), "\n\n")
 		if strings.Count(finding, "\n")+1 != findingLines {
 			t.Errorf("%s: want %d lines:\n%s", name, findingLines, finding)
 		}
-		if r.Verdict == runner.Violation && strings.Count(rest, "//lockstep:accept Restore: table") != n {
+		if r.Verdict == verdict.Violation && strings.Count(rest, "//lockstep:accept Restore: table") != n {
 			t.Errorf("%s: want each directive once:\n%s", name, rest)
 		}
 		if text := fuzzText(io.Discard, r, ""); strings.Count(text, "Apply()") != n {

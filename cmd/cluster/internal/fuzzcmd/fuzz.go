@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -331,7 +332,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 	}
 	result = nativeRun.Add(c, result)
 	out.phases.End()
-	if err := nativeRun.UnusableOld(); err != nil && result.Verdict != runner.Violation {
+	if err := nativeRun.UnusableOld(); err != nil && result.Verdict != verdict.Violation {
 		return err
 	}
 

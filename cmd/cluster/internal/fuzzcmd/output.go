@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
@@ -182,7 +183,7 @@ func (f *fuzzOutput) end(r *runner.Result) error {
 	fsmcmd.AddReaders(f.c, r, application.PackageDirs(f.o.own.Modules))
 	cli.SetStep(f.c, "")
 	accepted := r.CountAccepted(f.isWholeSearch(r))
-	if r.HasMachine() && r.Verdict == runner.Held && r.Replays == nil {
+	if r.HasMachine() && r.Verdict == verdict.Held && r.Replays == nil {
 		r.Notes = append(r.Notes, serverNote)
 	}
 
@@ -197,7 +198,7 @@ func (f *fuzzOutput) end(r *runner.Result) error {
 	} else {
 		err = cli.Paint(f.c.OutOrStdout(), fuzzText(f.c.OutOrStdout(), r, report))
 	}
-	code := fuzzJudgement(r.Verdict).ExitCode()
+	code := r.Verdict.ExitCode()
 	if err = errors.Join(err, saveErr); code == cli.ExitOK {
 		return err
 	}
@@ -206,7 +207,7 @@ func (f *fuzzOutput) end(r *runner.Result) error {
 
 // junitCases returns a case for each violation. Without one, the search or the replay is the only case.
 func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
-	whole := junit.Case{Name: "search", Status: junit.Status(fuzzJudgement(r.Verdict)),
+	whole := junit.Case{Name: "search", Status: r.Verdict,
 		Message: r.Terms.Render(r.Wording()), Took: time.Duration(r.Seconds * float64(time.Second)),
 		Again: searchCommand(f.c, r)}
 	if len(f.o.replays) > 0 {
@@ -218,10 +219,10 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 			details = append(rowLines(v, v.Field.Name, ""), details...)
 		}
 
-		c := junit.Case{Name: r.Terms.Render(ViolationName(v)), Status: junit.Violation,
+		c := junit.Case{Name: r.Terms.Render(ViolationName(v)), Status: verdict.Violation,
 			Message: r.Terms.Render(v.Wording()), Details: strings.Join(details, "\n"), Again: v.Again}
 		if !v.Confirmed {
-			c.Status, c.Message = junit.Undecided, c.Message+", but that did not repeat"
+			c.Status, c.Message = verdict.Undecided, c.Message+", but that did not repeat"
 		}
 		if v.File == "" { // it could not be saved
 			c.Again = whole.Again
@@ -346,7 +347,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	for _, note := range notes {
 		line("%s", r.Terms.Render(r.NoteWording(note)))
 	}
-	if r.Verdict != runner.Violation {
+	if r.Verdict != verdict.Violation {
 		b.WriteString(propertyHint(r))
 		if r.Outline != "" {
 			for text := range strings.SplitSeq("\nThe raft.FSM was not tested, but "+r.Outline, "\n") {
@@ -354,7 +355,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			}
 		}
 	}
-	if r.Verdict != runner.Violation && !isShort {
+	if r.Verdict != verdict.Violation && !isShort {
 		summary := r.Wording()
 		if cli.NewScreen(out).Terminal {
 			summary = r.Headline()
@@ -378,7 +379,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 // coverageText returns the lines that say how far a search has got.
 func coverageText(r *runner.Result) (text string) {
 	// Only the search's own steps count towards coverage. A recorded sequence may fail before the first of them.
-	if r.Verdict == runner.Violation && (r.Steps == 0 || r.WithoutModule && !r.HasFullCounts()) {
+	if r.Verdict == verdict.Violation && (r.Steps == 0 || r.WithoutModule && !r.HasFullCounts()) {
 		return ""
 	}
 
@@ -401,7 +402,7 @@ func coverageText(r *runner.Result) (text string) {
 // splitUpgradeVerdicts returns a paragraph for the verdict on each upgrade if r is a violation, and the notes that do
 // not repeat one. No paragraph begins with the word of a verdict, since scripts count those.
 func splitUpgradeVerdicts(r *runner.Result) (notes []string, paragraphs string) {
-	if r.Verdict != runner.Violation {
+	if r.Verdict != verdict.Violation {
 		return r.Notes, ""
 	}
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
@@ -37,7 +38,7 @@ func TestFuzzTextShowsWarnings(t *testing.T) {
 func TestFuzzTextHasNoCoverageBeforeTheFirstStep(t *testing.T) {
 	app := runner.CanisterResult{Name: "app", Statements: &runner.StatementCoverage{Reached: 1, Total: 9}}
 	for steps, want := range map[uint64]bool{0: false, 1: true} {
-		r := &runner.Result{Verdict: runner.Violation, Steps: steps, Canisters: []runner.CanisterResult{app}}
+		r := &runner.Result{Verdict: verdict.Violation, Steps: steps, Canisters: []runner.CanisterResult{app}}
 		if got := fuzzText(io.Discard, r, ""); strings.Contains(got, "statements reached") != want {
 			t.Errorf("after %d steps:\n%s", steps, got)
 		}
@@ -77,7 +78,7 @@ func TestFuzzTextSaysHowToStateAProperty(t *testing.T) {
 		{name: "a Go package with one", terms: goterms.Terms{"app": {}}, properties: make([]runner.NamedCounts, 1)},
 		{name: "another module"},
 	} {
-		r := &runner.Result{Verdict: runner.Held, Terms: tc.terms,
+		r := &runner.Result{Verdict: verdict.Held, Terms: tc.terms,
 			Canisters: []runner.CanisterResult{{Name: "app", Properties: tc.properties}}}
 		if got := fuzzText(io.Discard, r, ""); strings.Contains(got, "starts with Invariant") != tc.want {
 			t.Errorf("%s:\n%s", tc.name, got)
@@ -98,8 +99,8 @@ func TestAShardAmongOthersIsNoWholeSearch(t *testing.T) {
 
 func TestFuzzTextEndsWithTheUpgradeAfterViolations(t *testing.T) {
 	const summary = "the upgrade of kv held"
-	r := &runner.Result{Verdict: runner.Violation, Violations: []*runner.Failure{{Confirmed: true}}}
-	r.AddFSMUpgrades([]runner.FSMUpgrade{{Verdict: runner.Held, Clauses: runner.Say(summary)}})
+	r := &runner.Result{Verdict: verdict.Violation, Violations: []*runner.Failure{{Confirmed: true}}}
+	r.AddFSMUpgrades([]runner.FSMUpgrade{{Verdict: verdict.Held, Clauses: runner.Say(summary)}})
 
 	got := fuzzText(io.Discard, r, "r.html")
 	if !strings.HasSuffix(got, "\n\nupgrade: "+summary+"\n\nreport r.html\n") || strings.Count(got, summary) != 1 {

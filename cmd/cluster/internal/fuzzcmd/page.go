@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -29,7 +30,7 @@ var (
 
 var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"count":     func(n uint64) string { return display.Count(n, "") },
-	"upper":     func(v runner.Verdict) string { return strings.ToUpper(string(v)) },
+	"upper":     func(v verdict.Verdict) string { return strings.ToUpper(string(v)) },
 	"percent":   func(part, whole int) int { return 100 * part / max(whole, 1) },
 	"lines":     func(lines []string) string { return strings.Join(display.Abridged(lines, maxPageLines), "\n") },
 	"allLines":  func(lines []string) string { return strings.Join(lines, "\n") },
@@ -54,7 +55,7 @@ const openFiles = 3
 // writePage writes r to w as an HTML page.
 func writePage(w io.Writer, r *runner.Result) error {
 	class := string(r.Verdict)
-	if r.Verdict == runner.Held {
+	if r.Verdict == verdict.Held {
 		class = "agreed" // the CSS class of a passing verdict, shared with the report of chaos runs
 	}
 	headlineHasFirst := len(r.Violations) > 0 && strings.Contains(r.Summary, r.Violations[0].Sentence())

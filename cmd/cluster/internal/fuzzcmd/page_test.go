@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 )
 
@@ -16,7 +17,7 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 			{From: "app", To: "app", Kind: "fault"}}},
 	}
 	var b strings.Builder
-	err := writePage(&b, &runner.Result{Verdict: runner.Violation, Clauses: runner.Say("summary %s", evil),
+	err := writePage(&b, &runner.Result{Verdict: verdict.Violation, Clauses: runner.Say("summary %s", evil),
 		Notes:      []string{"note " + evil},
 		Violations: []*runner.Failure{{Subject: "subject " + evil, Events: events, Again: "again " + evil}},
 		Warnings:   []*runner.Failure{{Reason: "reason " + evil, Lines: []string{"line " + evil}}},
@@ -60,7 +61,7 @@ func TestPageNamesEachViolationOnce(t *testing.T) {
 	for _, summary := range []string{first.Sentence(), first.Sentence() + ", but only once", "interrupted"} {
 		var page strings.Builder
 		r := &runner.Result{Violations: []*runner.Failure{first, second}}
-		r.Conclude(runner.Violation, runner.Say("%s", summary))
+		r.Conclude(verdict.Violation, runner.Say("%s", summary))
 		if err := writePage(&page, r); err != nil {
 			t.Fatal(err)
 		}

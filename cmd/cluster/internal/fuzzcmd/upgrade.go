@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
@@ -125,9 +126,9 @@ func splitDifferences(r *runner.Result) (differences, others []*runner.Failure) 
 // the case of the search.
 func upgradeCases(r *runner.Result, whole junit.Case) (cases []junit.Case) {
 	for _, u := range r.FSMUpgrades {
-		if u.Verdict == runner.Held || u.Verdict == runner.Undecided {
+		if u.Verdict == verdict.Held || u.Verdict == verdict.Undecided {
 			cases = append(cases, junit.Case{Name: "upgrade of " + u.Canister,
-				Status: junit.Status(fuzzJudgement(u.Verdict)), Message: u.Summary, Again: whole.Again})
+				Status: u.Verdict, Message: u.Summary, Again: whole.Again})
 		}
 	}
 	return cases

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
 func TestNoDifferenceOfAnUpgradeIsHidden(t *testing.T) {
 	for _, r := range []*runner.Result{
-		{Verdict: runner.Held, WithoutModule: true, Clauses: runner.Say("%s", strings.Repeat("long", 40))},
+		{Verdict: verdict.Held, WithoutModule: true, Clauses: runner.Say("%s", strings.Repeat("long", 40))},
 		gateResult(gateFailure("replies", accept.Clock, 0)),
 	} {
 		for i := range 16 {
@@ -37,7 +38,7 @@ func TestNoDifferenceOfAnUpgradeIsHidden(t *testing.T) {
 }
 
 func TestUntestedUpgradeIsTheFirstWarning(t *testing.T) {
-	r := &runner.Result{Verdict: runner.Held, WithoutModule: true, NotGenerated: "all panicked",
+	r := &runner.Result{Verdict: verdict.Held, WithoutModule: true, NotGenerated: "all panicked",
 		FSMUpgrades: []runner.FSMUpgrade{{Canister: "kv", Obstacle: "--data"}}}
 	if got := fuzzText(io.Discard, r, ""); !strings.HasPrefix(got, "warning: the upgrade of kv was not tested") {
 		t.Errorf("got:\n%s", got)

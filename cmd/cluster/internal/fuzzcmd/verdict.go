@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
@@ -32,20 +33,20 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 
 	accepted := acceptedNames(r)
 	var clauses runner.Summary
-	verdict := strings.ToUpper(string(r.Verdict)) + ": "
-	if r.Verdict == runner.Violation {
-		verdict += findingCounts(r)
+	line := strings.ToUpper(string(r.Verdict)) + ": "
+	if r.Verdict == verdict.Violation {
+		line += findingCounts(r)
 		if succeeded, all := r.Kinds(); succeeded < all && r.HasFullCounts() {
 			clauses = clauses.But("%d of %d kinds of command never succeeded", all-succeeded, all)
 		}
 	} else {
-		verdict += r.Terms.Render(r.Clauses[0].Text)
+		line += r.Terms.Render(r.Clauses[0].Text)
 		clauses = r.Clauses[1:]
 	}
-	if r.Verdict == runner.Held && end == "" { // the line has no room for both
-		verdict += heldCounts(r, len(accepted))
+	if r.Verdict == verdict.Held && end == "" { // the line has no room for both
+		line += heldCounts(r, len(accepted))
 	}
-	if r.Verdict == runner.Undecided && utf8.RuneCountInString(verdict) > width {
+	if r.Verdict == verdict.Undecided && utf8.RuneCountInString(line) > width {
 		clauses = r.Clauses
 	}
 
@@ -65,7 +66,7 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 	if report != "" {
 		row("report", report)
 	}
-	return "\n" + b.String() + clipped(verdict, width) + end + "\n"
+	return "\n" + b.String() + clipped(line, width) + end + "\n"
 }
 
 // clipped returns text in at most n characters.

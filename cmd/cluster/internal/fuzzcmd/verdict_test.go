@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
@@ -21,13 +22,15 @@ func TestShortVerdict(t *testing.T) {
 	held := runner.Say("no check failed in 9 steps").But("(%s", long).But("local: a, and b; c. d").
 		Then("It ran, and agreed").And(runner.Clauses(runner.TwinCaveat, "no files (a; b)", "no clock")).
 		Then("The upgrade held").But("it has 1 warning")
-	result := func(v runner.Verdict, s runner.Summary) *runner.Result { return &runner.Result{Verdict: v, Clauses: s} }
+	result := func(v verdict.Verdict, s runner.Summary) *runner.Result {
+		return &runner.Result{Verdict: v, Clauses: s}
+	}
 
 	for _, c := range []struct {
 		name, report, want string
 		result             *runner.Result
 	}{
-		{name: "held", report: "r.html", result: &runner.Result{Verdict: runner.Held, Accepted: []*accept.Set{set},
+		{name: "held", report: "r.html", result: &runner.Result{Verdict: verdict.Held, Accepted: []*accept.Set{set},
 			WithoutModule: true, Canisters: []runner.CanisterResult{gate},
 			Clauses: held}, want: `
 caveat    (` + strings.Repeat("é", 88) + `…
@@ -41,11 +44,11 @@ accepted  Gate.scans
 report    r.html
 HELD: no check failed in 9 steps, 1 of 2 kinds, 5 caveats, 1 finding accepted
 `},
-		{name: "no report has the rest", result: result(runner.Held, runner.Say("ok").But("%s", long)),
+		{name: "no report has the rest", result: result(verdict.Held, runner.Say("ok").But("%s", long)),
 			want: "\ncaveat    " + long + "\nHELD: ok, 1 caveat\n"},
-		{name: "two reasons", result: result(runner.Undecided, runner.Clauses(runner.Reason, "a, but b", "c")),
+		{name: "two reasons", result: result(verdict.Undecided, runner.Clauses(runner.Reason, "a, but b", "c")),
 			want: "\nnote      c\nUNDECIDED: a, but b\n"},
-		{name: "a long reason", result: result(runner.Undecided, runner.Say("%s", long)),
+		{name: "a long reason", result: result(verdict.Undecided, runner.Say("%s", long)),
 			want: "\nnote      " + long + "\nUNDECIDED: " + strings.Repeat("é", 88) + "…\n"},
 		{name: "both tiers", want: "\nVIOLATION: 1 finding, and 1 field to fix or accept\n",
 			result: gateResult(gateFailure("replies", accept.Clock, 0),
@@ -58,7 +61,7 @@ HELD: no check failed in 9 steps, 1 of 2 kinds, 5 caveats, 1 finding accepted
 }
 
 func TestAPassBeginsWithALackOfGeneratedEntries(t *testing.T) {
-	r := &runner.Result{Verdict: runner.Held, WithoutModule: true, NotGenerated: "all panicked", Walked: 7,
+	r := &runner.Result{Verdict: verdict.Held, WithoutModule: true, NotGenerated: "all panicked", Walked: 7,
 		Canisters: []runner.CanisterResult{{Name: "kv"}}, Notes: []string{"a note"}}
 	const want = "warning: no entry could be generated: all panicked\nkv: 7 entries tried in walks"
 	if got := fuzzText(io.Discard, r, ""); !strings.HasPrefix(got, want) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -57,10 +58,10 @@ func (f *File) document(cases []Case) document {
 	for _, c := range cases {
 		t := testCase{Class: f.suite, Name: textfile.Escape(c.Name, ""), Time: seconds(c.Took)}
 		switch c.Status {
-		case Passed:
-		case Violation:
+		case verdict.Passed:
+		case verdict.Violation:
 			t.Failure, s.Failures = c.reason(), s.Failures+1
-		case Skipped:
+		case verdict.Skipped:
 			t.Skipped, s.Skipped = c.reason(), s.Skipped+1
 			t.Skipped.Type = ""
 		default:
@@ -81,7 +82,7 @@ func (c *Case) reason() *reason {
 	if c.Again != "" {
 		lines = append(lines, "again: "+c.Again)
 	}
-	return &reason{Type: c.Status.String(), Message: message, Text: textfile.Escape(strings.Join(lines, "\n"), "\n\t")}
+	return &reason{Type: string(c.Status), Message: message, Text: textfile.Escape(strings.Join(lines, "\n"), "\n\t")}
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) }

@@ -12,33 +12,27 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// Status is the result of a Case. The first four are the exit codes of the commands.
-type Status int
+// statuses are the results that a report tells apart. JUnit has no word for undecided, so that is an error with a type
+// of its own.
+var statuses = []verdict.Verdict{verdict.Passed, verdict.Violation, verdict.Undecided, verdict.HarnessError,
+	verdict.Skipped}
 
-// The statuses. JUnit has no word for undecided, so that is an error with a type of its own.
-const (
-	Passed    = Status(check.Agreed)
-	Violation = Status(check.Violated)
-	Undecided = Status(check.Undecided)
-	Broken    = Status(check.HarnessError)
-	// Skipped is for a case that tested nothing, and does not decide the command's verdict.
-	Skipped Status = 4
-)
-
-func (s Status) String() string {
-	return [...]string{"passed", "violation", "undecided", "harness-error", "skipped"}[s]
+// statusOf returns the one of statuses that stands for v.
+func statusOf(v verdict.Verdict) verdict.Verdict {
+	if v == verdict.Skipped {
+		return v
+	}
+	return statuses[v.ExitCode()]
 }
-
-func (s Status) fails() bool { return s != Passed && s != Skipped }
 
 // Case is one run, search or drill.
 type Case struct {
 	Name   string
-	Status Status
+	Status verdict.Verdict
 	Took   time.Duration
 	// Message is the reason for the status, Details is the evidence, and Again is the command that repeats the case. A
 	// case that passed shows none of them.
@@ -57,7 +51,7 @@ type File struct {
 	again        string
 	began, saved time.Time
 	cases        []Case
-	counts       [Skipped + 1]int
+	counts       map[verdict.Verdict]int
 }
 
 // Create writes the report of a command that has not finished, and any missing directories. It replaces an earlier
@@ -79,7 +73,7 @@ func Create(path, suite, again string) (*File, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 		return nil, err
 	}
-	f := &File{path: path, suite: suite, again: again, began: time.Now()}
+	f := &File{path: path, suite: suite, again: again, began: time.Now(), counts: map[verdict.Verdict]int{}}
 	if err := f.saveUnfinished(); err != nil {
 		return nil, err
 	}
@@ -105,13 +99,16 @@ func (f *File) Add(c Case) {
 	if f == nil {
 		return
 	}
-	if f.counts[c.Status]++; c.Status == Passed {
-		c = Case{Name: c.Name, Took: c.Took}
+	c.Status = statusOf(c.Status)
+	f.counts[c.Status]++
+	if c.Status == verdict.Passed {
+		c = Case{Name: c.Name, Status: c.Status, Took: c.Took}
 	}
 	if f.counts[c.Status] <= MaxListed {
 		f.cases = append(f.cases, c)
 	}
-	if c.Status.fails() && f.counts[c.Status] == 1 || time.Since(f.saved) > saveEvery {
+	isFirstFailure := c.Status.ExitCode() != 0 && f.counts[c.Status] == 1
+	if isFirstFailure || time.Since(f.saved) > saveEvery {
 		_ = f.saveUnfinished() // the earlier file is no pass either, and Close reports a lasting error
 	}
 }
@@ -123,32 +120,33 @@ func (f *File) SetAgain(again string) {
 	}
 }
 
-// Close writes the final report. status is the command's exit code, and message is its error, or "". The command gets
+// Close writes the final report. status is the command's verdict, and message is its error, or "". The command gets
 // a case of its own unless the other cases show that result.
-func (f *File) Close(status Status, message string) error {
+func (f *File) Close(status verdict.Verdict, message string) error {
 	if f == nil {
 		return nil
 	}
-	if message == "" && (f.counts[status] > 0 || status == Passed && f.counts[Skipped] > 0) {
+	status = statusOf(status)
+	if message == "" && (f.counts[status] > 0 || status == verdict.Passed && f.counts[verdict.Skipped] > 0) {
 		return f.save()
 	}
 	if message == "" {
-		message = fmt.Sprintf("exit code %d: see the command's output", status)
+		message = fmt.Sprintf("exit code %d: see the command's output", status.ExitCode())
 	}
 	return f.save(Case{Name: f.suite, Status: status, Took: time.Since(f.began), Message: message, Again: f.again})
 }
 
 func (f *File) saveUnfinished() error {
-	return f.save(Case{Name: f.suite, Status: Undecided, Again: f.again,
+	return f.save(Case{Name: f.suite, Status: verdict.Undecided, Again: f.again,
 		Message: "the command did not finish: it was killed, or is still running"})
 }
 
 // save writes the cases, followed by last.
 func (f *File) save(last ...Case) error {
 	var rest []Case
-	for status, n := range f.counts {
-		if n > MaxListed {
-			rest = append(rest, Case{Name: fmt.Sprintf("more cases: %s", Status(status)), Status: Status(status),
+	for _, status := range statuses {
+		if n := f.counts[status]; n > MaxListed {
+			rest = append(rest, Case{Name: fmt.Sprintf("more cases: %s", status), Status: status,
 				Message: fmt.Sprintf("%d more cases are not listed", n-MaxListed), Again: f.again})
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func create(t *testing.T) *File {
@@ -41,7 +43,7 @@ func TestKilledCommandLeavesNoPass(t *testing.T) {
 		t.Errorf("at the start: %s", s.counts())
 	}
 	f.Add(Case{Name: "seed 1"})
-	f.Add(Case{Name: "seed 2", Status: Violation})
+	f.Add(Case{Name: "seed 2", Status: verdict.Violation})
 	if got, want := read(t, f.path).counts(), "3 tests, 1 failures, 1 errors, 0 skipped"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -50,17 +52,22 @@ func TestKilledCommandLeavesNoPass(t *testing.T) {
 func TestFileShowsTheExitCode(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		cases   []Status
-		exit    Status
+		cases   []verdict.Verdict
+		exit    verdict.Verdict
 		message string
 		want    string
 	}{
-		{"pass", []Status{Passed, Skipped}, Passed, "", "2 tests, 0 failures, 0 errors, 1 skipped"},
-		{"pass without cases", nil, Passed, "", "1 tests, 0 failures, 0 errors, 0 skipped"},
-		{"only skipped", []Status{Skipped}, Passed, "", "1 tests, 0 failures, 0 errors, 1 skipped"},
-		{"violation", []Status{Violation, Undecided}, Violation, "", "2 tests, 1 failures, 1 errors, 0 skipped"},
-		{"undecided as a whole", []Status{Passed, Skipped}, Undecided, "", "3 tests, 0 failures, 1 errors, 1 skipped"},
-		{"error after a pass", []Status{Passed}, Broken, "disk full", "2 tests, 0 failures, 1 errors, 0 skipped"},
+		{"pass", []verdict.Verdict{verdict.Passed, verdict.Skipped}, verdict.Passed, "",
+			"2 tests, 0 failures, 0 errors, 1 skipped"},
+		{"pass without cases", nil, verdict.Passed, "", "1 tests, 0 failures, 0 errors, 0 skipped"},
+		{"only skipped", []verdict.Verdict{verdict.Skipped}, verdict.Passed, "",
+			"1 tests, 0 failures, 0 errors, 1 skipped"},
+		{"violation", []verdict.Verdict{verdict.Violation, verdict.Undecided}, verdict.Violation, "",
+			"2 tests, 1 failures, 1 errors, 0 skipped"},
+		{"undecided as a whole", []verdict.Verdict{verdict.Passed, verdict.Skipped}, verdict.Undecided, "",
+			"3 tests, 0 failures, 1 errors, 1 skipped"},
+		{"error after a pass", []verdict.Verdict{verdict.Passed}, verdict.Error, "disk full",
+			"2 tests, 0 failures, 1 errors, 0 skipped"},
 	} {
 		f := create(t)
 		for _, status := range c.cases {
@@ -79,8 +86,9 @@ func TestTextStaysText(t *testing.T) {
 	const text, shown = "]]></failure><b a=\"&\">\x00\x1b[2J\xff\ufffe\u202e", `]]></failure><b a="&">\x00\x1b[2J�\ufffe\u202e`
 	again := "cluster chaos --call '" + strings.Repeat("x", 2*maxDetails) + "\n<'"
 	f := create(t)
-	f.Add(Case{Name: text, Status: Violation, Message: text, Details: strings.Repeat("é", maxDetails+1), Again: again})
-	if err := f.Close(Violation, ""); err != nil {
+	f.Add(Case{Name: text, Status: verdict.Violation, Message: text, Details: strings.Repeat("é", maxDetails+1),
+		Again: again})
+	if err := f.Close(verdict.Violation, ""); err != nil {
 		t.Fatal(err)
 	}
 	c := read(t, f.path).Cases[0]
@@ -95,8 +103,8 @@ func TestSizeIsBounded(t *testing.T) {
 	for range 100_000 {
 		f.Add(Case{Name: "seed"})
 	}
-	f.Add(Case{Name: "last", Status: Violation})
-	if err := f.Close(Violation, ""); err != nil {
+	f.Add(Case{Name: "last", Status: verdict.Violation})
+	if err := f.Close(verdict.Violation, ""); err != nil {
 		t.Fatal(err)
 	}
 	if s := read(t, f.path); s.Tests != MaxListed+2 || s.Failures != 1 {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/dryrun"
@@ -60,15 +61,10 @@ func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, config dryrun.Confi
 	} else {
 		_, err = cli.Printf(c.OutOrStdout(), "%s", rehearsalText(report, cli.Terms(c)))
 	}
-	switch {
-	case err != nil:
+	if err != nil || report.Verdict == verdict.Succeeds {
 		return err
-	case report.Verdict == dryrun.Succeeds:
-		return nil
-	case report.Verdict == dryrun.Undecided:
-		return &cli.ExitError{Code: cli.ExitUndecided}
 	}
-	return &cli.ExitError{Code: cli.ExitBad}
+	return &cli.ExitError{Code: report.Verdict.ExitCode()}
 }
 
 // copyLiveState takes a backup, and unpacks it below dir.
@@ -131,11 +127,11 @@ func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 	switch {
 	case len(broken) > 0:
 		fmt.Fprintf(&b, ", but leave %s false", strings.Join(broken, ", "))
-	case r.Verdict == dryrun.Breaks:
+	case r.Verdict == verdict.Breaks:
 		fmt.Fprintf(&b, ", but change the answers of %s", cli.Escape(strings.Join(r.ChangedAnswers(), ", "), ""))
 	case len(r.NotCompared) > 0:
 		b.WriteString(", but may change more than is listed")
-	case r.Verdict == dryrun.Undecided:
+	case r.Verdict == verdict.Undecided:
 		fmt.Fprintf(&b, ", but %s may then panic", cli.Escape(strings.Join(r.Suspects(), ", "), ""))
 	}
 	return b.String() + "\n"

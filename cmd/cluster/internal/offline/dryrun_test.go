@@ -3,11 +3,12 @@ package offline
 import (
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/dryrun"
 )
 
 func TestRehearsalText(t *testing.T) {
-	report := &dryrun.Report{Name: "shop", Round: 7, Verdict: dryrun.Undecided,
+	report := &dryrun.Report{Name: "shop", Round: 7, Verdict: verdict.Undecided,
 		Overridden: []dryrun.Setting{{Path: "secret", New: "…", Kept: "…"}, {Path: `rates["GBP"]`, New: "2"}},
 		Unset:      []dryrun.Setting{{Path: "store.edits", New: "{}", Kept: "nil"}},
 		Queries: []dryrun.Method{

@@ -2,8 +2,8 @@ package testcmd
 
 import (
 	"errors"
-	"slices"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 )
@@ -32,15 +32,6 @@ func undecidedIfMissing(err error) error {
 
 // ExitAlso adds a failure to report a result to the command's exit.
 func ExitAlso(exit *cli.ExitError, failed error) error {
-	return &cli.ExitError{Code: Worse(exit.Code, cli.ExitFault), Err: errors.Join(exit.Err, failed)}
-}
-
-// Worse returns the more severe of two exit codes. From most to least severe, they mean: a violation, a drill that
-// could not run, an undecided drill, and success.
-func Worse(a, b int) int {
-	rank := []int{cli.ExitOK, cli.ExitUndecided, cli.ExitFault, cli.ExitBad}
-	if slices.Index(rank, a) > slices.Index(rank, b) {
-		return a
-	}
-	return b
+	worst := verdict.Worst(verdict.OfExitCode(exit.Code), verdict.Error)
+	return &cli.ExitError{Code: worst.ExitCode(), Err: errors.Join(exit.Err, failed)}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/fuzz/application"
@@ -65,7 +66,7 @@ func (j *JUnitFlag) Record(c *cobra.Command, own *application.Spec, run func() e
 	if exit.Err != nil {
 		message = j.Render(wording.OfError(exit.Err))
 	}
-	if failed := j.Close(junit.Status(exit.Code), message); failed != nil {
+	if failed := j.Close(verdict.OfExitCode(exit.Code), message); failed != nil {
 		return ExitAlso(exit, fmt.Errorf("--junit: %w", failed))
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
@@ -85,7 +86,7 @@ func writeRefusal(c *cobra.Command, path string, refusal error) error {
 	if err != nil {
 		return err
 	}
-	return f.Close(junit.Broken, refusal.Error())
+	return f.Close(verdict.Error, refusal.Error())
 }
 
 // IsInsideAny reports whether a path lies in one of the folders. The empty path does not.
