@@ -36,7 +36,7 @@
 //
 // # Goroutines
 //
-//   - The goroutines of chaos/internal/localcluster supervise the processes until Cluster.Stop or Cluster.Close.
+//   - The goroutines of chaos/localcluster supervise the processes until Cluster.Stop or Cluster.Close.
 //   - Driver.client, one per client, runs until Driver.Stop.
 //   - watcher.watch, one per replica, runs until Observer.Stop.
 //   - The goroutines of package propertymonitor sample the canisters' invariants until the clients have ended.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -48,16 +49,16 @@ const (
 )
 
 // progressOf returns the progress of each replica.
-func progressOf(views []ReplicaView, processes []ProcessStatus) Progress {
+func progressOf(views []ReplicaView, processes []localcluster.ProcessStatus) Progress {
 	var p Progress
 	for i, v := range views {
 		r := ReplicaProgress{Name: v.Name, State: v.Report.Role, PID: processes[i].PID, Round: v.Reported, Root: v.Root,
 			CheckpointFailure: v.Report.CheckpointFailure}
 		switch {
-		case processes[i].State != ProcessRunning:
+		case processes[i].State != localcluster.ProcessRunning:
 			r.State = string(processes[i].State)
 		case v.Report.Diverged:
-			r.State = string(ProcessDiverged)
+			r.State = string(localcluster.ProcessDiverged)
 		case !v.Reachable:
 			r.State = stateUnreachable
 		case v.Report.PID != 0 && v.Report.PID != r.PID:

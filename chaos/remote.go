@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/propertymonitor"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -40,7 +41,7 @@ const (
 	setupTimeout = 2 * time.Minute
 )
 
-func newRemote(members []Member) (*remote, error) {
+func newRemote(members []localcluster.Member) (*remote, error) {
 	r := &remote{clients: map[int]*node.Client{}}
 	for _, m := range members {
 		r.names = append(r.names, m.ID)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -17,7 +18,7 @@ import (
 
 // RunConfig configures Run.
 type RunConfig struct {
-	Cluster ClusterConfig
+	Cluster localcluster.ClusterConfig
 	// Modules are installed before the clients start, except those that a resumed cluster already has.
 	Modules []workload.Module
 	// Needed names canisters that the messages call but Modules may lack. If the cluster has no such canister, the
@@ -47,7 +48,7 @@ type RunConfig struct {
 	// Started is called when the processes are running, and Ready when the clients are about to start. Progressed is
 	// called at intervals of Every (0 means 1 s) while the clients run, and once after they end. Settling is called if
 	// the replicas then take over a second to reach the same round. All run on Run's goroutine and may be nil.
-	Started    func(*Cluster)
+	Started    func(*localcluster.Cluster)
 	Ready      func(Equipment)
 	Progressed func(Progress)
 	Settling   func()
@@ -55,7 +56,7 @@ type RunConfig struct {
 	// report. It gets the name of that step and its time so far. It may be nil.
 	Judging func(step string, elapsed time.Duration)
 	// Stopped, if not nil, is called with the verdict when the replicas have stopped, before their folder is removed.
-	Stopped func(*Cluster, *Verdict)
+	Stopped func(*localcluster.Cluster, *Verdict)
 	Every   time.Duration
 	Log     *slog.Logger
 	// Report is the directory to write a report of the run to (see package report), or "" for none. It must not already
@@ -91,7 +92,7 @@ func Run(ctx context.Context, c RunConfig) (*Verdict, error) {
 type run struct {
 	RunConfig
 	ctx       context.Context
-	cluster   *Cluster
+	cluster   *localcluster.Cluster
 	remote    *remote
 	observer  *Observer
 	driver    *Driver
@@ -261,8 +262,8 @@ func (r *run) progress() {
 	}
 }
 
-func (r *run) processes() []ProcessStatus {
-	var all []ProcessStatus
+func (r *run) processes() []localcluster.ProcessStatus {
+	var all []localcluster.ProcessStatus
 	for i := range r.cluster.Members() {
 		all = append(all, r.cluster.Process(i))
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -56,7 +57,7 @@ func realReplica(mode string, args []string) int {
 		return nil
 	})
 	if err := f.Parse(args); err != nil {
-		return ExitUnusable
+		return localcluster.ExitUnusable
 	}
 	c.Peers = append(c.Peers, node.Peer{ID: c.ID, Raft: *raftAddr, HTTP: *httpAddr})
 	c.CheckpointEvery = 50
@@ -67,7 +68,7 @@ func realReplica(mode string, args []string) int {
 	teller, err := replicahooks.New(replicahooks.ReplicaConfig{Number: 1 + slices.IndexFunc(c.Peers, func(p node.Peer) bool { return p.ID == c.ID }),
 		Replicas: len(c.Peers), Dir: c.DataDir, Peers: c.Peers}, os.NewFile(3, "events"))
 	if err != nil {
-		return ExitUnusable
+		return localcluster.ExitUnusable
 	}
 	planted := c.Wrap.Logs
 	c.Wrap = teller.Wrap()
@@ -84,16 +85,16 @@ func realReplica(mode string, args []string) int {
 	n, err := node.Start(c)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
-		return ExitUnusable
+		return localcluster.ExitUnusable
 	}
 	finish := teller.Follow(n)
 	untilEnded(terminated)
 	finish()
 	if err := errors.Join(n.Err(), n.Stop()); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
-		return ExitDiverged
+		return localcluster.ExitDiverged
 	}
-	return ExitStopped
+	return localcluster.ExitStopped
 }
 
 // errPlantedFull is the disk's error in the mode "full".
@@ -158,7 +159,8 @@ func runConfig(t *testing.T, mode string) RunConfig {
 	}
 	log := slog.New(slog.DiscardHandler)
 	return RunConfig{
-		Cluster:  ClusterConfig{Program: program, Args: []string{"replica", realReplicaFlag + mode}, Log: log},
+		Cluster: localcluster.ClusterConfig{Program: program, Args: []string{"replica", realReplicaFlag + mode},
+			Log: log},
 		Modules:  []workload.Module{counter},
 		Messages: func(int) workload.Messages { return fixedCall{} },
 		Clients:  3, Rounds: 120, Log: log,
@@ -169,7 +171,7 @@ func TestRunAgrees(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	c := runConfig(t, "well")
 	var folder string
-	c.Started = func(cluster *Cluster) { folder = cluster.Path() }
+	c.Started = func(cluster *localcluster.Cluster) { folder = cluster.Path() }
 	v, err := Run(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)
@@ -252,7 +254,7 @@ func TestRunFindsALie(t *testing.T) {
 	c := runConfig(t, "lie")
 	c.Rounds = 1 << 40
 	var folder string
-	c.Started = func(cluster *Cluster) { folder = cluster.Path() }
+	c.Started = func(cluster *localcluster.Cluster) { folder = cluster.Path() }
 	v, err := Run(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)

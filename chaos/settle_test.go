@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -41,8 +42,8 @@ func runWithShortTimeout(t *testing.T, c RunConfig) (*Verdict, check.Verdict) {
 // A frozen replica is not reported as diverged.
 func TestFrozenReplicaLeavesARunUndecided(t *testing.T) {
 	c := runConfig(t, "well")
-	var cluster *Cluster
-	c.Started = func(started *Cluster) { cluster = started }
+	var cluster *localcluster.Cluster
+	c.Started = func(started *localcluster.Cluster) { cluster = started }
 	c.Ready = func(Equipment) {
 		if err := syscall.Kill(cluster.Process(2).PID, syscall.SIGSTOP); err != nil {
 			t.Error(err)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -20,7 +20,7 @@ import (
 func (r *run) start(ctx context.Context) error {
 	for try := 1; ; try++ {
 		err := r.startOnce(ctx)
-		if err == nil || !errors.Is(err, ErrPortInUse) || try == startTries || !r.cluster.Temporary() {
+		if err == nil || !errors.Is(err, localcluster.ErrPortInUse) || try == startTries || !r.cluster.Temporary() {
 			return err
 		}
 		r.Log.Warn("starting again with other ports", "err", err)
@@ -138,7 +138,8 @@ func (r *run) failures(ctx context.Context) error {
 		report, err := replica.Report(asking)
 		cancel()
 		if err == nil && report.Stopped != "" && !report.Diverged {
-			errs = append(errs, fmt.Errorf("replica %s: %s: %s", r.remote.names[i], ProcessFailed, report.Stopped))
+			errs = append(errs, fmt.Errorf("replica %s: %s: %s", r.remote.names[i], localcluster.ProcessFailed,
+				report.Stopped))
 		}
 	}
 	if len(errs) == 0 {

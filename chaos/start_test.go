@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/node"
@@ -55,7 +56,7 @@ func TestNeededCanisters(t *testing.T) {
 	if v, err := Run(t.Context(), c); err != nil || v.Judgement != verdict.Agreed {
 		t.Fatalf("got %+v, %v", v, err)
 	}
-	if !HasCluster(dir) || HasCluster(t.TempDir()) {
+	if !localcluster.HasCluster(dir) || localcluster.HasCluster(t.TempDir()) {
 		t.Error("HasCluster is wrong")
 	}
 	c.Modules, c.Needed = nil, []string{"counter", "kv"}
@@ -86,15 +87,15 @@ func TestLookForCanister(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer port.Close()
-	dead, live := Member{HTTP: port.Addr}, Member{HTTP: server.Listener.Addr().String()}
+	dead, live := localcluster.Member{HTTP: port.Addr}, localcluster.Member{HTTP: server.Listener.Addr().String()}
 	for _, c := range []struct {
-		members []Member
+		members []localcluster.Member
 		found   bool
 		fails   string
 	}{
-		{[]Member{dead, live}, true, ""},
-		{[]Member{live, dead}, true, ""},
-		{[]Member{dead, dead}, false, "look for canister m"},
+		{[]localcluster.Member{dead, live}, true, ""},
+		{[]localcluster.Member{live, dead}, true, ""},
+		{[]localcluster.Member{dead, dead}, false, "look for canister m"},
 	} {
 		r, err := newRemote(c.members)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -18,7 +19,7 @@ type Evidence struct {
 	// Views and Processes hold the final state of each replica and of its process, in the order of the cluster's
 	// members.
 	Views     []ReplicaView
-	Processes []ProcessStatus
+	Processes []localcluster.ProcessStatus
 	Counts    AgreementCounts
 	// Disagreement is the first disagreement that the Observer found, or nil.
 	Disagreement *Disagreement
@@ -197,7 +198,7 @@ func judgeReplica(e Evidence, i int) ReplicaVerdict {
 	}
 	switch {
 	case view.Report.Diverged:
-		r.State, r.Reason = string(ProcessDiverged), view.Report.Stopped
+		r.State, r.Reason = string(localcluster.ProcessDiverged), view.Report.Stopped
 	case process.Final():
 		r.State, r.Reason = string(process.State), process.Exit
 	case !view.Reachable:
@@ -215,7 +216,7 @@ func disagreements(v Verdict) []string {
 		found = append(found, v.Disagreement.String())
 	}
 	for _, r := range v.Replicas {
-		if r.State == string(ProcessDiverged) {
+		if r.State == string(localcluster.ProcessDiverged) {
 			found = append(found, fmt.Sprintf("%s detected it itself: %s", r.Name, r.Reason))
 		}
 	}
@@ -245,7 +246,8 @@ func doubts(v Verdict, e Evidence) []string {
 	lame := false
 	for _, r := range v.Replicas {
 		switch r.State {
-		case stateUnreachable, stateStopped, string(ProcessFailed), string(ProcessUnusable), string(ProcessStopped):
+		case stateUnreachable, stateStopped, string(localcluster.ProcessFailed), string(localcluster.ProcessUnusable),
+			string(localcluster.ProcessStopped):
 			lame = true
 			d = append(d, strings.TrimSuffix(fmt.Sprintf("%s: %s (%s)", r.Name, r.State, r.Reason), " ()"))
 		}

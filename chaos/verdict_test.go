@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -22,7 +23,7 @@ func wellRun() Evidence {
 		}
 		e.Views = append(e.Views, ReplicaView{Name: name, Reachable: true, Reported: 10, Root: Root(rootOf(10, 0)),
 			Report: ReplicaReport{Role: "follower", Round: 10}})
-		e.Processes = append(e.Processes, ProcessStatus{State: ProcessRunning, Starts: 1})
+		e.Processes = append(e.Processes, localcluster.ProcessStatus{State: localcluster.ProcessRunning, Starts: 1})
 	}
 	e.Counts = a.Counts()
 	return e
@@ -59,7 +60,8 @@ func TestJudge(t *testing.T) {
 			e.Views[1].Report.Diverged, e.Views[1].Report.Stopped = true, "diverged at round 9"
 		}, verdict.Disagreed, "n2 detected it itself: diverged at round 9"},
 		{"a process that ended as diverged", func(e *Evidence) {
-			e.Processes[1] = ProcessStatus{State: ProcessDiverged, Exit: "diverged at round 9"}
+			e.Processes[1] = localcluster.ProcessStatus{State: localcluster.ProcessDiverged,
+				Exit: "diverged at round 9"}
 		}, verdict.Disagreed, "n2 detected it itself: diverged at round 9"},
 		{"equal roots and a failed audit", func(e *Evidence) {
 			e.Audits = []MemoryAudit{{Replica: "n1", Incomplete: "timeout"}, {Replica: "n2", Mismatch: "page 3 differs"}}
@@ -72,7 +74,8 @@ func TestJudge(t *testing.T) {
 			e.Settled, e.Views[2].Reachable = false, false
 		}, verdict.Undecided, "n3: unreachable."},
 		{"failed", func(e *Evidence) {
-			e.Settled, e.Processes[2] = false, ProcessStatus{State: ProcessFailed, Exit: "disk full"}
+			e.Settled, e.Processes[2] = false, localcluster.ProcessStatus{State: localcluster.ProcessFailed,
+				Exit: "disk full"}
 		}, verdict.Undecided, "n3: failed (disk full)"},
 		{"stopped applying", func(e *Evidence) {
 			e.Settled, e.Views[2].Report.Stopped = false, "disk full"
@@ -145,7 +148,7 @@ func TestVerdictWrite(t *testing.T) {
 func TestProgressLines(t *testing.T) {
 	e := wellRun()
 	e.Views[0].Report.Role, e.Views[0].Report.Checkpoint = "leader", 8
-	e.Processes[1].State = ProcessRestarting
+	e.Processes[1].State = localcluster.ProcessRestarting
 	e.Views[2].Reachable = false
 	e.Views[2].Report.CheckpointFailure = "no space left"
 	p := progressOf(e.Views, e.Processes)

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
+	"github.com/lockstep-raft/lockstep/clustertest/internal/testbinary"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -36,7 +36,7 @@ func serve(t *testing.T, o Options, test func(*Client)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
-		err := stacks.AwaitStall(ctx, "")
+		err := testbinary.AwaitStall(ctx, "")
 		if e := run.Load(); err != nil && e != nil && e.failure() != nil {
 			err = fmt.Errorf("%s\nafter that, %w", e.failure().Text, err)
 		}

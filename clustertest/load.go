@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/clustertest/internal/testbuild"
+	"github.com/lockstep-raft/lockstep/clustertest/internal/testbinary"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
@@ -30,10 +30,10 @@ var (
 )
 
 // buildFlags returns the flags with which the test was built, and the names of those that are not known.
-var buildFlags = sync.OnceValues(func() (gobuild.Flags, []string) { return testbuild.Flags(startDir) })
+var buildFlags = sync.OnceValues(func() (gobuild.Flags, []string) { return testbinary.Flags(startDir) })
 
 // builder identifies the code that builds the programs.
-var builder = sync.OnceValue(testbuild.Lockstep)
+var builder = sync.OnceValue(testbinary.Lockstep)
 
 // loadPrograms builds or reads the programs and their upgrades.
 func loadPrograms(t testing.TB, list []Program) (*programs, error) {

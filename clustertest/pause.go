@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
+	"github.com/lockstep-raft/lockstep/clustertest/internal/testbinary"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
@@ -101,7 +101,7 @@ func (e *execution) awaitRest() bool {
 	for waited := time.Duration(0); waited < longestIdle && e.ctx.Err() == nil; waited += poll {
 		time.Sleep(poll) // comes first, so that the goroutines of this instant have blocked or ended
 		if e.active.Load() == 0 {
-			return e.ctx.Err() == nil && stacks.All(stacks.Bubble(), isOwnGoroutine)
+			return e.ctx.Err() == nil && testbinary.AllStacks(testbinary.Bubble(), isOwnGoroutine)
 		}
 	}
 	return false

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
+	"github.com/lockstep-raft/lockstep/clustertest/internal/testbinary"
 	leases "github.com/lockstep-raft/lockstep/examples/leases/fixed"
 	"github.com/lockstep-raft/lockstep/examples/leases/fixed/client"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -306,12 +306,12 @@ func TestServicesLeaveNoGoroutines(t *testing.T) {
 			o.Layer, o.Seeds, o.MaxRate, o.Freeze = NoRaft, 2, 10, true
 			var bubbles []string
 			Run(t, o, func(c *Client) {
-				bubbles = append(bubbles, stacks.Bubble())
+				bubbles = append(bubbles, testbinary.Bubble())
 				test(c)
 			})
 
 			for _, bubble := range bubbles {
-				stacks.All(bubble, func(trace string) bool {
+				testbinary.AllStacks(bubble, func(trace string) bool {
 					t.Errorf("a goroutine is left:\n%s", trace)
 					return false
 				})

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
-	"github.com/lockstep-raft/lockstep/internal/text/gosymbol"
+	"github.com/lockstep-raft/lockstep/internal/text/symbol"
 )
 
 // ownCoverage is the part of a worker's coverage that lies in the user's own Go packages. Libraries have many more
@@ -42,7 +42,7 @@ func newOwnEdges(m *canister.Module) *ownEdges {
 		return own
 	}
 
-	for i, isOwn := range gosymbol.InPackages(m.Program.FunctionNames(), packages) {
+	for i, isOwn := range symbol.InPackages(m.Program.FunctionNames(), packages) {
 		first, end := m.Probes.FirstEdge[i], m.Probes.FirstEdge[i+1]
 		switch last := len(own.ranges) - 1; {
 		case !isOwn || first == end:

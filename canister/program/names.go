@@ -2,7 +2,7 @@ package program
 
 import (
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
-	"github.com/lockstep-raft/lockstep/internal/text/gosymbol"
+	"github.com/lockstep-raft/lockstep/internal/text/symbol"
 )
 
 // functionNames is the ID of the function names subsection in the custom section "name".
@@ -33,7 +33,7 @@ func (p *Program) FunctionNames() []string {
 // and must not reach an outcome.
 func (p *Program) ShownNames() []string {
 	if paths, isGo := p.Metadata(GoMetadata); isGo {
-		return gosymbol.SourceNames(p.FunctionNames(), frozen.Fields(string(paths)))
+		return symbol.SourceNames(p.FunctionNames(), frozen.Fields(string(paths)))
 	}
 	return p.FunctionNames()
 }

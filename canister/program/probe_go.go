@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
-	"github.com/lockstep-raft/lockstep/internal/text/gosymbol"
+	"github.com/lockstep-raft/lockstep/internal/text/symbol"
 )
 
 // goProbed reports for each function of a built Go package whether it gets probes: those of the packages that
@@ -16,7 +16,7 @@ func (p *Program) goProbed() (probed []bool) {
 	if !ok {
 		return nil
 	}
-	probed = gosymbol.InPackages(p.FunctionNames(), frozen.Fields(string(paths)))
+	probed = symbol.InPackages(p.FunctionNames(), frozen.Fields(string(paths)))
 	if !slices.Contains(probed, true) {
 		return nil
 	}

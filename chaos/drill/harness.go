@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
-	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -47,7 +47,7 @@ const (
 type harness struct {
 	cfg       Config
 	ctx       context.Context
-	folder    *chaos.Folder
+	folder    *localcluster.Folder
 	processes []*child.Process // nil: not running
 	client    *node.Client
 	// timeout bounds each step.
@@ -83,7 +83,7 @@ func newRoots() *check.RootTable[struct{}] {
 
 // openHarness creates the folder of a drill, without any replicas.
 func openHarness(ctx context.Context, name string, c Config) (*harness, error) {
-	folder, err := chaos.OpenFolder("")
+	folder, err := localcluster.OpenFolder("")
 	if err != nil {
 		return nil, err
 	}
@@ -133,9 +133,9 @@ func newNames(n int) (names []string) {
 
 // found writes the manifest of a new cluster with the given members, a random cluster ID and free ports.
 func (r *harness) found(names []string) error {
-	m := chaos.Manifest{Format: 1, ClusterID: fmt.Sprintf("drill-%08x", r.random.Uint32())}
+	m := localcluster.Manifest{Format: 1, ClusterID: fmt.Sprintf("drill-%08x", r.random.Uint32())}
 	for _, name := range names {
-		m.Nodes = append(m.Nodes, chaos.Member{ID: name})
+		m.Nodes = append(m.Nodes, localcluster.Member{ID: name})
 	}
 	if err := localcluster.SetManifestWithPorts(r.folder, m); err != nil {
 		return err
@@ -145,7 +145,7 @@ func (r *harness) found(names []string) error {
 
 // settle prepares the harness for the cluster that m describes. It creates the folder for logs, resets the list of
 // processes, and replaces the client with one for m's members.
-func (r *harness) settle(m chaos.Manifest) error {
+func (r *harness) settle(m localcluster.Manifest) error {
 	if err := os.MkdirAll(filepath.Join(r.folder.Path, layout.LogsDir), 0o755); err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func copyFolder(from, to string) error {
 	return nil
 }
 
-func (r *harness) members() []chaos.Member {
+func (r *harness) members() []localcluster.Member {
 	if r.folder.Manifest == nil {
 		return nil
 	}

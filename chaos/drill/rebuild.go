@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -19,7 +19,7 @@ import (
 // than before. It then repeats this, rebuilding a cluster of a single replica.
 func clusterLoss(r *harness) error {
 	var lost, rebuilt []string
-	for _, next := range []int{min(len(r.members())+2, chaos.MaxNodes), 1} {
+	for _, next := range []int{min(len(r.members())+2, localcluster.MaxNodes), 1} {
 		exported, err := r.export()
 		if err != nil {
 			return err

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -146,10 +146,10 @@ func (x *restoration) verify() (err error) {
 
 func (x *restoration) restore() error {
 	if x.out.Nodes = x.config.Nodes; x.out.Nodes == 0 {
-		x.out.Nodes = min(x.state.Voters, chaos.MaxNodes)
+		x.out.Nodes = min(x.state.Voters, localcluster.MaxNodes)
 	}
 	if x.out.Nodes == 0 {
-		x.out.Nodes = chaos.DefaultNodes
+		x.out.Nodes = localcluster.DefaultNodes
 	}
 	if err := x.found(newNames(x.out.Nodes)); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -35,7 +35,7 @@ func scriptBusyPort(ts *testscript.TestScript, neg bool, args []string) {
 // scriptHoldPorts is "holdports DIR": it keeps parallel scripts from taking the ports of the stopped cluster in DIR,
 // which would make the cluster move. Unlike a reservation, it leaves them available to that cluster.
 func scriptHoldPorts(ts *testscript.TestScript, neg bool, args []string) {
-	var m chaos.Manifest
+	var m localcluster.Manifest
 	ts.Check(json.Unmarshal([]byte(ts.ReadFile(filepath.Join(args[0], "cluster.json"))), &m))
 	for _, n := range m.Nodes {
 		for _, address := range []string{n.Raft, n.HTTP} {

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 	"github.com/lockstep-raft/lockstep/node"
@@ -83,7 +83,7 @@ func soakModule(t *testing.T, guest string) []byte {
 // soak is a cluster with the canister "map", and the model of that canister.
 type soak struct {
 	t       *testing.T
-	cluster *chaos.Cluster
+	cluster *localcluster.Cluster
 	client  *node.Client
 
 	perPhase, sent int
@@ -98,7 +98,8 @@ func startSoak(t *testing.T, perPhase int) *soak {
 		counts: make([]uint32, soakPhases*perPhase), fuel: make([]uint64, soakPhases*perPhase)}
 	program, err := exec.LookPath("cluster") // this test binary
 	s.check(err)
-	s.cluster, err = chaos.StartCluster(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"},
+	s.cluster, err = localcluster.StartCluster(localcluster.ClusterConfig{Program: program, Args: []string{"cluster",
+		"node"},
 		Dir: t.TempDir(), ShareModules: true, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	s.check(err)
 	t.Cleanup(func() { s.check(s.cluster.Close()) })

@@ -17,7 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
@@ -96,7 +96,7 @@ func scriptAddress(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: address NAME DIR")
 	}
-	var m chaos.Manifest
+	var m localcluster.Manifest
 	ts.Check(json.Unmarshal([]byte(ts.ReadFile(filepath.Join(args[1], "cluster.json"))), &m))
 	ts.Setenv(args[0], m.Nodes[0].HTTP)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/playback"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm/appproperty"
@@ -71,7 +72,7 @@ func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error
 // cluster's Go packages. Their interfaces are unknown until the cluster runs.
 func bindWhenRunning(ctx context.Context, c *chaos.RunConfig, w **workload.Workload) {
 	var addresses []string
-	c.Started = func(cluster *chaos.Cluster) {
+	c.Started = func(cluster *localcluster.Cluster) {
 		addresses = nil // a start may be repeated with other ports
 		for _, m := range cluster.Members() {
 			addresses = append(addresses, m.HTTP)
@@ -188,7 +189,7 @@ func (a *App) runWorkload(c *chaos.RunConfig) (w *workload.Workload, err error) 
 		}
 	}
 	required := w.Canisters()
-	if chaos.HasCluster(c.Cluster.Dir) { // whether it has the required canisters is known only once it runs
+	if localcluster.HasCluster(c.Cluster.Dir) { // whether it has the required canisters is known only once it runs
 		c.Needed, required = required, nil
 	}
 	if c.Modules, err = workload.CompleteModules(a.Modules, required); err != nil {
@@ -200,7 +201,7 @@ func (a *App) runWorkload(c *chaos.RunConfig) (w *workload.Workload, err error) 
 // runArguments sets the install arguments of c.Modules. The principals of a resumed cluster's canisters are unknown
 // until it runs, so c.Arguments then sets the environment variables and the arguments that refer to them.
 func (a *App) runArguments(c *chaos.RunConfig) error {
-	if chaos.HasCluster(c.Cluster.Dir) && len(a.Modules) > 0 {
+	if localcluster.HasCluster(c.Cluster.Dir) && len(a.Modules) > 0 {
 		if c.Arguments = a.giveArguments; strings.Contains(strings.Join(a.Spec.Inits, " "), "${") {
 			return nil
 		}

@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/symbol"
 )
 
 // Coverage holds the coverage of each module that ran with probes.
@@ -49,5 +49,5 @@ func functionName(name string, index int) string {
 	if name == "" {
 		return "function " + strconv.Itoa(index)
 	}
-	return display.OneLine(demangle.Name(name))
+	return display.OneLine(symbol.Demangle(name))
 }

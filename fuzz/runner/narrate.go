@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/goprogram/module/callprint"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
-	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/symbol"
 )
 
 // Event is one line in the description of a sequence.
@@ -76,7 +76,7 @@ func (n *narrator) print(id fsm.CanisterID, text string) {
 	case len(n.prints) == maxPrints:
 		n.prints = append(n.prints, n.r.idName(id)+": … and more")
 	default:
-		n.prints = append(n.prints, n.r.idName(id)+": "+demangle.Stack(text))
+		n.prints = append(n.prints, n.r.idName(id)+": "+symbol.DemangleStack(text))
 	}
 }
 

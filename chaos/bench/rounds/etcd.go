@@ -11,9 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
-	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 )
 
 // startEtcd starts three etcd members with default settings. It does nothing if Config.Etcd is empty.
@@ -21,7 +20,7 @@ func (b *bench) startEtcd(ctx context.Context) error {
 	if b.Etcd == "" {
 		return nil
 	}
-	members := chaos.Manifest{Nodes: []chaos.Member{{ID: "e1"}, {ID: "e2"}, {ID: "e3"}}}
+	members := localcluster.Manifest{Nodes: []localcluster.Member{{ID: "e1"}, {ID: "e2"}, {ID: "e3"}}}
 	ports, err := localcluster.ReserveNewPorts(&members)
 	if err != nil {
 		return err
@@ -53,7 +52,7 @@ func (b *bench) startEtcd(ctx context.Context) error {
 	return nil
 }
 
-func (b *bench) etcdFlags(m chaos.Member, all []chaos.Member) []string {
+func (b *bench) etcdFlags(m localcluster.Member, all []localcluster.Member) []string {
 	var initial []string
 	for _, other := range all {
 		initial = append(initial, other.ID+"=http://"+other.Raft)
@@ -64,7 +63,7 @@ func (b *bench) etcdFlags(m chaos.Member, all []chaos.Member) []string {
 }
 
 // etcdLeader waits until an etcd member reports that it is the leader.
-func (b *bench) etcdLeader(ctx context.Context, members []chaos.Member) (etcdGateway, error) {
+func (b *bench) etcdLeader(ctx context.Context, members []localcluster.Member) (etcdGateway, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: maxClients}}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/testdata"
@@ -52,7 +52,8 @@ func (b *bench) startBare(ctx context.Context) error {
 
 // startCluster starts replicas that speak Lockstep's client protocol, and returns the leader's address.
 func (b *bench) startCluster(ctx context.Context, name string, command []string) (s *system, leader string, err error) {
-	cluster, err := chaos.StartCluster(chaos.ClusterConfig{Program: command[0], Args: command, Extra: []string{"--log-store", b.LogStore},
+	cluster, err := localcluster.StartCluster(localcluster.ClusterConfig{Program: command[0], Args: command,
+		Extra: []string{"--log-store", b.LogStore},
 		Nodes: replicas, Dir: filepath.Join(b.dir, name), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, "", err
@@ -65,7 +66,7 @@ func (b *bench) startCluster(ctx context.Context, name string, command []string)
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	err = cluster.WaitReady(ctx, func() bool {
-		return slices.ContainsFunc(cluster.Members(), func(m chaos.Member) bool {
+		return slices.ContainsFunc(cluster.Members(), func(m localcluster.Member) bool {
 			status, err := client.Status(ctx, m.HTTP)
 			leader = m.HTTP
 			return err == nil && status.Role == "leader"

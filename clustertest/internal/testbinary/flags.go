@@ -1,4 +1,4 @@
-package testbuild
+package testbinary
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package stacks
+package testbinary
 
 import (
 	"context"
@@ -59,8 +59,8 @@ func dump() string {
 	}
 }
 
-// All reports whether ok returns true for the trace of every goroutine in a bubble.
-func All(bubble string, ok func(trace string) bool) bool {
+// AllStacks reports whether ok returns true for the trace of every goroutine in a bubble.
+func AllStacks(bubble string, ok func(trace string) bool) bool {
 	for trace := range strings.SplitSeq(dump(), "\n\n") {
 		if m := header.FindStringSubmatch(trace); m != nil && m[3] == bubble && !ok(trace) {
 			return false

@@ -25,7 +25,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "fuzz/diagnose",
 		"internal/dev/archivetest", "internal/dev/raftfiles", "recovery", "node", "raftguard", "snapshot"},
 	"github.com/hashicorp/raft-boltdb/v2": {"internal/dev/raftfiles", "node/logstore"},
-	"github.com/ianlancetaylor/demangle":  {"internal/text/demangle"},
+	"github.com/ianlancetaylor/demangle":  {"internal/text/symbol"},
 	"github.com/klauspost/compress":       {"fsm/bench", "node/internal/statesync"},
 	"github.com/prometheus/client_golang": {"recovery/follow", "node"},
 	"github.com/spf13/cobra":              {"cmd/cluster"},

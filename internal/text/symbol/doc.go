@@ -1,5 +1,6 @@
-// Package gosymbol reads the names that Go's linker gives the functions of a WebAssembly module. The fuzzer uses them
-// to tell the user's code from libraries, and those from the runtime. Stacks and coverage show them as in the source.
+// Package symbol reads the names that linkers give the functions of a WebAssembly module, so that stacks and coverage
+// show them as in the source. It demangles those of Rust and C++. By those of Go, the fuzzer tells the user's code from
+// libraries, and those from the runtime.
 //
 // Source: PathToPrefix in cmd/internal/objabi, and writeNameSec in cmd/link/internal/wasm.
-package gosymbol
+package symbol

@@ -1,4 +1,4 @@
-package gosymbol
+package symbol
 
 import "testing"
 

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/precompile"
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
@@ -93,7 +94,7 @@ run could not be executed.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
+	f.IntVar(&o.nodes, "nodes", localcluster.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
 	testcmd.AddApplicationFlags(c, &o.own, append(testcmd.ModuleFlagNames, "no-properties", "workload", "corpus")...)
 	cli.SetUsage(c, "module", "a program to install: [NAME=]PATH, where PATH is the directory of a Go package, or a "+
@@ -158,9 +159,9 @@ func (o *runOptions) run(c *cobra.Command) error {
 	defer forget()
 	config.Stop = stop
 	var precompiler precompile.Compiler
-	var running *chaos.Cluster
+	var running *localcluster.Cluster
 	appStarted := config.Started
-	config.Started = func(cluster *chaos.Cluster) {
+	config.Started = func(cluster *localcluster.Cluster) {
 		if appStarted != nil {
 			appStarted(cluster)
 		}
@@ -191,7 +192,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 		}
 	}
 	var told *story.Story
-	config.Stopped = func(cluster *chaos.Cluster, v *chaos.Verdict) {
+	config.Stopped = func(cluster *localcluster.Cluster, v *chaos.Verdict) {
 		if v.Judgement == verdict.Violation {
 			told = testcmd.NewDiagnoses(o.own.Modules, cli.SlowSteps(c)).Story(ctx,
 				o.failedRun(cluster, v, config.Modules),
@@ -222,7 +223,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 }
 
 // addStoredTerms asks a continued cluster for the terms of the Go packages that no --module names.
-func addStoredTerms(c *cobra.Command, cluster *chaos.Cluster, canisters []chaos.Canister) {
+func addStoredTerms(c *cobra.Command, cluster *localcluster.Cluster, canisters []chaos.Canister) {
 	var addresses, names []string
 	for _, m := range cluster.Members() {
 		addresses = append(addresses, m.HTTP)
@@ -246,7 +247,8 @@ func addStoredTerms(c *cobra.Command, cluster *chaos.Cluster, canisters []chaos.
 }
 
 // failedRun describes a run in which a property was false.
-func (o *runOptions) failedRun(cluster *chaos.Cluster, v *chaos.Verdict, modules []workload.Module) diagnose.Config {
+func (o *runOptions) failedRun(cluster *localcluster.Cluster, v *chaos.Verdict,
+	modules []workload.Module) diagnose.Config {
 	c := diagnose.Config{Findings: v.Checks, Modules: modules, Cache: cluster.ModuleCache(), Report: o.report}
 	if cluster.Fresh() {
 		return c
@@ -295,7 +297,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 		extra = append(extra, "--opt-level", o.optLevel)
 	}
 	config := chaos.RunConfig{
-		Cluster: chaos.ClusterConfig{
+		Cluster: localcluster.ClusterConfig{
 			Program: program, Args: []string{"cluster", "node"}, Extra: extra,
 			Nodes: nodes, Dir: o.data, Keep: o.keep, ShareModules: true, Log: log,
 		},
@@ -340,8 +342,8 @@ func defaultCheckpointEvery(duration time.Duration) uint64 {
 // check validates the flags, reports all errors at once, and generates a seed if none is given.
 func (o *runOptions) check() error {
 	var errs []error
-	if o.nodes < 1 || o.nodes > chaos.MaxNodes {
-		errs = append(errs, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes, chaos.MaxNodes))
+	if o.nodes < 1 || o.nodes > localcluster.MaxNodes {
+		errs = append(errs, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes, localcluster.MaxNodes))
 	}
 	if o.clients < 1 || o.clients > 4096 {
 		errs = append(errs, fmt.Errorf("--clients %d: use 1 to 4096", o.clients))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -23,7 +24,7 @@ import (
 type briefOutput struct {
 	c       *cobra.Command
 	options *runOptions
-	cluster *chaos.Cluster
+	cluster *localcluster.Cluster
 	terms   goterms.Terms
 	own     bool // the cluster has programs of the user's
 
@@ -35,7 +36,7 @@ func newBriefOutput(c *cobra.Command, o *runOptions) *briefOutput {
 	return &briefOutput{c: c, options: o, terms: cli.Terms(c)}
 }
 
-func (b *briefOutput) started(c *chaos.Cluster) {
+func (b *briefOutput) started(c *localcluster.Cluster) {
 	b.cluster = c
 	o := b.options
 	b.row("cluster", fmt.Sprintf("%s, the first at http://%s (--verbose prints details)",

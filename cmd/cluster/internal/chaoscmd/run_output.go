@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -23,7 +24,7 @@ import (
 // runOutput prints the events of `cluster run`. Its methods are called in the order listed, except say, which may be
 // called at any point, and ending, which may also be called from any goroutine.
 type runOutput interface {
-	started(*chaos.Cluster)
+	started(*localcluster.Cluster)
 	say(text string)
 	installed([]chaos.Canister)
 	ready(chaos.Equipment)
@@ -41,7 +42,7 @@ type textOutput struct {
 	mu      sync.Mutex // guards what is printed
 	w       io.Writer
 	screen  *cli.Screen
-	cluster *chaos.Cluster
+	cluster *localcluster.Cluster
 	step    string // the step of the verdict that is on the screen
 }
 
@@ -50,7 +51,7 @@ func newTextOutput(c *cobra.Command, o *runOptions) *textOutput {
 	return &textOutput{c: c, options: o, w: w, screen: cli.NewScreen(w)}
 }
 
-func (t *textOutput) started(c *chaos.Cluster) {
+func (t *textOutput) started(c *localcluster.Cluster) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.cluster = c
@@ -213,12 +214,12 @@ type startEvent struct {
 }
 
 type startReplica struct {
-	chaos.Member
+	localcluster.Member
 	PID int    `json:"pid"`
 	Log string `json:"log"`
 }
 
-func (j *jsonOutput) started(c *chaos.Cluster) {
+func (j *jsonOutput) started(c *localcluster.Cluster) {
 	o := j.options
 	e := startEvent{
 		Event: "start", Cluster: c.ID(), Folder: c.Path(), Temporary: c.Temporary(), Continued: !c.Fresh(),

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
-	"github.com/lockstep-raft/lockstep/internal/text/demangle"
+	"github.com/lockstep-raft/lockstep/internal/text/symbol"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -234,7 +234,7 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 		}
 		text = eventInGoTerms(text, func(name string) bool { return l.termsOf(c.Context(), name).IsGo(name) })
 	}
-	text = strings.ReplaceAll(cli.Escape(strings.TrimRight(demangle.Stack(text), "\n"), "\n\t"), "\n", "\n    ")
+	text = strings.ReplaceAll(cli.Escape(strings.TrimRight(symbol.DemangleStack(text), "\n"), "\n\t"), "\n", "\n    ")
 	_, err := fmt.Fprintf(l.out, "%s  %s  %s\n", line.Time.Local().Format("2006-01-02 15:04:05.000"), who, text)
 	return err
 }

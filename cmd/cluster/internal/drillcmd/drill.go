@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -88,7 +88,7 @@ nothing), 3 usage error or a drill could not run.`,
 	testcmd.AddApplicationFlags(c, &o.own, "corpus")
 	f.StringVar(&o.out.Dir, "out", "", "write report.html and drills.json to this `directory`, replacing earlier ones "+
 		"(default: a temporary one if the output is a terminal, otherwise none)")
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
+	f.IntVar(&o.nodes, "nodes", localcluster.DefaultNodes,
 		"minimum number of replicas; some drills start more. If you omit this flag and --data comes from a cluster "+
 			"with more voters, that number is used")
 	f.IntVar(&o.size, "size", 4, "approximate memory size of the built-in programs that the drill installs, in MiB")
@@ -141,8 +141,8 @@ func (o *drillOptions) check(c *cobra.Command, args []string) error {
 		}
 	}
 	set := c.Flags().Changed
-	wrong(o.nodes < 3 || o.nodes > chaos.MaxNodes, "--nodes %d: a drill needs 3 to %d replicas", o.nodes,
-		chaos.MaxNodes)
+	wrong(o.nodes < 3 || o.nodes > localcluster.MaxNodes, "--nodes %d: a drill needs 3 to %d replicas", o.nodes,
+		localcluster.MaxNodes)
 	wrong(o.size < 1 || o.size > 1024, "--size %d: use 1 to 1024 MiB", o.size)
 	wrong(o.count < 1, "--count %d: at least one drill is needed", o.count)
 	wrong(len(args) > 0 && (o.all || o.quick || o.list), "%s: --all, --quick and --list go without names",

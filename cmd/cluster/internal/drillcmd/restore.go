@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/goterms"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/testcmd"
@@ -100,8 +100,8 @@ func (o *restoreOptions) check(c *cobra.Command) error {
 	if o.own.Data == "" {
 		errs = append(errs, errors.New("--data is missing: name a backup file"))
 	}
-	if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > chaos.MaxNodes) {
-		errs = append(errs, fmt.Errorf("--nodes %d: use 1 to %d", o.nodes, chaos.MaxNodes))
+	if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > localcluster.MaxNodes) {
+		errs = append(errs, fmt.Errorf("--nodes %d: use 1 to %d", o.nodes, localcluster.MaxNodes))
 	}
 	if c.Flags().Changed("to") && o.to.IsZero() {
 		errs = append(errs, errors.New("invalid --to 0: rounds are numbered from 1"))

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
@@ -140,7 +140,7 @@ func (o *drillOptions) openApp(ctx context.Context, c *cobra.Command, app *appli
 	say := func(text string) { cli.Printf(c.ErrOrStderr(), "%s\n", text) }
 	if app.Stored != nil {
 		if !c.Flags().Changed("nodes") {
-			o.nodes = min(max(app.Stored.Voters, o.nodes), chaos.MaxNodes)
+			o.nodes = min(max(app.Stored.Voters, o.nodes), localcluster.MaxNodes)
 		}
 		say(testcmd.StateText(app.Stored))
 	}

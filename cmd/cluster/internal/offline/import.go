@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
@@ -97,7 +97,7 @@ func (o *importOptions) register(c *cobra.Command) {
 	f.SortFlags = false
 	f.StringVar(&o.data, "data", "", "directory to create; an existing one must be empty")
 	f.Var(&o.to, "to", "last round or time to include, "+cli.MomentExamples+" (default: all)")
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes, "number of replicas of a local cluster")
+	f.IntVar(&o.nodes, "nodes", localcluster.DefaultNodes, "number of replicas of a local cluster")
 	f.StringVar(&o.id, "id", "", "create only the data directory of the replica with this name, for cluster node")
 	f.StringVar(&o.clusterID, "cluster-id", "", "with --id: name of the cluster")
 	f.StringArrayVar(&o.members, "member", nil, "with --id: name of another replica of the new cluster (repeatable)")
@@ -125,8 +125,8 @@ func (o *importOptions) check(c *cobra.Command, source string) error {
 	if o.id != "" && o.clusterID == "" {
 		errs = append(errs, errors.New("--cluster-id is missing"))
 	}
-	if o.nodes < 1 || o.nodes > chaos.MaxNodes || len(o.members)+1 > chaos.MaxNodes {
-		errs = append(errs, fmt.Errorf("a cluster has 1 to %d replicas", chaos.MaxNodes))
+	if o.nodes < 1 || o.nodes > localcluster.MaxNodes || len(o.members)+1 > localcluster.MaxNodes {
+		errs = append(errs, fmt.Errorf("a cluster has 1 to %d replicas", localcluster.MaxNodes))
 	}
 	return errors.Join(errs...)
 }
@@ -233,7 +233,7 @@ func (o *importOptions) fill(c *cobra.Command, checkpoint string) error {
 			Members: append([]string{o.id}, o.members...)}, checkpoint)
 	}
 	defer cli.OnAbort(c, removeNew(dir, `n\d(\.importing-\d+)?|cluster\.json|logs`))()
-	_, err = chaos.ImportCluster(checkpoint, o.data, o.nodes)
+	_, err = localcluster.ImportCluster(checkpoint, o.data, o.nodes)
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -185,7 +185,7 @@ func (o *replayOptions) runAll(c *cobra.Command, dir string) error {
 // replicaFolders returns the folders at or in dir that have a log.
 func replicaFolders(dir string) ([]string, error) {
 	folders := replicadir.WithLog(dir)
-	switch err := chaos.CheckVersions(dir); {
+	switch err := localcluster.CheckVersions(dir); {
 	case err != nil || len(folders) > 0:
 		return folders, err
 	case layout.Has(dir, layout.ClusterFile):

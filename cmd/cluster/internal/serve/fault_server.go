@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
@@ -43,7 +43,7 @@ type faultReply struct {
 type replicaProcess struct {
 	ID   string `json:"id"`
 	HTTP string `json:"http"`
-	chaos.ProcessStatus
+	localcluster.ProcessStatus
 }
 
 // serveFaults answers `cluster fault` until stop is called.

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -236,11 +236,11 @@ func RunNode(parent context.Context, config node.Config, lifeline io.Reader, eve
 	var unfinished *node.UnfinishedError
 	switch {
 	case errors.As(reason, &diverged), errors.As(reason, new(*fsm.AuditError)):
-		return &cli.ExitError{Code: chaos.ExitDiverged, Err: reason}
+		return &cli.ExitError{Code: localcluster.ExitDiverged, Err: reason}
 	case reason == nil && errors.As(stopErr, &unfinished):
 		config.Logger.Info("stopped", "unfinished", unfinished)
 	case errors.Join(reason, stopErr) != nil:
-		return &cli.ExitError{Code: chaos.ExitFailed, Err: errors.Join(reason, stopErr)}
+		return &cli.ExitError{Code: localcluster.ExitFailed, Err: errors.Join(reason, stopErr)}
 	}
 	return nil
 }

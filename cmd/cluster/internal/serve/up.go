@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/node"
@@ -83,9 +84,9 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
   cluster down`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > chaos.MaxNodes) {
+			if c.Flags().Changed("nodes") && (o.nodes < 1 || o.nodes > localcluster.MaxNodes) {
 				return cli.UsageError(c, fmt.Errorf("--nodes %d: a cluster has 1 to %d replicas", o.nodes,
-					chaos.MaxNodes))
+					localcluster.MaxNodes))
 			}
 			if c.Flags().Changed("port") && (o.port < 1 || o.port > math.MaxUint16) {
 				return cli.UsageError(c, fmt.Errorf("--port %d: want 1 to %d", o.port, math.MaxUint16))
@@ -116,7 +117,7 @@ Exit codes: 0 stopped on request or running in the background, 3 it could not st
 	o.modules.register(c)
 	f.StringVar(&o.data, "data", "",
 		"data directory of the cluster; created if missing (default: a new one below $XDG_STATE_HOME)")
-	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
+	f.IntVar(&o.nodes, "nodes", localcluster.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
 	f.IntVar(&o.port, "port", 0,
 		"client port of the first replica, on 127.0.0.1; the others get the next ones (default: any free ports)")
@@ -187,7 +188,8 @@ func (o *upOptions) run(c *cobra.Command) error {
 	if err := o.chooseFolder(); err != nil {
 		return err
 	}
-	cluster, stopCluster, err := startLive(chaos.ClusterConfig{Program: program, Args: []string{"cluster", "node"},
+	cluster, stopCluster, err := startLive(localcluster.ClusterConfig{Program: program, Args: []string{"cluster",
+		"node"},
 		Extra: o.nodeFlags(), Port: o.port,
 		ShareModules: true, Nodes: o.nodes, Dir: o.data, Log: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))},
 		o.faults)
@@ -244,7 +246,7 @@ func untilStopped(ctx context.Context, stop <-chan struct{}) (context.Context, c
 
 // awaitLeader waits until all replicas answer, the members among them follow one leader, and that leader has applied
 // the log. The leader may be a replica that was added by hand. It returns the last survey.
-func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *chaos.Cluster, nodes []string) (last survey,
+func awaitLeader(ctx context.Context, stop <-chan struct{}, cluster *localcluster.Cluster, nodes []string) (last survey,
 	err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, upWithin, errNoLeader)
 	defer cancel()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 )
@@ -12,7 +12,8 @@ import (
 // startLive starts the replicas, the dashboard's timeline and, if faults is set, the socket of `cluster fault`. The
 // caller must have claimed the user's local cluster. stop ends all of them, and kills the replicas when its context
 // ends.
-func startLive(config chaos.ClusterConfig, faults bool) (_ *chaos.Cluster, stop func(context.Context) error, _ error) {
+func startLive(config localcluster.ClusterConfig, faults bool) (_ *localcluster.Cluster,
+	stop func(context.Context) error, _ error) {
 	timeline := new(report.Live)
 	socket, stopTimeline, err := serveTimeline(timeline)
 	if err == nil {

@@ -1,2 +1,0 @@
-// Package demangle demangles the function names of Rust and C++ programs.
-package demangle
