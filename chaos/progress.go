@@ -3,12 +3,12 @@ package chaos
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Progress is a snapshot of a run in progress.
@@ -122,13 +122,7 @@ func duration(d time.Duration) string {
 }
 
 // number formats n with thousands separators.
-func number(n uint64) string {
-	s := strconv.FormatUint(n, 10)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func number(n uint64) string { return strings.TrimSpace(display.Count(n, "")) }
 
 // count formats n followed by the singular or plural noun.
 func count(n uint64, one, many string) string {

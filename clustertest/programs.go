@@ -122,9 +122,9 @@ func (ps *programs) named(name string) *program {
 
 // split returns the program and the method that [PROGRAM.]METHOD names.
 func (ps *programs) split(name string) (*program, string) {
-	if i := strings.LastIndex(name, "."); i >= 0 {
-		if p := ps.named(name[:i]); p != nil {
-			return p, name[i+1:]
+	if prefix, method, found := strings.CutLast(name, "."); found {
+		if p := ps.named(prefix); p != nil {
+			return p, method
 		}
 	}
 	return ps.List[0], name

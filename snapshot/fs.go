@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"sort"
 	"sync"
 	"syscall"
 )
@@ -98,7 +97,7 @@ func (OS) List(path string) ([]string, error) {
 	}
 	defer d.Close()
 	names, err := d.Readdirnames(-1)
-	sort.Strings(names)
+	slices.Sort(names)
 	return names, err
 }
 

@@ -1,6 +1,9 @@
 package candid
 
-import "sort"
+import (
+	"cmp"
+	"slices"
+)
 
 // Kind is a Candid type constructor, numbered as in the binary format.
 type Kind int64
@@ -123,7 +126,7 @@ func (t *Type) resolved() *Type {
 
 // sortFields sorts fields by ID. It returns false if two have the same ID.
 func sortFields(fields []Field) bool {
-	sort.Slice(fields, func(i, j int) bool { return fields[i].ID < fields[j].ID })
+	slices.SortFunc(fields, func(a, b Field) int { return cmp.Compare(a.ID, b.ID) })
 	for i := 1; i < len(fields); i++ {
 		if fields[i].ID == fields[i-1].ID {
 			return false

@@ -69,8 +69,8 @@ func (c *callCounts) learn(e *history.Event) {
 
 // isLifecycle reports whether a call is a lifecycle change, such as kv:stop, rather than a method call.
 func isLifecycle(title string) bool {
-	kind := title[strings.LastIndexByte(title, ':')+1:]
-	return kind != title && slices.Contains(lifecycleKinds, kind)
+	_, kind, found := strings.CutLast(title, ":")
+	return found && slices.Contains(lifecycleKinds, kind)
 }
 
 var lifecycleKinds = []string{"install", "upgrade", "reinstall", "stop", "start", "delete", "limits"}

@@ -59,5 +59,3 @@ func Doc(name string) string {
 	}
 	return all[i].doc
 }
-
-func contains(names []string, name string) bool { return slices.Contains(names, name) }

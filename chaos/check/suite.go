@@ -90,7 +90,7 @@ func New(c Config) *Suite {
 	s.pace = progressTracker{nodes: make([]replicaProgress, c.Header.Replicas), excused: c.Header.Excused,
 		slow: map[string]int{}}
 	for _, e := range registry {
-		if !contains(c.Without, e.name) {
+		if !slices.Contains(c.Without, e.name) {
 			s.checkers = append(s.checkers, running{entry: e, checker: e.start(s)})
 		}
 	}

@@ -41,12 +41,10 @@ func (t Terms) spell(text wording.Text) string {
 
 // title spells PROGRAM.METHOD. A program's name may have dots, but that of a Go method has none.
 func (t Terms) title(title string) string {
-	dot := strings.LastIndexByte(title, '.')
-	if dot < 0 {
+	name, method, found := strings.CutLast(title, ".")
+	if !found {
 		return title
 	}
-
-	name, method := title[:dot], title[dot+1:]
 	return name + "." + t[name].Method(method)
 }
 

@@ -187,12 +187,12 @@ func (g *generator) fault(k Kind, from, to time.Duration) Fault {
 
 // fields generates the kind's required fields, and each optional one with probability one half.
 func (g *generator) fields(f *Fault, spec Spec) {
-	if contains(spec.Needs, "nodes") {
+	if slices.Contains(spec.Needs, "nodes") {
 		f.Nodes = g.someReplicas()
-		if contains(spec.Needs, "to") {
+		if slices.Contains(spec.Needs, "to") {
 			g.links(f)
 		}
-	} else if contains(spec.Needs, "to") {
+	} else if slices.Contains(spec.Needs, "to") {
 		f.To = g.oneReplica()
 	}
 	for _, k := range spec.Needs {

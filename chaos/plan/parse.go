@@ -186,7 +186,7 @@ func readValues(values []value, words []string) error {
 		if i < 0 {
 			return fmt.Errorf("unknown key %q; there are %s", clip(key), join(keysOf(values)))
 		}
-		if contains(done, values[i].key) {
+		if slices.Contains(done, values[i].key) {
 			return fmt.Errorf("%s appears twice", key)
 		}
 		done = append(done, values[i].key)
@@ -218,8 +218,6 @@ func keysOf(values []value) []Key {
 	}
 	return keys
 }
-
-func contains(keys []Key, k Key) bool { return slices.Contains(keys, k) }
 
 func joinWith[S ~string](words []S, separator string) string {
 	var all []string

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -197,11 +198,11 @@ func TestEveryKindIsDescribedAndCanBeWritten(t *testing.T) {
 			known = append(known, v.key)
 		}
 		for _, k := range append(append([]Key(nil), spec.Needs...), spec.May...) {
-			if !contains(known, k) {
+			if !slices.Contains(known, k) {
 				t.Errorf("%s has a field %s that faults do not have", spec.Kind, k)
 			}
 		}
-		if contains(append(spec.Needs, spec.May...), "mode") != (len(spec.Modes) > 0) {
+		if slices.Contains(append(spec.Needs, spec.May...), "mode") != (len(spec.Modes) > 0) {
 			t.Errorf("%s: modes and mode= do not go together", spec.Kind)
 		}
 	}

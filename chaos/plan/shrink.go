@@ -182,7 +182,7 @@ var faultChanges = []func(*Fault){
 
 // optionalMode returns the fault's mode if its kind requires one, and "" otherwise.
 func optionalMode(f *Fault) Mode {
-	if spec, _ := SpecOf(f.Kind); contains(spec.Needs, "mode") {
+	if spec, _ := SpecOf(f.Kind); slices.Contains(spec.Needs, "mode") {
 		return f.Mode
 	}
 	return ""

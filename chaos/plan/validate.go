@@ -69,7 +69,8 @@ func (f *Fault) validate() error {
 	}
 	for _, v := range f.values() {
 		text := v.print()
-		needs, may := contains(spec.Needs, v.key), contains(spec.May, v.key) || contains(aimKeys, v.key)
+		needs, may := slices.Contains(spec.Needs, v.key), slices.Contains(spec.May, v.key) ||
+			slices.Contains(aimKeys, v.key)
 		switch {
 		case text == "" && needs:
 			return fmt.Errorf("%s needs %s=", f.Kind, v.key)

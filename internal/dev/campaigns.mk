@@ -35,8 +35,8 @@ sweeps: link ## the tests of which check-full runs only a slice, in full
 		./canister ./chaos/workload ./memstore ./testdata/conformance/spec
 	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state long-cluster $(CONTAINED_JOBS)
 
-# Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
-installs: ## install from a git URL, and import by the new and the old path
+# Installs the commands from a git URL, and builds programs that import the module.
+installs: ## install from a git URL, and import the module
 	LOCKSTEP_INSTALL=1 $(GOTEST) -count=1 ./internal/dev/repotest
 
 # Installs icp and the JavaScript agents from npm into dist/, and tests a cluster with them in a network namespace that has only

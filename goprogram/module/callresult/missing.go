@@ -16,9 +16,9 @@ func Missing(text string) string {
 	if !found {
 		return ""
 	}
-	start := strings.LastIndex(before, missingStart)
-	if start < 0 {
+	_, function, found := strings.CutLast(before, missingStart)
+	if !found {
 		return ""
 	}
-	return "the program " + before[start:] + missingEnd
+	return "the program " + missingStart + function + missingEnd
 }

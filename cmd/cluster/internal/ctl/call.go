@@ -45,11 +45,11 @@ func splitTitle(args []string) []string {
 	if len(args) != 1 && (len(args) != 2 || !isArg(args[1])) {
 		return args
 	}
-	dot := strings.LastIndex(args[0], ".")
-	if dot < 0 {
+	program, method, found := strings.CutLast(args[0], ".")
+	if !found {
 		return args
 	}
-	return append([]string{args[0][:dot], args[0][dot+1:]}, args[1:]...)
+	return append([]string{program, method}, args[1:]...)
 }
 
 func NewCallCommand() *cobra.Command {
