@@ -253,7 +253,8 @@ func TestBatches(t *testing.T) {
 	if b.Judgement(nil) != verdict.Undecided {
 		t.Error("a batch without runs has shown something")
 	}
-	good := Verdict{Marks: map[history.MarkName]uint64{history.MarkInstall: 2}, Totals: Totals{Rounds: 10, OK: 20},
+	good := Verdict{Judgement: verdict.Agreed, Marks: map[history.MarkName]uint64{history.MarkInstall: 2},
+		Totals: Totals{Rounds: 10, OK: 20},
 		Faults: []FaultCount{{1, "at 1s for 1s crash nodes=1", true, true, 1}, {2, "at 1s transfer to=2", true, true, 0}}}
 	b.Add(good)
 	b.Add(good)
@@ -380,7 +381,7 @@ func TestBatchConcludes(t *testing.T) {
 		{ManySeeds, false, nil, verdict.Undecided},
 		{ManySeeds, false, Reachable("real"), verdict.Agreed},
 	} {
-		v := Verdict{Marks: map[history.MarkName]uint64{}}
+		v := Verdict{Judgement: verdict.Agreed, Marks: map[history.MarkName]uint64{}}
 		for _, m := range c.marks {
 			v.Marks[m] = 1
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/verdict"
 )
 
 func TestSuccesses(t *testing.T) {
@@ -22,8 +23,8 @@ func TestSuccesses(t *testing.T) {
 	}
 	one := SuccessesOf(calls, h)
 	var b Batch
-	b.Add(Verdict{Successes: one})
-	b.Add(Verdict{Successes: one})
+	b.Add(Verdict{Judgement: verdict.Agreed, Successes: one})
+	b.Add(Verdict{Judgement: verdict.Agreed, Successes: one})
 
 	want := ` Calls that succeeded: Buy 7 of 12, GetID 4 of 4, Sell 0 of 0, x\ny 0 of 1, upgrades 2 of 2.`
 	if got := one.Sentence(); got != want {

@@ -63,8 +63,8 @@ func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error)
 	return len(kept) > 0, err
 }
 
-// checkRestoredLatent reports the latent differences of side. One that lags is compared with the new instance: a cache may be
-// lost, but that does not excuse a stale one.
+// checkRestoredLatent reports the latent differences of side. One that lags is compared with the new instance: a cache
+// may be lost, but that does not excuse a stale one.
 func (c *Checker) checkRestoredLatent(saved *run, side *restored) error {
 	d := difference{run: saved, at: side.save, trial: side.trial}
 	if side.fresh == nil || len(side.latent)+len(side.fresh.latent) == 0 {

@@ -76,7 +76,8 @@ func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions
 	return c.diff(p.a, p.b, rules)
 }
 
-// probesLatent reports whether latent differences get a probe. In a replay they all do, as do those that one has shown before.
+// probesLatent reports whether latent differences get a probe. In a replay they all do, as do those that one has shown
+// before.
 func (c *Checker) probesLatent(check accept.Check, latent []gostate.Latent) (due bool) {
 	isReplay := !c.searching && c.RecordedLogs == 0
 	for _, l := range latent {
@@ -108,8 +109,10 @@ func latentChanges(latent []gostate.Latent) (changes []gostate.Change) {
 	return changes
 }
 
-// latentDifferences returns d once for each latent difference, with a key of its own, so that shrinking keeps that value.
-func (c *Checker) latentDifferences(problem sequence.Problem, d difference, latent []gostate.Latent) (list []*difference) {
+// latentDifferences returns d once for each latent difference, with a key of its own, so that shrinking keeps that
+// value.
+func (c *Checker) latentDifferences(problem sequence.Problem, d difference,
+	latent []gostate.Latent) (list []*difference) {
 	for _, l := range latent {
 		c.latentPaths[l.Subject] = addNames(c.latentPaths[l.Subject], withoutKeys(l.Field))
 		switch {

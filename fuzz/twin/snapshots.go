@@ -60,8 +60,8 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 	})
 }
 
-// saveAfterLatent saves at the end of each sequence that has first shown a latent difference. A field that is rarely written
-// would otherwise show its other shapes only with another seed, and need a second paste.
+// saveAfterLatent saves at the end of each sequence that has first shown a latent difference. A field that is rarely
+// written would otherwise show its other shapes only with another seed, and need a second paste.
 func (c *Checker) saveAfterLatent() error {
 	traces := slices.Compact(c.unsaved)
 	defer func() { c.unsaved = traces }() // the untried ones; those that it adds are the same sequences

@@ -14,7 +14,8 @@ import (
 const surveyWork = 2_000_000_000
 
 // survey returns the fields of a raft.FSM that differ in the sequence of the violation f, in any check. A check ends
-// at its first violation, so the user would otherwise learn of them one run at a time. It also notes the latent differences.
+// at its first violation, so the user would otherwise learn of them one run at a time. It also notes the latent
+// differences.
 func (c *Checker) survey(ctx context.Context, f *runner.Counterexample) (fields []string, err error) {
 	defer c.original.mark()()
 	r, err := c.record(c.ownSteps(f.Trace.Steps()))

@@ -37,7 +37,8 @@ type comparison struct {
 	// compared has the pairs of shared objects that were entered. A change in one is reported at the first path only.
 	compared map[visit]bool
 	hooks    uint32 // the number of values with hooks that were entered
-	// visits has the keys of compared in order, and latentChanges counts those that were latent. Both are for compareOrders.
+	// visits has the keys of compared in order, and latentChanges counts those that were latent. Both are for
+	// compareOrders.
 	visits        []visit
 	latentChanges uint64
 	// captures has the pointers in closures, each with the field of the first.

@@ -118,8 +118,8 @@ func (s *State) contentOf(w *view, depth int) (most content) {
 	return most
 }
 
-// compareOrders is compareLists. If the lists differ in latent differences, but have the same elements, it replaces those
-// values by one of the shape Order.
+// compareOrders is compareLists. If the lists differ in latent differences, but have the same elements, it replaces
+// those values by one of the shape Order.
 func (c *comparison) compareOrders(before, after view) {
 	found, changes, listed, visits := c.found, c.latentChanges, len(c.twins.found.Latent), len(c.visits)
 	c.compareLists(before, after)

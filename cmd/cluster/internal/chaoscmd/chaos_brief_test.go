@@ -57,11 +57,14 @@ func TestBriefAdviceIfMostMethodsFail(t *testing.T) {
 		verdict check.Verdict
 		advised bool
 	}{
-		{name: "most fail", verdict: check.Verdict{Successes: check.Successes{good, bad, bad}}, advised: true},
-		{name: "half fail", verdict: check.Verdict{Successes: check.Successes{good, bad}}},
-		{name: "not called", verdict: check.Verdict{Successes: check.Successes{good, bad, {Method: "app.rare"}}}},
+		{name: "most fail", verdict: check.Verdict{Judgement: verdict.Agreed, Successes: check.Successes{good, bad,
+			bad}}, advised: true},
+		{name: "half fail", verdict: check.Verdict{Judgement: verdict.Agreed, Successes: check.Successes{good, bad}}},
+		{name: "not called", verdict: check.Verdict{Judgement: verdict.Agreed, Successes: check.Successes{good, bad,
+			{Method: "app.rare"}}}},
 		{name: "an upgrade fails",
-			verdict: check.Verdict{Successes: check.Successes{good, bad, {Method: "app:upgrade", Calls: 1}}}},
+			verdict: check.Verdict{Judgement: verdict.Agreed, Successes: check.Successes{good, bad,
+				{Method: "app:upgrade", Calls: 1}}}},
 		{name: "no pass", verdict: check.Verdict{Judgement: verdict.Undecided, Successes: check.Successes{bad}}},
 	} {
 		var got strings.Builder
@@ -175,8 +178,9 @@ func TestPassingCampaignEndsWithItsVerdict(t *testing.T) {
 			{Method: "app.take", Query: true, Ended: "trapped", Calls: 1}})
 		idle := []check.FaultCount{{Text: "at 1s pause"}}
 		skipped := []check.Finding{{Reason: "Not run: a restore with few open files: too many"}}
-		for _, v := range []check.Verdict{{Warnings: never, Faults: idle, Findings: skipped},
-			{Successes: check.Successes{{Method: "app.take", Name: "Take", Calls: 1, Succeeded: 1}}}} {
+		for _, v := range []check.Verdict{{Judgement: verdict.Agreed, Warnings: never, Faults: idle, Findings: skipped},
+			{Judgement: verdict.Agreed, Successes: check.Successes{{Method: "app.take", Name: "Take", Calls: 1,
+				Succeeded: 1}}}} {
 			b.sum.Add(v)
 			b.addWarnings(&chaosRun{Plan: new(plan.Plan), Verdict: v})
 		}

@@ -303,7 +303,8 @@ func (s *NativeRun) buildAndJudge(ctx context.Context, r *run, m *merger) error 
 	return r.searchAfterModule(ctx, others, s.logs[a.Name])
 }
 
-// searchAfterModule is like search. It replays each file of the corpus first, since its limits would not reach them all.
+// searchAfterModule is like search. It replays each file of the corpus first, since its limits would not reach them
+// all.
 func (r *run) searchAfterModule(ctx context.Context, files []*logfile.File, logs []fsmlog.Log) error {
 	o := &r.outcome
 	for _, f := range files {

@@ -42,7 +42,7 @@ func TestKilledCommandLeavesNoPass(t *testing.T) {
 	if s := read(t, f.path); s.Errors != 1 {
 		t.Errorf("at the start: %s", s.counts())
 	}
-	f.Add(Case{Name: "seed 1"})
+	f.Add(Case{Name: "seed 1", Status: verdict.Passed})
 	f.Add(Case{Name: "seed 2", Status: verdict.Violation})
 	if got, want := read(t, f.path).counts(), "3 tests, 1 failures, 1 errors, 0 skipped"; got != want {
 		t.Errorf("got %s, want %s", got, want)
