@@ -3,23 +3,25 @@
 //
 //	gosource.Code ─▶ Program (SSA) ─▶ Graph (calls, by VTA) ─▶ Sites, Of
 //
-//	graph.go    builds SSA for the user's packages, and resolves their calls
-//	origin.go   finds the variables whose data a value refers to
-//	write.go    Writes, Reports and Keeps: reads a function, and summarizes it for its callers
-//	call.go     the same for a call
-//	outside.go  Locks, Files, Clock and Randomness, from the code that is reached
-//	library.go  functions without a body: the table of libraries, then conventions
-//	path.go     finds the fields through which a function reaches a value
+//	graph.go    builds SSA for the user's packages, and their call graph
+//	pointsto.go points-to sets: the abstract locations that a value may refer to
+//	summary.go  Writes, Reports and Keeps: a summary of each function, computed to a fixed point
+//	call.go     the effects of one call, for that summary
+//	external.go Locks, Files, Clock and Randomness, by reachability in the call graph
+//	library.go  functions without a body: the table of libraries, then naming conventions
+//	path.go     access paths: the fields through which a function reaches a value
 //	field.go    WrittenFields: the fields of its receiver that a method writes
 //	argument.go Tracker: where a constructor keeps an argument, and what a method does with it
-//	value.go    follows such a value through one function
+//	taint.go    the Tracker's taint propagation through one function
 //	stores.go   Fields: where a field gets its values
 //	nil.go      NilUses: where the value of a field panics if it is nil
 //
 // # Answers
 //
-// Yes means that some path through the source has the effect, and No that none has, within the limits below. All
-// between them is unknown, and each caller says which way it errs there.
+// Yes means that some path through the source has the effect, and No that none has, within the limits below. The
+// answers between them mean that the source does not show it, and each caller chooses which way to err there.
+// A certainty is an Answer that caps the answers derived from a fact: a sure write through a pointer that is only
+// Likely to lead to the state is a Likely write of the state.
 //
 // A function with a body is judged by its body, never by its name. Libraries are loaded without bodies. So their
 // functions are judged by package library, and otherwise are unknown. A name can then make the answer Likely or
@@ -27,11 +29,12 @@
 //
 // # Limits
 //
-//   - Conditions and the order of statements are ignored, and a function that is mentioned counts as called.
+//   - The analysis is flow-insensitive: conditions and the order of statements are ignored. A function that is
+//     mentioned counts as called.
 //   - Reflection, package unsafe and assembly are invisible, except as calls of a library.
-//   - A library's caller is charged with the functions that it passes. Of the methods that the library may call, such
-//     as String, it is not charged with the writes, and with the other effects only for encoders and for the methods of
-//     a parameter's interface.
+//   - A call of a library has the effects of the functions that are passed to it. A library may also call methods of
+//     its arguments, such as String. Their writes are missed. Their other effects count only for encoding methods, and
+//     for the methods of the parameter's interface.
 //   - An append to spare capacity is no write.
 //
 // The package reads no files and starts no goroutines. Its types are not safe for concurrent use.

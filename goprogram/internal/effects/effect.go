@@ -16,29 +16,36 @@ const (
 	Writes Effect = 1 << iota
 	// Reports is a write that only says what happened. It stores an error, or changes a logger, metric or trace.
 	Reports
-	// Keeps stores a reference to such data where the analysis cannot follow it, so other code may write through it.
+	// Keeps lets a reference to such data escape to where the analysis cannot follow it, so other code may write
+	// through it.
 	Keeps
 
 	// Locks synchronizes with other goroutines, by a lock, a channel or an atomic operation.
 	Locks
 	// Files uses files, directly or through a database.
 	Files
+	// Clock reads the time.
 	Clock
+	// Randomness reads random numbers.
 	Randomness
 )
 
-// Changes are the effects by which data changes at once.
+// Changes are the effects that modify data, as opposed to Keeps, which only allows a later modification.
 const Changes = Writes | Reports
 
 // Answer says whether code has an effect. Answers are ordered, so a caller states its bias in one comparison.
 type Answer uint8
 
 const (
+	// No means that no path through the source has the effect.
 	No Answer = iota
-	// Unlikely, Unknown and Likely all mean that the source does not show it. The first and the last add a guess.
+	// Unlikely means that the source does not show the effect, and that a name speaks against it.
 	Unlikely
+	// Unknown means that the source neither shows the effect nor excludes it.
 	Unknown
+	// Likely means that the source does not show the effect, but that a name or a convention suggests it.
 	Likely
+	// Yes means that some path through the source has the effect.
 	Yes
 )
 
@@ -46,13 +53,13 @@ const (
 type Site struct {
 	Effect Effect
 	Answer Answer
-	// Pos is in the user's code. For Writes, Reports and Keeps it is in the code that was asked about: the effects of
-	// a callee stand at the opening parenthesis of its call, and InCall is set.
-	Pos    token.Pos
+	// Pos is in the user's code. For Writes, Reports and Keeps it is within the nodes that were passed to Sites.
+	Pos token.Pos
+	// InCall is set if a callee has the effect Writes, Reports or Keeps. Pos is then the call's opening parenthesis.
 	InCall bool
-	// Variable is the package variable, parameter or receiver through which that code reaches the data, or nil.
+	// Variable is the package variable, parameter or receiver through which the code reaches the data, or nil.
 	Variable *types.Var
-	// Callee is the library's function that has one of the other effects, or nil.
+	// Callee is the library's function that has the effect Locks, Files, Clock or Randomness, or nil.
 	Callee *types.Func
 }
 
@@ -76,12 +83,14 @@ func (g *Graph) sitesOf(wanted Effect, code []ast.Node) (sites []Site) {
 		for _, n := range code {
 			sites = append(sites, g.writesIn(n)...)
 		}
+
+		// The summaries keep their sites in maps, whose order is random.
 		slices.SortFunc(sites, func(a, b Site) int {
 			return cmp.Or(cmp.Compare(a.Pos, b.Pos), cmp.Compare(positionOf(a.Variable), positionOf(b.Variable)))
 		})
 	}
-	if wanted&outside != 0 {
-		sites = append(sites, g.outsideOf(code)...)
+	if wanted&external != 0 {
+		sites = append(sites, g.externalSites(code)...)
 	}
 	return sites
 }

@@ -16,41 +16,49 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// outside are the effects that need no variable: it does not matter which lock is taken, or which file is read.
-const outside = Locks | Files | Clock | Randomness
+// external has the effects that need no points-to analysis: it does not matter which lock is taken, or which file is
+// read. Code has such an effect if the call graph leads from it to an operation with that effect.
+const external = Locks | Files | Clock | Randomness
 
-// walk visits the code that some nodes reach, the nearest first.
-type walk struct {
+// externalWalk searches the call graph breadth-first for external effects.
+type externalWalk struct {
 	*Graph
 	queue []visit
-	// seen and encoded have the highest limit with which a function or a type has been reached.
-	seen    map[*ssa.Function]Answer
+	// seen has the highest certainty with which each function has been queued.
+	seen map[*ssa.Function]Answer
+	// encoded has the highest certainty with which each type has been passed to reachEncoders.
 	encoded map[types.Type]Answer
-	sites   []Site
+	// sites is the result so far.
+	sites []Site
 }
 
-// visit is a function to read.
+// visit is a function in the queue of the search.
 type visit struct {
 	fn *ssa.Function
-	// part limits it to the instructions in a node, unless it is nil.
+	// part, unless it is nil, limits the visit to the instructions within this node.
 	part ast.Node
+	// from says how the function was reached.
 	from route
 }
 
-// route says where and how surely code was reached. A wrapper has no positions of its own.
+// route says where and how surely code was reached.
 type route struct {
-	pos   token.Pos
-	limit Answer
+	// pos is the position of the instruction. A synthetic wrapper has no positions, and uses that of its caller.
+	pos token.Pos
+	// certainty is the lowest certainty of the calls on the way. It caps the answers of the sites.
+	certainty Answer
 }
 
-func (r route) atMost(limit Answer) route { return route{pos: r.pos, limit: min(r.limit, limit)} }
+func (r route) atMost(certainty Answer) route {
+	return route{pos: r.pos, certainty: min(r.certainty, certainty)}
+}
 
-// outsideOf returns the sites of the outside effects that code reaches.
-func (g *Graph) outsideOf(code []ast.Node) []Site {
-	w := &walk{Graph: g, seen: map[*ssa.Function]Answer{}, encoded: map[types.Type]Answer{}}
+// externalSites returns the sites of the external effects that code reaches.
+func (g *Graph) externalSites(code []ast.Node) []Site {
+	w := &externalWalk{Graph: g, seen: map[*ssa.Function]Answer{}, encoded: map[types.Type]Answer{}}
 	for _, n := range code {
 		for _, fn := range g.functionsIn(n) {
-			w.queue = append(w.queue, visit{fn: fn, part: n, from: route{pos: fn.Pos(), limit: Yes}})
+			w.queue = append(w.queue, visit{fn: fn, part: n, from: route{pos: fn.Pos(), certainty: Yes}})
 		}
 	}
 
@@ -58,14 +66,15 @@ func (g *Graph) outsideOf(code []ast.Node) []Site {
 		v := w.queue[0]
 		for pos, instr := range instructions(v.fn) {
 			if v.part == nil || gosource.Has(v.part, pos) {
-				w.step(route{pos: cmp.Or(pos, v.from.pos), limit: v.from.limit}, instr)
+				w.step(route{pos: cmp.Or(pos, v.from.pos), certainty: v.from.certainty}, instr)
 			}
 		}
 	}
 	return w.sites
 }
 
-func (w *walk) step(at route, instr ssa.Instruction) {
+// step records the effects of one instruction, and queues the functions that it mentions or may call.
+func (w *externalWalk) step(at route, instr ssa.Instruction) {
 	w.reach(at, mentionedBy(instr)...)
 	switch instr := instr.(type) {
 	case *ssa.Send, *ssa.Select:
@@ -78,28 +87,30 @@ func (w *walk) step(at route, instr ssa.Instruction) {
 		}
 	case ssa.CallInstruction:
 		if !w.call(at, instr) {
-			w.add(at.atMost(Unknown), outside, nil)
+			w.add(at.atMost(Unknown), external, nil)
 		}
 	}
 }
 
-func (w *walk) add(at route, effect Effect, fn *types.Func) {
-	w.sites = append(w.sites, Site{Effect: effect, Answer: at.limit, Pos: at.pos, Callee: fn})
+// add records a site. fn is the library's function that has the effect, or nil.
+func (w *externalWalk) add(at route, effect Effect, fn *types.Func) {
+	w.sites = append(w.sites, Site{Effect: effect, Answer: at.certainty, Pos: at.pos, Callee: fn})
 }
 
-// call follows a call. It returns false if that may run a function value whose code is not in the source.
-func (w *walk) call(at route, call ssa.CallInstruction) bool {
+// call queues the callees of a call, and the methods that a library among them may call back. It returns false if the
+// call may run a function value whose code is not in the source, which may have any effect.
+func (w *externalWalk) call(at route, call ssa.CallInstruction) bool {
 	common, callees := call.Common(), w.calleesOf(call)
 	if callees == nil && !common.IsInvoke() {
-		return !isStored(common.Value)
+		return !isOpaqueFunc(common.Value)
 	}
 
 	var libraries []*types.Func
 	for _, c := range callees {
-		if common.StaticCallee() == nil { // step has reached any other
-			w.reach(at.atMost(c.limit), c.Function)
+		if common.StaticCallee() == nil { // step has queued a static callee
+			w.reach(at.atMost(c.certainty), c.Function)
 		}
-		if fn := withoutBody(c.Function); fn != nil {
+		if fn := bodylessFunc(c.Function); fn != nil {
 			libraries = append(libraries, fn)
 		}
 	}
@@ -123,12 +134,12 @@ func (w *walk) call(at route, call ssa.CallInstruction) bool {
 			w.reachEncoders(at, unboxed(arg).Type())
 		}
 	}
-	return !slices.ContainsFunc(common.Args, isStored)
+	return !slices.ContainsFunc(common.Args, isOpaqueFunc)
 }
 
-// isStored reports whether v is a function that comes from memory or from a caller. The code of any other has been
-// reached where it is mentioned.
-func isStored(v ssa.Value) bool {
+// isOpaqueFunc reports whether v is a function value that was loaded from memory or passed in by a caller. The code of
+// any other function value was queued where it is mentioned.
+func isOpaqueFunc(v ssa.Value) bool {
 	switch v.(type) {
 	case *ssa.Function, *ssa.Builtin, *ssa.MakeClosure, *ssa.ChangeType, *ssa.Call, *ssa.Const:
 		return false
@@ -136,19 +147,23 @@ func isStored(v ssa.Value) bool {
 	return gotypes.Is[*types.Signature](v.Type())
 }
 
-func (w *walk) reach(at route, functions ...*ssa.Function) {
+// reach records the effects of the functions without a body, and queues the others. A function is queued again if it is
+// reached with a higher certainty.
+func (w *externalWalk) reach(at route, functions ...*ssa.Function) {
 	for _, fn := range functions {
 		isInitializer := fn.Pkg != nil && fn == fn.Pkg.Func("init")
-		if declared := withoutBody(fn); declared != nil {
+		if declared := bodylessFunc(fn); declared != nil {
 			w.addLibrary(at, declared)
-		} else if !isInitializer && w.seen[fn] < at.limit {
-			w.seen[fn] = at.limit
+		} else if !isInitializer && w.seen[fn] < at.certainty {
+			w.seen[fn] = at.certainty
 			w.queue = append(w.queue, visit{fn: fn, from: at})
 		}
 	}
 }
 
-func (w *walk) addLibrary(at route, fn *types.Func) {
+// addLibrary records a site for each external effect of a function without a body. Sites drops those with the answer
+// No.
+func (w *externalWalk) addLibrary(at route, fn *types.Func) {
 	for _, effect := range []Effect{Locks, Files, Clock, Randomness} {
 		w.add(at.atMost(w.OfLibrary(effect, fn)), effect, fn)
 	}
@@ -158,19 +173,20 @@ func (w *walk) addLibrary(at route, fn *types.Func) {
 // calls only its own, and may have others.
 var encodingMethod = regexp.MustCompile(`^(Marshal[A-Z]?\w*|GobEncode|CodecEncodeSelf|EncodeMsgpack|WriteTo)$`)
 
-// mayEncode reports whether fn may call those methods. Printing and logging do not.
+// mayEncode reports whether fn may call an encodingMethod of its arguments. Printing and logging do not.
 func mayEncode(fn *types.Func) bool {
 	path := pathOf(fn)
 	return library.Of(path).Is(library.Codec) ||
 		path != "fmt" && !isReporter(fn) && !library.Of(path).Is(library.Errors) && !onlyReads(fn)
 }
 
-// reachEncoders reaches the user's encoding methods of t and of the types within it.
-func (w *walk) reachEncoders(at route, t types.Type) {
-	if w.encoded[t] >= at.limit {
+// reachEncoders queues the user's encoding methods of t and of the types within it. An interface may hold any type in
+// the scope that implements it.
+func (w *externalWalk) reachEncoders(at route, t types.Type) {
+	if w.encoded[t] >= at.certainty {
 		return
 	}
-	w.encoded[t] = at.limit
+	w.encoded[t] = at.certainty
 
 	if named, ok := types.Unalias(t).(*types.Named); ok && w.Owns(named.Obj().Pkg()) {
 		w.reach(at, w.methodsOf(types.NewPointer(named), encodingMethod.MatchString)...)
@@ -193,12 +209,12 @@ func (w *walk) reachEncoders(at route, t types.Type) {
 
 // typesInScope returns the user's types that the scope mentions.
 func (g *Graph) typesInScope() []types.Type {
-	if g.mentioned == nil {
+	if g.mentionedTypes == nil {
 		for _, o := range g.Uses(g.scope...) {
 			if _, isType := o.(*types.TypeName); isType && g.Owns(o.Pkg()) {
-				g.mentioned = ordered.Add(g.mentioned, o.Type())
+				g.mentionedTypes = ordered.Add(g.mentionedTypes, o.Type())
 			}
 		}
 	}
-	return g.mentioned
+	return g.mentionedTypes
 }

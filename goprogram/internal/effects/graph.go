@@ -22,30 +22,37 @@ type Program struct {
 	// Unknown, and no site names a variable.
 	Failure error
 
-	ssa   *ssa.Program
+	// ssa is nil until the first Graph is built.
+	ssa *ssa.Program
+	// whole caches the result of Whole.
 	whole *Graph
 }
 
-// New returns the program of code. It lacks the files that code gains after the first Graph.
+// New returns the program of code. Files that are added to code after the first Graph was built are not part of it.
 func New(code *gosource.Code) *Program { return &Program{Code: code} }
 
-// Graph has the calls within a part of a program.
+// Graph is the call graph of a part of a program, with the summaries of its functions. Dynamic calls are resolved by
+// variable type analysis (VTA).
 type Graph struct {
 	*Program
-	// scope has the declarations of that part, and byFile their functions, literals and generic instances too.
-	scope   []ast.Node
+	// scope has the top-level declarations of that part.
+	scope []ast.Node
+	// inScope is scope as a set.
 	inScope map[ast.Node]bool
-	byFile  map[*token.File][]*ssa.Function
-	// These cache typesInScope and Implementations.
-	mentioned       []types.Type
+	// byFile has the functions of scope, with their literals and generic instances.
+	byFile map[*token.File][]*ssa.Function
+	// mentionedTypes caches typesInScope.
+	mentionedTypes []types.Type
+	// implementations caches Implementations, by the interface's method.
 	implementations map[*types.Func][]*types.Func
-	// dynamic has the callees of function values and of interfaces' methods.
-	dynamic   map[ssa.CallInstruction][]*ssa.Function
+	// dynamicCallees has VTA's callees for each call of a function value or of an interface's method.
+	dynamicCallees map[ssa.CallInstruction][]*ssa.Function
+	// summaries has the summaries so far. They are computed on demand.
 	summaries map[*ssa.Function]*summary
-	// stale has the functions that have used a summary which has grown since.
-	stale []*ssa.Function
-	// returned caches resultHolders.
-	returned map[*ssa.Function][]holder
+	// worklist has the functions that must be summarized again, because a callee's summary has grown.
+	worklist []*ssa.Function
+	// resultPathCache caches resultPaths.
+	resultPathCache map[*ssa.Function][]accessPath
 }
 
 // Whole returns the graph of all the user's code.
@@ -64,8 +71,8 @@ func (p *Program) Whole() *Graph {
 // types that other code would put into it, such as the store on disk of the server around a machine.
 func (p *Program) Within(scope []ast.Node) *Graph {
 	g := &Graph{Program: p, scope: scope, inScope: map[ast.Node]bool{}, byFile: map[*token.File][]*ssa.Function{},
-		dynamic: map[ssa.CallInstruction][]*ssa.Function{}, summaries: map[*ssa.Function]*summary{},
-		implementations: map[*types.Func][]*types.Func{}, returned: map[*ssa.Function][]holder{}}
+		dynamicCallees: map[ssa.CallInstruction][]*ssa.Function{}, summaries: map[*ssa.Function]*summary{},
+		implementations: map[*types.Func][]*types.Func{}, resultPathCache: map[*ssa.Function][]accessPath{}}
 	for _, decl := range scope {
 		g.inScope[decl] = true
 	}
@@ -86,24 +93,27 @@ func (p *Program) guard(work func()) {
 	}
 }
 
+// resolveCalls runs VTA over the scope, and fills dynamicCallees.
 func (g *Graph) resolveCalls() {
 	if g.ssa == nil {
 		g.createPackages()
 	}
+
 	for _, node := range vta.CallGraph(g.findFunctions(), nil).Nodes {
 		for _, edge := range node.Out {
 			if edge.Site.Common().StaticCallee() == nil {
-				g.dynamic[edge.Site] = append(g.dynamic[edge.Site], edge.Callee.Func)
+				g.dynamicCallees[edge.Site] = append(g.dynamicCallees[edge.Site], edge.Callee.Func)
 			}
 		}
 	}
 
 	// The order of VTA's edges is random, and findings become part of a module's bytes.
-	for _, callees := range g.dynamic {
+	for _, callees := range g.dynamicCallees {
 		slices.SortFunc(callees, func(a, b *ssa.Function) int { return cmp.Compare(a.String(), b.String()) })
 	}
 }
 
+// createPackages creates the SSA packages. Libraries get no syntax, so their functions have no bodies.
 func (p *Program) createPackages() {
 	p.ssa = ssa.NewProgram(p.Fset, ssa.InstantiateGenerics)
 	for _, user := range p.Users {
@@ -112,6 +122,8 @@ func (p *Program) createPackages() {
 				p.ssa.CreatePackage(imported, nil, nil, true)
 			}
 		}
+
+		// The user's packages share one Info, but each has its own order of initialization.
 		info := *p.Info
 		info.InitOrder = user.InitOrder
 		p.ssa.CreatePackage(user.Types, user.Files, &info, true)
@@ -134,7 +146,7 @@ func (g *Graph) findFunctions() map[*ssa.Function]bool {
 	found := map[*ssa.Function]bool{}
 	for ; len(queue) > 0; queue = queue[1:] {
 		fn := queue[0]
-		if fn == nil || found[fn] || !g.admits(fn) {
+		if fn == nil || found[fn] || !g.includes(fn) {
 			continue
 		}
 		found[fn] = true
@@ -145,6 +157,8 @@ func (g *Graph) findFunctions() map[*ssa.Function]bool {
 
 		for _, instr := range instructions(fn) {
 			queue = append(queue, mentionedBy(instr)...)
+
+			// Once a value is in an interface, any of its methods may be called.
 			if boxed, ok := instr.(*ssa.MakeInterface); ok {
 				queue = append(queue, g.methodsOf(boxed.X.Type(), func(string) bool { return true })...)
 			}
@@ -153,8 +167,8 @@ func (g *Graph) findFunctions() map[*ssa.Function]bool {
 	return found
 }
 
-// admits reports whether fn lies in the scope, or has no source.
-func (g *Graph) admits(fn *ssa.Function) bool {
+// includes reports whether fn lies in the scope, or has no source.
+func (g *Graph) includes(fn *ssa.Function) bool {
 	return fn.Syntax() == nil || g.inScope[fn.Syntax()] ||
 		slices.ContainsFunc(g.Enclosing(fn.Syntax()), func(n ast.Node) bool { return g.inScope[n] })
 }
@@ -172,7 +186,7 @@ func (g *Graph) methodsOf(t types.Type, wanted func(name string) bool) (methods 
 	return methods
 }
 
-// functionsIn returns the functions whose instructions may stand in n.
+// functionsIn returns the functions that may have instructions in n: those around n, and those within it.
 func (g *Graph) functionsIn(n ast.Node) (functions []*ssa.Function) {
 	isInFunction := false
 	for _, fn := range g.byFile[g.Fset.File(n.Pos())] {
@@ -193,38 +207,41 @@ func (g *Graph) functionsIn(n ast.Node) (functions []*ssa.Function) {
 // callee is a function that a call may run.
 type callee struct {
 	*ssa.Function
-	// limit is Yes, or Unknown if the function may belong only to other runs of the call.
-	limit Answer
+	// certainty caps the answers for the function's effects at this call. It is Yes, or Unknown if the edge of the call
+	// graph may be spurious.
+	certainty Answer
 }
 
 // calleesOf returns the functions that a call may run, if the source shows any.
 func (g *Graph) calleesOf(call ssa.CallInstruction) (callees []callee) {
-	common, found, limit := call.Common(), g.dynamic[call], Yes
+	common, found, certainty := call.Common(), g.dynamicCallees[call], Yes
 	if fn := common.StaticCallee(); fn != nil {
 		return []callee{{fn, Yes}}
 	}
 
-	// A helper such as withLock(f) has the callees of all its callers, and only one of them runs for each.
+	// VTA is context-insensitive: a helper such as withLock(f) has the functions of all its callers as callees,
+	// although only one of them runs for each caller.
 	if _, isPassed := common.Value.(*ssa.Parameter); isPassed && !common.IsInvoke() && len(found) > 1 {
-		limit = Unknown
+		certainty = Unknown
 	}
 	for _, fn := range found {
-		callees = append(callees, callee{fn, limit})
+		callees = append(callees, callee{fn, certainty})
 	}
 	if !common.IsInvoke() || !g.Owns(common.Method.Pkg()) {
 		return callees
 	}
 
-	// VTA loses a value that passes through a library, as a decoded command does. Any of the user's types may be it.
+	// VTA loses a value that passes through a library, as a decoded command does. So each of the user's implementations
+	// of the user's interface is a callee too. They are uncertain if VTA has found callees itself.
 	if found != nil {
-		limit = Unknown
+		certainty = Unknown
 	}
 	if _, known := g.implementations[common.Method]; !known {
 		g.implementations[common.Method] = g.Implementations(common.Method)
 	}
 	for _, method := range g.implementations[common.Method] {
-		if fn := g.ssa.FuncValue(method); fn != nil && g.admits(fn) && !slices.Contains(found, fn) {
-			callees = append(callees, callee{fn, limit})
+		if fn := g.ssa.FuncValue(method); fn != nil && g.includes(fn) && !slices.Contains(found, fn) {
+			callees = append(callees, callee{fn, certainty})
 		}
 	}
 	return callees
@@ -240,13 +257,15 @@ func mentionedBy(instr ssa.Instruction) (functions []*ssa.Function) {
 	return functions
 }
 
-// instructions returns those of fn, each with its position. An implicit one, such as a conversion, gets the position
-// of the next in its block, which usually consumes its value, or else that of the previous.
+// instructions returns the instructions of fn, each with its position. An implicit one, such as a conversion, gets the
+// position of the next in its block, which usually consumes its value, or else that of the previous.
 func instructions(fn *ssa.Function) iter.Seq2[token.Pos, ssa.Instruction] {
 	return func(yield func(token.Pos, ssa.Instruction) bool) {
 		var pos token.Pos
 		for _, block := range fn.Blocks {
-			next := -1 // the index of the instruction that has pos. An array literal has thousands without one in a row
+			// next is the index of the instruction from which pos was taken. Keeping it avoids a quadratic search:
+			// an array literal has thousands of consecutive instructions without a position.
+			next := -1
 			for i, instr := range block.Instrs {
 				if i > next {
 					for next = i; next < len(block.Instrs) && !explicitPosition(block.Instrs[next]).IsValid(); {
@@ -264,6 +283,7 @@ func instructions(fn *ssa.Function) iter.Seq2[token.Pos, ssa.Instruction] {
 	}
 }
 
+// explicitPosition returns the position that SSA gives an instruction, or token.NoPos.
 func explicitPosition(instr ssa.Instruction) token.Pos {
 	switch instr := instr.(type) {
 	case ssa.CallInstruction:

@@ -10,15 +10,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// NilUse is an operation that panics at a nil value.
+// NilUse is an operation that panics if a value is nil. A panic in a test can be compared with the NilUses of a field,
+// to see whether the test only lacks the value that a server would put there.
 type NilUse struct {
-	// Stack has its position, and then those of the innermost calls that have passed the value to it.
+	// Stack has the position of the operation, and then those of up to two calls that have passed the value to it, the
+	// innermost first.
 	Stack []token.Pos
 	// Panic is a part of the runtime's text for that panic. It is "" for a call of panic.
 	Panic string
 }
 
-// The runtime's errors have no types that tell them apart.
+// These are the values of NilUse.Panic. The runtime's errors have no types that tell them apart.
 const (
 	nilPointer   = "nil pointer dereference"
 	nilMap       = "nil map"
@@ -36,17 +38,22 @@ func (f *Fields) NilUses(field *types.Var) []NilUse {
 	return w.uses
 }
 
+// nilWalk is the state of one call of NilUses. It follows SSA's def-use edges forwards from the reads of the field.
 type nilWalk struct {
 	*Fields
-	// isInterface is set if the field is one. Any other nil makes an interface that is not nil.
+	// isInterface is set if the field has an interface type. A nil of any other type, once converted to an interface,
+	// passes a test for nil.
 	isInterface bool
 	seen        map[nilVisit]bool
-	uses        []NilUse
+	// uses is the result so far.
+	uses []NilUse
 }
 
-// callChain has the innermost calls that have passed a value on. A helper's other callers may pass another nil.
+// callChain is the calling context of a value: the two innermost calls that have passed it on, the innermost first. It
+// is needed because a helper's other callers may pass a nil that is not the field's.
 type callChain [2]ssa.CallInstruction
 
+// nilVisit is a value in a calling context. The walk visits each once.
 type nilVisit struct {
 	value ssa.Value
 	chain callChain
@@ -61,6 +68,7 @@ func (w *nilWalk) usersOf(v ssa.Value, chain callChain) []ssa.Instruction {
 	return *v.Referrers()
 }
 
+// add records a NilUse at pos, whose panic has the given text.
 func (w *nilWalk) add(pos token.Pos, chain callChain, text string) {
 	stack := []token.Pos{pos, w.positions[chain[0]], w.positions[chain[1]]}
 
@@ -70,6 +78,7 @@ func (w *nilWalk) add(pos token.Pos, chain callChain, text string) {
 	}
 }
 
+// followField follows every read of a field, in any struct of its type.
 func (w *nilWalk) followField(field *types.Var) {
 	for _, selection := range w.selections[field] {
 		if _, isAddress := selection.(*ssa.FieldAddr); isAddress {
@@ -94,10 +103,12 @@ func (w *nilWalk) followVariable(address ssa.Value, chain callChain) {
 	}
 }
 
+// capturedAs returns the free variable by which the function of a closure knows the binding v.
 func capturedAs(closure *ssa.MakeClosure, v ssa.Value) ssa.Value {
 	return closure.Fn.(*ssa.Function).FreeVars[slices.Index(closure.Bindings, v)]
 }
 
+// follow records the instructions that panic if v is nil, and follows v into the values and variables that receive it.
 func (w *nilWalk) follow(v ssa.Value, chain callChain) {
 	for _, user := range w.usersOf(v, chain) {
 		if w.isGuarded(user, v) {
@@ -116,8 +127,8 @@ func (w *nilWalk) follow(v ssa.Value, chain callChain) {
 			}
 		case *ssa.MakeClosure: // a method value
 			w.follow(capturedAs(user, v), callChain{})
-		case *ssa.Store:
-			if field := selectedBy(user.Addr); user.Val == v && field != nil {
+		case *ssa.Store: // into another field, an element or a variable
+			if field := selectedField(user.Addr); user.Val == v && field != nil {
 				w.followField(field)
 			} else if element, ok := user.Addr.(*ssa.IndexAddr); ok && user.Val == v {
 				w.followVariable(element.X, chain)
@@ -139,11 +150,13 @@ func (w *nilWalk) isGuarded(user ssa.Instruction, v ssa.Value) bool {
 	if types.IsInterface(v.Type()) && !w.isInterface {
 		return false
 	}
+
 	phi, isPhi := user.(*ssa.Phi)
 	if !isPhi {
 		return blockExcludesNil(user.Block(), v)
 	}
 
+	// A phi gets v along particular edges, and each of them must be guarded.
 	for i, from := range phi.Block().Preds {
 		if phi.Edges[i] == v && !edgeExcludesNil(from, phi.Block(), v) && !blockExcludesNil(from, v) {
 			return false
@@ -152,6 +165,8 @@ func (w *nilWalk) isGuarded(user ssa.Instruction, v ssa.Value) bool {
 	return true
 }
 
+// blockExcludesNil reports whether b runs only if v is not nil. That holds if b or one of its dominators is entered
+// only by edges that exclude nil, apart from the back edges of loops.
 func blockExcludesNil(b *ssa.BasicBlock, v ssa.Value) bool {
 	for ; b.Idom() != nil; b = b.Idom() {
 		bypasses := func(from *ssa.BasicBlock) bool { return !b.Dominates(from) && !edgeExcludesNil(from, b, v) }
@@ -162,7 +177,7 @@ func blockExcludesNil(b *ssa.BasicBlock, v ssa.Value) bool {
 	return false
 }
 
-// edgeExcludesNil reports whether a jump needs v, or another read of its field or variable, not to be nil.
+// edgeExcludesNil reports whether an edge is taken only if v, or another read of its field or variable, is not nil.
 func edgeExcludesNil(from, to *ssa.BasicBlock, v ssa.Value) bool {
 	tested, ifNil := nilTestOf(from)
 	return tested != nil && to != ifNil && readFrom(tested) == readFrom(v)
@@ -193,7 +208,7 @@ func readFrom(v ssa.Value) any {
 	if load, ok := v.(*ssa.UnOp); ok {
 		v = load.X
 	}
-	if field := selectedBy(v); field != nil {
+	if field := selectedField(v); field != nil {
 		return field
 	}
 	return v
@@ -235,6 +250,8 @@ func (w *nilWalk) addAssertion(test *ssa.BinOp, chain callChain) {
 	}
 }
 
+// followResult follows the result with the given index to the call that has passed the value in. Without such a call in
+// chain, it follows the result to all callers.
 func (w *nilWalk) followResult(exit *ssa.Return, index int, chain callChain) {
 	callers := w.callers[exit.Parent()]
 	if chain[0] != nil {
@@ -256,6 +273,8 @@ func (w *nilWalk) followResult(exit *ssa.Return, index int, chain callChain) {
 	}
 }
 
+// followCall follows v into the callees of a call. The call itself panics if v is the function or the interface that is
+// called, or the channel of a close.
 func (w *nilWalk) followCall(call ssa.CallInstruction, v ssa.Value, chain callChain) {
 	if builtin, ok := call.Common().Value.(*ssa.Builtin); ok {
 		if builtin.Name() == "close" {
@@ -263,19 +282,21 @@ func (w *nilWalk) followCall(call ssa.CallInstruction, v ssa.Value, chain callCh
 		}
 		return
 	}
+
+	// A nil interface or function panics before any callee runs. An interface around a nil pointer does run its method.
 	if call.Common().Value == v {
 		w.addCall(call, chain, nilPointer)
-		if _, hasType := v.(*ssa.MakeInterface); !hasType { // no method begins
+		if _, hasType := v.(*ssa.MakeInterface); !hasType {
 			return
 		}
 	}
 
 	inner := callChain{call, chain[0]}
-	if call.Value() == nil { // the stack will not have this line
+	if call.Value() == nil { // go or defer: the stack of the panic will not have this line
 		inner = callChain{}
 	}
 	for _, c := range w.graph.calleesOf(call) {
-		if withoutBody(c.Function) != nil {
+		if bodylessFunc(c.Function) != nil {
 			w.followIntoLibrary(call, v, chain)
 			continue
 		}
@@ -287,8 +308,8 @@ func (w *nilWalk) followCall(call ssa.CallInstruction, v ssa.Value, chain callCh
 	}
 }
 
-// followIntoLibrary assumes that a library uses v, or wraps it as bufio.NewWriter does. One that takes a value of any
-// type, or a slice, is likely to accept nil.
+// followIntoLibrary assumes that a library dereferences v, or wraps it in its result as bufio.NewWriter does. A
+// parameter that is an empty interface or a slice is likely to accept nil, and is skipped.
 func (w *nilWalk) followIntoLibrary(call ssa.CallInstruction, v ssa.Value, chain callChain) {
 	switch t := v.Type().Underlying().(type) {
 	case *types.Map:
@@ -304,7 +325,7 @@ func (w *nilWalk) followIntoLibrary(call ssa.CallInstruction, v ssa.Value, chain
 	}
 }
 
-// addCall adds a call that panics. A deferred one does so where its function ends.
+// addCall records a call that panics. A deferred call panics at each return of its function, and at the closing brace.
 func (w *nilWalk) addCall(call ssa.CallInstruction, chain callChain, text string) {
 	w.add(w.positions[call], chain, text)
 	if _, isDeferred := call.(*ssa.Defer); !isDeferred || call.Parent().Syntax() == nil {

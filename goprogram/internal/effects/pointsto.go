@@ -11,69 +11,75 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
 )
 
-// root names memory from within one function. Its value is a parameter, a captured variable or a package variable, or
-// else the instruction that has made new memory. The zero root is memory that the function has no name for.
-type root struct {
+// location is an abstract memory location of the points-to analysis, as one function sees it. The analysis is
+// field-insensitive: a struct and its fields are one location. The zero location is all memory that the function has no
+// name for, such as a library's variables.
+type location struct {
+	// value is a parameter, a captured variable or a package variable, or else the instruction that has allocated fresh
+	// memory.
 	value ssa.Value
-	// deep stands for all that is reachable from the memory, in place of the memory itself. New memory is never deep:
-	// flow.contents has the roots that it refers to.
+	// deep is set if the location is all memory that is reachable from value by one load or more, in place of the
+	// memory that value points to. Fresh memory is never deep: funcAnalysis.contents has the locations that it refers
+	// to.
 	deep bool
 }
 
-// isNew reports whether the function has made the memory itself.
-func (r root) isNew() bool {
-	_, isInstruction := r.value.(ssa.Instruction)
+// isFresh reports whether the function has allocated the memory itself, or got it from a call that did.
+func (loc location) isFresh() bool {
+	_, isInstruction := loc.value.(ssa.Instruction)
 	return isInstruction
 }
 
-// origins has the memory that a value may refer to.
-type origins map[root]Answer
+// pointsToSet has the locations that a value may refer to, each with the certainty that it does.
+type pointsToSet map[location]Answer
 
-// add adds other, with no answer above limit. It reports whether o has changed.
-func (o origins) add(other origins, limit Answer) (grown bool) {
-	for r, answer := range other {
-		if answer = min(answer, limit); answer > o[r] {
-			o[r] = answer
-			grown = true
+// add adds the locations of other, with their answers capped at certainty. It reports whether o has changed.
+func (o pointsToSet) add(other pointsToSet, certainty Answer) (changed bool) {
+	for loc, answer := range other {
+		if answer = min(answer, certainty); answer > o[loc] {
+			o[loc] = answer
+			changed = true
 		}
 	}
-	return grown
+	return changed
 }
 
-// table has the origins of values, or of the contents of new memory.
-type table map[ssa.Value]origins
+// pointsToTable has a points-to set for each SSA value, or for the contents of each allocation.
+type pointsToTable map[ssa.Value]pointsToSet
 
-func (f *flow) merge(t table, v ssa.Value, o origins, limit Answer) {
+// merge adds o to the set of v in t, and sets f.changed if that set has grown.
+func (f *funcAnalysis) merge(t pointsToTable, v ssa.Value, o pointsToSet, certainty Answer) {
 	if len(o) == 0 {
 		return
 	}
 	if t[v] == nil {
-		t[v] = origins{}
+		t[v] = pointsToSet{}
 	}
-	f.grown = t[v].add(o, limit) || f.grown
+	f.changed = t[v].add(o, certainty) || f.changed
 }
 
-// refer notes that v may refer to o. A number or a string refers to nothing that can change.
-func (f *flow) refer(v ssa.Value, o origins, limit Answer) {
+// addPointsTo records that v may refer to the locations o. A number or a string refers to nothing that can change.
+func (f *funcAnalysis) addPointsTo(v ssa.Value, o pointsToSet, certainty Answer) {
 	if !gotypes.Is[*types.Basic](v.Type()) {
-		f.merge(f.values, v, o, limit)
+		f.merge(f.values, v, o, certainty)
 	}
 }
 
-func (f *flow) originsOf(v ssa.Value) origins {
+// pointsTo returns the points-to set of v so far. A variable or an allocation is its own location.
+func (f *funcAnalysis) pointsTo(v ssa.Value) pointsToSet {
 	switch v.(type) {
 	case *ssa.Parameter, *ssa.FreeVar, *ssa.Global, *ssa.Alloc, *ssa.MakeMap, *ssa.MakeSlice, *ssa.MakeChan:
-		return origins{{value: v}: Yes}
+		return pointsToSet{{value: v}: Yes}
 	}
 	return f.values[v]
 }
 
-// shared returns the origins that other code can change if it gets v.
-func (f *flow) shared(v ssa.Value) origins {
+// mutablePointsTo returns the locations that other code can change if it gets v: none if the type of v is immutable.
+func (f *funcAnalysis) mutablePointsTo(v ssa.Value) pointsToSet {
 	if IsImmutable(unboxed(v).Type()) {
 		return nil
 	}
-	return f.originsOf(v)
+	return f.pointsTo(v)
 }
 
 // unboxed returns the value that was converted to the interface v, or else v.
@@ -87,32 +93,32 @@ func unboxed(v ssa.Value) ssa.Value {
 	return v
 }
 
-// load returns the origins of a value that is read from the memory o.
-func (f *flow) load(o origins) origins {
-	loaded := origins{}
-	for r, answer := range o {
-		if r.isNew() {
-			loaded.add(f.contents[r.value], answer)
+// load returns the points-to set of a value that is read from the locations o.
+func (f *funcAnalysis) load(o pointsToSet) pointsToSet {
+	loaded := pointsToSet{}
+	for loc, answer := range o {
+		if loc.isFresh() {
+			loaded.add(f.contents[loc.value], answer)
 		} else {
-			loaded.add(origins{{value: r.value, deep: true}: answer}, Yes)
+			loaded.add(pointsToSet{{value: loc.value, deep: true}: answer}, Yes)
 		}
 	}
 	return loaded
 }
 
-// reachable returns o and all the memory that it leads to.
-func (f *flow) reachable(o origins) origins {
+// reachable returns the transitive closure of o under load.
+func (f *funcAnalysis) reachable(o pointsToSet) pointsToSet {
 	all := maps.Clone(o)
 	for all.add(f.load(all), Yes) {
 	}
 	return all
 }
 
-// certaintyOf returns how sure it is that a later load from the same memory reads the stored value.
+// certaintyOf returns how sure it is that a later load from the same location reads the stored value.
 //
-// The fields and elements of new memory are not told apart, and a copy often gets a map of its own before that is
-// written. So only a variable that is assigned once is certain. SSA keeps captured variables, and parameters that are
-// structs, in such memory.
+// The fields and elements of fresh memory are not told apart, and the copy of a struct often gets a map of its own
+// before that map is written. So only a variable that is assigned once is certain. SSA keeps captured variables, and
+// parameters that are structs, in such variables.
 func certaintyOf(store *ssa.Store) Answer {
 	_, isVariable := store.Addr.(*ssa.Alloc)
 	_, isParameter := store.Val.(*ssa.Parameter)
@@ -166,5 +172,6 @@ func isInert(t types.Type) bool {
 	return state.Inert(name) || slices.Contains(readOnlyTypes, name)
 }
 
+// readOnlyTypes has the types that isInert accepts besides those of state.Inert.
 var readOnlyTypes = []string{"sync.Once", "time.Location", "regexp.Regexp", "text/template.Template", "log.Logger",
 	"log/slog.Logger"}

@@ -9,15 +9,18 @@ import (
 	"golang.org/x/tools/go/ssa"
 )
 
-// Fields has the reads and writes of all fields in a graph. It does not tell the structs of one type apart.
+// Fields is an index of the reads and writes of all struct fields in a graph. It is field-based: it does not tell the
+// instances of one struct type apart.
 type Fields struct {
-	graph     *Graph
+	graph *Graph
+	// positions has the position of each instruction, also of an implicit one.
 	positions map[ssa.Instruction]token.Pos
 	// selections has the FieldAddr and Field instructions of each field.
 	selections map[*types.Var][]ssa.Value
-	// overwrites has the stores of whole structs, for each of their fields.
+	// overwrites has, for each field, the stores of a whole struct that contains it.
 	overwrites map[*types.Var][]*ssa.Store
-	callers    map[*ssa.Function][]ssa.CallInstruction
+	// callers has the calls that may run each function.
+	callers map[*ssa.Function][]ssa.CallInstruction
 }
 
 // Fields returns the index of g, which is empty if the analysis has failed. The order of its results is not defined.
@@ -48,37 +51,31 @@ func (f *Fields) index(instr ssa.Instruction) {
 			f.callers[c.Function] = append(f.callers[c.Function], instr)
 		}
 	case ssa.Value:
-		if field := selectedBy(instr); field != nil {
+		if field := selectedField(instr); field != nil {
 			f.selections[field] = append(f.selections[field], instr)
 		}
 	}
 }
 
-// selectedBy returns the field whose address or value v is, or nil.
-func selectedBy(v ssa.Value) *types.Var {
-	switch v := v.(type) {
-	case *ssa.FieldAddr:
-		return fieldAt(v.X.Type(), v.Field)
-	case *ssa.Field:
-		return fieldAt(v.X.Type(), v.Field)
-	}
-	return nil
-}
-
-// Assignment is one value that a statement may give to a field.
+// Assignment is one value that a statement may give to a field. A setter has one Assignment for each of its callers.
 type Assignment struct {
-	// Pos is that of the statement. From is that of the call which has passed the value to it, or else Pos too.
-	Pos, From token.Pos
-	// InNewStruct is set if the function has itself made the struct.
+	// Pos is the position of the statement.
+	Pos token.Pos
+	// From is the position of the outermost call that has passed the value towards the statement, or else Pos.
+	From token.Pos
+	// InNewStruct is set if the function with the statement has itself allocated the struct.
 	InNewStruct bool
 
-	// IsNil is set for the zero value. IsMade is set for a new object, a function, or the result of a call.
-	IsNil, IsMade bool
+	// IsNil is set if the value is nil, or the zero value of a struct or an array.
+	IsNil bool
+	// IsMade is set if the value is a new object, a function, or the result of a call.
+	IsMade bool
 	// Copies is the field from which the value was read, or nil.
 	Copies *types.Var
 }
 
-// Assignments returns those that name a field. A call that gets its address counts as making a value.
+// Assignments returns the assignments that name a field. A call that gets the field's address counts as one with
+// IsMade, unless the field is a struct.
 func (f *Fields) Assignments(field *types.Var) (all []Assignment) {
 	for _, selection := range f.selections[field] {
 		if _, isAddress := selection.(*ssa.FieldAddr); !isAddress {
@@ -94,7 +91,7 @@ func (f *Fields) Assignments(field *types.Var) (all []Assignment) {
 				}
 			case ssa.CallInstruction, *ssa.MakeInterface:
 				if pos := f.positions[user]; !isStruct {
-					all = append(all, Assignment{Pos: pos, From: pos, InNewStruct: isInNew(selection), IsMade: true})
+					all = append(all, Assignment{Pos: pos, From: pos, InNewStruct: isInFreshStruct(selection), IsMade: true})
 				}
 			}
 		}
@@ -110,14 +107,16 @@ func (f *Fields) Overwrites(field *types.Var) (all []Assignment) {
 	return all
 }
 
-func isInNew(address ssa.Value) bool {
+// isInFreshStruct reports whether an address lies in memory that its function has allocated.
+func isInFreshStruct(address ssa.Value) bool {
 	if part, ok := address.(*ssa.FieldAddr); ok {
-		return isInNew(part.X)
+		return isInFreshStruct(part.X)
 	}
 	_, isNew := address.(*ssa.Alloc)
 	return isNew
 }
 
+// assignmentsBy traces the value of a store back through its copies, and returns an Assignment for each origin.
 func (f *Fields) assignmentsBy(store *ssa.Store, field *types.Var) (all []Assignment) {
 	seen := map[ssa.Value]bool{}
 	var trace func(v ssa.Value, from token.Pos)
@@ -125,7 +124,7 @@ func (f *Fields) assignmentsBy(store *ssa.Store, field *types.Var) (all []Assign
 		if sources := f.sourcesOf(v, from); sources == nil {
 			a := describeValue(v, field)
 			a.Pos, a.From = f.positions[store], from
-			a.InNewStruct = isInNew(store.Addr)
+			a.InNewStruct = isInFreshStruct(store.Addr)
 			all = append(all, a)
 		} else if !seen[v] {
 			seen[v] = true
@@ -168,7 +167,8 @@ func (f *Fields) sourcesOf(v ssa.Value, from token.Pos) (sources []passedValue) 
 	return sources
 }
 
-// describeValue returns the Assignment of v to a field, or to the struct around it, without its places.
+// describeValue classifies a value v that is assigned to a field, or to the struct around it. It sets only IsNil,
+// IsMade and Copies.
 func describeValue(v ssa.Value, field *types.Var) Assignment {
 	switch v := v.(type) {
 	case *ssa.Const:
@@ -182,7 +182,7 @@ func describeValue(v ssa.Value, field *types.Var) Assignment {
 		if fn := v.Parent(); fn.Signature.Recv() != nil && v.X == fn.Params[0] { // a copy of the whole receiver
 			return Assignment{Copies: field}
 		}
-		return Assignment{Copies: selectedBy(v.X)}
+		return Assignment{Copies: selectedField(v.X)}
 	}
-	return Assignment{Copies: selectedBy(v)}
+	return Assignment{Copies: selectedField(v)}
 }

@@ -14,37 +14,45 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// place is where an instruction stands.
-type place struct {
-	pos    token.Pos
+// The effects Writes, Reports and Keeps come from function summaries. A flow-insensitive points-to analysis of one
+// function finds which locations it writes, and which escape. A caller applies that summary to its own arguments. For
+// recursion, a worklist repeats this until no summary grows.
+
+// position is where an effect happens within a function.
+type position struct {
+	pos token.Pos
+	// inCall is set if a callee has the effect, and not the instruction itself.
 	inCall bool
 }
 
-// change is an effect on memory.
-type change struct {
+// memoryEffect is the effect Writes, Reports or Keeps on one location.
+type memoryEffect struct {
 	effect Effect
-	root
+	location
 }
 
-// summary describes a function to its callers. Its roots are not new memory.
+// summary describes a function to its callers. None of its locations is fresh memory.
 type summary struct {
-	sites map[place]map[change]Answer
-	// changes has those of all sites that a caller can see.
-	changes map[change]Answer
-	// results has the memory that the results refer to, and held the memory that they lead to through new memory.
-	results, held origins
-	// users has the functions that have read this summary. In a recursion they do so before it is complete.
-	users []*ssa.Function
+	// sites has the effects at each position of the function.
+	sites map[position]map[memoryEffect]Answer
+	// visible has the effects of all sites that a caller can observe.
+	visible map[memoryEffect]Answer
+	// results has the locations that the results may point to.
+	results pointsToSet
+	// resultContents has the locations that are reachable from a result that is fresh memory.
+	resultContents pointsToSet
+	// dependents has the functions that have applied this summary. In a recursion they do so before it is complete.
+	dependents []*ssa.Function
 }
 
-// complete computes the summaries of functions, and of all that they call.
-func (g *Graph) complete(functions []*ssa.Function) {
+// solve computes the summaries of functions and of all their callees, to a fixed point.
+func (g *Graph) solve(functions []*ssa.Function) {
 	for _, fn := range functions {
 		g.summaryOf(fn)
 	}
-	for len(g.stale) > 0 { // this ends, since answers only rise
-		fn := g.stale[0]
-		g.stale = g.stale[1:]
+	for len(g.worklist) > 0 { // this ends, since answers only rise
+		fn := g.worklist[0]
+		g.worklist = g.worklist[1:]
 		g.summarize(fn)
 	}
 }
@@ -52,10 +60,11 @@ func (g *Graph) complete(functions []*ssa.Function) {
 // writesIn returns the sites of Writes, Reports and Keeps in n.
 func (g *Graph) writesIn(n ast.Node) (sites []Site) {
 	functions := g.functionsIn(n)
-	g.complete(functions)
+	g.solve(functions)
 
 	for _, fn := range functions {
-		// What a literal does to captured variables stands where it is created, if they outlive that function.
+		// A literal's effects on captured variables are reported where the closure is created, if they outlive the
+		// creator. So of a literal within n, only the effects on package variables count here.
 		isNested := fn.Parent() != nil && fn.Syntax() != n && gosource.Has(n, fn.Syntax().Pos())
 
 		for at, changes := range g.summaries[fn].sites {
@@ -71,6 +80,7 @@ func (g *Graph) writesIn(n ast.Node) (sites []Site) {
 	return sites
 }
 
+// variableOf returns the parameter or package variable that an SSA value stands for, or nil.
 func variableOf(value ssa.Value) (v *types.Var) {
 	if named, ok := value.(interface{ Object() types.Object }); ok {
 		v, _ = named.Object().(*types.Var)
@@ -78,50 +88,59 @@ func variableOf(value ssa.Value) (v *types.Var) {
 	return v
 }
 
+// summaryOf returns the summary of fn, and computes it on the first call. A recursive call gets the incomplete summary.
 func (g *Graph) summaryOf(fn *ssa.Function) *summary {
 	if g.summaries[fn] == nil {
-		g.summaries[fn] = &summary{sites: map[place]map[change]Answer{}, changes: map[change]Answer{},
-			results: origins{}, held: origins{}}
+		g.summaries[fn] = &summary{sites: map[position]map[memoryEffect]Answer{}, visible: map[memoryEffect]Answer{},
+			results: pointsToSet{}, resultContents: pointsToSet{}}
 		g.summarize(fn)
 	}
 	return g.summaries[fn]
 }
 
-// summarize reads fn until nothing grows. If its summary has grown, the users of that become stale.
+// summarize analyzes fn until its points-to sets reach a fixed point. If its summary has grown, the dependents go onto
+// the worklist.
 func (g *Graph) summarize(fn *ssa.Function) {
-	f := &flow{Graph: g, summary: g.summaries[fn], fn: fn, values: table{}, contents: table{}}
-	changes, results, held := maps.Clone(f.changes), maps.Clone(f.results), maps.Clone(f.held)
-	for f.grown = true; f.grown; {
-		f.grown = false
+	f := &funcAnalysis{Graph: g, summary: g.summaries[fn], fn: fn, values: pointsToTable{}, contents: pointsToTable{}}
+	visible, results, contents := maps.Clone(f.visible), maps.Clone(f.results), maps.Clone(f.resultContents)
+
+	for f.changed = true; f.changed; {
+		f.changed = false
 		for pos, instr := range instructions(fn) {
-			f.at = place{pos: pos}
+			f.at = position{pos: pos}
 			f.step(instr)
 		}
 	}
 
-	if !maps.Equal(changes, f.changes) || !maps.Equal(results, f.results) || !maps.Equal(held, f.held) {
-		g.stale = ordered.Add(g.stale, f.users...)
-		f.users = nil
+	if !maps.Equal(visible, f.visible) || !maps.Equal(results, f.results) || !maps.Equal(contents, f.resultContents) {
+		g.worklist = ordered.Add(g.worklist, f.dependents...)
+		f.dependents = nil
 	}
 }
 
-// flow is the state of reading one function.
-type flow struct {
+// funcAnalysis is the state of the points-to analysis of one function. It adds to the function's summary.
+type funcAnalysis struct {
 	*Graph
 	*summary
-	fn               *ssa.Function
-	values, contents table
-	at               place
-	grown            bool
+	fn *ssa.Function
+	// values has the points-to set of each SSA value.
+	values pointsToTable
+	// contents has, for each allocation of fresh memory, the locations that the data in it may point to.
+	contents pointsToTable
+	// at is the position of the current instruction.
+	at position
+	// changed is set if a points-to set has grown in the current pass over the instructions.
+	changed bool
 }
 
-func (f *flow) step(instr ssa.Instruction) {
+// step is the transfer function: it records the effects of one instruction, and the points-to set of its value.
+func (f *funcAnalysis) step(instr ssa.Instruction) {
 	switch instr := instr.(type) {
 	case *ssa.Store:
 		f.store(instr.Addr, instr.Val, certaintyOf(instr))
 	case *ssa.MapUpdate:
 		f.store(instr.Map, instr.Value, Unknown)
-		f.keep(f.originsOf(instr.Map), f.shared(instr.Key), Unknown)
+		f.addReference(f.pointsTo(instr.Map), f.mutablePointsTo(instr.Key), Unknown)
 	case *ssa.Send:
 		f.store(instr.Chan, instr.X, Unknown)
 	case *ssa.Select:
@@ -136,115 +155,126 @@ func (f *flow) step(instr ssa.Instruction) {
 		if instr.Op == token.ARROW {
 			f.receive(instr, instr.X)
 		} else {
-			f.refer(instr, f.load(f.originsOf(instr.X)), Yes)
+			f.addPointsTo(instr, f.load(f.pointsTo(instr.X)), Yes)
 		}
 	case *ssa.Lookup:
-		f.refer(instr, f.load(f.originsOf(instr.X)), Yes)
+		f.addPointsTo(instr, f.load(f.pointsTo(instr.X)), Yes)
 	case *ssa.Next:
-		f.refer(instr, f.load(f.originsOf(instr.Iter.(*ssa.Range).X)), Yes)
+		f.addPointsTo(instr, f.load(f.pointsTo(instr.Iter.(*ssa.Range).X)), Yes)
 	case *ssa.Slice:
-		if limit, ok := instr.Max.(*ssa.Const); !ok || limit.Int64() > 0 { // s[:0:0] begins a copy
-			f.refer(instr, f.originsOf(instr.X), Yes)
+		if capacity, ok := instr.Max.(*ssa.Const); !ok || capacity.Int64() > 0 { // s[:0:0] begins a copy
+			f.addPointsTo(instr, f.pointsTo(instr.X), Yes)
 		}
-	case *ssa.MakeClosure:
+	case *ssa.MakeClosure: // a closure counts as called where it is created
 		f.at.inCall = instr.Fn.Parent() == nil // a method value
-		f.apply(instr.Fn.(*ssa.Function), nil, f.bindingsOf(instr), Yes)
+		f.applySummary(instr.Fn.(*ssa.Function), nil, f.bindingsOf(instr), Yes)
 	case ssa.CallInstruction:
 		f.call(instr)
 	case *ssa.Return:
 		for _, result := range instr.Results {
-			f.leave(result)
+			f.recordReturn(result)
 		}
-	case ssa.Value: // a conversion, a part or a choice refers to the same memory as its operands
+	case ssa.Value: // a conversion, a part or a phi refers to the same memory as its operands
 		for _, operand := range instr.(ssa.Instruction).Operands(nil) {
-			f.refer(instr, f.originsOf(*operand), Yes)
+			f.addPointsTo(instr, f.pointsTo(*operand), Yes)
 		}
 	}
 }
 
-// note notes an effect on the memory o, unless that is new.
-func (f *flow) note(effect Effect, o origins, limit Answer) {
-	for r, answer := range o {
-		if answer = min(answer, limit); r.isNew() || answer == No {
+// recordEffect records an effect on the locations o at the current position. An effect on fresh memory is dropped.
+func (f *funcAnalysis) recordEffect(effect Effect, o pointsToSet, certainty Answer) {
+	for loc, answer := range o {
+		if answer = min(answer, certainty); loc.isFresh() || answer == No {
 			continue
 		}
 		if f.sites[f.at] == nil {
-			f.sites[f.at] = map[change]Answer{}
+			f.sites[f.at] = map[memoryEffect]Answer{}
 		}
-		c := change{effect: effect, root: r}
+		c := memoryEffect{effect: effect, location: loc}
 		f.sites[f.at][c] = max(f.sites[f.at][c], answer)
 
-		// A package variable is named only by the code that reaches it. To callers it is some other memory.
-		if _, isGlobal := r.value.(*ssa.Global); isGlobal {
-			c.root = root{}
+		// Only the function that reaches a package variable names it. Its callers see an effect on the zero location,
+		// and no Keeps.
+		if _, isGlobal := loc.value.(*ssa.Global); isGlobal {
+			c.location = location{}
 		}
-		if f.isOwn(c.root) || c.value == nil && effect != Keeps {
-			f.changes[c] = max(f.changes[c], answer)
+		if f.isOwn(c.location) || c.value == nil && effect != Keeps {
+			f.visible[c] = max(f.visible[c], answer)
 		}
 	}
 }
 
-func (f *flow) store(address, value ssa.Value, certainty Answer) {
-	// An error in a map or a slice is a record that the program keeps.
+// store records the effects of storing value at an address, in a map or in a channel.
+func (f *funcAnalysis) store(address, value ssa.Value, certainty Answer) {
+	// Storing an error only reports a failure, unless it goes into a map or a slice: that is data which the program
+	// keeps.
 	effect := Writes
 	_, isElement := address.(*ssa.IndexAddr)
 	if gotypes.IsError(value.Type()) && !isElement && !gotypes.Is[*types.Map](address.Type()) {
 		effect = Reports
 	}
-	f.note(effect, f.originsOf(address), Yes)
-	f.keep(f.originsOf(address), f.shared(value), certainty)
+	f.recordEffect(effect, f.pointsTo(address), Yes)
+	f.addReference(f.pointsTo(address), f.mutablePointsTo(value), certainty)
 }
 
-// keep notes that the memory holder now refers to held.
-func (f *flow) keep(holder, held origins, certainty Answer) {
-	for r := range holder {
-		if r.isNew() {
-			f.merge(f.contents, r.value, held, certainty)
+// addReference records that the locations holder now refer to the locations held. The analysis tracks the contents only
+// of fresh memory, so with any other holder, held escapes.
+func (f *funcAnalysis) addReference(holder, held pointsToSet, certainty Answer) {
+	for loc := range holder {
+		if loc.isFresh() {
+			f.merge(f.contents, loc.value, held, certainty)
 		} else {
-			f.note(Keeps, f.reachable(held), Yes)
+			f.recordEffect(Keeps, f.reachable(held), Yes)
 		}
 	}
 }
 
-func (f *flow) receive(result, channel ssa.Value) {
-	f.note(Writes, f.originsOf(channel), Unknown) // it may only wait
-	f.refer(result, f.load(f.originsOf(channel)), Yes)
+// receive records a receive from a channel.
+func (f *funcAnalysis) receive(result, channel ssa.Value) {
+	f.recordEffect(Writes, f.pointsTo(channel), Unknown) // it takes an item out, or only waits
+	f.addPointsTo(result, f.load(f.pointsTo(channel)), Yes)
 }
 
-// leave notes that v is returned.
-func (f *flow) leave(v ssa.Value) {
-	direct := f.shared(v)
-	isOpen := f.fn.Parent() != nil || f.fn.Signature.Recv() != nil
-	if isOpen { // a library or a client may call a literal or a method, so not all uses of the result are in the source
-		f.note(Keeps, f.reachable(direct), Unknown)
+// recordReturn adds a returned value to the results of the summary.
+func (f *funcAnalysis) recordReturn(v ssa.Value) {
+	direct := f.mutablePointsTo(v)
+
+	// A library or a client may call a literal or a method, so its result may escape to code outside the source.
+	hasUnknownCallers := f.fn.Parent() != nil || f.fn.Signature.Recv() != nil
+	if hasUnknownCallers {
+		f.recordEffect(Keeps, f.reachable(direct), Unknown)
 	}
 
-	for r, answer := range direct {
-		switch _, isGlobal := r.value.(*ssa.Global); {
-		case r.isNew():
-			held := f.reachable(origins{r: answer})
-			f.note(Keeps, held, Yes)
-			maps.DeleteFunc(held, func(r root, _ Answer) bool { return r.isNew() || !f.isOwn(r) })
-			f.held.add(held, Unknown)
-		case isGlobal && isOpen: // it counts as kept, and each caller of an interface would get those of all its methods
-			f.results.add(origins{{}: answer}, Yes)
+	for loc, answer := range direct {
+		switch _, isGlobal := loc.value.(*ssa.Global); {
+		case loc.isFresh():
+			held := f.reachable(pointsToSet{loc: answer})
+			f.recordEffect(Keeps, held, Yes)
+			maps.DeleteFunc(held, func(loc location, _ Answer) bool { return loc.isFresh() || !f.isOwn(loc) })
+			f.resultContents.add(held, Unknown)
+		case isGlobal && hasUnknownCallers:
+			// The variable has escaped above. If the summary named it, each call through an interface would point to
+			// the variables of all implementations.
+			f.results.add(pointsToSet{{}: answer}, Yes)
 		default:
-			f.results.add(origins{r: answer}, Yes)
+			f.results.add(pointsToSet{loc: answer}, Yes)
 		}
 	}
 }
 
-// isOwn reports whether r belongs to the function that is being read.
-func (f *flow) isOwn(r root) bool { return r.value != nil && r.value.Parent() == f.fn }
+// isOwn reports whether loc is a parameter, a captured variable or an allocation of the function under analysis.
+func (f *funcAnalysis) isOwn(loc location) bool {
+	return loc.value != nil && loc.value.Parent() == f.fn
+}
 
-// binder returns the origins that a parameter or captured variable of a callee has at one call.
-type binder func(ssa.Value) origins
+// binder returns the caller's points-to set for a parameter or captured variable of a callee, at one call.
+type binder func(ssa.Value) pointsToSet
 
 // bindingsOf binds the captured variables of a closure.
-func (f *flow) bindingsOf(closure *ssa.MakeClosure) binder {
-	return func(v ssa.Value) origins {
+func (f *funcAnalysis) bindingsOf(closure *ssa.MakeClosure) binder {
+	return func(v ssa.Value) pointsToSet {
 		if i := indexOf(closure.Fn.(*ssa.Function).FreeVars, v); i >= 0 {
-			return f.originsOf(closure.Bindings[i])
+			return f.pointsTo(closure.Bindings[i])
 		}
 		return nil
 	}
@@ -254,43 +284,46 @@ func indexOf[V ssa.Value](list []V, v ssa.Value) int {
 	return slices.IndexFunc(list, func(item V) bool { return ssa.Value(item) == v })
 }
 
-// apply notes the changes of a callee, and the origins of its result unless that is nil. No answer exceeds limit.
-func (f *flow) apply(callee *ssa.Function, result *ssa.Call, bind binder, limit Answer) {
+// applySummary records the effects of a callee in terms of the caller's locations, with their answers capped at
+// certainty. Unless result is nil, it also records the points-to set of the result.
+func (f *funcAnalysis) applySummary(callee *ssa.Function, result *ssa.Call, bind binder, certainty Answer) {
 	s := f.summaryOf(callee)
-	if n := len(s.users); n == 0 || s.users[n-1] != f.fn {
-		s.users = append(s.users, f.fn)
+	if n := len(s.dependents); n == 0 || s.dependents[n-1] != f.fn {
+		s.dependents = append(s.dependents, f.fn)
 	}
 
-	actual := func(r root) origins {
-		switch _, isGlobal := r.value.(*ssa.Global); {
-		case isGlobal || r.value == nil:
-			return origins{r: Yes}
-		case r.deep:
-			return f.reachable(f.load(bind(r.value)))
+	// actual translates a location of the callee into those of the caller.
+	actual := func(loc location) pointsToSet {
+		switch _, isGlobal := loc.value.(*ssa.Global); {
+		case isGlobal || loc.value == nil:
+			return pointsToSet{loc: Yes}
+		case loc.deep:
+			return f.reachable(f.load(bind(loc.value)))
 		}
-		return bind(r.value)
+		return bind(loc.value)
 	}
 
-	for c, answer := range maps.Clone(s.changes) { // in a recursion, note adds to it
-		f.note(c.effect, actual(c.root), min(answer, limit))
+	for c, answer := range maps.Clone(s.visible) { // in a recursion, recordEffect adds to the map
+		f.recordEffect(c.effect, actual(c.location), min(answer, certainty))
 
-		// The callee may have stored what it keeps in new memory of ours, such as a transaction.
-		for written := range s.changes {
+		// What escapes in the callee may have been stored in an argument that is fresh memory here, such as a
+		// transaction.
+		for written := range s.visible {
 			if c.effect == Keeps && written.effect == Writes && written.value != nil && written.value != c.value {
 				holder := maps.Clone(bind(written.value))
-				maps.DeleteFunc(holder, func(r root, _ Answer) bool { return !r.isNew() })
-				f.keep(holder, actual(c.root), Unknown)
+				maps.DeleteFunc(holder, func(loc location, _ Answer) bool { return !loc.isFresh() })
+				f.addReference(holder, actual(c.location), Unknown)
 			}
 		}
 	}
 
 	if result != nil {
-		f.refer(result, origins{{value: result}: Yes}, Yes)
-		for r, answer := range s.results {
-			f.refer(result, actual(r), min(answer, limit))
+		f.addPointsTo(result, pointsToSet{{value: result}: Yes}, Yes)
+		for loc, answer := range s.results {
+			f.addPointsTo(result, actual(loc), min(answer, certainty))
 		}
-		for r, answer := range s.held {
-			f.merge(f.contents, result, actual(r), answer)
+		for loc, answer := range s.resultContents {
+			f.merge(f.contents, result, actual(loc), answer)
 		}
 	}
 }
