@@ -12,31 +12,35 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// Code is a package with its dependencies.
+// Code is a package with its dependencies. It is the one model of the user's source, which all analyses query.
 type Code struct {
 	Fset *token.FileSet
 	// Info describes the syntax of Users. Its InitOrder is empty: each Checked has its own.
 	Info *types.Info
-	// All has every package of the build, dependencies first. Users has the user's own, and Root is the last of them,
-	// except on the host, where an external test package and its imports may follow.
-	All   []*Listed
+	// All has every package of the build, dependencies first.
+	All []*Listed
+	// Users has the user's own packages, the only ones with syntax. Only AddPackage and AddToRoot may change it.
 	Users []*Checked
-	Root  *Checked
-	// Files has the files of all Users, in order. Only AddPackage and AddToRoot may change it, and Users.
+	// Root is the package that is being built. It is the last of Users, except on the host, where an external test
+	// package and its imports may follow.
+	Root *Checked
+	// Files has the files of all Users, in order. Only AddPackage and AddToRoot may change it.
 	Files []*ast.File
 	// Importer returns the types of a package in All.
 	Importer types.Importer
-	// Unlisted has the paths of the modules in the build that go.mod does not list. Only other modules may import them.
+	// Unlisted has the paths of the Go modules in the build that go.mod does not list. Only other modules may import
+	// them.
 	Unlisted []string
-	// ForHost is set if this is the build of the package's tests for this machine, and not that of a module.
+	// ForHost is set if this is the native build of the package's tests, and not the build of a WebAssembly module.
 	ForHost bool
 	// OnError, if not nil, receives all type errors, and packages are added in spite of them. Info then has holes.
 	OnError func(error)
 
+	// index is nil until a query needs it.
 	index *index
 }
 
-// Sizes are the sizes of types in a module.
+// Sizes are the sizes of types in a WebAssembly module.
 var Sizes = types.SizesFor("gc", "wasm")
 
 // NewCode returns the code of a build with these packages, before any of them is checked.
@@ -62,6 +66,7 @@ func (c *Code) AddPackage(l *Listed, files ...*ast.File) error {
 // AddToRoot type-checks a further file of the root package, and adds it.
 func (c *Code) AddToRoot(file *ast.File) error { return c.check(c.Root, []*ast.File{file}) }
 
+// check type-checks files as a part of p, and adds them.
 func (c *Code) check(p *Checked, files []*ast.File) error {
 	config := &types.Config{Importer: c.Importer, Sizes: Sizes, Error: c.OnError}
 	if c.ForHost {
@@ -70,6 +75,7 @@ func (c *Code) check(p *Checked, files []*ast.File) error {
 	if err := types.NewChecker(config, c.Fset, p.Types, c.Info).Files(files); err != nil && c.OnError == nil {
 		return err
 	}
+
 	p.Files = append(p.Files, files...)
 	c.Files = append(c.Files, files...)
 
@@ -108,8 +114,9 @@ func (c *Code) CanImport(path string) bool {
 	return isVisible && !strings.HasPrefix(path, "vendor/") && !c.IsUnlisted(path)
 }
 
-// InternalParent returns the prefix of an import path before its last element "internal", with the slash, and whether
-// it has such an element. Only packages at or below the parent may import it. It is "" in the standard library's root.
+// InternalParent returns the prefix of an import path before its last element "internal", such as "a/b/" for
+// "a/b/internal/c", and whether the path has such an element. Only packages at or below the parent may import the path.
+// The parent is "" in the standard library's root.
 func InternalParent(path string) (parent string, isInternal bool) {
 	at := strings.LastIndex("/"+path+"/", "/internal/")
 	if at < 0 {

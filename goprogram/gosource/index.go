@@ -8,22 +8,31 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// index leads from objects to the user's syntax, and from a node to those around it. Its lists are in the order of the
-// source, and callers must not change them. An instance of a generic function, method or field counts as its origin.
+// index leads from objects to the user's syntax, and from a node to the nodes around it. Its lists are in the order of
+// the source, and callers must not change them. An instance of a generic function, method or field counts as its
+// origin.
 type index struct {
-	// files counts the first of Code.Files, which have been added.
+	// files is the number of Code.Files that have been added.
 	files int
 
-	parents     map[ast.Node]ast.Node
+	// parents has the node directly around each node but a file.
+	parents map[ast.Node]ast.Node
+	// definitions has the identifier that declares each object, at any level.
 	definitions map[types.Object]*ast.Ident
-	references  map[types.Object][]*ast.Ident
+	// references has the other identifiers that refer to each object.
+	references map[types.Object][]*ast.Ident
 
-	// These describe the top level of the files.
-	decls        []ast.Decl
-	declared     []types.Object
+	// decls has the top-level declarations of all files.
+	decls []ast.Decl
+	// declared has the objects that those declare.
+	declared []types.Object
+	// declarations has the FuncDecl, TypeSpec or ValueSpec of each object in declared.
 	declarations map[types.Object]ast.Node
-	methods      map[string][]*types.Func // by name
-	functions    []*ast.FuncDecl
+	// methods has the methods of concrete types, by name.
+	methods map[string][]*types.Func
+	// functions has the functions and methods with a body.
+	functions []*ast.FuncDecl
+	// initializers has the init functions, and the ValueSpecs that give package variables a value.
 	initializers []ast.Node
 }
 
@@ -94,6 +103,7 @@ func (x *index) addDeclaration(o types.Object, outer []ast.Node) {
 	}
 }
 
+// origin returns the generic function or field of which o is an instance, or else o.
 func origin(o types.Object) types.Object {
 	switch o := o.(type) {
 	case *types.Func:
@@ -130,7 +140,7 @@ func (c *Code) Functions() []*ast.FuncDecl { return c.indexed().functions }
 // Initializers returns the FuncDecl of each init function, and each ValueSpec that gives package variables a value.
 func (c *Code) Initializers() []ast.Node { return c.indexed().initializers }
 
-// MethodsNamed returns the methods of the user's concrete types that have a name.
+// MethodsNamed returns the methods with the given name, of all the user's concrete types.
 func (c *Code) MethodsNamed(name string) []*types.Func { return c.indexed().methods[name] }
 
 // Implementations returns the user's methods with a body that a call of an interface's method may run. It may miss

@@ -40,7 +40,7 @@ func (l *Listed) IsUsers() bool {
 // CopiesDir is the directory in which a build's overlay puts the patched copies of modules.
 const CopiesDir = "lockstep_patched"
 
-// isCopy reports whether the package belongs to such a copy.
+// isCopy reports whether the package belongs to a patched copy in CopiesDir.
 func (l *Listed) isCopy() bool {
 	return l.Module != nil && l.Module.Replace != nil && strings.Contains(l.Module.Replace.Path, CopiesDir+"/")
 }
@@ -54,10 +54,12 @@ type Checked struct {
 	InitOrder []*types.Initializer
 }
 
-// ListedFiles returns the syntax of GoFiles, and so leaves out the adapter of a raft.FSM.
+// ListedFiles returns the syntax of GoFiles. It leaves out the files that AddToRoot has added, such as the generated
+// adapter of a raft.FSM.
 func (c *Checked) ListedFiles() []*ast.File { return c.Files[:len(c.GoFiles)] }
 
-// DeclaredTypes returns the types and aliases at the top level of the package that a variable can have.
+// DeclaredTypes returns the top-level types and aliases of the package that a variable can have: all but generic types
+// and constraints.
 func (c *Checked) DeclaredTypes() (names []*types.TypeName) {
 	for _, n := range gotypes.Objects[*types.TypeName](c.Types) {
 		generic, _ := n.Type().(interface{ TypeParams() *types.TypeParamList })

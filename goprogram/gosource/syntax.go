@@ -89,8 +89,8 @@ func (c *Code) CalleeName(call *ast.CallExpr) string {
 	return ""
 }
 
-// FieldValues returns the fields to which a struct literal gives a value, each with that value. It returns none for
-// another literal.
+// FieldValues returns the fields to which a struct literal gives a value, each with that value. It returns none for the
+// literal of a map, slice or array.
 func (c *Code) FieldValues(literal *ast.CompositeLit) iter.Seq2[*types.Var, ast.Expr] {
 	return func(yield func(*types.Var, ast.Expr) bool) {
 		s, isStruct := gotypes.WithoutPointer(c.Info.TypeOf(literal)).Underlying().(*types.Struct)

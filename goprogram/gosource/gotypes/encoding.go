@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
-// SentFields returns the fields of a struct that messages carry.
+// SentFields returns the fields of a struct that are encoded when it is an argument or a reply of a call.
 func SentFields(s *types.Struct) (fields []*types.Var) {
 	for i := range s.NumFields() {
 		if IsSent(s, i) {
@@ -19,7 +19,7 @@ func SentFields(s *types.Struct) (fields []*types.Var) {
 	return fields
 }
 
-// IsSent reports whether messages carry field i of a struct.
+// IsSent reports whether field i of a struct is among its SentFields.
 func IsSent(s *types.Struct, i int) bool {
 	f := s.Field(i)
 	return codec.Sent(f.Exported() || f.Embedded() && IsStruct(f.Type()), reflect.StructTag(s.Tag(i)))

@@ -5,7 +5,8 @@ import (
 	"go/types"
 )
 
-// Hook returns the method of *t by which an encoding package converts a value, such as UnmarshalText, or nil.
+// Hook returns the method of *t with the given name, or nil. It finds the methods by which an encoding package converts
+// a value, such as UnmarshalText.
 func Hook(t types.Type, name string) *types.Func {
 	selection := types.NewMethodSet(types.NewPointer(t)).Lookup(nil, name)
 	if selection == nil {

@@ -11,21 +11,25 @@ import (
 
 // JSONField is a field that encoding/json looks at, of a struct or of one that it embeds.
 type JSONField struct {
-	// Path has the embedded fields that lead to it, and then the field itself.
+	// Path has the embedded fields that lead to the field, and then the field itself.
 	Path []*types.Var
+	// Name is the key in JSON.
 	Name string
-	// IsQuoted is set if the option "string" applies to it.
+	// IsQuoted is set if the option "string" applies to the field.
 	IsQuoted bool
-	// IsHidden is set if it is left out, because another field has the same name.
+	// IsHidden is set if the field is left out, because another field has the same name.
 	IsHidden bool
-	// IsFlattened is set for an embedded struct whose fields take its place. They follow it, unless IsRecursive is set:
-	// it has the type of a struct on its Path.
-	IsFlattened, IsRecursive bool
+	// IsFlattened is set for an embedded struct whose fields take its place. They follow it in the result of
+	// JSONFields.
+	IsFlattened bool
+	// IsRecursive is set for a flattened struct that lies within a struct of its own type. Its fields do not follow it.
+	IsRecursive bool
 	// IsFallback is set for a map or raw value with the option embed, whose entries are members of the struct.
 	IsFallback bool
-	// MayBeOmitted is set if it has the option omitempty or omitzero, or is below an embedded pointer.
+	// MayBeOmitted is set if the field has the option omitempty or omitzero, or is below an embedded pointer.
 	MayBeOmitted bool
 
+	// isTagged is set if Name comes from the field's tag.
 	isTagged bool
 }
 
@@ -52,7 +56,8 @@ func (f *JSONField) isHiddenBy(other *JSONField) bool {
 	return other.isTagged || !f.isTagged
 }
 
-// jsonFields returns the fields of the struct t, which the types in outer embed at path.
+// jsonFields returns the fields of the struct t. path has the embedded fields that lead to t, and outer has the structs
+// that declare them.
 func jsonFields(t types.Type, path []*types.Var, outer []types.Type) (all []*JSONField) {
 	outer = append(slices.Clip(outer), t)
 	s := t.Underlying().(*types.Struct)
@@ -90,6 +95,7 @@ func jsonFields(t types.Type, path []*types.Var, outer []types.Type) (all []*JSO
 	return all
 }
 
+// isReservedInTag reports whether encoding/json ignores a name in a tag that contains r.
 func isReservedInTag(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && (r < ' ' || r > '~' || strings.ContainsRune("\"'`\\", r))
 }

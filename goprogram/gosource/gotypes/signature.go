@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Params returns the parameters that a client sends: all but a leading context.Context.
+// Params returns the parameters of a method that a client sends in a call: all but a leading context.Context.
 func Params(fn *types.Func) []*types.Var {
 	params := slices.Collect(fn.Signature().Params().Variables())
 	if len(params) > 0 && IsNamed(params[0].Type(), "context", "Context") {

@@ -36,7 +36,7 @@ func IsStruct(t types.Type) bool { return Is[*types.Struct](t) }
 // IsError reports whether t is the type error.
 func IsError(t types.Type) bool { return types.Identical(t, types.Universe.Lookup("error").Type()) }
 
-// IsStream reports whether t is one of the named interfaces of package io.
+// IsStream reports whether t is a type of package io with one of the given names, such as "Reader".
 func IsStream(t types.Type, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return IsNamed(t, "io", name) })
 }
@@ -93,7 +93,8 @@ func Fields(t types.Type) []*types.Var {
 	return nil
 }
 
-// Parts returns the types directly within t, without aliases: those of its fields, keys and elements, or its target.
+// Parts returns the types directly within t, without aliases: those of its fields, keys and elements, or the one that
+// it points to.
 func Parts(t types.Type) (parts []types.Type) {
 	for _, f := range Fields(t) {
 		parts = append(parts, types.Unalias(f.Type()))
@@ -104,7 +105,8 @@ func Parts(t types.Type) (parts []types.Type) {
 	return append(parts, elementOf(t)...)
 }
 
-// WithElements returns t, the type that it points to or has as its elements, that type's, and so on.
+// WithElements returns t, the type that it points to or has as its elements, and so on. For []*T, these are []*T, *T
+// and T.
 func WithElements(t types.Type) []types.Type { return ordered.Closure(elementOf, types.Unalias(t)) }
 
 func elementOf(t types.Type) []types.Type {

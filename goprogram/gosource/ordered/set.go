@@ -20,7 +20,7 @@ func Find[T any](set []T, wanted func(T) bool) (found T) {
 	return found
 }
 
-// Closure returns roots and all that next leads to from them, the nearest first.
+// Closure returns the transitive closure of roots under next, in breadth-first order.
 func Closure[T comparable](next func(T) []T, roots ...T) (set []T) {
 	seen := map[T]bool{}
 	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {

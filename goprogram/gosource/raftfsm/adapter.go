@@ -10,26 +10,33 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// The adapter is a generated Go file in the user's package. It makes a raft.FSM look like an ordinary program, with a
+// constructor and a method that takes bytes, so that the usual build can compile it to a module.
+
 // The names that Adapter declares.
 const (
-	// AdapterNew creates the state. Its parameters are the constructor's plain ones, each optional.
+	// AdapterNew names the function that creates the machine. It has a pointer parameter for each of the constructor's
+	// parameters that has a guessedValue, and nil selects the default.
 	AdapterNew = "LockstepNew"
-	// AdapterType is a struct with the fields State and Next, which returns the index, the term and the time of an
-	// entry. Its method Apply takes the entry's data. ApplyAlone is the same without ApplyBatch, and Base converts
-	// the state to Machine.Base.
+	// AdapterType names a struct with two fields: State points to the machine, and the function Next returns the index,
+	// the term and the time of an entry. Its method Apply takes the entry's data. ApplyAlone is the same without
+	// ApplyBatch, and Base converts the state to Machine.Base.
 	AdapterType = "LockstepAdapter"
 )
 
 // adapter writes the file of one machine.
 type adapter struct {
 	*Machine
+	// Builder has the declarations so far. The imports are added last, when all are known.
 	strings.Builder
+	// imports has the paths of the imported packages. Package i is imported as lockstep<i>.
 	imports []string
-	args    []string
+	// args is the argument of Adapter.
+	args []string
 }
 
-// Adapter returns a file for the machine's package, from its package clause on. For the machine of a test's Function it
-// lacks AdapterNew: it only shows the analysis how data becomes an entry.
+// Adapter returns a file for the machine's package, from its package clause on. If a test's lockstepFSM creates the
+// machine, the file lacks AdapterNew: it then only shows the analyses how data becomes an entry.
 //
 // args replace the defaults of the parameters of AdapterNew. Each is a constant, a list of constants in braces, or "".
 func (m *Machine) Adapter(args ...string) string {
@@ -46,15 +53,15 @@ func (m *Machine) Adapter(args ...string) string {
 	return header + a.String()
 }
 
-// Creation returns metadata.FSM.Creation.
+// Creation returns the Go expression that creates the machine, such as NewStore("node1"), for metadata.FSM.Creation.
 func (m *Machine) Creation() string {
 	if m.Constructor == nil {
 		return "new(" + m.Name() + ")"
 	}
 
 	var args []string
-	for _, param := range required(m.Constructor) {
-		args = append(args, m.argument(param.Type(), m.source.Qualifier))
+	for _, param := range requiredParams(m.Constructor) {
+		args = append(args, m.argumentFor(param.Type(), m.source.Qualifier))
 	}
 	call := m.Constructor.Name() + "(" + strings.Join(args, ", ") + ")"
 	if m.createsBase(m.Constructor) {
@@ -74,6 +81,7 @@ func (a *adapter) importName(p *types.Package) string {
 
 func (a *adapter) typeName(t types.Type) string { return types.TypeString(t, a.importName) }
 
+// writeNew writes the function AdapterNew.
 func (a *adapter) writeNew() {
 	state := a.typeName(a.Type)
 	if a.Constructor == nil {
@@ -83,9 +91,10 @@ func (a *adapter) writeNew() {
 
 	var params, args []string
 	var defaults strings.Builder
-	for i, param := range required(a.Constructor) {
-		value := a.argument(param.Type(), a.importName)
-		if plainValue(param.Type(), a.source.Qualifier) == "" {
+	for i, param := range requiredParams(a.Constructor) {
+		// A logger or a configuration is fixed. Only a number, a string or the like becomes a parameter.
+		value := a.argumentFor(param.Type(), a.importName)
+		if guessedValue(param.Type(), a.source.Qualifier) == "" {
 			args = append(args, value)
 			continue
 		}
@@ -94,7 +103,7 @@ func (a *adapter) writeNew() {
 			value = a.args[n]
 		}
 
-		// The interface shows the name, unless it would hide one of the package's.
+		// The module's interface shows the parameter's name, so it is kept unless it would shadow another declaration.
 		name, t := param.Name(), a.typeName(param.Type())
 		if _, hidden := a.source.Root.Types.Scope().LookupParent(name, 0); hidden != nil || name == "" || name == "_" {
 			name = fmt.Sprintf("%s_%d", name, i)
@@ -117,6 +126,7 @@ func (a *adapter) writeCall(call string) {
 		fmt.Fprintf(a, "\tlockstepResult := %s\n", call)
 	}
 
+	// The constructor may return an interface, a value or the machine's Base. AdapterNew returns a pointer to Type.
 	value, concrete := "lockstepResult", a.source.concreteResult(a.Constructor)
 	if types.IsInterface(resultOf(a.Constructor)) {
 		fmt.Fprintf(a, "\tlockstepValue := lockstepResult.(%s)\n", a.typeName(concrete))
@@ -128,6 +138,7 @@ func (a *adapter) writeCall(call string) {
 	fmt.Fprintf(a, "\treturn (*%s)(%s), nil\n}\n", a.typeName(a.Type), value)
 }
 
+// writeType writes AdapterType and its methods.
 func (a *adapter) writeType() {
 	fmt.Fprintf(a, "\ntype %s struct {\n\tState *%s\n\tNext func() (index, term uint64, time int64)\n}\n", AdapterType,
 		a.typeName(a.Type))
@@ -141,7 +152,7 @@ func (a *adapter) writeType() {
 	alone := "Apply(" + entry + ")"
 	call := alone
 	if a.ApplyBatch != nil {
-		call = fmt.Sprintf("ApplyBatch([]*%s{%s})[0]", a.typeName(a.log), entry)
+		call = fmt.Sprintf("ApplyBatch([]*%s{%s})[0]", a.typeName(a.logType), entry)
 	}
 	fmt.Fprintf(a, applyTemplate, AdapterType, "Apply", call)
 	fmt.Fprintf(a, applyTemplate, AdapterType, "ApplyAlone", alone)
@@ -159,12 +170,12 @@ func (m %s) %s(data []byte) interface{} {
 func (a *adapter) entry() string {
 	fields := "Data: data"
 	for _, name := range []string{"Index", "Term"} {
-		if f := fieldOf(a.log, name); f != nil && gotypes.IsBasicWith(f.Type(), types.IsInteger) {
+		if f := fieldOf(a.logType, name); f != nil && gotypes.IsBasicWith(f.Type(), types.IsInteger) {
 			fields += fmt.Sprintf(", %s: %s(%s)", name, a.typeName(f.Type()), strings.ToLower(name))
 		}
 	}
-	if f := fieldOf(a.log, "AppendedAt"); f != nil && gotypes.IsNamed(f.Type(), "time", "Time") {
+	if f := fieldOf(a.logType, "AppendedAt"); f != nil && gotypes.IsNamed(f.Type(), "time", "Time") {
 		fields += ", AppendedAt: " + a.importName(types.NewPackage("time", "time")) + ".Unix(0, time).UTC()"
 	}
-	return "&" + a.typeName(a.log) + "{" + fields + "}"
+	return "&" + a.typeName(a.logType) + "{" + fields + "}"
 }

@@ -9,8 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// quietValue returns an expression for a logger, a writer or a context, or "". It has the form of Library.Quiet. A
-// logger discards its output where it can: each time stamp is a read of the clock, which twins must vary.
+// Without a lockstepFSM function of the user's, the adapter calls the machine's constructor itself. This file guesses
+// the Go expressions for the arguments of that call.
+
+// quietValue returns an expression for a logger, a writer or a context, or "" for another type. PKG in it stands for
+// the package of t, and IO for package io. A logger discards its output where it can: each time stamp is a read of the
+// clock, which twins must vary.
 func quietValue(t *types.Named, isPointer bool) string {
 	path, name := t.Obj().Pkg().Path(), t.Obj().Name()
 	if isPointer {
@@ -34,11 +38,11 @@ func isQuiet(t types.Type) bool {
 
 var packageIO = types.NewPackage("io", "io")
 
-// argument returns an expression for a constructor's parameter of the type t, or "" if only the user can choose one.
-func (m *Machine) argument(t types.Type, q types.Qualifier) string {
+// argumentFor returns an expression for a constructor's parameter of the type t, or "" if only the user can choose one.
+func (m *Machine) argumentFor(t types.Type, q types.Qualifier) string {
 	named, ok := gotypes.WithoutPointer(t).(*types.Named)
 	if !ok || named.Obj().Pkg() == nil {
-		return plainValue(t, q)
+		return guessedValue(t, q)
 	}
 
 	if logger := quietValue(named, gotypes.IsPointer(t)); logger != "" {
@@ -48,14 +52,15 @@ func (m *Machine) argument(t types.Type, q types.Qualifier) string {
 		return strings.ReplaceAll(logger, "PKG.", q(named.Obj().Pkg())+".")
 	}
 	if gotypes.IsStruct(named) {
-		return m.configuration(t, named, q)
+		return m.configValue(t, named, q)
 	}
-	return plainValue(t, q)
+	return guessedValue(t, q)
 }
 
-// plainValue returns a value that most constructors accept, or "" if t is not plain. A size or a timeout of zero often
-// switches something off. The value may differ from that in production, so Creation shows it.
-func plainValue(t types.Type, q types.Qualifier) string {
+// guessedValue returns a value that most constructors accept for a string, number, flag, duration or list of such
+// values. It returns "" for another type. It avoids 0, since a size or a timeout of zero often switches something off.
+// The value may differ from the one in production, so Creation shows it.
+func guessedValue(t types.Type, q types.Qualifier) string {
 	named, isDefined := types.Unalias(t).(*types.Named)
 	list, isList := t.Underlying().(*types.Slice)
 	switch {
@@ -75,13 +80,14 @@ func plainValue(t types.Type, q types.Qualifier) string {
 	return ""
 }
 
-// guessedSetting matches the plainValue of a number, a flag or a duration as an argument or in a literal.
+// guessedSetting matches the guessedValue of a number, a flag or a duration, as an argument or in a literal.
 var guessedSetting = regexp.MustCompile(`[( ](4|false|time\.Minute)[,)}]`)
 
-// GuessesSettings reports whether Creation has such a value. A string does not count: it mostly names the replica.
+// GuessesSettings reports whether Creation has a guessed number, flag or duration. A string does not count: it mostly
+// names the replica.
 func (m *Machine) GuessesSettings() bool { return guessedSetting.MatchString(m.Creation()) }
 
-// defaultsOf returns the function DefaultT of a type T, or nil.
+// defaultsOf returns the function that is named after t as DefaultConfig is after Config, or nil.
 func defaultsOf(t *types.Named) *types.Func {
 	if fn, _ := t.Obj().Pkg().Scope().Lookup("Default" + t.Obj().Name()).(*types.Func); hasArity(fn, 0, 1) {
 		return fn
@@ -89,10 +95,10 @@ func defaultsOf(t *types.Named) *types.Func {
 	return nil
 }
 
-// configuration returns a value of t, which is or points to the struct named. It returns "" unless the struct has a
-// function for its defaults, or only exported fields that are plain values or loggers. An unexported field may
-// need more than a literal can give, so this errs towards asking for Function.
-func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualifier) string {
+// configValue returns an expression of the type t, which is or points to the struct named. It returns "" unless the
+// struct has a function for its defaults, or only exported fields whose values can be guessed. An unexported field may
+// need more than a literal can give, so this errs towards asking the user for a lockstepFSM.
+func (m *Machine) configValue(t types.Type, named *types.Named, q types.Qualifier) string {
 	if named.Obj().Pkg() != m.source.Root.Types || named.TypeArgs() != nil {
 		return ""
 	}
@@ -107,7 +113,7 @@ func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualif
 		if mayRecur || !f.Exported() {
 			return ""
 		}
-		value := m.argument(f.Type(), q)
+		value := m.argumentFor(f.Type(), q)
 		if value == "" {
 			return ""
 		}

@@ -12,12 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
+// Unless the user declares lockstepFSM, the build must find out how to create the machine. This file chooses a
+// constructor that the adapter can call, or else the zero value if that is usable.
+
 // constructorName excludes the functions that only look up a machine, or copy one. It misses a constructor with
 // another name. The machine then starts as its zero value, unless unsetField shows that to be unusable.
 var constructorName = regexp.MustCompile(`(?i)^(must)?(new|make|create|open|init|build)`)
 
-// constructors returns the functions that create the machine or, without any, its Base. The simplest come first:
-// a longer name mostly adds a variant, as NewWithCache does. Function overrides a wrong choice.
+// constructors returns the functions that create the machine or, if there are none, its Base. The simplest come first:
+// a longer name mostly adds a variant, as NewWithCache does. The user overrides a wrong choice with lockstepFSM.
 func (m *Machine) constructors() []*types.Func {
 	own := m.source.constructorsOf(m.Type, m.source.Root.Types)
 	if own == nil && m.Base != nil {
@@ -26,7 +29,8 @@ func (m *Machine) constructors() []*types.Func {
 	return own
 }
 
-// constructorsOf returns the functions of pkg that create a wanted, in that order.
+// constructorsOf returns the functions of pkg that create the type wanted, ordered by the length of their names and
+// then by the number of their parameters.
 func (s *Source) constructorsOf(wanted *types.Named, pkg *types.Package) (all []*types.Func) {
 	for _, fn := range gotypes.Objects[*types.Func](pkg) {
 		if !constructorName.MatchString(fn.Name()) || fn.Signature().Results().Len() == 0 || s.hides(fn) {
@@ -39,13 +43,13 @@ func (s *Source) constructorsOf(wanted *types.Named, pkg *types.Package) (all []
 	}
 
 	slices.SortStableFunc(all, func(a, b *types.Func) int {
-		return cmp.Or(cmp.Compare(len(a.Name()), len(b.Name())), cmp.Compare(len(required(a)), len(required(b))))
+		return cmp.Or(cmp.Compare(len(a.Name()), len(b.Name())), cmp.Compare(len(requiredParams(a)), len(requiredParams(b))))
 	})
 	return all
 }
 
 // concreteResult returns the type of the first result of fn. For an interface, it returns the type that all return
-// statements have, if there is one.
+// statements have, if there is one. callers has the functions that are being examined, and ends a recursion.
 func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Type {
 	declared, decl := resultOf(fn), s.FuncDecl(fn)
 	if !types.IsInterface(declared) || decl == nil || slices.Contains(callers, fn) {
@@ -75,8 +79,9 @@ func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Ty
 	return returned[0]
 }
 
-// initialValue returns the value of a variable of an interface type that only its declaration sets, or else e. A test
-// checks the error of a constructor before it returns the machine. An assignment through a pointer goes unnoticed.
+// initialValue returns the expression that initializes e, if e is a variable of an interface type that is never
+// assigned again. Otherwise it returns e. A test needs such a variable to check a constructor's error before it returns
+// the machine. An assignment through a pointer goes unnoticed.
 //
 // It applies only on the host. In a module it would select constructors that earlier builds did not call.
 func (s *Source) initialValue(e ast.Expr) ast.Expr {
@@ -105,8 +110,8 @@ func (s *Source) withoutInterface(e ast.Expr) ast.Expr {
 	return e
 }
 
-// required returns the parameters of fn but a variadic one.
-func required(fn *types.Func) []*types.Var {
+// requiredParams returns the parameters of fn but a variadic one.
+func requiredParams(fn *types.Func) []*types.Var {
 	params := slices.Collect(fn.Signature().Params().Variables())
 	if fn.Signature().Variadic() {
 		return params[:len(params)-1]
@@ -114,7 +119,8 @@ func required(fn *types.Func) []*types.Var {
 	return params
 }
 
-// chooseConstructor sets m.Constructor, unless the zero value will do.
+// chooseConstructor sets m.Constructor to the first constructor that the adapter can call. It leaves it nil if there
+// are no constructors and the zero value will do, and otherwise returns a refusal.
 func (m *Machine) chooseConstructor() *Refusal {
 	if m.Type.TypeParams() != nil {
 		return m.askForFunction(m.Type.Obj().Pos(), "it has type parameters")
@@ -140,30 +146,30 @@ func (m *Machine) chooseConstructor() *Refusal {
 	return nil
 }
 
-// startsServer matches the functions that show a constructor to do more than create a machine. It errs towards
-// asking for Function, since a call counts even if it never runs. It misses a server that a library starts.
+// startsServer matches the functions that show a constructor to do more than create a machine. It errs towards asking
+// for a lockstepFSM, since a call counts even if it never runs. It misses a server that a library starts.
 var startsServer = regexp.MustCompile(`raft\.New(Raft|TCPTransport|FileSnapshotStore)|^net\.(Dial|Listen)`)
 
-// whyUncallable returns a clause about fn, or "" if the adapter can call it.
+// whyUncallable returns why the adapter cannot call fn, such as "calls os.Create", or "" if it can.
 func (m *Machine) whyUncallable(fn *types.Func) string {
 	if results, _ := gotypes.Results(fn); len(results) != 1 || fn.Signature().TypeParams() != nil {
 		return "has further results or type parameters"
 	}
-	for _, param := range required(fn) {
-		if m.argument(param.Type(), m.source.Qualifier) == "" {
+	for _, param := range requiredParams(fn) {
+		if m.argumentFor(param.Type(), m.source.Qualifier) == "" {
 			return "needs a value of the type " + m.source.TypeName(param.Type())
 		}
 	}
-	if called := m.source.outsideCall(fn); called != nil {
-		return "calls " + qualified(called)
+	if called := m.source.serverOrFileCall(fn); called != nil {
+		return "calls " + qualifiedName(called)
 	}
 	return ""
 }
 
 func isServerStart(fn *types.Func) bool { return startsServer.MatchString(fn.FullName()) }
 
-// outsideCall returns a function by which a constructor starts Raft, or opens files or sockets. It may return nil.
-func (s *Source) outsideCall(constructor *types.Func) *types.Func {
+// serverOrFileCall returns a function by which a constructor starts Raft, or opens files or sockets. It may return nil.
+func (s *Source) serverOrFileCall(constructor *types.Func) *types.Func {
 	_, called := s.firstCall(s.Reach(constructor), func(fn *types.Func) bool {
 		return isServerStart(fn) || s.usesFiles(effects.Yes)(fn)
 	})
@@ -178,7 +184,7 @@ func (m *Machine) unsetField() *types.Var {
 	return findNilField(m.Type, func(f *types.Var) bool { return m.source.Root.Types == f.Pkg() && isNeeded(f) })
 }
 
-// needsValue returns a test for the user's fields that code uses without setting or testing them.
+// needsValue returns a predicate for the user's fields that code uses, but neither assigns nor compares.
 func (s *Source) needsValue(code []ast.Node) func(*types.Var) bool {
 	used, handled := map[types.Object]bool{}, map[types.Object]bool{}
 	handle := func(operands ...ast.Expr) {
@@ -201,7 +207,8 @@ func (s *Source) needsValue(code []ast.Node) func(*types.Var) bool {
 	return func(f *types.Var) bool { return s.Owns(f.Pkg()) && (used[f] || f.Embedded()) && !handled[f] }
 }
 
-// findNilField returns a wanted field of t, or of a wanted struct in it, whose zero value is unusable.
+// findNilField returns a wanted field of t, or of a wanted struct in it, whose zero value is nil and unusable. A nil
+// slice is usable.
 func findNilField(t types.Type, wanted func(*types.Var) bool) *types.Var {
 	for _, f := range gotypes.Fields(t) {
 		if !wanted(f) {
@@ -218,13 +225,13 @@ func findNilField(t types.Type, wanted func(*types.Var) bool) *types.Var {
 	return nil
 }
 
-// createsBase reports whether the result of a constructor must be converted.
+// createsBase reports whether the constructor fn returns the machine's Base, which must be converted to Type.
 func (m *Machine) createsBase(fn *types.Func) bool {
 	return m.Base != nil && types.Identical(gotypes.WithoutPointer(m.source.concreteResult(fn)), m.Base)
 }
 
-// qualified returns a name such as os.Create or DB.Update.
-func qualified(fn *types.Func) string {
+// qualifiedName returns a name such as os.Create or bbolt.DB.Update.
+func qualifiedName(fn *types.Func) string {
 	name := fn.Name()
 	if t := gotypes.Receiver(fn); t != nil {
 		name = t.Obj().Name() + "." + name

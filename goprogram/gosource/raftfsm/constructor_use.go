@@ -9,17 +9,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// dependence is an argument of the constructor on which the results of entries depend. Tests give all machines the
-// same, but a server may pass each replica its own, such as its ID.
-type dependence struct {
-	// name is that of a parameter, or of a field in it, as in config.ID.
+// argumentUse is an argument of the constructor on which the results of entries depend. Tests give all machines the
+// same value, but a server may pass each replica its own, such as its ID. The replicas would then diverge.
+type argumentUse struct {
+	// name is the name of the parameter, or of a field in it, as in config.ID.
 	name string
-	use  effects.Use
+	// use is the strongest use that Apply or ApplyBatch makes of the value.
+	use effects.Use
 }
 
-// dependences returns those of the machine, in the order of the parameters.
-// It misses values that pass through channels, package variables, options or most libraries.
-func (r *replicated) dependences() (found []dependence) {
+// argumentUses returns the arguments that entries depend on, in the order of the parameters. It follows each into the
+// fields where the constructor stores it, and from there through Apply. It misses values that pass through channels,
+// package variables, options or most libraries.
+func (r *replicatedState) argumentUses() (found []argumentUse) {
 	s, constructor := r.source, r.realConstructor()
 	if constructor == nil {
 		return nil
@@ -27,16 +29,16 @@ func (r *replicated) dependences() (found []dependence) {
 
 	tracker := s.Whole().NewTracker(r.isState)
 	for i, param := range slices.Collect(constructor.Signature().Params().Variables()) {
-		for _, fields := range s.plainParts(param.Type(), configDepth) {
-			d := dependence{name: param.Name()}
+		for _, fields := range s.scalarFields(param.Type(), configDepth) {
+			arg := argumentUse{name: param.Name()}
 			for _, f := range fields {
-				d.name += "." + f.Name()
+				arg.name += "." + f.Name()
 			}
 			for _, place := range tracker.Kept(s.FuncDecl(constructor), effects.Argument{Param: i, Fields: fields}) {
-				d.use = max(d.use, r.useOf(tracker, place))
+				arg.use = max(arg.use, r.useOf(tracker, place))
 			}
-			if d.use != effects.Unused {
-				found = append(found, d)
+			if arg.use != effects.Unused {
+				found = append(found, arg)
 			}
 		}
 	}
@@ -44,8 +46,10 @@ func (r *replicated) dependences() (found []dependence) {
 }
 
 // useOf returns what entries do with the value at a place in the machine.
-func (r *replicated) useOf(tracker *effects.Tracker, place []*types.Var) (use effects.Use) {
-	if r.written[place[len(place)-1]] { // it is the first value of some state, or a part of a store that was passed in
+func (r *replicatedState) useOf(tracker *effects.Tracker, place []*types.Var) (use effects.Use) {
+	// If entries write the field, the argument is the initial value of some state, or a part of a store that was
+	// passed in.
+	if r.written[place[len(place)-1]] {
 		return effects.Unused
 	}
 
@@ -64,8 +68,8 @@ func (r *replicated) useOf(tracker *effects.Tracker, place []*types.Var) (use ef
 	return use
 }
 
-// realConstructor returns the constructor that a server would call, or nil. For Function, it is the nearest that this
-// calls outside the tests.
+// realConstructor returns the constructor that a server would call, or nil. If lockstepFSM creates the machine, that is
+// the first constructor outside the tests that lockstepFSM reaches.
 func (m *Machine) realConstructor() *types.Func {
 	s, all := m.source, m.allConstructors()
 	for _, n := range s.Reach(m.Constructor) {
@@ -81,8 +85,9 @@ func (m *Machine) realConstructor() *types.Func {
 // configDepth limits the nesting of structs in a configuration.
 const configDepth = 2
 
-// plainParts returns the lists of fields that lead from a t to strings, numbers, and lists of those.
-func (s *Source) plainParts(t types.Type, depth int) (parts [][]*types.Var) {
+// scalarFields returns the paths of fields that lead from a t to strings, numbers, and collections of those. If t is
+// itself such a type, the result is one empty path.
+func (s *Source) scalarFields(t types.Type, depth int) (parts [][]*types.Var) {
 	within := gotypes.WithElements(t)
 	if gotypes.IsBasicWith(within[len(within)-1], types.IsString|types.IsNumeric) && mayHoldState(t) {
 		return [][]*types.Var{nil}
@@ -93,7 +98,7 @@ func (s *Source) plainParts(t types.Type, depth int) (parts [][]*types.Var) {
 
 	for _, f := range gotypes.Fields(gotypes.WithoutPointer(t)) {
 		if f.Exported() || s.Owns(f.Pkg()) {
-			for _, rest := range s.plainParts(f.Type(), depth-1) {
+			for _, rest := range s.scalarFields(f.Type(), depth-1) {
 				parts = append(parts, append([]*types.Var{f.Origin()}, rest...))
 			}
 		}

@@ -11,16 +11,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// Creation is what the source shows of the machine that a test's Function returns, or of that of a module.
+// Creation describes how a machine is created for a native run, and which types it consists of. The machine comes from
+// a test's lockstepFSM, which may return an interface or a wrapper, or else from the adapter of a module.
 type Creation struct {
-	// Function is AdapterNew for the machine of a module.
+	// Function creates the machine. It is the test's lockstepFSM, or AdapterNew for the machine of a module.
 	Function *types.Func
-	// Result is the machine. If the source does not show its type, IsGuess is set, and Result is the likeliest machine
-	// of the user's, or nil.
-	Result  *Machine
+	// Result is the machine that Function returns. With IsGuess, it is the likeliest of the user's machines, or nil.
+	Result *Machine
+	// IsGuess is set if the source does not show the type of Result.
 	IsGuess bool
-	// Appliers has the machines that may get its entries, and whose Apply is in the user's source: Result, and those
-	// that it may wrap. The outermost comes first. A mock is among them only if it is all that Function creates.
+	// Appliers has the machines that may get the entries, and whose Apply is in the user's source: Result, and the
+	// machines that it may wrap. The outermost comes first. A mock is among them only if it is all that Function
+	// creates.
 	Appliers []*Machine
 	// Raft is the import path of the machine's package raft.
 	Raft string
@@ -35,8 +37,8 @@ type Creation struct {
 // DynamicName returns the machine's type as fmt's %T does, without a star and type arguments.
 func (m *Machine) DynamicName() string { return m.Type.Obj().Pkg().Name() + "." + m.Name() }
 
-// Created analyzes the result of TestFunction, and makes the package of its first applier the Root.
-// It returns nil for a wrong signature. dynamicName is that of the result in an earlier run, or "".
+// Created returns the Creation of own, the result of TestFunction, and makes the package of its first applier the Root.
+// It returns nil if own has a wrong signature. dynamicName is the type that own returned in an earlier run, or "".
 func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
 	results, _ := gotypes.Results(own)
 	isCallable := takesTest(own) && own.Signature().TypeParams() == nil
@@ -45,6 +47,8 @@ func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
 	}
 
 	c := &Creation{Function: own, Result: s.machineOf(s.concreteResult(own)), source: s, code: s.Reach(own)}
+
+	// If the source does not show the result's type, the earlier run may.
 	all := s.machines()
 	for _, m := range all {
 		c.Known = append(c.Known, m.DynamicName())
@@ -54,14 +58,15 @@ func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
 	}
 	c.findAppliers(all)
 
+	// The type of Apply's parameter shows which fork of raft is in use. That of the machine takes precedence.
 	c.Raft = library.HashicorpRaft
-	if log := logOf(gotypes.Method(results[0], "Apply")); log != nil {
+	if log := logTypeOf(gotypes.Method(results[0], "Apply")); log != nil {
 		c.Raft = log.Obj().Pkg().Path()
 	}
 	if c.Result == nil {
 		return c
 	}
-	c.Raft = c.Result.log.Obj().Pkg().Path()
+	c.Raft = c.Result.logType.Obj().Pkg().Path()
 
 	for _, m := range c.Machines() {
 		m.Constructor = own
@@ -73,11 +78,11 @@ func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
 	return c
 }
 
-// Named returns the machine that a module has, given the names in its metadata. It returns nil if the source lacks one
+// Named returns the machine of a built module, given the names in its metadata. It returns nil if the source lacks one
 // of them. Find could choose another machine or constructor, since the host compiles other files.
 func (s *Source) Named(typeName, constructor string) *Machine {
-	if constructor == Function && s.function() != nil {
-		m, _ := s.createdBy(s.function())
+	if constructor == Function && s.userFunction() != nil {
+		m, _ := s.machineReturnedBy(s.userFunction())
 		return m
 	}
 
@@ -96,7 +101,7 @@ func (s *Source) Named(typeName, constructor string) *Machine {
 func (m *Machine) Adapted() *Creation {
 	s := m.source
 	c := &Creation{Function: s.Root.Types.Scope().Lookup(AdapterNew).(*types.Func), Result: m,
-		Raft: m.log.Obj().Pkg().Path(), source: s, code: s.Reach(m.Constructor)}
+		Raft: m.logType.Obj().Pkg().Path(), source: s, code: s.Reach(m.Constructor)}
 	if s.FuncDecl(m.Apply) != nil {
 		c.Appliers = []*Machine{m}
 	}
@@ -117,7 +122,7 @@ func (c *Creation) Machines() []*Machine {
 	return ordered.Add(slices.Clone(c.Appliers), c.Result)
 }
 
-// TestFunction returns the Function in a test file, or nil. The package may have another one for WebAssembly.
+// TestFunction returns the lockstepFSM in a test file, or nil. The package may have another one for WebAssembly.
 func (s *Source) TestFunction() *types.Func {
 	for _, p := range s.Users {
 		if own, ok := p.Types.Scope().Lookup(Function).(*types.Func); ok && s.IsTest(own.Pos()) {
@@ -127,7 +132,7 @@ func (s *Source) TestFunction() *types.Func {
 	return nil
 }
 
-// machines returns those of all the user's packages, with the tests' mocks.
+// machines returns the machines of all the user's packages, including the tests' mocks.
 func (s *Source) machines() (all []*Machine) {
 	for _, p := range s.Users {
 		for _, n := range gotypes.Objects[*types.TypeName](p.Types) {
@@ -141,8 +146,8 @@ func (s *Source) machines() (all []*Machine) {
 
 // findAppliers sets c.Appliers, and guesses a missing c.Result.
 //
-// A machine counts if the code of Function mentions it, even on a path that never runs. The one whose Apply reaches the
-// most code comes first, since a wrapper reaches what it wraps, and a stub reaches little.
+// A machine counts if the code of c.Function mentions it, even on a path that never runs. The machine whose Apply
+// reaches the most code comes first, since a wrapper reaches what it wraps, and a stub reaches little.
 func (c *Creation) findAppliers(all []*Machine) {
 	s, mentioned := c.source, map[types.Object]bool{}
 	for _, o := range s.Uses(c.code...) {
@@ -168,6 +173,7 @@ func (c *Creation) findAppliers(all []*Machine) {
 		return
 	}
 
+	// A wrapper that embeds a machine has the same Apply, and counts once.
 	for _, m := range append([]*Machine{c.Result}, created...) {
 		sharesApply := func(other *Machine) bool { return other.Apply.Origin() == m.Apply.Origin() }
 		if isProduction(m) && !slices.ContainsFunc(c.Appliers, sharesApply) {
@@ -179,13 +185,14 @@ func (c *Creation) findAppliers(all []*Machine) {
 	}
 }
 
-// Kinds returns the branches of the first applier that chooses among kinds of command, or nil. It leaves out the
-// handlers and the types of command that only the tests have, and the adapter, which may fit an interface too.
+// Kinds returns the branches of the first applier that dispatches on the kind of command, or nil. It leaves out the
+// handlers and the types of command that only the tests have, and the adapter, which may implement an interface too.
 func (c *Creation) Kinds() []Branch { return c.choice(c.source.Branches) }
 
 // WidestChoice is like Kinds, for Source.WidestChoice.
 func (c *Creation) WidestChoice() []Branch { return c.choice(c.source.WidestChoice) }
 
+// choice implements Kinds and WidestChoice. find returns the branches of one Apply or ApplyBatch.
 func (c *Creation) choice(find func(apply *types.Func) []Branch) []Branch {
 	s := c.source
 	for _, m := range c.Appliers {

@@ -12,17 +12,21 @@ import (
 	"strings"
 )
 
-// Declaration is a func with the name Function, as its syntax shows it.
+// Declaration is a func with the name lockstepFSM, as its syntax shows it. Declarations are read before the package is
+// loaded, since they decide whether the machine runs natively or as WebAssembly.
 type Declaration struct {
-	Path         string
-	Line, Params int
+	// Path is the path of the file.
+	Path string
+	Line int
+	// Params is the number of parameters: one for a native machine, and none for a module.
+	Params int
 }
 
 // InTest reports whether a test file has the declaration.
 func (d Declaration) InTest() bool { return strings.HasSuffix(d.Path, "_test.go") }
 
-// Declarations returns those in the Go files of dir, whatever their build constraints are. It skips a file that it
-// cannot read, which the compiler reports.
+// Declarations returns the declarations of lockstepFSM in the Go files of dir, whatever their build constraints are. It
+// skips a file that it cannot read, which the compiler reports.
 func Declarations(dir string) (found []Declaration, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -37,8 +41,8 @@ func Declarations(dir string) (found []Declaration, err error) {
 	return found, err
 }
 
-// declarationsIn searches tokens, since a syntax error can hide the rest of a file from the parser. A typo would then
-// select another engine, in place of being reported.
+// declarationsIn returns the declarations in one file. It searches tokens, since a syntax error can hide the rest of a
+// file from the parser. A typo would then switch between a native run and WebAssembly, in place of being reported.
 func declarationsIn(path string, text []byte) (found []Declaration) {
 	file := token.NewFileSet().AddFile(path, -1, len(text))
 	var s scanner.Scanner
@@ -47,6 +51,7 @@ func declarationsIn(path string, text []byte) (found []Declaration) {
 	for previous := token.ILLEGAL; previous != token.EOF; {
 		pos, current, name := s.Scan()
 		if previous == token.FUNC && name == Function {
+			// Parsing begins at this declaration, so errors before it do not matter.
 			rest := slices.Concat([]byte("package p; func "), text[file.Offset(pos):])
 			parsed, _ := parser.ParseFile(token.NewFileSet(), path, rest, parser.SkipObjectResolution|parser.AllErrors)
 			if len(parsed.Decls) > 0 {

@@ -12,18 +12,21 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
+// Most machines decode an entry and then dispatch on the kind of its command, as in `switch c.Op`. This file finds that
+// dispatch, so that a search can report which kinds of command it has applied.
+
 // Branch is the code that applies one kind of command.
 type Branch struct {
-	// Name is the constant or type that selects it.
+	// Name is the constant or type that selects the branch, or several of them joined by " or ".
 	Name string
 	// Body is not empty.
 	Body []ast.Stmt
 
-	// subject is set for the clause of a switch.
+	// subject is the value that the switch tests, if the branch is the clause of a switch.
 	subject subject
 }
 
-// maxCallDepth is the number of calls that are followed from Apply.
+// maxCallDepth limits the depth of the calls that are followed from Apply.
 const maxCallDepth = 5
 
 // Branches returns the branches among which apply chooses by the kind of an entry, or nil if it finds no such choice.
@@ -38,47 +41,51 @@ func (s *Source) Branches(apply *types.Func) []Branch {
 	return d.withOtherSwitches(d.largestIn(apply))
 }
 
-// WidestChoice is like Branches, but returns one choice alone, which may also be among stores. Kinds are a guess, so a
-// search that has succeeded in enough of these branches passes too.
+// WidestChoice is like Branches, but returns the largest dispatch alone, without other switches. That may also be a
+// call through an interface to one of several stores. Kinds are a guess, so a search that has succeeded in enough of
+// these branches passes too.
 func (s *Source) WidestChoice(apply *types.Func) []Branch {
 	return s.newDispatchFinder().largestIn(apply)
 }
 
 func (s *Source) newDispatchFinder() *dispatchFinder {
-	return &dispatchFinder{Source: s, fromEntry: map[types.Object]bool{}, seen: map[*ast.FuncDecl]bool{},
+	return &dispatchFinder{Source: s, tainted: map[types.Object]bool{}, seen: map[*ast.FuncDecl]bool{},
 		expanded: map[ast.Stmt]bool{}, arguments: map[*types.Var]ast.Expr{}}
 }
 
+// largestIn returns the largest dispatch that apply reaches. The parameters of apply are the source of the taint.
 func (d *dispatchFinder) largestIn(apply *types.Func) []Branch {
 	decl := d.FuncDecl(apply)
 	if decl == nil {
 		return nil
 	}
 	d.seen[decl] = true
-	d.markVariables(decl.Type.Params)
-	return d.largest(decl.Body.List, 0)
+	d.taintAll(decl.Type.Params)
+	return d.largestDispatch(decl.Body.List, 0)
 }
 
-// dispatchFinder follows an entry through the code.
+// dispatchFinder follows an entry through the code, and collects the choices that depend on it.
 type dispatchFinder struct {
 	*Source
-	// fromEntry has the local variables whose values may depend on the entry.
-	fromEntry map[types.Object]bool
-	seen      map[*ast.FuncDecl]bool
-	// expanded has the first statements of the branches that withVersions has entered. A batch leads back to them.
+	// tainted has the local variables whose values may depend on the entry.
+	tainted map[types.Object]bool
+	// seen has the functions that have been entered.
+	seen map[*ast.FuncDecl]bool
+	// expanded has the first statement of each pair of branches that expandPair has entered. It ends the recursion for
+	// a batch, which leads back to the same pair.
 	expanded map[ast.Stmt]bool
-	// arguments has the values of the parameters of the functions in seen.
+	// arguments has the argument for each parameter of the functions in seen, at the call that entered them.
 	arguments map[*types.Var]ast.Expr
-	// passed has the branches of all choices so far.
-	passed []Branch
-	// machine is the receiver of Apply. If it is nil, stores count as kinds.
+	// allBranches has the branches of every choice so far, not only of the largest.
+	allBranches []Branch
+	// machine is the receiver of Apply. If it is nil, the implementations of a store's interface count as kinds.
 	machine *types.Named
 }
 
-// largest returns the largest dispatch in code and its callees that is not within a branch of another.
-func (d *dispatchFinder) largest(code []ast.Stmt, depth int) (best []Branch) {
+// largestDispatch returns the largest dispatch in code and its callees that is not within a branch of another.
+func (d *dispatchFinder) largestDispatch(code []ast.Stmt, depth int) (best []Branch) {
 	consider := func(branches []Branch) {
-		// Of two equal ones, the first only decodes or validates.
+		// Of two dispatches of equal size the later one wins: the earlier one mostly only decodes or validates.
 		if len(branches) >= max(2, len(best)) {
 			best = branches
 		}
@@ -96,18 +103,18 @@ func (d *dispatchFinder) largest(code []ast.Stmt, depth int) (best []Branch) {
 		if d.onlyMapToConstants(branches) {
 			branches = nil
 		}
-		d.passed = append(d.passed, branches...)
+		d.allBranches = append(d.allBranches, branches...)
 
 		if len(branches) >= 2 {
-			consider(d.withVersions(branches, depth))
+			consider(d.expandPair(branches, depth))
 			for _, b := range branches {
 				for _, statement := range b.Body {
 					inBranch[statement] = true
 				}
 			}
 		} else if call, ok := n.(*ast.CallExpr); ok && depth < maxCallDepth {
-			for _, callee := range d.enter(call) {
-				consider(d.largest(callee.Body.List, depth+1))
+			for _, callee := range d.enterCallees(call) {
+				consider(d.largestDispatch(callee.Body.List, depth+1))
 			}
 		}
 		return true
@@ -115,16 +122,16 @@ func (d *dispatchFinder) largest(code []ast.Stmt, depth int) (best []Branch) {
 	return best
 }
 
-// withVersions replaces each of two branches by a larger dispatch within it. Such a pair mostly chooses between
-// versions of a format, or between one command and a batch.
-func (d *dispatchFinder) withVersions(branches []Branch, depth int) (all []Branch) {
+// expandPair replaces each of two branches by a larger dispatch within it. Such a pair mostly chooses between versions
+// of a format, or between one command and a batch. More than two branches are returned as they are.
+func (d *dispatchFinder) expandPair(branches []Branch, depth int) (all []Branch) {
 	if len(branches) > 2 || d.expanded[branches[0].Body[0]] {
 		return branches
 	}
 	d.expanded[branches[0].Body[0]] = true
 
 	for _, b := range branches {
-		if inner := d.largest(b.Body, depth); len(inner) > 2 {
+		if inner := d.largestDispatch(b.Body, depth); len(inner) > 2 {
 			all = append(all, inner...)
 		} else {
 			all = append(all, b)
@@ -141,7 +148,7 @@ func (d *dispatchFinder) onlyMapToConstants(branches []Branch) bool {
 	})
 }
 
-// branchesOf returns the branches of n, if it chooses by the entry.
+// branchesOf returns the branches of n, if n makes a choice that depends on the entry.
 func (d *dispatchFinder) branchesOf(n ast.Node) []Branch {
 	switch n := n.(type) {
 	case *ast.SwitchStmt:
@@ -161,11 +168,11 @@ func (d *dispatchFinder) branchesOf(n ast.Node) []Branch {
 		return d.chainOfIfs(n.List)
 	case *ast.CaseClause:
 		return d.chainOfIfs(n.Body)
-	case *ast.IndexExpr:
+	case *ast.IndexExpr: // handlers[c.Op]
 		if d.isKind(n.Index) {
 			return d.handlers(d.Info.TypeOf(n.X))
 		}
-	case *ast.SelectorExpr:
+	case *ast.SelectorExpr: // c.Apply(state), where c is an interface
 		if method := d.FuncOf(n); method != nil && gotypes.IsAbstract(method) && d.isKind(n.X) && !d.callsStore(n) {
 			return d.implementationBranches(method)
 		}
@@ -183,7 +190,8 @@ func (d *dispatchFinder) isKind(e ast.Expr) bool {
 	return !d.hasErrorType(e) && d.dependsOnEntry(e)
 }
 
-// clauseBranches leaves out the default clause, which is for unknown kinds.
+// clauseBranches returns the branches of a switch on tested. It leaves out the default clause, which is for unknown
+// kinds, and a clause for nil.
 func clauseBranches(body *ast.BlockStmt, tested subject) (branches []Branch) {
 	for _, statement := range body.List {
 		clause := statement.(*ast.CaseClause)
@@ -198,7 +206,7 @@ func clauseBranches(body *ast.BlockStmt, tested subject) (branches []Branch) {
 	return branches
 }
 
-// kindName returns a constant, type or field without its qualifier.
+// kindName returns the name of a constant, type or field without its qualifier, such as Put for *pb.Put.
 func kindName(e ast.Expr) string {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.SelectorExpr:
@@ -214,10 +222,12 @@ func kindName(e ast.Expr) string {
 	return types.ExprString(e)
 }
 
-// chain has the conditional branches of one block, grouped by the expression that they test.
+// chain has the if statements of one block as branches, grouped by the expression that they test.
 type chain struct {
+	// bySubject has the groups, by the text of that expression.
 	bySubject map[string][]Branch
-	longest   []Branch
+	// longest is the largest group.
+	longest []Branch
 }
 
 func (c *chain) add(subject ast.Expr, b Branch) {
@@ -228,15 +238,18 @@ func (c *chain) add(subject ast.Expr, b Branch) {
 	}
 }
 
+// chainOfIfs returns the largest group of ifs and else-ifs in code that test the same value of the entry. An if that
+// only returns an error validates the command, and is no kind.
 func (d *dispatchFinder) chainOfIfs(code []ast.Stmt) []Branch {
 	c := chain{bySubject: map[string][]Branch{}}
 	for _, statement := range code {
 		for test, ok := statement.(*ast.IfStmt); ok; test, ok = test.Else.(*ast.IfStmt) {
 			subject, kind := d.testedKind(test.Cond)
+			// The test may be in the init statement, as in `if set, ok := c.(*Set); ok`.
 			if init, ok := test.Init.(*ast.AssignStmt); ok && subject == nil {
 				subject, kind = d.testedKind(init.Rhs[0])
 			}
-			if subject != nil && d.isKind(subject) && !d.onlyFails(test.Body.List) {
+			if subject != nil && d.isKind(subject) && !d.onlyReturnsError(test.Body.List) {
 				c.add(subject, Branch{Name: kindName(kind), Body: test.Body.List})
 			}
 		}
@@ -244,6 +257,7 @@ func (d *dispatchFinder) chainOfIfs(code []ast.Stmt) []Branch {
 	return c.longest
 }
 
+// chainInSwitch treats a switch without a tag as a chain of ifs.
 func (d *dispatchFinder) chainInSwitch(n *ast.SwitchStmt) []Branch {
 	var ifs []ast.Stmt
 	for _, statement := range n.Body.List {
@@ -254,8 +268,8 @@ func (d *dispatchFinder) chainInSwitch(n *ast.SwitchStmt) []Branch {
 	return d.chainOfIfs(ifs)
 }
 
-// testedKind splits a test such as c.Op == "set", c.Set != nil, c.(*Set) or HasPrefix(text, "set"). It returns nil for
-// any other expression.
+// testedKind splits a test into the tested value and the kind: c.Op == "set" into c.Op and "set", for example. It also
+// knows c.Set != nil, c.(*Set), c.IsSet() and HasPrefix(text, "set"). It returns nil for any other expression.
 func (d *dispatchFinder) testedKind(test ast.Expr) (subject, kind ast.Expr) {
 	switch e := ast.Unparen(test).(type) {
 	case *ast.TypeAssertExpr:

@@ -12,61 +12,70 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// subject identifies the value that a switch tests: a field or a variable, and the index if it is an element of that.
+// A dispatchFinder sometimes needs to know where a value comes from: whether two switches test the same field of the
+// command, and whether an interface holds a command or one of the machine's stores. This file traces values backwards.
+
+// subject identifies the value that a switch tests, such as c.Op or data[0].
 type subject struct {
-	holder types.Object
-	index  string
+	// variable is the field or the variable.
+	variable types.Object
+	// index is the text of the index if the value is an element of variable, and otherwise "".
+	index string
 }
 
-// subjectOf returns the zero subject if e has no name.
+// subjectOf returns the subject of a switch on e. It looks through copies if e has only one source besides constants.
+// The variable is nil if the value has no name.
 func (d *dispatchFinder) subjectOf(e ast.Expr) (s subject) {
-	if origins := slices.DeleteFunc(d.origins(e), d.isConstant); len(origins) == 1 {
+	if origins := slices.DeleteFunc(d.sourceExprs(e), d.isConstant); len(origins) == 1 {
 		e = origins[0]
 	}
 	if element, ok := e.(*ast.IndexExpr); ok {
 		s.index = types.ExprString(element.Index)
 	}
-	s.holder = d.Info.Uses[gosource.NameOf(e)]
+	s.variable = d.Info.Uses[gosource.NameOf(e)]
 	return s
 }
 
 // withOtherSwitches adds the kinds that only another switch on the same value handles. One switch may check and a
 // second one write, or a default clause may lead to further kinds.
 func (d *dispatchFinder) withOtherSwitches(kinds []Branch) []Branch {
-	differs := func(b Branch) bool { return b.subject.holder == nil || b.subject != kinds[0].subject }
+	differs := func(b Branch) bool { return b.subject.variable == nil || b.subject != kinds[0].subject }
 	if kinds == nil || slices.ContainsFunc(kinds, differs) {
 		return kinds
 	}
 
-	// The last switch is the most likely to do the work.
+	// Go backwards, since the last switch that handles a kind is the most likely to do the work. Inserting at end keeps
+	// the order of the source.
 	end := len(kinds)
-	for _, b := range slices.Backward(d.passed) {
-		if differs(b) || slices.ContainsFunc(kinds, b.overlaps) || d.onlyFails(b.Body) {
+	for _, b := range slices.Backward(d.allBranches) {
+		if differs(b) || slices.ContainsFunc(kinds, b.overlaps) || d.onlyReturnsError(b.Body) {
 			continue
 		}
-		if _, replies := b.Body[len(b.Body)-1].(*ast.ReturnStmt); replies || !d.onlyReports(b.Body...) {
+		// A clause that neither replies nor writes does not handle its kind.
+		if _, replies := b.Body[len(b.Body)-1].(*ast.ReturnStmt); replies || !d.writesNoState(b.Body...) {
 			kinds = slices.Insert(kinds, end, b)
 		}
 	}
 	return kinds
 }
 
-// overlaps reports whether two branches share a case.
+// overlaps reports whether two branches share a constant or a type in their case lists.
 func (b Branch) overlaps(other Branch) bool {
 	cases := strings.Split(other.Name, " or ")
 	return slices.ContainsFunc(strings.Split(b.Name, " or "), func(c string) bool { return slices.Contains(cases, c) })
 }
 
-// callsStore reports whether e names a method of an interface whose value is part of the machine's state. The
-// configuration chooses its type, even if the entry chooses the instance.
+// callsStore reports whether e names a method of an interface whose value is part of the machine's state. Such a call
+// is no dispatch: the configuration chooses the type of the store, even if the entry chooses the instance.
 func (d *dispatchFinder) callsStore(e ast.Expr) bool {
 	method, ok := e.(*ast.SelectorExpr)
 	return ok && d.machine != nil && d.FuncOf(e) != nil && gotypes.IsAbstract(d.FuncOf(e)) && d.isState(method.X, 0)
 }
 
-// isState reports whether e is always a field of the machine or a shard. Any other element of a table may be a handler.
+// isState reports whether e always comes from a field of the machine, or is a shard: an element that a hash selects.
+// Any other element of a table may be a handler.
 func (d *dispatchFinder) isState(e ast.Expr, depth int) bool {
-	return depth < maxCallDepth && !slices.ContainsFunc(d.origins(e), func(origin ast.Expr) bool {
+	return depth < maxCallDepth && !slices.ContainsFunc(d.sourceExprs(e), func(origin ast.Expr) bool {
 		switch origin := origin.(type) {
 		case *ast.SelectorExpr:
 			owner := d.Info.Selections[origin]
@@ -74,8 +83,8 @@ func (d *dispatchFinder) isState(e ast.Expr, depth int) bool {
 			return !isOwn && !d.isState(origin.X, depth+1)
 		case *ast.IndexExpr:
 			isLiteral := func(e ast.Expr) bool { _, is := e.(*ast.CompositeLit); return is }
-			return slices.ContainsFunc(d.origins(origin.X), isLiteral) ||
-				!slices.ContainsFunc(d.origins(origin.Index), d.isHash)
+			return slices.ContainsFunc(d.sourceExprs(origin.X), isLiteral) ||
+				!slices.ContainsFunc(d.sourceExprs(origin.Index), d.isHash)
 		}
 		return true
 	})
@@ -91,12 +100,13 @@ func (d *dispatchFinder) isHash(e ast.Expr) bool {
 	return gosource.First(e, isRemainder) != nil || gosource.First(e, hashes) != nil
 }
 
-// origins follows e back through variables, conversions and the user's functions. The result is not empty.
-func (d *dispatchFinder) origins(e ast.Expr) (all []ast.Expr) {
+// sourceExprs returns the expressions from which e may get its value, through variables, conversions and the user's
+// functions. It leaves out nil, and returns e itself if nothing else remains.
+func (d *dispatchFinder) sourceExprs(e ast.Expr) (all []ast.Expr) {
 	queue := []ast.Expr{e}
 	for i := 0; i < len(queue); i++ {
 		next := ast.Unparen(queue[i])
-		values := d.valuesOf(next)
+		values := d.assignedValues(next)
 		if len(values) == 0 && !d.Info.Types[next].IsNil() {
 			all = append(all, next)
 		}
@@ -108,8 +118,9 @@ func (d *dispatchFinder) origins(e ast.Expr) (all []ast.Expr) {
 	return all
 }
 
-// valuesOf returns the expressions that are assigned to a variable, or that a call returns first.
-func (d *dispatchFinder) valuesOf(e ast.Expr) (values []ast.Expr) {
+// assignedValues is one step of sourceExprs. It returns the expressions that are assigned or passed to a variable, the
+// operand of a conversion, or the first results of a call's callees.
+func (d *dispatchFinder) assignedValues(e ast.Expr) (values []ast.Expr) {
 	switch e := e.(type) {
 	case *ast.Ident:
 		v, ok := d.Info.Uses[e].(*types.Var)

@@ -9,9 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// A table of handlers is identified by its type, since it passes through fields, variables and results.
+// A machine may dispatch without a switch: by a table, as in handlers[c.Op](c), or by an interface that each type of
+// command implements. This file finds the branches of both. A table is identified by its type, since the table itself
+// passes through fields, variables and results.
 
-// handlers returns the functions that the program stores in tables of type t.
+// handlers returns a branch for each function that the program stores in a table of type t: in a literal, by an
+// assignment, or through a function that registers it.
 func (s *Source) handlers(t types.Type) (branches []Branch) {
 	if t == nil || !holdsHandlers(t) {
 		return nil
@@ -64,6 +67,7 @@ func holdsHandlers(t types.Type) bool {
 	return isFunction(elem) || gotypes.IsStruct(elem) && slices.ContainsFunc(gotypes.Parts(elem), isFunction)
 }
 
+// tableTypes is a set of the types of tables. Types with the same underlying type count as one.
 type tableTypes []types.Type
 
 func (all tableTypes) has(t types.Type) bool {
@@ -91,11 +95,13 @@ func (s *Source) assignedSlot(n *ast.AssignStmt, tables tableTypes) *ast.IndexEx
 	return nil
 }
 
+// assignsSlot reports whether code sets an element of one of the tables.
 func (s *Source) assignsSlot(code ast.Node, tables tableTypes) bool {
 	return gosource.First(code, func(n *ast.AssignStmt) bool { return s.assignedSlot(n, tables) != nil }) != nil
 }
 
-// handlerIn returns the last function in e, which is the handler if it has wrappers. A literal has no name.
+// handlerIn returns the name and the body of the last function in e, which is the handler in an expression such as
+// withLock(applyPut). The name of a literal is "".
 func (s *Source) handlerIn(e ast.Expr) (name string, body []ast.Stmt) {
 	ast.Inspect(e, func(n ast.Node) bool {
 		if literal, ok := n.(*ast.FuncLit); ok {
@@ -108,7 +114,7 @@ func (s *Source) handlerIn(e ast.Expr) (name string, body []ast.Stmt) {
 		return true
 	})
 
-	// A function that makes a handler runs before any entry.
+	// A function that only returns the handler runs before any entry, so the branch is the literal that it returns.
 	if _, isCall := e.(*ast.CallExpr); isCall && len(body) > 0 {
 		if r, ok := body[len(body)-1].(*ast.ReturnStmt); ok && len(r.Results) == 1 {
 			if literal, ok := r.Results[0].(*ast.FuncLit); ok {

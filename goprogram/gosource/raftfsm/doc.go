@@ -5,9 +5,19 @@
 //	                                           └─▶ state on disk, or cgo? (obstacle.go) ─▶ a test's outline (outline.go)
 //
 // Risks (risk.go) names what tests cannot show: methods that write the replicated fields (replicated.go) outside the
-// log (writer.go), and arguments of the constructor that entries depend on (identity.go).
+// log (writer.go), and arguments of the constructor that entries depend on (constructor_use.go).
 // ServerFields (serverfield.go) finds the fields that a guessed creation may lack.
 // NeverSnapshots (snapshot.go) finds a machine that keeps its whole log.
+// Branches (dispatch.go) finds the code for each kind of command, and Rejections (rejection.go) the code that refuses
+// one. A search uses both to see which kinds it has applied with success.
+//
+// # Words
+//
+//   - An entry is one command in Raft's log, as Apply gets it.
+//   - The server is the user's code around the machine, which starts Raft. Tests do not run it.
+//   - The adapter is a generated file that creates the machine, and passes bytes to its Apply as entries.
+//   - An outline is a suggested lockstepFSM function, which a refusal prints for the user to complete.
+//   - A dispatch is the code that selects a branch by the kind of a command, such as a switch.
 //
 // # Invariants
 //

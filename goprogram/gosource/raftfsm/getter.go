@@ -11,13 +11,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// IsGetter reports whether a method of the machine or its Base only returns replicated state. isLocal reports whether a
-// field, a package variable or a library's function belongs to one replica.
+// IsGetter reports whether a method of the machine or its Base only returns replicated state. The build makes a query
+// of such a method, and twins compare its replies. isLocal reports whether a field, a package variable or a library's
+// function belongs to one replica.
 //
-// In doubt about what it reads, a method is none: twins compare the fields themselves, and a reply that differs is a
-// violation. So is one that is named like a command even if it writes nothing, since a reply such as that of
-// SnapshotState need not be equal on two replicas. But an unknown write does not count: most libraries' containers
-// would cause one, and a query's changes are discarded anyway.
+// If it is in doubt what a method reads, the method is no getter: a reply that differs would be a violation, and twins
+// compare the fields anyway. A method that is named like a command is no getter either, even if it writes nothing,
+// since a reply such as that of SnapshotState need not be equal on two replicas. But an unknown write is tolerated:
+// most libraries' containers would cause one, and a query's changes are discarded.
 func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) bool {
 	if !m.returnsReplicated(method, isLocal) {
 		return false
@@ -37,6 +38,7 @@ func (m *Machine) returnsReplicated(method *types.Func, isLocal func(types.Objec
 		return false
 	}
 
+	// Neither the code that the method reaches nor the types of its results may have anything local.
 	for _, o := range s.Uses(s.reachWith(s.Reach(m.Constructor), method)...) {
 		if m.describesReplica(o) || isLocal(o) {
 			return false
@@ -57,18 +59,20 @@ func (m *Machine) describesReplica(o types.Object) bool {
 		return gotypes.Is[*types.Chan](o.Type()) && o.IsField()
 	case *types.Func:
 		isImported := o.Pkg() != nil && o.Pkg() != m.source.Root.Types
-		return isImported && (o.Pkg() == m.log.Obj().Pkg() || readsMetric(o))
+		return isImported && (o.Pkg() == m.logType.Obj().Pkg() || readsMetric(o))
 	}
 	return false
 }
 
-// readsMetric reports whether the result of fn may describe one process. A program's own package for metrics has only
-// its name to show that, so this errs towards a method that is no getter.
+// readsMetric reports whether the result of fn may describe one process, as a metric or a statistic of the runtime
+// does. A program's own package for metrics has only its name to show that, so this errs towards a method that is no
+// getter.
 func readsMetric(fn *types.Func) bool {
 	path, results := fn.Pkg().Path(), fn.Signature().Results()
 	if results.Len() == 0 {
 		return false
 	}
 	isNumberOrText := gotypes.Is[*types.Basic](results.At(0).Type())
-	return path == "runtime" || strings.HasSuffix(path, "metrics") || library.Of(path).Is(library.Metrics) && isNumberOrText
+	return path == "runtime" || strings.HasSuffix(path, "metrics") ||
+		library.Of(path).Is(library.Metrics) && isNumberOrText
 }

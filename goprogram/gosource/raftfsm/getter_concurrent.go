@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// neverGetter matches the methods of raft's goroutine and those that wait, which need not write anything.
+// neverGetter matches the methods that belong to Raft's goroutine, and the methods that wait. Only their names exclude
+// them, since they need not write anything.
 var neverGetter = regexp.MustCompile(`^(Apply|Restore|Snapshot|Wait)([A-Z0-9]|$)`)
 
 // Getter is a method of Type, which may be promoted.
@@ -20,8 +21,11 @@ type Getter struct {
 	Method *types.Func
 }
 
-// ConcurrentGetters returns the methods that a server's handlers may call at any time: the machine's getters, and those
-// of its fields that synchronize. Unlike IsGetter, it admits methods that fill a cache or read local data.
+// ConcurrentGetters returns the methods that a server's handlers may call while Apply runs, for a test of data races.
+// They are the machine's getters, and the getters of its fields that take a lock. Unlike IsGetter, it admits methods
+// that fill a cache or read local data.
+//
+// isLocal is as for IsGetter. A method in ignored is left out, and one that isQuery accepts counts as a getter.
 func (m *Machine) ConcurrentGetters(isLocal func(types.Object) bool, ignored map[types.Object]bool,
 	isQuery func(*types.Func) bool) (getters []Getter) {
 	s, state := m.source, m.replicated(isLocal)
@@ -34,7 +38,7 @@ func (m *Machine) ConcurrentGetters(isLocal func(types.Object) bool, ignored map
 
 			// A field without a lock of its own relies on the machine's.
 			isShared := slices.Contains(m.Types(), t) || s.Whole().Of(effects.Locks, s.FuncDecl(fn)) >= effects.Likely
-			if isShared && (isQuery(fn) || state.isReadBy(fn)) {
+			if isShared && (isQuery(fn) || state.isReader(fn)) {
 				getters = append(getters, Getter{Type: t, Method: fn})
 			}
 		}
@@ -65,8 +69,8 @@ func (m *Machine) fieldTypes() (all []*types.Named) {
 	return all
 }
 
-// isReadBy reports whether a method of the server returns a value, and is neither a property nor a command.
-func (r *replicated) isReadBy(method *types.Func) bool {
+// isReader reports whether a method returns a value, and is neither a property, a test's helper nor a command.
+func (r *replicatedState) isReader(method *types.Func) bool {
 	s, name := r.source, method.Name()
 	results, _ := gotypes.Results(method)
 	isForTests := s.IsTest(method.Pos()) || metadata.PropertyName(name) != ""
@@ -74,15 +78,16 @@ func (r *replicated) isReadBy(method *types.Func) bool {
 		return false
 	}
 
-	// The first word may be no verb, as in CommitIndex.
+	// A name like a command's decides only if the method may have an effect: the first word of CommitIndex is no verb.
 	if effects.IsCommandName(name) && s.Whole().Of(effects.Changes|effects.Files, s.FuncDecl(method)) != effects.No {
 		return false
 	}
 
+	// A method that uses package raft needs a running Raft, and one that calls Apply or the like is no getter.
 	takesReadLock := false
 	for _, o := range s.Uses(s.reachWith(s.Reach(r.Constructor), method)...) {
 		if fn, ok := o.(*types.Func); ok {
-			needsRaft := fn.Pkg() == r.log.Obj().Pkg() && fn.Pkg() != s.Root.Types
+			needsRaft := fn.Pkg() == r.logType.Obj().Pkg() && fn.Pkg() != s.Root.Types
 			if needsRaft || slices.Contains([]*types.Func{r.Apply, r.ApplyBatch, r.Snapshot, r.Restore}, fn) {
 				return false
 			}
@@ -90,7 +95,8 @@ func (r *replicated) isReadBy(method *types.Func) bool {
 		}
 	}
 
-	// A write under a read lock, such as the removal of an expired key, is a likely race.
+	// A method that writes saved state is a command, unless it does so under a read lock. Such a write, as for the
+	// removal of an expired key, is a likely race.
 	_, writes := s.Whole().WrittenFields(s.FuncDecl(method), func(f *types.Var) bool { return r.saved[f] })
 	return !writes || takesReadLock
 }

@@ -13,19 +13,20 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// Machine is a type with the methods of a raft.FSM.
+// Machine is a type of the user's with the methods of a raft.FSM.
 type Machine struct {
 	// Type is the type that the program's state points to.
 	Type *types.Named
 	// These are the user's methods. ApplyBatch is nil unless the machine is a raft.BatchingFSM.
 	Apply, ApplyBatch, Snapshot, Restore *types.Func
-	// Base is the struct as which Type is defined, as in `type fsm Store`, or nil.
+	// Base is Store if Type is declared as `type fsm Store`, and otherwise nil.
 	Base *types.Named
-	// Constructor creates the machine or its Base. It is nil for the zero value.
+	// Constructor creates the machine or its Base. It is nil if the machine starts as its zero value.
 	Constructor *types.Func
 
-	log    *types.Named // raft.Log
-	source *Source
+	// logType is raft.Log, in the package raft that the machine uses.
+	logType *types.Named
+	source  *Source
 }
 
 // Candidates returns the machines among the types of the root package, without their constructors.
@@ -42,10 +43,11 @@ func (s *Source) hides(o types.Object) bool {
 	return s.Hides != nil && o.Pkg() == s.Root.Types && s.Hides(o)
 }
 
-// Find returns the machine of the root package, or why it cannot run. It returns neither if there is none.
+// Find returns the machine of the root package, or why it cannot run as WebAssembly. It returns neither if the package
+// has no machine.
 func (s *Source) Find() (*Machine, *Refusal) {
-	if own := s.function(); own != nil {
-		m, refusal := s.createdBy(own)
+	if own := s.userFunction(); own != nil {
+		m, refusal := s.machineReturnedBy(own)
 		if refusal != nil {
 			return nil, refusal
 		}
@@ -65,7 +67,7 @@ func (s *Source) Find() (*Machine, *Refusal) {
 		return nil, m.askForFunction(m.Type.Obj().Pos(), "it is one of several ("+strings.Join(names, ", ")+")")
 	}
 
-	// A function of the user's would not help a machine that needs a disk, so that message comes first.
+	// A lockstepFSM would not help a machine that needs a disk, so an obstacle takes precedence over this refusal.
 	refusal := m.chooseConstructor()
 	constructors := m.constructors()
 	if m.Constructor != nil {
@@ -77,14 +79,14 @@ func (s *Source) Find() (*Machine, *Refusal) {
 	return m, refusal
 }
 
-// function returns the Function of the root package, or nil.
-func (s *Source) function() *types.Func {
+// userFunction returns the lockstepFSM of the root package, or nil.
+func (s *Source) userFunction() *types.Func {
 	own, _ := s.Root.Types.Scope().Lookup(Function).(*types.Func)
 	return own
 }
 
-// createdBy returns the machine that the user's Function returns.
-func (s *Source) createdBy(own *types.Func) (*Machine, *Refusal) {
+// machineReturnedBy returns the machine that the user's lockstepFSM returns, or why a module cannot use it.
+func (s *Source) machineReturnedBy(own *types.Func) (*Machine, *Refusal) {
 	results, _ := gotypes.Results(own)
 	isCallable := own.Signature().Params().Len() == 0 && own.Signature().TypeParams() == nil
 	var m *Machine
@@ -112,7 +114,7 @@ func (s *Source) machineOf(t types.Type) *Machine {
 	}
 	m := &Machine{Type: named, Apply: gotypes.Method(named, "Apply"), Snapshot: gotypes.Method(named, "Snapshot"),
 		Restore: gotypes.Method(named, "Restore"), source: s}
-	if m.log = logOf(m.Apply); m.log == nil || !isSnapshot(m.Snapshot) || !isRestore(m.Restore) {
+	if m.logType = logTypeOf(m.Apply); m.logType == nil || !isSnapshot(m.Snapshot) || !isRestore(m.Restore) {
 		return nil
 	}
 
@@ -125,10 +127,11 @@ func (s *Source) machineOf(t types.Type) *Machine {
 	return m
 }
 
-// Likeliest returns the machine that an outline is for, whether or not it can run. It returns nil if there are several.
+// Likeliest returns the machine that lockstepFSM returns, or else the only candidate, or nil. Unlike Find, it does not
+// check whether the machine can run, so it serves to write an outline.
 func (s *Source) Likeliest() *Machine {
-	if own := s.function(); own != nil {
-		if m, _ := s.createdBy(own); m != nil {
+	if own := s.userFunction(); own != nil {
+		if m, _ := s.machineReturnedBy(own); m != nil {
 			return m
 		}
 	}
@@ -138,8 +141,9 @@ func (s *Source) Likeliest() *Machine {
 	return nil
 }
 
-// Decisive returns the declarations that decide whether Find refuses the machine. If no constructor can be called,
-// the other code only selects the message.
+// Decisive returns the declarations that decide whether Find refuses the machine. If they have no type errors, a
+// refusal holds even for a package that does not compile. If no constructor can be called, the constructors alone
+// decide, and the other code only selects the message.
 func (m *Machine) Decisive() []ast.Node {
 	all := m.constructors()
 	isCallable := func(fn *types.Func) bool { return m.whyUncallable(fn) == "" }
@@ -165,7 +169,8 @@ func (m *Machine) Types() []*types.Named {
 var usesHost = regexp.MustCompile(`^(os\.(Getenv|LookupEnv|Hostname|Getpid|Stat)|runtime\.NumCPU|net\.(Dial|Lookup)|` +
 	`(net/http|\(\*net/http\.Client\))\.(Get|Post|Do))`)
 
-// Untested returns metadata.FSM.Untested.
+// Untested returns a clause for each part of the machine that a pass of its module may seem to cover, but that no test
+// exercises. They become metadata.FSM.Untested.
 func (m *Machine) Untested() (clauses []string) {
 	if m.ApplyBatch != nil {
 		clauses = append(clauses, metadata.UntestedBatches)
@@ -177,24 +182,25 @@ func (m *Machine) Untested() (clauses []string) {
 	s := m.source
 	isOutside := func(fn *types.Func) bool { return s.usesFiles(effects.Yes)(fn) || usesHost.MatchString(fn.FullName()) }
 	if _, fn := s.firstCall(s.reachWith(s.Reach(m.Constructor), m.Apply, m.ApplyBatch), isOutside); fn != nil {
-		clauses = append(clauses, "Apply reaches "+qualified(fn)+", which may differ between your replicas but not here")
+		clauses = append(clauses, "Apply reaches "+qualifiedName(fn)+", which may differ between your replicas but not here")
 	}
 	return clauses
 }
 
-// Code returns the functions by which Raft and the adapter enter the user's code.
+// Code returns the functions by which Raft and the adapter enter the user's code. Some of them may be nil.
 func (m *Machine) Code() []*types.Func {
 	return append(m.snapshotCode(), m.Apply, m.ApplyBatch, m.Constructor)
 }
 
+// snapshotCode returns Snapshot and Restore, and the methods Persist and Release of raft.FSMSnapshot.
 func (m *Machine) snapshotCode() []*types.Func {
 	snapshot := resultOf(m.Snapshot)
 	return []*types.Func{m.Snapshot, m.Restore, gotypes.Method(snapshot, "Persist"), gotypes.Method(snapshot, "Release")}
 }
 
-// logOf returns the type raft.Log of an Apply with raft's signature, or nil. It goes by the shape and not by the
+// logTypeOf returns the type raft.Log of an Apply with raft's signature, or nil. It goes by the shape and not by the
 // import path, so that forks of hashicorp/raft count. So does any other library with that shape.
-func logOf(apply *types.Func) *types.Named {
+func logTypeOf(apply *types.Func) *types.Named {
 	if !hasArity(apply, 1, 1) || !types.Identical(resultOf(apply), types.NewInterfaceType(nil, nil)) {
 		return nil
 	}
@@ -208,6 +214,7 @@ func logOf(apply *types.Func) *types.Named {
 	return log
 }
 
+// isSnapshot reports whether fn has the signature of raft.FSM's Snapshot, with a sink like raft.SnapshotSink.
 func isSnapshot(fn *types.Func) bool {
 	if !hasArity(fn, 0, 2) || !gotypes.IsError(fn.Signature().Results().At(1).Type()) {
 		return false
@@ -224,6 +231,7 @@ func isSnapshot(fn *types.Func) bool {
 	})
 }
 
+// isRestore reports whether fn has the signature of raft.FSM's Restore.
 func isRestore(fn *types.Func) bool {
 	return hasArity(fn, 1, 1) && gotypes.IsStream(paramOf(fn), "ReadCloser") && gotypes.IsError(resultOf(fn))
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// WebAssembly has neither files nor cgo. This file finds a machine that needs one of them, so that the build can refuse
+// it with advice on a native run.
+
 // inMemory matches the names by which a database is opened without files. The user's own option may have such a name
 // too, so any object counts. That errs towards building a machine whose entries then fail.
 var inMemory = regexp.MustCompile(`^(WithInMemory|InMemory|NewMem|NewMemStorage)$`)
@@ -18,19 +21,21 @@ func isDatabase(fn *types.Func) bool {
 	return fn.Pkg() != nil && library.OfMain(fn.Pkg().Path()).Is(library.Database, library.Mapper)
 }
 
-// usesFiles returns a test for the functions that use files themselves, with at least the given answer.
+// usesFiles returns a predicate for the functions that use files directly, and not through a database, with at least
+// the given answer.
 func (s *Source) usesFiles(least effects.Answer) func(*types.Func) bool {
 	return func(fn *types.Func) bool { return !isDatabase(fn) && s.OfLibrary(effects.Files, fn) >= least }
 }
 
-// obstacle returns the refusal of a machine that keeps its state on disk or needs cgo, or nil. It errs towards a
-// build: only code that the machine names counts, and a library that is unknown does not.
+// obstacle returns the refusal of a machine that keeps its state on disk or needs cgo, or nil. It errs towards building
+// the machine: only functions that its code names count, and those of an unknown library do not.
 func (m *Machine) obstacle(constructors ...*types.Func) *Refusal {
 	s := m.source
 	creation := s.Reach(constructors...)
 	applying := s.reachWith(creation, m.Apply, m.ApplyBatch)
 	saving := s.reachWith(creation, m.snapshotCode()...)
 
+	// A database counts as a disk, unless the creation seems to open it in memory.
 	usesDatabase := func(fn *types.Func) bool { return s.Declaration(fn) == nil && isDatabase(fn) }
 	id, fn := s.firstCall(applying, usesDatabase)
 	for _, o := range s.Uses(creation...) {
@@ -39,17 +44,17 @@ func (m *Machine) obstacle(constructors ...*types.Func) *Refusal {
 		}
 	}
 
-	// A file that only Apply writes may be a log that nothing depends on.
+	// Files count only if snapshots use them too. A file that only Apply writes may be a log that nothing depends on.
 	if saved, _ := s.firstCall(saving, s.usesFiles(effects.Yes)); id == nil && saved != nil {
 		id, fn = s.firstCall(applying, s.usesFiles(effects.Likely))
 	}
 	if id != nil {
-		return &Refusal{Pos: id.Pos(), Reason: OnDisk(m.Name(), qualified(fn)), Advice: m.NativeAdvice()}
+		return &Refusal{Pos: id.Pos(), Reason: OnDisk(m.Name(), qualifiedName(fn)), Advice: m.NativeAdvice()}
 	}
 
 	needsCgo := func(fn *types.Func) bool { return slices.Contains(s.NeedsCgo, fn.Pkg().Path()) }
 	if id, fn := s.firstCall(slices.Concat(applying, saving), needsCgo); id != nil {
-		return &Refusal{Pos: id.Pos(), Reason: NeedsCgo(m.Name(), qualified(fn)), Advice: m.NativeAdvice()}
+		return &Refusal{Pos: id.Pos(), Reason: NeedsCgo(m.Name(), qualifiedName(fn)), Advice: m.NativeAdvice()}
 	}
 	return nil
 }

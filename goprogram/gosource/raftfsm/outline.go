@@ -12,27 +12,33 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// outline writes a test file with Function. The user reads it before it runs, so its guesses decide no verdict. A
-// value that it cannot guess is a gap: a comment with the type, which does not compile. It never chooses among the
-// implementations of an interface, since one may be a stand-in.
+// outline writes a test file with a suggested lockstepFSM, for the message that refuses a machine. The user reads it
+// before it runs, so its guesses decide no verdict. A value that it cannot guess is a gap: a comment with the type,
+// which does not compile. It never chooses among the implementations of an interface, since one may be a mock.
 type outline struct {
 	*Machine
-	imports map[string]string // the name of each package, by its path
-	names   []string          // those that the file declares
-	body    []string
-	called  []*types.Func // the constructors so far
-	depth   int
+	// imports has the name of each imported package, by its path.
+	imports map[string]string
+	// names has the identifiers that the file declares.
+	names []string
+	// body has the statements of the function so far.
+	body []string
+	// called has the constructors that the body calls.
+	called []*types.Func
+	// depth is the nesting of the value that is being written, for maxDepth.
+	depth int
+	// hasGaps is set if the user must fill in a value.
 	hasGaps bool
 }
 
-// NativeAdvice returns the end of a message for a machine that cannot be a module: the outline of its Function.
+// NativeAdvice returns the end of a message for a machine that cannot be a module: an outline of its lockstepFSM.
 func (m *Machine) NativeAdvice() string {
 	o := &outline{Machine: m, imports: map[string]string{"testing": "testing"}, names: []string{"t", "err", "testing"}}
-	result := o.qualifier(m.log.Obj().Pkg()) + ".FSM"
+	result := o.qualifier(m.logType.Obj().Pkg()) + ".FSM"
 	o.writeMachine()
 
 	how := "Add this to a _test.go file"
-	if m.source.function() != nil {
+	if m.source.userFunction() != nil {
 		how += ", in place of your " + Function + "()"
 	}
 	if o.hasGaps {
@@ -52,6 +58,7 @@ func nativeAdvice(how, code string) string {
 	return fmt.Sprintf("cluster fuzz can judge it natively (see %s). %s:\n\n%s", manual, how, indent(code))
 }
 
+// indent indents the lines of text by four spaces, and leaves the empty lines within it empty.
 func indent(text string) string {
 	return strings.ReplaceAll("    "+strings.ReplaceAll(text, "\n", "\n    "), "\n    \n", "\n\n")
 }
@@ -100,10 +107,12 @@ func (o *outline) nameOf(object types.Object) string {
 
 func (o *outline) typeName(t types.Type) string { return types.TypeString(t, o.qualifier) }
 
+// canName reports whether a test in the root package can refer to an object.
 func (o *outline) canName(object types.Object) bool {
 	return object.Pkg() == o.source.Root.Types || object.Exported() && o.source.CanImport(object.Pkg().Path())
 }
 
+// gap returns the placeholder for a value of type t that the user must supply.
 func (o *outline) gap(t types.Type) string {
 	o.hasGaps = true
 	return "/* " + o.source.TypeName(t) + " */"
@@ -113,6 +122,7 @@ func (o *outline) add(format string, args ...any) {
 	o.body = append(o.body, fmt.Sprintf(format, args...))
 }
 
+// writeMachine writes the body of the function: a call of a usable constructor, or else a literal or a gap.
 func (o *outline) writeMachine() {
 	all := o.constructors()
 	if pkg := o.Type.Obj().Pkg(); len(all) == 0 && pkg != o.source.Root.Types {
@@ -132,6 +142,7 @@ func (o *outline) writeMachine() {
 		return
 	}
 
+	// The constructor's result may need further fields, a type assertion, an address or a conversion to be a raft.FSM.
 	value, concrete := o.call(fn, "machine"), o.source.concreteResult(fn)
 	switch declared := resultOf(fn); {
 	case !types.IsInterface(declared):
@@ -149,7 +160,8 @@ func (o *outline) writeMachine() {
 	o.add("return %s", value)
 }
 
-// firstUsable returns the first of constructors that a test can call, or nil. A live Raft would apply entries too.
+// firstUsable returns the first of constructors that a test can call, or nil. It skips one that starts a server, since
+// a live Raft would apply entries of its own.
 func (o *outline) firstUsable(constructors []*types.Func) *types.Func {
 	for _, fn := range constructors {
 		results, _ := gotypes.Results(fn)
@@ -161,11 +173,12 @@ func (o *outline) firstUsable(constructors []*types.Func) *types.Func {
 	return nil
 }
 
-// call writes the statements that create a variable with fn, and returns its name.
+// call writes the statements that create a variable with fn, and that close it at the end of the test. It returns the
+// variable's name, which is based on wanted.
 func (o *outline) call(fn *types.Func, wanted string) string {
 	o.called = append(o.called, fn)
 	var args []string
-	for _, param := range required(fn) {
+	for _, param := range requiredParams(fn) {
 		args = append(args, o.value(param))
 	}
 	call := o.nameOf(fn) + "(" + strings.Join(args, ", ") + ")"
@@ -176,7 +189,7 @@ func (o *outline) call(fn *types.Func, wanted string) string {
 	} else {
 		o.add("%s := %s", name, call)
 	}
-	if closer := gotypes.Method(resultOf(fn), "Close"); closer != nil && len(required(closer)) == 0 {
+	if closer := gotypes.Method(resultOf(fn), "Close"); closer != nil && len(requiredParams(closer)) == 0 {
 		o.add("t.Cleanup(func() { %s.Close() })", name)
 	}
 	return name

@@ -10,13 +10,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
+// An outline (outline.go) must keep the machine's files within the test's temporary folder. This file guesses which
+// string parameters and fields are paths, and writes values for them.
+
 // pathKind says what a parameter or a field names on disk.
 type pathKind int
 
 const (
 	noPath pathKind = iota
-	// directory must exist. newPath is created by the code that opens it, as a file or as a database's directory.
+	// directory is a directory that must exist.
 	directory
+	// newPath is created by the code that opens it, as a file or as a database's directory.
 	newPath
 )
 
@@ -26,7 +30,7 @@ var (
 	fileName      = regexp.MustCompile(`(^path|Path|^file|File)(?i:name|path)?$`)
 )
 
-// pathKindOf judges v by its name, and by the calls that get it as their first argument.
+// pathKindOf guesses the kind of v from its name, and from the calls that get it as their first argument.
 func (s *Source) pathKindOf(v *types.Var) (kind pathKind) {
 	switch {
 	case !gotypes.IsBasicWith(v.Type(), types.IsString):
@@ -37,6 +41,8 @@ func (s *Source) pathKindOf(v *types.Var) (kind pathKind) {
 		kind = newPath
 	}
 
+	// A string to which further elements are appended is a directory. One that a function such as os.Create gets is a
+	// new path, whatever its name.
 	for _, id := range s.References(v) {
 		var use ast.Expr = id
 		if selector, ok := s.Parent(id).(*ast.SelectorExpr); ok {

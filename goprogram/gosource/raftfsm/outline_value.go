@@ -11,10 +11,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// maxDepth limits how many values lie within each other, as a machine, its store, and that store's database do.
+// These methods write the arguments and fields in an outline (outline.go), the lockstepFSM that a refusal suggests.
+
+// maxDepth limits the nesting of the values in an outline. Three levels are a machine, its store, and that store's
+// database.
 const maxDepth = 3
 
-// value returns an expression for a parameter or a field.
+// value returns an expression for a parameter or a field, or a gap. It may add the statements that create the value.
 func (o *outline) value(v *types.Var) string {
 	o.depth++
 	defer func() { o.depth-- }()
@@ -33,7 +36,7 @@ func (o *outline) value(v *types.Var) string {
 	case gotypes.Is[*types.Map](t):
 		return o.typeName(t) + "{}"
 	case !isNamed || !gotypes.IsStruct(named) || isQuiet(t):
-		if value := o.argument(t, o.qualifier); value != "" {
+		if value := o.argumentFor(t, o.qualifier); value != "" {
 			return value
 		}
 	case o.depth < maxDepth:
@@ -42,7 +45,8 @@ func (o *outline) value(v *types.Var) string {
 	return o.gap(t)
 }
 
-// structValue is value for a struct, or a pointer to one. Of libraries, it creates only the databases.
+// structValue returns an expression for v, whose type is or points to the struct named. It creates a library's type
+// only if that is a database.
 func (o *outline) structValue(v *types.Var, named *types.Named) string {
 	pkg := named.Obj().Pkg()
 	if !o.source.Owns(pkg) && !library.OfMain(pkg.Path()).Is(library.Database) {
@@ -59,6 +63,7 @@ func (o *outline) structValue(v *types.Var, named *types.Named) string {
 		return name
 	}
 
+	// A literal will do only for a type of the user's that has no constructor.
 	switch {
 	case len(constructors) > 0 || !o.source.Owns(pkg) || !o.canName(named.Obj()):
 		return o.gap(v.Type())
@@ -92,7 +97,8 @@ func (o *outline) setMissingFields(name string, t *types.Named, constructor *typ
 	}
 }
 
-// fieldsToSet returns the paths and loggers in t that the machine uses, and the fields that must not be nil.
+// fieldsToSet returns the fields of t that an outline sets: the paths and loggers that the machine uses, and the fields
+// that must not be nil.
 func (o *outline) fieldsToSet(t *types.Named) []*types.Var {
 	s, roots := o.source, []*types.Func{o.Apply, o.ApplyBatch}
 	if t != o.Type && t != o.Base { // a configuration is for a constructor

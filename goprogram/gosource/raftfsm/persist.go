@@ -10,19 +10,20 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// PersistLocks reports whether Persist may synchronize with Apply. If that is unknown, it does: a function value, or a
-// library's container, may take a lock. A snapshot with later entries is then a warning, not a violation.
+// PersistLocks reports whether the Persist of the machine's snapshot may synchronize with Apply. A snapshot that
+// contains later entries is then a warning, not a violation. The answer is conservative: a function value, or a
+// library's container, may take a lock.
 func (m *Machine) PersistLocks() bool {
 	s, persist := m.source, gotypes.Method(resultOf(m.Snapshot), "Persist")
 	creation := s.Reach(m.Constructor, m.Apply, m.Snapshot)
 	code := s.reachWith(creation, persist)
-	if len(code) == 0 { // it is a library's
+	if len(code) == 0 { // Persist belongs to a library
 		return true
 	}
 
 	for _, lock := range s.Within(slices.Concat(creation, code)).Sites(effects.Locks, code...) {
-		endsEarly := func(decl ast.Node) bool { return gosource.Has(decl, lock.Pos) && s.leaksUnlocked(decl) }
-		isOfRaft := lock.Callee != nil && lock.Callee.Pkg() == m.log.Obj().Pkg() // it has no lock of the machine's
+		endsEarly := func(decl ast.Node) bool { return gosource.Has(decl, lock.Pos) && s.returnsLiveMap(decl) }
+		isOfRaft := lock.Callee != nil && lock.Callee.Pkg() == m.logType.Obj().Pkg() // it has no lock of the machine's
 		if !isOfRaft && !slices.ContainsFunc(code, endsEarly) {
 			return true
 		}
@@ -30,9 +31,10 @@ func (m *Machine) PersistLocks() bool {
 	return false
 }
 
-// leaksUnlocked reports whether decl is an accessor that returns a map without copying it. Its lock has ended when the
-// caller reads the map. Only the plainest form is known, so this errs towards a lock.
-func (s *Source) leaksUnlocked(decl ast.Node) bool {
+// returnsLiveMap reports whether decl is an accessor that returns a map of its receiver without copying it. Its lock
+// protects nothing, since it is released before the caller reads the map. Only a final `return x.field` is recognized,
+// so this errs towards a lock that counts.
+func (s *Source) returnsLiveMap(decl ast.Node) bool {
 	fn, ok := decl.(*ast.FuncDecl)
 	if !ok || fn.Body == nil || len(fn.Body.List) == 0 {
 		return false

@@ -7,8 +7,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// IsProposer reports whether a method may propose an entry to the machine's Raft. An interface may hold any of
-// the user's types. It misses a proposal that another goroutine makes for the method, which errs towards a pass.
+// IsProposer reports whether a method may propose an entry to the machine's Raft, by reaching Raft.Apply. An interface
+// may hold any of the user's types. It misses a proposal that another goroutine makes for the method, which errs
+// towards a pass.
 func (m *Machine) IsProposer(method *types.Func) bool {
 	s := m.source
 	var all []ast.Node
@@ -24,9 +25,10 @@ func (m *Machine) IsProposer(method *types.Func) bool {
 	return false
 }
 
-// proposes reports whether o is Raft.Apply or Raft.ApplyLog, or an abstract method or a variable like them.
+// proposes reports whether o is Raft.Apply or Raft.ApplyLog, or an interface's method or a function variable that
+// returns a raft.ApplyFuture.
 func (m *Machine) proposes(o types.Object) bool {
-	raft := m.log.Obj().Pkg()
+	raft := m.logType.Obj().Pkg()
 	if fn, ok := o.(*types.Func); ok && !gotypes.IsAbstract(fn) {
 		receiver := fn.Signature().Recv()
 		isOfRaft := receiver != nil && gotypes.IsNamed(gotypes.WithoutPointer(receiver.Type()), raft.Path(), "Raft")

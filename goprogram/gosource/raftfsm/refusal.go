@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"go/token"
 	"go/types"
-
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
@@ -13,9 +12,12 @@ import (
 
 // Refusal says why a machine cannot be a module, and what to do.
 type Refusal struct {
+	// Pos is the place in the user's source that the message is about.
 	Pos token.Pos
-	// Reason is a sentence without its full stop. Advice may be "".
-	Reason, Advice string
+	// Reason is a sentence without its full stop.
+	Reason string
+	// Advice tells the user what to do. It may be "".
+	Advice string
 }
 
 // String returns the message.
@@ -26,10 +28,11 @@ func (r *Refusal) String() string {
 	return r.Reason + ". " + r.Advice
 }
 
-// NativeSignature is that of Function in a test file.
+// NativeSignature is the signature of lockstepFSM in a test file.
 const NativeSignature = "func " + Function + "(t testing.TB) raft.FSM"
 
-// OnDisk returns the reason for a machine of the named type that keeps its state on disk, as evidence shows.
+// OnDisk returns the Reason for a machine of the named type that keeps its state on disk. evidence names the function
+// or the package that shows it.
 func OnDisk(name, evidence string) string {
 	return fmt.Sprintf("%s is a raft.FSM that keeps its state on disk (%s), and WebAssembly has no files", name, evidence)
 }
@@ -48,19 +51,19 @@ func (m *Machine) askForFunction(pos token.Pos, reason string) *Refusal {
 
 // refuseConstructor returns the refusal of a machine whose constructor fn cannot be called.
 func (m *Machine) refuseConstructor(fn *types.Func) *Refusal {
-	called := m.source.outsideCall(fn)
+	called := m.source.serverOrFileCall(fn)
 	if called == nil {
 		return m.askForFunction(fn.Pos(), fn.Name()+" "+m.whyUncallable(fn))
 	}
 	return &Refusal{Pos: fn.Pos(),
-		Reason: fmt.Sprintf("%s is a raft.FSM, but %s calls %s", m.Name(), fn.Name(), qualified(called)),
+		Reason: fmt.Sprintf("%s is a raft.FSM, but %s calls %s", m.Name(), fn.Name(), qualifiedName(called)),
 		Advice: fmt.Sprintf("If it works without files and sockets, create it in func %s() *%s, in a file with "+
 			"//go:build %s.\n%s", Function, m.Name(), Tag, m.NativeAdvice())}
 }
 
 const manual = "docs/raft-fsm.md"
 
-// moduleOutline returns the file with a Function for a module, indented.
+// moduleOutline returns a suggested file with a lockstepFSM for a module, indented for a message.
 func (m *Machine) moduleOutline() string {
 	name := m.Name()
 	if m.Type.TypeParams() != nil {
@@ -71,11 +74,12 @@ func (m *Machine) moduleOutline() string {
 	if all := m.constructors(); len(all) > 0 {
 		fn := all[0]
 		var args []string
-		for _, param := range required(fn) {
-			args = append(args, cmp.Or(m.argument(param.Type(), m.source.Qualifier),
+		for _, param := range requiredParams(fn) {
+			args = append(args, cmp.Or(m.argumentFor(param.Type(), m.source.Qualifier),
 				"/* "+m.source.TypeName(param.Type())+" */"))
 		}
 
+		// Suggest the call only if the constructor works once its arguments are filled in. Otherwise the literal stays.
 		call := fn.Name() + "(" + strings.Join(args, ", ") + ")"
 		_, fails := gotypes.Results(fn)
 		lacksArgument := strings.Contains(call, "/* ") || m.whyUncallable(fn) == ""

@@ -12,28 +12,31 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// replicated is the part of a machine that must be equal on all replicas, as far as the source shows it. Its methods
-// find the ways in which replicas may diverge although no test does. They accuse the user's code, so they need a write
-// that is at least effects.Likely, and find nothing if the effects are unknown.
-type replicated struct {
+// replicatedState has the fields of a machine that must be equal on all replicas, as far as the source shows them. Its
+// methods find the ways in which replicas may diverge although no test does. They accuse the user's code, so they need
+// a write that is at least effects.Likely, and find nothing if the effects are unknown.
+type replicatedState struct {
 	*Machine
-	// written has the fields that entries or Restore write, and saved those that snapshots read. None is local.
-	written, saved map[*types.Var]bool
-	// isState reports whether a field is replicated if an entry writes it.
+	// written is true for the fields that entries or Restore write, unless they are local.
+	written map[*types.Var]bool
+	// saved is true for the fields that snapshots read, unless they are local.
+	saved map[*types.Var]bool
+	// isState reports whether a field would count as replicated if an entry wrote it.
 	isState effects.State
 }
 
-// replicated returns that part of m. isLocal is as for IsGetter.
-func (m *Machine) replicated(isLocal func(types.Object) bool) *replicated {
+// replicated returns the replicated fields of m. isLocal is as for IsGetter.
+func (m *Machine) replicated(isLocal func(types.Object) bool) *replicatedState {
 	s := m.source
-	r := &replicated{Machine: m, written: map[*types.Var]bool{}, saved: map[*types.Var]bool{}}
+	r := &replicatedState{Machine: m, written: map[*types.Var]bool{}, saved: map[*types.Var]bool{}}
 	mayBeState := func(f *types.Var) bool { return !isLocal(f) && m.mayReplicate(f.Type()) }
 
 	for _, f := range m.savedFields() {
 		r.saved[f] = mayBeState(f)
 	}
 
-	// Apply also removes the watchers that it has notified.
+	// A field that may hold watchers is state only if snapshots save it. That Apply writes it proves nothing, since
+	// Apply removes the watchers that it has notified.
 	known := maps.Clone(r.saved)
 	r.isState = func(f *types.Var) bool {
 		if _, isKnown := known[f]; !isKnown {
@@ -53,12 +56,13 @@ func (m *Machine) replicated(isLocal func(types.Object) bool) *replicated {
 	return r
 }
 
-func (r *replicated) has(f *types.Var) bool { return r.written[f] || r.saved[f] }
+// has reports whether a field is replicated.
+func (r *replicatedState) has(f *types.Var) bool { return r.written[f] || r.saved[f] }
 
 // mayReplicate reports whether t, and each type of its elements, may hold state and is not Raft itself.
 func (m *Machine) mayReplicate(t types.Type) bool {
 	return !slices.ContainsFunc(gotypes.WithElements(t), func(t types.Type) bool {
-		return !mayHoldState(t) || gotypes.IsNamed(t, m.log.Obj().Pkg().Path(), "Raft")
+		return !mayHoldState(t) || gotypes.IsNamed(t, m.logType.Obj().Pkg().Path(), "Raft")
 	})
 }
 
@@ -72,6 +76,8 @@ func (m *Machine) savedFields() (fields []*types.Var) {
 		}
 	}
 
+	// A function with an interface parameter, such as json.Marshal, may encode all exported fields within its
+	// arguments.
 	var encoded []types.Type
 	takesAny := func(param *types.Var) bool { return types.IsInterface(param.Type()) }
 	for call := range gosource.Nodes[*ast.CallExpr](code...) {

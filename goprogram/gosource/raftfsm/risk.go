@@ -12,24 +12,28 @@ import (
 
 // Risks are the ways in which replicas may diverge in a server, although they agree in all tests.
 type Risks struct {
-	writers, arguments []string
-	uses               []effects.Use
+	// writers has the names of the methods that write replicated fields outside Apply.
+	writers []string
+	// arguments has the names of the constructor's arguments that Apply depends on.
+	arguments []string
+	// uses is the set of the uses that Apply makes of those arguments.
+	uses []effects.Use
 }
 
-// Add adds the risks of a machine. methods has those of its exported methods that no directive excuses, and isLocal is
-// as for IsGetter.
+// Add adds the risks of a machine. methods has the machine's exported methods that no directive excuses. isLocal is as
+// for IsGetter.
 func (r *Risks) Add(m *Machine, methods []*types.Func, isLocal func(types.Object) bool) {
 	state := m.replicated(isLocal)
 	for _, method := range state.writers(methods) {
 		r.writers = ordered.Add(r.writers, method.Name())
 	}
-	for _, d := range state.dependences() {
-		r.arguments = ordered.Add(r.arguments, d.name)
-		r.uses = ordered.Add(r.uses, d.use)
+	for _, arg := range state.argumentUses() {
+		r.arguments = ordered.Add(r.arguments, arg.name)
+		r.uses = ordered.Add(r.uses, arg.use)
 	}
 }
 
-// Clauses returns at most two, for the verdict.
+// Clauses returns the risks as text for the verdict: at most one clause for the writers, and one for the arguments.
 func (r *Risks) Clauses() (clauses []string) {
 	switch len(r.writers) {
 	case 0:

@@ -12,7 +12,7 @@ func risksIn(t *testing.T, code string) string {
 	t.Helper()
 	s := sourceOf(t, code)
 	m := s.machineOf(s.Root.Types.Scope().Lookup("T").Type())
-	m.Constructor = s.function()
+	m.Constructor = s.userFunction()
 	if all := m.constructors(); m.Constructor == nil && all != nil {
 		m.Constructor = all[0]
 	}

@@ -15,25 +15,32 @@ import (
 const (
 	// Tag is the build tag of the files that only a machine's build sees.
 	Tag = "lockstep"
-	// Function names the user's function that creates the machine.
+	// Function is the name of the function by which the user creates the machine.
 	Function = "lockstepFSM"
 )
 
-// Syntax is what the files of a package show before they compile, whatever their build constraints are.
+// Syntax is what the files of a package show before they compile, whatever their build constraints are. The build needs
+// it to choose its tags, and to explain why a machine fails to compile.
 type Syntax struct {
 	// Type names the receiver of a method like Apply(*raft.Log), or is "". Without types, the Log of any package
 	// counts. That can cost a second load, or name a type as a raft.FSM in the error of a build that has failed.
 	Type string
 	// Imports has the import paths of all files.
 	Imports []string
-	// HasFunction is set if a file declares Function, HasTag if a build constraint mentions Tag, and HasCgo if a file
-	// imports "C".
-	HasFunction, HasTag, HasCgo bool
-	// HasNew is set if a file declares New, and AppliesBytes if a method is like Apply([]byte).
-	HasNew, AppliesBytes bool
+	// HasFunction is set if a file declares lockstepFSM.
+	HasFunction bool
+	// HasTag is set if a build constraint mentions Tag.
+	HasTag bool
+	// HasCgo is set if a file imports "C", and its build constraint does not exclude it from a module.
+	HasCgo bool
+	// HasNew is set if a file declares a function New.
+	HasNew bool
+	// AppliesBytes is set if a method is like Apply([]byte).
+	AppliesBytes bool
 }
 
-// Scan reads the Go files in dir. It skips those that it cannot read or parse, which the compiler reports.
+// Scan reads the Go files in dir, apart from tests. It skips those that it cannot read or parse, which the compiler
+// reports.
 func Scan(dir string, readFile func(path string) ([]byte, error)) (s Syntax) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {

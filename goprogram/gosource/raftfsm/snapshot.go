@@ -13,26 +13,31 @@ import (
 // without snapshots, so in doubt it returns false.
 func (m *Machine) NeverSnapshots() bool { return m.source.alwaysFails(m.Snapshot, nil) }
 
-// alwaysFails reports whether no return of fn can succeed. Its results are an error, or a snapshot and an error.
+// alwaysFails reports whether no return of fn can succeed. The results of fn are an error, or a snapshot and an error.
+// callers has the functions that are being examined, and ends a recursion.
 func (s *Source) alwaysFails(fn *types.Func, callers []*types.Func) bool {
 	if fn == nil || slices.Contains(callers, fn) {
 		return false
 	}
+
 	decl := s.FuncDecl(fn)
+	// Of the functions without a body, only those that create an error always return one.
 	if decl == nil || decl.Body == nil {
 		return fn.Name() == "Errorf" || fn.Name() == "New" && fn.Pkg().Name() == "errors"
 	}
 
 	for exit := range gosource.Nodes[*ast.ReturnStmt](decl.Body) {
 		isOwn := gosource.Around[*ast.FuncLit](s.Code, exit) == nil
-		if isOwn && !s.areFailure(exit.Results, append(callers, fn)) {
+		if isOwn && !s.isFailure(exit.Results, append(callers, fn)) {
 			return false
 		}
 	}
 	return true
 }
 
-func (s *Source) areFailure(results []ast.Expr, callers []*types.Func) bool {
+// isFailure reports whether the operands of a return statement always mean a failure: no snapshot, a snapshot whose
+// Persist always fails, or an error that is new or in a package variable.
+func (s *Source) isFailure(results []ast.Expr, callers []*types.Func) bool {
 	if len(results) == 0 {
 		return false
 	}

@@ -8,16 +8,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// Source is the code in whose root package a machine may be.
+// Source is the user's code, in whose root package a machine may be. The analyses of this package are its methods.
 type Source struct {
 	*effects.Program
 	// NeedsCgo has the import paths of the dependencies that work only with cgo.
 	NeedsCgo []string
-	// Hides, which may be nil, reports whether Find is to overlook a type or a constructor of the root package.
+	// Hides, which may be nil, reports whether Find must skip a type or a constructor of the root package.
 	Hides func(types.Object) bool
 }
 
-// baseOf returns Machine.Base. A type does not show what it was defined as, but its declaration does.
+// baseOf returns Store for a t that is declared as `type fsm Store` with a Store in the root package, or nil. Only the
+// declaration shows that: go/types keeps just the underlying type.
 func (s *Source) baseOf(t *types.Named) *types.Named {
 	spec, ok := s.Declaration(t.Obj()).(*ast.TypeSpec)
 	if !ok || spec.TypeParams != nil {
@@ -30,11 +31,13 @@ func (s *Source) baseOf(t *types.Named) *types.Named {
 	return base
 }
 
-// Reach returns the declarations of the user's functions and package variables that roots may use, and those of roots.
-// It skips a nil root. A call through an interface reaches the types that the reached code mentions.
+// Reach returns the declarations of roots, and of the user's functions and package variables that are reachable from
+// them. It skips a nil root. As in rapid type analysis, a call through an interface reaches the methods of the types
+// that the reached code mentions.
 func (s *Source) Reach(roots ...*types.Func) []ast.Node { return s.reachWith(nil, roots...) }
 
-// reachWith is like Reach. Interfaces may also hold the types that the code in creators mentions.
+// reachWith is like Reach, but interfaces may also hold the types that the code in creators mentions. That code, such
+// as a constructor, is not itself part of the result.
 func (s *Source) reachWith(creators []ast.Node, roots ...*types.Func) []ast.Node {
 	r := &reach{Source: s, seen: map[types.Object]bool{}}
 	for _, o := range s.Uses(creators...) {
@@ -59,18 +62,22 @@ func (s *Source) reachWith(creators []ast.Node, roots ...*types.Func) []ast.Node
 	return r.code
 }
 
-// reach is the state of one Reach.
+// reach is the state of one reachability analysis.
 type reach struct {
 	*Source
+	// seen has the objects that have been added.
 	seen map[types.Object]bool
-	// code has the result so far. Its first visited declarations have been read.
-	code    []ast.Node
+	// code is the result so far. It is also the worklist.
+	code []ast.Node
+	// visited is the number of the declarations in code whose uses have been added.
 	visited int
-	// mentioned has the user's concrete types, and called the methods of interfaces.
-	mentioned []*types.Named
-	called    []*types.Func
+	// liveTypes has the user's concrete types that the code mentions, and that an interface may therefore hold.
+	liveTypes []*types.Named
+	// calledMethods has the methods of interfaces that the code uses.
+	calledMethods []*types.Func
 }
 
+// complete adds all that the code so far uses, until nothing new is reached.
 func (r *reach) complete() {
 	for ; r.visited < len(r.code); r.visited++ {
 		for _, o := range r.Uses(r.code[r.visited]) {
@@ -79,6 +86,8 @@ func (r *reach) complete() {
 	}
 }
 
+// add makes an object reachable. Each pair of a live type and a called method is dispatched when the later of the two
+// is added.
 func (r *reach) add(o types.Object) {
 	fn, isFunction := o.(*types.Func)
 	if isFunction {
@@ -92,8 +101,8 @@ func (r *reach) add(o types.Object) {
 	_, isType := o.(*types.TypeName)
 	switch decl := r.Declaration(o); {
 	case isFunction && gotypes.IsAbstract(fn):
-		r.called = append(r.called, fn)
-		for _, t := range r.mentioned {
+		r.calledMethods = append(r.calledMethods, fn)
+		for _, t := range r.liveTypes {
 			r.dispatch(fn, t)
 		}
 	case decl == nil:
@@ -101,15 +110,15 @@ func (r *reach) add(o types.Object) {
 		r.code = append(r.code, decl)
 	default:
 		if t, ok := o.Type().(*types.Named); ok && !types.IsInterface(t) {
-			r.mentioned = append(r.mentioned, t)
-			for _, fn := range r.called {
+			r.liveTypes = append(r.liveTypes, t)
+			for _, fn := range r.calledMethods {
 				r.dispatch(fn, t)
 			}
 		}
 	}
 }
 
-// dispatch adds the method that a call of an interface's method runs for a t.
+// dispatch adds the method that a call of the interface's method abstract runs for a value of type t.
 func (r *reach) dispatch(abstract *types.Func, t *types.Named) {
 	method, _, _ := types.LookupFieldOrMethod(t, true, abstract.Pkg(), abstract.Name())
 	required := abstract.Signature().Recv().Type().Underlying().(*types.Interface)

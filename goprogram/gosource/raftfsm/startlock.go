@@ -12,29 +12,38 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// lockCall is a call of a method of package sync, on a field or a variable.
+// raft.NewRaft calls Restore before it returns, if a snapshot exists and NoSnapshotRestoreOnStart is not set. A server
+// that holds one of Restore's locks at that time deadlocks. Tests do not run the server, so this file looks for that
+// mistake in the source.
+
+// lockCall is a call of a method of package sync, such as s.mu.Lock().
 type lockCall struct {
-	lock   types.Object
+	// lock is the field or the variable.
+	lock types.Object
+	// method is the name of the method, such as "RLock".
 	method string
 }
 
 // LockedStarts returns a clause for each function that calls raft.NewRaft, directly or not, while it holds a lock that
-// Restore takes. NewRaft calls Restore if a snapshot exists, unless NoSnapshotRestoreOnStart is set.
-// It sees only the searched package and its imports, and follows no call through an interface or a function value.
+// Restore takes. It sees only the searched package and its imports, and follows no call through an interface or a
+// function value.
 func (m *Machine) LockedStarts() (clauses []string) {
 	s := m.source
-	newRaft, _ := m.log.Obj().Pkg().Scope().Lookup("NewRaft").(*types.Func)
+	newRaft, _ := m.logType.Obj().Pkg().Scope().Lookup("NewRaft").(*types.Func)
 
-	for _, start := range s.awaitedCallsOf(newRaft) {
+	for _, start := range s.synchronousCallsOf(newRaft) {
 		for _, taken := range s.locksOf(m.restoreAt(start)) {
 			callers := func(call *ast.CallExpr) []*ast.CallExpr {
-				if s.heldAt(call, taken.lock) != "" { // it may release the lock of its caller
+				// A function that uses the lock itself decides its state: it may release the lock of its caller.
+				if s.lockStateAt(call, taken.lock) != "" {
 					return nil
 				}
-				return s.awaitedCallsOf(s.FuncAround(call))
+				return s.synchronousCallsOf(s.FuncAround(call))
 			}
+
+			// Two read locks do not block each other.
 			for _, call := range ordered.Closure(callers, start) {
-				if held := s.heldAt(call, taken.lock); held == "Lock" || held == "RLock" && taken.method == "Lock" {
+				if held := s.lockStateAt(call, taken.lock); held == "Lock" || held == "RLock" && taken.method == "Lock" {
 					clauses = ordered.Add(clauses, fmt.Sprintf("%s holds %s during raft.NewRaft, and Restore locks it "+
 						"too, so a start from a snapshot may deadlock", s.FuncAround(call).Name(), taken.lock.Name()))
 				}
@@ -52,7 +61,7 @@ func (m *Machine) restoreAt(start *ast.CallExpr) *types.Func {
 		return m.Restore
 	}
 
-	store, raft := gotypes.WithoutPointer(s.Info.TypeOf(start.Args[storeArg])), m.log.Obj().Pkg().Path()
+	store, raft := gotypes.WithoutPointer(s.Info.TypeOf(start.Args[storeArg])), m.logType.Obj().Pkg().Path()
 	if gotypes.IsNamed(store, raft, "InmemSnapshotStore") || gotypes.IsNamed(store, raft, "DiscardSnapshotStore") {
 		return nil
 	}
@@ -62,22 +71,23 @@ func (m *Machine) restoreAt(start *ast.CallExpr) *types.Func {
 	return m.Restore
 }
 
-// awaitedCallsOf returns the calls of fn for which isAwaited holds. fn may be nil.
-func (s *Source) awaitedCallsOf(fn *types.Func) (calls []*ast.CallExpr) {
+// synchronousCallsOf returns the calls of fn for which isSynchronous holds. fn may be nil.
+func (s *Source) synchronousCallsOf(fn *types.Func) (calls []*ast.CallExpr) {
 	if fn == nil {
 		return nil
 	}
 	for _, id := range s.References(fn) {
 		call := gosource.Around[*ast.CallExpr](s.Code, id)
-		if call != nil && gosource.NameOf(call.Fun) == id && s.isAwaited(call) {
+		if call != nil && gosource.NameOf(call.Fun) == id && s.isSynchronous(call) {
 			calls = append(calls, call)
 		}
 	}
 	return calls
 }
 
-// isAwaited reports whether a declared function outside the tests makes a call in place, and waits for it.
-func (s *Source) isAwaited(call *ast.CallExpr) bool {
+// isSynchronous reports whether a call runs where it stands: it is no go or defer statement, and is not in a function
+// literal. A call in a test never counts.
+func (s *Source) isSynchronous(call *ast.CallExpr) bool {
 	switch s.Parent(call).(type) {
 	case *ast.GoStmt, *ast.DeferStmt:
 		return false
@@ -85,14 +95,15 @@ func (s *Source) isAwaited(call *ast.CallExpr) bool {
 	return s.FuncAround(call) != nil && !s.IsTest(call.Pos())
 }
 
-// locksOf returns the locks that fn, which may be nil, waits for. Reach would add those of its goroutines.
+// locksOf returns the locks that fn and its synchronous callees take. fn may be nil. Reach would also find the locks of
+// the goroutines that fn starts, for which fn does not wait.
 func (s *Source) locksOf(fn *types.Func) (locks []lockCall) {
 	ordered.Closure(func(decl *ast.FuncDecl) (callees []*ast.FuncDecl) {
 		if decl == nil {
 			return nil
 		}
 		for call := range gosource.Nodes[*ast.CallExpr](decl) {
-			if !s.isAwaited(call) {
+			if !s.isSynchronous(call) {
 				continue
 			}
 			if c := s.lockCallOf(call); c.method == "Lock" || c.method == "RLock" {
@@ -105,14 +116,15 @@ func (s *Source) locksOf(fn *types.Func) (locks []lockCall) {
 	return locks
 }
 
-// lockCallOf returns the zero value for any other call.
+// lockCallOf returns the lock and the method of a call such as s.mu.Lock(), and the zero value for any other call.
 func (s *Source) lockCallOf(call *ast.CallExpr) lockCall {
 	selector, ok := call.Fun.(*ast.SelectorExpr)
 	if !ok || !strings.HasPrefix(s.CalleeName(call), "(*sync.") {
 		return lockCall{}
 	}
 
-	// The lock may be an embedded field. If its struct has no other, that is a lock of which the user may have many.
+	// The method may be promoted from an embedded mutex, which is then the lock. But a struct with no other field is a
+	// lock type of the user's, which may have many instances, so the field or variable of that type is the lock.
 	lock, t := s.Info.Uses[gosource.NameOf(selector.X)], s.Info.TypeOf(selector.X)
 	_, path, _ := types.LookupFieldOrMethod(t, true, nil, selector.Sel.Name)
 	for _, i := range path[:len(path)-1] {
@@ -128,26 +140,27 @@ func (s *Source) lockCallOf(call *ast.CallExpr) lockCall {
 	return lockCall{lock: lock, method: selector.Sel.Name}
 }
 
-// heldAt returns the last method of a lock that the function around a call has called before it, or "". Taking the
-// lock counts if each way to the call does so, and releasing it if any does.
-func (s *Source) heldAt(target *ast.CallExpr, lock types.Object) (method string) {
+// lockStateAt returns the last method of a lock that the function around target has called before target, such as
+// "Lock", or "". Taking the lock counts if it must happen before target, and releasing it counts if it may.
+func (s *Source) lockStateAt(target *ast.CallExpr, lock types.Object) (method string) {
 	releases := func(call *ast.CallExpr) bool {
 		c := s.lockCallOf(call)
 		return c.lock == lock && strings.HasSuffix(c.method, "Unlock")
 	}
 
 	for call := range gosource.Nodes[*ast.CallExpr](s.FuncDecl(s.FuncAround(target))) {
-		if call.End() >= target.End() || !s.isAwaited(call) {
+		if call.End() >= target.End() || !s.isSynchronous(call) {
 			continue
 		}
 		block := s.Parent(s.Parent(call))
 		isOnEachWay := gosource.Has(block, target.Pos())
 		helper := s.FuncDecl(s.Callee(call))
 
+		// A call in a block around target is on each way to it. A call in another block that returns is on none.
 		switch c := s.lockCallOf(call); {
 		case c.lock == lock && isOnEachWay:
 			method = c.method
-		case !isOnEachWay && endsInReturn(block):
+		case !isOnEachWay && hasReturn(block):
 		case releases(call), helper != nil && gosource.First(helper, releases) != nil:
 			method = "Unlock"
 		}
@@ -155,7 +168,8 @@ func (s *Source) heldAt(target *ast.CallExpr, lock types.Object) (method string)
 	return method
 }
 
-func endsInReturn(n ast.Node) bool {
+// hasReturn reports whether n is a block with a return among its own statements.
+func hasReturn(n ast.Node) bool {
 	block, ok := n.(*ast.BlockStmt)
 	return ok && slices.ContainsFunc(block.List, func(statement ast.Stmt) bool {
 		_, returns := statement.(*ast.ReturnStmt)

@@ -14,12 +14,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// Variables returns the user's package variables in which the machine may keep state. A use that is not known to be a
-// read counts, since the judge sees which of them change. If the analysis of effects fails, every use does.
+// Variables returns the user's package variables in which the machine may keep state. The result is conservative, since
+// the judge sees at run time which of them change: any use counts that is not known to be a read. If the analysis of
+// effects fails, every use counts.
 func (c *Creation) Variables() (variables []*types.Var) {
-	s, code := c.source, c.changingCode()
+	s, code := c.source, c.runtimeCode()
 
-	// Only the effects tell a table from state, but they are costly, and most machines mention neither.
+	// Only the analysis of effects tells a constant table from state. It is costly, and most machines mention no such
+	// variable, so the candidates come first.
 	for _, o := range s.Uses(code...) {
 		v, isVariable := o.(*types.Var)
 		if isVariable && s.Declaration(v) != nil && mayHoldState(v.Type()) && !gosource.IsProtobuf(s.FileAt(v.Pos())) {
@@ -38,6 +40,7 @@ func (c *Creation) Variables() (variables []*types.Var) {
 		}
 	}
 
+	// A variable stays a candidate if it may be written or may escape, other than by a lazy initialization.
 	graph := s.Within(scope)
 	lazy, changes := s.lazyCode(graph, code), map[*types.Var]bool{}
 	for _, site := range graph.Sites(effects.Writes|effects.Keeps, s.afterInitialization(code)...) {
@@ -46,9 +49,9 @@ func (c *Creation) Variables() (variables []*types.Var) {
 	return slices.DeleteFunc(variables, func(v *types.Var) bool { return !changes[v] && s.Failure == nil })
 }
 
-// changingCode returns the code that entries and snapshots may run. A call of a function value may run any function of
+// runtimeCode returns the code that entries and snapshots may run. A call of a function value may run any function of
 // its type that the creation or an initializer mentions, as in a table of handlers.
-func (c *Creation) changingCode() []ast.Node {
+func (c *Creation) runtimeCode() []ast.Node {
 	var roots []*types.Func
 	for _, m := range c.Machines() {
 		roots = append(roots, m.snapshotCode()...)
@@ -56,7 +59,8 @@ func (c *Creation) changingCode() []ast.Node {
 	}
 	roots = slices.DeleteFunc(roots, func(fn *types.Func) bool { return fn == nil })
 
-	// Reach has the init functions that fill tables, which are sources of handlers but never run again.
+	// The result of Reach would include the init functions that fill tables. They supply handlers, but never run again,
+	// so a second search takes only the types from it.
 	s := c.source
 	setup := slices.Concat(c.code, s.reachWith(c.code, roots...))
 	r := &reach{Source: s, seen: map[types.Object]bool{}}
@@ -101,7 +105,8 @@ func (s *Source) functionValues(code []ast.Node) (values []ast.Expr) {
 	return values
 }
 
-// afterInitialization returns code without the statements that give the package variables their first values.
+// afterInitialization returns code without the declarations of package variables, which run only once. It keeps the
+// function literals in those declarations.
 func (s *Source) afterInitialization(code []ast.Node) (later []ast.Node) {
 	for _, n := range code {
 		if _, isVariable := n.(*ast.ValueSpec); !isVariable {
@@ -127,8 +132,10 @@ func mayHoldState(t types.Type) bool {
 }
 
 // lazyCode returns the part of code that builds constant tables on their first use: the calls of a sync.Once in a
-// package variable, and the functions that only they use. A table that is built in any other way is watched.
+// package variable, and the functions that only those calls use. A table that is built in any other way counts as
+// state.
 func (s *Source) lazyCode(graph *effects.Graph, code []ast.Node) (lazy []ast.Node) {
+	// A table that depends on a local variable, the clock or randomness is not constant.
 	for call := range gosource.Nodes[*ast.CallExpr](code...) {
 		if s.CalleeName(call) == "(*sync.Once).Do" && s.usesNoLocal(call) &&
 			graph.Of(effects.Clock|effects.Randomness, call) < effects.Likely {

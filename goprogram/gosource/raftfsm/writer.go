@@ -11,15 +11,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// A method that changes replicated fields outside Apply changes them on one replica only. Tests send every change
+// through the log, so they cannot show that divergence. This file finds such methods in the source.
+
 // lifecycleName matches the methods that run before Raft starts, or after it has stopped. Only the whole name counts,
 // since CloseAccount is an ordinary command.
 var lifecycleName = regexp.MustCompile(`^(Open|Init|Start|Close|Stop|Shutdown)$`)
 
-// writers returns those of the machine's methods that write replicated fields, and that may run outside the log. A
-// method that no code calls counts, since the server may be in a package that is not loaded.
-func (r *replicated) writers(methods []*types.Func) (found []*types.Func) {
+// writers returns the methods in the list that write replicated fields, and that may run outside the log. A method that
+// no code calls counts, since the server may be in a package that is not loaded.
+func (r *replicatedState) writers(methods []*types.Func) (found []*types.Func) {
 	s, entries := r.source, r.entryPoints()
-	code := s.widestReach(entries)
+	code := s.conservativeReach(entries)
 	callbacks, inside := s.libraryCallbacks(code), map[ast.Node]bool{}
 	for _, decl := range code {
 		inside[decl] = true
@@ -30,6 +33,8 @@ func (r *replicated) writers(methods []*types.Func) (found []*types.Func) {
 		if decl == nil || s.IsTest(decl.Pos()) || lifecycleName.MatchString(method.Name()) || callbacks[method.Name()] {
 			continue
 		}
+
+		// A helper that only Raft's methods and the constructors reach is part of them.
 		isOutside := func(fn *types.Func) bool { return !inside[s.Declaration(fn)] }
 		if !slices.ContainsFunc(s.withCallers(method, entries), isOutside) {
 			continue
@@ -44,9 +49,10 @@ func (r *replicated) writers(methods []*types.Func) (found []*types.Func) {
 // decoderName matches the methods that a codec calls while Apply or Restore decodes a value.
 var decoderName = regexp.MustCompile(`^(Unmarshal|GobDecode$|CodecDecodeSelf$|DecodeMsgpack$)`)
 
-// widestReach is like Reach, but includes all decoders, and all implementations of the user's interfaces that are
-// called. A type of command may be mentioned only where it is registered with a codec.
-func (s *Source) widestReach(roots []*types.Func) []ast.Node {
+// conservativeReach is like Reach, but includes all initializers, all decoding methods, and all implementations of the
+// user's interfaces that are called. Reach would miss a type of command that is mentioned only where it is registered
+// with a codec.
+func (s *Source) conservativeReach(roots []*types.Func) []ast.Node {
 	r := &reach{Source: s, seen: map[types.Object]bool{}}
 	for _, o := range s.Uses(s.Reach(roots...)...) {
 		r.add(o)
@@ -61,9 +67,9 @@ func (s *Source) widestReach(roots []*types.Func) []ast.Node {
 	}
 
 	r.complete()
-	for i := 0; i < len(r.called); i++ {
-		if s.Owns(r.called[i].Pkg()) {
-			for _, fn := range s.Implementations(r.called[i]) {
+	for i := 0; i < len(r.calledMethods); i++ {
+		if s.Owns(r.calledMethods[i].Pkg()) {
+			for _, fn := range s.Implementations(r.calledMethods[i]) {
 				r.add(fn)
 			}
 			r.complete()
@@ -96,8 +102,8 @@ func (m *Machine) allConstructors() (all []*types.Func) {
 	return all
 }
 
-// withCallers returns fn, and the functions outside tests that lead to it by name, up to those in last. It follows no
-// interface: the Set that a server calls is usually that of another type, which proposes a command.
+// withCallers returns fn and its transitive callers outside tests. It does not go on to the callers of the functions in
+// last. It follows no interface: the Set that a server calls is usually that of another type, which proposes a command.
 func (s *Source) withCallers(fn *types.Func, last []*types.Func) []*types.Func {
 	return ordered.Closure(func(callee *types.Func) (callers []*types.Func) {
 		if slices.Contains(last, callee) {
@@ -112,7 +118,8 @@ func (s *Source) withCallers(fn *types.Func, last []*types.Func) []*types.Func {
 	}, fn.Origin())
 }
 
-// libraryCallbacks returns the names of the methods that libraries may call for code, as heap.Push does.
+// libraryCallbacks returns the names of the methods in the interface parameters of the libraries' functions that code
+// uses. A library may call them back, as heap.Push calls Push.
 func (s *Source) libraryCallbacks(code []ast.Node) map[string]bool {
 	names := map[string]bool{}
 	for _, o := range s.Uses(code...) {
