@@ -8,9 +8,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// A walk follows calls to the depth maxDepth, and through one recursion, such as that of a batch of commands.
-const maxDepth, maxRecursion = 24, 2
+// These methods interpret calls for a walk (walk.go). The walk enters the body of a user's function anew at each call,
+// with the abstract values of the arguments. Whatever is passed to a function that it does not enter escapes.
 
+const (
+	// maxDepth limits the depth of a walk's call stack.
+	maxDepth = 24
+	// maxRecursion limits how often one function is on that stack. It allows one recursion, as for a batch of commands.
+	maxRecursion = 2
+)
+
+// call evaluates a call or a conversion.
 func (w *walk) call(e *ast.CallExpr) value {
 	switch fun := w.Info.Types[e.Fun]; {
 	case fun.IsType():
@@ -20,6 +28,8 @@ func (w *walk) call(e *ast.CallExpr) value {
 	}
 
 	callee := w.eval(e.Fun)
+
+	// In f(g()), one call supplies all arguments.
 	count := len(e.Args)
 	if count == 1 {
 		if results, ok := w.Info.TypeOf(e.Args[0]).(*types.Tuple); ok {
@@ -28,7 +38,7 @@ func (w *walk) call(e *ast.CallExpr) value {
 	}
 	args := w.evalAll(e.Args, count)
 
-	f, ok := callee.(*function)
+	f, ok := callee.(*funcValue)
 	if !ok {
 		w.escape(args)
 		return nil
@@ -39,28 +49,30 @@ func (w *walk) call(e *ast.CallExpr) value {
 	return w.invoke(f, args)
 }
 
+// builtin evaluates a call of a builtin function.
 func (w *walk) builtin(e *ast.CallExpr) value {
 	switch w.CalleeName(e) {
 	case "new":
 		return &cell{typ: w.typeOf(e.Args[0]), value: w.eval(e.Args[0])}
-	case "len":
+	case "len": // it reads none of the elements
 		if in, ok := w.eval(e.Args[0]).(input); ok {
-			w.touch(in.at)
+			w.markAccessed(in.at)
 		}
 	case "append":
 		return w.appended(e)
 	default:
-		w.read(e.Args...)
+		w.evalAndEscape(e.Args...)
 	}
 	return nil
 }
 
-// invoke walks through a call of one of the user's functions, and returns its result.
-func (w *walk) invoke(f *function, args tuple) value {
+// invoke interprets a call of f, and returns its result. If f has no body, its arguments escape.
+func (w *walk) invoke(f *funcValue, args tuple) value {
 	if f.literal != nil {
 		return w.enter(newFrame(f.outer), f.literal.Type, f.literal.Body, args)
 	}
 
+	// A method expression, such as (*T).apply, gets its receiver as the first argument.
 	receiver, signature := f.receiver, f.declared.Signature()
 	if signature.Recv() != nil && !f.bound && len(args) > 0 {
 		receiver, args = args[0], args[1:]
@@ -69,9 +81,9 @@ func (w *walk) invoke(f *function, args tuple) value {
 		return w.dispatch(f.declared, receiver, args)
 	}
 
-	// A function without an input matters only if it creates the variable that a decoder fills.
+	// A function that gets no tracked value matters only if it creates the variable that a decoder fills.
 	decl := w.FuncDecl(f.declared)
-	isRelevant := w.initializing || isKnown(receiver) || slices.ContainsFunc(args, isKnown) || mayCreate(signature)
+	isRelevant := w.initializing || isTracked(receiver) || slices.ContainsFunc(args, isTracked) || mayCreate(signature)
 	if decl == nil || !isRelevant {
 		w.escape(append(tuple{receiver}, args...))
 		return nil
@@ -84,7 +96,8 @@ func (w *walk) invoke(f *function, args tuple) value {
 	return w.enter(frame, decl.Type, decl.Body, args)
 }
 
-func isKnown(v value) bool {
+// isTracked reports whether v is worth following: it is neither unknown nor a constant.
+func isTracked(v value) bool {
 	_, isConstant := v.(constant)
 	return v != nil && !isConstant
 }
@@ -101,7 +114,7 @@ func mayCreate(signature *types.Signature) bool {
 }
 
 // frameOf returns the frame for a call of a declared function, with its type arguments.
-func (w *walk) frameOf(f *function) *frame {
+func (w *walk) frameOf(f *funcValue) *frame {
 	frame, generic := newFrame(w.globals), f.declared.Origin().Signature()
 	bind := func(params *types.TypeParamList, args []types.Type) {
 		for i := range min(params.Len(), len(args)) {
@@ -120,27 +133,30 @@ func (w *walk) frameOf(f *function) *frame {
 // maxImplementations limits the methods that a call through an interface with an unknown value follows.
 const maxImplementations = 4
 
-// dispatch walks through a call of an interface's method.
+// dispatch interprets a call of an interface's method. If the type of the receiver is unknown, it joins the results of
+// the implementations.
 func (w *walk) dispatch(abstract *types.Func, receiver value, args tuple) value {
 	if result, found := w.callMethod(abstract, receiver, args); found {
 		return result
 	}
 
-	// A codec in a field of the state, say, is one of the user's types. It may also be a library's.
+	// The receiver, such as a codec in a field of the state, may have any of the user's types. It may also have a
+	// library's type, so the arguments escape.
 	w.escape(append(tuple{receiver}, args...))
 	var results []tuple
 	if at := inputInterface(receiver); at != nil {
 		results = w.dispatchToCases(at, abstract, args)
 	}
 	for _, fn := range w.Implementations(abstract) {
-		if len(results) < maxImplementations && slices.ContainsFunc(args, isKnown) {
-			results = append(results, asTuple(w.invoke(&function{declared: fn, bound: true}, args)))
+		if len(results) < maxImplementations && slices.ContainsFunc(args, isTracked) {
+			results = append(results, asTuple(w.invoke(&funcValue{declared: fn, bound: true}, args)))
 		}
 	}
-	return w.merge(results)
+	return w.joinResults(results)
 }
 
-// callMethod is dispatch for a receiver whose type is known. It reports whether that type has the method.
+// callMethod interprets a call of an interface's method on a receiver whose dynamic type is known. found is false if
+// that type is unknown, or has no such concrete method.
 func (w *walk) callMethod(abstract *types.Func, receiver value, args tuple) (result value, found bool) {
 	t := dynamicType(receiver)
 	if t == nil {
@@ -153,7 +169,7 @@ func (w *walk) callMethod(abstract *types.Func, receiver value, args tuple) (res
 		return nil, false
 	}
 	receiver = w.fieldAt(receiver, t, path[:len(path)-1])
-	return w.invoke(&function{declared: fn, receiver: receiver, bound: true}, args), true
+	return w.invoke(&funcValue{declared: fn, receiver: receiver, bound: true}, args), true
 }
 
 // dynamicType returns the type of the value in an interface, or of the one that it points to, or nil.
@@ -161,7 +177,7 @@ func dynamicType(v value) types.Type {
 	switch v := v.(type) {
 	case *cell:
 		return v.typ
-	case *record:
+	case *structValue:
 		return v.typ
 	case input:
 		return v.at.typ
@@ -176,8 +192,10 @@ func asTuple(v value) tuple {
 	return tuple{v}
 }
 
-// enter walks through the body of a function.
+// enter interprets the body of a function in a new frame, and returns its result.
 func (w *walk) enter(frame *frame, signature *ast.FuncType, body *ast.BlockStmt, args tuple) value {
+	// At a limit the call is skipped, and its receiver and arguments escape. Cutting off a recursion leaves the walk
+	// complete, since the body has been visited.
 	recursions := len(slices.DeleteFunc(slices.Clone(w.calls), func(b *ast.BlockStmt) bool { return b != body }))
 	if recursions >= maxRecursion || len(w.calls) >= maxDepth || w.steps > maxSteps {
 		w.incomplete = w.incomplete || recursions < maxRecursion
@@ -192,16 +210,19 @@ func (w *walk) enter(frame *frame, signature *ast.FuncType, body *ast.BlockStmt,
 	frame.results = w.declareAll(frame, signature.Results, nil)
 
 	caller := w.frame
-	w.frame, w.calls = frame, append(w.calls, body)
+	w.frame = frame
+	w.calls = append(w.calls, body)
 	w.block(body.List)
 	for _, call := range frame.deferred {
 		w.eval(call)
 	}
-	w.frame, w.calls = caller, w.calls[:len(w.calls)-1]
-	return w.merge(frame.returned)
+	w.frame = caller
+	w.calls = w.calls[:len(w.calls)-1]
+	return w.joinResults(frame.returned)
 }
 
-// declareAll gives a frame the variables of a list of parameters or results, and returns them.
+// declareAll declares a list of parameters or results in a frame, with the given values. It returns the cells of the
+// named ones.
 func (w *walk) declareAll(frame *frame, list *ast.FieldList, values tuple) (cells []*cell) {
 	if list == nil {
 		return nil
@@ -227,29 +248,30 @@ func (w *walk) declareAll(frame *frame, list *ast.FieldList, values tuple) (cell
 	return cells
 }
 
-// variadic returns the value of a variadic parameter, given the remaining arguments. One of them may be a whole list.
+// variadic returns the value of a variadic parameter, given the remaining arguments. It follows only a single argument,
+// which is one element or, as in f(list...), the whole list.
 func (w *walk) variadic(param *ast.Field, args tuple) value {
 	t := types.NewSlice(w.Info.TypeOf(param.Type.(*ast.Ellipsis).Elt))
 	if len(args) != 1 || !isFollowedList(t) {
 		return nil
 	}
 
-	_, isList := args[0].(*list)
+	_, isList := args[0].(*listValue)
 	if given := dynamicType(args[0]); isList || given != nil && types.Identical(given.Underlying(), t) {
 		return args[0]
 	}
 	return listOf(t, args[0])
 }
 
-// merge returns the result of a function, given the operands of its return statements.
-func (w *walk) merge(returned []tuple) value {
+// joinResults returns the result of a function, as the join of the operands of its return statements.
+func (w *walk) joinResults(returned []tuple) value {
 	var results tuple
 	for _, operands := range returned {
 		for i, v := range operands {
 			if i == len(results) {
 				results = append(results, nil)
 			}
-			results[i] = w.either(results[i], v)
+			results[i] = w.join(results[i], v)
 		}
 	}
 

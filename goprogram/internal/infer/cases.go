@@ -9,20 +9,21 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
-// The cases of a decoded interface, such as a oneof, have all their fields in a form. A walk still follows them, since
-// they may hold further encodings.
+// A decoded command may contain an interface: a protobuf oneof, or an interface in gob. Its cases are the concrete
+// types that it may hold. A form has all fields of each case, whether or not the program reads them. A walk still
+// follows the cases through assertions and method calls, since they may hold further encodings.
 
-// caseOf returns the place of the value of the type t in the interface at p. Like the element of a list, it has kinds
-// of its own.
-func (p *place) caseOf(t types.Type) *place {
+// caseOf returns the path of the value of the type t in the interface at p. Like the element of a list, that value is
+// split into kinds of command on its own.
+func (p *inputPath) caseOf(t types.Type) *inputPath {
 	t = pointee(t)
 	c := p.child("("+t.String()+")", t)
-	c.element = c
+	c.kindScope = c
 	return c
 }
 
-// inputInterface returns the place of v, or nil unless that is an interface in the input.
-func inputInterface(v value) *place {
+// inputInterface returns the path of v, or nil unless v is an interface in the input.
+func inputInterface(v value) *inputPath {
 	if in, ok := contents(v).(input); ok && types.IsInterface(in.at.typ) {
 		return in.at
 	}
@@ -31,13 +32,13 @@ func inputInterface(v value) *place {
 
 // hasCases reports whether a form has the cases of the interface at p. It has none for a parameter of the method, or
 // in a format that does not name them.
-func (p *place) hasCases() bool {
+func (p *inputPath) hasCases() bool {
 	root := p.decodedRoot()
 	return root != nil && (root.decoding.format == command.Gob || root.decoding.format == command.Protobuf)
 }
 
 // isNested reports whether the interface at p is within a case of the same interface.
-func (p *place) isNested() bool {
+func (p *inputPath) isNested() bool {
 	for above := p.parent; above != nil; above = above.parent {
 		if types.Identical(above.typ, p.typ) {
 			return true
@@ -46,16 +47,18 @@ func (p *place) isNested() bool {
 	return false
 }
 
+// assertion evaluates a type assertion. For untyped JSON it records whether the assertion may panic.
 func (w *walk) assertion(e *ast.TypeAssertExpr) value {
 	v := w.eval(e.X)
 	if at := inputInterface(v); at != nil && at.isJSONAny() && isJSONType(w.typeOf(e.Type)) {
-		w.unchecked[at] = w.unchecked[at] || !w.hasOK(e)
-		w.followed[e] = true
+		w.mayPanic[at] = w.mayPanic[at] || !w.hasOK(e)
+		w.followedAssertions[e] = true
 	}
 	return w.asserted(v, w.typeOf(e.Type))
 }
 
-// asserted returns the result of an assertion that v has the type t.
+// asserted returns the result of an assertion that v has the type t. That is a view for untyped JSON, and a case for an
+// interface with cases.
 func (w *walk) asserted(v value, t types.Type) value {
 	at := inputInterface(v)
 	switch {
@@ -65,7 +68,7 @@ func (w *walk) asserted(v value, t types.Type) value {
 		return input{at: w.view(at, t)}
 	}
 
-	w.use(at)
+	w.markEscaped(at)
 	switch {
 	case !at.hasCases():
 		return nil
@@ -75,6 +78,7 @@ func (w *walk) asserted(v value, t types.Type) value {
 	return input{at: at.caseOf(t)}
 }
 
+// typeSwitch interprets a type switch.
 func (w *walk) typeSwitch(s *ast.TypeSwitchStmt) {
 	w.statement(s.Init)
 	var guard ast.Expr
@@ -105,14 +109,15 @@ func (w *walk) typeSwitch(s *ast.TypeSwitchStmt) {
 	}
 }
 
+// mayHaveType reports whether the dynamic type of v is known, and may match t.
 func mayHaveType(v value, t types.Type) bool {
 	own := dynamicType(v)
 	return own != nil && (types.IsInterface(own) || types.IsInterface(t) || types.Identical(pointee(own), pointee(t)))
 }
 
-// dispatchToCases walks through a method of each registered type that the interface at p may hold.
-func (w *walk) dispatchToCases(p *place, abstract *types.Func, args tuple) (results []tuple) {
-	// The paths through a tree of expressions, say, would take all the steps of the walk.
+// dispatchToCases interprets a method for each type that is registered with gob, and that the interface at p may hold.
+func (w *walk) dispatchToCases(p *inputPath, abstract *types.Func, args tuple) (results []tuple) {
+	// Nested cases are not entered: the paths through a tree of expressions, say, would take all the steps of the walk.
 	if !p.hasCases() || p.isNested() {
 		return nil
 	}
@@ -127,8 +132,8 @@ func (w *walk) dispatchToCases(p *place, abstract *types.Func, args tuple) (resu
 	return results
 }
 
-// oneofField returns the field of a case of a oneof in message, which has the type t, or nil. A generated getter with
-// the field's name returns it.
+// oneofField returns the result of a generated getter such as GetPut, where name is Put and belongs to a case of a
+// oneof. t is the type of message. The result is nil if no case has a field with that name.
 func (w *walk) oneofField(message value, t types.Type, name string) value {
 	hasField := func(wrapper *types.Named) bool { return fieldNamed(wrapper, name) != nil }
 	for _, f := range gotypes.Fields(pointee(t)) {
@@ -142,10 +147,11 @@ func (w *walk) oneofField(message value, t types.Type, name string) value {
 	return nil
 }
 
-// caseShape is like element for the case at p. Only a case with further encodings is divided into kinds.
-func (b builder) caseShape(p *place, shape func(builder, *place) *command.Shape) *command.Shape {
-	if !p.shaped {
+// caseShape is like elementShape, for the case of an interface at p. Only a case with further encodings is split into
+// kinds of command.
+func (b shapeBuilder) caseShape(p *inputPath, shape func(shapeBuilder, *inputPath) *command.Shape) *command.Shape {
+	if !p.needsShape {
 		return shape(b, p)
 	}
-	return b.element(p, shape)
+	return b.elementShape(p, shape)
 }

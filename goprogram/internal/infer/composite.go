@@ -8,31 +8,38 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// A program often carries an entry, or the kind and the body of a command, in structs and lists of its own.
+// A program often carries an entry, or the kind and the body of a command, in structs and lists of its own. This file
+// lets a walk (walk.go) follow the input through them: it builds their abstract values, assigns to their parts, and
+// joins two of them.
 
-func newRecord(t types.Type) *record { return &record{typ: t, fields: map[*types.Var]*cell{}} }
+func newStructValue(t types.Type) *structValue {
+	return &structValue{typ: t, fields: map[*types.Var]*cell{}}
+}
 
-func (r *record) get(f *types.Var) value {
+// get returns the value of a field, or nil if that is unknown.
+func (r *structValue) get(f *types.Var) value {
 	if c := r.fields[f.Origin()]; c != nil {
 		return c.value
 	}
 	return nil
 }
 
-// isFollowedList reports whether t is a slice or an array whose elements a walk follows. Numbers and strings in one
-// list mostly have different origins, and tables have their own rules.
+// isFollowedList reports whether t is a slice or an array whose elements a walk follows. One item stands for all
+// elements, which does not suit numbers and strings: those in one list mostly have different origins. Tables of
+// handlers have their own rules.
 func isFollowedList(t types.Type) bool {
 	return elemOf(t) != nil && !gotypes.IsBasicWith(elemOf(t), ^0) && !isTable(t)
 }
 
-// listOf returns a list of the type t that holds item, or nil if nothing is known of that.
+// listOf returns a list of the type t that holds item, or nil if item is not tracked.
 func listOf(t types.Type, item value) value {
-	if !isKnown(item) {
+	if !isTracked(item) {
 		return nil
 	}
-	return &list{item: &cell{typ: elemOf(t), value: item}}
+	return &listValue{item: &cell{typ: elemOf(t), value: item}}
 }
 
+// literal evaluates a composite literal. It follows a struct, and a list with one element.
 func (w *walk) literal(e *ast.CompositeLit) value {
 	t := w.typeOf(e)
 	if s, ok := pointee(t).Underlying().(*types.Struct); ok {
@@ -45,6 +52,7 @@ func (w *walk) literal(e *ast.CompositeLit) value {
 		}
 	}
 
+	// The elements of a table of handlers are registered under their constant keys or indices. Any others escape.
 	position := 0
 	for _, item := range e.Elts {
 		var key value = integerConstant(int64(position), "")
@@ -55,17 +63,18 @@ func (w *walk) literal(e *ast.CompositeLit) value {
 		position++
 
 		if c, ok := key.(constant); ok && isTable(t) {
-			w.addEntry(t, entry{c, w.eval(item)})
+			w.addEntry(t, tableEntry{c, w.eval(item)})
 		} else {
 			w.escape(key)
-			w.read(item)
+			w.evalAndEscape(item)
 		}
 	}
 	return nil
 }
 
+// structLiteral evaluates a literal of the type t, whose underlying struct is s.
 func (w *walk) structLiteral(e *ast.CompositeLit, t types.Type, s *types.Struct) value {
-	r := newRecord(t)
+	r := newStructValue(t)
 	for i, item := range e.Elts {
 		// Since Go 1.27, a key may name a promoted field. So there may be more elements than fields.
 		path := []int{i}
@@ -75,7 +84,7 @@ func (w *walk) structLiteral(e *ast.CompositeLit, t types.Type, s *types.Struct)
 			item = pair.Value
 		}
 
-		// A constant may change unseen.
+		// A constant is dropped, since the field may be assigned where the walk does not see it.
 		v := w.eval(item)
 		if _, isConstant := v.(constant); !isConstant {
 			r.set(s, path, v)
@@ -84,17 +93,17 @@ func (w *walk) structLiteral(e *ast.CompositeLit, t types.Type, s *types.Struct)
 	return r
 }
 
-// set sets the field that a path of indices leads to from s, the type of r. It creates the embedded records on the way.
-func (r *record) set(s *types.Struct, path []int, v value) {
+// set sets the field that a path of indices leads to from s, the type of r. It creates the embedded structs on the way.
+func (r *structValue) set(s *types.Struct, path []int, v value) {
 	f := s.Field(path[0])
 	if len(path) == 1 {
 		r.fields[f.Origin()] = &cell{typ: f.Type(), value: v}
 		return
 	}
 
-	embedded, ok := r.get(f).(*record)
+	embedded, ok := r.get(f).(*structValue)
 	if !ok {
-		embedded = newRecord(pointee(f.Type()))
+		embedded = newStructValue(pointee(f.Type()))
 		r.set(s, path[:1], embedded)
 	}
 	embedded.set(pointee(f.Type()).Underlying().(*types.Struct), path[1:], v)
@@ -114,28 +123,29 @@ func (w *walk) appended(e *ast.CallExpr) value {
 		if !e.Ellipsis.IsValid() {
 			added = listOf(t, added)
 		}
-		result = w.either(result, added)
+		result = w.join(result, added)
 	}
 	return result
 }
 
-// unknownPart returns a new cell for the field or element of a local variable that e names, so that the walk finds
-// what is stored there. It returns nil for another expression, and for a part whose value is known: the assignment may
-// not happen.
-func (w *walk) unknownPart(e ast.Expr) *cell {
+// untrackedCell returns a new cell for the field or element of a local variable that e names, so that the walk finds
+// what is stored there. It returns nil for another expression. It also returns nil for a part that has a tracked value,
+// which stays because the assignment may not happen.
+func (w *walk) untrackedCell(e ast.Expr) *cell {
 	if w.initializing {
 		return nil
 	}
-	part := w.part(e)
-	if part == nil || isKnown(part.value) {
+	part := w.cellOf(e)
+	if part == nil || isTracked(part.value) {
 		return nil
 	}
 	return part
 }
 
-// part returns the cell of a local variable, or of a field or element within one, or nil. Copies of a struct share its
-// record, so each holder on the way gets a new one. A part counts as escaped, since the walk may miss its readers.
-func (w *walk) part(e ast.Expr) *cell {
+// cellOf returns the cell of a local variable, or of a field or element within one, or nil. Copies of a struct share
+// one structValue, so each struct on the way is cloned before it changes. The cell of a field or element counts as
+// escaped, since the walk may miss its readers.
+func (w *walk) cellOf(e ast.Expr) *cell {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.Ident:
 		if o := w.Info.Uses[e]; w.globals.lookup(o) == nil {
@@ -143,15 +153,15 @@ func (w *walk) part(e ast.Expr) *cell {
 		}
 	case *ast.SelectorExpr:
 		if selection := w.Info.Selections[e]; selection != nil && selection.Kind() == types.FieldVal {
-			holder := w.part(e.X)
+			holder := w.cellOf(e.X)
 			for _, i := range selection.Index() {
 				holder = holder.fieldCell(i)
 			}
 			return holder
 		}
 	case *ast.IndexExpr:
-		w.read(e.Index)
-		return w.part(e.X).itemCell()
+		w.evalAndEscape(e.Index)
+		return w.cellOf(e.X).itemCell()
 	}
 	return nil
 }
@@ -165,8 +175,8 @@ func (c *cell) fieldCell(i int) *cell {
 		return nil
 	}
 
-	r := newRecord(c.typ)
-	if old, ok := c.value.(*record); ok {
+	r := newStructValue(c.typ)
+	if old, ok := c.value.(*structValue); ok {
 		maps.Copy(r.fields, old.fields)
 	} else if c.value != nil {
 		return nil
@@ -184,33 +194,33 @@ func (c *cell) itemCell() *cell {
 		return nil
 	}
 	if c.value == nil {
-		c.value = &list{item: &cell{typ: elemOf(c.typ), escaped: true}}
+		c.value = &listValue{item: &cell{typ: elemOf(c.typ), escaped: true}}
 	}
-	if l, ok := c.value.(*list); ok {
+	if l, ok := c.value.(*listValue); ok {
 		return l.item
 	}
 	return nil
 }
 
-// either returns the value that a walk follows where a result may be one of two. The later one counts, since earlier
-// ones mostly come with an error. The one that is not followed escapes.
-func (w *walk) either(earlier, later value) value {
+// join returns the one value that a walk follows where a result may be either of two. It prefers the later one, since
+// earlier returns mostly come with an error. The value that is not followed escapes.
+func (w *walk) join(earlier, later value) value {
 	switch {
-	case !isKnown(later) || later == earlier:
+	case !isTracked(later) || later == earlier:
 		return earlier
-	case !isKnown(earlier):
+	case !isTracked(earlier):
 		return later
 	}
 
-	// Two structs are combined, and one that the program has built does not replace a decoded value. Either may be
-	// the zero value beside an error.
-	first, _ := contents(earlier).(*record)
-	second, isBuilt := contents(later).(*record)
+	// Either value may be the zero value that is returned with an error. So two structs are joined field by field, and
+	// a struct that the program has built does not replace a decoded value.
+	first, _ := contents(earlier).(*structValue)
+	second, isBuilt := contents(later).(*structValue)
 	_, isDecoded := contents(earlier).(input)
 	isNew := contents(later) == nil
 	switch {
 	case first != nil && isBuilt && types.Identical(first.typ, second.typ):
-		return w.combined(first, second, later)
+		return w.joinStructs(first, second, later)
 	case later == value(second), (isBuilt || isNew) && isDecoded:
 		w.escape(later)
 		return earlier
@@ -219,9 +229,10 @@ func (w *walk) either(earlier, later value) value {
 	return later
 }
 
-// combined returns a record with the known fields of two others. later is the second, or a pointer to it, and so is the
-// result.
-func (w *walk) combined(first, second *record, later value) value {
+// joinStructs returns a struct with the join of each field of first and second. later is second or a pointer to it, and
+// the result has the same form.
+func (w *walk) joinStructs(first, second *structValue, later value) value {
+	// A struct may refer to itself.
 	w.steps++
 	if w.visiting[second] || w.steps > maxSteps {
 		w.escape(first)
@@ -230,9 +241,9 @@ func (w *walk) combined(first, second *record, later value) value {
 	w.visiting[second] = true
 	defer delete(w.visiting, second)
 
-	r := newRecord(second.typ)
+	r := newStructValue(second.typ)
 	for _, f := range gotypes.Fields(r.typ) {
-		r.fields[f.Origin()] = &cell{typ: f.Type(), value: w.either(first.get(f), second.get(f))}
+		r.fields[f.Origin()] = &cell{typ: f.Type(), value: w.join(first.get(f), second.get(f))}
 	}
 	if pointer, ok := later.(*cell); ok {
 		return &cell{typ: pointer.typ, value: r, escaped: true} // the walk no longer knows its aliases

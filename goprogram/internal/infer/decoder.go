@@ -15,15 +15,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
+// A walk (walk.go) does not enter libraries. This file models the calls that matter: those that wrap the input's bytes
+// in a reader, and those that decode them. A decoder's call gives the bytes a format and a type.
+
 // The packages whose Unmarshal and NewDecoder read a format. Most libraries for JSON copy the standard one's functions.
 //
-// These are patterns, and no rows of package library, since servers use forks and copies that no table can list. They
-// err towards a format: a package that is only named like a decoder gives forms that the program refuses.
+// They are patterns, and not in the table of package library, since servers use forks and copies that no table can
+// list. They err towards a format: a package that is only named like a decoder gives forms that the program refuses.
 var (
 	jsonPackage     = regexp.MustCompile(`(^|[/-])json([/-]|$)|jsoniter|/sonic$`)
 	protobufPackage = regexp.MustCompile(`/protobuf/proto$`)
 )
 
+// formatOf returns the format that the package with an import path decodes, or "".
 func formatOf(path string) command.Format {
 	switch {
 	case path == "encoding/gob":
@@ -42,11 +46,11 @@ var (
 	// readers are the functions that return a reader of their argument.
 	readers = []string{"bytes.NewReader", "bytes.NewBuffer", "bytes.NewBufferString", "strings.NewReader",
 		"bufio.NewReader", "io.LimitReader"}
-	// identities return their argument, at least for the values that a form has.
-	identities = []string{"bytes.Clone", "slices.Clone", "strings.Clone", "bytes.TrimSpace", "strings.TrimSpace",
+	// identityFuncs are treated as returning their argument, which they do for the values that a form has.
+	identityFuncs = []string{"bytes.Clone", "slices.Clone", "strings.Clone", "bytes.TrimSpace", "strings.TrimSpace",
 		"strings.ToLower", "strings.ToUpper"}
-	// decodingName matches the functions of other formats, so that the user learns why there is no form. A function
-	// that is only named so gives that remark wrongly.
+	// decodingName matches the decoders of unsupported formats, so that the user learns why there is no form. A
+	// function that is only named like one gives that remark wrongly.
 	decodingName = regexp.MustCompile(`^(Must)?(Unmarshal|Decode|Deserialize)(Bytes|From\w+)?$|^NewDecoder(Bytes)?$`)
 	// convertingName matches the functions that decompress bytes, or read them from a text. Their result is
 	// followed only to name them if it reaches a decoder. Another name loses that remark.
@@ -55,12 +59,15 @@ var (
 	textPackage = regexp.MustCompile(`^(unicode/|encoding/(base\d+|hex|pem)$)`)
 )
 
-// callLibrary handles the calls that decode or wrap bytes. It reports whether the call e of f is one.
-func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result value, known bool) {
+// callLibrary models the calls that decode or wrap bytes. known is false if the call e of f is none of them.
+func (w *walk) callLibrary(f *funcValue, args tuple, e *ast.CallExpr) (result value, known bool) {
 	fn := f.declared
 	if fn == nil || fn.Pkg() == nil {
 		return nil, false
 	}
+
+	// A generated method of a protobuf message is modeled even if it is in the user's source. Any other function of the
+	// user's is left to invoke.
 	if result, known = w.callGenerated(f, args); known || w.FuncDecl(fn) != nil {
 		return result, known
 	}
@@ -78,10 +85,12 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 	case name == "encoding/gob.Register" || name == "encoding/gob.RegisterName":
 		w.register(args, e)
 		return nil, true
-	case slices.Contains(identities, name):
+	case slices.Contains(identityFuncs, name):
 		return args[0], true
 	case format == command.JSON && strings.HasPrefix(fn.Name(), "Marshal") && untypedJSON(args[0]) != nil:
 		return tuple{input{at: w.reencode(untypedJSON(args[0]))}, nil}, true
+
+	// In the cases after this one, the first argument has bytes of the input.
 	case source == nil:
 		return w.callWithConverted(format, args)
 	case slices.Contains(readers, name):
@@ -95,33 +104,34 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 		return nil, true
 	case fn.Pkg().Path() == "encoding/binary":
 		return w.callBinary(fn, source.input)
-	case decodingName.MatchString(fn.Name()) && !textPackage.MatchString(fn.Pkg().Path()) && !w.unreached:
-		w.addForeign(fn.Pkg().Name() + "." + fn.Name())
+	case decodingName.MatchString(fn.Name()) && !textPackage.MatchString(fn.Pkg().Path()) && !w.speculative:
+		w.noteUnknownDecoder(fn.Pkg().Name() + "." + fn.Name())
 	case convertingName.MatchString(fn.Name()):
 		w.escape(args)
-		return converted{fn.Pkg().Name() + "." + fn.Name()}, true
+		return convertedBytes{fn.Pkg().Name() + "." + fn.Name()}, true
 	}
 	return nil, false
 }
 
-// callWithConverted is callLibrary for a call without bytes of the input. It follows converted bytes to a decoder.
+// callWithConverted models a library's call whose first argument has no bytes of the input. If it has converted ones,
+// such as decompressed bytes, they are followed to a decoder, so that the remark can name the conversion.
 func (w *walk) callWithConverted(format command.Format, args tuple) (result value, known bool) {
-	c, ok := args[0].(converted)
+	c, ok := args[0].(convertedBytes)
 	if !ok {
 		return nil, false
 	}
 
 	if format != "" {
-		w.addForeign(c.by)
+		w.noteUnknownDecoder(c.by)
 	}
 	w.escape(args)
 	return c, true
 }
 
-// addForeign notes that a function decodes bytes of the input in a way that no form can describe.
-func (w *walk) addForeign(name string) {
-	if !w.unreached {
-		w.foreign = cmp.Or(w.foreign, name)
+// noteUnknownDecoder records that the named function decodes bytes of the input in a way that no form can describe.
+func (w *walk) noteUnknownDecoder(name string) {
+	if !w.speculative {
+		w.unknownDecoder = cmp.Or(w.unknownDecoder, name)
 	}
 }
 
@@ -146,8 +156,8 @@ func streamOf(v value) *stream {
 	return nil
 }
 
-// callGenerated handles the methods that generators write for a protobuf message: its getters, and Unmarshal.
-func (w *walk) callGenerated(f *function, args tuple) (result value, known bool) {
+// callGenerated models the methods that generators write for a protobuf message: its getters, and Unmarshal.
+func (w *walk) callGenerated(f *funcValue, args tuple) (result value, known bool) {
 	receiver := f.declared.Signature().Recv()
 	if receiver == nil || !f.bound || !HasProtobufTags(pointee(receiver.Type())) {
 		return nil, false
@@ -182,7 +192,7 @@ func HasProtobufTags(t types.Type) bool {
 	return false
 }
 
-// callStream handles a method of a reader or a decoder.
+// callStream models a method of a reader or a decoder over the input.
 func (w *walk) callStream(s *stream, method string, args tuple, e *ast.CallExpr) value {
 	switch {
 	case (method == "Decode" || method == "MustDecode") && s.format != "" && len(args) == 1:
@@ -191,32 +201,33 @@ func (w *walk) callStream(s *stream, method string, args tuple, e *ast.CallExpr)
 	case s.format == command.MessagePack:
 		return w.callMsgpackDecoder(s, method, e)
 	case method == "ReadByte":
-		kind := w.number(s.input, header{width: 1})
+		kind := w.readHeader(s.input, header{width: 1})
 		s.offset++
 		return tuple{kind, nil}
 	case method == "Bytes" || method == "String":
 		return s.input
 	case s.format == "" && method != "Len": // a decoder's other methods are options
-		w.parsed = true
+		w.parsesBytes = true
 		w.escape(append(tuple{s}, args...))
 	}
 	return nil
 }
 
-// callBinary handles a function of encoding/binary, such as BigEndian.Uint16.
+// callBinary models a function of encoding/binary. One such as BigEndian.Uint16 reads a header.
 func (w *walk) callBinary(fn *types.Func, in input) (result value, known bool) {
-	w.parsed = true
+	w.parsesBytes = true
 	bits, err := strconv.Atoi(strings.TrimPrefix(fn.Name(), "Uint"))
 	if err != nil || fn.Signature().Recv() == nil {
 		return nil, false
 	}
-	return w.number(in, header{width: bits / 8, bigEndian: typeName(fn.Signature().Recv().Type()) == "bigEndian"}), true
+	isBigEndian := typeName(fn.Signature().Recv().Type()) == "bigEndian"
+	return w.readHeader(in, header{width: bits / 8, bigEndian: isBigEndian}), true
 }
 
-// decode handles the decoding of a stream's next value. target points to the variable, and has the type static, which
-// may be nil.
+// decode models the decoding of a stream's next value into the variable that target points to. The variable then holds
+// a new part of the input. static is the type of target in the source, or nil.
 func (w *walk) decode(s *stream, target value, static types.Type) {
-	if w.unreached {
+	if w.speculative {
 		w.escape(s)
 		return
 	}
@@ -228,18 +239,21 @@ func (w *walk) decode(s *stream, target value, static types.Type) {
 			variable, target = inner, inner
 		}
 	}
+
+	// If the walk has lost the variable, the static type still gives the command's type. All of it then counts as read.
 	if variable == nil && static != nil && gotypes.IsPointer(static) {
 		variable = &cell{typ: static, escaped: true}
 	}
 	if variable == nil || !isDecodable(pointee(variable.typ), s.format) {
-		w.untyped = ordered.Add(w.untyped, s.at)
+		w.untypedDecodes = ordered.Add(w.untypedDecodes, s.at)
 		w.escape(s)
 		return
 	}
 
+	// The encoding of a type that decodes itself is unknown.
 	t := pointee(variable.typ)
 	if own := s.dialect.ownDecoder(t); own != nil && wellKnown(t) == "" && !isRawMsgpack(t) {
-		w.addForeign(typeName(t) + "." + own.Name())
+		w.noteUnknownDecoder(typeName(t) + "." + own.Name())
 		w.escape(s)
 		return
 	}
@@ -247,12 +261,13 @@ func (w *walk) decode(s *stream, target value, static types.Type) {
 	at := s.at.decodedAs(t, decoding{format: s.format, dialect: s.dialect, offset: s.offset, index: s.index})
 	w.addDecoded(at)
 	if variable.escaped {
-		w.use(at)
+		w.markEscaped(at)
 	}
 	w.escape(variable.value)
 	variable.value = input{at: at}
 }
 
+// isDecodable reports whether the type t says what a decoder of the format accepts.
 func isDecodable(t types.Type, format command.Format) bool {
 	if _, isParameter := t.(*types.TypeParam); isParameter {
 		return false
@@ -266,7 +281,7 @@ func isDecodable(t types.Type, format command.Format) bool {
 	return !isInterface || format == command.Gob || format == command.JSON && methods.NumMethods() == 0
 }
 
-// register handles gob.Register and gob.RegisterName.
+// register models gob.Register and gob.RegisterName, which add a type that an interface may hold.
 func (w *walk) register(args tuple, e *ast.CallExpr) {
 	t := w.argumentType(e, len(args)-1)
 	if t != nil && types.IsInterface(t) { // a helper's parameter

@@ -11,23 +11,29 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
-// encoded returns the shape of the bytes at p, if the case decodes them or fixes their first bytes, and otherwise nil.
-func (b builder) encoded(p *place, carrier command.Kind) *command.Shape {
+// These methods of shapeBuilder (shape.go) describe bytes that hold an encoding: the header before it, and the values
+// that are decoded from it. They also describe the types that have an encoding of their own, such as time.Time.
+
+// encodedShape returns the shape of the bytes at p, if this kind of command decodes them or binds their header.
+// Otherwise it returns nil. carrier is the kind of the Go value that holds the bytes, such as a string.
+func (b shapeBuilder) encodedShape(p *inputPath, carrier command.Kind) *command.Shape {
 	decoded := b.facts.decodedFrom(p)
 	if len(decoded) == 0 {
-		return b.verbatim(p, carrier)
+		return b.verbatimShape(p, carrier)
 	}
 
-	// The fields of a payload count for themselves, unless its bytes are kept too.
-	b.whole, b.isMixed = false, false
+	// The encoded value begins afresh: only its fields that are read count, unless the bytes themselves escape.
+	b.readsAll = false
+	b.isMixed = false
 	for above := p; above != nil; above = above.parent {
-		b.whole = b.whole || b.facts.whole[above]
+		b.readsAll = b.readsAll || b.facts.escaped[above]
 	}
 
+	// The program may decode the same bytes in several ways that exclude each other. Each becomes an alternative.
 	either := &command.Shape{Kind: command.Either}
 	for len(decoded) > 0 {
 		var s *command.Shape
-		if s, decoded = b.stream(decoded); s != nil {
+		if s, decoded = b.streamShape(decoded); s != nil {
 			s.Carrier = carrier
 			either.Fields = append(either.Fields, command.Field{Shape: s})
 		}
@@ -41,9 +47,9 @@ func (b builder) encoded(p *place, carrier command.Kind) *command.Shape {
 	return either
 }
 
-// stream returns the Encoded shape for the first of the decoded values and those that can share its bytes, and then the
-// other values.
-func (b builder) stream(decoded []*place) (s *command.Shape, rest []*place) {
+// streamShape returns the Encoded shape for the first of the decoded values, together with the values that the same
+// bytes can hold too. rest has the other values.
+func (b shapeBuilder) streamShape(decoded []*inputPath) (s *command.Shape, rest []*inputPath) {
 	first := decoded[0]
 	b.format, b.dialect = first.decoding.format, first.decoding.dialect
 	s = &command.Shape{Kind: command.Encoded, Format: b.format}
@@ -52,9 +58,11 @@ func (b builder) stream(decoded []*place) (s *command.Shape, rest []*place) {
 		s.Flags = b.flags(first.parent, s.Prefix)
 	}
 
+	// A later value of the same stream follows the earlier ones. A second struct from the same JSON object or
+	// MessagePack map adds its keys to the first.
 	hasKeys := b.format == command.JSON || b.format == command.MessagePack
 	for _, d := range decoded {
-		how, shape := d.decoding, b.value(d)
+		how, shape := d.decoding, b.shapeAt(d)
 		switch n := len(s.Fields); {
 		case shape == nil:
 		case how.format != b.format || how.offset != first.decoding.offset:
@@ -73,9 +81,9 @@ func (b builder) stream(decoded []*place) (s *command.Shape, rest []*place) {
 	return s, rest
 }
 
-// mergeObjects adds the members of a second struct that is decoded from the same object or map. Many programs first
-// decode only the kind.
-func (b builder) mergeObjects(first, second *command.Shape) {
+// mergeObjects adds to first the members of a second struct that is decoded from the same object or map. Many programs
+// first decode only the kind, so a member of first with a fixed value stays.
+func (b shapeBuilder) mergeObjects(first, second *command.Shape) {
 	first.Name = second.Name
 	for _, f := range second.Fields {
 		sameKey := func(other command.Field) bool {
@@ -90,8 +98,9 @@ func (b builder) mergeObjects(first, second *command.Shape) {
 	}
 }
 
-// verbatim returns the shape of a command that has a kind byte and no encoding, or nil if p has no such byte.
-func (b builder) verbatim(p *place, carrier command.Kind) *command.Shape {
+// verbatimShape returns the shape of a command that has a header and no encoding after it, or nil if no header of p is
+// bound.
+func (b shapeBuilder) verbatimShape(p *inputPath, carrier command.Kind) *command.Shape {
 	length := 0
 	for bound := range b.bindings {
 		if bound.parent == p && bound.header != nil {
@@ -104,21 +113,24 @@ func (b builder) verbatim(p *place, carrier command.Kind) *command.Shape {
 
 	s := &command.Shape{Kind: command.Encoded, Format: command.Verbatim, Carrier: carrier}
 	s.Prefix, s.PrefixName = b.prefix(p, length)
-	if b.facts.whole[p] {
+	if b.facts.escaped[p] {
 		s.Fields = []command.Field{{Shape: &command.Shape{Kind: command.String}}}
 	}
 	return s
 }
 
-// prefix returns the first bytes at p, and the names of the constants in them. A byte without a binding is 0.
-func (b builder) prefix(p *place, length int) (prefix []byte, name string) {
-	var bound []*place
+// prefix returns the first length bytes at p as the bound headers fix them, and the names of their constants. A byte
+// without a binding is 0.
+func (b shapeBuilder) prefix(p *inputPath, length int) (prefix []byte, name string) {
+	var bound []*inputPath
 	for at := range b.bindings {
 		if at.parent == p && at.header != nil && at.header.offset+at.header.width <= length {
 			bound = append(bound, at)
 		}
 	}
-	slices.SortFunc(bound, func(x, y *place) int {
+
+	// The bindings are in a map. Order them by offset, and then by width.
+	slices.SortFunc(bound, func(x, y *inputPath) int {
 		return 8*(x.header.offset-y.header.offset) + x.header.width - y.header.width
 	})
 
@@ -138,8 +150,9 @@ func (b builder) prefix(p *place, length int) (prefix []byte, name string) {
 	return prefix, strings.Join(names, " + ")
 }
 
-// flags returns the bits of the prefix at p that do not select the kind of command, or nil if there are none.
-func (b builder) flags(p *place, prefix []byte) (flags []byte) {
+// flags returns the bits of the prefix at p that the program masks out before it tests the kind of command, or nil if
+// there are none.
+func (b shapeBuilder) flags(p *inputPath, prefix []byte) (flags []byte) {
 	for at := range b.bindings {
 		// A byte that is masked in several ways may seem to have nothing but flags.
 		hasFlags := at.parent == p && at.flags != 0 && at.flags != 0xff
@@ -166,14 +179,15 @@ func wellKnown(t types.Type) command.Kind {
 	return ""
 }
 
-// special returns the shape of a type that does not encode as its structure says, and reports whether t is one.
-func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bool) {
+// customShape returns the shape of a type that is not encoded as its structure says, and reports whether t is such a
+// type. The shape is nil if the encoding is unknown.
+func (b shapeBuilder) customShape(t types.Type, p *inputPath) (_ *command.Shape, isSpecial bool) {
 	has := func(method string) bool { return gotypes.Hook(t, method) != nil }
 	switch kind := wellKnown(t); {
 	case b.format == command.Protobuf:
 		return nil, false
 	case b.format == command.MessagePack:
-		return b.msgpackSpecial(t, p)
+		return b.msgpackCustomShape(t, p)
 	case kind != "":
 		return &command.Shape{Kind: kind}, true
 	case b.format == command.Gob: // the bytes of its own decoder are unknown, and a field may be absent
@@ -182,7 +196,7 @@ func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bo
 
 	switch gotypes.QualifiedName(t) {
 	case "encoding/json.RawMessage", "encoding/json/jsontext.Value":
-		if s := b.encoded(p, command.RawJSON); s != nil {
+		if s := b.encodedShape(p, command.RawJSON); s != nil {
 			return s, true
 		}
 		return rawJSON(&command.Shape{Kind: command.String}), true
@@ -191,10 +205,10 @@ func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bo
 	}
 
 	switch {
-	case has("UnmarshalText") && !(has("UnmarshalJSON") && b.takesOnlyValues(t, p)):
-		return b.parsed(t, p, gotypes.Method(t, "UnmarshalText")), true
+	case has("UnmarshalText") && !(has("UnmarshalJSON") && b.takesNoString(t, p)):
+		return b.textShape(t, p, gotypes.Method(t, "UnmarshalText")), true
 	case has("UnmarshalJSON") && !hasExportedField(t): // that of a struct with fields mostly adds defaults or checks
-		return b.unmarshaled(t, p), true
+		return b.unmarshalerShape(t, p), true
 	}
 	return nil, false
 }
@@ -203,9 +217,9 @@ func hasExportedField(t types.Type) bool {
 	return slices.ContainsFunc(gotypes.Fields(t), (*types.Var).Exported)
 }
 
-// parsed returns the shape of a type that parses itself from a string.
-func (b builder) parsed(t types.Type, p *place, parser *types.Func) *command.Shape {
-	// An UnmarshalJSON compares with texts in quotes, or removes those.
+// textShape returns the shape of a type that parses itself from a string, with the method parser.
+func (b shapeBuilder) textShape(t types.Type, p *inputPath, parser *types.Func) *command.Shape {
+	// The examples from an UnmarshalJSON may include the quotes of a JSON string.
 	s := &command.Shape{Kind: command.String}
 	for _, example := range b.Examples(parser) {
 		if example = strings.Trim(example, `"`); example != "" && !strings.Contains(example, `"`) {
@@ -218,14 +232,15 @@ func (b builder) parsed(t types.Type, p *place, parser *types.Func) *command.Sha
 		return s
 	}
 
-	// The spelling of an integer's constant is a guess: the longest example that ends its name, as "put" ends OpPut.
+	// The value selects the kind of command, so its text must be fixed. For an integer's constant that is a guess: the
+	// longest example that ends the constant's name, as "put" ends OpPut.
 	spelling := ""
 	if gotypes.IsBasicWith(t, types.IsString) {
 		spelling = to.constant.text()
 	}
 	for _, example := range s.Examples {
-		ends := strings.HasSuffix(letters(to.constant.name), letters(example))
-		if !gotypes.IsBasicWith(t, types.IsString) && ends && len(letters(example)) > len(letters(spelling)) {
+		ends := strings.HasSuffix(normalizeName(to.constant.name), normalizeName(example))
+		if !gotypes.IsBasicWith(t, types.IsString) && ends && len(normalizeName(example)) > len(normalizeName(spelling)) {
 			spelling = example
 		}
 	}
@@ -236,7 +251,7 @@ func (b builder) parsed(t types.Type, p *place, parser *types.Func) *command.Sha
 	return &command.Shape{Kind: command.String, Fixed: &command.Constant{Value: spelling}}
 }
 
-// letters returns a name in lower case, without separators.
-func letters(name string) string {
+// normalizeName returns a name in lower case, without separators.
+func normalizeName(name string) string {
 	return strings.ToLower(strings.NewReplacer("_", "", "-", "", " ", "").Replace(name))
 }

@@ -11,11 +11,11 @@ import (
 )
 
 // Conversions has the fields and variables whose values a program converts to an enumeration, as in Mode(r.Mode), each
-// with that type. Its constants are the values that matter, although no code compares the field with them.
+// with that type. A generator should try the enumeration's constants, although no code compares the field with them.
 type Conversions map[types.Object]*types.Named
 
-// FindConversions follows such values back through assignments, struct literals and calls. It ignores the order of
-// statements, and so errs towards more constants for a generator to try.
+// FindConversions finds the conversions in code, and follows their operands back through assignments, struct literals
+// and calls. It is flow-insensitive, and so errs towards more constants for a generator to try.
 func FindConversions(code *gosource.Code) Conversions {
 	f := conversionFinder{Code: code, sources: map[types.Object][]ast.Expr{}, found: Conversions{}}
 	var conversions []*ast.CallExpr
@@ -30,23 +30,26 @@ func FindConversions(code *gosource.Code) Conversions {
 	// The enumerations of libraries, such as time.Month, are mostly computed.
 	for _, call := range conversions {
 		t, isNamed := types.Unalias(code.Info.TypeOf(call)).(*types.Named)
-		if isNamed && code.Owns(t.Obj().Pkg()) && f.holder(call.Args[0]) != nil && enumeration(t) != nil {
+		if isNamed && code.Owns(t.Obj().Pkg()) && f.variableOf(call.Args[0]) != nil && enumeration(t) != nil {
 			f.mark(call.Args[0], t)
 		}
 	}
 	return f.found
 }
 
+// conversionFinder is the state of one call of FindConversions.
 type conversionFinder struct {
 	*gosource.Code
 	// sources has the expressions that each field or variable gets its value from.
 	sources map[types.Object][]ast.Expr
-	found   Conversions
+	// found is the result so far.
+	found Conversions
 }
 
+// addCopies adds to f.sources the values that n copies into parameters, fields or variables.
 func (f conversionFinder) addCopies(n ast.Node) {
 	add := func(target types.Object, source ast.Expr) {
-		if target != nil && f.holder(source) != nil {
+		if target != nil && f.variableOf(source) != nil {
 			f.sources[target] = append(f.sources[target], source)
 		}
 	}
@@ -64,21 +67,21 @@ func (f conversionFinder) addCopies(n ast.Node) {
 			add(field, source)
 		}
 	case *ast.RangeStmt:
-		add(f.holder(n.Value), n.X)
+		add(f.variableOf(n.Value), n.X)
 	default:
 		if targets, values := gosource.Sides(n); len(targets) == len(values) {
 			for i, target := range targets {
-				add(f.holder(target), values[i])
+				add(f.variableOf(target), values[i])
 			}
 		}
 	}
 }
 
-// holder returns the field or variable that has the value of e, also as an element or behind a pointer, or nil.
-func (f conversionFinder) holder(e ast.Expr) types.Object {
+// variableOf returns the field or variable that has the value of e, also as an element or behind a pointer, or nil.
+func (f conversionFinder) variableOf(e ast.Expr) types.Object {
 	e = gosource.Container(e)
-	if call, ok := e.(*ast.CallExpr); ok && len(call.Args) == 1 && slices.Contains(identities, f.CalleeName(call)) {
-		return f.holder(call.Args[0])
+	if call, ok := e.(*ast.CallExpr); ok && len(call.Args) == 1 && slices.Contains(identityFuncs, f.CalleeName(call)) {
+		return f.variableOf(call.Args[0])
 	}
 
 	if v, ok := f.Info.ObjectOf(gosource.NameOf(e)).(*types.Var); ok {
@@ -87,22 +90,23 @@ func (f conversionFinder) holder(e ast.Expr) types.Object {
 	return nil
 }
 
-// mark notes that the value of e becomes a t. A byte of a command says nothing of the others, and a test nothing of the
-// program's input.
+// mark records that the variable of e, and its sources, are converted to t. It skips a byte slice, since one converted
+// byte says nothing about the others, and a test, which says nothing about the program's input.
 func (f conversionFinder) mark(e ast.Expr, t *types.Named) {
-	holder := f.holder(e)
-	if f.found[holder] != nil || isByteSlice(holder.Type()) || f.IsTest(e.Pos()) {
+	variable := f.variableOf(e)
+	if f.found[variable] != nil || isByteSlice(variable.Type()) || f.IsTest(e.Pos()) {
 		return
 	}
 
-	f.found[holder] = t
-	for _, source := range f.sources[holder] {
+	f.found[variable] = t
+	for _, source := range f.sources[variable] {
 		f.mark(source, t)
 	}
 }
 
 // enumeration returns the constants that are declared with the type t, in the order of the source. It returns nil
-// unless there are several, and for integers two in a row: a type for amounts may have a minimum and a maximum.
+// unless there are several. Of integers, two must also be consecutive: a type for amounts may have a minimum and a
+// maximum.
 func enumeration(t types.Type) []constant {
 	named, ok := t.(*types.Named)
 	if !ok || named.Obj().Pkg() == nil {

@@ -10,7 +10,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// eval returns the value of e, which may be nil. The caller must follow the result, or let it escape.
+// These methods evaluate expressions for a walk (walk.go). Each returns an abstract value (value.go), and records in
+// the walk's facts which parts of the input the expression reads.
+
+// eval returns the abstract value of e, which may be nil. The caller must follow the result, or let it escape.
 func (w *walk) eval(e ast.Expr) value {
 	if e == nil {
 		return nil
@@ -43,7 +46,7 @@ func (w *walk) eval(e ast.Expr) value {
 	case *ast.CallExpr:
 		return w.call(e)
 	case *ast.FuncLit:
-		return &function{literal: e, outer: w.frame}
+		return &funcValue{literal: e, outer: w.frame}
 	case *ast.CompositeLit:
 		return w.literal(e)
 	case *ast.BinaryExpr:
@@ -57,7 +60,8 @@ func (w *walk) eval(e ast.Expr) value {
 	return nil
 }
 
-// contents returns the value that a pointer points to.
+// contents returns the value that a pointer points to. Any value but a cell is returned as it is: a pointer in the
+// input has the path of its target.
 func contents(pointer value) value {
 	if c, ok := pointer.(*cell); ok {
 		return c.value
@@ -68,7 +72,7 @@ func contents(pointer value) value {
 func (w *walk) identifier(name *ast.Ident) value {
 	switch o := w.Info.Uses[name].(type) {
 	case *types.Func:
-		return &function{declared: o, typeArgs: w.frame.concreteList(w.Info.Instances[name].TypeArgs)}
+		return &funcValue{declared: o, typeArgs: w.frame.concreteList(w.Info.Instances[name].TypeArgs)}
 	case *types.Var:
 		if c := w.frame.lookup(o); c != nil {
 			return c.value
@@ -86,7 +90,7 @@ func (w *walk) address(e ast.Expr) value {
 		}
 	}
 
-	if part := w.unknownPart(e); part != nil {
+	if part := w.untrackedCell(e); part != nil {
 		return part
 	}
 
@@ -95,13 +99,15 @@ func (w *walk) address(e ast.Expr) value {
 		return in
 	}
 
-	// What is stored in a field of the state, say, can be read anywhere.
+	// Unless e is a new literal, it is memory such as a field of the state, and a value stored there can be read
+	// anywhere.
 	_, isLiteral := e.(*ast.CompositeLit)
 	return &cell{typ: w.typeOf(e), value: v, escaped: !isLiteral}
 }
 
 func (w *walk) typeOf(e ast.Expr) types.Type { return w.frame.concrete(w.Info.TypeOf(e)) }
 
+// selector evaluates a field, a method value, a method expression or a qualified name.
 func (w *walk) selector(e *ast.SelectorExpr) value {
 	selection := w.Info.Selections[e]
 	if selection == nil { // a name in another package
@@ -114,7 +120,7 @@ func (w *walk) selector(e *ast.SelectorExpr) value {
 	case types.FieldVal:
 		return w.fieldAt(w.eval(e.X), selection.Recv(), path)
 	case types.MethodExpr:
-		return &function{declared: selection.Obj().(*types.Func), typeArgs: typeArgs}
+		return &funcValue{declared: selection.Obj().(*types.Func), typeArgs: typeArgs}
 	}
 
 	// A method with a pointer receiver takes the address of a variable.
@@ -125,7 +131,7 @@ func (w *walk) selector(e *ast.SelectorExpr) value {
 	} else {
 		receiver = w.fieldAt(w.eval(e.X), selection.Recv(), path[:len(path)-1])
 	}
-	return &function{declared: fn, typeArgs: typeArgs, receiver: receiver, bound: true}
+	return &funcValue{declared: fn, typeArgs: typeArgs, receiver: receiver, bound: true}
 }
 
 // fieldAt returns the field of v, a struct of type t, that a path of indices leads to.
@@ -142,9 +148,10 @@ func (w *walk) fieldAt(v value, t types.Type, path []int) value {
 	return v
 }
 
+// field returns the field f of the struct that v is or points to.
 func (w *walk) field(v value, f *types.Var) value {
 	switch s := contents(contents(v)).(type) {
-	case *record:
+	case *structValue:
 		return s.get(f)
 	case input:
 		// The field of a generic struct has its concrete type only in the input's own struct.
@@ -161,28 +168,31 @@ func fieldNamed(t types.Type, name string) *types.Var {
 	return ordered.Find(gotypes.Fields(pointee(t)), func(f *types.Var) bool { return f.Name() == name })
 }
 
-// element returns any element of a list.
+// element returns the value that stands for every element of a list, or for every member of an untyped JSON object. Any
+// other collection escapes.
 func (w *walk) element(v value) value {
-	if l, ok := contents(v).(*list); ok {
+	if l, ok := contents(v).(*listValue); ok {
 		return l.item.value
 	}
 
 	in, ok := contents(v).(input)
 	if ok && in.at.isJSONObject() && isAny(mapElem(in.at.typ)) {
-		w.use(in.at)
+		w.markEscaped(in.at)
 		return input{at: in.at.anyMember()}
 	}
 	if !ok || elemOf(pointee(in.at.typ)) == nil || isByte(elemOf(pointee(in.at.typ))) {
 		w.escape(v)
 		return nil
 	}
-	w.touch(in.at)
+	w.markAccessed(in.at)
 	return input{at: in.at.elem(elemOf(pointee(in.at.typ)))}
 }
 
+// index evaluates x[key]: a generic function's instance, a lookup in a table of handlers, a member of a JSON object, a
+// byte of a header, or an element.
 func (w *walk) index(e *ast.IndexExpr) value {
 	v := w.eval(e.X)
-	if _, isInstance := v.(*function); isInstance {
+	if _, isInstance := v.(*funcValue); isInstance {
 		return v
 	}
 
@@ -197,25 +207,26 @@ func (w *walk) index(e *ast.IndexExpr) value {
 		if in.at.isJSONObject() {
 			return w.member(in.at, c.text(), e)
 		}
-		w.keyed = w.keyed || in.at.decoding != nil
+		w.readsMapByKey = w.readsMapByKey || in.at.decoding != nil
 	}
 	if at, ok := offsetOf(key); ok && isInput && isBytes(in.at.typ) {
-		return w.number(in, header{offset: at, width: 1})
+		return w.readHeader(in, header{offset: at, width: 1})
 	}
 	return w.element(v)
 }
 
-// number returns a number among the first bytes of an input.
-func (w *walk) number(in input, h header) value {
-	w.parsed = w.parsed || isByteSlice(in.at.typ)
-	w.touch(in.at)
+// readHeader returns the number that h describes, counted from the offset of in.
+func (w *walk) readHeader(in input, h header) value {
+	w.parsesBytes = w.parsesBytes || isByteSlice(in.at.typ)
+	w.markAccessed(in.at)
 	h.offset += in.offset
-	return input{at: in.at.prefix(h)}
+	return input{at: in.at.headerField(h)}
 }
 
 // maxOffset limits the length of the header before an encoding.
 const maxOffset = 64
 
+// offsetOf returns v as an offset, and reports whether it is a constant from 0 to maxOffset.
 func offsetOf(v value) (int, bool) {
 	c, ok := v.(constant)
 	if !ok || c.isString() {
@@ -225,10 +236,12 @@ func offsetOf(v value) (int, bool) {
 	return int(n), exact && n >= 0 && n <= maxOffset
 }
 
+// slice evaluates a slice expression. For bytes of the input, a constant lower bound skips a header, as in data[1:].
+// With any other lower bound, the bytes escape.
 func (w *walk) slice(e *ast.SliceExpr) value {
 	v, low := w.eval(e.X), w.eval(e.Low)
 	w.escape(low)
-	w.read(e.High, e.Max)
+	w.evalAndEscape(e.High, e.Max)
 
 	in, ok := v.(input)
 	if !ok || e.Low == nil || !isBytes(in.at.typ) {
@@ -237,11 +250,12 @@ func (w *walk) slice(e *ast.SliceExpr) value {
 	if cut, ok := offsetOf(low); ok {
 		return input{at: in.at, offset: in.offset + cut}
 	}
-	w.parsed = w.parsed || isByteSlice(in.at.typ)
+	w.parsesBytes = w.parsesBytes || isByteSlice(in.at.typ)
 	w.escape(v)
 	return nil
 }
 
+// binary evaluates a binary operation.
 func (w *walk) binary(e *ast.BinaryExpr) value {
 	switch e.Op {
 	case token.EQL, token.NEQ, token.LAND, token.LOR:
@@ -249,7 +263,8 @@ func (w *walk) binary(e *ast.BinaryExpr) value {
 		return nil
 	}
 
-	// Clearing the flags in a header leaves its kind.
+	// A header whose flags are masked out, as in b&^flag, still selects the kind of command. A test of one bit does
+	// not.
 	x, y := w.eval(e.X), w.eval(e.Y)
 	in, isInput := x.(input)
 	_, isMask := y.(constant)
@@ -264,7 +279,8 @@ func (w *walk) binary(e *ast.BinaryExpr) value {
 	return nil
 }
 
-// noteFlags notes the bits that a mask clears in v, if that is a byte of a header. keeps is set for &, and not for &^.
+// noteFlags records the bits that a mask clears in v, if that is a byte of a header. keeps is set for &, and not for
+// &^.
 func noteFlags(v value, mask constant, keeps bool) {
 	in, ok := v.(input)
 	if !ok || in.at.header == nil || in.at.header.width != 1 {

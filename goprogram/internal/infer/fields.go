@@ -12,14 +12,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
-// structShape returns the shape of a struct, with the fields that the case reads.
-func (b builder) structShape(t types.Type, p *place) *command.Shape {
+// These methods of shapeBuilder (shape.go) describe a decoded struct: which of its fields one kind of command needs,
+// and their names or numbers in JSON, gob and protobuf.
+
+// structShape returns the shape of a struct, with the fields that this kind of command reads.
+func (b shapeBuilder) structShape(t types.Type, p *inputPath) *command.Shape {
 	u := t.Underlying().(*types.Struct)
 
 	// If no field seems to be read, the walk has probably lost the value. A type's own decoder may read any field.
-	isRead := func(f *types.Var) bool { return b.facts.touched[p.field(f)] }
+	isRead := func(f *types.Var) bool { return b.facts.accessed[p.field(f)] }
 	hasDecoder := gotypes.Method(t, "UnmarshalJSON") != nil
-	b.whole = b.whole || b.facts.incomplete || hasDecoder || !slices.ContainsFunc(slices.Collect(u.Fields()), isRead)
+	b.readsAll = b.readsAll || b.facts.incomplete || hasDecoder || !slices.ContainsFunc(slices.Collect(u.Fields()), isRead)
 
 	s := &command.Shape{Kind: command.Struct, Name: typeName(t)}
 	if b.format == command.MessagePack {
@@ -31,12 +34,12 @@ func (b builder) structShape(t types.Type, p *place) *command.Shape {
 	for i := range u.NumFields() {
 		f, tag := u.Field(i), reflect.StructTag(u.Tag(i))
 		at := p.field(f)
-		if !b.whole && (!isRead(f) || b.bindings[at].absent) {
+		if !b.readsAll && (!isRead(f) || b.bindings[at].absent) {
 			continue
 		}
 
 		if b.isPromoting(f, tag) {
-			if inner := b.valueAs(pointee(f.Type()), at, f); inner != nil {
+			if inner := b.shapeOf(pointee(f.Type()), at, f); inner != nil {
 				promoted = append(promoted, inner.Fields...)
 			}
 		} else if field, ok := b.field(f, tag, at); ok {
@@ -54,13 +57,13 @@ func (b builder) structShape(t types.Type, p *place) *command.Shape {
 }
 
 // isPromoting reports whether JSON has the fields of the embedded struct f in the outer object.
-func (b builder) isPromoting(f *types.Var, tag reflect.StructTag) bool {
+func (b shapeBuilder) isPromoting(f *types.Var, tag reflect.StructTag) bool {
 	name, _, _ := strings.Cut(tag.Get("json"), ",")
 	return b.format == command.JSON && f.Embedded() && gotypes.IsStruct(pointee(f.Type())) && name == ""
 }
 
 // field returns a field of a struct, and reports whether the format has it.
-func (b builder) field(f *types.Var, tag reflect.StructTag, at *place) (_ command.Field, ok bool) {
+func (b shapeBuilder) field(f *types.Var, tag reflect.StructTag, at *inputPath) (_ command.Field, ok bool) {
 	if !f.Exported() || b.bindings[at].absent {
 		return command.Field{}, false
 	}
@@ -68,7 +71,7 @@ func (b builder) field(f *types.Var, tag reflect.StructTag, at *place) (_ comman
 		return b.protobufField(f, tag, at)
 	}
 
-	field := command.Field{Name: f.Name(), Wire: f.Name(), Shape: b.valueAs(f.Type(), at, f)}
+	field := command.Field{Name: f.Name(), Wire: f.Name(), Shape: b.shapeOf(f.Type(), at, f)}
 	omitsEmpty := b.format == command.Gob && elemOf(f.Type()) != nil // but it sends an empty map
 	if b.format == command.JSON {
 		options := strings.Split(tag.Get("json"), ",")
@@ -83,7 +86,8 @@ func (b builder) field(f *types.Var, tag reflect.StructTag, at *place) (_ comman
 }
 
 // nilable returns the shape of a field whose type has the shape s, which may be nil. A program can tell an empty slice
-// or map from an absent one, so it gets a pointer, unless the server's encoder omits empty ones.
+// or map from an absent one, so such a field becomes a Pointer, which may be absent. With omitsEmpty it does not, since
+// the server's encoder never sends an empty one.
 func nilable(s *command.Shape, omitsEmpty bool) *command.Shape {
 	if s == nil || omitsEmpty {
 		return s
@@ -94,13 +98,14 @@ func nilable(s *command.Shape, omitsEmpty bool) *command.Shape {
 	return s
 }
 
-func (b builder) protobufField(f *types.Var, tag reflect.StructTag, at *place) (field command.Field, ok bool) {
+// protobufField returns a field of a protobuf message, and reports whether its tags describe a supported encoding.
+func (b shapeBuilder) protobufField(f *types.Var, tag reflect.StructTag, at *inputPath) (field command.Field, ok bool) {
 	if tag.Get("protobuf_oneof") != "" {
 		choice := b.oneof(f.Type(), at)
 		return command.Field{Name: f.Name(), Shape: choice}, choice.Fields != nil
 	}
 
-	field = command.Field{Name: f.Name(), Shape: b.valueAs(f.Type(), at, f)}
+	field = command.Field{Name: f.Name(), Shape: b.shapeOf(f.Type(), at, f)}
 	if field.Shape == nil || !readTag(&field, tag.Get("protobuf")) {
 		return field, false
 	}
@@ -123,15 +128,17 @@ func readTag(f *command.Field, tag string) bool {
 	return err == nil
 }
 
-func (b builder) oneof(t types.Type, at *place) *command.Shape {
-	b.whole = true
+// oneof returns the Choice for the protobuf oneof of the type t. Each case is a wrapper struct with one field.
+func (b shapeBuilder) oneof(t types.Type, at *inputPath) *command.Shape {
+	b.readsAll = true
 	choice := &command.Shape{Kind: command.Choice}
 	for _, wrapper := range b.OneofCases(t) {
 		s := wrapper.Underlying().(*types.Struct)
 
-		// The kinds within a case differ only in their shapes.
+		// caseShape may call the function once for each kind of command in the case. The fields differ only in their
+		// shapes, so the last one supplies the name and the number.
 		var field command.Field
-		shape := b.caseShape(at.caseOf(wrapper), func(b builder, p *place) *command.Shape {
+		shape := b.caseShape(at.caseOf(wrapper), func(b shapeBuilder, p *inputPath) *command.Shape {
 			kind, ok := b.protobufField(s.Field(0), reflect.StructTag(s.Tag(0)), p.field(s.Field(0)))
 			if !ok {
 				return nil
@@ -149,5 +156,5 @@ func (b builder) oneof(t types.Type, at *place) *command.Shape {
 	return choice
 }
 
-// isOneof reports whether t is named like the interface of a oneof.
+// isOneof reports whether t is named like the generated interface of a oneof, such as isCommand_Op.
 func isOneof(t types.Type) bool { return types.IsInterface(t) && strings.HasPrefix(typeName(t), "is") }

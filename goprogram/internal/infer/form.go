@@ -12,18 +12,21 @@ import (
 // maxForms limits the forms of a method.
 const maxForms = 256
 
-// forms returns the forms for a method's cases.
+// forms turns the kinds of command that split has found into the result of the inference. A form describes the method's
+// arguments for one kind, so that a search can generate them.
 func (a *analysis) forms(cases []*kindCase) (forms []*command.Form) {
 	for _, c := range cases {
-		b := &builder{analysis: a, kindCase: c, room: new(maxShapes)}
+		b := &shapeBuilder{analysis: a, kindCase: c, budget: new(maxShapes)}
 		params := &command.Shape{Kind: command.Struct}
 		for i, p := range a.params {
-			params.Fields = append(params.Fields, command.Field{Name: a.names[i], Shape: b.argument(p)})
+			params.Fields = append(params.Fields, command.Field{Name: a.names[i], Shape: b.argumentShape(p)})
 		}
 
 		form := &command.Form{Name: strings.Join(c.names, " "), Other: c.other, Params: params,
 			KeepsGuess: c.facts.keepsGuess(),
 			IsKnown:    len(c.facts.decoded) > 0 && !c.facts.incomplete && c.whyUnknown(true) == ""}
+
+		// If no constant selects the kind, a oneof or an interface may.
 		if len(c.names) == 0 && !c.other {
 			forms = append(forms, splitChoice(form)...)
 		} else {
@@ -31,7 +34,7 @@ func (a *analysis) forms(cases []*kindCase) (forms []*command.Form) {
 		}
 	}
 
-	// A kind that the walk has lost track of must not be the only one that counts.
+	// If every form is one for unknown kinds, the walk has lost track of the real ones. The first then counts as real.
 	if !slices.ContainsFunc(forms, func(f *command.Form) bool { return !f.Other }) {
 		forms[0].Other = false
 	}
@@ -90,6 +93,7 @@ func replaced(s, old, replacement *command.Shape) *command.Shape {
 	return &changed
 }
 
+// nameUniquely adds "other" to the names of the forms for unknown kinds, and a number to a name that is taken.
 func nameUniquely(forms []*command.Form) {
 	taken := map[string]bool{}
 	for i, f := range forms {

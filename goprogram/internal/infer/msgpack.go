@@ -13,6 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
+// MessagePack has several libraries in Go, which differ in their struct tags and in the types that decode themselves.
+// This file finds out which library and options a program uses, and models their calls for a walk (walk.go).
+
 // library is a family of MessagePack decoders that treat Go's types alike.
 type library uint8
 
@@ -31,6 +34,7 @@ var (
 	vmihailencoPackage = regexp.MustCompile(`/vmihailenco/msgpack(/v\d+)?$`)
 )
 
+// libraryOf returns the family that a package belongs to, or noLibrary.
 func libraryOf(pkg *types.Package) library {
 	switch path := pkg.Path(); {
 	case codecPackage.MatchString(path) && pkg.Scope().Lookup("TypeInfos") == nil: // v0 and v1 share a path
@@ -47,10 +51,11 @@ func libraryOf(pkg *types.Package) library {
 
 func (l library) isCodec() bool { return l == oldCodec || l == newCodec }
 
-// dialect is a library with those of its options that change what it accepts.
+// dialect is a library, with the options that change what it accepts.
 type dialect struct {
 	library
-	// tags has the keys of the struct tags that name a field, separated by spaces. The first that a field has counts.
+	// tags has the keys of the struct tags that name a field, separated by spaces. The first key that a field has
+	// counts.
 	tags string
 	// binaryTime is set if a time.Time is read by its UnmarshalBinary.
 	binaryTime bool
@@ -62,13 +67,14 @@ func (p *Program) dialectOf(l library) dialect {
 	case oldCodec:
 		return dialect{library: l, tags: "codec", binaryTime: true}
 	case newCodec:
-		return dialect{library: l, tags: cmp.Or(p.handle.tags, "codec json"), binaryTime: p.handle.binaryTime}
+		return dialect{library: l, tags: cmp.Or(p.handleOptions.tags, "codec json"), binaryTime: p.handleOptions.binaryTime}
 	}
 	return dialect{library: l, tags: "msgpack"}
 }
 
-// directedDialect returns the dialect for a directive: that of the library nearest to its type among the imports.
-func (p *Program) directedDialect(d Directive) dialect {
+// directiveDialect returns the dialect for a //lockstep:command directive. No call shows the library, so it takes the
+// nearest one among the imports of the type's package and of the directive's.
+func (p *Program) directiveDialect(d Directive) dialect {
 	if d.Format != command.MessagePack {
 		return dialect{}
 	}
@@ -88,7 +94,7 @@ func (p *Program) directedDialect(d Directive) dialect {
 	return p.dialectOf(newCodec)
 }
 
-// findHandleOptions notes the options that the program sets on any codec.MsgpackHandle. A walk cannot tell handles
+// findHandleOptions records the options that the program sets on any codec.MsgpackHandle. A walk cannot tell handles
 // apart, since it does not follow assignments to fields.
 func (p *Program) findHandleOptions() {
 	for n := range gosource.Nodes[ast.Node](p.Files...) {
@@ -117,17 +123,18 @@ func (p *Program) isWithinHandle(e ast.Expr) bool {
 
 func isMsgpackHandle(t types.Type) bool { return t != nil && typeName(t) == "MsgpackHandle" }
 
+// setHandleOption records the assignment of v to a field of a handle, if that field changes the dialect.
 func (p *Program) setHandleOption(field, v ast.Expr) {
 	switch types.ExprString(field) {
 	case "TimeNotBuiltin":
-		p.handle.binaryTime = p.handle.binaryTime || p.mayBeTrue(v)
+		p.handleOptions.binaryTime = p.handleOptions.binaryTime || p.mayBeTrue(v)
 	case "TypeInfos": // as in codec.NewTypeInfos([]string{"codec"})
 		call, ok := v.(*ast.CallExpr)
 		if !ok || len(call.Args) != 1 {
 			return
 		}
 		if list, ok := call.Args[0].(*ast.CompositeLit); ok {
-			p.handle.tags = p.joinConstants(list.Elts)
+			p.handleOptions.tags = p.joinConstants(list.Elts)
 		}
 	}
 }
@@ -148,7 +155,8 @@ func (p *Program) joinConstants(list []ast.Expr) string {
 	return strings.Join(texts, " ")
 }
 
-// callMsgpack is callLibrary for a function of a MessagePack library whose first argument has bytes of the input.
+// callMsgpack models a function of a MessagePack library whose first argument has bytes of the input. Its results are
+// those of callLibrary.
 func (w *walk) callMsgpack(fn *types.Func, args tuple, e *ast.CallExpr) (result value, known bool) {
 	l := libraryOf(fn.Pkg())
 	s := &stream{input: streamOf(args[0]).input, format: command.MessagePack, dialect: w.dialectOf(l)}
@@ -164,12 +172,12 @@ func (w *walk) callMsgpack(fn *types.Func, args tuple, e *ast.CallExpr) (result 
 		w.decode(s, args[1], w.argumentType(e, 1))
 		return nil, true
 	case decodingName.MatchString(name) || strings.HasPrefix(name, "Reset"):
-		w.addForeign(fn.Pkg().Name() + "." + name)
+		w.noteUnknownDecoder(fn.Pkg().Name() + "." + name)
 	}
 	return nil, false
 }
 
-// callMsgpackDecoder handles a method of a decoder other than Decode.
+// callMsgpackDecoder models a method of a decoder other than Decode: an option, or a read that no form can describe.
 func (w *walk) callMsgpackDecoder(s *stream, method string, e *ast.CallExpr) value {
 	switch {
 	case method == "UseJSONTag" && slices.ContainsFunc(e.Args, w.mayBeTrue):
@@ -177,7 +185,7 @@ func (w *walk) callMsgpackDecoder(s *stream, method string, e *ast.CallExpr) val
 	case method == "SetCustomStructTag":
 		s.dialect.tags = "msgpack " + w.joinConstants(e.Args)
 	case strings.HasPrefix(method, "Decode") || method == "Query" || method == "Skip":
-		w.addForeign("msgpack." + method)
+		w.noteUnknownDecoder("msgpack." + method)
 		w.escape(s)
 	}
 

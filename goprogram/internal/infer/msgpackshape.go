@@ -11,6 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
+// These methods of shapeBuilder (shape.go) describe values in MessagePack. They repeat each library's rules for the
+// keys and the order of a struct's fields, so that the program can decode a generated command.
+
 // ownDecoders has the methods with which a type decodes itself, in the order in which a library looks for them.
 var ownDecoders = map[library][]string{
 	oldCodec:     {"UnmarshalBinary"},
@@ -26,7 +29,7 @@ func (l library) ownDecoder(t types.Type) *types.Func {
 		case fn == nil:
 		case name == "CodecDecodeSelf" && isFromCodecgen(fn): // it follows the structure
 			return nil
-		case name == "UnmarshalBinary" && l == newCodec && gotypes.Hook(t, "MarshalBinary") == nil:
+		case name == "UnmarshalBinary" && l == newCodec && gotypes.Hook(t, "MarshalBinary") == nil: // it needs both
 		default:
 			return fn
 		}
@@ -47,8 +50,9 @@ func isRawMsgpack(t types.Type) bool {
 	return isRaw && libraryOf(named.Obj().Pkg()) != noLibrary
 }
 
-// msgpackSpecial is special for MessagePack.
-func (b builder) msgpackSpecial(t types.Type, p *place) (_ *command.Shape, isSpecial bool) {
+// msgpackCustomShape is customShape for MessagePack: it handles times, empty interfaces, raw messages, and the types
+// that decode themselves.
+func (b shapeBuilder) msgpackCustomShape(t types.Type, p *inputPath) (_ *command.Shape, isSpecial bool) {
 	if kind := wellKnown(t); kind != "" {
 		return &command.Shape{Kind: kind, Binary: kind == command.Time && b.dialect.binaryTime}, true
 	}
@@ -60,7 +64,7 @@ func (b builder) msgpackSpecial(t types.Type, p *place) (_ *command.Shape, isSpe
 	if isRawMsgpack(t) {
 		undecoded := &command.Shape{Kind: command.Encoded, Format: command.MessagePack,
 			Carrier: command.RawMessagePack, Fields: []command.Field{{Shape: anything}}}
-		return cmp.Or(b.encoded(p, command.RawMessagePack), undecoded), true
+		return cmp.Or(b.encodedShape(p, command.RawMessagePack), undecoded), true
 	}
 
 	isByteArray := arrayLength(t) > 0 && isByte(elemOf(t))
@@ -68,29 +72,30 @@ func (b builder) msgpackSpecial(t types.Type, p *place) (_ *command.Shape, isSpe
 	case own == nil, own.Name() == "UnmarshalBinary" && isByteArray: // a UUID or a hash takes its bytes as they are
 		return nil, false
 	case own.Name() == "UnmarshalText":
-		return b.parsed(t, p, own), true
+		return b.textShape(t, p, own), true
 	}
 	return nil, true // its bytes are unknown, and a field may be absent
 }
 
-// msgpackFields returns the fields of the struct at p that the case reads.
-func (b builder) msgpackFields(s *types.Struct, p *place) (fields []command.Field) {
+// msgpackFields returns the fields of the struct at p that this kind of command reads.
+func (b shapeBuilder) msgpackFields(s *types.Struct, p *inputPath) (fields []command.Field) {
 	for i, m := range b.dialect.members(s, nil) {
+		// A field of an embedded struct escapes or is absent if any struct on the way to it does or is.
 		inner, at, isAbsent := b, p, m.hidden
 		for _, f := range m.path {
 			at = at.field(f)
-			inner.whole = inner.whole || b.facts.whole[at]
+			inner.readsAll = inner.readsAll || b.facts.escaped[at]
 			isAbsent = isAbsent || b.bindings[at].absent
 		}
 		for _, embedded := range m.path[:len(m.path)-1] {
 			isAbsent = isAbsent || !inner.descend(pointee(embedded.Type()))
 		}
-		if isAbsent || !inner.whole && !b.facts.touched[at] {
+		if isAbsent || !inner.readsAll && !b.facts.accessed[at] {
 			continue
 		}
 
 		f := m.field()
-		if shape := nilable(inner.valueAs(f.Type(), at, f), m.omitsEmpty); shape != nil {
+		if shape := nilable(inner.shapeOf(f.Type(), at, f), m.omitsEmpty); shape != nil {
 			fields = append(fields, command.Field{Name: f.Name(), Wire: m.key, Number: i + 1, Shape: shape})
 		}
 	}
@@ -99,6 +104,7 @@ func (b builder) msgpackFields(s *types.Struct, p *place) (fields []command.Fiel
 
 // member is a field in the encoding of a struct.
 type member struct {
+	// key is the field's name in the encoding.
 	key string
 	// path leads to the field through embedded structs.
 	path []*types.Var
@@ -110,7 +116,8 @@ type member struct {
 
 func (m member) field() *types.Var { return m.path[len(m.path)-1] }
 
-// members returns the fields of s in the order that they have if s is encoded as an array. path leads to s.
+// members returns the fields of s in the order that they have if s is encoded as an array. path has the embedded fields
+// that lead to s.
 func (d dialect) members(s *types.Struct, path []*types.Var) (list []member) {
 	for i := range s.NumFields() {
 		f, tag := s.Field(i), d.tag(reflect.StructTag(s.Tag(i)))
@@ -120,6 +127,9 @@ func (d dialect) members(s *types.Struct, path []*types.Var) (list []member) {
 
 		m := member{key: cmp.Or(tag[0], f.Name()), path: append(slices.Clip(path), f), hidden: !f.Exported(),
 			omitsEmpty: slices.Contains(tag[1:], "omitempty")}
+
+		// Package codec always inlines the fields. The other libraries do so if no key is taken, or if the tag says
+		// inline.
 		added := []member{m}
 		if d.mayInline(f, tag) {
 			inner := d.members(pointee(f.Type()).Underlying().(*types.Struct), m.path)
@@ -143,7 +153,7 @@ func indexOfKey(list []member, key string) int {
 	return slices.IndexFunc(list, func(m member) bool { return m.key == key && !m.hidden })
 }
 
-// addMember appends m to list. Of two members with one key, each library prefers another.
+// addMember appends m to list. If two members have one key, the libraries differ in which of them gets it.
 func (d dialect) addMember(list []member, m member) []member {
 	switch i := indexOfKey(list, m.key); {
 	case i < 0:

@@ -12,6 +12,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
+// A command often has an untyped JSON payload: a field of the type any or map[string]any. Its declaration does not say
+// which JSON the program expects, but its uses do: type assertions, lookups of constant keys, and a json.Marshal whose
+// result is decoded again. This file records those uses during a walk, and payloadshape.go turns them into shapes.
+
 // isAny reports whether t, which may be nil, is an empty interface.
 func isAny(t types.Type) bool {
 	if t == nil {
@@ -32,7 +36,7 @@ func mapElem(t types.Type) types.Type {
 // isUntyped reports whether the declaration of t leaves open which JSON the program expects.
 func isUntyped(t types.Type) bool { return isAny(t) || isAny(elemOf(t)) || mapElem(t) != nil }
 
-// isJSONType reports whether JSON may decode into an interface as a value of t.
+// isJSONType reports whether t is one of the types that a JSON decoder puts into an empty interface.
 func isJSONType(t types.Type) bool {
 	switch t := types.Unalias(t).(type) {
 	case *types.Basic:
@@ -43,63 +47,65 @@ func isJSONType(t types.Type) bool {
 	return gotypes.QualifiedName(t) == "encoding/json.Number"
 }
 
-func (p *place) isJSON() bool {
+// isJSON reports whether p is part of a value that is decoded from JSON.
+func (p *inputPath) isJSON() bool {
 	root := p.decodedRoot()
 	return root != nil && root.decoding.format == command.JSON
 }
 
-func (p *place) isJSONAny() bool    { return isAny(pointee(p.typ)) && p.isJSON() }
-func (p *place) isJSONObject() bool { return mapElem(pointee(p.typ)) != nil && p.isJSON() }
+func (p *inputPath) isJSONAny() bool    { return isAny(pointee(p.typ)) && p.isJSON() }
+func (p *inputPath) isJSONObject() bool { return mapElem(pointee(p.typ)) != nil && p.isJSON() }
 
-// member returns the place of the value with a constant key in the map at p.
-func (p *place) member(key string) *place { return p.child("="+key, mapElem(pointee(p.typ))) }
+// member returns the path of the value with a constant key in the map at p.
+func (p *inputPath) member(key string) *inputPath { return p.child("="+key, mapElem(pointee(p.typ))) }
 
-// anyMember returns the place that stands for its other values, as in mapShape. No form is split by those.
-func (p *place) anyMember() *place {
+// anyMember returns the path that stands for all other values of the map at p, which mapShape uses too. It has a
+// kindScope of its own, so no form is split by those values.
+func (p *inputPath) anyMember() *inputPath {
 	c := p.child("value", mapElem(pointee(p.typ)))
-	c.element = c
+	c.kindScope = c
 	return c
 }
 
-// reencoded returns the place of the bytes that json.Marshal returns for the value at p.
-func (p *place) reencoded() *place {
+// reencoded returns the path of the bytes that json.Marshal returns for the value at p.
+func (p *inputPath) reencoded() *inputPath {
 	c := p.child("encoded", types.NewSlice(types.Typ[types.Byte]))
 	c.isView = true
 	return c
 }
 
-// untypedJSON returns the place of v, or nil unless that is a JSON value of the input without a declared structure.
-func untypedJSON(v value) *place {
+// untypedJSON returns the path of v, or nil unless v is a JSON value of the input without a declared structure.
+func untypedJSON(v value) *inputPath {
 	if in, ok := contents(v).(input); ok && in.at.isJSON() && isUntyped(pointee(in.at.typ)) {
 		return in.at
 	}
 	return nil
 }
 
-// reencode handles json.Marshal of the value at p.
-func (w *walk) reencode(p *place) *place {
-	w.touch(p)
+// reencode models json.Marshal of the value at p, and returns the path of the result.
+func (w *walk) reencode(p *inputPath) *inputPath {
+	w.markAccessed(p)
 	return p.reencoded()
 }
 
-// view returns the place of the result of an assertion that the JSON value at p has the type t.
-func (w *walk) view(p *place, t types.Type) *place {
+// view records an assertion that the JSON value at p has the type t, and returns the path of its result.
+func (w *walk) view(p *inputPath, t types.Type) *inputPath {
 	name := strings.ReplaceAll(types.Unalias(t).String(), "interface{}", "any")
 	c := p.child("("+name+")", t)
 	c.isView = true
-	c.markShaped()
-	w.touch(c)
+	c.markNeedsShape()
+	w.markAccessed(c)
 	w.facts.asserted[p] = ordered.Add(w.facts.asserted[p], c)
 	return c
 }
 
-// member handles e, which looks up a constant key in the JSON object at p.
-func (w *walk) member(p *place, key string, e *ast.IndexExpr) value {
+// member evaluates e, which looks up a constant key in the JSON object at p.
+func (w *walk) member(p *inputPath, key string, e *ast.IndexExpr) value {
 	at := p.member(key)
-	p.markShaped()
-	w.touch(at)
+	p.markNeedsShape()
+	w.markAccessed(at)
 	w.keys[p] = ordered.Add(w.keys[p], key)
-	w.looked[at] = w.looked[at] || w.hasOK(e)
+	w.presenceTested[at] = w.presenceTested[at] || w.hasOK(e)
 	return input{at: at}
 }
 
@@ -109,15 +115,16 @@ func (p *Program) hasOK(e ast.Expr) bool {
 	return isPair
 }
 
-// convertedTo returns the result of a conversion of v to the type t. JSON has only float64 for a number in an
-// interface, so one that the program converts to an integer counts as such, in all kinds of command.
+// convertedTo returns the result of a conversion of v to the type t. A JSON number in an interface is always a float64.
+// If the program converts it to an integer, its path gets that type, in all kinds of command.
 func convertedTo(v value, t types.Type) value {
 	in, ok := v.(input)
 	if !ok || !in.at.isView || !gotypes.IsBasicWith(in.at.typ, types.IsFloat) {
 		return v
 	}
 
-	isListed := in.at.parent == in.at.element // and a form has no list of bytes
+	// The element of a list does not become a byte, since a form would take the list for a []byte.
+	isListed := in.at.parent == in.at.kindScope
 	if gotypes.IsBasicWith(t, types.IsInteger) && !(isByte(t) && isListed) {
 		in.at.typ = t
 	}
@@ -131,6 +138,7 @@ type keyAssertion struct {
 	typ  types.Type
 }
 
+// findKeyAssertions collects the keyAssertions of the whole program, apart from its tests.
 func (p *Program) findKeyAssertions() {
 	for e := range gosource.Nodes[*ast.TypeAssertExpr](p.Files...) {
 		index, ok := ast.Unparen(e.X).(*ast.IndexExpr)
@@ -144,10 +152,11 @@ func (p *Program) findKeyAssertions() {
 	}
 }
 
-// mayKeep reports whether the value at p reaches code that the walk does not follow, such as a store into the state.
-func (f *facts) mayKeep(p *place) bool {
+// mayEscape reports whether the value at p may reach code that the walk does not follow, such as a store into the
+// state. It may do so as a part of a larger decoded value, or marshaled again.
+func (f *facts) mayEscape(p *inputPath) bool {
 	for ; p != nil; p = p.parent {
-		if f.whole[p] || f.whole[p.children["encoded"]] {
+		if f.escaped[p] || f.escaped[p.children["encoded"]] {
 			return true
 		}
 		if p.decoding != nil {
@@ -160,22 +169,24 @@ func (f *facts) mayKeep(p *place) bool {
 // assertsMoreThan reports whether f has the result of a type assertion that other lacks.
 func (f *facts) assertsMoreThan(other *facts) bool {
 	for p, views := range f.asserted {
-		if slices.ContainsFunc(views, func(view *place) bool { return !slices.Contains(other.asserted[p], view) }) {
+		if slices.ContainsFunc(views, func(view *inputPath) bool { return !slices.Contains(other.asserted[p], view) }) {
 			return true
 		}
 	}
 	return false
 }
 
-// keepsGuess returns command.Form.KeepsGuess.
+// keepsGuess reports whether the program may store a payload whose type is only inferred from its uses. It becomes
+// command.Form.KeepsGuess.
 func (f *facts) keepsGuess() bool {
 	guessed := f.guessedPlaces()
-	if slices.ContainsFunc(guessed, f.mayKeep) {
+	if slices.ContainsFunc(guessed, f.mayEscape) {
 		return true
 	}
 
-	// The program has checked the type of any other part that it keeps.
-	for kept := range f.whole {
+	// A part of a payload that escapes counts only if it can hold an interface. The program has checked the type of any
+	// other part.
+	for kept := range f.escaped {
 		for p := kept; p != nil; p = p.parent {
 			if slices.Contains(guessed, p) && holdsAny(kept.typ, map[types.Type]bool{}) {
 				return true
@@ -186,8 +197,8 @@ func (f *facts) keepsGuess() bool {
 }
 
 // guessedPlaces returns, in any order, the JSON values whose types are inferred from their uses. A string is no guess:
-// every interface gets one by default.
-func (f *facts) guessedPlaces() (guessed []*place) {
+// a form gives every empty interface a string by default.
+func (f *facts) guessedPlaces() (guessed []*inputPath) {
 	for p, views := range f.asserted {
 		if len(views) > 1 || !isBytes(views[0].typ) {
 			guessed = append(guessed, p)

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
-// Source is the user's part of a program, type-checked.
+// Source is the input of the inference: the user's type-checked code, and what the build knows about it.
 type Source struct {
 	*gosource.Code
 	// Constructor creates the state. It may fill tables of handlers. It is nil for the zero value.
@@ -24,33 +24,36 @@ type Source struct {
 	IsJSONValue func(types.Type) bool
 }
 
-// Program holds what all walks through one Source share.
+// Program holds what all walks through one Source share. A walk is one abstract interpretation of a method.
 type Program struct {
 	Source
 	// globals has the package variables, as they are after initialization.
 	globals *frame
-	// tables has the maps and lists of handlers. They are known by their types, since most are fields of the state.
-	tables map[string][]entry
+	// tables has the entries of the maps and lists of handlers. A table is identified by the text of its type, since
+	// most are fields of the state, which a walk does not follow.
+	tables map[string][]tableEntry
 	// registered has the types that gob accepts in an interface.
 	registered []registration
-	// compared has the constants that a field is compared with anywhere, such as after it was stored.
-	compared map[*types.Var]*comparison
-	// keyAssertions has the assertions such as m["k"].(T) anywhere, and followed those that a walk has applied to the
-	// input. The others may concern an object that a command has stored.
+	// fieldComparisons has the constants that each field is compared with anywhere, such as after it was stored.
+	fieldComparisons map[*types.Var]*comparison
+	// keyAssertions has the assertions such as m["k"].(T) anywhere in the program.
 	keyAssertions []keyAssertion
-	followed      map[*ast.TypeAssertExpr]bool
-	// conversions has the fields that become enumerations.
+	// followedAssertions has the assertions that a walk has applied to the input. Any other of the keyAssertions may
+	// concern an object that a command has stored.
+	followedAssertions map[*ast.TypeAssertExpr]bool
+	// conversions has the fields that are converted to enumerations.
 	conversions Conversions
-	// handle has the options that the program sets on a codec.MsgpackHandle.
-	handle dialect
+	// handleOptions has the options that the program sets on a codec.MsgpackHandle.
+	handleOptions dialect
 }
 
-// entry is an element of a table.
-type entry struct {
+// tableEntry is a handler in a table, with the constant that selects it.
+type tableEntry struct {
 	key   constant
 	value value
 }
 
+// registration is a type that is registered with gob, and its name in the encoding.
 type registration struct {
 	name string
 	typ  types.Type
@@ -58,15 +61,17 @@ type registration struct {
 
 // New reads the declarations of a program, and walks through its initialization.
 func New(s Source) *Program {
-	p := &Program{Source: s, globals: newFrame(nil), tables: map[string][]entry{},
-		compared: map[*types.Var]*comparison{}, conversions: FindConversions(s.Code),
-		followed: map[*ast.TypeAssertExpr]bool{}}
+	p := &Program{Source: s, globals: newFrame(nil), tables: map[string][]tableEntry{},
+		fieldComparisons: map[*types.Var]*comparison{}, conversions: FindConversions(s.Code),
+		followedAssertions: map[*ast.TypeAssertExpr]bool{}}
 	p.findComparisons()
 	p.findKeyAssertions()
 	p.findHandleOptions()
 
+	// The package variables, the init functions and the constructor fill the tables, and register types with gob.
 	w := p.newWalk(nil)
-	w.initializing, w.frame = true, p.globals
+	w.initializing = true
+	w.frame = p.globals
 	for _, decl := range s.Decls() {
 		if group, ok := decl.(*ast.GenDecl); ok {
 			w.declaration(group)
@@ -75,7 +80,7 @@ func New(s Source) *Program {
 
 	run := func(fn *types.Func) {
 		w.steps = 0
-		w.invoke(&function{declared: fn}, nil)
+		w.invoke(&funcValue{declared: fn}, nil)
 	}
 	for _, n := range s.Initializers() {
 		if init, ok := n.(*ast.FuncDecl); ok {
@@ -88,8 +93,8 @@ func New(s Source) *Program {
 	return p
 }
 
-// findComparisons adds the constants that the program compares fields with. Those of tests are expected results,
-// and say nothing of the commands that the program takes.
+// findComparisons fills p.fieldComparisons. It skips tests, whose constants are expected results, and say nothing about
+// the commands that the program takes.
 func (p *Program) findComparisons() {
 	add := func(field, operand ast.Expr, dispatches bool) {
 		selector, isSelector := ast.Unparen(field).(*ast.SelectorExpr)
@@ -98,7 +103,7 @@ func (p *Program) findComparisons() {
 			return
 		}
 		if v, ok := p.Info.Uses[selector.Sel].(*types.Var); ok && v.IsField() {
-			p.compared[v] = p.compared[v].with(c, dispatches)
+			p.fieldComparisons[v] = p.fieldComparisons[v].with(c, dispatches)
 		}
 	}
 
@@ -140,39 +145,43 @@ func (p *Program) Method(fn *types.Func, params []*types.Var) *command.Method {
 	return m
 }
 
-// whyUnknown returns command.Method.Unknown for one case. A method with forms may read single bytes for their kinds.
+// whyUnknown returns why the type of this kind of command was not found, or "", for command.Method.Unknown. A method
+// that has forms may read single bytes, since those select the kind.
 func (c *kindCase) whyUnknown(hasForms bool) string {
-	// A walk in which a kind is not bound yet loses types that later walks find.
-	isLost := func(p *place) bool { return !p.isDecoded() }
+	// A walk in which the kind is not bound yet may miss a type that a later walk finds. The paths are shared, so
+	// isDecoded sees the results of all walks.
+	isLost := func(p *inputPath) bool { return !p.isDecoded() }
 	switch {
-	case c.facts.foreign != "":
-		return "it decodes them with " + c.facts.foreign
-	case slices.ContainsFunc(c.facts.untyped, isLost):
+	case c.facts.unknownDecoder != "":
+		return "it decodes them with " + c.facts.unknownDecoder
+	case slices.ContainsFunc(c.facts.untypedDecodes, isLost):
 		return "the variable that it decodes them into could have any type"
-	case c.facts.keyed:
+	case c.facts.readsMapByKey:
 		return "it decodes them into a map"
-	case c.facts.parsed && !hasForms:
+	case c.facts.parsesBytes && !hasForms:
 		return "it takes their bytes apart itself"
 	}
 	return ""
 }
 
-// Directive names a type of command that a walk cannot find.
+// Directive is a comment //lockstep:command, by which the user names a type of command that a walk cannot find.
 type Directive struct {
 	Format command.Format
 	Type   types.Type
 	// Package has the directive in its source.
 	Package *types.Package
-	// Kind, unless it is nil, is the byte before the encoding, and KindName its spelling.
-	Kind     *byte
+	// Kind, unless it is nil, is the byte before the encoding.
+	Kind *byte
+	// KindName is the spelling of Kind in the directive.
 	KindName string
 }
 
-// Carries reports whether the format of a directive has a value of its type, other than an empty one.
+// Carries reports whether the format of a directive can encode its type. A struct of which no field can be encoded does
+// not count, except in protobuf, where a message without fields still has private ones.
 func (p *Program) Carries(d Directive) bool {
-	b := builder{analysis: &analysis{Program: p}, kindCase: &kindCase{facts: newFacts()}, format: d.Format, whole: true,
-		dialect: p.directedDialect(d), room: new(maxShapes)}
-	shape := b.value(&place{typ: d.Type})
+	b := shapeBuilder{analysis: &analysis{Program: p}, kindCase: &kindCase{facts: newFacts()}, format: d.Format,
+		readsAll: true, dialect: p.directiveDialect(d), budget: new(maxShapes)}
+	shape := b.shapeAt(&inputPath{typ: d.Type})
 	fields, isStruct := d.Type.Underlying().(*types.Struct)
 	isEmptied := isStruct && fields.NumFields() > 0 && shape != nil && shape.Kind == command.Struct && shape.Fields == nil
 	return shape != nil && (!isEmptied || d.Format == command.Protobuf)
@@ -182,7 +191,7 @@ func (p *Program) Carries(d Directive) bool {
 // is a byte slice, or else the last string. It returns nil if there is neither.
 func (p *Program) Directed(fn *types.Func, params []*types.Var, directives []Directive) *command.Method {
 	a := p.newAnalysis(fn, params)
-	var data *place
+	var data *inputPath
 	for _, param := range a.params {
 		if isByteSlice(param.typ) || isBytes(param.typ) && (data == nil || !isByteSlice(data.typ)) {
 			data = param
@@ -192,19 +201,20 @@ func (p *Program) Directed(fn *types.Func, params []*types.Var, directives []Dir
 		return nil
 	}
 
+	// No walk shows which fields are read, so each command counts as escaped.
 	var cases []*kindCase
 	for _, d := range directives {
 		c := &kindCase{facts: newFacts(), bindings: bindings{}, names: []string{typeName(d.Type)}}
-		how := decoding{format: d.Format, dialect: p.directedDialect(d)}
+		how := decoding{format: d.Format, dialect: p.directiveDialect(d)}
 		if d.Kind != nil {
 			how.offset = 1
-			c.bindings[data.prefix(header{width: 1})] = binding{constant: integerConstant(int64(*d.Kind), d.KindName)}
+			c.bindings[data.headerField(header{width: 1})] = binding{constant: integerConstant(int64(*d.Kind), d.KindName)}
 			c.names = []string{d.KindName}
 		}
 
 		decoded := data.decodedAs(d.Type, how)
 		c.facts.addDecoded(decoded)
-		c.facts.use(decoded)
+		c.facts.markEscaped(decoded)
 		cases = append(cases, c)
 	}
 	return &command.Method{Forms: a.forms(cases)}

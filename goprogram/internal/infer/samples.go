@@ -13,6 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// A random string hardly ever gets past a parser such as net.SplitHostPort. This file has valid texts for the parsers
+// of the standard library, which a generator tries for the strings that reach them.
+
 // A program may contact the addresses that it parses. So all hosts are loopback or reserved for documentation, and a
 // resolver gets only literal loopback addresses.
 var (
@@ -30,9 +33,11 @@ var (
 // parsers lists valid texts for the parsers of the standard library. The decoders of commands are in decoder.go.
 // Some texts are not in their canonical form, since code may normalize them or not.
 var parsers = []struct {
-	// owners lists packages or receivers, and names their functions, without the prefix Must.
-	owners, names string
-	// text is the position of the parsed argument.
+	// owners lists packages or receivers, separated by spaces.
+	owners string
+	// names lists their functions in the same way, without the prefix Must.
+	names string
+	// text is the index of the parsed argument.
 	text    int
 	samples []string
 }{
@@ -128,7 +133,7 @@ func samplesFor(fullName string, args tuple) (position int, texts []string) {
 	return 0, nil
 }
 
-// noteParser notes samples for the part of the input that a call of a library's function parses.
+// noteParser records samples for the part of the input that a call of a library's function parses.
 func (w *walk) noteParser(fullName string, args tuple) {
 	if !slices.ContainsFunc(args, func(v value) bool { return streamOf(v) != nil }) {
 		return

@@ -10,64 +10,78 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
-// A form has about maxShapes shapes at most, and a recursive type occurs maxNesting times within itself.
-const maxShapes, maxNesting = 2000, 2
+const (
+	// maxShapes is roughly the largest number of shapes in one form.
+	maxShapes = 2000
+	// maxNesting limits how many levels of a recursive type a form has.
+	maxNesting = 2
+)
 
-// builder derives the shapes of one case. Its methods return nil for a type that a format cannot carry.
-type builder struct {
+// shapeBuilder derives the shapes of one kind of command, from Go types and from the facts of its walk. A shape
+// (command.Shape) tells a generator how a value is encoded, and which of its parts are fixed.
+//
+// Its methods return nil for a type that the format cannot carry. They take the builder by value, so a change of its
+// fields holds only for the values within the current one.
+type shapeBuilder struct {
 	*analysis
 	*kindCase
-	format  command.Format
+	// format is the encoding around the current value, or "" outside of any.
+	format command.Format
+	// dialect is set if that format is MessagePack.
 	dialect dialect
-	// whole is set within a value of which every field may be read.
-	whole bool
+	// readsAll is set within a value of which every field may be read.
+	readsAll bool
 	// isMixed is set within a list whose elements have several kinds, and so must have one type on the wire.
 	isMixed bool
 	// outer has the named types around the current one.
 	outer []types.Type
-	room  *int
+	// budget counts down from maxShapes. All copies of the builder share it.
+	budget *int
 }
 
-// argument returns the shape of a parameter, or of a part of one that is not within an encoding.
-func (b builder) argument(p *place) *command.Shape { return b.argumentAs(p.typ, p) }
+// argumentShape returns the shape of a parameter, or of a part of one that is not within an encoding.
+func (b shapeBuilder) argumentShape(p *inputPath) *command.Shape { return b.argumentShapeOf(p.typ, p) }
 
-func (b builder) argumentAs(t types.Type, p *place) *command.Shape {
-	if !p.shaped || b.IsJSONValue(t) {
+// argumentShapeOf is like argumentShape, for the type t. A part that holds no command keeps its declared type.
+func (b shapeBuilder) argumentShapeOf(t types.Type, p *inputPath) *command.Shape {
+	if !p.needsShape || b.IsJSONValue(t) {
 		return &command.Shape{Kind: command.Declared}
 	}
 	if isBytes(t) || gotypes.IsBasicWith(t, types.IsInteger) {
-		return b.scalar(t, p, nil)
+		return b.scalarShape(t, p, nil)
 	}
 
 	switch u := t.Underlying().(type) {
 	case *types.Pointer:
-		return &command.Shape{Kind: command.Pointer, Required: true, Elem: b.argumentAs(u.Elem(), p)}
+		return &command.Shape{Kind: command.Pointer, Required: true, Elem: b.argumentShapeOf(u.Elem(), p)}
 	case *types.Struct:
 		s := &command.Shape{Kind: command.Struct, Name: typeName(t)}
 		for _, f := range gotypes.SentFields(u) {
 			s.Fields = append(s.Fields,
-				command.Field{Name: f.Name(), Wire: codec.SnakeCase(f.Name()), Shape: b.argument(p.field(f))})
+				command.Field{Name: f.Name(), Wire: codec.SnakeCase(f.Name()), Shape: b.argumentShape(p.field(f))})
 		}
 		return s
 	}
 
 	item := p.elem(elemOf(t))
-	return &command.Shape{Kind: command.List, Elem: b.element(item, builder.argument)}
+	return &command.Shape{Kind: command.List, Elem: b.elementShape(item, shapeBuilder.argumentShape)}
 }
 
-// element returns the shape of a list's elements, which may be commands of several kinds.
-func (b builder) element(p *place, shape func(builder, *place) *command.Shape) *command.Shape {
+// elementShape returns the shape of a list's elements at p. They may be commands of several kinds, as in a batch, so it
+// splits them, and calls shape for each kind.
+func (b shapeBuilder) elementShape(p *inputPath, shape func(shapeBuilder, *inputPath) *command.Shape) *command.Shape {
 	start := &kindCase{bindings: b.bindings, facts: b.facts}
 	cases := slices.DeleteFunc(b.split(start, p), func(c *kindCase) bool { return c.other })
 	if len(cases) == 0 || cases[0] == start {
 		return shape(b, p)
 	}
 
-	// On the wire, all elements have one type.
+	// On the wire, all elements have one type, so each kind keeps all fields.
 	either := &command.Shape{Kind: command.Either}
 	b.isMixed = true
 	for _, c := range cases {
-		b.kindCase, b.whole = c, true
+		b.kindCase = c
+		b.readsAll = true
 		if s := shape(b, p); s != nil {
 			either.Fields = append(either.Fields, command.Field{Name: strings.Join(c.names, "_"), Shape: s})
 		}
@@ -78,32 +92,32 @@ func (b builder) element(p *place, shape func(builder, *place) *command.Shape) *
 	return either
 }
 
-// value returns the shape of a decoded value.
-func (b builder) value(p *place) *command.Shape { return b.valueAs(p.typ, p, nil) }
+// shapeAt returns the shape of the decoded value at p.
+func (b shapeBuilder) shapeAt(p *inputPath) *command.Shape { return b.shapeOf(p.typ, p, nil) }
 
-// valueAs returns the shape for the type t at p. field is the struct's field that has it, or nil.
-func (b builder) valueAs(t types.Type, p *place, field *types.Var) *command.Shape {
+// shapeOf returns the shape for the type t at p. field is the struct's field that has it, or nil.
+func (b shapeBuilder) shapeOf(t types.Type, p *inputPath, field *types.Var) *command.Shape {
 	t = types.Unalias(t)
-	b.whole = b.whole || b.facts.whole[p]
-	*b.room--
+	b.readsAll = b.readsAll || b.facts.escaped[p]
+	*b.budget--
 
 	if !b.descend(t) {
 		return nil
 	}
-	if s, isSpecial := b.special(t, p); isSpecial {
+	if s, isSpecial := b.customShape(t, p); isSpecial {
 		return s
 	}
-	if b.format == command.JSON && p.shaped && isUntyped(t) {
-		return b.payload(t, p)
+	if b.format == command.JSON && p.needsShape && isUntyped(t) {
+		return b.untypedShape(t, p)
 	}
-	return b.structure(t, p, field)
+	return b.structuralShape(t, p, field)
 }
 
-// structure is like valueAs, but follows only the declaration of t.
-func (b builder) structure(t types.Type, p *place, field *types.Var) *command.Shape {
+// structuralShape is like shapeOf, but follows only the declaration of t.
+func (b shapeBuilder) structuralShape(t types.Type, p *inputPath, field *types.Var) *command.Shape {
 	switch u := t.Underlying().(type) {
 	case *types.Pointer:
-		return b.pointer(b.valueAs(pointee(t), p, field), p)
+		return b.pointerShape(b.shapeOf(pointee(t), p, field), p)
 	case *types.Map:
 		return b.mapShape(u, p)
 	case *types.Struct:
@@ -112,52 +126,56 @@ func (b builder) structure(t types.Type, p *place, field *types.Var) *command.Sh
 		return b.interfaceShape(t, p)
 	}
 	if elem := elemOf(t); elem != nil && !isByte(elem) {
-		return b.list(t, p.elem(elem))
+		return b.listShape(t, p.elem(elem))
 	}
-	return b.scalar(t, p, field)
+	return b.scalarShape(t, p, field)
 }
 
 // descend adds t to the types around the current one. It reports false where a recursive or large type is cut off.
-func (b *builder) descend(t types.Type) bool {
+// Recursion ends when half of the budget is spent, which leaves the rest for other types.
+func (b *shapeBuilder) descend(t types.Type) bool {
 	if _, isNamed := t.(*types.Named); !isNamed {
 		return true
 	}
 
 	same := func(outer types.Type) bool { return types.Identical(outer, t) }
 	nesting := len(b.outer) - len(slices.DeleteFunc(slices.Clone(b.outer), same))
-	if nesting >= maxNesting || nesting > 0 && *b.room < maxShapes/2 || *b.room < 0 {
+	if nesting >= maxNesting || nesting > 0 && *b.budget < maxShapes/2 || *b.budget < 0 {
 		return false
 	}
 	b.outer = append(slices.Clip(b.outer), t)
 	return true
 }
 
-func (b builder) pointer(elem *command.Shape, p *place) *command.Shape {
+// pointerShape returns the shape of the pointer at p, whose target has the shape elem.
+func (b shapeBuilder) pointerShape(elem *command.Shape, p *inputPath) *command.Shape {
 	if elem == nil || elem.Kind == command.Pointer { // a payload may be optional itself
 		return elem
 	}
 
-	// A kind needs its selector, and the struct that only it reads.
-	isPayload := len(b.kindCase.names) > 0 && elem.Kind == command.Struct && !b.whole && b.isOnlyPointer(p)
-	required := elem.Fixed != nil || elem.Kind == command.Encoded || b.bindings[p].present || b.fixesWithin(p)
+	// The pointer must not be nil if it leads to the value that selects the kind, or to an encoding. Nor must the only
+	// struct that this kind reads.
+	isPayload := len(b.kindCase.names) > 0 && elem.Kind == command.Struct && !b.readsAll && b.isOnlyPointer(p)
+	required := elem.Fixed != nil || elem.Kind == command.Encoded || b.bindings[p].present || b.bindsBelow(p)
 	return &command.Shape{Kind: command.Pointer, Elem: elem, Required: required || isPayload}
 }
 
-// isOnlyPointer reports whether p is the only pointer that is read in an envelope: a command whose kind is fixed.
-func (b builder) isOnlyPointer(p *place) bool {
-	if p.parent == nil || !b.fixesWithin(p.parent) {
+// isOnlyPointer reports whether p is the only pointer to a struct that is read in an envelope, which is a struct whose
+// kind is bound.
+func (b shapeBuilder) isOnlyPointer(p *inputPath) bool {
+	if p.parent == nil || !b.bindsBelow(p.parent) {
 		return false
 	}
 	for _, sibling := range p.parent.children {
-		if sibling != p && b.facts.touched[sibling] && pointsToStruct(sibling.typ) {
+		if sibling != p && b.facts.accessed[sibling] && pointsToStruct(sibling.typ) {
 			return false
 		}
 	}
 	return true
 }
 
-// fixesWithin reports whether the case binds a place below p to a constant.
-func (b builder) fixesWithin(p *place) bool {
+// bindsBelow reports whether this kind of command binds a path below p to a constant, or to a pointer that is present.
+func (b shapeBuilder) bindsBelow(p *inputPath) bool {
 	for bound, to := range b.bindings {
 		for above := bound.parent; above != nil && !to.other && !to.absent; above = above.parent {
 			if above == p {
@@ -168,8 +186,8 @@ func (b builder) fixesWithin(p *place) bool {
 	return false
 }
 
-func (b builder) list(t types.Type, item *place) *command.Shape {
-	s := &command.Shape{Kind: command.List, Len: arrayLength(t), Elem: b.element(item, builder.value)}
+func (b shapeBuilder) listShape(t types.Type, item *inputPath) *command.Shape {
+	s := &command.Shape{Kind: command.List, Len: arrayLength(t), Elem: b.elementShape(item, shapeBuilder.shapeAt)}
 	if s.Elem == nil || s.Len < 0 {
 		return nil
 	}
@@ -191,9 +209,10 @@ func arrayLength(t types.Type) int {
 	return int(array.Len())
 }
 
-func (b builder) mapShape(m *types.Map, p *place) *command.Shape {
-	b.whole = true
-	key, elem := b.value(p.child("key", m.Key())), b.value(p.child("value", m.Elem()))
+// mapShape returns the shape of a map. A walk does not follow its keys and values, so all their fields count as read.
+func (b shapeBuilder) mapShape(m *types.Map, p *inputPath) *command.Shape {
+	b.readsAll = true
+	key, elem := b.shapeAt(p.child("key", m.Key())), b.shapeAt(p.child("value", m.Elem()))
 	if key == nil || elem == nil {
 		return nil
 	}
@@ -204,8 +223,9 @@ func (b builder) mapShape(m *types.Map, p *place) *command.Shape {
 	return &command.Shape{Kind: command.Map, Elem: entry}
 }
 
-// interfaceShape returns the shape of an interface other than a oneof.
-func (b builder) interfaceShape(t types.Type, p *place) *command.Shape {
+// interfaceShape returns the shape of an interface other than a oneof. In JSON an empty interface gets a string, and in
+// gob an interface is a choice among the registered types.
+func (b shapeBuilder) interfaceShape(t types.Type, p *inputPath) *command.Shape {
 	methods := t.Underlying().(*types.Interface)
 	if b.format == command.JSON && methods.NumMethods() == 0 {
 		return &command.Shape{Kind: command.String}
@@ -214,13 +234,13 @@ func (b builder) interfaceShape(t types.Type, p *place) *command.Shape {
 		return nil
 	}
 
-	b.whole = true
+	b.readsAll = true
 	choice := &command.Shape{Kind: command.Choice}
 	for _, r := range b.registered {
 		if !types.Implements(r.typ, methods) {
 			continue
 		}
-		if s := b.caseShape(p.caseOf(r.typ), builder.value); s != nil {
+		if s := b.caseShape(p.caseOf(r.typ), shapeBuilder.shapeAt); s != nil {
 			choice.Fields = append(choice.Fields, command.Field{Name: typeName(r.typ), Wire: r.name, Shape: s})
 		}
 	}
@@ -245,8 +265,8 @@ var basicShapes = map[types.BasicKind]command.Shape{
 	types.Int64: {Kind: command.Int, Bits: 64}, types.Uint64: {Kind: command.Uint, Bits: 64},
 }
 
-// scalar returns the shape of a basic type, or of bytes.
-func (b builder) scalar(t types.Type, p *place, field *types.Var) *command.Shape {
+// scalarShape returns the shape of a basic type, or of bytes.
+func (b shapeBuilder) scalarShape(t types.Type, p *inputPath, field *types.Var) *command.Shape {
 	var s command.Shape
 	if basic, ok := t.Underlying().(*types.Basic); ok {
 		s = basicShapes[basic.Kind()]
@@ -257,9 +277,11 @@ func (b builder) scalar(t types.Type, p *place, field *types.Var) *command.Shape
 		return nil
 	}
 
-	if encoded := b.encoded(p, s.Kind); encoded != nil && isBytes(t) {
+	if encoded := b.encodedShape(p, s.Kind); encoded != nil && isBytes(t) {
 		return encoded
 	}
+
+	// A value that selects the kind is fixed. Any other gets hints for the generator.
 	s.Samples = b.facts.samples[p]
 	if to, isBound := b.bindings[p]; isBound && to.constant.value != nil && !to.other {
 		s.Fixed = &command.Constant{Name: to.constant.name, Value: to.constant.text()}
@@ -271,9 +293,10 @@ func (b builder) scalar(t types.Type, p *place, field *types.Var) *command.Shape
 	return &s
 }
 
-// usualValues returns the constants of an enumeration, or else those that the program compares a value with, and those
-// of the enumeration that it converts the value to.
-func (b builder) usualValues(t types.Type, p *place, field *types.Var) []constant {
+// usualValues returns the constants that a generator should prefer for the value at p. If t is an enumeration, those
+// are its constants. Otherwise they are the constants that the program compares the value with, and those of an
+// enumeration that it converts the value to.
+func (b shapeBuilder) usualValues(t types.Type, p *inputPath, field *types.Var) []constant {
 	if declared := enumeration(t); declared != nil {
 		return declared
 	}
@@ -282,7 +305,7 @@ func (b builder) usualValues(t types.Type, p *place, field *types.Var) []constan
 	if to := b.conversions[field]; to != nil {
 		converted = &comparison{constants: enumeration(to), dispatches: true}
 	}
-	for _, c := range []*comparison{b.facts.compared[p], b.compared[field], converted} {
+	for _, c := range []*comparison{b.facts.compared[p], b.fieldComparisons[field], converted} {
 		for i := 0; c != nil && i < len(c.constants); i++ {
 			if k := c.constants[i]; k.text() != "" && fits(k, t) {
 				all = all.with(k, c.dispatches)

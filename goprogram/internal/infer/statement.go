@@ -9,7 +9,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// block walks statements. Like statement, it reports whether the code after them is never reached.
+// These methods interpret statements for a walk (walk.go). A branch is skipped only if the walk's bindings exclude it,
+// and a loop's body is visited once. Their result ends is true if control never reaches the next statement.
+
+// block interprets a list of statements, up to the first that ends.
 func (w *walk) block(list []ast.Stmt) (ends bool) { return slices.ContainsFunc(list, w.statement) }
 
 func (w *walk) statement(s ast.Stmt) (ends bool) {
@@ -50,7 +53,7 @@ func (w *walk) statement(s ast.Stmt) (ends bool) {
 	return false
 }
 
-// visitParts walks all statements and reads all expressions directly within n.
+// visitParts interprets the statements directly within n, and lets the values of its expressions escape.
 func (w *walk) visitParts(n ast.Node) {
 	ast.Inspect(n, func(part ast.Node) bool {
 		switch part := part.(type) {
@@ -62,13 +65,14 @@ func (w *walk) visitParts(n ast.Node) {
 			}
 		case ast.Expr:
 			if part != n {
-				w.read(part)
+				w.evalAndEscape(part)
 			}
 		}
 		return part == n
 	})
 }
 
+// branch interprets break, continue, goto and fallthrough. A goto is not followed, and makes the walk incomplete.
 func (w *walk) branch(s *ast.BranchStmt) (ends bool) {
 	switch s.Tok {
 	case token.BREAK:
@@ -95,6 +99,8 @@ func (w *walk) ifStatement(s *ast.IfStmt) (ends bool) {
 	return w.statement(s.Else) && bodyEnds
 }
 
+// switchStatement interprets the clauses that may be chosen. The switch ends only if a clause must be chosen, each such
+// clause ends, and none has a break.
 func (w *walk) switchStatement(s *ast.SwitchStmt) (ends bool) {
 	w.statement(s.Init)
 	clauses := s.Body.List
@@ -116,7 +122,7 @@ func (w *walk) switchStatement(s *ast.SwitchStmt) (ends bool) {
 	return ends && w.frame.breaks == breaks
 }
 
-// possibleClauses reports for each clause whether it may be chosen, and whether one must be.
+// possibleClauses reports for each clause whether the bindings allow it to be chosen, and whether some clause must be.
 func (w *walk) possibleClauses(s *ast.SwitchStmt) (possible []bool, exhaustive bool) {
 	tag := w.eval(s.Tag)
 	w.escape(tag)
@@ -173,9 +179,9 @@ func (w *walk) rangeStatement(s *ast.RangeStmt) {
 	w.statement(s.Body)
 }
 
-// rangeOverTable walks through a loop once for each entry. A constructor often binds registered handlers to the new
-// state in this way, and puts the closures into a second table.
-func (w *walk) rangeOverTable(s *ast.RangeStmt, entries []entry) {
+// rangeOverTable interprets a loop once for each entry of a table. A constructor often binds registered handlers to the
+// new state in this way, and puts the closures into a second table.
+func (w *walk) rangeOverTable(s *ast.RangeStmt, entries []tableEntry) {
 	outer := w.frame
 	for _, e := range entries {
 		// Each closure captures the variables of its own iteration.
@@ -188,6 +194,7 @@ func (w *walk) rangeOverTable(s *ast.RangeStmt, entries []entry) {
 	w.frame = outer
 }
 
+// returnStatement adds the operands of a return to the frame.
 func (w *walk) returnStatement(s *ast.ReturnStmt) {
 	results := make(tuple, len(s.Results))
 
@@ -250,7 +257,7 @@ func (w *walk) assignment(s *ast.AssignStmt) {
 			w.define(target, values[i])
 		case s.Tok == token.ASSIGN:
 			w.store(target, values[i])
-		case isMask: // clearing flags leaves a kind as it is
+		case isMask: // a header whose flags are masked out still selects the kind
 			noteFlags(w.eval(target), mask, s.Tok == token.AND_ASSIGN)
 		default:
 			w.escape(values[i])
@@ -272,12 +279,13 @@ func (w *walk) define(target ast.Expr, v value) {
 	}
 }
 
-// store handles an assignment. A walk cannot tell whether it happens, or which earlier statements of a loop follow it,
-// so both the old and the new value escape.
+// store interprets an assignment of v. A walk cannot tell whether it happens, or which earlier statements of a loop
+// follow it, so both the old and the new value escape.
 func (w *walk) store(target ast.Expr, v value) {
+	// An assignment such as handlers[opPut] = f registers a handler.
 	if index, ok := ast.Unparen(target).(*ast.IndexExpr); ok && isTable(w.Info.TypeOf(index.X)) {
 		if key, ok := w.eval(index.Index).(constant); ok {
-			w.addEntry(w.Info.TypeOf(index.X), entry{key, v})
+			w.addEntry(w.Info.TypeOf(index.X), tableEntry{key, v})
 			return
 		}
 	}
@@ -292,15 +300,16 @@ func (w *walk) store(target ast.Expr, v value) {
 		variable, _ = pointer.(*cell)
 		w.escape(pointer)
 	default:
-		w.read(target)
-		if isKnown(v) {
-			variable = w.unknownPart(target)
+		w.evalAndEscape(target)
+		if isTracked(v) {
+			variable = w.untrackedCell(target)
 		}
 	}
 	if variable == nil {
 		return
 	}
 
+	// The assignment may not happen, so the variable cannot be taken for this constant.
 	if _, isConstant := v.(constant); isConstant {
 		v = nil
 	}
@@ -308,7 +317,8 @@ func (w *walk) store(target ast.Expr, v value) {
 	variable.value = v
 }
 
-// isTable reports whether t is a map or a list whose elements can handle a command.
+// isTable reports whether t may be a table of handlers: a map or a list whose elements are functions, interfaces with
+// methods, or structs with such a field.
 func isTable(t types.Type) bool {
 	if t == nil {
 		return false
@@ -332,24 +342,27 @@ func isTable(t types.Type) bool {
 
 func tableKey(t types.Type) string { return t.Underlying().String() }
 
-func (w *walk) addEntry(table types.Type, e entry) {
+// addEntry registers a handler for all tables of the given type. It replaces an entry with the same key.
+func (w *walk) addEntry(table types.Type, e tableEntry) {
 	// An unknown handler in the place of a known one mostly wraps it.
 	key := tableKey(table)
-	sameKey := func(old entry) bool { return old.key.equals(e.key) }
+	sameKey := func(old tableEntry) bool { return old.key.equals(e.key) }
 	if e.value == nil && slices.ContainsFunc(w.tables[key], sameKey) {
 		return
 	}
 	w.tables[key] = append(slices.DeleteFunc(w.tables[key], sameKey), e)
 
-	// The handlers of a table within the method may have captured an input.
+	// The handlers of a table within the method may have captured the input, so they escape. They may never be called,
+	// so their decoders do not count.
 	if !w.initializing {
-		defer func(was bool) { w.unreached = was }(w.unreached)
-		w.unreached = true
+		defer func(was bool) { w.speculative = was }(w.speculative)
+		w.speculative = true
 		w.escape(e.value)
 	}
 }
 
-// lookUp returns the element of a table that a binding selects, or nil.
+// lookUp returns the handler in a table that a binding of key selects, or nil. Without a binding, it records that key
+// is compared with each constant of the table.
 func (w *walk) lookUp(table types.Type, key value) (found value) {
 	w.escape(key)
 	for _, e := range w.tables[tableKey(table)] {

@@ -12,20 +12,22 @@ import (
 )
 
 // A type with UnmarshalJSON may take any JSON value, whatever its own structure. An enumeration mostly takes a string,
-// and an amount a number. The method's source shows which.
+// and an amount a number. This file reads the method's source to see which, and gives the type its shape.
 
-// takesOnlyValues reports whether the UnmarshalJSON of t, which JSON prefers to its UnmarshalText, takes no string.
-func (b builder) takesOnlyValues(t types.Type, p *place) bool {
-	s := b.unmarshaled(t, p)
+// takesNoString reports whether the UnmarshalJSON of t, which JSON prefers to its UnmarshalText, takes no string.
+func (b shapeBuilder) takesNoString(t types.Type, p *inputPath) bool {
+	s := b.unmarshalerShape(t, p)
 	return s.Kind != command.String && s.Kind != command.Either
 }
 
-// unmarshaled returns the shape of a type with UnmarshalJSON. Where the source leaves a doubt, it has both forms.
-func (b builder) unmarshaled(t types.Type, p *place) *command.Shape {
+// unmarshalerShape returns the shape of a type with UnmarshalJSON. Where the source leaves a doubt, the shape allows
+// both a string and another value.
+func (b shapeBuilder) unmarshalerShape(t types.Type, p *inputPath) *command.Shape {
 	parser := gotypes.Method(t, "UnmarshalJSON")
 	r := jsonReader{Program: b.Program, seen: map[*types.Func]bool{}}
 	r.visit(parser)
 
+	// other is the type that the method accepts besides a string. A number that it parses after unquoting is a string.
 	other := r.decoded
 	if other == nil && !r.unquotes {
 		other = r.parsed
@@ -35,7 +37,7 @@ func (b builder) unmarshaled(t types.Type, p *place) *command.Shape {
 		other, takesText = t.Underlying(), true // the source shows neither
 	}
 
-	text, value := b.parsed(t, p, parser), b.unmarshaledValue(t, p, other)
+	text, value := b.textShape(t, p, parser), b.nonTextShape(t, p, other)
 	switch {
 	case value == nil, takesText && text.Fixed != nil:
 		return text
@@ -46,17 +48,19 @@ func (b builder) unmarshaled(t types.Type, p *place) *command.Shape {
 		{Name: "Value", Shape: rawJSON(value)}, {Name: "Text", Shape: rawJSON(text)}}}
 }
 
-// unmarshaledValue returns the shape of the type wire, which t's UnmarshalJSON reads. It returns nil if wire is nil.
-func (b builder) unmarshaledValue(t types.Type, p *place, wire types.Type) *command.Shape {
+// nonTextShape returns the shape of the type wire, which t's UnmarshalJSON reads in place of a string. It returns nil
+// if wire is nil.
+func (b shapeBuilder) nonTextShape(t types.Type, p *inputPath, wire types.Type) *command.Shape {
 	switch {
 	case wire == nil:
 		return nil
-	case gotypes.IsBasicWith(wire, types.IsInteger) && gotypes.IsBasicWith(t, types.IsInteger): // it keeps its constants
-		return b.scalar(t, p, nil)
+	case gotypes.IsBasicWith(wire, types.IsInteger) && gotypes.IsBasicWith(t, types.IsInteger):
+		// The shape of t itself has its constants.
+		return b.scalarShape(t, p, nil)
 	}
 
-	b.whole = true
-	return b.value(p.child("json", wire))
+	b.readsAll = true
+	return b.shapeAt(p.child("json", wire))
 }
 
 // rawJSON returns the shape of a json.RawMessage that holds a value of s.
@@ -68,12 +72,16 @@ func rawJSON(s *command.Shape) *command.Shape {
 // jsonReader collects what an UnmarshalJSON method, and the user's functions that it calls, do with their input.
 type jsonReader struct {
 	*Program
+	// seen has the functions that have been visited.
 	seen map[*types.Func]bool
-	// unquotes is set if the code decodes a JSON string. seesQuotes is set if it may handle the quotes itself.
-	unquotes, seesQuotes bool
-	// decoded is the first type other than a string that the code decodes from JSON, and parsed the first that it
-	// parses with package strconv.
-	decoded, parsed types.Type
+	// unquotes is set if the code decodes a JSON string.
+	unquotes bool
+	// seesQuotes is set if the code may handle the quotes of a string itself.
+	seesQuotes bool
+	// decoded is the first type other than a string that the code decodes from JSON, or nil.
+	decoded types.Type
+	// parsed is the first type that the code parses with package strconv, or nil.
+	parsed types.Type
 }
 
 // parsedTypes has the results of package strconv's parsers.
@@ -123,6 +131,7 @@ func (r *jsonReader) call(e *ast.CallExpr) {
 	}
 }
 
+// decodeInto records that the code decodes JSON into a variable of the type t.
 func (r *jsonReader) decodeInto(t types.Type) {
 	switch {
 	case gotypes.IsBasicWith(t, types.IsString) && gotypes.QualifiedName(t) != "encoding/json.Number":

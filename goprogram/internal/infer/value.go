@@ -10,12 +10,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
-// value is what a walk knows about an expression: one of the types in this file, or nil for nothing.
+// value is the abstract value of an expression in a walk (walk.go). It is an input, *cell, *structValue, *listValue,
+// *stream, convertedBytes, *funcValue, tuple or constant, or nil if nothing is known.
 type value any
 
-// input is a part of the method's arguments. Of bytes, the first offset are cut off.
+// input is a part of the method's arguments, or of a value that is decoded from them.
 type input struct {
-	at     *place
+	at *inputPath
+	// offset is the number of bytes that are cut off at the front, as in data[1:].
 	offset int
 }
 
@@ -27,36 +29,43 @@ type cell struct {
 	escaped bool
 }
 
-// record is a struct that the program has built. A field without a cell is unknown.
-type record struct {
+// structValue is a struct that the program has built. A field without a cell is unknown.
+type structValue struct {
 	typ    types.Type
 	fields map[*types.Var]*cell
 }
 
-// list is a slice or an array that the program has built. One item stands for all its elements.
-type list struct{ item *cell }
+// listValue is a slice or an array that the program has built. One item stands for all its elements.
+type listValue struct{ item *cell }
 
-// stream is a reader of an input. A decoder also has a format, and counts its values.
+// stream is a reader or a decoder over bytes of the input.
 type stream struct {
 	input
+	// format is "" for a plain reader.
 	format  command.Format
 	dialect dialect
-	index   int
+	// index counts the values that a decoder has read.
+	index int
 }
 
-// converted is the result of a library's function for some bytes of the input, such as their decompression.
-type converted struct{ by string }
+// convertedBytes is the result of a library's function for some bytes of the input, such as their decompression. by
+// names the function.
+type convertedBytes struct{ by string }
 
-// function is a declared function or a literal.
-type function struct {
+// funcValue is a declared function or a literal.
+type funcValue struct {
+	// declared is nil for a literal.
 	declared *types.Func
-	// receiver is that of a method value, and bound says that it is no longer the first argument.
+	// receiver is the x of a method value x.f.
 	receiver value
-	bound    bool
+	// bound is set if the receiver is not among the arguments of a call.
+	bound bool
+	// typeArgs has the type arguments of a generic function.
 	typeArgs []types.Type
 
 	literal *ast.FuncLit
-	outer   *frame
+	// outer is the frame whose variables the literal captures.
+	outer *frame
 }
 
 // tuple is the results of a call.
@@ -119,13 +128,16 @@ func (c constant) title() string {
 
 // frame holds the variables of a call.
 type frame struct {
+	// outer is the enclosing scope: the frame that a closure captures, or that of the package variables.
 	outer     *frame
 	variables map[types.Object]*cell
 	typeArgs  map[*types.TypeParam]types.Type
 
-	// results has the cells of named results, and returned the operands of each return statement.
-	results  []*cell
+	// results has the cells of named results.
+	results []*cell
+	// returned has the operands of each return statement so far.
 	returned []tuple
+	// deferred has the deferred calls, which are evaluated after the body.
 	deferred []*ast.CallExpr
 	// breaks counts the break statements so far.
 	breaks int
@@ -197,6 +209,7 @@ func isByteSlice(t types.Type) bool {
 	return ok && isByte(s.Elem())
 }
 
+// isBytes reports whether t is a byte slice or a string, and so may hold an encoding.
 func isBytes(t types.Type) bool { return isByteSlice(t) || gotypes.IsBasicWith(t, types.IsString) }
 
 // elemOf returns the type of the elements of a slice or an array, or nil.

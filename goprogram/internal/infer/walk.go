@@ -12,48 +12,53 @@ import (
 // maxSteps limits the expressions that one walk visits. After that it follows no more calls.
 const maxSteps = 50_000
 
-// walk is one pass through a method. It visits each statement of a call once, and both branches of a condition that
-// its bindings do not decide.
+// walk is one abstract interpretation of a method. It follows the method's arguments through the code, and records in
+// facts how they are decoded, compared and read. It visits each statement of a call once, and both branches of a
+// condition that its bindings do not decide.
 type walk struct {
 	*Program
 	*facts
+	// bindings are the assumptions about the input, such as that the field Op is "put".
 	bindings bindings
 
+	// frame has the variables of the current call.
 	frame *frame
-	// calls has the bodies that are being walked.
+	// calls is the call stack, as the bodies of the functions.
 	calls []*ast.BlockStmt
+	// steps counts the work so far, for maxSteps.
 	steps int
-	// visiting has the closures that are escaping and the records that are being combined. Both may refer to themselves.
+	// visiting has the closures that are escaping and the structs that are being joined. Both may refer to themselves.
 	visiting map[value]bool
 
 	// initializing is set during the walk of the program's initialization, which has no input.
 	initializing bool
-	// unreached is set within handlers that may never be called. Their decoders do not count.
-	unreached bool
+	// speculative is set within handlers that may never be called. Their decoders do not count.
+	speculative bool
 }
 
 func (p *Program) newWalk(b bindings) *walk {
 	return &walk{Program: p, facts: newFacts(), bindings: b, frame: newFrame(p.globals), visiting: map[value]bool{}}
 }
 
-// escape notes that v reaches code that the walk does not follow, which may read all of it, or call it.
+// escape records that v reaches code that the walk does not follow, which may read all of it, or call it.
 func (w *walk) escape(v value) { w.escapeUnseen(v, map[value]bool{}) }
 
-// escapeUnseen visits each value once. The paths through structs that refer to each other are too many.
+// escapeUnseen lets v and the values within it escape. It visits each once, since there are too many paths through
+// structs that refer to each other.
 func (w *walk) escapeUnseen(v value, seen map[value]bool) {
 	switch v := v.(type) {
 	case input:
-		w.use(v.at)
+		w.markEscaped(v.at)
 		return
 	case *stream:
-		w.use(v.at)
+		w.markEscaped(v.at)
 		return
 	case tuple:
 		for _, item := range v {
 			w.escapeUnseen(item, seen)
 		}
 		return
-	case nil, constant, converted:
+	case nil, constant, convertedBytes:
 		return
 	}
 
@@ -66,14 +71,15 @@ func (w *walk) escapeUnseen(v value, seen map[value]bool) {
 	case *cell:
 		v.escaped = true
 		w.escapeUnseen(v.value, seen)
-	case *record:
+	case *structValue:
 		for field := range v.typ.Underlying().(*types.Struct).Fields() {
 			w.escapeUnseen(v.get(field), seen)
 		}
-	case *list:
+	case *listValue:
 		w.escapeUnseen(v.item.value, seen)
-	case *function:
+	case *funcValue:
 		w.escapeUnseen(v.receiver, seen)
+		// The unseen code may call a closure, which then reads what it has captured.
 		if v.literal != nil && !w.visiting[v] {
 			w.visiting[v] = true
 			w.escape(w.invoke(v, nil))
@@ -82,14 +88,14 @@ func (w *walk) escapeUnseen(v value, seen map[value]bool) {
 	}
 }
 
-// read evaluates expressions whose values the walk does not follow any further.
-func (w *walk) read(list ...ast.Expr) {
+// evalAndEscape evaluates expressions whose values the walk does not follow any further.
+func (w *walk) evalAndEscape(list ...ast.Expr) {
 	for _, e := range list {
 		w.escape(w.eval(e))
 	}
 }
 
-// outcome is the result of a condition.
+// outcome is the result of a condition, in three-valued logic.
 type outcome uint8
 
 const (
@@ -122,7 +128,8 @@ func (o outcome) or(other outcome) outcome {
 	return undecided
 }
 
-// condition evaluates a boolean expression. Only bindings decide one: a variable with a constant may change later.
+// condition evaluates a boolean expression. Only bindings can decide it: a variable that holds a constant may be
+// assigned another value later.
 func (w *walk) condition(e ast.Expr) outcome {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.UnaryExpr:
@@ -141,7 +148,7 @@ func (w *walk) condition(e ast.Expr) outcome {
 			return w.equality(e.X, e.Y).not()
 		}
 	}
-	w.read(e)
+	w.evalAndEscape(e)
 	return undecided
 }
 
@@ -155,6 +162,7 @@ func (w *walk) equality(x, y ast.Expr) outcome {
 	return w.compare(w.eval(x), w.eval(y), false)
 }
 
+// isNil evaluates v == nil. For a part of the input without a binding, it records the test.
 func (w *walk) isNil(v value) outcome {
 	in, ok := v.(input)
 	if !ok {
@@ -165,7 +173,7 @@ func (w *walk) isNil(v value) outcome {
 	if b.absent {
 		return isTrue
 	}
-	w.touch(in.at)
+	w.markAccessed(in.at)
 	if b.present {
 		return isFalse
 	}
@@ -173,7 +181,8 @@ func (w *walk) isNil(v value) outcome {
 	return undecided
 }
 
-// compare tests two values for equality. dispatches is set for a switch or a table.
+// compare evaluates x == y. For a constant and a part of the input without a binding, it records the comparison, by
+// which the case may be split later. dispatches is set for a switch or a table.
 func (w *walk) compare(x, y value, dispatches bool) outcome {
 	if _, ok := x.(constant); ok {
 		x, y = y, x
@@ -183,6 +192,8 @@ func (w *walk) compare(x, y value, dispatches bool) outcome {
 
 	in, isInput := x.(input)
 	c, isConstant := y.(constant)
+
+	// Comparing an untyped JSON value with a string shows its type, as an assertion does.
 	if isInput && isConstant && c.isString() && in.at.isJSONAny() {
 		in.at = w.view(in.at, types.Typ[types.String])
 	}
