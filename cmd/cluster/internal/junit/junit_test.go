@@ -101,7 +101,7 @@ func TestTextStaysText(t *testing.T) {
 func TestSizeIsBounded(t *testing.T) {
 	f := create(t)
 	for range 100_000 {
-		f.Add(Case{Name: "seed"})
+		f.Add(Case{Name: "seed", Status: verdict.Passed})
 	}
 	f.Add(Case{Name: "last", Status: verdict.Violation})
 	if err := f.Close(verdict.Violation, ""); err != nil {
