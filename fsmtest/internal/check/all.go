@@ -11,32 +11,37 @@ import (
 )
 
 const (
-	// FirstLogs is the number of logs that get the costly checks, which later ones get only now and then.
+	// FirstLogs is the number of initial logs that get the costly checks. Later logs get them only now and then.
 	FirstLogs = 3
-	// ManyDrops is above the size of a usual pool of buffers, and below a session's limit of snapshots in a row.
+	// ManyDrops is the number of snapshots that a run releases in a row without Persist. It is above the size of a
+	// usual pool of buffers, and below a session's limit of snapshots in a row.
 	ManyDrops = 20
-	// defaultBatch is raft's default for MaxAppendEntries, and maxBatch the most that it allows.
-	defaultBatch, maxBatch = 64, 1024
+	// defaultBatch is raft's default for MaxAppendEntries.
+	defaultBatch = 64
+	// maxBatch is the greatest MaxAppendEntries that raft allows.
+	maxBatch = 1024
 
+	// lateWrites is the Name of the check for goroutines that write to the state after Apply has returned.
 	lateWrites = "late writes"
 )
 
-// All has the checks, in the order in which a log meets those of a stage. A Twin follows the stage Determinism for each
-// source that the log reads.
-var All = slices.Concat(ofEntries, ofSnapshots, emptySnapshots, rare, hazards)
+// All lists the checks. Within a stage, they run in this order. The stage Determinism is followed by a Twin for each
+// source that the machine has read while it applied the log.
+var All = slices.Concat(entryChecks, snapshotChecks, emptySnapshotChecks, rareChecks, hazardChecks)
 
-var ofEntries = []*Check{
+// entryChecks vary how a log's entries reach the machine. They restore no snapshot.
+var entryChecks = []*Check{
 	Plain,
 	{
-		// After each entry, the time of the invariants would grow with the square.
+		// In a large state, calling the invariants after each entry would take quadratic time.
 		Name: Plain.Name, Stage: Determinism, AlsoOn: LargeStates,
 		When: func(c Context) bool { return hasProperties(c) && c.Kind == LargeStates },
 		Base: &Run{Ops: Uninterrupted.Ops, Properties: AtCaptures},
 	},
 	{
 		Name: lateWrites, Accept: accept.LateWrite, Stage: Determinism,
-		When: func(c Context) bool { return !c.AfterModule }, // they depend on no term or batch
-		Base: Settled(3 * time.Millisecond), Other: unsettled, SharesHistory: true,
+		When: func(c Context) bool { return !c.AfterModule }, // late writes depend on no term or batch
+		Base: Settled(3 * time.Millisecond), Other: capturedAtOnce, SharesHistory: true,
 		Headline: "the machine changes after Apply has returned",
 		Sides:    [2]string{"a little later", "when Apply returns"},
 		Advice: "A goroutine that Apply started writes to the state. " +
@@ -46,7 +51,7 @@ var ofEntries = []*Check{
 	Again,
 	NewProcess,
 	{
-		// The leader's machine gets AppendedAt as time.Now has made it, and not decoded.
+		// The leader's machine gets AppendedAt as time.Now returned it. A follower's gets a decoded copy.
 		Name: "AppendedAt", Accept: accept.AppendedAt, Stage: Delivery, AlsoOn: ModuleLogs,
 		Base:     Uninterrupted.In(session.Environment{View: protocol.OfFollower}),
 		Other:    Uninterrupted.In(session.Environment{View: protocol.OfLeader}),
@@ -65,15 +70,15 @@ var ofEntries = []*Check{
 		Advice: "With MsgpackUseNewTimeFormat, a follower gets AppendedAt in UTC, and the leader in its own zone. " +
 			"Call UTC on it first.", AdvisesFailures: true,
 	},
-	batches(0, ModuleLogs, func(int) int { return defaultBatch }),
-	batches(0, ModuleLogs, func(at int) int { return 1 + at*7%defaultBatch }),
-	batches(0, ModuleLogs, func(int) int { return 2 }),
-	batches(defaultBatch, ModuleLogs|LargeStates, func(int) int { return maxBatch }),
+	batchCheck(0, ModuleLogs, func(int) int { return defaultBatch }),
+	batchCheck(0, ModuleLogs, func(at int) int { return 1 + at*7%defaultBatch }),
+	batchCheck(0, ModuleLogs, func(int) int { return 2 }),
+	batchCheck(defaultBatch, ModuleLogs|LargeStates, func(int) int { return maxBatch }),
 	{
 		Name: "Apply and ApplyBatch", Accept: accept.Batches, Stage: Delivery, AlsoOn: ModuleLogs,
 		When: func(c Context) bool { return c.IsBatching },
 		Base: Uninterrupted,
-		Other: delivered(func(s Script, from, to int) Ops {
+		Other: deliveredBy(func(s Script, from, to int) Ops {
 			return s.deliver(from, to, session.Delivery{Unbatched: true})
 		}),
 		Traits:      []policy.Fact{policy.Advisory}, // most servers never call RecoverCluster
@@ -87,7 +92,7 @@ var ofEntries = []*Check{
 		Name: "live state", Stage: Delivery, AlsoOn: ModuleLogs,
 		When: func(c Context) bool { return c.InJob <= 8 || c.HasNewKind },
 		Base: withGetters,
-		// Any other failure may follow from a getter's panic.
+		// Only a getter's result that a later entry changes counts. Any other failure may follow from a getter's panic.
 		Reports: func(f *session.Failure) bool { return f.Is(session.ChangedResult) },
 		Traits:  []policy.Fact{policy.Advisory}, // the callers may hold a lock, or run on raft's goroutine
 		Advice: "A caller reads it without the machine's lock while raft applies entries. Return a copy, also of the " +
@@ -96,13 +101,14 @@ var ofEntries = []*Check{
 	},
 }
 
-// Plain applies a log, judges the properties, and saves the result. It also has the failures of a log's first run.
+// Plain applies a log, judges the properties, and takes a snapshot of the result. A failure in a log's first run is
+// also reported under this check.
 var Plain = &Check{
 	Name: "plain", Stage: Determinism, When: hasProperties, IsBasic: true,
 	Base: &Run{Ops: Uninterrupted.Ops, Properties: AfterEachCall},
 }
 
-// Again finds the nondeterminism that no Twin controls.
+// Again applies a log twice in the same way. It finds the nondeterminism that no Twin controls.
 var Again = &Check{
 	Name: "again", Accept: accept.Repetition, Stage: Determinism,
 	Base: Uninterrupted, Other: Uninterrupted, SharesHistory: true, Retries: 3,
@@ -112,7 +118,8 @@ var Again = &Check{
 		"a goroutine, a select, an address, the process, or a function of SQL or C.",
 }
 
-// Later finds a clock that a store reads, which no variation reaches. Such a clock often counts whole seconds.
+// Later starts its second run over a second later. It finds a store that reads a clock of its own, which no Twin can
+// vary. Such a clock often counts whole seconds.
 var Later = &Check{
 	Name: Again.Name, Accept: accept.Repetition, Stage: Determinism,
 	When: func(c Context) bool { return c.HasOwnClock && (c.InSearch <= FirstLogs || c.HasNewKind) },
@@ -126,7 +133,8 @@ var Later = &Check{
 		"Put such values into the entry.",
 }
 
-// NewProcess finds what all machines of one process share. Their memory may differ, as in a map that a seed shards.
+// NewProcess finds a dependence on values that all machines of one process share, such as seeds from package
+// initialization. Memory may differ without harm, as in a map that is sharded by a seed.
 var NewProcess = &Check{
 	Name: "new process", Accept: accept.NewProcess, Stage: Processes,
 	When: func(c Context) bool { return !c.AfterModule && isOccasional(c) }, // each twin of a module is initialized anew
@@ -141,11 +149,13 @@ var NewProcess = &Check{
 	IfStuck: "no process with other seeds could be tried",
 }
 
-// batches returns the check for some sizes of batches, in logs with more than so many entries.
-func batches(entries int, alsoOn Logs, size func(at int) int) *Check {
+// batchCheck returns the check that compares single entries with batches. size returns the length of the batch that
+// begins at a position. The check applies to large states, if alsoOn has them, and to logs with more than minEntries
+// entries.
+func batchCheck(minEntries int, alsoOn Logs, size func(at int) int) *Check {
 	return &Check{
 		Name: "batches", Accept: accept.Batches, Stage: Delivery, AlsoOn: alsoOn,
-		When: func(c Context) bool { return c.IsBatching && (c.Entries > entries || c.Kind == LargeStates) },
+		When: func(c Context) bool { return c.IsBatching && (c.Entries > minEntries || c.Kind == LargeStates) },
 		Base: Uninterrupted, Other: inBatches(size),
 		ExplainedBy: twinNames(session.InApply), // a batch has one clock, and one stream of random numbers
 		Headline:    "the machine depends on how ApplyBatch gets its entries",

@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// Crash and DiskError lack their runs, which Plan.Check adds. So All does not have them.
+// Crash and DiskError are the templates of the checks that inject a Fault. They are not in All, since they lack their
+// runs: Plan.Check adds the runs for one fault.
 var (
 	Crash = Check{
 		Name: "crash", Accept: accept.Crash,
@@ -24,7 +25,8 @@ var (
 		Name: "disk error", Accept: accept.DiskError, IsOneDefect: true,
 		Traits:      []policy.Fact{policy.AfterFault, policy.AfterFailedWrite},
 		ExplainedBy: faultExplanations,
-		// At any other failure, the machine has only stopped a little later.
+		// Only a failed property, start or Restore counts. At any other failure, the machine has merely stopped a
+		// little after the failed write.
 		Reports: func(f *session.Failure) bool {
 			return f.IsProperty() || f.Is(session.StartFailed, session.Error, session.Panic) && !f.HasHung() &&
 				(f.Op == protocol.New || f.Op == protocol.Restore)
@@ -37,15 +39,15 @@ var (
 	}
 )
 
-// TwoRestarts has clean ones at Lag and at the end. The controls of faults cover that, so it is only for a log in which
-// one of those has failed, and for a saved violation.
+// TwoRestarts restarts the machine cleanly after Script.Lag entries, and again at the end of the log. The runs of
+// Plan.Controls do the same, so this check is only for a log in which such a run has failed, and for a saved violation.
 var TwoRestarts = &Check{
 	Name: restart.Name, Accept: accept.Restart, Stage: Snapshots,
-	Base: &Run{Ops: func(s Script) Ops { return s.frame(s.Apply(0, len(s.Entries)), nil) }},
+	Base: &Run{Ops: func(s Script) Ops { return s.wholeRun(s.Apply(0, len(s.Entries)), nil) }},
 	Other: &Run{Ops: func(s Script) Ops {
-		again := func(n int) Ops { return append(Ops{session.Recover{}}, s.prepare(0, n)...) }
+		restartAt := func(n int) Ops { return append(Ops{session.Recover{}}, s.applySilently(0, n)...) }
 		end := len(s.Entries)
-		return s.frame(slices.Concat(s.Apply(0, s.Lag), again(s.Lag), s.Apply(s.Lag, end), again(end)), nil)
+		return s.wholeRun(slices.Concat(s.Apply(0, s.Lag), restartAt(s.Lag), s.Apply(s.Lag, end), restartAt(end)), nil)
 	}},
 	Reports:     func(f *session.Failure) bool { return !f.HasHung() }, // Recover gives a slow start little time
 	Traits:      []policy.Fact{policy.TestsRestore, policy.IgnoresMemory},
@@ -56,18 +58,21 @@ var TwoRestarts = &Check{
 		"next one can go on.", AdvisesFailures: true,
 }
 
+// faultExplanations has the Names of the checks that find a defect which needs no fault to show.
 var faultExplanations = append(twinNames(session.InApply), Restore.Name, overwrite.Name, restart.Name,
 	restartWithRestore.Name, RestartWithoutRestore.Name)
 
-// Plan is a Fault for one machine. The script has a snapshot only if commands precede its Cut.
+// Plan is a Fault, with the facts about one machine that its runs need. The runs take the snapshot at Script.Cut only
+// if a command precedes the cut.
 type Plan struct {
 	Fault
-	// SkipsRestore is as in Context.
-	SkipsRestore  bool
+	// SkipsRestore is set if restarts follow NoSnapshotRestoreOnStart.
+	SkipsRestore bool
+	// HasProperties is set if the machine has properties, which the runs then call at their end.
 	HasProperties bool
 }
 
-// Check returns the comparison of a machine that meets the fault with one that keeps running.
+// Check returns the check that compares a machine that suffers the fault with a machine that keeps running.
 func (p Plan) Check() *Check {
 	c, effect := Crash, session.Kill
 	if p.FailsWrite {
@@ -81,14 +86,15 @@ func (p Plan) Check() *Check {
 
 	c.Plan = &p
 	c.Needs = p.fits
-	c.Base = watched(func(s Script) Ops {
+	c.Base = watchingFiles(func(s Script) Ops {
 		return slices.Concat(Ops{session.Open{}}, s.Apply(0, len(s.Entries)), p.observations())
 	})
 	c.Other = p.run(effect)
 	return &c
 }
 
-// Controls returns the runs that do the same without the fault. A kill becomes a clean stop at either end of its call.
+// Controls returns the control runs, which do the same without the fault. A kill becomes a clean stop, in one run after
+// the interrupted call and in another before it.
 func (p Plan) Controls() []*Run {
 	p.At, p.Again = session.Point{}, session.Point{}
 	if p.FailsWrite {
@@ -99,12 +105,13 @@ func (p Plan) Controls() []*Run {
 
 // UntilFault returns the run that ends with the interrupted call.
 func (p Plan) UntilFault(effect session.Effect) *Run {
-	return watched(func(s Script) Ops { return p.untilFault(s, effect) })
+	return watchingFiles(func(s Script) Ops { return p.untilFault(s, effect) })
 }
 
-// EachEntry returns the run that lists the points of each batch of a size.
+// EachEntry returns the run that applies a log in batches of a size, without a fault. It lists each batch's changes of
+// files, which are the points at which a fault can strike.
 func EachEntry(size int) *Run {
-	return watched(func(s Script) Ops {
+	return watchingFiles(func(s Script) Ops {
 		ops := Ops{session.Open{}}
 		for at := 0; at+size <= len(s.Entries); at += size {
 			ops = append(ops, session.Interrupt{Op: session.Apply{Entries: s.Entries[at : at+size], At: at}})
@@ -115,18 +122,20 @@ func EachEntry(size int) *Run {
 
 // InCleanup returns the run that applies a log, and is killed at a point of the machine's cleanups.
 func InCleanup(at session.Point) *Run {
-	return watched(func(s Script) Ops {
+	return watchingFiles(func(s Script) Ops {
 		last := session.Interrupt{Op: session.Shutdown{}, At: at, By: session.Kill}
 		return slices.Concat(Ops{session.Open{}}, s.Apply(0, len(s.Entries)), Ops{last})
 	})
 }
 
-func watched(ops func(Script) Ops) *Run {
+// watchingFiles returns a run in a process that reports its changes of files, as session.Interrupt requires.
+func watchingFiles(ops func(Script) Ops) *Run {
 	return &Run{Ops: ops, WatchesChanges: true}
 }
 
-func (s Script) hasSnapshot() bool { return s.nextCommand(0) < s.Cut }
+func (s Script) hasCommandBeforeCut() bool { return s.nextCommand(0) < s.Cut }
 
+// fits is Check.Needs: it reports whether the script's positions suit the call that the fault interrupts.
 func (p Plan) fits(s Script) bool {
 	switch p.In {
 	case InStart:
@@ -134,18 +143,22 @@ func (p Plan) fits(s Script) bool {
 	case InApply:
 		return s.Cut < s.Late
 	case InSnapshot:
-		return s.hasSnapshot() && s.Late == s.Cut
+		return s.hasCommandBeforeCut() && s.Late == s.Cut
 	case InInstall:
-		return s.hasSnapshot() && s.Late == s.Cut && s.Lag < s.Cut
+		return s.hasCommandBeforeCut() && s.Late == s.Cut && s.Lag < s.Cut
 	case InShutdown:
 		return false
 	}
 	return true
 }
 
+// run returns the whole run with the fault: the log up to the fault, the recovery, and the rest of the log.
 func (p Plan) run(effect session.Effect) *Run {
-	return watched(func(s Script) Ops {
+	return watchingFiles(func(s Script) Ops {
 		ops := p.untilFault(s, effect)
+
+		// After a failed write, the machine keeps running. After a kill it recovers, and an Interrupt without an effect
+		// lists the points for a second kill.
 		if recovery := p.recovery(s, s.Late); p.Again != (session.Point{}) {
 			ops = append(ops, session.Interrupt{Op: recovery, At: p.Again, By: session.Kill}, recovery)
 		} else if !p.FailsWrite {
@@ -160,10 +173,12 @@ func (p Plan) run(effect session.Effect) *Run {
 	})
 }
 
+// untilFault returns the operations up to the interrupted call, which is the last of them.
 func (p Plan) untilFault(s Script, effect session.Effect) Ops {
+	// upTo applies n entries, with the snapshot at the cut. InSnapshot gets that earlier snapshot only if Lag is set.
 	upTo := func(n int) Ops {
 		ops := append(Ops{session.Open{}}, s.Apply(0, s.Cut)...)
-		if s.hasSnapshot() && (p.In != InSnapshot || s.Lag > 0) {
+		if s.hasCommandBeforeCut() && (p.In != InSnapshot || s.Lag > 0) {
 			ops = append(ops, session.Snapshot{})
 		}
 		return append(ops, s.Apply(s.Cut, n)...)
@@ -182,12 +197,13 @@ func (p Plan) untilFault(s Script, effect session.Effect) Ops {
 	case InRestart:
 		before, call = append(upTo(s.Late), session.Shutdown{}), p.recovery(s, 0)
 	case InInstall: // raft has stored the snapshot before it calls Restore
-		before, call = slices.Concat(upTo(s.Cut), Ops{session.Open{}}, s.prepare(0, s.Lag)), session.Restore{}
+		before, call = slices.Concat(upTo(s.Cut), Ops{session.Open{}}, s.applySilently(0, s.Lag)), session.Restore{}
 	}
 	return append(before, session.Interrupt{Op: call, At: p.At, By: effect, PageEnd: p.PageEnd})
 }
 
-// recovery returns a start with n committed entries. Any server must restore a snapshot that its disk has never held.
+// recovery returns a restart with n committed entries. After InInstall it restores the snapshot even with SkipsRestore:
+// any server must restore a snapshot whose state its disk has never held.
 func (p Plan) recovery(s Script, n int) session.Recover {
 	op := session.Recover{Log: s.Entries[:n], Cut: s.Cut, SkipsRestore: p.SkipsRestore && p.In != InInstall}
 	if p.Batch > 0 {
@@ -196,7 +212,7 @@ func (p Plan) recovery(s Script, n int) session.Recover {
 	return op
 }
 
-// observations calls the properties last, since they may write.
+// observations returns the operations that read the final state. The properties come last, since they may write.
 func (p Plan) observations() Ops {
 	ops := Ops{session.CaptureEnd, session.FinalSnapshot{}}
 	if p.HasProperties {

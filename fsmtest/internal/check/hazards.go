@@ -6,8 +6,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// hazards only warn, since the harm depends on the server. Their headlines follow the name of a method.
-var hazards = []*Check{
+// hazardChecks compare nothing: they watch one run for behaviour that may harm the server around the machine. They only
+// warn, since the harm depends on the server. In a report, the name of a method precedes their Headline.
+var hazardChecks = []*Check{
 	{
 		Name: "removed folder", Accept: accept.RemovedFolder, Stage: Delivery,
 		When: func(c Context) bool { return c.HasFolder && c.RemovesFolders },

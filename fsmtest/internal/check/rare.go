@@ -9,23 +9,29 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// emptySnapshots go on from a snapshot before the first command: on another machine, on the same, and after a restart.
-var emptySnapshots = slices.Concat(
+// This file has the checks of snapshots that raft takes or restores only in unusual circumstances: before the first
+// command, from a backup, and from a file that cannot be read to its end.
+
+// emptySnapshotChecks take a snapshot before the first command. The log then continues on a new machine that has
+// restored it, on the same machine, or after a restart.
+var emptySnapshotChecks = slices.Concat(
 	emptySnapshot(func(Context) bool { return true }, session.Open{}, session.Restore{}),
 	emptySnapshot(isOccasional),
 	emptySnapshot(func(c Context) bool { return isOccasional(c) && c.HasFolder && !c.SkipsRestore },
 		session.Restart{Restores: true}),
 )
 
-// rare has the snapshots that raft restores only in unusual circumstances.
-var rare = []*Check{
-	backup(func(s Script, restore Ops) Ops { return s.endsWith(s.Apply(s.Cut, len(s.Entries)), restore) }),
-	// The later entries write their state again, but meet what no snapshot shows, such as a stale cache.
-	backup(func(s Script, restore Ops) Ops {
-		return s.endsWith(s.prepare(s.Cut, len(s.Entries)), restore, s.proposedAgain().Apply(s.Cut, len(s.Entries)))
+// rareChecks restore a backup into a machine that is ahead of it, or restore from a reader that fails.
+var rareChecks = []*Check{
+	backupCheck(func(s Script, restore Ops) Ops { return s.snapshotThen(s.Apply(s.Cut, len(s.Entries)), restore) }),
+	// Here the later entries are applied again after the Restore. They overwrite their own leftovers, but may read
+	// state that no snapshot shows, such as a stale cache.
+	backupCheck(func(s Script, restore Ops) Ops {
+		return s.snapshotThen(s.applySilently(s.Cut, len(s.Entries)), restore,
+			s.proposedAgain().Apply(s.Cut, len(s.Entries)))
 	}),
-	readError(0),
-	readError(50),
+	readErrorCheck(0),
+	readErrorCheck(50),
 	{
 		Name: "failed Restore", Accept: accept.FailedRestore, Stage: Snapshots,
 		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.Lag },
@@ -40,11 +46,13 @@ var rare = []*Check{
 	},
 }
 
-// isOccasional is for checks that may cost a process.
+// isOccasional selects the few logs that get a check which may have to start a new process.
 func isOccasional(c Context) bool { return c.IsEarly || c.HasNewKind || c.InJob%8 == 0 }
 
-// emptySnapshot returns the checks in which operations follow such a snapshot. Raft takes none until a barrier or an
-// entry has reached the machine's goroutine. So a machine that takes configurations has had one by then.
+// emptySnapshot returns the checks that take a snapshot before the first command, and run the operations then before
+// the log continues. Raft takes no snapshot until a barrier or an entry has reached the machine's goroutine. So a
+// machine that takes configurations has had one by then, and gets a second check whose script must begin with a
+// configuration.
 func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 	plain := Check{
 		Name: "empty snapshot", Accept: accept.EmptySnapshot, Stage: Snapshots,
@@ -54,7 +62,7 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 		Other: &Run{Ops: func(s Script) Ops {
 			n := s.nextCommand(0)
 			first := slices.Concat(s.Apply(0, n), Ops{session.RefusableSnapshot{}}, then, s.Apply(n, s.Cut))
-			return s.frame(first, s.Apply(s.Cut, len(s.Entries)))
+			return s.wholeRun(first, s.Apply(s.Cut, len(s.Entries)))
 		}},
 		Traits:      []policy.Fact{policy.NeedsBarrier, policy.TestsRestore, policy.MemoryWarns},
 		ExplainedBy: []string{Restore.Name, "snapshot", restart.Name, restartWithRestore.Name},
@@ -72,8 +80,9 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 	return []*Check{&plain, &configured}
 }
 
-// backup returns the check for a run that applies a whole log, and then returns to its cut by the given operations.
-func backup(run func(s Script, restore Ops) Ops) *Check {
+// backupCheck returns the check for Raft.Restore. run applies a whole log, and then returns to the snapshot at the cut
+// by the operations in restore: into a new machine for Base, and into the same machine for Other.
+func backupCheck(run func(s Script, restore Ops) Ops) *Check {
 	return &Check{
 		Name: "backup", Accept: accept.Backup, Stage: Snapshots,
 		When:        func(c Context) bool { return c.CallsRestore || isOccasional(c) },
@@ -91,18 +100,19 @@ func backup(run func(s Script, restore Ops) Ops) *Check {
 	}
 }
 
-// proposedAgain moves the entries after the cut behind the end of the log. After Raft.Restore, indexes go on rising:
-// the snapshot and a no-op take one each.
+// proposedAgain gives the entries after the cut indexes, terms and times that follow the end of the log. After
+// Raft.Restore, indexes go on rising: the snapshot and a no-op take one index each.
 func (s Script) proposedAgain() Script {
 	first, last := s.Entries[s.Cut], s.Entries[len(s.Entries)-1]
 	pause := last.AppendedAt.Sub(first.AppendedAt) + time.Millisecond
 	return s.WithGap(last.Index+3-first.Index, last.Term-first.Term, pause)
 }
 
-// readError returns the check for a Restore that returns nil although a read has failed.
-func readError(percent int) *Check {
+// readErrorCheck returns the check for a Restore that returns nil although a read has failed. percent is the share of
+// the snapshot that can be read.
+func readErrorCheck(percent int) *Check {
 	intoNew := func(restore session.Op) *Run {
-		return &Run{Ops: func(s Script) Ops { return s.endsWith(Ops{session.Open{}, restore}) }}
+		return &Run{Ops: func(s Script) Ops { return s.snapshotThen(Ops{session.Open{}, restore}) }}
 	}
 	return &Check{
 		Name: "read error", Accept: accept.ReadError, Stage: Snapshots,
@@ -117,13 +127,14 @@ func readError(percent int) *Check {
 	}
 }
 
-// endsLagging returns the run that ends with some operations on an instance that lags.
+// endsLagging returns the run that takes the snapshot at the cut, applies Script.Lag entries to a new machine, and then
+// runs ops on that machine.
 func endsLagging(ops ...session.Op) *Run {
-	return &Run{Ops: func(s Script) Ops { return s.endsWith(Ops{session.Open{}}, s.prepare(0, s.Lag), ops) }}
+	return &Run{Ops: func(s Script) Ops { return s.snapshotThen(Ops{session.Open{}}, s.applySilently(0, s.Lag), ops) }}
 }
 
-// endsWith returns a run that takes the snapshot at the cut, and is observed only after further operations.
-func (s Script) endsWith(parts ...Ops) Ops {
+// snapshotThen returns the operations that take the snapshot at the cut, run parts, and only then read the state.
+func (s Script) snapshotThen(parts ...Ops) Ops {
 	return slices.Concat(Ops{session.Open{}}, s.Apply(0, s.Cut), Ops{session.Snapshot{}}, slices.Concat(parts...),
 		Ops{session.CaptureEnd, session.FinalSnapshot{}})
 }

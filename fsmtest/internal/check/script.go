@@ -8,18 +8,19 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// Script is the input of a check: a log, and the places in it at which runs act. Each place is a number of entries.
+// Script is the input of a check: a log, and the positions in it at which runs act. A position is the number of entries
+// that precede it, and 0 <= Lag <= Cut <= Late <= len(Entries).
 type Script struct {
 	Entries []protocol.Entry
-	// Cut is the place of Snapshot.
+	// Cut is the position at which runs take a snapshot, and first compare their states.
 	Cut int
-	// Late, from Cut on, is the place of a delayed Persist or of a restart.
+	// Late is the position of a delayed Persist, of a restart or of a fault.
 	Late int
-	// Lag, up to Cut, is the place that an instance that lags has reached.
+	// Lag is the number of entries that a lagging follower has applied when it gets the snapshot at Cut.
 	Lag int
 }
 
-// Clamped returns s with its places in their ranges.
+// Clamped returns s with its positions moved into their valid ranges.
 func (s Script) Clamped() Script {
 	s.Cut = min(max(0, s.Cut), len(s.Entries))
 	s.Late = min(max(s.Cut, s.Late), len(s.Entries))
@@ -27,10 +28,10 @@ func (s Script) Clamped() Script {
 	return s
 }
 
-// Commands counts the entries that are no configurations.
+// Commands counts the entries that are not configurations.
 func (s Script) Commands() int { return session.Commands(s.Entries) }
 
-// nextCommand returns the position of the first command from a place on, or the number of entries.
+// nextCommand returns the position of the first command from position at on, or else the number of entries.
 func (s Script) nextCommand(at int) int {
 	for at < len(s.Entries) && s.Entries[at].IsConfiguration() {
 		at++
@@ -44,14 +45,14 @@ func (s Script) UpTo(n int) Script {
 	return s.Clamped()
 }
 
-// Without removes the entries in [from, to), and moves the places with the others.
+// Without returns s without the entries in [from, to). Its positions move with the remaining entries.
 func (s Script) Without(from, to int) Script {
 	moved := func(at int) int { return at - min(max(0, at-from), to-from) }
 	return Script{Entries: slices.Concat(s.Entries[:from], s.Entries[to:]),
 		Cut: moved(s.Cut), Late: moved(s.Late), Lag: moved(s.Lag)}
 }
 
-// WithGap returns s with later indexes, terms and times from its cut on.
+// WithGap returns s with the indexes, terms and times of the entries after its cut raised by the given amounts.
 func (s Script) WithGap(indexes, terms uint64, pause time.Duration) Script {
 	s.Entries = slices.Clone(s.Entries)
 	for i := s.Cut; i < len(s.Entries); i++ {
@@ -63,11 +64,11 @@ func (s Script) WithGap(indexes, terms uint64, pause time.Duration) Script {
 	return s
 }
 
-// Apply returns an operation for each entry in [from, to).
+// Apply returns the operations that apply the entries in [from, to), one at a time.
 func (s Script) Apply(from, to int) Ops { return s.deliver(from, to, session.Delivery{}) }
 
-// prepare is like Apply, for entries whose replies are not compared.
-func (s Script) prepare(from, to int) Ops {
+// applySilently is like Apply, for entries whose replies are not compared.
+func (s Script) applySilently(from, to int) Ops {
 	return s.deliver(from, to, session.Delivery{IsSilent: true})
 }
 

@@ -8,8 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// ofSnapshots has the usual snapshots. Its last checks are the likeliest to make a call hang, which ends the log.
-var ofSnapshots = []*Check{
+// snapshotChecks test the usual life of a snapshot: taking it, restoring it, restarting with it, and failing to write
+// it. The checks that are likeliest to make a call hang come last, since a hang ends the checks of the log.
+var snapshotChecks = []*Check{
 	Restore,
 	propertiesAfter(Restore),
 	propertiesAfter(overwrite),
@@ -50,7 +51,8 @@ var ofSnapshots = []*Check{
 	failedSnapshots(Check{When: isEarly, Other: AtCut(session.FailedClose{})}),
 	failedSnapshots(Check{Other: AtCut(session.Snapshot{}, session.FailedWrite{}, session.FailedWrite{Percent: 50},
 		session.FailedWrite{Percent: 100}, session.DroppedSnapshot{})}),
-	// A machine may have a few to spare of whatever Release should give back. Or it tells its server of each snapshot.
+	// A leak in Release may only show once a pool has run dry, or a channel that tells the server of each snapshot is
+	// full.
 	failedSnapshots(Check{When: isEarly, Other: AtCut(slices.Repeat(Ops{session.DroppedSnapshot{}}, ManyDrops)...),
 		IfStuck: "many dropped snapshots in a row could not be tried"}),
 }
@@ -58,10 +60,11 @@ var ofSnapshots = []*Check{
 const snapshotAdvice = "Snapshot, Persist and Release must leave the machine as it is, " +
 	"whether a snapshot succeeds or not."
 
-// isEarly is for checks that hardly depend on the state.
+// isEarly limits a check to a job's first logs. That is enough if its result hardly depends on the state.
 func isEarly(c Context) bool { return c.IsEarly }
 
-// Restore is the first check of its stage. A search without it has judged no snapshot.
+// Restore compares a new machine that has restored a snapshot with the original. It is the first check of its stage, so
+// a search that has not run it has judged no snapshot.
 var Restore = &Check{
 	Name: "restore", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
 	Base: Uninterrupted, Other: Restored,
@@ -71,6 +74,7 @@ var Restore = &Check{
 	Advice:   "Snapshot does not write this field, or Restore does not rebuild it as it was.",
 }
 
+// overwrite finds a Restore that adds to the machine's state, and does not replace it.
 var overwrite = &Check{
 	Name: "overwrite", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
 	Needs: func(s Script) bool { return s.Lag > 0 },
@@ -82,13 +86,14 @@ var overwrite = &Check{
 	Advice:      "Restore must discard everything that the machine held.",
 }
 
-// ConcurrentPersist is the only check whose differences at the cut are a policy.LiveSnapshot.
+// ConcurrentPersist finds a snapshot that shares data with the live state, by applying entries before and during
+// Persist. It is the only check whose differences at the cut are a policy.LiveSnapshot.
 var ConcurrentPersist = &Check{
 	Name: "meanwhile", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
 	Base: Restored, Reapplies: true,
-	Other: atCutOf(func(s Script) Ops {
-		snapshot := session.SnapshotDuringApply{Before: s.prepare(s.Cut, s.Late),
-			During: s.prepare(s.Late, len(s.Entries))}
+	Other: atCutFunc(func(s Script) Ops {
+		snapshot := session.SnapshotDuringApply{Before: s.applySilently(s.Cut, s.Late),
+			During: s.applySilently(s.Late, len(s.Entries))}
 		return Ops{snapshot, session.Open{}, session.Restore{}}
 	}),
 	Traits:   []policy.Fact{policy.TestsRestore},
@@ -97,11 +102,12 @@ var ConcurrentPersist = &Check{
 	Advice:   "Persist runs concurrently with Apply. Snapshot must copy whatever later commands change.",
 }
 
+// restart finds a machine on disk that applies an entry twice when raft replays the log without a snapshot.
 var restart = &Check{
 	Name: "restart", Accept: accept.Restart, Stage: Snapshots,
 	When:     func(c Context) bool { return c.HasFolder },
 	Base:     Uninterrupted,
-	Other:    atCutOf(func(s Script) Ops { return append(Ops{session.Restart{}}, s.prepare(0, s.Cut)...) }),
+	Other:    atCutFunc(func(s Script) Ops { return append(Ops{session.Restart{}}, s.applySilently(0, s.Cut)...) }),
 	Traits:   []policy.Fact{policy.TestsRestore},
 	Headline: "a restart on its own disk leaves the machine different from one that kept running",
 	Sides:    [2]string{"without a restart", "after it"},
@@ -109,10 +115,11 @@ var restart = &Check{
 		"entry with the state and skip entries up to it, or start empty.", AdvisesFailures: true,
 }
 
+// restartWithRestore finds a Restore at startup that keeps the effects of later entries on the disk.
 var restartWithRestore = &Check{
 	Name: "restart with a snapshot", Accept: accept.Restart, Stage: Snapshots,
 	When: func(c Context) bool { return c.HasFolder && (!c.SkipsRestore || c.TriesBothStarts) },
-	Base: Restored, Other: afterSnapshot(session.Restart{Restores: true}), Overwrites: true,
+	Base: Restored, Other: restartAfterSnapshot(session.Restart{Restores: true}), Overwrites: true,
 	Traits:      []policy.Fact{policy.TestsRestore},
 	ExplainedBy: []string{Restore.Name, overwrite.Name},
 	Headline:    "Restore at a restart on its own disk does not bring the machine back to its snapshot",
@@ -121,11 +128,12 @@ var restartWithRestore = &Check{
 		"Restore must replace what the disk holds, the index of the last entry too.", AdvisesFailures: true,
 }
 
-// RestartWithoutRestore needs a script that leaves data on the disk, which only a run can show.
+// RestartWithoutRestore tests a start with NoSnapshotRestoreOnStart. It needs a script that leaves data on the disk.
+// Only a run can show that, so the judge says so through the Context.
 var RestartWithoutRestore = &Check{
 	Name: "restart without Restore", Accept: accept.Restart, Stage: Snapshots,
 	When: func(c Context) bool { return c.SkipsRestore || c.TriesBothStarts },
-	Base: Uninterrupted, Other: afterSnapshot(session.Restart{}), Reapplies: true,
+	Base: Uninterrupted, Other: restartAfterSnapshot(session.Restart{}), Reapplies: true,
 	ExplainedBy: []string{restart.Name},
 	Headline:    restart.Headline, Sides: restart.Sides,
 	Advice: "With NoSnapshotRestoreOnStart, raft applies the entries after the newest snapshot again at " +
@@ -150,24 +158,26 @@ func (c *Check) OtherStart() (other *Check) {
 		other = restartWithRestore
 	}
 
+	// A check without Other has come from propertiesAfter.
 	if other != nil && c.Other == nil {
 		return propertiesAfter(other)
 	}
 	return other
 }
 
-// propertiesAfter returns the check that judges the properties in the other run of c. They may read local fields, which
+// propertiesAfter returns the check that judges the properties during c.Other. Properties may read local fields, which
 // no comparison does.
 func propertiesAfter(c *Check) *Check {
 	return &Check{
 		Name: c.Name, Stage: c.Stage, Needs: c.Fits,
 		When:    func(x Context) bool { return hasProperties(x) && c.IsDue(x) },
 		Base:    &Run{Ops: c.Other.Ops, Properties: AfterEachCall},
-		Reports: (*session.Failure).IsProperty, // c reports the others
+		Reports: (*session.Failure).IsProperty, // c reports any other failure
 	}
 }
 
-// failedSnapshots completes a check whose other run has snapshots that fail or are not written.
+// failedSnapshots returns the check that failed or dropped snapshots leave the machine as it is. It takes When, Other
+// and IfStuck from c.
 func failedSnapshots(c Check) *Check {
 	return &Check{
 		Name: "failed snapshot", Accept: accept.Snapshot, Stage: Snapshots, AlsoOn: ModuleLogs,

@@ -9,7 +9,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// Sources has the name in directives for each source, and says how to do without it.
+// A twin is a run that differs from its original in one source of nondeterminism: the clock, random numbers, map order
+// or the time zone. The judge creates these checks for the sources that a machine has read, so All does not list them.
+
+// Sources has, for each source, its name in //lockstep:accept and the advice on how to do without it.
 var Sources = map[protocol.Source]struct {
 	Accept accept.Check
 	Advice string
@@ -24,7 +27,8 @@ var Sources = map[protocol.Source]struct {
 		Advice: "Replicas may run in different time zones. Call UTC on the time."},
 }
 
-// Twin returns the check that varies the source of a site in a phase.
+// Twin returns the check that varies site.Source during the calls of a phase: at site.Line, or everywhere if that is
+// empty. variant selects one of the ways to vary the source.
 func Twin(in session.Phase, site protocol.Site, variant int) *Check {
 	c := &Check{
 		Name: twinName(in, site.Source), Accept: Sources[site.Source].Accept, Site: site,
@@ -57,6 +61,7 @@ func Twin(in session.Phase, site protocol.Site, variant int) *Check {
 	return c
 }
 
+// twinName returns the Name of a Twin. Twins in Apply and in the constructor share theirs.
 func twinName(in session.Phase, source protocol.Source) string {
 	if in == session.InSnapshots {
 		return source.String() + " in snapshots"
@@ -64,6 +69,7 @@ func twinName(in session.Phase, source protocol.Source) string {
 	return source.String()
 }
 
+// twinNames returns the Names of a phase's twins, one for each source.
 func twinNames(in session.Phase) (names []string) {
 	for _, source := range protocol.Sources {
 		names = append(names, twinName(in, source))
