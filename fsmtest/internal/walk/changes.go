@@ -7,13 +7,15 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// The walks of an upgrade prefer the blocks that differ between the versions. Running such a block seldom shows the
-// change, so both versions preview the old one's walks.
+// In the search of an upgrade, walks prefer the changed blocks: the blocks of code that differ between the two
+// versions. Merely running such a block seldom shows the change. So the old version's walks get a preview: both
+// versions apply the walk's log and compare their states, and a log with a new difference is proposed to the checks.
 
-// maxPreviewed limits the states that a preview compares before the last one.
-const maxPreviewed = 8
+// maxPreviewCaptures limits the states that a preview compares before the final state.
+const maxPreviewCaptures = 8
 
-// UnreachedChanges counts the statements of the changed blocks that no judged log has run. All jobs have ended.
+// UnreachedChanges counts the statements of the changed blocks that no judged log has run, apart from
+// blocks that handle errors. All jobs must have ended.
 func (f *Frontier) UnreachedChanges() (statements int) {
 	for _, n := range f.Changed {
 		if b := f.program.Blocks[n]; f.goals[n].judged == NoChecks && !b.HandlesError {
@@ -28,38 +30,40 @@ func (f *Frontier) isChanged(goal int) bool {
 	return is
 }
 
-// noteChanged remembers the last applied entry for each changed block among its goals.
+// noteChanged records the position of the last applied entry for each changed block among the goals that it has
+// reached.
 func (w *walk) noteChanged(goals []int) {
 	at := len(w.applied) - 1
 	for _, goal := range goals {
 		if w.Frontier.isChanged(goal) && !w.applied[at].IsConfiguration() {
-			if w.inChanged[goal] == nil {
-				w.changed = append(w.changed, goal)
+			if w.positionsByBlock[goal] == nil {
+				w.changedBlocks = append(w.changedBlocks, goal)
 			}
-			w.inChanged[goal] = append(w.inChanged[goal], at)
+			w.positionsByBlock[goal] = append(w.positionsByBlock[goal], at)
 		}
 	}
 }
 
-// someChanged returns the position of an entry that has run a changed block. A rare block has the same chance as one
-// that every entry runs. The walk must have reached one.
-func (w *walk) someChanged(random *rand.Rand) int {
-	positions := w.inChanged[w.changed[random.IntN(len(w.changed))]]
+// randomChangedEntry returns the position of an entry that has run a changed block. It chooses the block first, so a
+// rare block has the same chance as a block that every entry runs. The walk must have reached a changed block.
+func (w *walk) randomChangedEntry(random *rand.Rand) int {
+	positions := w.positionsByBlock[w.changedBlocks[random.IntN(len(w.changedBlocks))]]
 	return positions[random.IntN(len(positions))]
 }
 
-// preview gives the log of a walk that has ended to Explorer.Preview. States are compared right after changed code too,
-// since a later entry may erase what that has done.
+// preview passes the log of a finished walk to Explorer.Preview. States are compared at the end, and also right after
+// changed code, since a later entry may erase the effect of the change.
 func (w *walk) preview(random *rand.Rand) {
 	if session.Commands(w.applied) == 0 {
 		return
 	}
 
 	captures := map[int]bool{len(w.applied) - 1: true}
-	for n := 0; n < maxPreviewed && w.changed != nil; n++ {
-		captures[w.someChanged(random)] = true
+	for n := 0; n < maxPreviewCaptures && w.changedBlocks != nil; n++ {
+		captures[w.randomChangedEntry(random)] = true
 	}
 
+	// Each version creates a machine, replays the log, and reads its state at each capture.
 	const versions = 2
 	w.work += versions * (machineWork + len(w.applied)/replaysPerWork + 2*len(captures))
 	if !w.Preview(Route{Entries: w.applied, Clock: w.Clock}, captures) {
@@ -67,16 +71,17 @@ func (w *walk) preview(random *rand.Rand) {
 	}
 }
 
-// CountDifference counts a difference that a preview has shown, and returns how often that has happened.
+// CountDifference counts a difference that a preview has shown, and returns how often its key has been seen.
 func (f *Frontier) CountDifference(key string) (n int) {
 	f.update(func() {
-		f.known[key]++
-		n = f.known[key]
+		f.seenCounts[key]++
+		n = f.seenCounts[key]
 	})
 	return n
 }
 
-// AddDifference takes a log that ends with a new difference between versions. It matters more than a read of the clock.
+// AddDifference queues a log that ends with a new difference between the versions. It becomes the first suspect, since
+// a difference matters more than a read of the clock.
 func (f *Frontier) AddDifference(log Route) {
 	f.update(func() { f.suspects = slices.Insert(f.suspects, 0, log) })
 }

@@ -19,12 +19,12 @@ func TestTheEntryBeforeAWaitForALockIsNotProposed(t *testing.T) {
 		"a loop":    {want: 2},
 	} {
 		x := NewExplorer(Config{Host: &session.Host{}, Frontier: smallFrontier(), Inputs: &fsmlog.Inputs{}})
-		w := &walk{Explorer: x, applied: entries, kept: entries, owed: []reach{{goal: 0, at: 0}, {goal: 1, at: 1}},
+		w := &walk{Explorer: x, applied: entries, kept: entries, pending: []goalHit{{goal: 0, at: 0}, {goal: 1, at: 1}},
 			failure: &session.Failure{Kind: session.Hang, Blocked: c.blocked}}
 
 		w.noteFailure([]entry{{Index: 3, Data: []byte("put")}})
-		if len(w.kept) != c.want || len(w.owed) != c.want {
-			t.Errorf("%s: the log keeps %d entries with %d goals, want %d", name, len(w.kept), len(w.owed), c.want)
+		if len(w.kept) != c.want || len(w.pending) != c.want {
+			t.Errorf("%s: the log keeps %d entries with %d goals, want %d", name, len(w.kept), len(w.pending), c.want)
 		}
 	}
 }

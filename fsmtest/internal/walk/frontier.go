@@ -11,32 +11,34 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// A goal is a block of code, or the success of a kind of command. Blocks have their own numbers, and kinds follow them.
-// Once a walk has reached a goal, the search owes it a log that meets every check.
+// A goal is a block of code, or the success of a kind of command. A block's goal has the block's number, and the goals
+// of the kinds follow. Once a walk has reached a goal, the goal is pending until a job takes a log that reaches it to
+// all checks.
 
-// Depth says which checks a log meets.
+// Depth says how many of the checks a log gets. Each depth includes the checks of the lower ones.
 type Depth int
 
 const (
 	NoChecks Depth = iota
 	// BasicChecks are the checks with IsBasic, and a twin for each source.
 	BasicChecks
-	// UsualChecks lack the costly ones, which a given log gets only now and then.
+	// UsualChecks are all checks except the costly ones, which a recorded or saved log gets only now and then.
 	UsualChecks
 	AllChecks
 )
 
 const (
-	// spareCandidates is the number of candidates up to which one is kept although others have its goals.
+	// spareCandidates is the number of candidates below which a log is kept even if other candidates reach its goals.
 	spareCandidates = 64
-	// maxMisses is the number of logs that may fail to reach a goal before it is given up. It may need a goroutine.
+	// maxMisses is the number of proposed logs that may fail to reach a goal before it is given up. Reaching it may
+	// depend on the timing of a goroutine.
 	maxMisses = 3
-	// maxPromoted limits the suspects that are judged beyond the budget.
+	// maxPromoted limits the suspects that are judged after the search's budget has run out.
 	maxPromoted = 4
 )
 
-// Frontier is what the walks of all jobs have reached, and which logs are worth judging therefore. Its methods take its
-// lock, and no other.
+// Frontier records the goals that the walks of all jobs have reached, and queues the logs that are worth judging. Its
+// methods take its lock, and no other.
 type Frontier struct {
 	// Changed has the blocks that differ in the other version of an upgrade, in ascending order. It is set before use.
 	Changed []int
@@ -44,68 +46,90 @@ type Frontier struct {
 	// firstKind is the number of the first goal that is a kind.
 	firstKind int
 
-	mu    sync.Mutex
+	mu sync.Mutex
+	// goals has the state of each goal, by its number.
 	goals []goal
 	waypoints
 
-	// seeds has the saved and stale logs that no walk has applied yet, and stale those that wait for checks then.
+	// seeds has the logs of the corpus and the stale logs that no walk has applied yet.
 	seeds []fsmlog.Log
+	// stale has the stale logs that a walk has applied, and that wait for the checks.
 	stale []Route
-	// candidates reach goals that are owed.
+	// candidates has the logs that reach pending goals.
 	candidates []*candidate
-	// urgent logs end with a likely violation. suspects end with a new read of the clock or of random numbers, or with
-	// a new failure that may be one, or with a new difference between versions. failures end with any other failure,
-	// and recurring has the last that was not new.
-	urgent, suspects, failures, recurring []Route
-	// rereads end with a known read, in another state.
-	rereads []Route
-	// known counts the reads and failures by their keys.
-	known map[string]int
+	// urgent has the logs that end with a likely violation.
+	urgent []Route
+	// suspects has the logs that end with a new sign of a possible violation: a read of the clock or of random numbers,
+	// a failure that depends on the log, or a difference between versions.
+	suspects []Route
+	// failures has the logs that end with any other new failure, such as a panic that may refuse an entry.
+	failures []Route
+	// repeatedFailure has at most one log: the latest that ends with a known failure which depends on the log.
+	repeatedFailure []Route
+	// repeatedReads has logs that end with a known read of the clock or of random numbers, in another state.
+	repeatedReads []Route
+	// seenCounts has the number of times that each read, failure and difference has been seen, by its key.
+	seenCounts map[string]int
 
-	// turns counts the proposals, and promoted the successes of Promote.
-	turns, promoted int
-	// hasDiverged is set once a log has done something else than its walk.
+	// turns counts the calls of propose, which rotates between the queues by it.
+	turns int
+	// promoted counts the suspects that Promote has made urgent.
+	promoted int
+	// hasDiverged is set once a log has behaved differently than in its walk.
 	hasDiverged bool
 	// walked counts the commands that walks have tried.
 	walked uint64
 }
 
-// goal says how far the search has got with one block or kind.
+// goal is the search's progress with one block or kind.
 type goal struct {
-	// judged is the depth of the checks that the goal has met. claimed includes the checks that a job has begun.
-	judged, claimed Depth
-	hasCandidate    bool
+	// judged is the greatest depth at which a log that reaches the goal has been judged.
+	judged Depth
+	// claimed is like judged, but includes the logs that jobs are still judging. It is AllChecks for a goal that is
+	// given up.
+	claimed Depth
+	// hasCandidate is set if a candidate reaches the goal.
+	hasCandidate bool
 	// isSaved is set if a later search reaches the goal without generating, by a recorded log or the corpus.
 	isSaved bool
-	// misses counts the logs that were to reach the goal, and have not.
+	// misses counts the proposed logs that should have reached the goal, and did not.
 	misses int
-	// ends counts the judged waypoints whose last entry reaches the goal.
-	ends int
+	// timesLast counts the judged waypoints whose last entry reaches the goal.
+	timesLast int
 }
 
-// reach is the position of the first entry of a log that reaches a goal.
-type reach struct{ goal, at int }
+// goalHit says where a log first reaches a goal.
+type goalHit struct {
+	goal int
+	// at is the position of the entry in the log.
+	at int
+}
 
-// candidate is a log with the goals that were owed when a walk applied it.
+// candidate is the log of a walk that has reached pending goals.
 type candidate struct {
 	Route
-	owed []reach
+	// pending has the goals that were pending during the walk, in the order in which the log reaches them.
+	pending []goalHit
 }
 
 // failureLog is a log whose walk has ended with a failure.
 type failureLog struct {
 	Route
-	// isUrgent is set if the failure is likely a violation, and dependsOnLog if it may be one only in another log.
-	isUrgent, dependsOnLog bool
+	// isUrgent is set if the failure is likely a violation.
+	isUrgent bool
+	// dependsOnLog is set if the earlier entries may decide whether the failure is a violation, as for a runtime error.
+	// Further logs with the same failure are then worth judging.
+	dependsOnLog bool
 }
 
 // NewFrontier returns the frontier of a search that has reached nothing yet.
 func NewFrontier(p *fsmprogram.Program) *Frontier {
 	return &Frontier{program: p, goals: make([]goal, len(p.Blocks)+len(p.Kinds)), firstKind: len(p.Blocks),
-		known:    map[string]int{},
-		features: map[uint64]int{}, uses: map[uint64]int{}, ends: map[uint64]int{}}
+		seenCounts:     map[string]int{},
+		featureLengths: map[uint64]int{}, pathCounts: map[uint64]int{}, pathTimesLast: map[uint64]int{}}
 }
 
+// update calls change with the lock held.
 func (f *Frontier) update(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -123,7 +147,7 @@ func (f *Frontier) goalsOf(e entry, reply session.Reply) []int {
 	return goals
 }
 
-// GoalsIn returns the set of the goals that entries have reached, by their replies.
+// GoalsIn returns the set of the goals that entries have reached. replies has their replies, by position.
 func (f *Frontier) GoalsIn(entries []entry, replies map[int]session.Reply) map[int]bool {
 	goals := map[int]bool{}
 	for at, e := range entries {
@@ -134,7 +158,7 @@ func (f *Frontier) GoalsIn(entries []entry, replies map[int]session.Reply) map[i
 	return goals
 }
 
-// AddSeed takes a saved or stale log, which a walk is to apply before it meets any check.
+// AddSeed queues a log of the corpus or a stale log. A walk applies it before any check does.
 func (f *Frontier) AddSeed(log fsmlog.Log) { f.update(func() { f.seeds = append(f.seeds, log) }) }
 
 // DropStale forgets the stale logs, once a recording has replaced them.
@@ -145,21 +169,23 @@ func (f *Frontier) DropStale() {
 	f.stale = nil
 }
 
-// see takes the goals of a walk's entry, and returns those that are owed.
-func (f *Frontier) see(goals []int, isSaved bool) (owed []int) {
+// noteReached records the goals that an entry of a walk has reached, and returns the pending ones among them. isSaved
+// says that the walk applies a log of the corpus.
+func (f *Frontier) noteReached(goals []int, isSaved bool) (pending []int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, n := range goals {
 		g := &f.goals[n]
 		g.isSaved = g.isSaved || isSaved
 		if g.claimed < AllChecks {
-			owed = append(owed, n)
+			pending = append(pending, n)
 		}
 	}
-	return owed
+	return pending
 }
 
-// addWalk makes the log of a walk that has ended a candidate, if it is needed.
+// addWalk makes the log of a finished walk a candidate, if it reaches a pending goal that has no candidate yet. While
+// there are few candidates, any pending goal is enough.
 func (f *Frontier) addWalk(w *walk) {
 	if session.Commands(w.kept) == 0 {
 		return
@@ -167,17 +193,18 @@ func (f *Frontier) addWalk(w *walk) {
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	isNeeded := len(w.owed) > 0 && len(f.candidates) < spareCandidates
-	for _, r := range w.owed {
+	isNeeded := len(w.pending) > 0 && len(f.candidates) < spareCandidates
+	for _, r := range w.pending {
 		isNeeded = isNeeded || !f.goals[r.goal].hasCandidate
 		f.goals[r.goal].hasCandidate = true
 	}
 	if isNeeded {
-		f.candidates = append(f.candidates, &candidate{Entries: w.kept, Clock: w.Clock, owed: w.owed})
+		f.candidates = append(f.candidates, &candidate{Entries: w.kept, Clock: w.Clock, pending: w.pending})
 	}
 }
 
-// addReads takes the sites that the last entry of a log has read. A later entry may overwrite what it has stored.
+// addReads queues a log if its last entry, of the given kinds, has read the clock or random numbers at a new site. The
+// log ends at the read, since a later entry may overwrite the value that was stored.
 func (f *Frontier) addReads(log Route, sites []protocol.Site, kinds []int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -185,32 +212,33 @@ func (f *Frontier) addReads(log Route, sites []protocol.Site, kinds []int) {
 	for _, site := range sites {
 		if site.Source == protocol.Clock || site.Source == protocol.Random {
 			key := fmt.Sprint(site, kinds)
-			f.known[key]++
-			isNew = isNew || f.known[key] == 1
+			f.seenCounts[key]++
+			isNew = isNew || f.seenCounts[key] == 1
 
-			// One state may leave a random number no choice.
-			f.known[site.Line]++
-			isDue = isDue || isEarlyPowerOfTwo(f.known[site.Line])
+			// A known line is judged again a few times, since in one state a random number may have no effect.
+			f.seenCounts[site.Line]++
+			isDue = isDue || isEarlyPowerOfTwo(f.seenCounts[site.Line])
 		}
 	}
 	if isNew {
 		f.suspects = append(f.suspects, log)
 	} else if isDue && len(log.Entries) <= fsmlog.LongestMix {
-		f.rereads = append(f.rereads, log)
+		f.repeatedReads = append(f.repeatedReads, log)
 	}
 }
 
-// isEarlyPowerOfTwo selects a few of the first times that something happens, at growing distances.
+// isEarlyPowerOfTwo selects occurrences 1, 2, 4 and so on, up to 64, of a repeated event.
 func isEarlyPowerOfTwo(n int) bool { return n <= 64 && n&(n-1) == 0 }
 
-// addFailure takes the log of a failure, which a key identifies.
+// addFailure queues the log of a failure for the checks. Logs with the same key have the same failure.
 func (f *Frontier) addFailure(key string, log failureLog) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.known[key]++
+	f.seenCounts[key]++
 
-	// The first log may not fail in the checks, as when a property that writes has caused it.
-	switch n := f.known[key]; {
+	// An urgent failure gets several tries: its first log may pass the checks, as when a property that writes has
+	// caused it.
+	switch n := f.seenCounts[key]; {
 	case log.isUrgent && (n == 1 || n == 4 || n == 16 || n == 64):
 		f.urgent = append(f.urgent, log.Route)
 	case n == 1 && log.dependsOnLog:
@@ -218,17 +246,17 @@ func (f *Frontier) addFailure(key string, log failureLog) {
 	case n == 1:
 		f.failures = append(f.failures, log.Route)
 	case log.dependsOnLog && len(log.Entries) <= fsmlog.LongestMix:
-		f.recurring = []Route{log.Route}
+		f.repeatedFailure = []Route{log.Route}
 	}
 }
 
-// CanPromote reports whether a suspect may be judged beyond the budget.
+// CanPromote reports whether a suspect may be judged although the search's budget has run out.
 func (f *Frontier) CanPromote() (can bool) {
 	f.update(func() { can = len(f.suspects) > 0 && f.promoted < maxPromoted })
 	return can
 }
 
-// Promote makes a suspect urgent, and reports whether it has. Another job may have taken the last one.
+// Promote makes the first suspect urgent, and reports whether there was one. Another job may have taken the last.
 func (f *Frontier) Promote() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -240,18 +268,18 @@ func (f *Frontier) Promote() bool {
 	return true
 }
 
-// HasUrgent reports whether a likely violation waits for the checks. No limit ends the search before those.
+// HasUrgent reports whether a likely violation waits for the checks. No limit ends the search before it is judged.
 func (f *Frontier) HasUrgent() (has bool) {
 	f.update(func() { has = len(f.urgent) > 0 })
 	return has
 }
 
-// HasDebts reports whether walks have reached goals that no job has taken to all checks.
+// HasDebts reports whether a candidate reaches a goal that is still pending. It drops the other candidates.
 func (f *Frontier) HasDebts() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.candidates = slices.DeleteFunc(f.candidates, func(c *candidate) bool {
-		return !slices.ContainsFunc(c.owed, func(r reach) bool { return f.goals[r.goal].claimed < AllChecks })
+		return !slices.ContainsFunc(c.pending, func(r goalHit) bool { return f.goals[r.goal].claimed < AllChecks })
 	})
 	return len(f.candidates) > 0
 }
@@ -262,7 +290,7 @@ func (f *Frontier) HasLogs() (has bool) {
 	return has || f.HasDebts()
 }
 
-// HasUnchecked reports whether one of some goals has not met every check. It may look only at kinds.
+// HasUnchecked reports whether any of the goals has not been through every check. onlyKinds ignores the blocks.
 func (f *Frontier) HasUnchecked(goals map[int]bool, onlyKinds bool) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -274,19 +302,23 @@ func (f *Frontier) HasUnchecked(goals map[int]bool, onlyKinds bool) bool {
 	return false
 }
 
-// Settle enters the goals of a judged log. It reports whether the corpus lacks one of them, and must get the log.
+// Settle records that a log which reaches the goals has been judged at depth d. It reports whether no recorded or saved
+// log reaches one of them. The caller must then add this log to the corpus.
 func (f *Frontier) Settle(goals map[int]bool, d Depth) (isUnsaved bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for n := range goals {
 		g := &f.goals[n]
 		isUnsaved = isUnsaved || !g.isSaved
-		g.judged, g.claimed, g.isSaved = max(g.judged, d), max(g.claimed, d), true
+		g.judged = max(g.judged, d)
+		g.claimed = max(g.claimed, d)
+		g.isSaved = true
 	}
 	return isUnsaved
 }
 
-// Release gives back the goals that the log of a proposal was to reach, and has not.
+// Release makes the goals pending again that a proposal has claimed, but that its log has not reached in the checks. A
+// goal is given up after maxMisses such logs.
 func (f *Frontier) Release(p Proposal, reached map[int]bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -296,9 +328,10 @@ func (f *Frontier) Release(p Proposal, reached map[int]bool) {
 		}
 
 		f.hasDiverged = true
-		p.candidate.owed = slices.DeleteFunc(p.candidate.owed, func(other reach) bool { return other == r })
+		p.candidate.pending = slices.DeleteFunc(p.candidate.pending, func(other goalHit) bool { return other == r })
 		g := &f.goals[r.goal]
-		g.claimed, g.hasCandidate = g.judged, false
+		g.claimed = g.judged
+		g.hasCandidate = false
 		if g.misses++; g.misses >= maxMisses {
 			g.claimed = AllChecks
 		}

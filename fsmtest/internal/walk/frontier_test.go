@@ -38,7 +38,7 @@ func TestAReadOfTheClockOutlivesTheBudget(t *testing.T) {
 func TestAKindIsOwedUntilItsLogsAreLostTooOften(t *testing.T) {
 	f := smallFrontier()
 	for misses := range maxMisses + 1 {
-		f.addWalk(&walk{kept: onePut.Entries, owed: []reach{{goal: f.firstKind}}})
+		f.addWalk(&walk{kept: onePut.Entries, pending: []goalHit{{goal: f.firstKind}}})
 		if got := f.OwesKind(); got != (misses < maxMisses) {
 			t.Fatalf("after %d lost logs, the kind is owed: %t", misses, got)
 		}
@@ -50,7 +50,7 @@ func TestAKindIsOwedUntilItsLogsAreLostTooOften(t *testing.T) {
 
 func TestASlowMachineMeetsTheBasicChecksFirst(t *testing.T) {
 	f := smallFrontier()
-	f.addWalk(&walk{kept: onePut.Entries, owed: []reach{{goal: 0}}})
+	f.addWalk(&walk{kept: onePut.Entries, pending: []goalHit{{goal: 0}}})
 	for _, want := range []Depth{BasicChecks, AllChecks} {
 		p, _ := f.propose(true, false)
 		if p.Depth != want || p.Scripts(rand.New(rand.NewPCG(1, 1)))[0].Cut != 1 {
@@ -58,8 +58,8 @@ func TestASlowMachineMeetsTheBasicChecksFirst(t *testing.T) {
 		}
 
 		f.Settle(map[int]bool{0: true}, p.Depth)
-		isOwed := want == BasicChecks
-		if f.HasDebts() != isOwed || (f.Caveats() != nil) != isOwed {
+		isPending := want == BasicChecks
+		if f.HasDebts() != isPending || (f.Caveats() != nil) != isPending {
 			t.Errorf("after the depth %d, there are debts: %t, with the caveats %q", want, f.HasDebts(), f.Caveats())
 		}
 	}

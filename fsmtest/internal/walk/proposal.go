@@ -10,37 +10,45 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// Proposal is a log of a walk that is worth the checks.
+// Proposal is the log of a walk that a job is to judge, with the reason for which it was chosen.
 type Proposal struct {
 	Route
-	// The entries in [from, to) are the reason. One snapshot follows them, and another precedes them.
-	from, to int
-	// Depth says which checks the log is to meet. With NoChecks, the judge chooses by the goals that it reaches.
+	// from is the position of the first entry that makes the log worth judging. One snapshot precedes that entry.
+	from int
+	// to is the position after the last such entry. Another snapshot is taken there.
+	to int
+	// Depth says which checks the log gets. With NoChecks, the judge chooses by the goals that the log reaches.
 	Depth Depth
-	// IsUrgent is set for a likely violation, and IsFailure for a failure that is none.
-	IsUrgent, IsFailure bool
-	// queue is the frontier's queue that had the log, or nil.
+	// IsUrgent is set if the log ends with a likely violation.
+	IsUrgent bool
+	// IsFailure is set if the log ends with a failure that is not expected to be a violation.
+	IsFailure bool
+	// queue is the frontier's queue from which the log was taken, or nil.
 	queue *[]Route
-	// claims has the goals of a candidate that the log is to reach.
-	claims    []reach
+	// claims has the pending goals that the log should reach. No other job is given them at this depth meanwhile.
+	claims []goalHit
+	// candidate is the candidate that the log is a prefix of, or nil if there are no claims.
 	candidate *candidate
 }
 
-// Steps returns what the log costs of the search's budget.
+// Steps returns the number of steps that the log takes from the search's budget.
 func (p Proposal) Steps() int { return max(1, session.Commands(p.Entries)) }
 
-// HasClaims reports whether the log is to reach goals that are owed.
+// HasClaims reports whether the log was proposed to reach pending goals.
 func (p Proposal) HasClaims() bool { return p.claims != nil }
 
-// Scripts returns the log with places for its snapshots.
+// Scripts returns the log with positions for its snapshots. The first script takes its snapshot after the entries that
+// make the log worth judging, so that it holds their effects. The second, if there is one, takes it before them, so
+// that they are applied to a restored machine.
 func (p Proposal) Scripts(random *rand.Rand) []check.Script {
 	after := fsmlog.SnapshotAt(p.Entries, p.to, random)
-	if p.claims == nil && p.to > 1 && random.IntN(2) == 0 { // a lagging instance still has what the entry removes
+	// A follower that lags by one entry still has the data that this entry removes.
+	if p.claims == nil && p.to > 1 && random.IntN(2) == 0 {
 		after.Lag = p.to - 1
 	}
 
 	before := fsmlog.SnapshotAt(p.Entries, p.from, random)
-	for before.Cut < p.to && before.UpTo(before.Cut).Commands() == 0 { // a snapshot needs one
+	for before.Cut < p.to && before.UpTo(before.Cut).Commands() == 0 { // a snapshot needs a command before it
 		before.Cut++
 	}
 	if before.Cut == p.to {
@@ -51,19 +59,22 @@ func (p Proposal) Scripts(random *rand.Rand) []check.Script {
 	return []check.Script{after, before}
 }
 
-// propose returns the log that is most worth the checks, unless none has anything new.
+// propose returns the log that is most worth the checks. ok is false if no log has anything new. The arguments are
+// those of Explorer.Propose.
 //
-// A slow machine has time to take only a few logs to all checks. So each goal first meets the basic ones.
+// With a slow machine, there is time to run all checks on only a few logs. So each goal first gets the basic checks.
 func (f *Frontier) propose(isSlow, needsKinds bool) (p Proposal, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.turns++
 
-	hurried := NoChecks
+	queueDepth := NoChecks
 	if isSlow {
-		hurried = BasicChecks
+		queueDepth = BasicChecks
 	}
-	takes := func(queue *[]Route, d Depth) bool {
+
+	// Both functions set p, and report whether they have found a log.
+	takeFrom := func(queue *[]Route, d Depth) bool {
 		if len(*queue) == 0 {
 			return false
 		}
@@ -73,50 +84,56 @@ func (f *Frontier) propose(isSlow, needsKinds bool) (p Proposal, ok bool) {
 		*queue = slices.Delete(*queue, 0, 1)
 		return true
 	}
-	claims := func(d Depth) bool {
+	claimAt := func(d Depth) bool {
 		p = f.claim(d, isSlow)
 		return p.claims != nil
 	}
 
-	// A server may have dozens of panics and of harmless reads, so those only take turns with the goals.
+	// The first case that finds a log wins. A server may have dozens of panics and of harmless reads, so suspects and
+	// failures only take turns with the pending goals.
 	switch turn := f.turns; {
-	case takes(&f.urgent, hurried):
-	case needsKinds && claims(cmp.Or(hurried, AllChecks)):
-	case turn%2 == 0 && takes(&f.suspects, hurried):
-	case turn%4 == 2 && takes(&f.failures, hurried):
-	case isSlow && turn%8 != 7 && claims(BasicChecks):
-	case claims(AllChecks):
-	case takes(&f.suspects, hurried), takes(&f.failures, hurried):
-	case turn%3 == 0 && takes(&f.rereads, BasicChecks):
-	case turn%4 == 0 && takes(&f.recurring, hurried):
-	case turn%2 == 1 && takes(&f.stale, AllChecks):
+	case takeFrom(&f.urgent, queueDepth):
+	case needsKinds && claimAt(cmp.Or(queueDepth, AllChecks)):
+	case turn%2 == 0 && takeFrom(&f.suspects, queueDepth):
+	case turn%4 == 2 && takeFrom(&f.failures, queueDepth):
+	case isSlow && turn%8 != 7 && claimAt(BasicChecks):
+	case claimAt(AllChecks):
+	case takeFrom(&f.suspects, queueDepth), takeFrom(&f.failures, queueDepth):
+	case turn%3 == 0 && takeFrom(&f.repeatedReads, BasicChecks):
+	case turn%4 == 0 && takeFrom(&f.repeatedFailure, queueDepth):
+	case turn%2 == 1 && takeFrom(&f.stale, AllChecks):
 	default:
 		return Proposal{}, false
 	}
 	return p, true
 }
 
-// GiveBack takes back a proposal that the end of the search has cut short, so that the verdict can count it.
+// GiveBack returns a log to its queue after the end of the search has cut its checks short, so that the verdict can
+// count it.
 func (f *Frontier) GiveBack(p Proposal) {
 	if p.queue != nil {
 		f.update(func() { *p.queue = slices.Insert(*p.queue, 0, p.Route) })
 	}
 }
 
-// OwesKind reports whether a kind has succeeded in a candidate, and in no log that a job has taken.
+// OwesKind reports whether a kind of command has succeeded in a candidate, but in no log that a job has taken.
 func (f *Frontier) OwesKind() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	isOwed := func(r reach) bool { return r.goal >= f.firstKind && f.goals[r.goal].claimed == NoChecks }
-	return slices.ContainsFunc(f.candidates, func(c *candidate) bool { return slices.ContainsFunc(c.owed, isOwed) })
+	isNew := func(r goalHit) bool { return r.goal >= f.firstKind && f.goals[r.goal].claimed == NoChecks }
+	return slices.ContainsFunc(f.candidates, func(c *candidate) bool { return slices.ContainsFunc(c.pending, isNew) })
 }
 
-// claim returns the beginning of a candidate that takes the most goals to a depth, for its cost. The caller holds the
-// lock.
+// claim returns the prefix of a candidate that brings the most goals to depth d for its cost, and claims those goals.
+// The result has no claims if there is no such goal. The caller holds the lock.
 func (f *Frontier) claim(d Depth, isSlow bool) (best Proposal) {
-	// A verdict depends on the kinds, and on changed code. A slow machine spends its time in its constructor, and not
-	// in entries.
-	const kindWeight, longestTail = 8, 6
+	// kindWeight is the extra gain of a kind or a changed block, on which a verdict depends. Any goal gains 1.
+	const kindWeight = 8
+	// longestTail limits the entries that follow the last claimed goal.
+	const longestTail = 6
+
+	// fixedCost is the cost of any log, in entries. A slow machine spends its time in its constructor, and not in
+	// entries.
 	fixedCost := 32
 	if isSlow {
 		fixedCost = 128
@@ -124,16 +141,17 @@ func (f *Frontier) claim(d Depth, isSlow bool) (best Proposal) {
 
 	bestYield := 0.0
 	for _, c := range f.candidates {
-		owed := slices.DeleteFunc(slices.Clone(c.owed), func(r reach) bool { return f.goals[r.goal].claimed >= d })
+		isClaimed := func(r goalHit) bool { return f.goals[r.goal].claimed >= d }
+		pending := slices.DeleteFunc(slices.Clone(c.pending), isClaimed)
 		gain := 0
-		for i, r := range owed {
+		for i, r := range pending {
 			if gain++; r.goal >= f.firstKind || f.isChanged(r.goal) {
 				gain += kindWeight
 			}
 			if yield := float64(gain) / float64(fixedCost+r.at); yield > bestYield {
 				bestYield = yield
-				best = Proposal{Route: c.Route, from: owed[0].at, to: r.at + 1, Depth: d,
-					claims: owed[:i+1], candidate: c}
+				best = Proposal{Route: c.Route, from: pending[0].at, to: r.at + 1, Depth: d,
+					claims: pending[:i+1], candidate: c}
 			}
 		}
 	}

@@ -6,7 +6,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Caveats says what walks have found, and the checks have had no time for. All jobs have ended.
+// Caveats returns the verdict's clauses about the logs and goals that walks have found, but that the checks have had no
+// time for. All jobs must have ended.
 func (f *Frontier) Caveats() (caveats []string) {
 	statements := 0
 	for n, b := range f.program.Blocks {
@@ -30,7 +31,8 @@ func (f *Frontier) Caveats() (caveats []string) {
 	return caveats
 }
 
-// Suspects counts the logs that wait for checks, and end with a new read, failure or difference. All jobs have ended.
+// Suspects counts the unjudged logs that end with a new read of the clock or of random numbers, a new failure that may
+// be a violation, or a new difference between versions. All jobs must have ended.
 func (f *Frontier) Suspects() int { return len(f.suspects) }
 
 // Walked counts the commands that walks have tried.

@@ -13,21 +13,23 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// A walk applies generated entries once, on one machine, and compares nothing. It tells the frontier what they reach.
-// It only proposes logs, so it may take liberties that no check does: every finding comes from a check.
+// A walk applies a prefix and then generated entries, once, on one machine, and compares nothing. It tells the frontier
+// which goals they reach: blocks of code, and successes of kinds of command. It only proposes logs, so it may take
+// liberties that no check does: every finding comes from a check.
 
 const (
-	// walkLength is the usual number of commands that a walk adds to its beginning.
+	// walkLength is the usual number of commands that a walk adds to its prefix.
 	walkLength = 48
-	// recordedPercent is the share of recorded commands among those that a walk adds.
+	// recordedPercent is the share of recorded commands among the commands that a walk adds.
 	recordedPercent = 10
-	// repeatedPercent is the share of repeats, once a command has run changed code. A changed limit needs many on one key.
+	// repeatedPercent is the share of commands that repeat an earlier command which has run changed code, in the search
+	// of an upgrade. A changed limit only shows after many commands on one key.
 	repeatedPercent = 25
 )
 
 type entry = protocol.Entry
 
-// Route is a log, with its machine's first time.
+// Route is a log, with the time at which its machine starts.
 type Route struct {
 	Entries []entry
 	Clock   time.Time
@@ -35,19 +37,22 @@ type Route struct {
 
 // walkPlan describes a walk.
 type walkPlan struct {
-	// Route is the walk's beginning. from is the waypoint with that route, or nil.
+	// Route is the prefix, which the walk applies before it adds commands.
 	Route
+	// from is the waypoint whose log is the prefix, or nil.
 	from *waypoint
-	// commands is the number that the walk adds. With climbs, it goes on while some path repeats more than ever.
+	// commands is the number of commands that the walk adds.
 	commands int
-	climbs   bool
+	// extendsOnRepeats lets the walk add as many again, for as long as it sets hasRepeatRecord.
+	extendsOnRepeats bool
 	// keepsRejected leaves rejected entries in the proposed logs. They may have changed the state.
-	keepsRejected   bool
+	keepsRejected bool
+	// callsProperties has the invariants called after each entry, and the at-rest properties at the end.
 	callsProperties bool
-	// stopsAtPanic ends the walk at any failure.
+	// stopsAtPanic ends the walk at any failure, even at a harmless panic.
 	stopsAtPanic bool
-	// isSaved is set if the beginning is a file of the corpus.
-	isSaved bool
+	// isFromCorpus is set if the prefix is a file of the corpus.
+	isFromCorpus bool
 }
 
 // walk is the state of a walk in progress.
@@ -55,40 +60,48 @@ type walk struct {
 	*Explorer
 	walkPlan
 	session *session.Session
-	// ops has the operations so far, and failure has ended the last of them, or is nil.
-	ops     []session.Op
+	// ops has the operations that have succeeded, followed by the operations of the last call of do.
+	ops []session.Op
+	// failure is the failure of the last call of do, or nil.
 	failure *session.Failure
 
-	// applied has the entries that have returned, and kept the applied entries that a log needs.
-	applied, kept []entry
-	// failed has the entry that has ended the walk with a failure, if there is one.
+	// applied has the entries whose Apply has returned.
+	applied []entry
+	// kept is the log that the walk offers to the frontier: applied, without most rejected entries.
+	kept []entry
+	// failed holds the entry whose failure has ended the walk, or is nil.
 	failed []entry
-	// paths has the path of each successful command, and repeats counts the commands of each path.
-	paths   []uint64
+	// paths has the path of each successful command, which is a hash of the goals that it has reached.
+	paths []uint64
+	// repeats counts the occurrences of each path in paths.
 	repeats map[uint64]int
-	// owed has the goals that still need checks, in the order in which kept reaches them.
-	owed []reach
-	// changed has the changed blocks that have run, and inChanged the positions in applied that have run each.
-	changed   []int
-	inChanged map[int][]int
-	// lastPanic is the place of the last panic after which the walk has gone on, or "".
+	// pending has the reached goals that still need checks, in the order in which kept reaches them.
+	pending []goalHit
+	// changedBlocks has the blocks that have run, among those that an upgrade changes.
+	changedBlocks []int
+	// positionsByBlock has, for each of changedBlocks, the positions in applied of the entries that have run it.
+	positionsByBlock map[int][]int
+	// lastPanic is the site of the last panic after which the walk has continued, or "".
 	lastPanic string
-	// hasClimbed is set if a path has repeated more than ever since the walk last planned entries.
-	hasClimbed, hasEnded bool
+	// hasRepeatRecord is set if the last call of addCommands has made a waypoint by repeating a path at least
+	// manyRepeats times. Further commands may then fill a ring or a quota.
+	hasRepeatRecord bool
+	// hasEnded is set once the machine can take no further entry.
+	hasEnded bool
 }
 
-// walk carries out a plan.
+// walk carries out a plan, gives the result to the frontier, and returns the finished walk.
 func (x *Explorer) walk(p walkPlan, random *rand.Rand) *walk {
 	x.renewIfDue()
 	x.generator.Begin(random.Uint64())
 	x.work += machineWork
 
 	w := &walk{Explorer: x, walkPlan: p, repeats: map[uint64]int{},
-		inChanged: map[int][]int{}}
+		positionsByBlock: map[int][]int{}}
 	w.open()
-	w.applyBeginning()
-	for goesOn := p.commands > 0; goesOn && !w.hasEnded; goesOn = p.climbs && w.hasClimbed {
-		w.hasClimbed = false
+	w.applyPrefix()
+	for goesOn := p.commands > 0; goesOn && !w.hasEnded; goesOn = p.extendsOnRepeats && w.hasRepeatRecord {
+		w.hasRepeatRecord = false
 		w.addCommands(random)
 	}
 	if p.callsProperties && x.HasAtRest && !w.hasEnded && !w.do(session.Properties{AtRest: true}) {
@@ -100,7 +113,7 @@ func (x *Explorer) walk(p walkPlan, random *rand.Rand) *walk {
 	return w
 }
 
-// do runs operations, and reports whether they have succeeded. Otherwise the walk has ended.
+// do runs operations, and reports whether they have succeeded. A failure ends the walk, unless noteFailure resumes it.
 func (w *walk) do(ops ...session.Op) bool {
 	w.ops = append(w.ops[:w.session.Done], ops...)
 	w.failure = w.session.Do(ops...)
@@ -108,13 +121,13 @@ func (w *walk) do(ops ...session.Op) bool {
 	return !w.hasEnded
 }
 
-// applyBeginning brings the machine and the generator to the end of the plan's route.
-func (w *walk) applyBeginning() {
+// applyPrefix brings the machine and the generator to the end of the plan's route.
+func (w *walk) applyPrefix() {
 	if w.hasEnded {
 		return
 	}
 
-	// The generator needs the replies only once.
+	// A generator that has seen this prefix before need not see its replies again, so a fast replay is enough.
 	if position, isKnown := w.from.positionOf(w.generator); isKnown {
 		w.generator.Resume(position)
 		w.replay()
@@ -130,7 +143,7 @@ func (w *walk) applyBeginning() {
 	}
 }
 
-// replay applies the entries of the waypoint with few requests.
+// replay applies the entries of the waypoint with few requests, and without coverage.
 func (w *walk) replay() {
 	ops := make(check.Ops, len(w.Entries))
 	for at := range ops {
@@ -139,7 +152,8 @@ func (w *walk) replay() {
 	w.work += len(ops) / replaysPerWork
 
 	w.session.Covers, w.session.MinPipeline = false, 1
-	if !w.do(ops...) || w.session.Denied != "" { // it has needed an entry that was left out
+	if !w.do(ops...) || w.session.Denied != "" {
+		// The waypoint's log has depended on an entry that was left out of it.
 		w.hasEnded = true
 		w.Frontier.forget(w.from)
 		return
@@ -153,10 +167,13 @@ func (w *walk) replay() {
 	}
 }
 
-// addCommands applies the planned number of commands, with the events of a cluster between them.
+// addCommands applies the planned number of commands. Between them lie the events of a cluster: changes of members, new
+// leaders and gaps in the indexes.
 func (w *walk) addCommands(random *rand.Rand) {
 	longest, avoidsMembers := w.Mixer.WalkLimits()
 	longest = max(longest, len(w.Entries)+1)
+
+	// Recorded commands fill the entries first. The loop replaces most of them, and fills the empty ones.
 	recorded := w.Mixer.Pieces(w.commands, random)
 	commands := append(recorded, make([]fsmlog.Entry, w.commands-len(recorded))...)
 
@@ -166,16 +183,16 @@ func (w *walk) addCommands(random *rand.Rand) {
 			break
 		}
 		if e.IsConfiguration() {
-			// Each visit of a waypoint would add one at its end.
+			// Continued begins with a change of members. Without this test, each visit of a waypoint would append one.
 			if !avoidsMembers && (i > 0 || w.from == nil) {
 				w.apply(e)
 			}
 			continue
 		}
 
-		// Without a new command, the entry keeps its recorded one.
-		if w.changed != nil && !w.hasLostProcess && random.IntN(100) < repeatedPercent {
-			earlier := w.applied[w.someChanged(random)]
+		// The entry gets a repeated or a generated command, or else keeps its recorded command.
+		if w.changedBlocks != nil && !w.hasLostProcess && random.IntN(100) < repeatedPercent {
+			earlier := w.applied[w.randomChangedEntry(random)]
 			e.Data, e.Extensions = earlier.Data, earlier.Extensions
 		} else if e.Data == nil || random.IntN(100) >= recordedPercent {
 			if data, ok := w.generator.Next(e.AppendedAt); ok {
@@ -189,12 +206,14 @@ func (w *walk) addCommands(random *rand.Rand) {
 	}
 
 	w.Frontier.update(func() { w.Frontier.walked += tried })
-	w.hasClimbed = w.hasClimbed && len(w.applied) < longest && !w.Job.IsOver()
+	w.hasRepeatRecord = w.hasRepeatRecord && len(w.applied) < longest && !w.Job.IsOver()
 }
 
 // apply applies an entry, and tells the generator and the frontier what it has done.
 func (w *walk) apply(e entry) {
 	s, at := w.session, len(w.applied)
+
+	// The session accumulates these, but only this entry's results matter.
 	s.Denied = ""
 	clear(s.Sites)
 	clear(s.Replies)
@@ -204,7 +223,7 @@ func (w *walk) apply(e entry) {
 	reply, effect := s.Replies[at], fsmprogram.Succeeded
 	switch f := w.failure; {
 	case s.Denied != "" && w.Inputs.HasGenerated(check.Script{Entries: append(slices.Clip(w.applied), e)}):
-		// A made-up path or address must not make the search undecided, as the denial of a recorded one does.
+		// The denial of a recorded command makes the search undecided. That of a made-up path or address must not.
 		w.Job.Caveat("some generated entries were left out, since the sandbox denied their actions")
 		effect, w.hasEnded = fsmprogram.Denied, true
 	case f != nil:
@@ -226,19 +245,21 @@ func (w *walk) apply(e entry) {
 	}
 }
 
-// noteReturned keeps an entry that has succeeded or reached a goal that is owed, and offers the log as a waypoint.
+// noteReturned handles an entry whose Apply has returned: it notes the entry's goals, decides whether the walk's log
+// keeps the entry, and offers that log as a waypoint.
 func (w *walk) noteReturned(e entry, reply session.Reply) {
-	front, goals := w.Frontier, w.Frontier.goalsOf(e, reply)
+	frontier, goals := w.Frontier, w.Frontier.goalsOf(e, reply)
 	w.noteChanged(goals)
-	before := len(w.owed)
-	for _, goal := range front.see(goals, w.isSaved) {
-		if !slices.ContainsFunc(w.owed, func(r reach) bool { return r.goal == goal }) {
-			w.owed = append(w.owed, reach{goal: goal, at: len(w.kept)})
+	before := len(w.pending)
+	for _, goal := range frontier.noteReached(goals, w.isFromCorpus) {
+		if !slices.ContainsFunc(w.pending, func(r goalHit) bool { return r.goal == goal }) {
+			w.pending = append(w.pending, goalHit{goal: goal, at: len(w.kept)})
 		}
 	}
 
-	isGiven := len(w.applied) <= len(w.Entries)
-	if !reply.IsRejected || w.keepsRejected || isGiven || e.IsConfiguration() || len(w.owed) > before {
+	// A rejected command only makes the log longer, unless it has reached a pending goal.
+	isInPrefix := len(w.applied) <= len(w.Entries)
+	if !reply.IsRejected || w.keepsRejected || isInPrefix || e.IsConfiguration() || len(w.pending) > before {
 		w.kept = append(w.kept, e)
 	}
 	if reply.IsRejected || e.IsConfiguration() {
@@ -253,9 +274,9 @@ func (w *walk) noteReturned(e entry, reply session.Reply) {
 	w.repeats[path]++
 
 	log := Route{Entries: slices.Clip(w.kept), Clock: w.Clock}
-	front.addReads(log, w.session.Sites[session.InApply], w.program.KindsOf(e, reply.Kinds))
-	if p := front.addWaypoint(log, w.paths, w.repeats[path], goals); p != nil {
+	frontier.addReads(log, w.session.Sites[session.InApply], w.program.KindsOf(e, reply.Kinds))
+	if p := frontier.addWaypoint(log, w.paths, w.repeats[path], goals); p != nil {
 		p.positions.Store(w.generator, w.generator.Position())
-		w.hasClimbed = w.hasClimbed || w.repeats[path] >= manyRepeats
+		w.hasRepeatRecord = w.hasRepeatRecord || w.repeats[path] >= manyRepeats
 	}
 }

@@ -11,26 +11,29 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
-// A path is a hash of the goals that one entry reaches. A deep defect lies behind several rare ones, so walks go on
-// from the logs that have found them.
+// A path is a hash of the goals that one entry reaches. A deep defect lies behind several rare paths, so walks continue
+// from the logs that have found such paths. These logs are the waypoints.
 
 const (
-	// These bound the memory of a long search. Beyond them, older waypoints give way, and paths count as new again.
-	maxWaypoints, maxFeatures = 2048, 1 << 20
-	// manyRepeats is the number of times from which on a path may be filling a ring or a quota.
+	// maxWaypoints bounds the memory of a long search. Beyond it, a new waypoint evicts an older one.
+	maxWaypoints = 2048
+	// maxFeatures bounds featureLengths likewise. At that size it is cleared, and all paths count as new again.
+	maxFeatures = 1 << 20
+	// manyRepeats is the number of repeats in one log from which a path may be filling a ring or a quota.
 	manyRepeats = 8
 )
 
-// waypoint is a log whose last entry has taken a new path, or a known one more often or much sooner than before.
-// A path also has a few with other histories, since its first may be a special case.
+// waypoint is a log whose last entry has taken a new path, or a known path more often or much sooner than any log
+// before. A path also gets a few waypoints with other histories, since its first may be a special case.
 type waypoint struct {
 	Route
-	// paths has the path of each successful command, and goals has the goals of the last command.
+	// paths has the path of each successful command.
 	paths []uint64
+	// goals has the goals of the last command.
 	goals []int
-	// visits counts the walks that have begun here.
+	// visits counts the walks that chooseToContinue has sent here.
 	visits int
-	// positions has the Position at its end for each Generator that has been there.
+	// positions maps each fsmprogram.Generator that has seen the log to its Position at the log's end.
 	positions sync.Map
 }
 
@@ -44,35 +47,42 @@ func (p *waypoint) positionOf(g fsmprogram.Generator) (position any, isKnown boo
 
 func (p *waypoint) lastPath() uint64 { return p.paths[len(p.paths)-1] }
 
-// waypoints is the part of the frontier from which walks go on.
+// waypoints is the part of the frontier from which walks continue.
 type waypoints struct {
 	points []*waypoint
-	// features has the length of the last waypoint for each hash of a path with its rough number in one log.
-	features map[uint64]int
-	// uses counts the entries that have taken each path, and ends the judged waypoints that end in it.
-	uses, ends map[uint64]int
-	// changedEnds has the changed blocks in which a waypoint has ended.
-	changedEnds []int
+	// featureLengths has, for each feature, the length of the last log that has set a record for it. A feature is a
+	// hash of a path and its rough number of repeats in one log.
+	featureLengths map[uint64]int
+	// pathCounts counts the entries that have taken each path, in all walks.
+	pathCounts map[uint64]int
+	// pathTimesLast counts the judged waypoints that end in each path.
+	pathTimesLast map[uint64]int
+	// changedAtEnd has the blocks that an upgrade changes, and that the last entry of some waypoint has run.
+	changedAtEnd []int
 }
 
-// addWaypoint counts the last of the paths of a log, which has it so many times. It returns nil unless that is new.
+// addWaypoint counts the path of a log's last command, and makes the log a waypoint if it is worth continuing.
+// Otherwise it returns nil. times is the number of occurrences of that path in paths, and goals has the last command's
+// goals.
 func (f *Frontier) addWaypoint(log Route, paths []uint64, times int, goals []int) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.features) == maxFeatures {
-		clear(f.features)
-		clear(f.uses)
-		clear(f.ends)
+	if len(f.featureLengths) == maxFeatures {
+		clear(f.featureLengths)
+		clear(f.pathCounts)
+		clear(f.pathTimesLast)
 	}
 
-	// Each of the first repeats counts, and later about every fourth.
+	// Each of the first few repeats is a new feature, and later about every fourth.
 	path := paths[len(paths)-1]
 	feature := image.Mix(path, uint64(2*math.Log2(float64(times)))+uint64(times/4))
-	f.uses[path]++
-	switch length, isKnown := f.features[feature]; {
+	f.pathCounts[path]++
+	switch length, isKnown := f.featureLengths[feature]; {
 	case !isKnown, times == 1 && 2*len(log.Entries) <= length:
-		f.features[feature] = len(log.Entries)
-	case times > 1, !isEarlyPowerOfTwo(f.uses[path]), len(log.Entries) > fsmlog.LongestMix:
+		// The feature is new, or this log reaches the path in at most half as many entries.
+		f.featureLengths[feature] = len(log.Entries)
+	case times > 1, !isEarlyPowerOfTwo(f.pathCounts[path]), len(log.Entries) > fsmlog.LongestMix:
+		// A known feature gets only a few further waypoints: short logs that take its path for the first time.
 		return nil
 	}
 
@@ -84,8 +94,8 @@ func (f *Frontier) addWaypoint(log Route, paths []uint64, times int, goals []int
 	f.points = append(f.points, p)
 
 	for _, goal := range goals {
-		if f.isChanged(goal) && !slices.Contains(f.changedEnds, goal) {
-			f.changedEnds = append(f.changedEnds, goal)
+		if f.isChanged(goal) && !slices.Contains(f.changedAtEnd, goal) {
+			f.changedAtEnd = append(f.changedAtEnd, goal)
 		}
 	}
 	return p
@@ -97,7 +107,7 @@ func (f *Frontier) HasWaypoints() (has bool) {
 	return has
 }
 
-// forget removes a waypoint whose entries do not lead to it.
+// forget removes a waypoint whose log fails when it is replayed.
 func (f *Frontier) forget(p *waypoint) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -105,19 +115,19 @@ func (f *Frontier) forget(p *waypoint) {
 	f.hasDiverged = true
 }
 
-// toContinue returns a waypoint of fewer than so many entries for a walk, or nil. It prefers short ones that end in a
-// rare path, and have had few visits.
-func (f *Frontier) toContinue(longest int, random *rand.Rand) *waypoint {
+// chooseToContinue returns a waypoint of fewer than longest entries as the prefix of a walk, or nil. It prefers short
+// waypoints that end in a rare path and have had few visits.
+func (f *Frontier) chooseToContinue(longest int, random *rand.Rand) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	chosen := f.choose(longest, random, func(p *waypoint) float64 {
-		return 1 / math.Sqrt(float64((1+f.uses[p.lastPath()])*(8+len(p.Entries)))) / float64(1+p.visits)
+		return 1 / math.Sqrt(float64((1+f.pathCounts[p.lastPath()])*(8+len(p.Entries)))) / float64(1+p.visits)
 	})
 	if chosen == nil {
 		return nil
 	}
 
-	// A ring or a quota needs one path many times. Of a path's waypoints, the last has it most often.
+	// Filling a ring or a quota takes one path many times. Of a path's waypoints, the newest tends to repeat it most.
 	if random.IntN(8) == 0 {
 		for _, p := range f.points {
 			if p.lastPath() == chosen.lastPath() && len(p.Entries) < longest {
@@ -129,37 +139,38 @@ func (f *Frontier) toContinue(longest int, random *rand.Rand) *waypoint {
 	return chosen
 }
 
-// toJudge is like toContinue, for a log whose state is compared at the waypoint. It prefers goals and paths that have
-// seldom been last, since a later entry may undo what they have done.
-func (f *Frontier) toJudge(longest int, random *rand.Rand) *waypoint {
+// chooseToJudge is like chooseToContinue, for a log whose state the checks compare at the waypoint's end. It prefers
+// goals and paths that have seldom come last before a comparison, since a later entry may undo their effects.
+func (f *Frontier) chooseToJudge(longest int, random *rand.Rand) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	chosen := f.choose(longest, random, func(p *waypoint) float64 {
 		fewest := math.MaxInt32
 		for _, n := range p.goals {
-			fewest = min(fewest, f.goals[n].ends)
+			fewest = min(fewest, f.goals[n].timesLast)
 		}
-		return math.Pow(float64(1+fewest), -2) * math.Pow(float64(1+f.ends[p.lastPath()]), -4) *
+		return math.Pow(float64(1+fewest), -2) * math.Pow(float64(1+f.pathTimesLast[p.lastPath()]), -4) *
 			math.Pow(float64(16+len(p.Entries)), -2)
 	})
 	if chosen != nil {
-		f.ends[chosen.lastPath()]++
+		f.pathTimesLast[chosen.lastPath()]++
 		for _, n := range chosen.goals {
-			f.goals[n].ends++
+			f.goals[n].timesLast++
 		}
 	}
 	return chosen
 }
 
-// choose returns a waypoint of fewer than so many entries, with a probability in proportion to its weight, or nil.
-// Half of the choices of an upgrade favour those that end in one of the changed blocks.
+// choose returns a waypoint of fewer than longest entries, with a probability in proportion to its weight, or nil. In
+// the search of an upgrade, half of the choices favour the waypoints that end in one random changed block.
 func (f *Frontier) choose(longest int, random *rand.Rand, weightOf func(*waypoint) float64) (chosen *waypoint) {
 	const favour = 1000
 	favoured := -1
-	if len(f.changedEnds) > 0 && random.IntN(2) == 0 {
-		favoured = f.changedEnds[random.IntN(len(f.changedEnds))]
+	if len(f.changedAtEnd) > 0 && random.IntN(2) == 0 {
+		favoured = f.changedAtEnd[random.IntN(len(f.changedAtEnd))]
 	}
 
+	// This is weighted reservoir sampling.
 	sum := 0.0
 	for _, p := range f.points {
 		if len(p.Entries) >= longest {
