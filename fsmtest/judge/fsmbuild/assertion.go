@@ -13,23 +13,32 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// stream is a sink or a reader of package machine.
+// Some machines only work with their own SnapshotStore: Persist or Restore asserts that its sink or reader has that
+// store's type. The judge passes its own sink and reader, so such a call fails through no defect. This file finds those
+// type assertions, so that the judge can report the failure as undecided.
+
+// stream is one of the values through which the judge's package machine passes a snapshot to the user's code.
 type stream int
 
 const (
+	// sink is the argument of Persist.
 	sink stream = iota
+	// reader is the argument of Restore.
 	reader
+	// wrappedReader is the result of the reader's method WrappedReadCloser.
 	wrappedReader
 )
 
+// streamMethods has the names of each stream's methods.
 var streamMethods = [...][]string{
 	sink:          {"Write", "Close", "ID", "Cancel"},
 	reader:        {"Read", "Close", "Count", "WrappedReadCloser"},
 	wrappedReader: {"Read", "Close"},
 }
 
-// lacks reports whether an assertion of the stream to t fails.
-func (s stream) lacks(t types.Type) bool {
+// failsAssertion reports whether a type assertion of the stream to t fails: t is a concrete type, or an interface with
+// a method that the stream lacks.
+func (s stream) failsAssertion(t types.Type) bool {
 	if t == nil || t == types.Typ[types.UntypedNil] {
 		return false
 	}
@@ -48,7 +57,8 @@ type streamUse struct {
 // streamFlow follows streams through variables, fields, conversions and arguments.
 type streamFlow struct{ *gosource.Code }
 
-// findOwnStore finds the type assertions that only the user's own SnapshotStore can satisfy.
+// findOwnStore sets Program.OwnSink and Program.OwnReader to the first type assertions, outside of tests, that only the
+// user's own SnapshotStore can satisfy.
 func (b *Built) findOwnStore(in *gobuild.Inspection) {
 	f := streamFlow{in.Source.Code}
 	var sinks, readers []streamUse
@@ -63,7 +73,7 @@ func (b *Built) findOwnStore(in *gobuild.Inspection) {
 
 	firstFailure := func(roots []streamUse) string {
 		for _, u := range ordered.Closure(f.next, roots...) {
-			if !f.IsTest(u.expr.Pos()) && slices.ContainsFunc(f.assertedTypes(u.expr), u.stream.lacks) {
+			if !f.IsTest(u.expr.Pos()) && slices.ContainsFunc(f.assertedTypes(u.expr), u.stream.failsAssertion) {
 				at := in.Position(u.expr.End())
 				return fmt.Sprintf("%s:%d", filepath.Base(at.Filename), at.Line)
 			}
@@ -91,11 +101,12 @@ func (f streamFlow) assertedTypes(e ast.Expr) (asserted []types.Type) {
 	return asserted
 }
 
+// clauses returns the clauses of the type switch whose x.(type) is guard.
 func (f streamFlow) clauses(guard *ast.TypeAssertExpr) []ast.Stmt {
 	return f.Parent(f.Parent(guard)).(*ast.TypeSwitchStmt).Body.List
 }
 
-// next returns the expressions that get their value from u.
+// next returns the expressions that get their value directly from u.
 func (f streamFlow) next(u streamUse) (uses []streamUse) {
 	switch parent := f.Parent(u.expr).(type) {
 	case *ast.ParenExpr:
@@ -130,7 +141,8 @@ func (f streamFlow) next(u streamUse) (uses []streamUse) {
 	return uses
 }
 
-// argument returns the uses of parameter i of fn, which may be nil.
+// argument returns the uses of parameter i of fn, which may be nil. For a method of an interface, it returns the uses
+// in all implementations.
 func (f streamFlow) argument(fn *types.Func, i int, s stream) (uses []streamUse) {
 	if fn == nil || i < 0 || i >= fn.Signature().Params().Len() {
 		return nil

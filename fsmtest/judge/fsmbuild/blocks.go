@@ -18,11 +18,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
-// findBlocks sets b.Sources and b.Program.Blocks, and returns their probes. Dependencies get the first numbers, so
-// that an edit does not renumber and recompile the packages below it.
+// This file instruments the code that Apply can reach for coverage. It divides each function into basic blocks, and
+// inserts a probe such as "lockstep_probe.Block(7); " at the start of each, without adding a line.
+
+// findBlocks sets b.Sources, and the Blocks and Fingerprints of b.Program, and returns the probes of the blocks.
+// Dependencies get the first numbers, so that an edit does not renumber and recompile the packages below it.
 func (b *Built) findBlocks(o *overlay) insertions {
 	code, hasWorkers := o.BelowApply()
-	if hasWorkers && b.options.reportsCoverage() { // or that would suggest that their effects were compared
+	if hasWorkers && b.options.reportsCoverage() {
+		// The coverage includes the goroutine's code, which would suggest that its variables were compared.
 		b.Caveats = append(b.Caveats,
 			"Apply seems to wait for a goroutine, whose own variables were seen only through replies")
 	}
@@ -46,7 +50,9 @@ func (b *Built) findBlocks(o *overlay) insertions {
 	}
 
 	b.Program.Fingerprints = d.fingerprints
-	if !b.options.reportsCoverage() && b.options.newer == "" { // only the old version's walks need its code
+
+	// The new version of an upgrade needs only its fingerprints. Only the old version's walks need probes.
+	if !b.options.reportsCoverage() && b.options.newer == "" {
 		return nil
 	}
 	if len(d.blocks) > probe.MaxBlocks {
@@ -59,46 +65,54 @@ func (b *Built) findBlocks(o *overlay) insertions {
 	return d.probes
 }
 
-// divider divides functions into blocks, as go tool cover does. It parses each file again, since the analysis may
-// have read cgo's translation, which has further statements. So it knows the analyzed nodes by their places.
+// divider divides functions into blocks, as go tool cover does. It parses each file again, since the analysis may have
+// read cgo's translation, which has further statements. So it identifies the analyzed nodes by their line and column.
 type divider struct {
-	files     map[string]bool
-	functions map[place]bool
-	// failsIf has the value of a condition that implies an error.
-	failsIf map[place]bool
+	// files has the names of the files with code below Apply.
+	files map[string]bool
+	// functions has the positions of the functions below Apply.
+	functions map[sourcePos]bool
+	// errorValues has, by the position of a condition's operator, the value of the condition that implies an error. For
+	// example, it is true for "err != nil".
+	errorValues map[sourcePos]bool
 	// values is the result of namedValues.
-	values map[place]string
+	values map[sourcePos]string
 
-	blocks       []fsmprogram.Block
+	// blocks has the blocks of all files so far. A block's index is its number.
+	blocks []fsmprogram.Block
+	// fingerprints has a hash for each of the blocks.
 	fingerprints []string
 	probes       insertions
 
-	// These describe the current file and declaration.
-	file     *token.File
-	spans    []gobuild.Block
+	// file is the file that is being divided.
+	file *token.File
+	// spans has the blocks of that file, with their offsets.
+	spans []gobuild.Block
+	// function is the name of the declaration that is being divided, such as "Store.Apply".
 	function string
 }
 
-type place struct {
+// sourcePos is a position that is the same in the analyzed syntax and in a file that is parsed again.
+type sourcePos struct {
 	file         string
 	line, column int
 }
 
-func placeOf(at token.Position) place { return place{at.Filename, at.Line, at.Column} }
+func sourcePosOf(at token.Position) sourcePos { return sourcePos{at.Filename, at.Line, at.Column} }
 
 func newDivider(code *gosource.Code, functions []ast.Node, position func(token.Pos) token.Position) *divider {
-	d := &divider{files: map[string]bool{}, functions: map[place]bool{}, failsIf: map[place]bool{},
+	d := &divider{files: map[string]bool{}, functions: map[sourcePos]bool{}, errorValues: map[sourcePos]bool{},
 		values: namedValues(code, functions, position), probes: insertions{}}
 	for _, fn := range functions {
 		at := position(fn.Pos())
 		d.files[at.Filename] = true
-		d.functions[placeOf(at)] = true
+		d.functions[sourcePosOf(at)] = true
 	}
 
 	for e := range gosource.Nodes[*ast.BinaryExpr](functions...) {
 		for _, value := range []bool{false, true} {
 			if impliesError(code.Info, e, value) {
-				d.failsIf[placeOf(position(e.OpPos))] = value
+				d.errorValues[sourcePosOf(position(e.OpPos))] = value
 			}
 		}
 	}
@@ -135,6 +149,7 @@ func (d *divider) divide(name string, text []byte, probeImport string) []gobuild
 	d.file = fset.File(file.Pos())
 	d.spans = nil
 
+	// Find the outermost functions below Apply, and track the name of the declaration around each.
 	ast.PreorderStack(file, nil, func(n ast.Node, outer []ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.ValueSpec:
@@ -153,7 +168,7 @@ func (d *divider) divide(name string, text []byte, probeImport string) []gobuild
 			return true
 		}
 
-		isBelowApply := d.functions[d.place(n.Pos())]
+		isBelowApply := d.functions[d.sourcePos(n.Pos())]
 		if isBelowApply {
 			d.walk(n, false)
 		}
@@ -167,40 +182,43 @@ func (d *divider) divide(name string, text []byte, probeImport string) []gobuild
 	return d.spans
 }
 
-func (d *divider) place(pos token.Pos) place { return placeOf(d.file.PositionFor(pos, false)) }
+func (d *divider) sourcePos(pos token.Pos) sourcePos {
+	return sourcePosOf(d.file.PositionFor(pos, false))
+}
 
-func (d *divider) valueOf(id *ast.Ident) string { return d.values[d.place(id.Pos())] }
+func (d *divider) valueOf(id *ast.Ident) string { return d.values[d.sourcePos(id.Pos())] }
 
 func (d *divider) insert(pos token.Pos, text string) {
 	d.probes[d.file.Name()] = append(d.probes[d.file.Name()], insertion{d.file.PositionFor(pos, false), text})
 }
 
-// fails is impliesError for a condition of the current file.
-func (d *divider) fails(condition ast.Expr, value bool) bool {
+// meansError is impliesError for a condition in the current file, which has no type information.
+func (d *divider) meansError(condition ast.Expr, value bool) bool {
 	e, ok := ast.Unparen(condition).(*ast.BinaryExpr)
 	if !ok {
 		return false
 	}
-	failsIf, ok := d.failsIf[d.place(e.OpPos)]
-	return ok && failsIf == value
+	errorValue, ok := d.errorValues[d.sourcePos(e.OpPos)]
+	return ok && errorValue == value
 }
 
-// walk adds the blocks within root. failed is their HandlesError.
-func (d *divider) walk(root ast.Node, failed bool) {
+// walk adds the blocks within root. handlesError is set if root runs only after an error.
+func (d *divider) walk(root ast.Node, handlesError bool) {
 	ast.PreorderStack(root, nil, func(n ast.Node, outer []ast.Node) bool {
 		var parent ast.Node
 		if len(outer) > 0 {
 			parent = outer[len(outer)-1]
 		}
-		failed := failed
+		handlesError := handlesError
 		switch parent := parent.(type) {
 		case *ast.SwitchStmt, *ast.TypeSwitchStmt, *ast.SelectStmt: // their braces hold only clauses
 			return true
 		case *ast.IfStmt:
-			failed = failed || d.fails(parent.Cond, n == parent.Body)
+			handlesError = handlesError || d.meansError(parent.Cond, n == parent.Body)
 			if next, isElseIf := n.(*ast.IfStmt); isElseIf {
+				// A probe cannot stand between else and if, so "else if" becomes "else { if".
 				d.insert(next.Pos(), "{")
-				d.addList(next.Pos(), []ast.Stmt{next}, hashSyntax(d.valueOf, parent.Cond), failed)
+				d.addList(next.Pos(), []ast.Stmt{next}, hashSyntax(d.valueOf, parent.Cond), handlesError)
 				d.insert(next.End(), "}")
 				return false
 			}
@@ -208,18 +226,18 @@ func (d *divider) walk(root ast.Node, failed bool) {
 
 		switch n := n.(type) {
 		case *ast.BlockStmt:
-			d.addList(n.Lbrace+1, n.List, d.guardOf(n, parent), failed)
+			d.addList(n.Lbrace+1, n.List, d.guardOf(n, parent), handlesError)
 		case *ast.CaseClause:
 			for _, e := range n.List {
-				d.walk(e, failed)
+				d.walk(e, handlesError)
 			}
 			guard := hashSyntax(d.valueOf, n.List...)
-			d.addList(n.Colon+1, n.Body, guard, failed || len(n.List) == 1 && d.fails(n.List[0], true))
+			d.addList(n.Colon+1, n.Body, guard, handlesError || len(n.List) == 1 && d.meansError(n.List[0], true))
 		case *ast.CommClause:
-			if n.Comm != nil { // it may send a function
-				d.walk(n.Comm, failed)
+			if n.Comm != nil { // it may send a function literal
+				d.walk(n.Comm, handlesError)
 			}
-			d.addList(n.Colon+1, n.Body, "", failed)
+			d.addList(n.Colon+1, n.Body, "", handlesError)
 		default:
 			return true
 		}
@@ -238,44 +256,46 @@ func (d *divider) guardOf(body *ast.BlockStmt, parent ast.Node) string {
 	return hashSyntax(d.valueOf, parent)
 }
 
-// addList adds the blocks of a list of statements that begins at start, and those within them. before is a hash of the
-// code that leads to it.
-func (d *divider) addList(start token.Pos, list []ast.Stmt, before string, failed bool) {
-	// A probe before a last, empty statement would follow the terminating one.
+// addList adds the blocks of a list of statements that begins at start, and the blocks nested in them. before is a hash
+// of the code that leads to the list, for the fingerprints.
+func (d *divider) addList(start token.Pos, list []ast.Stmt, before string, handlesError bool) {
+	// A probe before a trailing empty statement would follow the function's terminating statement.
 	list = slices.DeleteFunc(list, func(s ast.Stmt) bool { _, isEmpty := s.(*ast.EmptyStmt); return isEmpty })
 	if len(list) == 0 {
-		d.addBlock(start, start, 0, failed)
+		d.addBlock(start, start, 0, handlesError)
 		d.fingerprints = append(d.fingerprints, before)
 	}
 
+	// first is the index of the current block's first statement. A block ends at a branch, or before a label.
 	first := 0
 	for i, s := range list {
 		if i == first && (i > 0 || isLabeled(s)) {
 			start = probePosition(s)
 		}
 		if end, branches := straightEnd(s); branches || i == len(list)-1 || isLabeled(list[i+1]) {
-			d.addBlock(start, end, i+1-first, failed)
+			d.addBlock(start, end, i+1-first, handlesError)
 			own := hashSyntax(d.valueOf, list[first:i+1]...)
 			d.fingerprints = append(d.fingerprints, fmt.Sprint(before, own, i == len(list)-1))
 			before = hashSyntax(d.valueOf, s)
 			first = i + 1
 		}
-		d.walk(s, failed)
+		d.walk(s, handlesError)
 	}
 }
 
-func (d *divider) addBlock(start, end token.Pos, statements int, failed bool) {
+// addBlock adds a block with its probe. The caller appends its fingerprint.
+func (d *divider) addBlock(start, end token.Pos, statements int, handlesError bool) {
 	id := len(d.blocks)
 	d.insert(start, fmt.Sprintf("lockstep_probe.Block(%d); ", id))
-	d.blocks = append(d.blocks, fsmprogram.Block{Statements: statements, HandlesError: failed})
+	d.blocks = append(d.blocks, fsmprogram.Block{Statements: statements, HandlesError: handlesError})
 	d.spans = append(d.spans, gobuild.Block{ID: id, Start: d.file.Offset(start), End: d.file.Offset(end),
 		Statements: statements, Function: d.function})
 }
 
 func isLabeled(s ast.Stmt) bool { _, ok := s.(*ast.LabeledStmt); return ok }
 
-// probePosition returns the place for the probe of s. That follows a label, so that a goto runs it, unless break or
-// continue may need the label on its statement.
+// probePosition returns the position of the probe for s. The probe follows a label, so that a goto runs it, unless a
+// break or continue may need the label directly on its statement.
 func probePosition(s ast.Stmt) token.Pos {
 	if labeled, ok := s.(*ast.LabeledStmt); ok {
 		switch labeled.Stmt.(type) {

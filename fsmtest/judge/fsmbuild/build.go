@@ -27,35 +27,40 @@ type Options struct {
 	Scratch string
 	// Phase, which may be nil, is called when a slow step begins, with a name such as "compiling the tests".
 	Phase func(name string)
-	// Module, unless it is nil, selects the machine of a module. The binary then has none of the user's tests.
+	// Module, unless it is nil, selects the machine that a WebAssembly module was built from. The binary then has none
+	// of the user's tests.
 	Module *gobuild.ModuleFSM
 	// Discover finds and creates the machine as the build of a module would, with default arguments, unless Module is
 	// set or a test declares lockstepFSM(t). That binary has none of the user's tests either.
 	Discover bool
 	// KeepTests lets Built.RecordTests record the tests that the binary lacks. They get a binary of their own, so that
-	// their setup cannot change the machine. If they do not compile, that is one of Recording.Problems.
+	// their setup cannot change the machine. If they do not compile, Recording.Problems says so.
 	KeepTests bool
 	// Race also builds Program.Race.
 	Race bool
 
-	// BuildOld sets these, which are as in gobuild.InspectOptions.
-	newer  string
+	// newer is the directory of the new version if this is a build of BuildOld, and otherwise "".
+	newer string
+	// borrow says whether BuildOld creates the machine with the new version's lockstepFSM.
 	borrow gobuild.Borrowing
 }
 
-// reportsCoverage reports whether the build is for the search of a test's machine.
+// reportsCoverage reports whether the build is for a search that reports coverage: that of a machine from lockstepFSM.
 func (o Options) reportsCoverage() bool { return o.Module == nil && !o.Discover }
 
 // Built is a test binary that serves the user's machine.
 type Built struct {
 	Program fsmprogram.Program
-	// Sources has the files with Program.Blocks, whose indexes are the IDs.
+	// Sources has the files that contain Program.Blocks, for a report of coverage. A block's ID is its index in
+	// Program.Blocks.
 	Sources []gobuild.File
 	// NoGenerator says why Program.NewGenerator is nil, or is "".
 	NoGenerator string
-	// Warnings say what the build has guessed or left out. Caveats are clauses for the verdict. With
-	// Options.Module, both leave out what the module's build says too.
-	Warnings, Caveats []string
+	// Warnings say what the build has guessed or left out. With Options.Module, they omit the warnings of the module's
+	// build.
+	Warnings []string
+	// Caveats are clauses for the verdict. With Options.Module, they omit the caveats of the module's build.
+	Caveats []string
 	// ID is a hash of the source. It is the same in each checkout, unlike the binary, which has paths.
 	ID string
 	// Accepted has the directives //lockstep:accept, for fsmcheck.Options.
@@ -69,27 +74,33 @@ type Built struct {
 
 	options  Options
 	compiler *gobuild.Compiler
-	taps     *record.Taps
-	// binary is nil if Program.IsAdapted is set.
+	// taps has the methods that log their entries during a recording.
+	taps *record.Taps
+	// binary describes the compiled tests. It is nil if Program.IsAdapted is set.
 	binary *record.Binary
-	// files is the overlay. plainFiles is that without probes, or nil if files has none. kindFiles is that without
-	// the probes of blocks, or nil likewise.
-	files, kindFiles, plainFiles map[string][]byte
-	// otherDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
-	otherDir string
+	// files is the overlay that is compiled: the text of each added or edited file, by its path.
+	files map[string][]byte
+	// filesWithoutBlocks is the overlay without the probes of blocks, or nil if files has no such probes.
+	filesWithoutBlocks map[string][]byte
+	// filesWithoutProbes is the overlay without any probes, or nil if files has no probes of kinds or commits.
+	filesWithoutProbes map[string][]byte
+	// applyDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
+	applyDir string
 	// suites has the tests that were prepared for recording, by their directory.
 	suites map[string]suite
-	// guess is set if the source does not show the machine's type.
-	guess *guess
-	// These are as in gobuild.Inspection, for BuildOld.
-	olderHelpers    []string
+	// guess is set if the source does not show which type lockstepFSM returns.
+	guess *typeGuess
+	// olderHelpers names the old tests' declarations that a borrowed lockstepFSM uses. Only BuildOld sets it.
+	olderHelpers []string
+	// guessedSettings is not nil if the adapter makes up a setting of the machine. Only BuildOld sets it.
 	guessedSettings error
 }
 
-// guess is the likeliest type of a machine. All names are as raftfsm.Machine.DynamicName returns them.
-type guess struct {
-	// name is "" if the user's code has no machine. known has all that it has.
-	name  string
+// typeGuess is the likeliest type of a machine. Its names have the form of fmt's %T, such as "store.FSM".
+type typeGuess struct {
+	// name is the guessed type, or "" if the user's code declares no machine.
+	name string
+	// known has all the machines that the user's code declares.
 	known []string
 }
 
@@ -111,7 +122,8 @@ func Build(ctx context.Context, dir string, o Options) (*Built, error) {
 	return b, nil
 }
 
-// buildConfirmed is Build without the directory in its errors.
+// buildConfirmed builds the binary, and verifies the machine's type if that was a guess. Unlike Build, it builds no
+// binary with the race detector, and its errors do not name the directory.
 func buildConfirmed(ctx context.Context, dir string, o Options) (*Built, error) {
 	if o.Phase == nil {
 		o.Phase = func(string) {}
@@ -123,14 +135,15 @@ func buildConfirmed(ctx context.Context, dir string, o Options) (*Built, error) 
 	return b, err
 }
 
-// needed matches the declarations that must not be left out with the tests that do not compile. Without a property, a
-// faulty machine could pass.
-var needed = regexp.MustCompile(`(?m)^func (` + raftfsm.Function + `\b|\(.*?\) *(Invariant|AtRest))`)
+// requiredDeclaration matches lockstepFSM and the properties. A build may leave out test code that does not compile,
+// but not these declarations: without a property, a faulty machine could pass.
+var requiredDeclaration = regexp.MustCompile(`(?m)^func (` + raftfsm.Function + `\b|\(.*?\) *(Invariant|AtRest))`)
 
 // packageHeading matches the line before the compiler's errors.
 var packageHeading = regexp.MustCompile(`(?m)^# .*\n`)
 
-// build is Build for a machine with the given dynamic name, which is "" if it is unknown.
+// build analyzes and compiles the package once. dynamicName is the machine's type as fmt's %T prints it, or "" if that
+// is not known yet.
 func build(ctx context.Context, dir string, o Options, dynamicName string) (*Built, error) {
 	b := &Built{options: o, suites: map[string]suite{}}
 	b.Program.Binary = filepath.Join(o.Scratch, "machine.test")
@@ -139,7 +152,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 	if err := b.analyze(ctx, dir, dynamicName); err != nil {
 		return nil, err
 	}
-	debug.FreeOSMemory() // the compiler needs as much again
+	debug.FreeOSMemory() // the analysis is done, and the compiler needs as much memory again
 
 	o.Phase("compiling the tests")
 	err := b.compile(ctx)
@@ -147,7 +160,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 		return b, err
 	}
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
-		if o.borrow != gobuild.NoBorrowing { // it is not about the package's tests
+		if o.borrow != gobuild.NoBorrowing { // the errors are in borrowed code, and not in the package's tests
 			return nil, errors.New(firstLines(packageHeading.ReplaceAllString(string(output), "")))
 		}
 		return nil, fmt.Errorf("its tests do not compile:\n%s", firstLines(string(output)))
@@ -156,6 +169,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 		return nil, err
 	}
 
+	// The test that serves the machine must not run in a recording.
 	b.binary.Tests = slices.DeleteFunc(b.binary.Tests, func(name string) bool { return name == protocol.Test })
 	for _, problem := range b.binary.Problems {
 		if o.borrow != gobuild.NoBorrowing {
@@ -166,22 +180,23 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 	return b, nil
 }
 
-// compile sets b.binary. An error outside the test files may be that of a probe: a line directive in a file with cgo
-// can misplace it, or its package may be unable to import ours.
+// compile builds the binary, and sets b.binary. After an error outside the test files, it tries again with fewer
+// probes. A probe may be the cause: a line directive in a file with cgo can misplace it, or its package may be unable
+// to import package probe.
 func (b *Built) compile(ctx context.Context) (err error) {
 	if b.Program.IsAdapted {
 		err = b.compiler.Compile(ctx, b.tests())
 	} else {
-		b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
+		b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), requiredDeclaration)
 	}
 
 	output, failed := errors.AsType[gobuild.CompileError](err)
 	switch {
 	case !failed || strings.Contains(output.Error(), "_test.go:"):
 		return err
-	case b.kindFiles != nil:
+	case b.filesWithoutBlocks != nil:
 		b.dropBlocks(output)
-	case b.plainFiles != nil:
+	case b.filesWithoutProbes != nil:
 		b.dropProbes(output)
 	default:
 		return err
@@ -191,18 +206,18 @@ func (b *Built) compile(ctx context.Context) (err error) {
 
 // dropBlocks makes the build do without the probes of blocks.
 func (b *Built) dropBlocks(cause error) {
-	b.files = b.kindFiles
-	b.kindFiles = nil
+	b.files = b.filesWithoutBlocks
+	b.filesWithoutBlocks = nil
 	b.Sources = nil
 	b.Program.Blocks = nil
 	b.Warnings = append(b.Warnings, fmt.Sprintf("the code below Apply cannot be instrumented, so coverage is missing, "+
 		"and cannot guide the search (%s)", firstLines(packageHeading.ReplaceAllString(cause.Error(), ""))))
 }
 
-// dropProbes makes the build do without probes.
+// dropProbes makes the build do without any probes.
 func (b *Built) dropProbes(cause error) {
-	b.files = b.plainFiles
-	b.plainFiles = nil
+	b.files = b.filesWithoutProbes
+	b.filesWithoutProbes = nil
 	if b.Program.KindOf == nil {
 		b.Program.Kinds = nil
 	}
@@ -214,7 +229,7 @@ func (b *Built) tests() gobuild.TestBuild {
 	return gobuild.TestBuild{Dir: b.Program.Dir, Files: b.files, Binary: b.Program.Binary}
 }
 
-// analyze sets all that follows from the source.
+// analyze inspects the source. It sets the facts in b.Program, and the overlay in b.files.
 func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	prepare := func(goroot, version string) (gobuild.Toolchain, error) {
 		t, err := stdlib.Prepare(goroot, version)
@@ -245,12 +260,13 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.ID = in.Digest()
 	b.Accepted = accept.NewSet(in.Accepted)
 
-	// A module's build has given the warnings about the toolchain and the directives.
+	// The module's build has already printed the warnings so far, which are about the toolchain and the directives.
 	repeated := 0
 	if b.options.Module != nil {
 		repeated = len(in.Warnings())
 	}
 
+	// An analysis that panics inside Try only costs a warning.
 	o := newOverlay(in)
 	b.findMachine(in)
 	b.findKinds(o)
@@ -263,7 +279,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.findVariables(o)
 	b.findSnapshotFacts(in)
 	b.findServerFields(o)
-	in.Try("the commits to Badger", o.markCommits)
+	in.Try("the commits to Badger", o.addCommitProbes)
 	in.Try("the replicated fields", func() { b.Caveats = append(b.Caveats, in.Risks()...) })
 	in.Try("folders and locks", func() { b.findHazards(in) })
 
@@ -276,14 +292,15 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	}
 	b.Warnings = in.Warnings()[repeated:]
 
+	// The overlays with fewer probes are kept, since compile may fall back on them.
 	if len(o.probes) > 0 {
-		b.plainFiles = b.files
+		b.filesWithoutProbes = b.files
 		if b.files, err = o.withProbes(nil); err != nil {
 			b.dropProbes(err)
 		}
 	}
 	if len(blocks) > 0 {
-		b.kindFiles = b.files
+		b.filesWithoutBlocks = b.files
 		if b.files, err = o.withProbes(blocks); err != nil {
 			b.dropBlocks(err)
 		}
@@ -291,6 +308,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	return ctx.Err()
 }
 
+// whyNoGenerator returns Built.NoGenerator.
 func whyNoGenerator(in *gobuild.Inspection) string {
 	const advice = ". Apply each kind of command in a test, or name their type with //lockstep:command"
 	switch {
@@ -305,9 +323,11 @@ func whyNoGenerator(in *gobuild.Inspection) string {
 // creationTime limits the call of lockstepFSM that shows the machine's type.
 const creationTime = time.Minute
 
+// typeLine matches the line with the machine's type that the binary prints if typeVariable is set.
 var typeLine = regexp.MustCompile(`(?m)^` + typeVariable + `=\*?([^\s\[]+)`)
 
-// create creates a machine. It returns its dynamic name, or else "" and the output of the process.
+// create runs the binary to create one machine. It returns the name of the machine's type, or else "" and the output of
+// the process.
 func (b *Built) create(ctx context.Context) (name, output string, err error) {
 	var tail native.TailBuffer
 	_, err = native.Process{Binary: b.Program.Binary, Args: []string{"-test.run=^" + protocol.Test + "$"},
@@ -319,7 +339,8 @@ func (b *Built) create(ctx context.Context) (name, output string, err error) {
 	return "", string(tail.Bytes), err
 }
 
-// confirmGuess asks the binary for the type of its machine, and builds again if that is another one of the user's.
+// confirmGuess asks the binary for the type of its machine. If that is one of the user's types, but not the guessed
+// one, it builds again.
 func (b *Built) confirmGuess(ctx context.Context, o Options) (*Built, error) {
 	if b.binary.Unavailable != nil {
 		return b, nil

@@ -12,17 +12,24 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// These match the full names of the methods that may commit: Badger's, a wrapper's, and an interface's.
+// To test a crash, the judge kills the process at a system call that changes a file. Badger commits through a memory
+// mapping, without a system call. So this file inserts a probe before each commit, which makes a system call at which
+// the process can be killed.
+
+// These match the full names of the methods that may commit.
 var (
+	// badgerCommit is for Badger's own methods.
 	badgerCommit = regexp.MustCompile(`\.(DB\)\.(Update|Load|Drop\w+|GetSequence)|Txn\)\.Commit\w*|` +
 		`WriteBatch\)\.Flush|Sequence\)\.\w+|MergeOperator\)\.Add|KVLoader\)\.Finish)$`)
-	wrapperCommit   = regexp.MustCompile(`\)\.(Update|Upsert|Insert|Delete|Remove|Put|Set|Save|Store|Commit|Flush)\w*$`)
+	// wrapperCommit is for the methods of a library that wraps Badger.
+	wrapperCommit = regexp.MustCompile(`\)\.(Update|Upsert|Insert|Delete|Remove|Put|Set|Save|Store|Commit|Flush)\w*$`)
+	// interfaceCommit is for the methods of the user's interfaces.
 	interfaceCommit = regexp.MustCompile(`\)\.(Update|Commit\w*|Flush)$`)
 )
 
-// markCommits adds a probe before each call that may commit to Badger, which makes no system call for that. It must
-// follow findKinds, whose statements cannot stand within its expressions.
-func (o *overlay) markCommits() {
+// addCommitProbes adds a probe before each call that may commit to Badger. It must run after findKinds: at one
+// position, the probe of a kind is a statement, and must precede the expression that a commit's probe opens.
+func (o *overlay) addCommitProbes() {
 	if !slices.ContainsFunc(o.Source.Users, func(p *gosource.Checked) bool {
 		return slices.ContainsFunc(p.Types.Imports(), reachesBadger)
 	}) {
@@ -51,7 +58,8 @@ func reachesBadger(pkg *types.Package) bool {
 	return strings.Contains(pkg.Path(), "badger") || slices.ContainsFunc(pkg.Imports(), isBadger)
 }
 
-// mayCommit reports whether a call of f, which may be nil, needs a probe. One too many only costs a kill.
+// mayCommit reports whether a call of f, which may be nil, needs a probe. A needless probe only costs one more trial of
+// a kill.
 func mayCommit(f *types.Func, isUsers func(*types.Package) bool) bool {
 	switch {
 	case f == nil || f.Pkg() == nil || f.Signature().Recv() == nil:
@@ -64,8 +72,9 @@ func mayCommit(f *types.Func, isUsers func(*types.Package) bool) bool {
 	return reachesBadger(f.Pkg()) && wrapperCommit.MatchString(f.FullName())
 }
 
-// commitProbes returns the insertions for a file. A call that returns an error gets its probe within its expression,
-// and any other before its statement.
+// commitProbes returns the insertions for a file. A call that returns only an error is wrapped, as in Then(Commit(),
+// txn.Commit()). A deferred call is followed by a deferred probe, which runs first. Any other call gets its probe
+// before its statement.
 func commitProbes(code *gosource.Code, file *ast.File, isUsers func(*types.Package) bool) []native.Insertion {
 	const commit = "lockstep_probe.Commit()"
 	var statements, expressions []native.Insertion
@@ -91,7 +100,8 @@ func commitProbes(code *gosource.Code, file *ast.File, isUsers func(*types.Packa
 	return append(statements, expressions...)
 }
 
-// listedStatement returns the innermost of nested nodes before which another statement can stand, or nil.
+// listedStatement returns the innermost of the nested nodes that is an element of a list of statements, or nil. Another
+// statement can be inserted before it.
 func listedStatement(nested []ast.Node) (found ast.Stmt) {
 	var list []ast.Stmt
 	for _, n := range nested {

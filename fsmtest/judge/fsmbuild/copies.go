@@ -13,14 +13,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// machineFiles returns copies of package machine and of our packages that it imports, by their slash paths below the
-// root of a module. The copies import the given raft.
+// machineFiles returns the source files that the overlay adds to the user's module: copies of package machine, which
+// serves the machine in the test binary, and of the Lockstep packages that it imports. The keys are slash paths below
+// the module's root. The copies import each other below modulePath, and import raft from the given path.
 func machineFiles(modulePath, raft string) (map[string][]byte, error) {
 	const module = "github.com/lockstep-raft/lockstep/"
 	roots := []struct {
 		source fs.FS
-		// parent is the folder of the package that embeds source, and folder is below it.
-		parent, folder string
+		// parent is the path in Lockstep's module of the package that embeds source.
+		parent string
+		// folder is the name of a directory at the top of source. Its copy has the same name.
+		folder string
 	}{
 		{source: judge.Copied, parent: "fsmtest/judge/", folder: "machine"},
 		{source: judge.Copied, parent: "fsmtest/judge/", folder: "image"},
@@ -29,7 +32,7 @@ func machineFiles(modulePath, raft string) (map[string][]byte, error) {
 
 	renames := []string{`"` + library.HashicorpRaft + `"`, `raft "` + raft + `"`}
 	for _, root := range roots {
-		copied := path.Join(modulePath, native.MachineFolder, path.Base(root.folder))
+		copied := path.Join(modulePath, native.MachineFolder, root.folder)
 		renames = append(renames, `"`+module+root.parent+root.folder, `"`+copied)
 	}
 	imports := strings.NewReplacer(renames...)
@@ -42,7 +45,7 @@ func machineFiles(modulePath, raft string) (map[string][]byte, error) {
 			}
 			text, err := fs.ReadFile(root.source, name)
 			copied := importDeclaration.ReplaceAllStringFunc(string(text), imports.Replace)
-			files[path.Join(native.MachineFolder, path.Base(root.folder), name[len(root.folder):])] = withOwnLanguage(copied)
+			files[path.Join(native.MachineFolder, name)] = withGoVersion(copied)
 			return err
 		})
 		if err != nil {
@@ -52,14 +55,15 @@ func machineFiles(modulePath, raft string) (map[string][]byte, error) {
 	return files, nil
 }
 
-// These match formatted source. Package library has the path of raft as a string too, which must stay.
+// These match source that gofmt has formatted. Only import declarations are rewritten: package library also has the
+// path of raft as a string, which must stay.
 var (
 	importDeclaration = regexp.MustCompile(`(?m)^import (\([^)]*\)|".*")`)
 	buildConstraint   = regexp.MustCompile(`^//go:build (.*)`)
 )
 
-// withOwnLanguage lets a file use Lockstep's version of Go, whatever the user's go.mod says.
-func withOwnLanguage(text string) []byte {
+// withGoVersion adds a build constraint that lets a file use Lockstep's version of Go, whatever the user's go.mod says.
+func withGoVersion(text string) []byte {
 	line := strings.TrimSpace(gobuild.LanguageVersion)
 	if buildConstraint.MatchString(text) {
 		return []byte(buildConstraint.ReplaceAllString(text, line+" && ($1)"))

@@ -12,8 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
-// describe is fsmprogram.Program.Describe. Unless the forms are complete, they may hide a payload, so JSON is then shown
-// as it is.
+// describe returns an entry's data as one line for a report, or "" if its format is unknown. It implements
+// fsmprogram.Program.Describe. isComplete says that the inferred forms cover all parts of the commands. Incomplete
+// forms may hide a payload, so data that is JSON is then shown as JSON.
 func describe(entries *command.Entries, isComplete bool, data []byte) string {
 	_, text := entries.Read(data)
 	if text != "" && isComplete {
@@ -29,7 +30,7 @@ func describe(entries *command.Entries, isComplete bool, data []byte) string {
 	return text
 }
 
-// jsonObject returns the object in data, or nil.
+// jsonObject decodes data as a JSON object, or returns nil.
 func jsonObject(data []byte) (object map[string]any) {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
@@ -39,6 +40,7 @@ func jsonObject(data []byte) (object map[string]any) {
 	return object
 }
 
+// zeroTexts has the results of jsonText for zero values.
 var zeroTexts = []string{"null", "false", "0", `""`, "[]", "{}"}
 
 // jsonText formats a decoded value on one line, without the members that are zero.

@@ -19,7 +19,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// findMachine chooses the methods that log the entries.
+// This file turns the inspection of the source into the facts of fsmprogram.Program. Most analyses run inside Try,
+// which turns a panic into a warning, so each fact first gets a value that is safe if its analysis fails.
+
+// findMachine chooses the Apply and ApplyBatch methods that get a tap, which logs their entries while tests are
+// recorded. It also notes whether the machine's type is a guess, and which package has its Apply.
 func (b *Built) findMachine(in *gobuild.Inspection) {
 	b.taps = &record.Taps{ModulePath: in.Package.Module.Path, ModuleDir: in.Package.Module.Dir}
 	isTapped := map[*ast.FuncDecl]bool{}
@@ -37,7 +41,7 @@ func (b *Built) findMachine(in *gobuild.Inspection) {
 	}
 
 	if in.IsGuess {
-		b.guess = &guess{known: in.Known}
+		b.guess = &typeGuess{known: in.Known}
 		if in.Result != nil {
 			b.guess.name = in.Result.DynamicName()
 		}
@@ -53,14 +57,15 @@ func (b *Built) findMachine(in *gobuild.Inspection) {
 
 	apply := in.Appliers[0].Apply
 	if dir := in.Source.PackageAt(apply.Pos()).Dir; dir != in.Package.Dir {
-		b.otherDir = dir
+		b.applyDir = dir
 	}
 	if in.Source.IsTest(apply.Pos()) {
 		b.Caveats = append(b.Caveats, "the Apply of "+in.Appliers[0].DynamicName()+" is in a test file")
 	}
 }
 
-// findFormat sets the functions that read and write commands, and returns their forms.
+// findFormat sets the functions of b.Program that describe, rewrite and generate commands, and returns the commands'
+// inferred forms. isComplete reports whether the types of all their parts are known.
 func (b *Built) findFormat(o *overlay) (_ *command.Entries, isComplete bool) {
 	entries := &command.Entries{}
 	o.Try("the format of the commands", func() { entries = command.NewEntries(o.Commands) })
@@ -73,7 +78,8 @@ func (b *Built) findFormat(o *overlay) (_ *command.Entries, isComplete bool) {
 	return entries, isComplete
 }
 
-// findKinds sets the kinds of command: the branches of Apply, which report when they run, or else the inferred forms.
+// findKinds sets the kinds of command. They are the branches of Apply, such as the cases of a switch, which get probes
+// that report when they run. Without such branches, they are the inferred forms of the commands.
 func (b *Built) findKinds(o *overlay) {
 	entries, isComplete := b.findFormat(o)
 
@@ -81,24 +87,27 @@ func (b *Built) findKinds(o *overlay) {
 	o.Try("the kinds of command", func() { branches, widest = o.Kinds(), o.WidestChoice() })
 	for i, branch := range branches {
 		b.Program.Kinds = append(b.Program.Kinds, shortName(branch.Name))
-		o.reportKind(branch.Body[0].Pos(), i)
+		o.addKindProbe(branch.Body[0].Pos(), i)
 	}
-	o.Try("the rejections of entries", func() { o.reportRejections(branches) })
+	o.Try("the rejections of entries", func() { o.addRejectionProbes(branches) })
 	if branches == nil && isComplete {
 		b.useFormsAsKinds(entries)
 	}
 
+	// The kinds are a guess. The branches of the widest single choice are a second guess, by which a search may pass
+	// too.
 	isSame := func(x, y raftfsm.Branch) bool { return x.Body[0] == y.Body[0] }
 	if !slices.EqualFunc(widest, branches, isSame) {
 		b.Program.OtherBranches = len(widest)
 		for i, branch := range widest {
-			o.reportKind(branch.Body[0].Pos(), len(b.Program.Kinds)+i)
+			o.addKindProbe(branch.Body[0].Pos(), len(b.Program.Kinds)+i)
 		}
 	}
 }
 
+// useFormsAsKinds makes each form a kind. An entry's kind is then found by decoding it.
 func (b *Built) useFormsAsKinds(entries *command.Entries) {
-	// An only form has no name, and all entries are of its kind, even those that cannot be decoded.
+	// A single form has no name, and all entries are of its kind, even entries that cannot be decoded.
 	if len(entries.Forms) == 1 {
 		b.Program.Kinds = []string{"Apply"}
 		b.Program.KindOf = func([]byte) int { return 0 }
@@ -113,14 +122,15 @@ func (b *Built) useFormsAsKinds(entries *command.Entries) {
 	}
 }
 
-// reportRejections makes the code that gives up on an entry say so. Many machines only log an error, and return nil.
-func (o *overlay) reportRejections(branches []raftfsm.Branch) {
+// addRejectionProbes adds a probe to each statement that gives up on an entry. The reply often does not show a
+// rejection: many machines only log an error, and return nil.
+func (o *overlay) addRejectionProbes(branches []raftfsm.Branch) {
 	if len(o.Appliers) == 0 {
 		return
 	}
 	m := o.Appliers[0]
 	for _, statement := range o.Source.Rejections(cmp.Or(m.ApplyBatch, m.Apply), branches) {
-		o.reportKind(statement.Pos(), probe.Rejected)
+		o.addKindProbe(statement.Pos(), probe.Rejected)
 	}
 }
 
@@ -140,7 +150,8 @@ func shortName(name string) string {
 	return strings.Join(cases, " or ")
 }
 
-// findVariables watches the package variables in which the machine may keep state.
+// findVariables adds the package variables in which the machine may keep state to the state that the checks compare.
+// Variables that a directive ignores become a caveat.
 func (b *Built) findVariables(o *overlay) {
 	var variables []*types.Var
 	isKnown := false
@@ -152,20 +163,20 @@ func (b *Built) findVariables(o *overlay) {
 		b.Caveats = append(b.Caveats, "package variables were not compared")
 	}
 
-	var excused []string
+	var ignored []string
 	for _, v := range variables {
 		if o.Ignored[v] {
-			excused = append(excused, o.directiveName(v))
+			ignored = append(ignored, o.directiveName(v))
 		} else {
 			o.watch(v)
 		}
 	}
-	if excused != nil && b.options.Module == nil { // a module's verdict names them
-		b.Caveats = append(b.Caveats, "package variables were not compared ("+strings.Join(excused, ", ")+")")
+	if ignored != nil && b.options.Module == nil { // a module's verdict names them
+		b.Caveats = append(b.Caveats, "package variables were not compared ("+strings.Join(ignored, ", ")+")")
 	}
 }
 
-// findSnapshotFacts finds out how the user's code takes and restores snapshots.
+// findSnapshotFacts finds out how the user's code takes and restores snapshots, and how the server uses raft.
 func (b *Built) findSnapshotFacts(in *gobuild.Inspection) {
 	b.Program.PersistMayLock = true
 	in.Try("the locks of Persist", func() {
@@ -185,7 +196,8 @@ func (b *Built) findSnapshotFacts(in *gobuild.Inspection) {
 	}
 }
 
-// findServerFields has the binary watch the fields that an adapter may leave nil.
+// findServerFields finds the machine's fields that only the server sets, and that an adapter may therefore leave nil.
+// The binary watches them, so that a panic at such a field is not taken for a defect.
 func (b *Built) findServerFields(o *overlay) {
 	if !b.Program.IsAdapted {
 		return
@@ -196,7 +208,7 @@ func (b *Built) findServerFields(o *overlay) {
 	}
 }
 
-// ignoredProperties returns the names of the machine's methods that directives leave out.
+// ignoredProperties returns the sorted names of the machine's properties that directives leave out.
 func ignoredProperties(in *gobuild.Inspection) (names []string) {
 	if in.Result == nil {
 		return nil

@@ -11,11 +11,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
-// A block's fingerprint covers its statements, the values that they name, the statement or condition before it, and
-// whether it ends its list. So inserted code changes a neighbour, which the other version has too. Fingerprints only
-// guide a search, and may err in both directions.
+// A fingerprint is a hash of a block of code. The search of an upgrade compares the fingerprints of two versions to
+// find the changed blocks, and steers towards them.
+//
+// It covers the block's statements, the values that they name, the statement or condition before the block, and whether
+// the block ends its list. So inserting code changes the fingerprint of a neighbouring block, which the other version
+// has too. Fingerprints only guide a search, and may err in both directions.
 
-// hashSyntax returns a hash of nodes without their comments, positions and inner blocks. valueOf adds to each name.
+// hashSyntax returns a hash of nodes without their comments, positions and inner blocks. The result of valueOf is
+// hashed with each identifier.
 func hashSyntax[T ast.Node](valueOf func(*ast.Ident) string, nodes ...T) string {
 	h := sha256.New()
 	visit := func(n ast.Node) bool {
@@ -23,7 +27,7 @@ func hashSyntax[T ast.Node](valueOf func(*ast.Ident) string, nodes ...T) string 
 		switch n := n.(type) {
 		case *ast.CommentGroup:
 			return false
-		case *ast.BlockStmt: // a switch decides by its cases
+		case *ast.BlockStmt: // only the case expressions of a switch count, in any order
 			var cases []string
 			for _, s := range n.List {
 				if clause, ok := s.(*ast.CaseClause); ok {
@@ -60,8 +64,11 @@ func hashSyntax[T ast.Node](valueOf func(*ast.Ident) string, nodes ...T) string 
 	return string(h.Sum(nil)[:8])
 }
 
-// namedValues returns a text for each constant and variable that functions name, which changes with its first value.
-func namedValues(code *gosource.Code, functions []ast.Node, position func(token.Pos) token.Position) map[place]string {
+// namedValues returns a text for each use of a constant or variable in the functions, by its position. The text changes
+// with the constant's value or the variable's initializer, so editing "const limit = 8" changes the blocks that use
+// limit.
+func namedValues(code *gosource.Code, functions []ast.Node,
+	position func(token.Pos) token.Position) map[sourcePos]string {
 	known := map[types.Object]string{}
 	var valueOf func(*ast.Ident) string
 	valueOf = func(id *ast.Ident) string {
@@ -78,15 +85,15 @@ func namedValues(code *gosource.Code, functions []ast.Node, position func(token.
 		return known[o]
 	}
 
-	values := map[place]string{}
+	values := map[sourcePos]string{}
 	for id := range code.Uses(functions...) {
-		values[placeOf(position(id.Pos()))] = valueOf(id)
+		values[sourcePosOf(position(id.Pos()))] = valueOf(id)
 	}
 	return values
 }
 
 // initializersOf returns the expressions that give v its first value. For a field or a local variable, only constants
-// count: nearly all code depends on the decoded command.
+// count: nearly all other values depend on the decoded command, so one edit would change most blocks.
 func initializersOf(code *gosource.Code, v *types.Var) (values []ast.Expr) {
 	if spec, ok := code.Declaration(v).(*ast.ValueSpec); ok {
 		return spec.Values

@@ -16,16 +16,21 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// The test that serves the machine is in the external test package, since package machine imports the user's raft,
-// which may import the tested package. It reaches unexported names through the variables of package hook.
+// The glue is the generated code that connects the user's machine to Lockstep's package machine: a test that serves the
+// judge's requests. That test is in the external test package, since package machine imports the user's raft, which may
+// import the tested package. It reaches unexported names, such as lockstepFSM, through the variables of the generated
+// package hook, which init functions in the user's packages set.
 
 const (
+	// hookFolder is the directory of package hook, below the added packages' root.
 	hookFolder = "hook"
-	hookFile   = "package hook\n\nvar New, Also any\n"
-	// typeVariable is the environment variable that makes the test print the machine's type, after that name.
+	// hookFile is the source of package hook. Its variables hold New and Also of machine.Setup.
+	hookFile = "package hook\n\nvar New, Also any\n"
+	// typeVariable is the environment variable that makes the test print "LOCKSTEP_MACHINE_TYPE=TYPE" and exit.
 	typeVariable = "LOCKSTEP_MACHINE_TYPE"
 )
 
+// testTemplate is the file with the test that serves the machine. addGlue has its arguments.
 const testTemplate = `package %[1]s_test
 
 import (
@@ -67,7 +72,7 @@ func (o *overlay) addGlue() error {
 		o.addInit(m.Type.Obj().Pkg(), fmt.Sprintf(alsoTemplate, m.Name(), m.Base.Obj().Name()))
 	}
 
-	// The judge selects its test by name, so one of the user's gets another.
+	// The judge selects its test by name, so a test of the user's with the same name is renamed.
 	for _, p := range o.Source.Users {
 		if own := p.Types.Scope().Lookup(protocol.Test); own != nil && o.Source.IsTest(own.Pos()) {
 			for _, id := range append(slices.Clone(o.Source.References(own)), o.Source.Definition(own)) {
@@ -79,7 +84,8 @@ func (o *overlay) addGlue() error {
 	o.addFile(o.Package.Dir, fmt.Sprintf(testTemplate, o.Package.Name, o.importPath(hookFolder), o.importPath("image"),
 		machine, o.importPath("machine/sources"), protocol.Test, typeVariable, o.setupFields()))
 
-	// Package sources controls the initialization of test files, so its own must come first.
+	// Package sources controls the clock and random numbers while test files are initialized, so it must be initialized
+	// before them.
 	importer := fmt.Sprintf("package %s\n\nimport _ %q\n", o.Package.Name, o.importPath("machine/sources"))
 	o.addFile(o.Package.Dir, importer)
 	o.addModerncHook()
@@ -94,7 +100,8 @@ func (o *overlay) replaceTests() {
 	o.files[filepath.Join(o.Package.Dir, "lockstep_adapter_test.go")] = o.Adapter
 }
 
-// addCopies adds our packages to the user's module, and returns the import path of package machine.
+// addCopies adds the copies of Lockstep's packages to the user's module, and returns the import path of package
+// machine.
 func (o *overlay) addCopies() (machine string, _ error) {
 	module := o.Package.Module
 	copies, err := machineFiles(module.Path, o.Raft)
@@ -103,7 +110,8 @@ func (o *overlay) addCopies() (machine string, _ error) {
 	}
 	copies[path.Join(native.MachineFolder, hookFolder, "hook.go")] = []byte(gobuild.LanguageVersion + hookFile)
 
-	// The user's own copy of raft may be internal, and hidden from the module's root.
+	// The user's own copy of raft may be an internal package, which the module's root cannot import. Package machine
+	// then goes below the tested package.
 	folder := path.Join(native.MachineFolder, "machine")
 	machineDir, machineParent := module.Dir, module.Path
 	if strings.Contains(o.Raft, "/internal/") {
@@ -120,11 +128,11 @@ func (o *overlay) addCopies() (machine string, _ error) {
 	return path.Join(machineParent, folder), nil
 }
 
-// newHook returns the statement that sets hook.New.
+// newHook returns the statement that sets hook.New to a function which creates the machine.
 func (o *overlay) newHook() string {
 	results, fails := gotypes.Results(o.Function)
 	args := "t"
-	if o.Adapter != nil { // it has the arguments as its defaults
+	if o.Adapter != nil { // for nil, an adapter uses its default arguments
 		args = strings.Repeat("nil, ", o.Function.Signature().Params().Len())
 	}
 
@@ -141,7 +149,8 @@ func (o *overlay) newHook() string {
 	return fmt.Sprintf("lockstep_hook.New = func(t *lockstep_testing.T) interface{} {\n%s\nreturn %s\n}", call, result)
 }
 
-// alsoTemplate sets hook.Also, for a machine and its base.
+// alsoTemplate sets hook.Also for a machine that is declared as "type fsm Store". The function converts the machine to
+// its base type, whose properties count too.
 const alsoTemplate = `lockstep_hook.Also = func(lockstep_value interface{}) interface{} {
 	if lockstep_machine, _ := lockstep_value.(*%s); lockstep_machine != nil {
 		return (*%s)(lockstep_machine)
@@ -149,7 +158,7 @@ const alsoTemplate = `lockstep_hook.Also = func(lockstep_value interface{}) inte
 	return nil
 }`
 
-// setupFields returns the fields of the machine.Setup that are data.
+// setupFields returns the source text for the fields of the machine.Setup literal, apart from New and Also.
 func (o *overlay) setupFields() string {
 	var paths []string
 	var modules strings.Builder
@@ -174,7 +183,8 @@ func (o *overlay) setupFields() string {
 	return fields
 }
 
-// modulesOf returns the user's modules in the build. The directory of a vendored one shows only in its packages.
+// modulesOf returns the user's modules in the build. A vendored module has no directory of its own, so that is derived
+// from a package's.
 func modulesOf(in *gobuild.Inspection) (modules []sources.Module) {
 	for _, p := range in.Source.Users {
 		dir := p.Module.Dir

@@ -15,11 +15,13 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
-// BuildOld builds the machine in oldDir, an older version of that in newDir. The directives of both say what is
-// local. The first of Built.Caveats says how the machine is created, unless its own lockstepFSM does that.
+// BuildOld builds the old version's machine for the search of an upgrade. oldDir has the old version of the package in
+// newDir. The directives of both versions say which fields are local. The first of Built.Caveats says how the machine
+// is created, unless the old version's own lockstepFSM creates it.
 //
-// It takes the first that builds and creates a machine: the old version's lockstepFSM, the new version's, and the old
-// version's constructor. That comes last because machines with other settings differ for no fault.
+// It uses the first of these that compiles and creates a machine: the old version's lockstepFSM, the new version's
+// lockstepFSM, and the old version's constructor. The constructor comes last, since it may give the machine other
+// settings, and the versions would then differ without a defect.
 //
 // o.Module may be the module of either version. o.Discover and o.KeepTests are implied.
 func BuildOld(ctx context.Context, oldDir, newDir string, o Options) (*Built, error) {
@@ -43,6 +45,7 @@ type oldBuild struct {
 	options Options
 }
 
+// run tries the ways to create the machine, in the order that BuildOld describes.
 func (old oldBuild) run(ctx context.Context) (*Built, error) {
 	hasOwn, err := gobuild.DeclaresFSM(ctx, old.dir)
 	if err != nil {
@@ -60,7 +63,8 @@ func (old oldBuild) run(ctx context.Context) (*Built, error) {
 	b, borrowErr := old.borrow(ctx)
 	switch {
 	case borrowErr == nil && hasOwn:
-		b.Warnings = append(b.Warnings, fmt.Sprintf("its own %s cannot be used (%s)", raftfsm.Function, brief(ownErr)))
+		b.Warnings = append(b.Warnings,
+			fmt.Sprintf("its own %s cannot be used (%s)", raftfsm.Function, briefReason(ownErr)))
 		return b, nil
 	case borrowErr == nil:
 		return b, nil
@@ -76,7 +80,7 @@ func (old oldBuild) run(ctx context.Context) (*Built, error) {
 	return nil, old.explain(ownErr, borrowErr)
 }
 
-// try builds the machine in one way, and creates it once.
+// try builds the machine in one way, and creates it once to see that this works.
 func (old oldBuild) try(ctx context.Context, module *gobuild.ModuleFSM, how gobuild.Borrowing) (*Built, error) {
 	o := old.options
 	o.Module = module
@@ -98,7 +102,8 @@ func (old oldBuild) try(ctx context.Context, module *gobuild.ModuleFSM, how gobu
 	return b, nil
 }
 
-// borrow builds the machine with the new version's lockstepFSM.
+// borrow builds the old machine with the new version's lockstepFSM. That function first gets the helpers of the new
+// tests, and then the helpers with the same names in the old tests.
 func (old oldBuild) borrow(ctx context.Context) (*Built, error) {
 	const how = "the new version's " + raftfsm.Function
 	b, err := old.try(ctx, nil, gobuild.WithNewerHelpers)
@@ -114,7 +119,8 @@ func (old oldBuild) borrow(ctx context.Context) (*Built, error) {
 	return nil, err
 }
 
-// construct builds the machine with its constructor. borrowErr is nil if the new version has no lockstepFSM either.
+// construct builds the machine with its constructor: with the arguments of --init if they fit, and otherwise with
+// default arguments. borrowErr says why the new version's lockstepFSM cannot be used, and is nil if there is none.
 func (old oldBuild) construct(ctx context.Context, borrowErr error) (*Built, error) {
 	module := old.options.Module
 	hasInit := module != nil && module.HasArguments()
@@ -132,13 +138,14 @@ func (old oldBuild) construct(ctx context.Context, borrowErr error) (*Built, err
 		return b.createdBy(b.Creation), nil
 	}
 
-	// The user has chosen the new machine's settings. An old one with a limit of 4 would differ from it at once.
+	// The user has chosen the new machine's settings. An old machine with a made-up setting, such as a limit of 4,
+	// would differ from it at once.
 	if b.guessedSettings != nil {
 		return nil, b.guessedSettings
 	}
 	cause := "--init does not fit it"
 	if borrowErr != nil {
-		cause = fmt.Sprintf("the new version's %s does not fit it (%s)", raftfsm.Function, brief(borrowErr))
+		cause = fmt.Sprintf("the new version's %s does not fit it (%s)", raftfsm.Function, briefReason(borrowErr))
 	}
 	b.CreationAdvice = old.advice()
 	b.Warnings = append(b.Warnings,
@@ -146,6 +153,7 @@ func (old oldBuild) construct(ctx context.Context, borrowErr error) (*Built, err
 	return b.createdBy(b.Creation + ", perhaps with other settings than the new one"), nil
 }
 
+// createdBy records how the old machine is created, in b.Creation and as the first caveat, and returns b.
 func (b *Built) createdBy(how string) *Built {
 	b.Creation = how
 	b.Caveats = append([]string{b.CreationCaveat()}, b.Caveats...)
@@ -155,16 +163,17 @@ func (b *Built) createdBy(how string) *Built {
 // CreationCaveat returns the clause that says how the machine of BuildOld is created.
 func (b *Built) CreationCaveat() string { return "the old machine was created by " + b.Creation }
 
-// explain returns the error after all attempts. borrowErr may be nil.
+// explain returns the error after all attempts have failed. ownErr is the error of the old version's lockstepFSM or
+// constructor. borrowErr is that of the new version's lockstepFSM, or nil.
 func (old oldBuild) explain(ownErr, borrowErr error) error {
 	own, ok := errors.AsType[*gobuild.CreationError](ownErr)
-	if !ok { // a further function would not help, as with code that does not compile
+	if !ok { // writing a lockstepFSM would not help, as when the code does not compile
 		return ownErr
 	}
 
 	text := own.Reason + ".\n"
 	if borrowErr != nil {
-		text += fmt.Sprintf("The new version's %s does not fit it: %s\n", raftfsm.Function, reason(borrowErr))
+		text += fmt.Sprintf("The new version's %s does not fit it: %s\n", raftfsm.Function, errorReason(borrowErr))
 	}
 	return fmt.Errorf("%s%s. Give the machine the settings of the new one.\n%s", text, old.advice(), own.Advice)
 }
@@ -178,8 +187,8 @@ func (old oldBuild) advice() string {
 	return fmt.Sprintf("Put a %s into %s", raftfsm.Function, old.dir)
 }
 
-// reason returns the text of an error without an outline.
-func reason(err error) string {
+// errorReason returns the text of an error. For a CreationError, it omits the advice.
+func errorReason(err error) string {
 	if e, ok := errors.AsType[*gobuild.CreationError](err); ok {
 		return e.Reason
 	}
@@ -189,10 +198,11 @@ func reason(err error) string {
 // compilerError matches one error of the compiler, with its indented lines.
 var compilerError = regexp.MustCompile(`(?m)^\S+\.go:\d+:\d+: .*(\n\t.*)*`)
 
-// brief returns the beginning of reason(err) on one line, without a stack. The compiler's first error stays whole.
-func brief(err error) string {
+// briefReason returns the beginning of errorReason(err) on one line, without a stack. The compiler's first error stays
+// whole.
+func briefReason(err error) string {
 	const shown = 200
-	text, _, _ := strings.Cut(reason(err), "\ngoroutine ")
+	text, _, _ := strings.Cut(errorReason(err), "\ngoroutine ")
 	found := compilerError.FindAllStringIndex(text, 2)
 	if len(found) > 1 {
 		text = text[:found[0][1]] + "; more errors follow"

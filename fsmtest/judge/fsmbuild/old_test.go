@@ -124,5 +124,5 @@ func lockstepFSM(testing.TB) *app.FSM { return app.NewFSM(9) }`
 func TestBriefKeepsTheFirstCompilerError(t *testing.T) {
 	first := "a_test.go:1:2: too many arguments in call to " + strings.Repeat("N", 300)
 	err := errors.New(first + "\n\thave (number)\n\twant ()\na_test.go:3:4: undefined: Default")
-	check(t, brief(err), first+" have (number) want (); more errors follow")
+	check(t, briefReason(err), first+" have (number) want (); more errors follow")
 }

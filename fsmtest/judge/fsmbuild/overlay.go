@@ -16,23 +16,26 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// overlay collects the changes to the user's source.
+// overlay collects the files that the build adds to the user's source, and the text that it inserts into the user's
+// files. The compiler gets them through -overlay, so no file on disk changes.
 type overlay struct {
 	*gobuild.Inspection
-	// serverFields is as in machine.Setup.
+	// serverFields has the paths of the machine's fields that an adapter may leave nil, for machine.Setup.
 	serverFields []string
-	// files has the added files by their paths.
+	// files has the added files by their paths. A nil text hides the user's file.
 	files map[string][]byte
-	// The build cannot do without renames, but can without probes.
-	renames, probes insertions
-	// inits has the statements for an added file in each package.
+	// renames has the suffixes that rename a test of the user's. The build cannot do without them.
+	renames insertions
+	// probes has the probes of kinds, rejections and commits. The build drops them if they do not compile.
+	probes insertions
+	// inits has the statements of the init function that is added to each package.
 	inits map[*gosource.Checked][]string
 }
 
-// insertions has those for each of the user's files.
+// insertions has the insertions into each of the user's files, by the file's path.
 type insertions map[string][]insertion
 
-// insertion is a text without a newline, and its place.
+// insertion is a text and the position at which it is inserted. The text has no newline, so no line moves.
 type insertion struct {
 	at   token.Position
 	text string
@@ -48,7 +51,7 @@ func (o *overlay) importPath(folder string) string {
 	return path.Join(o.Package.Module.Path, native.MachineFolder, folder)
 }
 
-// importOf returns the import of an added package. Its name is "lockstep_" and that of the package.
+// importOf returns the import declaration for an added package. It prefixes the package's name with "lockstep_".
 func (o *overlay) importOf(folder string) string {
 	return fmt.Sprintf("import lockstep_%s %q", path.Base(folder), o.importPath(folder))
 }
@@ -57,18 +60,18 @@ func (all insertions) add(at token.Position, text string) {
 	all[at.Filename] = ordered.Add(all[at.Filename], insertion{at, text})
 }
 
-// reportKind makes the statement at pos report a kind of command.
-func (o *overlay) reportKind(pos token.Pos, kind int) {
+// addKindProbe inserts a probe that reports a kind of command before the statement at pos.
+func (o *overlay) addKindProbe(pos token.Pos, kind int) {
 	o.probes.add(o.Position(o.Source.FileAt(pos).Name.End()), "; "+o.importOf("machine/probe"))
 	o.probes.add(o.Position(pos), fmt.Sprintf("lockstep_probe.Kind(%d); ", kind))
 }
 
-// watch makes a package variable a part of the machine's state.
+// watch makes a package variable a part of the state that the checks compare.
 func (o *overlay) watch(v *types.Var) {
 	o.addInit(v.Pkg(), fmt.Sprintf("lockstep_probe.Watch(%q, &%s)", o.directiveName(v), v.Name()))
 }
 
-// directiveName returns the name by which a directive beside lockstepFSM knows v.
+// directiveName returns the name of v in a directive of the tested package: NAME there, and PACKAGE.NAME elsewhere.
 func (o *overlay) directiveName(v *types.Var) string {
 	if o.Source.CheckedOf(v.Pkg()).Dir == o.Package.Dir {
 		return v.Name()
@@ -82,8 +85,8 @@ func (o *overlay) addInit(pkg *types.Package, statement string) {
 	o.inits[own] = append(o.inits[own], statement)
 }
 
-// addFile adds a file to a package's directory, under a name that is free. In the inspected one it is a test file, and
-// so sees the names that tests declare.
+// addFile adds a file to a package's directory, under an unused name. In the tested package it is a test file, and so
+// sees the names that tests declare.
 func (o *overlay) addFile(dir, text string) {
 	suffix := ".go"
 	if dir == o.Package.Dir {
@@ -99,7 +102,7 @@ func (o *overlay) addFile(dir, text string) {
 	}
 }
 
-// finish adds the glue, and returns all files, without the probes.
+// finish adds the glue and the init functions, and returns all files of the overlay, without any probes.
 func (o *overlay) finish() (map[string][]byte, error) {
 	if err := o.addGlue(); err != nil {
 		return nil, err
@@ -110,6 +113,8 @@ func (o *overlay) finish() (map[string][]byte, error) {
 		if body == "" {
 			continue
 		}
+
+		// An unused import would not compile.
 		header := "package " + p.Types.Name() + "\n\n"
 		for _, folder := range []string{"machine/probe", hookFolder} {
 			if strings.Contains(body, "lockstep_"+path.Base(folder)+".") {
@@ -131,7 +136,7 @@ func (o *overlay) finish() (map[string][]byte, error) {
 	return o.files, nil
 }
 
-// withProbes returns the files of finish with the probes of kinds, and with those of blocks, which may be nil.
+// withProbes returns the files of finish with o.probes, and with the probes of blocks, which may be nil.
 func (o *overlay) withProbes(blocks insertions) (_ map[string][]byte, err error) {
 	probes := maps.Collect(maps.All(blocks))
 	for name, kinds := range o.probes {
@@ -152,8 +157,9 @@ func (o *overlay) withProbes(blocks insertions) (_ map[string][]byte, err error)
 	return files, nil
 }
 
-// edited returns the text of a file with insertions. It goes by lines and columns, since the analysis may have read the
-// translation of cgo. Those are wrong if such a file has line directives of its own.
+// edited returns the text of a file with insertions. It finds their places by line and column, and not by offset, since
+// the analysis may have read cgo's translation of the file. Lines and columns are wrong if such a file has line
+// directives of its own.
 func (o *overlay) edited(name string, list []insertion) ([]byte, error) {
 	text, err := o.Compiler.ReadFile(name)
 	if err != nil {

@@ -12,7 +12,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
-// owner is the set of the machines that a Raft or a raft.Config may serve.
+// A module may have several services that use raft, and tools that start no node. A line that configures or calls raft
+// only concerns the tested machine if its raft.Raft or raft.Config serves that machine. This file follows such a value
+// through the flowGraph to the calls of raft.NewRaft, and classifies the machines that those calls get.
+
+// owner is a set of the classes of machine that a Raft or a raft.Config may serve.
 type owner int
 
 const (
@@ -20,24 +24,26 @@ const (
 	otherMachine owner = 1 << iota
 	// unknownMachine means that the value could not be followed, as through a map or a library.
 	unknownMachine
-	// ownMachine is the machine under test, or a wrapper of it.
-	ownMachine
+	// testedMachine is the machine under test, or a wrapper of it.
+	testedMachine
 
+	// noEvidence is the empty set.
 	noEvidence owner = 0
 )
 
-// trace follows a value backwards, on each path until judge returns an owner. It returns the union of those.
-func (f *flow) trace(start value, judge func(value) owner) (found owner) {
-	ordered.Closure(func(v value) []value {
+// trace follows a value backwards, on each path until classify returns an owner, and returns the union of those owners.
+// A path that ends before that adds unknownMachine, unless it ends at nil.
+func (f *flowGraph) trace(start pathNode, classify func(pathNode) owner) (found owner) {
+	ordered.Closure(func(v pathNode) []pathNode {
 		if f.info.Types[v.expr].IsNil() {
 			return nil
 		}
-		if o := judge(v); o != noEvidence {
+		if o := classify(v); o != noEvidence {
 			found |= o
 			return nil
 		}
 
-		sources := f.sources(v)
+		sources := f.predecessors(v)
 		if sources == nil {
 			found |= unknownMachine
 		}
@@ -46,42 +52,45 @@ func (f *flow) trace(start value, judge func(value) owner) (found owner) {
 	return found
 }
 
-// ownerOfRaft follows the receiver of the method at m back to the calls of NewRaft that may have created it.
-func (s *server) ownerOfRaft(receiver ast.Expr, m mention) owner {
-	start := holder{expr: receiver}
+// ownerOfRaft follows the receiver of the method at m back to the calls of NewRaft that may have created it, and
+// returns the machines that they get.
+func (s *serverAnalysis) ownerOfRaft(receiver ast.Expr, m mention) owner {
+	// If the method is promoted from an embedded Raft, that field is the true receiver.
+	start := flowNode{expr: receiver}
 	for _, field := range gotypes.Fields(gotypes.WithoutPointer(s.typeOf(receiver))) {
 		if field.Embedded() && s.isRaftType(field.Type(), "Raft") {
-			start = s.holderOf(field)
+			start = s.nodeOf(field)
 		}
 	}
 
 	var viaField, viaImportedField bool
-	found := s.trace(value{holder: start}, func(v value) owner {
+	found := s.trace(pathNode{flowNode: start}, func(v pathNode) owner {
 		if v.variable != nil && v.variable.IsField() {
 			viaField = true
 			viaImportedField = viaImportedField || v.variable.Pkg().Path() != m.in.path
 		}
 		if call, _ := v.expr.(*ast.CallExpr); s.raftFunction(call) == "NewRaft" {
-			return s.ownerOfStart(call, v)
+			return s.ownerOfNewRaft(call, v)
 		}
 		return noEvidence
 	})
 
-	// If services share a node type, its field seems to hold all their Rafts. The service that reads it decides.
-	isShared := viaField && found&ownMachine != 0 && found&otherMachine != 0
+	// If several services share a struct for their nodes, its field seems to hold the Rafts of all of them. The service
+	// that reads the field then decides.
+	isShared := viaField && found&testedMachine != 0 && found&otherMachine != 0
 	if isShared && (viaImportedField && s.isOtherService(m.in) || s.isOnlyCalledByOthers(m)) {
 		return otherMachine
 	}
 	return found
 }
 
-// isOtherService reports whether a package neither imports the own machine nor is among the packages nearest to it.
-func (s *server) isOtherService(p *treePackage) bool {
-	return s.toOwn[p.path] == 0 && !slices.Contains(s.nearest(), p.path)
+// isOtherService reports whether a package neither imports the tested machine nor is among the packages nearest to it.
+func (s *serverAnalysis) isOtherService(p *treePackage) bool {
+	return s.testedDistance[p.path] == 0 && !slices.Contains(s.nearest(), p.path)
 }
 
 // isOnlyCalledByOthers reports whether the method around m has callers, and all of them are in other services.
-func (s *server) isOnlyCalledByOthers(m mention) (isCalled bool) {
+func (s *serverAnalysis) isOnlyCalledByOthers(m mention) (isCalled bool) {
 	method, _ := m.declaration().(*ast.FuncDecl)
 	if method == nil || method.Recv == nil || s.isOtherService(m.in) {
 		return false
@@ -92,6 +101,8 @@ func (s *server) isOnlyCalledByOthers(m mention) (isCalled bool) {
 			continue
 		}
 		s.addPackage(use.in)
+
+		// An unresolved name or a method of an interface may call it too.
 		fn, _ := s.info.Uses[use.name].(*types.Func)
 		isDirect := fn != nil && fn.Pkg() != nil && fn.Pkg().Path() == m.in.path
 		if mayCall := isDirect || fn == nil || gotypes.IsAbstract(fn); mayCall && !s.isOtherService(use.in) {
@@ -102,38 +113,38 @@ func (s *server) isOnlyCalledByOthers(m mention) (isCalled bool) {
 	return isCalled
 }
 
-// aliasesOf follows a configuration backwards, and returns the values that point to the same one.
-func (f *flow) aliasesOf(config ast.Expr) []value {
-	isInCallee := func(v value) bool { return v.calls[0] != nil }
-	all := ordered.Closure(func(v value) []value {
+// aliasesOf follows a configuration backwards, and returns the nodes that refer to the same raft.Config.
+func (f *flowGraph) aliasesOf(config ast.Expr) []pathNode {
+	isInCallee := func(v pathNode) bool { return v.calls[0] != nil }
+	all := ordered.Closure(func(v pathNode) []pathNode {
 		switch {
 		case v.variable == nil:
 		case isInCallee(v) && (v.variable.IsField() || gotypes.IsPackageVariable(v.variable.Var)):
-			return []value{{holder: v.holder}} // a getter returns the same one to all callers
-		case gotypes.IsStruct(v.variable.Type()): // a copy
+			return []pathNode{{flowNode: v.flowNode}} // a getter returns the same value to all callers
+		case gotypes.IsStruct(v.variable.Type()): // a struct variable holds a copy
 			return nil
 		}
-		return f.sources(v)
-	}, value{expr: config})
+		return f.predecessors(v)
+	}, pathNode{expr: config})
 
 	// The function that has returned the configuration cannot see a later change.
 	return slices.DeleteFunc(all, isInCallee)
 }
 
-// ownerOfConfig returns the machines with which the uses of a configuration pass it to raft.
-func (f *flow) ownerOfConfig(uses []value) (found owner) {
+// ownerOfConfig returns the machines with which a configuration is passed to raft. uses has the nodes that it reaches.
+func (f *flowGraph) ownerOfConfig(uses []pathNode) (found owner) {
 	for _, v := range uses {
-		if v.variable != nil && f.from[v.holder] == nil { // as the parameter of an interface's method
+		if v.variable != nil && f.outEdges[v.flowNode] == nil { // a dead end, such as an interface's parameter
 			found |= unknownMachine
 		}
 
-		for _, m := range f.from[v.holder] {
+		for _, m := range f.outEdges[v.flowNode] {
 			switch name := f.raftFunction(m.call); {
 			case name == "NewRaft":
-				found |= f.ownerOfStart(m.call, v)
+				found |= f.ownerOfNewRaft(m.call, v)
 			case name == "GetConfiguration", name == "RecoverCluster", name == "BootstrapCluster": // they start no node
 				found |= otherMachine
-			case name == "" && m.to == holder{}:
+			case name == "" && m.to == flowNode{}:
 				found |= unknownMachine
 			}
 		}
@@ -141,27 +152,28 @@ func (f *flow) ownerOfConfig(uses []value) (found owner) {
 	return found
 }
 
-// ownerOfStart returns the machines that a call of NewRaft may get, with the call stack of v.
-func (f *flow) ownerOfStart(call *ast.CallExpr, v value) owner {
-	v, ok := machineOfStart(call, v)
+// ownerOfNewRaft returns the machines that a call of NewRaft may get, given the call stack of v.
+func (f *flowGraph) ownerOfNewRaft(call *ast.CallExpr, v pathNode) owner {
+	v, ok := machineArgument(call, v)
 	if !ok {
 		return unknownMachine
 	}
-	return cmp.Or(f.trace(v, f.judgeMachine), otherMachine) // only nil leaves no evidence
+	return cmp.Or(f.trace(v, f.classifyMachine), otherMachine) // only nil leaves no evidence
 }
 
-// machineOfStart moves v to the machine in a call of NewRaft, and reports whether the call has that argument.
-func machineOfStart(call *ast.CallExpr, v value) (_ value, ok bool) {
+// machineArgument returns the node of the FSM argument in a call of NewRaft, with the call stack of v. ok is false if
+// the call has no such argument.
+func machineArgument(call *ast.CallExpr, v pathNode) (_ pathNode, ok bool) {
 	const machineArg = 1
 	if len(call.Args) <= machineArg {
 		return v, false
 	}
-	v.holder = holder{expr: call.Args[machineArg]}
+	v.flowNode = flowNode{expr: call.Args[machineArg]}
 	return v, true
 }
 
 // concreteMachine returns the type of v if that has Apply and is no interface, and else nil.
-func (f *flow) concreteMachine(v value) types.Type {
+func (f *flowGraph) concreteMachine(v pathNode) types.Type {
 	t := f.typeOf(v.expr)
 	if results, ok := t.(*types.Tuple); ok && v.result < results.Len() {
 		t = results.At(v.result).Type()
@@ -172,9 +184,9 @@ func (f *flow) concreteMachine(v value) types.Type {
 	return t
 }
 
-// judgeMachine identifies a machine by its concrete type. For an interface or a wrapper of any machine, it returns
-// noEvidence, so that trace goes on.
-func (f *flow) judgeMachine(v value) owner {
+// classifyMachine identifies a machine by its concrete type. For an interface, or a wrapper that can hold any machine,
+// it returns noEvidence, so that trace goes on.
+func (f *flowGraph) classifyMachine(v pathNode) owner {
 	t := f.concreteMachine(v)
 	if t == nil {
 		return noEvidence
@@ -182,34 +194,35 @@ func (f *flow) judgeMachine(v value) owner {
 
 	isInServer := func(m *raftfsm.Machine) bool { return !f.in.Source.IsTest(m.Type.Obj().Pos()) }
 	switch {
-	case slices.ContainsFunc(f.partsOf(t), f.isOwnMachine):
-		return ownMachine
+	case slices.ContainsFunc(f.partsOf(t), f.isTestedMachine):
+		return testedMachine
 	case f.mayHoldMachine(t): // the literal of a wrapper leads on to its machine
 		return noEvidence
 	case f.in.IsGuess, !slices.ContainsFunc(f.in.Machines(), isInServer), f.forwardsEntries(t):
+		// The tested type is uncertain, or is declared by a test, or t may be a wrapper whose type does not show it.
 		return unknownMachine
 	}
 	return otherMachine
 }
 
-// forwardsEntries reports whether the method Apply of a type passes an entry to code that may be the own machine. Such
-// a wrapper keeps its machine where its type does not show it, as in an atomic.Value or a package variable.
-func (f *flow) forwardsEntries(wrapper types.Type) bool {
+// forwardsEntries reports whether the method Apply of a type passes an entry to code that may be the tested machine.
+// Such a wrapper keeps its machine where its type does not show it, as in an atomic.Value or a package variable.
+func (f *flowGraph) forwardsEntries(wrapper types.Type) bool {
 	apply := gotypes.Method(wrapper, "Apply")
 	if apply == nil || !f.isInTree(apply) {
 		return false
 	}
 	for _, decl := range f.functionsNamed(f.packages[apply.Pkg().Path()], apply.Name()) {
 		if isNamedAs(f.info.Defs[decl.Name], apply) {
-			return slices.ContainsFunc(slices.Collect(ast.Preorder(decl)), f.mayCallOwnMachine)
+			return slices.ContainsFunc(slices.Collect(ast.Preorder(decl)), f.mayCallTested)
 		}
 	}
 	return false
 }
 
-// functionsNamed returns a package's functions and methods that have a name and a body. If there are any, it adds the
-// package.
-func (f *flow) functionsNamed(p *treePackage, name string) (all []*ast.FuncDecl) {
+// functionsNamed returns a package's functions and methods with the given name that have a body. If there are any, it
+// adds the package to the graph.
+func (f *flowGraph) functionsNamed(p *treePackage, name string) (all []*ast.FuncDecl) {
 	for _, file := range f.parse(p) {
 		for _, d := range file.Decls {
 			if decl, ok := d.(*ast.FuncDecl); ok && decl.Name.Name == name && decl.Body != nil {
@@ -221,15 +234,16 @@ func (f *flow) functionsNamed(p *treePackage, name string) (all []*ast.FuncDecl)
 	return all
 }
 
-// isNamedAs compares names, since checking and importing a package give two objects for one function.
+// isNamedAs reports whether o is the method. It compares full names, since checking and importing a package give two
+// objects for one function.
 func isNamedAs(o types.Object, method *types.Func) bool {
 	fn, _ := o.(*types.Func)
 	return fn != nil && fn.FullName() == method.Origin().FullName()
 }
 
-// mayCallOwnMachine reports whether a node is a call that gives an entry to the own machine, an interface or a function
+// mayCallTested reports whether a node is a call that passes an entry to the tested machine, an interface or a function
 // value.
-func (f *flow) mayCallOwnMachine(n ast.Node) bool {
+func (f *flowGraph) mayCallTested(n ast.Node) bool {
 	call, _ := n.(*ast.CallExpr)
 	if call == nil || !f.takesEntries(f.typeOf(call.Fun)) {
 		return false
@@ -239,12 +253,12 @@ func (f *flow) mayCallOwnMachine(n ast.Node) bool {
 		return true
 	}
 	receiver := fn.Signature().Recv()
-	return receiver != nil && f.isOwnMachine(gotypes.WithoutPointer(receiver.Type()))
+	return receiver != nil && f.isTestedMachine(gotypes.WithoutPointer(receiver.Type()))
 }
 
 // partsOf returns a type and the types within it. It stops at raft.Raft, whose FSM would make every machine that
 // keeps its Raft look like a wrapper.
-func (t *tree) partsOf(whole types.Type) []types.Type {
+func (t *sourceTree) partsOf(whole types.Type) []types.Type {
 	return ordered.Closure(func(part types.Type) []types.Type {
 		if t.isRaftType(part, "Raft") {
 			return nil
@@ -253,15 +267,16 @@ func (t *tree) partsOf(whole types.Type) []types.Type {
 	}, types.Unalias(whole))
 }
 
-// mayHoldMachine reports whether a type has an interface or a function that can stand for any machine.
-func (t *tree) mayHoldMachine(whole types.Type) bool {
+// mayHoldMachine reports whether a type contains an interface or a function that takes entries, and so can stand for
+// any machine.
+func (t *sourceTree) mayHoldMachine(whole types.Type) bool {
 	return slices.ContainsFunc(t.partsOf(whole), func(part types.Type) bool {
 		return (types.IsInterface(part) || gotypes.Is[*types.Signature](part)) && t.takesEntries(part)
 	})
 }
 
-// wrappedField returns the one field in which a machine may hold another, or nil.
-func (t *tree) wrappedField(wrapper types.Type) *types.Var {
+// wrappedField returns the only field in which a machine may hold another machine, or nil if it has none or several.
+func (t *sourceTree) wrappedField(wrapper types.Type) *types.Var {
 	if !t.takesEntries(wrapper) {
 		return nil
 	}
@@ -272,14 +287,14 @@ func (t *tree) wrappedField(wrapper types.Type) *types.Var {
 	return fields[0]
 }
 
-func (t *tree) isOwnMachine(of types.Type) bool {
+func (t *sourceTree) isTestedMachine(of types.Type) bool {
 	return slices.ContainsFunc(t.in.Machines(), func(m *raftfsm.Machine) bool {
 		return gotypes.QualifiedName(m.Type) == gotypes.QualifiedName(of)
 	})
 }
 
 // takesEntries reports whether a function, or the method Apply of a type, has a *raft.Log as its first parameter.
-func (t *tree) takesEntries(of types.Type) bool {
+func (t *sourceTree) takesEntries(of types.Type) bool {
 	if apply := gotypes.Method(of, "Apply"); apply != nil {
 		of = apply.Type()
 	}
@@ -287,12 +302,12 @@ func (t *tree) takesEntries(of types.Type) bool {
 	return ok && signature.Params().Len() > 0 && t.isRaftType(signature.Params().At(0).Type(), "Log")
 }
 
-func (t *tree) isRaftType(of types.Type, name string) bool {
+func (t *sourceTree) isRaftType(of types.Type, name string) bool {
 	return gotypes.IsNamed(gotypes.WithoutPointer(of), t.in.Raft, name)
 }
 
 // raftFunction returns the name of the callee if package raft declares it, and else "". call may be nil.
-func (t *tree) raftFunction(call *ast.CallExpr) string {
+func (t *sourceTree) raftFunction(call *ast.CallExpr) string {
 	if call == nil {
 		return ""
 	}

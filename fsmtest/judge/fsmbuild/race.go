@@ -12,7 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// findRaceFacts sets Program.Race.
+// findRaceFacts sets Program.Race, which describes the second binary that --race builds. Its getters are the methods
+// that the judge calls concurrently with Apply.
 func (b *Built) findRaceFacts(in *gobuild.Inspection) {
 	modules := modulesOf(in)
 	race := &fsmprogram.RaceBuild{Binary: filepath.Join(b.options.Scratch, "race.test"),
@@ -28,21 +29,22 @@ func (b *Built) findRaceFacts(in *gobuild.Inspection) {
 	})
 }
 
-// compileRace builds its binary. That has no probes, whose locks and atomics would order the user's accesses.
+// compileRace builds the binary with the race detector. That binary has no probes: their locks and atomics would order
+// the user's accesses, and so hide races.
 func (b *Built) compileRace(ctx context.Context) (err error) {
 	tests := b.tests()
 	tests.Binary = b.Program.Race.Binary
-	if b.plainFiles != nil {
-		tests.Files = b.plainFiles
-	} else if b.kindFiles != nil {
-		tests.Files = b.kindFiles
+	if b.filesWithoutProbes != nil {
+		tests.Files = b.filesWithoutProbes
+	} else if b.filesWithoutBlocks != nil {
+		tests.Files = b.filesWithoutBlocks
 	}
 
 	b.options.Phase("compiling with the race detector")
 	if b.Program.IsAdapted {
 		err = b.compiler.WithRace().Compile(ctx, tests)
 	} else {
-		_, err = b.taps.Compile(ctx, b.compiler.WithRace(), tests, needed)
+		_, err = b.taps.Compile(ctx, b.compiler.WithRace(), tests, requiredDeclaration)
 	}
 	if err != nil {
 		return fmt.Errorf("with the race detector: %w", err)

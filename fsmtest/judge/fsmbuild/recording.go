@@ -14,20 +14,26 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
+// A recording runs the user's tests, or a command of the user's, and collects the entries that reach the machine's
+// Apply. Those entries are the judge's first logs. Package record does the work, and caches the logs between searches.
+
 // RecordOptions control a run of the tests.
 type RecordOptions = record.Options
 
 // Recording has the entries that the user's code has applied.
 type Recording struct {
-	// Stale has the logs that count as generated.
-	Logs, Stale []fsmlog.Log
+	// Logs has the logs that the current code has applied.
+	Logs []fsmlog.Log
+	// Stale has the logs that an earlier version of the tests has applied. Their entries count as generated.
+	Stale []fsmlog.Log
 	// Tests counts the tests that have applied entries.
 	Tests int
-	// Problems are clauses about entries that may be missing.
+	// Problems are clauses for the verdict about entries that may be missing.
 	Problems []string
-	// NeedsRefresh is set by KeptTests if a pass must wait for RefreshTests. All logs are stale then.
+	// NeedsRefresh is set by KeptTests if the search may not pass before RefreshTests has run. All logs are then in
+	// Stale.
 	NeedsRefresh bool
-	// Failure says how a command has failed, or is nil.
+	// Failure says how the command of RecordCommand has failed, or is nil.
 	Failure error
 }
 
@@ -61,22 +67,23 @@ func (b *Built) RecordCommand(ctx context.Context, c record.Command) (*Recording
 // RecordTests runs the package's tests in the sandbox. If they apply no entries, it runs those of the package with the
 // machine's Apply. Without a sandbox, the error wraps sandbox.ErrUnavailable.
 func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, error) {
-	return b.gather(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Record(ctx, o) })
+	return b.collectRecording(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Record(ctx, o) })
 }
 
-// KeptTests returns the logs of those tests from the user's cache, or nil if they were never recorded.
+// KeptTests returns the logs of the tests of RecordTests from the user's cache, or nil if they were never recorded.
 func (b *Built) KeptTests(ctx context.Context) (*Recording, error) {
-	return b.gather(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Kept(), nil })
+	return b.collectRecording(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Kept(), nil })
 }
 
-// RefreshTests is RecordTests during a search. It adds the kept logs of the tests that the limits leave out.
+// RefreshTests is RecordTests during a search. It adds the cached logs of the tests that the limits in o leave out.
 func (b *Built) RefreshTests(ctx context.Context, o RecordOptions) (*Recording, error) {
-	return b.gather(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Refresh(ctx, o) })
+	return b.collectRecording(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Refresh(ctx, o) })
 }
 
-// RecordLateTests runs the tests that the limits have left out until ctx ends, for a later call of KeptTests.
+// RecordLateTests runs the tests that the limits of a recording have left out, until ctx ends. It caches their logs for
+// a later call of KeptTests.
 func (b *Built) RecordLateTests(ctx context.Context) {
-	for _, dir := range []string{b.otherDir, b.Program.Dir} {
+	for _, dir := range []string{b.applyDir, b.Program.Dir} {
 		if s := b.suites[dir]; s.Suite != nil {
 			s.RecordLate(ctx)
 		}
@@ -85,15 +92,16 @@ func (b *Built) RecordLateTests(ctx context.Context) {
 
 func (b *Built) recordsTests() bool { return !b.Program.IsAdapted || b.options.KeepTests }
 
-// gather calls get for the package's tests, and for those in otherDir if that gives no entries. It returns nil if get
-// does.
-func (b *Built) gather(ctx context.Context, get func(*record.Suite) (*record.Applied, error)) (*Recording, error) {
+// collectRecording calls get for the package's tests and, if they yield no entries, for the tests in applyDir. It
+// returns nil if get does.
+func (b *Built) collectRecording(ctx context.Context,
+	get func(*record.Suite) (*record.Applied, error)) (*Recording, error) {
 	if b.taps.Methods == nil || !b.recordsTests() {
 		return &Recording{}, nil
 	}
 
 	all := &record.Applied{}
-	for _, dir := range []string{b.Program.Dir, b.otherDir} {
+	for _, dir := range []string{b.Program.Dir, b.applyDir} {
 		hasEntries := all.Logs != nil || all.NeedsRefresh && all.Stale != nil
 		if hasEntries || dir == "" {
 			break
@@ -116,16 +124,19 @@ func (b *Built) gather(ctx context.Context, get func(*record.Suite) (*record.App
 		all = part
 	}
 
-	if all.NeedsRefresh { // which returns the fresh logs too
+	// RefreshTests will return the fresh logs too, so they count as stale until then.
+	if all.NeedsRefresh {
 		all.Stale = append(all.Logs, all.Stale...)
 		all.Logs = nil
 	}
 	return newRecording(all), nil
 }
 
-// suite has the tests of one package, or nil if none can run, and clauses about those that are missing.
+// suite has the compiled tests of one package.
 type suite struct {
+	// Suite is nil if no test can run.
 	*record.Suite
+	// problems has clauses about the tests that are missing.
 	problems []string
 }
 
@@ -141,7 +152,7 @@ func (b *Built) suiteIn(ctx context.Context, dir string) (suite, error) {
 		return suite{}, nil
 	}
 
-	// With the same overlay for all other files, the build finds its dependencies compiled.
+	// The overlay stays the same apart from its test files, so that the dependencies come from Go's build cache.
 	files := maps.Clone(b.files)
 	maps.DeleteFunc(files, func(path string, _ []byte) bool { return strings.HasSuffix(path, "_test.go") })
 

@@ -11,11 +11,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// A refused command may leave writes in a batch that the machine reuses. They are no state if the next command discards
-// them unread. No image shows that, so the source decides: a batch is scratch if a discard precedes each of its uses.
-// In doubt its writes are state.
+// A refused command may leave writes in a database batch that the machine reuses. Those writes are not state if the
+// next command discards them unread, so the checks must not compare them. Memory does not show what the next command
+// does, so the source decides: a batch is scratch if a discard precedes each of its uses. In doubt, its writes count as
+// state.
 
-// scratchFields returns image.Rule.Scratch.
+// scratchFields returns the value of image.Rule.Scratch.
 func (o *overlay) scratchFields() []string {
 	var roots []*types.Func
 	for _, m := range o.Appliers {
@@ -24,7 +25,8 @@ func (o *overlay) scratchFields() []string {
 	return scratchFields(o.Source.Code, o.Source.Reach(roots...))
 }
 
-// scratchFields returns the fields with a batch or a transaction that is scratch. commands is the code below Apply.
+// scratchFields returns the fields whose batch or transaction is scratch, as "import/path.Type.field". commands has the
+// code that Apply can reach.
 func scratchFields(code *gosource.Code, commands []ast.Node) (names []string) {
 	for _, o := range code.Declared() {
 		if _, isType := o.(*types.TypeName); !isType {
@@ -36,7 +38,7 @@ func scratchFields(code *gosource.Code, commands []ast.Node) (names []string) {
 				continue
 			}
 			uses := &batchUses{Code: code, commands: commands, aliases: map[*types.Var]bool{}}
-			if uses.isScratch(f) && uses.commandDiscards && !isHeldTwice(code, o.Type()) {
+			if uses.isScratch(f) && uses.commandDiscards && !mayHaveSeveral(code, o.Type()) {
 				names = append(names, o.Pkg().Path()+"."+o.Name()+"."+f.Name())
 			}
 		}
@@ -44,9 +46,10 @@ func scratchFields(code *gosource.Code, commands []ast.Node) (names []string) {
 	return names
 }
 
-// isHeldTwice reports whether a machine may hold several values of a struct. The analysis does not tell them apart, so
-// the reset of one would excuse the writes of another.
-func isHeldTwice(code *gosource.Code, owner types.Type) bool {
+// mayHaveSeveral reports whether a machine may hold several values of the struct type owner. The analysis does not tell
+// them apart, so the reset of one value's batch would excuse the writes in another's.
+func mayHaveSeveral(code *gosource.Code, owner types.Type) bool {
+	// count returns the number of owner values within a t, where 2 stands for any greater number too.
 	counts := map[types.Type]int{}
 	var count func(t types.Type) int
 	count = func(t types.Type) (n int) {
@@ -57,7 +60,7 @@ func isHeldTwice(code *gosource.Code, owner types.Type) bool {
 		if known, ok := counts[t]; ok || isNamed && !code.Owns(named.Obj().Pkg()) {
 			return known
 		}
-		counts[t] = 0 // a pointer back adds none
+		counts[t] = 0 // a cycle of types adds nothing
 
 		for _, part := range gotypes.Parts(t) {
 			n += count(part)
@@ -66,7 +69,7 @@ func isHeldTwice(code *gosource.Code, owner types.Type) bool {
 			for _, o := range code.Implementers(i) {
 				n = max(n, count(o.Type()))
 			}
-		} else if !gotypes.IsStruct(t) && !gotypes.IsPointer(t) { // a collection
+		} else if !gotypes.IsStruct(t) && !gotypes.IsPointer(t) { // a collection may have several elements
 			n *= 2
 		}
 		counts[t] = min(n, 2)
@@ -80,22 +83,25 @@ func isHeldTwice(code *gosource.Code, owner types.Type) bool {
 	})
 }
 
+// isTransaction reports whether t is a known store's batch or transaction that buffers its writes.
 func isTransaction(t types.Type) bool {
 	named, ok := gotypes.WithoutPointer(t).(*types.Named)
 	if !ok || named.Obj().Pkg() == nil || gotypes.IsNamed(named, "database/sql", "Conn") {
 		return false
 	}
 	store := library.StoreOfTransaction(named.Obj().Pkg().Path(), named.Obj().Name())
-	return store != "" && store != library.BuntDB // which writes in place
+	return store != "" && store != library.BuntDB // BuntDB writes in place
 }
 
-// batchUses follows the uses of one field.
+// batchUses checks the uses of one field, and of the variables and parameters that alias it.
 type batchUses struct {
 	*gosource.Code
+	// commands has the code that Apply can reach.
 	commands []ast.Node
-	// commandDiscards is set once a discard is found in commands. Without one, they may write through a bucket.
+	// commandDiscards is set once a discard is found in commands. Without such a discard the field is not scratch:
+	// commands may write to the transaction through a bucket, and never name the field.
 	commandDiscards bool
-	// aliases has the results of isScratch, and false while one is unknown.
+	// aliases caches the results of isScratch. An entry is false while it is being computed.
 	aliases map[*types.Var]bool
 }
 
@@ -106,7 +112,8 @@ func (u *batchUses) isScratch(v *types.Var) bool {
 	}
 	u.aliases[v] = false
 
-	b := &batch{Code: u.Code, variable: v.Origin(), helpers: map[ast.Node]bool{}, entered: map[ast.Node]bool{}}
+	b := &batchVariable{Code: u.Code, variable: v.Origin(),
+		discardingFuncs: map[ast.Node]bool{}, visited: map[ast.Node]bool{}}
 	for _, id := range u.References(v) {
 		e := withQualifier(u.Code, id)
 		pair, _ := u.Parent(e).(*ast.KeyValueExpr)
@@ -115,6 +122,7 @@ func (u *batchUses) isScratch(v *types.Var) bool {
 			hasUse := func(n ast.Node) bool { return gosource.Has(n, e.Pos()) }
 			u.commandDiscards = u.commandDiscards || slices.ContainsFunc(u.commands, hasUse)
 		case pair != nil && pair.Key == e, b.isInGuard(e), alias != nil && u.isScratch(alias):
+			// A key in a literal, a guard and a scratch alias see no earlier writes.
 		case !b.followsDiscard(e):
 			return false
 		}
@@ -124,7 +132,7 @@ func (u *batchUses) isScratch(v *types.Var) bool {
 	return true
 }
 
-// aliasOf returns the new variable or the parameter that gets e or its address, or nil.
+// aliasOf returns the newly declared variable or the parameter that receives e or its address, or nil.
 func (u *batchUses) aliasOf(e ast.Expr) (alias *types.Var) {
 	switch parent := u.Parent(e).(type) {
 	case *ast.UnaryExpr:
@@ -150,8 +158,9 @@ func withQualifier(code *gosource.Code, id *ast.Ident) ast.Expr {
 	return id
 }
 
-// followsDiscard reports whether each path from outside the machine to n discards the batch.
-func (b *batch) followsDiscard(n ast.Node) bool {
+// followsDiscard reports whether each path from outside the machine to n discards the batch. It searches the statements
+// before n, from the innermost block outwards, and then the callers of its function.
+func (b *batchVariable) followsDiscard(n ast.Node) bool {
 	for _, outer := range b.Enclosing(n) {
 		var statements []ast.Stmt
 		switch outer := outer.(type) {
@@ -167,6 +176,7 @@ func (b *batch) followsDiscard(n ast.Node) bool {
 			return b.callersDiscard(outer)
 		}
 
+		// A goto may skip all statements before its label.
 		for _, s := range slices.Backward(statements) {
 			if label, ok := s.(*ast.LabeledStmt); ok && s.Pos() <= n.Pos() && b.hasGoto(label) {
 				break
@@ -179,14 +189,15 @@ func (b *batch) followsDiscard(n ast.Node) bool {
 	return false
 }
 
-// callersDiscard reports whether a function has callers, and all of them have discarded the batch.
-func (b *batch) callersDiscard(decl *ast.FuncDecl) bool {
+// callersDiscard reports whether a function has callers, and each has discarded the batch before the call. A unit test
+// needs no callers.
+func (b *batchVariable) callersDiscard(decl *ast.FuncDecl) bool {
 	isUnitTest := b.IsTest(decl.Pos()) && decl.Recv == nil &&
 		(strings.HasPrefix(decl.Name.Name, "Test") || strings.HasPrefix(decl.Name.Name, "Benchmark"))
-	if isUnitTest || b.entered[decl] {
+	if isUnitTest || b.visited[decl] {
 		return true
 	}
-	b.entered[decl] = true
+	b.visited[decl] = true
 
 	// Raft and the server may call the machine at any time.
 	fn := b.Info.Defs[decl.Name].(*types.Func)
@@ -194,6 +205,7 @@ func (b *batch) callersDiscard(decl *ast.FuncDecl) bool {
 		return false
 	}
 
+	// A method may also be called through any interface's method with the same name and type.
 	uses := slices.Clone(b.References(fn))
 	for id, o := range b.Info.Uses {
 		if m, ok := o.(*types.Func); ok && m.Name() == fn.Name() && gotypes.IsAbstract(m) && decl.Recv != nil {
@@ -216,25 +228,26 @@ func hasMethods(t types.Type, a, b string) bool {
 }
 
 // takesCallback reports whether fn is a library's, and has a function as a parameter. fn may be nil.
-func (b *batch) takesCallback(fn *types.Func) bool {
+func (b *batchVariable) takesCallback(fn *types.Func) bool {
 	isFunction := func(v *types.Var) bool { return gotypes.Is[*types.Signature](v.Type()) }
 	return fn != nil && !b.Owns(fn.Pkg()) && slices.ContainsFunc(gotypes.Params(fn), isFunction)
 }
 
-// runsAfterDiscard is followsDiscard for the calls of a function that is named or written at e.
-func (b *batch) runsAfterDiscard(e ast.Expr) bool {
+// runsAfterDiscard is followsDiscard for all calls of the function that e names, or that is the literal e.
+func (b *batchVariable) runsAfterDiscard(e ast.Expr) bool {
 	if call, ok := b.Parent(e).(*ast.CallExpr); ok && call.Fun == e {
 		return b.followsDiscard(call)
 	} else if ok && b.takesCallback(b.Callee(call)) {
+		// A library is assumed to run its callback at once, unless its name says otherwise.
 		callsLater := slices.Contains([]string{"AfterFunc", "Go", "TryGo"}, b.Callee(call).Name())
 		return !callsLater && b.followsDiscard(call)
 	}
-	if b.entered[e] {
+	if b.visited[e] {
 		return true
 	}
-	b.entered[e] = true
+	b.visited[e] = true
 
-	// Any call of a value of its type may run it, as from a table of handlers.
+	// The function is stored, as in a table of handlers. Any call of a value of its type may run it.
 	isCalled := false
 	for call := range gosource.Nodes[*ast.CallExpr](b.Files...) {
 		callee := b.Info.Types[call.Fun]
